@@ -39,7 +39,7 @@ export function unreachableError(node: string, cause: unknown, outcome: Outcome)
 }
 
 export function responseTimeoutError(node: string, outcome: Outcome): QuorateError {
-  return new QuorateError('UNAVAILABLE', `${node}: no response in time`, {
+  return new QuorateError('UNAVAILABLE', `${node}: response timed out`, {
     outcome,
     details: { reason: 'late' },
   });

@@ -4,8 +4,8 @@ import { type ClusterReport, type NodeReport, statusesOf } from './report.ts';
 import { isLinked, type NodeStatus } from '../admin/status.ts';
 
 export const SPLIT_BRAIN_HINT =
-  'stop the nodes of the cluster that is not wanted, or leave them out of --endpoints. ' +
-  'After a restore, the restored cluster has the higher revision: start the others on their restored directories';
+  'stop the nodes of the unwanted cluster, or remove them from --endpoints. ' +
+  'After a restore, the restored cluster has the higher revision: start the other nodes from their restored directories';
 
 /**
  * Returns a sentence that names each cluster with its nodes, as after a restore beside an old node that still runs;
@@ -20,7 +20,7 @@ export function describeSplitBrain(nodes: readonly NodeReport[]): string | null 
     const leader = own.find((node) => node.leader !== null)?.leader ?? null;
     const revision = Math.max(...own.map((node) => node.revision));
     const addresses = own.map(({ id, client }) => `${id} at ${client}`).join(', ');
-    return `${clusterId} (${leader === null ? 'no leader' : `${leader} leads`}, revision ${revision}) has ${addresses}`;
+    return `${clusterId} (${leader === null ? 'no leader' : `leader ${leader}`}, revision ${revision}) has ${addresses}`;
   });
   return `the nodes belong to ${ids.length} different clusters: ${clusters.join('; ')}`;
 }
@@ -37,9 +37,9 @@ function describeTwoLeaders(up: readonly (NodeStatus & { readonly client: string
   if (diverged.length === 0) return null;
   const sides = diverged.map(
     ({ id, client, members, revision }) =>
-      `${id} at ${client} leads ${members.map((member) => member.id).join(', ')} (revision ${revision})`,
+      `${id} at ${client} is the leader of ${members.map((member) => member.id).join(', ')} (revision ${revision})`,
   );
-  return `two clusters have the same id, because a node was started on an older copy of its data: ${sides.join('; ')}`;
+  return `two clusters have the same ID because a node was started from an older copy of its data: ${sides.join('; ')}`;
 }
 
 /**
@@ -68,8 +68,8 @@ export function checkInitialized({ nodes }: ClusterReport): readonly Finding[] {
     status === null && !rejections.some(({ peer }) => peer === id) ? id : [],
   );
   const what =
-    `empty and without a cluster: ${ids.join(', ')}${down.length === 0 ? '' : `; not reachable: ${down.join(', ')}`}. ` +
-    'For a new cluster, run quorate init once. If they have lost their data, do not run it: start the other members, or restore a backup';
+    `not bootstrapped: ${ids.join(', ')}${down.length === 0 ? '' : `; not reachable: ${down.join(', ')}`}. ` +
+    'For a new cluster, run quorate init once. If these nodes lost their data, do not run it: start the other members, or restore a backup';
   const waiting: Finding = { cause: 'not-bootstrapped', nodes: ids, what, command: null };
   // Nodes with different lists do not connect, so the observer may know only one side. That side reports the handshake.
   const difference =
@@ -79,17 +79,17 @@ export function checkInitialized({ nodes }: ClusterReport): readonly Finding[] {
   const model = statuses.find(({ id }) => !odd.includes(id));
   const settings =
     model === undefined
-      ? '--cluster and --peers of the others'
+      ? '--cluster and --peers of the other nodes'
       : `--cluster ${model.cluster} and the --peers of ${model.id}`;
   const remedy =
     odd.length === 0
       ? 'Restart the nodes with the same --cluster and --peers'
-      : `Only ${odd.join(', ')} must change: restart it with ${model === undefined ? 'the ' : ''}${settings}`;
+      : `Only ${odd.join(', ')} is misconfigured: restart it with ${model === undefined ? 'the ' : ''}${settings}`;
   return [
     {
       cause: 'peer-mismatch',
       nodes: odd,
-      what: `no cluster can be bootstrapped: ${difference}. ${remedy}`,
+      what: `cannot bootstrap the cluster: ${difference}. ${remedy}`,
       command: null,
     },
     waiting,
@@ -121,7 +121,7 @@ export function describePeerMismatch([first, ...others]: readonly NodeStatus[]):
   if (first === undefined) return null;
   const other = others.find((status) => formatMemberIds(status) !== formatMemberIds(first));
   if (other === undefined) return null;
-  return `the lists of peers differ: ${first.id} has ${formatMemberIds(first)}; ${other.id} has ${formatMemberIds(other)}`;
+  return `the peer lists differ: ${first.id} has ${formatMemberIds(first)}; ${other.id} has ${formatMemberIds(other)}`;
 }
 
 export function formatMemberIds({ members }: NodeStatus): string {

@@ -9,6 +9,6 @@ export function checkCommits({ responding, leader }: ClusterFacts): readonly Fin
   if (status === undefined || status.commitWaitMs === null) return [];
   // A leader that is behind has committed nothing in its term, so the outage before its election is not over.
   if (status.commitWaitMs < threshold('commitWaitMs') && !status.isCatchingUp) return [];
-  const what = `writes wait: the leader ${status.id} has waited ${formatDuration(status.commitWaitMs)} for a majority. Check the disks of the voters, and the network between them`;
+  const what = `writes are stalled: leader ${status.id} has waited ${formatDuration(status.commitWaitMs)} for a quorum. Check the voters' disks and the network between them`;
   return [{ cause: 'writes-stalled', nodes: [], what, command: 'quorate top' }];
 }

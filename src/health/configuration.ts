@@ -11,7 +11,7 @@ export function checkVersions({ responding }: ClusterFacts): readonly Finding[] 
   if (by.size < 2) return [];
   const [oldest] = [...by.keys()].toSorted((a, b) => a.localeCompare(b, 'en', { numeric: true }));
   const nodes = by.get(oldest ?? '') ?? [];
-  const what = `versions differ: ${formatGroups(by)}. Finish the upgrade, unless a node is held back on purpose`;
+  const what = `versions differ: ${formatGroups(by)}. Finish the upgrade, unless a node is intentionally held back`;
   return [{ cause: 'version-skew', nodes, what, command: null }];
 }
 
@@ -22,7 +22,7 @@ export function checkSettingsMatch({ responding, unreachable }: ClusterFacts): r
     const by = groupNodesBy(responding, ({ status }) => status.settings[name]);
     if (by.size < 2) return [];
     const [fewest = []] = [...by.values()].toSorted((a, b) => a.length - b.length);
-    const what = `${name} differs: ${formatGroups(by)}. Give it the same ${name.endsWith('.crt') ? 'content' : 'value'} on all nodes`;
+    const what = `${name} differs: ${formatGroups(by)}. Use the same ${name.endsWith('.crt') ? 'content' : 'value'} on all nodes`;
     return [{ cause: 'config-mismatch', nodes: fewest, what, command: null }];
   });
   if (compared.length > 0 || unreachable.length === 0) return compared;
@@ -47,10 +47,11 @@ export function checkSharedHosts({ present, size }: ClusterFacts): readonly Find
   if (isLoopback(host)) {
     // A demo runs all nodes on one machine on purpose.
     if (present[0]?.status.cluster === DEMO_CLUSTER_NAME) return [];
-    const what = 'all nodes run on this machine, which is good only for tests: start each on its own machine';
+    const what =
+      'all nodes run on localhost, which is suitable only for testing: run each node on a separate host';
     return [{ cause: 'loopback-only', nodes: [], what, command: null }];
   }
-  const what = `${nodes.join(', ')} are all on ${host}: when that machine fails, the cluster stops. Give each node its own machine`;
+  const what = `${nodes.join(', ')} are all on ${host}: if that host fails, the cluster loses quorum. Run each node on a separate host`;
   return [{ cause: 'single-host', nodes, what, command: null }];
 }
 
@@ -58,7 +59,7 @@ export function checkInsecureAccess({ responding }: ClusterFacts): readonly Find
   const open = responding.filter(({ client, status }) => status.insecure && !isLoopback(hostOf(client)));
   if (open.length === 0) return [];
   const addresses = open.map(({ client }) => client).join(', ');
-  const what = `any program that reaches ${addresses} can read and write everything: use TLS, or let only trusted machines connect`;
+  const what = `any client that can reach ${addresses} has full read and write access: enable TLS, or restrict access to trusted hosts`;
   return [{ cause: 'insecure-access', nodes: open.map(({ id }) => id), what, command: null }];
 }
 
@@ -74,11 +75,11 @@ export function checkBackups({ responding, unreachable }: ClusterFacts): readonl
     responding.find(({ status }) => status.backupMsAgo === ageMs)?.status.backupIntervalMs ?? null;
   if (everyMs !== null) {
     if (ageMs <= threshold('missedBackups') * everyMs) return [];
-    const what = `backups were made every ${formatDuration(everyMs)}, but none for ${formatDuration(ageMs)}: check the job that makes them, and save one now`;
+    const what = `no backup for ${formatDuration(ageMs)} (expected every ${formatDuration(everyMs)}): check the backup job, and take a backup now`;
     return [{ cause: 'backup-stopped', nodes: [], what, command }];
   }
   if (unreachable.length > 0 || ageMs < threshold('backupMs')) return [];
-  const what = `no snapshot was saved for ${formatDuration(ageMs)}`;
+  const what = `no backup has been taken for ${formatDuration(ageMs)}`;
   return [{ cause: 'backup-overdue', nodes: [], what, command }];
 }
 
@@ -87,16 +88,16 @@ export function checkBackupDirectory({ responding, unreachable }: ClusterFacts):
   const finding = { cause: 'backup-failing', nodes: [], command: null } as const;
   const [code] = responding.flatMap(({ status }) => status.backupFailure ?? []);
   if (code !== undefined) {
-    const what = `the backup job cannot write its directory, or files in it are lost (${code}): read the job's log, and check its disk`;
+    const what = `the backup job cannot write to its directory, or files are missing from it (${code}): check the job's log and disk`;
     return [{ ...finding, what }];
   }
-  const silentMs = Math.min(...responding.map(({ status }) => status.archiveMsAgo ?? Infinity));
+  const idleMs = Math.min(...responding.map(({ status }) => status.archiveMsAgo ?? Infinity));
   const backupMs = Math.min(...responding.map(({ status }) => status.backupMsAgo ?? Infinity));
   const limitMs = threshold('archiveMs');
   // The job may read from a node that does not answer here.
-  if (unreachable.length > 0 || silentMs === Infinity || silentMs <= limitMs || backupMs < silentMs - limitMs)
+  if (unreachable.length > 0 || idleMs === Infinity || idleMs <= limitMs || backupMs < idleMs - limitMs)
     return [];
-  const what = `the log archive has fetched nothing for ${formatDuration(silentMs)}: check its job. If you have ended archiving, save a backup`;
+  const what = `continuous archiving has been inactive for ${formatDuration(idleMs)}: check the backup job. If you disabled archiving, take a backup`;
   return [{ ...finding, what }];
 }
 
@@ -122,7 +123,7 @@ export function checkNodejsVersion({ responding }: ClusterFacts): readonly Findi
       .filter(({ status }) => (status.wallClock?.nowMs ?? 0) > Date.parse(`${end}T23:59:59Z`))
       .map(({ id }) => id);
     if (nodes.length === 0) return [];
-    const what = `Node.js ${major} on ${nodes.join(', ')} has had no security fixes since ${end}: install a current LTS release`;
+    const what = `Node.js ${major} on ${nodes.join(', ')} reached end of life on ${end}: install a current LTS release`;
     return [{ cause: 'nodejs-outdated', nodes, what, command: null }];
   });
 }
@@ -133,7 +134,7 @@ export function checkNodejsHooks({ responding }: ClusterFacts): readonly Finding
     ([broken, nodes]) => ({
       cause: 'nodejs-unsupported',
       nodes,
-      what: `the Node.js of ${nodes.join(', ')} does not support ${broken}: upgrade Quorate, or use an earlier LTS release of Node.js`,
+      what: `the Node.js version on ${nodes.join(', ')} does not support ${broken}: upgrade Quorate, or use an earlier LTS release of Node.js`,
       command: null,
     }),
   );
@@ -145,12 +146,12 @@ export function checkCertificates(facts: ClusterFacts): readonly Finding[] {
     const { certificateValidMs: validMs } = node.status;
     return validMs === null ? [] : [{ ...node, validMs }];
   });
-  const ended = dated.filter(({ validMs }) => validMs <= 0);
-  const ending = dated.filter(({ validMs }) => validMs > 0 && validMs < threshold('certificateMs'));
-  const soonestMs = Math.min(...ending.map(({ validMs }) => validMs));
+  const expired = dated.filter(({ validMs }) => validMs <= 0);
+  const expiring = dated.filter(({ validMs }) => validMs > 0 && validMs < threshold('certificateMs'));
+  const soonestMs = Math.min(...expiring.map(({ validMs }) => validMs));
   return [
-    ...certificateFinding('certificate-expired', ended, 'has expired: clients and nodes reject it'),
-    ...certificateFinding('certificate-expiring', ending, `expires in ${formatDuration(soonestMs)}`),
+    ...certificateFinding('certificate-expired', expired, 'has expired: clients and nodes reject it'),
+    ...certificateFinding('certificate-expiring', expiring, `expires in ${formatDuration(soonestMs)}`),
   ];
 }
 
@@ -171,7 +172,7 @@ function certificateFinding(
   ];
 }
 
-/** Reports each user once for its certificates and once for its tokens, with the earliest end. */
+/** Reports each user once for its certificates and once for its tokens, with the earliest expiry. */
 export function checkClientCredentials({ responding }: ClusterFacts): readonly Finding[] {
   const all = responding
     .flatMap(({ status }) => status.expiringCredentials)
@@ -181,17 +182,17 @@ export function checkClientCredentials({ responding }: ClusterFacts): readonly F
     const same = all.filter((other) => other.kind === kind && other.user === user);
     if (same[0] !== credential) return [];
     const addresses = [...new Set(same.map(({ address }) => address))].join(', ');
-    const fact = `the ${kind} of the client ${user} at ${addresses} ${validMs === 0 ? 'has expired' : `expires in ${formatDuration(validMs)}`}`;
+    const fact = `the ${kind} of client ${user} at ${addresses} ${validMs === 0 ? 'has expired' : `expires in ${formatDuration(validMs)}`}`;
     if (kind !== 'certificate')
       return [
         {
           cause: 'token-expiring',
           nodes: [],
-          what: `${fact}: give it a new one if it is to go on`,
+          what: `${fact}: issue a new token if the client still needs access`,
           command: null,
         },
       ];
-    const what = `${fact}. Run quorate certs --renew ${user} with --dir set to the directory that has the cluster's ca.key, and give the client the new files`;
+    const what = `${fact}. Run quorate certs --renew ${user} with --dir set to the directory containing the cluster's ca.key, and deploy the new files to the client`;
     return [{ cause: 'client-certificate-expiring', nodes: [], what, command: null }];
   });
 }
@@ -200,7 +201,7 @@ export function checkClientCredentials({ responding }: ClusterFacts): readonly F
 export function checkDrills({ responding, size }: ClusterFacts): readonly Finding[] {
   const ageMs = Math.max(...responding.map(({ status }) => status.drillMsAgo ?? status.uptimeMs));
   if (size < 3 || ageMs <= threshold('drillMs')) return [];
-  const what = `there was no drill for ${formatDuration(ageMs)}: one shows what a failure of the leader costs your clients`;
+  const what = `no failover drill for ${formatDuration(ageMs)}: run one to measure the client impact of a leader failure`;
   return [{ cause: 'drill-overdue', nodes: [], what, command: 'quorate drill --help' }];
 }
 

@@ -108,7 +108,7 @@ function runChecks(facts: ClusterFacts): readonly Finding[] {
   if (conflict !== null) {
     const nodes = [...new Set(statusesOf(report.nodes).map(({ id }) => id))];
     return [
-      { cause: 'split-brain', nodes, what: `${conflict}. To mend it, ${SPLIT_BRAIN_HINT}`, command: null },
+      { cause: 'split-brain', nodes, what: `${conflict}. To fix this, ${SPLIT_BRAIN_HINT}`, command: null },
       ...checkForkedHistories(facts),
     ];
   }
@@ -125,7 +125,7 @@ function runChecks(facts: ClusterFacts): readonly Finding[] {
 
 function failsStatusCheck({ cause, nodes }: Finding, report: ClusterReport): boolean {
   const { check } = CAUSES[cause];
-  if (check === 'fails if the node answers')
+  if (check === 'fails if the node responds')
     return statusesOf(report.nodes).some(({ id }) => nodes.includes(id));
   return check === 'fails';
 }

@@ -9,11 +9,11 @@ export type Severity = 'critical' | 'warning' | 'note';
 interface CauseInfo {
   readonly level: Severity;
   /**
-   * Set if `quorate status --check` fails with this finding: the cluster is not whole, or would not be whole after a
+   * Set if `quorate status --check` fails with this finding: the cluster is degraded, or would be degraded after a
    * restart, so an operator must not take down a node.
    * Other findings, such as a slow disk, must not block the restart that may mend them.
    */
-  readonly check?: 'fails' | 'fails if the node answers';
+  readonly check?: 'fails' | 'fails if the node responds';
   /** Missing for a finding about the present. One about the past lasts for a quarter of an hour. */
   readonly about?: 'past' | 'future';
   readonly meaning: string;
@@ -23,28 +23,29 @@ const TABLE = {
   'split-brain': {
     level: 'critical',
     check: 'fails',
-    meaning: 'The nodes form two clusters, as after a restore beside an old node that still runs.',
+    meaning: 'The nodes form two clusters, for example because an old node is still running after a restore.',
   },
   'history-forked': {
     level: 'critical',
     check: 'fails',
     meaning:
-      'Nodes have different histories: an older copy of a directory was put back, or a recovery has left two clusters.',
+      'Node histories have diverged: a data directory was rolled back, or a recovery left two clusters.',
   },
   'peer-mismatch': {
     level: 'critical',
     check: 'fails',
-    meaning: 'Nodes that wait for `quorate init` have different lists of peers, or different cluster names.',
+    meaning: 'Nodes waiting for `quorate init` have different peer lists or cluster names.',
   },
   'not-bootstrapped': {
     level: 'critical',
     check: 'fails',
-    meaning: 'All nodes that answer are empty and know of no cluster: they are new, or have lost their data.',
+    meaning:
+      'No responding node has data or belongs to a cluster: the nodes are new, or have lost their data.',
   },
   'no-quorum': {
     level: 'critical',
     check: 'fails',
-    meaning: 'Fewer than a majority of the nodes are available, so there are no writes.',
+    meaning: 'Fewer than a majority of the nodes are available, so writes fail.',
   },
   'no-leader': {
     level: 'critical',
@@ -54,58 +55,62 @@ const TABLE = {
   'writes-stalled': {
     level: 'critical',
     check: 'fails',
-    meaning: 'There is a leader, but no majority stores its entries or answers it, so writes wait.',
+    meaning: 'Writes are stalled because the leader is not receiving acknowledgments from a quorum.',
   },
   'state-diverged': {
     level: 'critical',
     check: 'fails',
-    meaning: 'The nodes have different states, and none has a majority.',
+    meaning: 'Node states have diverged, and no majority agrees on one.',
   },
-  'node-duplicate': { level: 'critical', check: 'fails', meaning: 'Two processes run as the same node.' },
+  'node-duplicate': {
+    level: 'critical',
+    check: 'fails',
+    meaning: 'Two processes are using the same node ID.',
+  },
   'disk-full': {
     level: 'critical',
     check: 'fails',
-    meaning: 'Too many nodes are short of disk space: writes that grow the store are rejected.',
+    meaning: 'Too many nodes are low on disk space: writes that grow the store are rejected.',
   },
   'certificate-expired': {
     level: 'critical',
     check: 'fails',
-    meaning: 'The certificate of a node has expired: clients and other nodes reject it.',
+    meaning: 'A node certificate has expired: clients and other nodes reject it.',
   },
   'memory-full': {
     level: 'critical',
     check: 'fails',
-    meaning: 'Too many nodes are short of memory for keys: writes that grow the store are rejected.',
+    meaning: 'Too many nodes are under memory pressure: writes that grow the store are rejected.',
   },
   importing: {
     level: 'critical',
     check: 'fails',
-    meaning: 'An import has begun and not finished, so clients are rejected.',
+    meaning: 'An import is incomplete, so client requests are rejected.',
   },
-  'quorum-at-risk': { level: 'warning', meaning: 'If one more node fails, the cluster has no majority.' },
+  'quorum-at-risk': { level: 'warning', meaning: 'One more node failure would cause quorum loss.' },
   'lost-writes': {
     level: 'warning',
-    meaning: 'A node keeps old data that may have acknowledged writes that the cluster lacks.',
+    meaning: 'A node has retained old data that may contain acknowledged writes missing from the cluster.',
   },
   'two-nodes': {
     level: 'warning',
-    meaning: 'A cluster of two nodes needs both: if one loses its disk, there is no majority.',
+    meaning: 'A two-node cluster requires both nodes: losing either disk causes quorum loss.',
   },
-  'zone-down': { level: 'warning', check: 'fails', meaning: 'No node of a zone can be reached.' },
+  'zone-down': { level: 'warning', check: 'fails', meaning: 'All nodes in a zone are unreachable.' },
   'zone-isolated': {
     level: 'warning',
     check: 'fails',
-    meaning: 'The nodes of a zone run, but are connected to no node of another zone.',
+    meaning: 'The nodes in a zone are running, but are partitioned from all other zones.',
   },
   'network-partition': {
     level: 'warning',
     check: 'fails',
-    meaning: 'The nodes run, but form groups without a connection between them.',
+    meaning: 'The nodes are running, but are split into groups that cannot reach each other.',
   },
   'certificate-rejected': {
     level: 'warning',
     check: 'fails',
-    meaning: 'The certificate of a node is revoked, or is not signed by the CA of the cluster.',
+    meaning: 'A node certificate is revoked, or is not signed by the cluster CA.',
   },
   'node-down': {
     level: 'warning',
@@ -115,72 +120,71 @@ const TABLE = {
   'node-unresponsive': {
     level: 'warning',
     check: 'fails',
-    meaning: 'A node accepts connections but does not answer: its process is paused or hangs.',
+    meaning: 'A node accepts connections but does not respond: the process is paused or hung.',
   },
   'node-isolated': {
     level: 'warning',
     check: 'fails',
-    meaning: 'A node runs, but does not follow the leader, or its handshake with the others is rejected.',
+    meaning: 'A node is running, but is not following the leader, or its peer handshake is rejected.',
   },
   'node-repairing': {
     level: 'warning',
     check: 'fails',
-    meaning: 'A node has lost data or has a wrong state, and is fetching it from the others.',
+    meaning: 'A node has missing or inconsistent data, and is resyncing from its peers.',
   },
   'node-starting': { level: 'warning', check: 'fails', meaning: 'A node has been starting for a long time.' },
   'start-blocked': {
     level: 'warning',
     check: 'fails',
     about: 'future',
-    meaning: 'A node runs, but its next start would fail, or would not find its data.',
+    meaning: 'A node is running, but would fail to start or to find its data after a restart.',
   },
   'start-unchecked': {
     level: 'warning',
     check: 'fails',
-    meaning: 'A node has not finished the checks of its next start in time.',
+    meaning: 'The startup checks of a node timed out.',
   },
   'link-missing': { level: 'warning', meaning: 'Some pairs of running nodes are not connected.' },
   'link-one-way': {
     level: 'warning',
-    meaning: 'Of two nodes, only one sees their connection as open.',
+    meaning: 'A peer connection is half-open.',
   },
   'disk-stalled': {
     level: 'warning',
     check: 'fails',
-    meaning: 'The disk of a node does not finish a write, so the node serves nothing.',
+    meaning: 'A disk write is hung, so the node cannot serve requests.',
   },
-  'disk-slow': { level: 'warning', meaning: 'Syncs of the log are slow, and every write waits for them.' },
-  'event-loop-lag': { level: 'warning', meaning: 'The process of a node waits too long for CPU time.' },
+  'disk-slow': { level: 'warning', meaning: 'Log fsync latency is high, which delays every write.' },
+  'event-loop-lag': { level: 'warning', meaning: 'A node is starved of CPU time.' },
   'replication-lag': {
     level: 'warning',
-    meaning: 'A node is many entries behind the others, or has stored none for seconds.',
+    meaning: 'A node has high replication lag, or has persisted no entries for several seconds.',
   },
   'replica-stale': {
     level: 'warning',
-    meaning:
-      'The state of a replica is old: its local reads are stale, and a recovery from it would lose writes.',
+    meaning: 'A replica is lagging: its local reads are stale, and recovering from it would lose writes.',
   },
-  'placement-pending': { level: 'warning', meaning: 'The voters are not those that the placement asks for.' },
+  'placement-pending': { level: 'warning', meaning: 'The current voters do not match the placement.' },
   'disk-low': { level: 'warning', check: 'fails', meaning: 'A disk has less free space than its reserve.' },
   'memory-pressure': {
     level: 'warning',
     check: 'fails',
-    meaning: 'A node has little memory left for more keys.',
+    meaning: 'A node is under memory pressure.',
   },
   'disk-corrupt': {
     level: 'warning',
     check: 'fails',
-    meaning: 'A file of a node was corrupt and is being replaced.',
+    meaning: 'A node is replacing a corrupt file.',
   },
   'snapshot-failing': {
     level: 'warning',
     check: 'fails',
-    meaning: 'A node cannot make a snapshot, so its log grows and it gives no backup.',
+    meaning: 'A node cannot create snapshots, so its log keeps growing and it cannot serve backups.',
   },
   'node-restarts': {
     level: 'warning',
     about: 'past',
-    meaning: 'Nodes have crashed more than once, or a node has restarted often.',
+    meaning: 'Nodes have crashed more than once, or a node has restarted frequently.',
   },
   'elections-frequent': {
     level: 'warning',
@@ -190,42 +194,46 @@ const TABLE = {
   'commits-slow': {
     level: 'warning',
     about: 'past',
-    meaning: 'The leader has often waited long for a majority.',
+    meaning: 'Commit latency has repeatedly been high.',
   },
   'node-pauses': {
     level: 'warning',
     about: 'past',
-    meaning: 'The process of a node has stood still several times.',
+    meaning: 'A node process has paused several times.',
   },
-  'disk-pauses': { level: 'warning', about: 'past', meaning: 'Several syncs of a disk were very slow.' },
+  'disk-pauses': { level: 'warning', about: 'past', meaning: 'A disk has had several fsync latency spikes.' },
   'link-flapping': {
     level: 'warning',
     about: 'past',
-    meaning: 'Connections between running nodes have broken several times.',
+    meaning: 'Connections between running nodes have dropped several times.',
   },
-  'link-slow': { level: 'warning', about: 'past', meaning: 'Messages between nodes were often late.' },
+  'link-slow': {
+    level: 'warning',
+    about: 'past',
+    meaning: 'Messages between nodes were frequently delayed.',
+  },
   'clients-rejected': {
     level: 'warning',
     about: 'past',
-    meaning: 'A node has rejected connections or requests, because it was at a limit.',
+    meaning: 'A node has rejected connections or requests because it reached a limit.',
   },
   'certificate-expiring': {
     level: 'warning',
-    meaning: 'The certificate of a node, or its CA, expires within 30 days.',
+    meaning: 'A node certificate or the CA certificate expires within 30 days.',
   },
   'client-certificate-expiring': {
     level: 'warning',
     about: 'future',
-    meaning: 'The certificate of a client that is connected, or was lately, expires within 30 days.',
+    meaning: 'The certificate of a current or recent client expires within 30 days.',
   },
-  'memory-high': { level: 'warning', meaning: 'A node will soon be short of memory for keys.' },
+  'memory-high': { level: 'warning', meaning: 'Heap usage on a node is approaching the limit.' },
   'disk-filling': {
     level: 'warning',
     meaning: 'A disk is near its reserve, or would reach it within a day at the rate of the last six hours.',
   },
   'quota-reached': {
     level: 'warning',
-    meaning: 'A principal has reached its limit of sessions, leases or fences, or a table is nearly full.',
+    meaning: 'A principal has reached its session, lease or fence quota, or a table is nearly full.',
   },
   'writes-fenced': {
     level: 'warning',
@@ -233,27 +241,30 @@ const TABLE = {
   },
   'backup-failing': {
     level: 'warning',
-    meaning: 'The directory of the backup job cannot restore the newest state.',
+    meaning: 'The latest state cannot be restored from the backup directory.',
   },
-  'backup-stopped': { level: 'warning', meaning: 'The job that makes backups has missed several runs.' },
-  'clock-skew': { level: 'warning', meaning: 'The time of day of a node differs from that of the others.' },
+  'backup-stopped': { level: 'warning', meaning: 'The backup job has missed several runs.' },
+  'clock-skew': {
+    level: 'warning',
+    meaning: 'The system clock of a node is out of sync with the other nodes.',
+  },
   'config-mismatch': { level: 'warning', meaning: 'A setting that should be the same on all nodes differs.' },
   'single-host': {
     level: 'warning',
-    meaning: 'So many nodes run on one machine that the cluster stops when it fails.',
+    meaning: 'The failure of a single host would cause quorum loss.',
   },
   'nodejs-unsupported': {
     level: 'warning',
-    meaning: 'A node runs on a Node.js in which some of its hooks, such as guards of its ports, do not work.',
+    meaning: 'Some runtime hooks, such as port protections, do not work on the Node.js version in use.',
   },
   'node-joining': {
     level: 'note',
-    check: 'fails if the node answers',
+    check: 'fails if the node responds',
     meaning: 'A new member is not a voter until it has joined and caught up.',
   },
   'node-leaving': {
     level: 'note',
-    check: 'fails if the node answers',
+    check: 'fails if the node responds',
     meaning: 'A member is being removed.',
   },
   'node-not-serving': { level: 'note', check: 'fails', meaning: 'A node is starting or stopping.' },
@@ -262,37 +273,37 @@ const TABLE = {
     about: 'past',
     meaning: 'A node has found corrupt or missing data, and has replaced it.',
   },
-  'transfers-frequent': { level: 'note', about: 'past', meaning: 'The leadership was transferred often.' },
+  'transfers-frequent': { level: 'note', about: 'past', meaning: 'Leadership was transferred frequently.' },
   'token-expiring': {
     level: 'note',
     about: 'future',
     meaning: 'An access token that is in use expires within 30 days.',
   },
-  'leader-misplaced': { level: 'note', meaning: 'The leader is not in the zone that the placement prefers.' },
+  'leader-misplaced': { level: 'note', meaning: 'The leader is not in the preferred zone.' },
   'capacity-low': {
     level: 'note',
-    meaning: 'A node is fully busy, or the others would be without one node or zone.',
+    meaning: 'A node is saturated, or losing one node or zone would overload the rest.',
   },
-  'version-skew': { level: 'note', meaning: 'An upgrade is not finished.' },
+  'version-skew': { level: 'note', meaning: 'An upgrade is incomplete.' },
   'node-unreachable': {
     level: 'note',
     check: 'fails',
-    meaning: 'A node does not answer this command or page, but the other nodes are connected to it.',
+    meaning: 'A node is unreachable from this client, but its peers are connected to it.',
   },
   'insecure-access': {
     level: 'note',
-    meaning: 'Any program that reaches a port can read and write everything (insecure).',
+    meaning: 'Any client that can reach a port has full read and write access (insecure mode).',
   },
   'nodejs-outdated': {
     level: 'note',
-    meaning: 'A node runs on a Node.js that gets no more security fixes.',
+    meaning: 'A node runs on an end-of-life Node.js version.',
   },
-  'backup-overdue': { level: 'note', meaning: 'No snapshot was saved for a long time.' },
-  'drill-overdue': { level: 'note', meaning: 'There was no drill for a long time.' },
-  'single-node': { level: 'note', meaning: 'A cluster of one node tolerates no failure.' },
+  'backup-overdue': { level: 'note', meaning: 'No backup has been taken recently.' },
+  'drill-overdue': { level: 'note', meaning: 'No failover drill has been run recently.' },
+  'single-node': { level: 'note', meaning: 'A single-node cluster has no fault tolerance.' },
   'loopback-only': {
     level: 'note',
-    meaning: 'All nodes run on this machine, which is good only for tests.',
+    meaning: 'All nodes run on localhost, which is suitable only for testing.',
   },
 } as const satisfies Record<string, CauseInfo>;
 

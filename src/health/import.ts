@@ -5,6 +5,6 @@ import type { Finding } from './finding-causes.ts';
 export function checkImport({ present }: ClusterFacts): readonly Finding[] {
   const [newest] = present.toSorted((a, b) => b.status.appliedIndex - a.status.appliedIndex);
   if (newest?.status.isImporting !== true) return [];
-  const what = `an import has copied ${newest.status.keyCount} keys and not finished, so clients are rejected. If quorate import etcd no longer runs, start it again, or give the import up with quorate import abort, which deletes these keys`;
+  const what = `an import is incomplete (${newest.status.keyCount} keys copied), so client requests are rejected. If quorate import etcd is no longer running, rerun it, or run quorate import abort to delete the imported keys`;
   return [{ cause: 'importing', nodes: [], what, command: null }];
 }

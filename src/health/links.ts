@@ -4,7 +4,7 @@ import type { Finding } from './finding-causes.ts';
 import { probePeerCommand } from './suggested-commands.ts';
 import { type ClusterFacts, rejectionBetween, type RespondingNode } from './cluster-facts.ts';
 
-const NETWORK_ADVICE = 'check the firewall, the routes and the addresses in peers';
+const NETWORK_ADVICE = 'check firewall rules, routing and the peer addresses';
 
 export function checkLinks(facts: ClusterFacts): readonly Finding[] {
   // Skip nodes that are still starting or are empty, because they have not connected to their peers yet. A retired node
@@ -43,7 +43,7 @@ function checkLinkBetween(
   }
   if (there === back) return 'missing';
   const [connected, disconnected] = there ? [one, other] : [other, one];
-  const what = `${connected.id} sees the connection to ${disconnected.id} as open, ${disconnected.id} does not: packets are lost in one direction`;
+  const what = `the connection from ${connected.id} to ${disconnected.id} is half-open: packets are being dropped in one direction`;
   return {
     cause: 'link-one-way',
     nodes,
@@ -82,7 +82,7 @@ function describePartition(facts: ClusterFacts, ids: readonly string[]): readonl
   if (main === undefined) return [];
   const nodes = others.flat();
   const sides = [main, ...others].map((group) => `(${group.join(', ')})`).join(' and ');
-  const what = `the network is split into ${sides}, which run but are not connected: ${NETWORK_ADVICE}`;
+  const what = `network partition: ${sides} are running but cannot reach each other: ${NETWORK_ADVICE}`;
   return [
     {
       cause: 'network-partition',
@@ -100,7 +100,7 @@ function describeMissingLinks(
   const [first] = pairs;
   if (first === undefined) return [];
   const nodes = [...new Set(pairs.flat())].toSorted();
-  const what = `there is no connection ${formatPairs(pairs)}, although they run: ${NETWORK_ADVICE}`;
+  const what = `no connection ${formatPairs(pairs)}, although the nodes are running: ${NETWORK_ADVICE}`;
   return [{ cause: 'link-missing', nodes, what, command: probePeerCommand(facts, ...first) }];
 }
 
@@ -117,11 +117,11 @@ export function withoutEffectsOfPartition(findings: readonly Finding[]): readonl
   const nodesOf = (cause: Finding['cause']): readonly string[] =>
     findings.flatMap((finding) => (finding.cause === cause ? finding.nodes : []));
   const inIsolatedZones = nodesOf('zone-isolated');
-  const cutOff = new Set([...inIsolatedZones, ...nodesOf('network-partition')]);
+  const isolated = new Set([...inIsolatedZones, ...nodesOf('network-partition')]);
   return findings.filter(({ cause, nodes }) => {
     if (cause === 'network-partition') return !nodes.every((id) => inIsolatedZones.includes(id));
     return (
-      !(cause === 'node-isolated' || cause === 'replication-lag') || !nodes.every((id) => cutOff.has(id))
+      !(cause === 'node-isolated' || cause === 'replication-lag') || !nodes.every((id) => isolated.has(id))
     );
   });
 }

@@ -16,7 +16,7 @@ export function checkLostWrites({ report }: ClusterFacts): readonly Finding[] {
 function joinAdvice(id: string, members: readonly string[]): string {
   return members.length === 0 || members.includes(id)
     ? ''
-    : ` The node waits outside the cluster: quorate member add ${id} adds it, and keeps the directory.`;
+    : ` The node is not a member: quorate member add ${id} adds it and preserves the directory.`;
 }
 
 /** Gives each directory a file of its own: `lost.2/` of n1 goes to `lost.2-n1.jsonl`. */
@@ -33,7 +33,7 @@ function checkOldNodes(statuses: readonly NodeStatus[], members: readonly string
     .map(([id, address]) => ({
       cause: 'lost-writes',
       nodes: [id],
-      what: `the old node ${id} at ${address} keeps lost/ in its data directory, which may have acknowledged writes that this cluster lacks.${joinAdvice(id, members)} On its machine, ${exportCommand(id, 'DIR/lost')} saves the writes as a file for quorate import. Remove the directory only after that`,
+      what: `former member ${id} at ${address} has retained lost/ in its data directory, which may contain acknowledged writes missing from this cluster.${joinAdvice(id, members)} On that host, ${exportCommand(id, 'DIR/lost')} exports the writes for quorate import. Do not remove the directory before exporting`,
       command: null,
     }));
 }
@@ -46,12 +46,12 @@ function checkRetainedDirectories(
     retainedDirectories.map(({ path, fromIndex }): Finding => {
       const why =
         fromIndex === null
-          ? 'it cannot tell whether this cluster has all acknowledged writes in it'
-          : `this cluster lacks its log from index ${fromIndex} on, which may have acknowledged writes`;
+          ? 'it may contain acknowledged writes missing from this cluster'
+          : `log entries from index ${fromIndex} are missing from this cluster and may contain acknowledged writes`;
       return {
         cause: 'lost-writes',
         nodes: [id],
-        what: `${id} keeps ${path}: ${why}.${joinAdvice(id, members)} Save the writes as a file for quorate import, and only then remove the directory:`,
+        what: `${id} has retained ${path}: ${why}.${joinAdvice(id, members)} Export the writes for quorate import before removing the directory:`,
         command: withHostComment(id, exportCommand(id, path)),
       };
     }),

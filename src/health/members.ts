@@ -24,41 +24,41 @@ export function checkQuorum(facts: ClusterFacts): readonly Finding[] {
   const available = availableVoters(facts);
   const all = `${size} ${votersNoun(facts.report)}`;
   if (available.length < needed) {
-    const what = `no majority, so there are no writes: ${available.length} of ${all} are available, and ${needed} are needed${unreachableVotersHint(facts)}`;
+    const what = `no quorum, writes are unavailable: ${available.length} of ${all} available, ${needed} required${unreachableVotersHint(facts)}`;
     const nodes = missingVoters(facts, available);
     return [{ cause: 'no-quorum', nodes, ...(describeQuorumLoss(facts) ?? { what, command: null }) }];
   }
   if (leader === null) {
-    const what = `there is no leader, although ${available.length} of ${all} are available: their logs show which nodes are connected`;
+    const what = `there is no leader, although ${available.length} of ${all} are available: check their logs for connectivity problems`;
     return [{ cause: 'no-leader', nodes: [], what, command: null }];
   }
   const [replica] = facts.replicas;
   if (size < 3 && replica !== undefined && currentPlacement(facts.report) === null) {
-    const what = `the cluster has only ${size === 1 ? 'one voter' : 'two voters'}, so it stops when one fails: a replica has no vote until it is promoted`;
+    const what = `the cluster has only ${size === 1 ? 'one voter' : 'two voters'}, so it has no fault tolerance: a replica cannot vote until it is promoted`;
     const command = `quorate member promote ${replica}`;
     return [{ cause: size === 1 ? 'single-node' : 'two-nodes', nodes: [], what, command }];
   }
   if (size < 3 && replica !== undefined) {
-    const what = `the placement has only ${size === 1 ? 'one voter' : 'two voters'}, so the cluster stops when one fails: give it three`;
+    const what = `the placement has only ${size === 1 ? 'one voter' : 'two voters'}, so the cluster has no fault tolerance: configure three voters`;
     return [
       { cause: size === 1 ? 'single-node' : 'two-nodes', nodes: [], what, command: 'quorate placement' },
     ];
   }
   if (size === 1) {
-    const what = 'a cluster of 1 tolerates no failure; one of 3 tolerates one';
+    const what = 'a single-node cluster has no fault tolerance; three nodes tolerate one failure';
     return [{ cause: 'single-node', nodes: [], what, command: 'quorate member --help' }];
   }
   if (size === 2) {
     const what =
-      'a cluster of 2 stops when one node fails, and if a disk is lost it needs quorate recover: add a third node';
+      'a two-node cluster loses quorum if either node fails, and requires quorate recover if a disk is lost: add a third node';
     return [{ cause: 'two-nodes', nodes: [], what, command: 'quorate member --help' }];
   }
   const replicating = replicatingVoters(facts);
   if (replicating.length > needed) return [];
   const what =
     replicating.length === needed
-      ? `if one more node fails, the cluster stops: ${needed} of ${all} are available, and ${needed} are needed`
-      : `writes wait until ${needed} of ${all} keep up with the leader ${leader}; now it is ${replicating.length}`;
+      ? `if one more node fails, the cluster loses quorum: ${needed} of ${all} available, ${needed} required`
+      : `writes are stalled: ${replicating.length} of ${all} in sync with leader ${leader}, ${needed} required`;
   return [{ cause: 'quorum-at-risk', nodes: missingVoters(facts, replicating), what, command: null }];
 }
 
@@ -82,7 +82,7 @@ function absentMemberFinding(facts: ClusterFacts, node: UnreachableNode): Findin
     return { cause: 'split-brain', nodes, what, command: null };
   }
   if (linkedBy.length > 0) {
-    const what = `${id} is not reachable from here${at} (${error}), but it ${id === facts.leader ? 'leads' : 'runs'}: it is connected to ${linkedBy.join(', ')}`;
+    const what = `${id} is not reachable from here${at} (${error}), but it is ${id === facts.leader ? 'the leader' : 'running'} and is connected to ${linkedBy.join(', ')}`;
     return { cause: 'node-unreachable', nodes, what, command: probeCommand(client) };
   }
   // Only connected nodes know a member's client address, so the observer may be unable to ask a node that runs.
@@ -91,27 +91,27 @@ function absentMemberFinding(facts: ClusterFacts, node: UnreachableNode): Findin
   );
   const rejection = rejecting?.status.rejectedPeers.find(({ peer }) => peer === id);
   if (rejection?.code === 'WRONG_CLUSTER') {
-    const what = `${id} runs, but belongs to another cluster: ${rejection.message}. To make it a member here, restart ${id} with --cluster ${rejecting?.status.cluster} and a data directory of this cluster, or an empty one`;
+    const what = `${id} is running, but belongs to another cluster: ${rejection.message}. To join it to this cluster, restart ${id} with --cluster ${rejecting?.status.cluster} and a data directory of this cluster, or an empty one`;
     return { cause: 'split-brain', nodes, what, command: null };
   }
   if (rejection !== undefined) {
-    const what = `the handshake with ${id} is rejected: ${rejection.message}`;
+    const what = `the handshake with ${id} was rejected: ${rejection.message}`;
     return { cause: 'node-isolated', nodes, what, command: null };
   }
   if (node.isRunning === true) {
-    const what = `${id} runs${at}, but no node is connected to it, and it rejects the status request (${error}): compare its settings with those of the others`;
+    const what = `${id} is running${at}, but has no peer connections and rejected the status request (${error}): compare its settings with the other nodes`;
     const command = probePeerCommand(facts, facts.responding[0]?.id ?? id, id);
     return { cause: 'node-isolated', nodes, what, command };
   }
   if (error === NO_RESPONSE) {
-    const what = `${id} does not answer${at}: its process is paused or hangs, or its machine is down or cut off. Resume it (SIGCONT, or unpause its container), or restart it`;
+    const what = `${id} is not responding${at}: the process is paused or hung, or the host is down or partitioned. Resume it (SIGCONT, or unpause its container), or restart it`;
     return { cause: 'node-unresponsive', nodes, what, command: null };
   }
   const why =
     client === '' || error === null
       ? 'no node is connected to it'
-      : `no process answers at ${client} (${error})`;
-  const what = `${id} is not reachable: ${why}. If it has stopped, start it as before, with the same settings and data. If it stops again, its log says why`;
+      : `failed to connect to ${client} (${error})`;
+  const what = `${id} is not reachable: ${why}. If it has stopped, restart it with the same settings and data. If it exits again, check its log`;
   return { cause: 'node-down', nodes, what, command: startNodeCommand(facts, id) };
 }
 
@@ -122,7 +122,7 @@ export function checkMembershipChanges({ report }: ClusterFacts): readonly Findi
   const members = currentMembers(report);
   const awaited = pendingMembers(report).map(({ id, peerUrls }): Finding => {
     const node = peerUrls.length === 0 ? 'its node' : `a node at ${peerUrls.join(' or ')}`;
-    const what = `${id} was added and has not joined: start ${node}, or undo that with quorate member remove ${id}`;
+    const what = `${id} was added but has not joined: start ${node}, or remove it with quorate member remove ${id}`;
     return { cause: 'node-joining', nodes: [id], what, command: 'quorate member list' };
   });
   const changing = report.nodes.flatMap(({ id, error }): readonly Finding[] => {
@@ -134,8 +134,8 @@ export function checkMembershipChanges({ report }: ClusterFacts): readonly Findi
     }
     const why =
       error === null
-        ? 'it is fetching the data'
-        : `it does not answer (${error}). Start it, or remove it with quorate member remove ${id}`;
+        ? 'it is catching up'
+        : `it is not responding (${error}). Start it, or remove it with quorate member remove ${id}`;
     const what = `${id} is a new member and not a voter yet: ${why}`;
     return [{ cause: 'node-joining', nodes: [id], what, command: 'quorate member list' }];
   });
@@ -158,7 +158,7 @@ function checkNodeLifecyclePhase(facts: ClusterFacts, { id, status }: Responding
   const { phase, waitingFor, uptimeMs } = status;
   const state = `${id} is ${phase}${waitingFor === '' ? '' : `: ${waitingFor}`}`;
   if (phase === 'stalled') {
-    const what = `${state}, so it stores and serves nothing`;
+    const what = `${state}, so it cannot persist data or serve requests`;
     return [
       {
         cause: 'disk-stalled',
@@ -171,14 +171,14 @@ function checkNodeLifecyclePhase(facts: ClusterFacts, { id, status }: Responding
   if (phase === 'retired')
     return [{ cause: 'node-repairing', nodes: [id], what: state, command: 'quorate recover --dry-run' }];
   if (phase !== 'repairing' && votersWithoutData(facts).includes(id)) {
-    const what = `${id} runs without its former data, and can get its vote back only from a leader`;
+    const what = `${id} is running without its previous data, and cannot rejoin as a voter until there is a leader`;
     return [{ cause: 'node-repairing', nodes: [id], what, command: null }];
   }
   if (phase === 'repairing' || isRejoiningVoter(facts, id, status)) {
     const what =
       phase === 'repairing'
         ? state
-        : `${id} is fetching its data from the others: it has no vote yet, so keep the other nodes running`;
+        : `${id} is resyncing from its peers: it is not a voter yet, so keep the other nodes running`;
     return [{ cause: 'node-repairing', nodes: [id], what, command: null }];
   }
   // A node that has stopped because of a fork is reported as `history-forked`.
@@ -205,7 +205,7 @@ function checkFollowsLeader(facts: ClusterFacts, { id, status }: RespondingNode)
   const isUnlinked = seenByLeader.some((member) => member.id === id && !member.linked);
   if (status.leader === leader && !isUnlinked) return [];
   const view = status.leader === null ? 'has no leader' : `follows ${status.leader}`;
-  const what = `${leader} leads, but ${id} ${status.leader === leader ? `is not connected to it${facts.replicas.includes(id) ? '' : ' as a voter'}` : view}`;
+  const what = `${leader} is the leader, but ${id} ${status.leader === leader ? `is not connected to it${facts.replicas.includes(id) ? '' : ' as a voter'}` : view}`;
   const rejection = rejectionBetween(facts, id, leader);
   if (rejection !== undefined)
     return [{ cause: 'node-isolated', nodes: [id], what: `${what}: ${rejection}`, command: null }];
@@ -228,7 +228,7 @@ function checkReplicationLag(
     {
       cause: 'replication-lag',
       nodes: [id],
-      what: `${id} ${how}; it catches up by itself`,
+      what: `${id} ${how}; it will catch up automatically`,
       command: 'quorate top',
     },
   ];
@@ -241,8 +241,8 @@ function checkStaleness({ leader }: ClusterFacts, { id, status }: RespondingNode
   if (ageMs === null ? !isCatchingUp : ageMs <= threshold('stalenessMs')) return [];
   const what =
     ageMs === null
-      ? `the replica ${id} is still fetching the data`
-      : `the replica ${id} may lack the writes of the last ${formatDuration(ageMs)}`;
+      ? `replica ${id} is still catching up`
+      : `replica ${id} is stale by up to ${formatDuration(ageMs)}`;
   return [{ cause: 'replica-stale', nodes: [id], what, command: 'quorate top' }];
 }
 
@@ -256,7 +256,7 @@ export function checkForkedHistories({ report }: ClusterFacts): readonly Finding
     what:
       stopped === null
         ? message
-        : `${message}. To keep what only ${stopped} has, stop it and run quorate snapshot save with --data set to its directory`,
+        : `${message}. To preserve data that exists only on ${stopped}, stop it and run quorate snapshot save with --data set to its data directory`,
     command: null,
   }));
 }
@@ -264,7 +264,7 @@ export function checkForkedHistories({ report }: ClusterFacts): readonly Finding
 export function checkStateIntegrity({ responding }: ClusterFacts): readonly Finding[] {
   const [undecided] = responding.flatMap(({ status }) => status.integrity.undecided ?? []);
   if (undecided === undefined) return [];
-  // A running node rejects to back up a state that may be wrong.
-  const what = `${undecided}. Stop each node, run quorate snapshot save with --data set to its directory, and decide which file to restore`;
+  // A running node does not back up a state that may be wrong.
+  const what = `${undecided}. Stop each node, run quorate snapshot save with --data set to its data directory, and decide which file to restore`;
   return [{ cause: 'state-diverged', nodes: [], what, command: null }];
 }

@@ -12,12 +12,12 @@ export function checkNextStart({ report }: ClusterFacts): readonly Finding[] {
     }
   }
   const blocked = [...nodesByText].map(([text, nodes]): Finding => {
-    const what = `${nodes.join(', ')} would not start again as before: ${text}`;
+    const what = `${nodes.join(', ')} would not restart correctly: ${text}`;
     return { cause: 'start-blocked', nodes, what, command: null };
   });
   const unchecked = report.nodes.flatMap(({ id, startCheckError }): readonly Finding[] => {
     if (startCheckError === undefined) return [];
-    const what = `${id} could not check its next start (${startCheckError}). After a timeout, one of its disks or its name service may hang; if it is only busy, raise --timeout`;
+    const what = `${id} failed to run its startup checks (${startCheckError}). A timeout may indicate a hung disk or DNS lookup; if the node is just busy, increase --timeout`;
     return [{ cause: 'start-unchecked', nodes: [id], what, command: null }];
   });
   return [...blocked, ...unchecked];

@@ -25,28 +25,29 @@ export function describeQuorumLoss(facts: ClusterFacts): Pick<Finding, 'what' | 
   const { report, size, needed } = facts;
   const lost = votersWithoutData(facts);
   const statuses = statusesOf(report.nodes);
-  const silent = report.nodes.flatMap(({ id, status }) => (status === null ? id : []));
+  const unreachable = report.nodes.flatMap(({ id, status }) => (status === null ? id : []));
   const usable = statuses.filter(
     (status) => !lost.includes(status.id) && !isEmpty(status) && status.phase !== 'repairing',
   );
   // An empty node that does not await `init` has heard of a member, which its setting `peers` may not name.
   const knowsOfMore = statuses.some(({ phase, awaitsInit }) => phase === 'starting' && !awaitsInit);
-  if (usable.length === 0 && silent.length === 0 && !knowsOfMore) return describeTotalLoss(facts);
+  if (usable.length === 0 && unreachable.length === 0 && !knowsOfMore) return describeTotalLoss(facts);
   if (size - lost.length >= needed) return null;
-  const fact = `${lost.join(', ')} ${lost.length === 1 ? 'runs without its' : 'run without their'} data`;
-  const first = 'If the former data directories exist, restart these nodes on them, which loses nothing';
+  const fact = `${lost.join(', ')} ${lost.length === 1 ? 'is running without its' : 'are running without their'} data`;
+  const first =
+    'If the original data directories still exist, restart these nodes with them to avoid data loss';
   // Empty nodes know the members only from their settings, so they prove nothing about the majority.
   if (usable.length === 0) {
     const next =
-      silent.length > 0
-        ? `Start ${silent.join(', ')}, which may have the last copy`
-        : 'They have heard of another member: start it, or add it to --endpoints. If no member has data, restore a backup';
-    const what = `no majority, so there are no writes: ${fact}. ${first}. ${next}`;
+      unreachable.length > 0
+        ? `Start ${unreachable.join(', ')}, which may have the last copy`
+        : 'They have discovered another member: start it, or add it to --endpoints. If no member has data, restore a backup';
+    const what = `no quorum, writes are unavailable: ${fact}. ${first}. ${next}`;
     return { what, command: null };
   }
   const what =
-    `the majority is lost, so there are no writes: ${fact}. ${first}. Otherwise quorate recover makes a working ` +
-    `cluster from the data of ${usable.map(({ id }) => id).join(', ')}. This shows what it would do, and changes nothing:`;
+    `permanent quorum loss, writes are unavailable: ${fact}. ${first}. Otherwise quorate recover rebuilds the ` +
+    `cluster from the data on ${usable.map(({ id }) => id).join(', ')}. Preview the recovery with:`;
   return { what, command: 'quorate recover --dry-run' };
 }
 
@@ -54,11 +55,11 @@ function describeTotalLoss({ report }: ClusterFacts): Pick<Finding, 'what' | 'co
   const peers = currentMembers(report).map(({ id, peer }) => `${id}=${peer}`);
   const cluster = statusesOf(report.nodes)[0]?.cluster;
   const what =
-    'the majority is lost, so there are no writes: the data of every node is corrupt or gone, and none can repair another. ' +
-    `Make new data directories from a backup with quorate snapshot restore (--cluster ${cluster} --peers ${peers.join(',')}), ` +
-    'stop all nodes, and start them on the new ones. The writes after the backup are lost. ' +
+    'permanent quorum loss, writes are unavailable: data is corrupt or missing on every node, so automatic repair is impossible. ' +
+    `Create new data directories from a backup with quorate snapshot restore (--cluster ${cluster} --peers ${peers.join(',')}), ` +
+    'stop all nodes, and restart them with the new directories. Writes since the backup will be lost. ' +
     'Without a backup, quorate snapshot save ' +
-    '--data saves what is readable in the directory of a stopped node, or in its directory lost';
+    '--data salvages readable data from the data directory of a stopped node, or from its lost/ subdirectory';
   return { what, command: 'quorate snapshot restore --help' };
 }
 
@@ -67,6 +68,8 @@ export function unreachableVotersHint(facts: ClusterFacts): string {
   const gone = facts.absent.flatMap(({ id, linkedBy }) => (linkedBy.length === 0 ? id : []));
   if (facts.size - votersWithoutData(facts).length - gone.length >= facts.needed) return '';
   const doubt =
-    gone.length >= facts.needed ? ' If they run and are only cut off from here, they may still serve.' : '';
-  return `. Bring back ${gone.join(', ')}: the cluster then goes on by itself.${doubt} Only if they are lost for good, see quorate recover --dry-run`;
+    gone.length >= facts.needed
+      ? ' If they are only partitioned from this client, they may still be serving.'
+      : '';
+  return `. Bring ${gone.join(', ')} back online, and the cluster will resume automatically.${doubt} Only if they are permanently lost, see quorate recover --dry-run`;
 }

@@ -56,7 +56,7 @@ function checkRestarts(select: Select): readonly Finding[] {
     ({ by, peer, kind, count }) =>
       `${peer ?? by} ${kind === 'crash' ? 'crashed or was killed' : 'restarted'} ${times(count)}`,
   );
-  const what = `${each.join(', ')} ${period(found)}. Read the lines before each start in the node's log. If they name no error or signal, look for a lack of memory, or for a supervisor that kills it`;
+  const what = `${each.join(', ')} ${period(found)}. Check the node's log before each restart. If it shows no error or signal, check whether the OOM killer or a supervisor killed the process`;
   return [{ cause: 'node-restarts', nodes, what, command: null }];
 }
 
@@ -64,19 +64,19 @@ function checkElections(select: Select): readonly Finding[] {
   const lost = mostCompleteReport(select('failover'));
   if (sumOf(lost) >= threshold('repeats')) {
     const leaders = lost.map(({ peer, count }) => `${peer} ${times(count)}`).join(', ');
-    const what = `the leader was lost ${times(sumOf(lost))} ${period(lost)}: ${leaders}. The longest election took ${longest(lost)}. Unless another finding has the cause, look for lost packets, or election timeouts that are too short for this network`;
+    const what = `the leader was lost ${times(sumOf(lost))} ${period(lost)}: ${leaders}. The longest election took ${longest(lost)}. Unless another finding explains this, check for packet loss or election timeouts that are too short for this network`;
     return [{ cause: 'elections-frequent', nodes: [], what, command: 'quorate report' }];
   }
   const changes = mostCompleteReport(select('leader-change'));
   if (sumOf(changes) <= threshold('leaderChanges')) return [];
-  const what = `the leader has changed ${times(sumOf(changes))} ${period(changes)}, mostly by transfers: if they were not planned, the audit trail shows who has asked for them`;
+  const what = `the leader has changed ${times(sumOf(changes))} ${period(changes)}, mostly by transfers: if they were not planned, check the audit log to see who requested them`;
   return [{ cause: 'transfers-frequent', nodes: [], what, command: null }];
 }
 
 function checkCommitTimes(select: Select): readonly Finding[] {
   const slow = select('slow-commit');
   if (sumOf(slow) < threshold('slowSeconds')) return [];
-  const what = `commits were slow for ${sumOf(slow)} s ${period(slow)}: the leader waited up to ${longest(slow)} for a majority. Unless another finding names a disk or a process, look for lost packets or too little bandwidth between the voters`;
+  const what = `commits were slow for ${sumOf(slow)} s ${period(slow)}: the leader waited up to ${longest(slow)} for a quorum. Unless another finding points to a disk or process, check for packet loss or insufficient bandwidth between the voters`;
   return [{ cause: 'commits-slow', nodes: [], what, command: null }];
 }
 
@@ -84,7 +84,7 @@ function checkPauses(select: Select): readonly Finding[] {
   return select('pause', threshold('repeats')).map((each) => ({
     cause: 'node-pauses',
     nodes: [each.by],
-    what: `the process of ${each.by} stood still ${times(each.count)} ${period([each])}, for up to ${longest([each])}: look for a CPU limit, swapping, a nearly full heap, or a program that freezes it or its machine`,
+    what: `${each.by} paused ${times(each.count)} ${period([each])}, for up to ${longest([each])}: check for CPU throttling, swapping, a nearly full heap, or a suspended process or VM`,
     command: withHostComment(each.by, 'vmstat 1 5'),
   }));
 }
@@ -93,7 +93,7 @@ function checkSyncs(select: Select): readonly Finding[] {
   return select('slow-sync', threshold('repeats')).map((each) => ({
     cause: 'disk-pauses',
     nodes: [each.by],
-    what: `the disk of ${each.by} took ${SLOW_MS} ms or more for a sync ${times(each.count)} ${period([each])}, and up to ${longest([each])}: find what else uses it, or whether its provider limits it`,
+    what: `fsync on ${each.by} took at least ${SLOW_MS} ms ${times(each.count)} ${period([each])}, and up to ${longest([each])}: check for competing disk I/O or provider throttling`,
     command: withHostComment(each.by, 'iostat -x 1 5'),
   }));
 }
@@ -102,7 +102,7 @@ function checkReconnects(select: Select): readonly Finding[] {
   const broken = select('reconnect', threshold('repeats'));
   if (broken.length === 0) return [];
   const pairs = broken.map(pairOf);
-  const what = `the connection ${formatPairs(pairs)} broke up to ${times(Math.max(...broken.map(({ count }) => count)))} ${period(broken)}, while the nodes were running: look for lost packets, or a firewall or proxy that ends connections`;
+  const what = `the connection ${formatPairs(pairs)} dropped up to ${times(Math.max(...broken.map(({ count }) => count)))} ${period(broken)}, while the nodes were running: check for packet loss, or a firewall or proxy that closes connections`;
   return [{ cause: 'link-flapping', nodes: distinct(pairs.flat()), what, command: null }];
 }
 
@@ -112,7 +112,7 @@ function checkLateMessages(select: Select): readonly Finding[] {
   if (late.length === 0) return [];
   const pairs = late.map(pairOf);
   const worst = trips.length === 0 ? '' : `, and a round trip took up to ${longest(trips)}`;
-  const what = `messages ${formatPairs(pairs)} were often late ${period(late)}${worst}: look for lost packets, too little bandwidth, or a machine that is short of CPU`;
+  const what = `messages ${formatPairs(pairs)} were frequently delayed ${period(late)}${worst}: check for packet loss, insufficient bandwidth or CPU starvation`;
   return [{ cause: 'link-slow', nodes: distinct(pairs.flat()), what, command: null }];
 }
 
@@ -122,14 +122,14 @@ function checkRejections(select: Select): readonly Finding[] {
     nodes: [each.by],
     what:
       each.kind === 'overload'
-        ? `${each.by} rejected requests with OVERLOADED for ${each.count} s ${period([each])}: the console shows which client sends the most`
-        : `the client port of ${each.by} was full ${period([each])}: look for a client that leaks connections, or raise maxConnections and the limit of open files`,
+        ? `${each.by} rejected requests with OVERLOADED for ${each.count} s ${period([each])}: check the console for the busiest clients`
+        : `${each.by} reached its client connection limit ${period([each])}: check for connection leaks, or increase maxConnections and the open file limit`,
     command: null,
   }));
 }
 
 function repairFinding({ by, lastMsAgo }: Counted): Finding {
-  const what = `${by} found corrupt or missing data ${formatDuration(lastMsAgo)} ago, and its log says which. Check whether the disk is failing:`;
+  const what = `${by} found corrupt or missing data ${formatDuration(lastMsAgo)} ago; see its log for details. Check whether the disk is failing:`;
   return {
     cause: 'node-repaired',
     nodes: [by],
@@ -166,5 +166,5 @@ function longest(all: readonly Counted[]): string {
 
 function period(all: readonly Counted[]): string {
   const lastMsAgo = Math.min(...all.map((each) => each.lastMsAgo));
-  return `in the last ${formatDuration(INCIDENT_WINDOW_MS)} (last ${formatDuration(lastMsAgo)} ago)`;
+  return `in the last ${formatDuration(INCIDENT_WINDOW_MS)} (most recently ${formatDuration(lastMsAgo)} ago)`;
 }

@@ -14,9 +14,9 @@ export function checkRejectedNodes(facts: ClusterFacts): readonly Finding[] {
 
 /** The nodes with data have the right name, because a node does not start on the data of another cluster. */
 function checkClusterName({ report }: ClusterFacts, { id, status }: NodeReport): Finding | null {
-  const permission = statusesOf(report.nodes).find(({ clusterId }) => clusterId !== null)?.cluster;
-  if (status?.clusterId !== null || permission === undefined || status.cluster === permission) return null;
-  const what = `${id} was started with --cluster ${status.cluster}, but the cluster is named "${permission}": restart ${id} with --cluster ${permission}`;
+  const expected = statusesOf(report.nodes).find(({ clusterId }) => clusterId !== null)?.cluster;
+  if (status?.clusterId !== null || expected === undefined || status.cluster === expected) return null;
+  const what = `${id} was started with --cluster ${status.cluster}, but the cluster is named "${expected}": restart ${id} with --cluster ${expected}`;
   return { cause: 'node-isolated', nodes: [id], what, command: null };
 }
 
@@ -40,7 +40,7 @@ function checkCertificate(
   // A node with a foreign CA rejects the certificates of all others, which are connected to each other.
   if (reason === null || others.some((other) => isLinked(other, id))) return null;
   const by = rejections.length === 0 ? 'here' : `by ${rejections.map((each) => each.by).join(', ')}`;
-  const what = `${id} runs, but is rejected ${by}: ${reason}. ${renewalAdvice([id])}`;
+  const what = `${id} is running, but is rejected ${by}: ${reason}. ${renewalAdvice([id])}`;
   return { cause: 'certificate-rejected', nodes: [id], what, command: null };
 }
 
@@ -76,9 +76,9 @@ export function checkDuplicateNodes({ report }: ClusterFacts): readonly Finding[
       .find((member) => member.id === id)?.peer;
     const which =
       address === undefined
-        ? `whose peer address is not ${own ?? 'that of the member'}${copyAt === undefined ? '' : ` (it answers at ${copyAt})`}`
+        ? `whose peer address is not ${own ?? 'that of the member'}${copyAt === undefined ? '' : ` (it responds at ${copyAt})`}`
         : `with the peer address ${address}`;
-    const what = `two processes run as ${id}, one of them with a copy of its data: stop the one ${which}, and keep it from starting again. This finding can stay for a minute after that`;
+    const what = `two processes are running as ${id}, one of them with a copy of its data: stop the one ${which}, and prevent it from restarting. This finding may take a minute to clear`;
     return [{ cause: 'node-duplicate', nodes: [id], what, command: null }];
   });
 }

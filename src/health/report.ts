@@ -24,7 +24,7 @@ export interface NodeReport {
 }
 
 /** The `error` of a node that does not answer before the timeout. */
-export const NO_RESPONSE = 'no response in time';
+export const NO_RESPONSE = 'response timed out';
 
 export interface ClusterReport {
   readonly nodes: readonly NodeReport[];

@@ -19,7 +19,7 @@ function checkDiskLatency(node: RespondingNode, middleMs: number): readonly Find
   if (!isSlower && ms < threshold('verySlowSyncMs')) return [];
   const { id, status } = node;
   const slowestMs = status.recent.syncs.slowestMs;
-  const what = `the disk of ${id} is slow: half of its syncs take ${ms} ms or more, the slowest took ${slowestMs} ms`;
+  const what = `slow disk on ${id}: median fsync latency ${ms} ms, maximum ${slowestMs} ms`;
   return [{ cause: 'disk-slow', nodes: [id], what, command: withHostComment(id, 'iostat -x 1 5') }];
 }
 
@@ -27,7 +27,7 @@ function checkEventLoopDelay(node: RespondingNode): readonly Finding[] {
   const { id } = node;
   const lateMs = eventLoopDelayMsOf(node);
   if (lateMs < threshold('eventLoopLagMs')) return [];
-  const what = `the process of ${id} is scheduled ${lateMs} ms late (median): its machine is short of CPU`;
+  const what = `median event loop lag on ${id} is ${lateMs} ms: the host is starved of CPU`;
   return [
     { cause: 'event-loop-lag', nodes: [id], what, command: withHostComment(id, 'top -b -n 1 | head -20') },
   ];
@@ -52,8 +52,8 @@ function eventLoopDelayMsOf({ status: { recent } }: RespondingNode): number {
 
 export function checkDiskSpace(facts: ClusterFacts): readonly Finding[] {
   const { responding } = facts;
-  // A node that waits for space to open its data has not listed itself as short yet.
-  const short = responding.filter(
+  // A node that waits for space to open its data has not listed itself as low on disk space yet.
+  const low = responding.filter(
     ({ status }) =>
       isLowOnDisk(status) ||
       (status.phase === 'starting' && (status.freeBytes ?? Infinity) < status.reserveBytes),
@@ -65,14 +65,14 @@ export function checkDiskSpace(facts: ClusterFacts): readonly Finding[] {
       nodes,
       (status) => `${formatFreeSpace(status)} left, needs ${formatNeededSpace(status)}`,
     );
-    const what = `writes that grow the store are rejected: disks are full, ${listed}. Free space there, or lower --disk-reserve-bytes if it is too high. Only if the data directory itself fills the disk, delete keys and discard all history with quorate compact`;
+    const what = `writes that grow the store are rejected: low disk space on ${listed}. Free up space, or lower --disk-reserve-bytes if it is too high. Only if the data directory itself fills the disk, delete keys and discard all history with quorate compact`;
     return [
       { cause: 'disk-full', nodes, what, command: withHostComment(nodes.join(', '), 'df -h') },
       ...checkCorruptFiles(facts),
     ];
   }
-  const shortage = short.map(({ id, status }): Finding => {
-    const what = `the disk of ${id} has ${formatFreeSpace(status)} left, and needs ${formatNeededSpace(status)} after falling below its reserve of ${formatSize(status.reserveBytes)}: free space there, or lower --disk-reserve-bytes if it is too high`;
+  const warnings = low.map(({ id, status }): Finding => {
+    const what = `low disk space on ${id}: ${formatFreeSpace(status)} left, needs ${formatNeededSpace(status)} after falling below its reserve of ${formatSize(status.reserveBytes)}. Free up space, or lower --disk-reserve-bytes if it is too high`;
     return {
       cause: 'disk-low',
       nodes: [id],
@@ -81,8 +81,8 @@ export function checkDiskSpace(facts: ClusterFacts): readonly Finding[] {
     };
   });
   return [
-    ...shortage,
-    ...checkDiskFilling(responding.filter((node) => !short.includes(node))),
+    ...warnings,
+    ...checkDiskFilling(responding.filter((node) => !low.includes(node))),
     ...checkCorruptFiles(facts),
   ];
 }
@@ -91,7 +91,7 @@ export function checkDiskSpace(facts: ClusterFacts): readonly Finding[] {
 export function checkSnapshots({ responding }: ClusterFacts): readonly Finding[] {
   return responding.flatMap(({ id, status }): readonly Finding[] => {
     if (status.snapshotFailure === null || isLowOnDisk(status)) return [];
-    const what = `${id} reports: ${status.snapshotFailure}. Its log grows until a later attempt succeeds. Check its disk, and report a bug if the disk is healthy:`;
+    const what = `${id} reports: ${status.snapshotFailure}. Its log will grow until a snapshot succeeds. Check its disk, and report a bug if the disk is healthy:`;
     const command = withHostComment(id, 'df -h; dmesg --level err,warn | tail');
     return [{ cause: 'snapshot-failing', nodes: [id], what, command }];
   });
@@ -104,12 +104,12 @@ function formatNeededSpace({ reserveBytes }: NodeStatus): string {
 /** Returns the voters that are short of space or memory, if the leader rejects writes that grow the store. */
 function votersBlockingGrowth(
   { present, absent }: ClusterFacts,
-  shortOf: 'lowDiskMembers' | 'lowMemoryMembers',
+  field: 'lowDiskMembers' | 'lowMemoryMembers',
 ): readonly string[] {
   const leader = present.find(({ status }) => status.role === 'leader' && status.rejectsGrowth)?.status;
   if (leader === undefined) return [];
   return [...present, ...absent].flatMap(({ id, status }) =>
-    (status ?? leader)[shortOf].includes(id) ? id : [],
+    (status ?? leader)[field].includes(id) ? id : [],
   );
 }
 
@@ -130,12 +130,12 @@ export function checkMemory(facts: ClusterFacts): readonly Finding[] {
   const nodes = votersBlockingGrowth(facts, 'lowMemoryMembers');
   if (nodes.length > 0) {
     const listed = formatNodesWithDetail(facts, nodes, formatHeapUsage);
-    const what = `writes that grow the store are rejected: memory is full of keys, ${listed}. Add memory, or delete keys and discard all history with quorate compact`;
+    const what = `writes that grow the store are rejected: memory pressure on ${listed}. Add memory, or delete keys and discard all history with quorate compact`;
     return [{ cause: 'memory-full', nodes, what, command: withHostComment(nodes.join(', '), 'free -m') }];
   }
   return facts.responding.flatMap(({ id, status }): Finding | readonly Finding[] => {
     if (!status.lowMemoryMembers.includes(id)) return checkMemoryHigh(status);
-    const what = `${id} has little memory left for more keys: ${formatHeapUsage(status)}`;
+    const what = `memory pressure on ${id}: ${formatHeapUsage(status)}`;
     return { cause: 'memory-pressure', nodes: [id], what, command: withHostComment(id, 'free -m') };
   });
 }
@@ -143,14 +143,14 @@ export function checkMemory(facts: ClusterFacts): readonly Finding[] {
 function checkMemoryHigh(status: NodeStatus): readonly Finding[] {
   const { id, heap } = status;
   if (heap === null || heap.liveBytes <= threshold('heapShare') * heap.limitBytes) return [];
-  const what = `the memory of ${id} is filling up: ${formatHeapUsage(status)}. Add memory or delete keys, before writes are rejected`;
+  const what = `high memory usage on ${id}: ${formatHeapUsage(status)}. Add memory or delete keys before writes are rejected`;
   return [{ cause: 'memory-high', nodes: [id], what, command: null }];
 }
 
 function formatHeapUsage({ heap }: NodeStatus): string {
   return heap === null
     ? 'unknown'
-    : `${formatSize(heap.liveBytes)} of a heap of ${formatSize(heap.limitBytes)} in use`;
+    : `${formatSize(heap.liveBytes)} of ${formatSize(heap.limitBytes)} heap in use`;
 }
 
 function checkDiskFilling(nodes: readonly RespondingNode[]): readonly Finding[] {
@@ -158,10 +158,8 @@ function checkDiskFilling(nodes: readonly RespondingNode[]): readonly Finding[] 
     const { freeBytes, projectedFreeBytes, reserveBytes } = status;
     const isNear = (freeBytes ?? Infinity) < threshold('fillingReserves') * reserveBytes;
     if (!isNear && (projectedFreeBytes ?? Infinity) >= reserveBytes) return [];
-    const relation = isNear
-      ? 'near'
-      : 'and at the rate of the last six hours it takes less than a day to reach';
-    const what = `the disk of ${id} is filling up: ${formatFreeSpace(status)} left, ${relation} its reserve of ${formatSize(reserveBytes)}`;
+    const relation = isNear ? 'near' : 'and at the rate of the last six hours less than a day from';
+    const what = `the disk on ${id} is filling up: ${formatFreeSpace(status)} left, ${relation} its reserve of ${formatSize(reserveBytes)}`;
     return [
       {
         cause: 'disk-filling',
@@ -206,8 +204,8 @@ export function checkClockSkew({ responding }: ClusterFacts): readonly Finding[]
     if (Math.abs(offMs) - withinMs - middle.withinMs < threshold('clockSkewMs')) return [];
     const setMs = status.wallClock?.adjustedByMs ?? 0;
     const wasSet = Math.abs(setMs) >= threshold('clockSkewMs');
-    const why = wasSet ? 'it was set while the node was running' : 'check that NTP is running';
-    const what = `the clock of ${id} is ${formatDuration(Math.abs(offMs))} ${offMs > 0 ? 'ahead of' : 'behind'} the others: ${why}`;
+    const why = wasSet ? 'it was adjusted while the node was running' : 'check that NTP is running';
+    const what = `the clock on ${id} is ${formatDuration(Math.abs(offMs))} ${offMs > 0 ? 'ahead of' : 'behind'} the other nodes: ${why}`;
     return [{ cause: 'clock-skew', nodes: [id], what, command: withHostComment(id, 'date -u') }];
   });
 }

@@ -11,10 +11,10 @@ export const DEMO_CLUSTER_NAME = 'demo';
 /** Returns the command that starts node `id`, which is known only for the demo. */
 export function startNodeCommand({ responding }: ClusterFacts, id: string): string | null {
   const isDemo = responding[0]?.status.cluster === DEMO_CLUSTER_NAME;
-  return isDemo ? `restart ${id}   # in the shell of quorate demo, if it was started there` : null;
+  return isDemo ? `restart ${id}   # in the quorate demo shell, if it was started there` : null;
 }
 
-const HOST_COMMENT = '   # on the machine of ';
+const HOST_COMMENT = '   # run on ';
 
 export function withHostComment(id: string, command: string): string {
   return `${command}${HOST_COMMENT}${id}`;
@@ -45,5 +45,5 @@ export function probePeerCommand({ responding }: ClusterFacts, one: string, othe
 
 /** Says how to renew certificates. */
 export function renewalAdvice(ids: readonly string[]): string {
-  return `Run quorate certs --renew ${ids.join(',')} with --dir set to the directory that has the cluster's ca.key, and copy the new files to the TLS directory of ${ids.length === 1 ? 'the' : 'each'} node, which needs no restart`;
+  return `Run quorate certs --renew ${ids.join(',')} with --dir set to the directory containing the cluster's ca.key, and copy the new files to the TLS directory of ${ids.length === 1 ? 'the' : 'each'} node. No restart is required`;
 }

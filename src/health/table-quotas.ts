@@ -16,7 +16,7 @@ const TABLES = [
     rows: 'sessions',
     list: 'session list',
     end: 'session close',
-    as: 'as this principal ',
+    as: ' as this principal',
   },
   { table: 'leases', rows: 'leases', list: 'lease list', end: 'lease revoke', as: '' },
   { table: 'fences', rows: 'fenced prefixes', list: 'fence list', end: 'fence remove', as: '' },
@@ -40,7 +40,7 @@ export function checkTableQuotas(facts: ClusterFacts): readonly Finding[] {
     if (largest === null) return [];
     const principal = escapeControlCharacters(largest.principal);
     if (largest.count >= free) {
-      const what = `${principal} has ${largest.count} of ${max} ${rows}, which is its limit: the ${free} free ones are for other principals. To end all of them, run ${as}quorate ${end} --principal ${shellQuote(principal)}`;
+      const what = `${principal} has ${largest.count} of ${max} ${rows} and has reached its quota: the remaining ${free} are reserved for other principals. To release all of them${as}, run quorate ${end} --principal ${shellQuote(principal)}`;
       return [{ cause: 'quota-reached', nodes: [], what, command: `quorate ${list}` }];
     }
     if (free >= threshold('freeShare') * max) return [];

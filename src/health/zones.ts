@@ -24,7 +24,7 @@ export interface ZoneHealth {
   readonly zone: string;
   readonly nodes: readonly string[];
   /** `down`: none of its nodes runs, as far as the statuses show. `cut off`: they run, but reach no other zone. */
-  readonly state: 'up' | 'down' | 'cut off';
+  readonly state: 'up' | 'down' | 'isolated';
   readonly voters: HealthyCount;
   readonly replicas: HealthyCount;
   /** The share of all voters that would be missing without this zone, counting those that are missing already. */
@@ -114,14 +114,14 @@ function stateOfZone(facts: ClusterFacts, nodes: readonly string[]): ZoneHealth[
   );
   const hasEvidence = outside.length > 0 && reports.some(({ id }) => nodes.includes(id));
   // Of two sides that do not reach each other, the one with the leader is the cluster.
-  return isConnected || !hasEvidence || nodes.includes(facts.leader ?? '') ? 'up' : 'cut off';
+  return isConnected || !hasEvidence || nodes.includes(facts.leader ?? '') ? 'up' : 'isolated';
 }
 
 /** Adds the age of the newest state among `survivors`, which is the RPO, if a recovery may lose writes. */
 function describeLoss(share: VoterShare, survivors: readonly RespondingNode[]): string {
   const agesMs = survivors.flatMap(({ status }) => status.stalenessMs ?? []);
   return share === 'majority' && agesMs.length > 0
-    ? `${ZONE_LOSS_TEXTS[share]} (of the last ${formatDuration(Math.min(...agesMs))})`
+    ? `${ZONE_LOSS_TEXTS[share]} (up to ${formatDuration(Math.min(...agesMs))})`
     : ZONE_LOSS_TEXTS[share];
 }
 
@@ -140,11 +140,11 @@ export function formatHealthyCount({ working, all }: HealthyCount): string {
 /** Says whether the other zones could carry the present load; `-` if that is unknown. */
 export function formatLoadIfLost({ utilizationIfLost: share }: ZoneHealth): string {
   if (share === null) return '-';
-  return `${share > threshold('utilization') ? 'may not fit' : 'fits'} (${formatShare(share)} busy)`;
+  return `${share > threshold('utilization') ? 'overload risk' : 'ok'} (${formatShare(share)} busy)`;
 }
 
 function formatShare(share: number): string {
-  return `${Math.ceil(100 * share)} %`;
+  return `${Math.ceil(100 * share)}%`;
 }
 
 export function checkZones(facts: ClusterFacts): readonly Finding[] {
@@ -159,14 +159,14 @@ export function checkZones(facts: ClusterFacts): readonly Finding[] {
 
 function checkZoneState(facts: ClusterFacts, { zone, nodes, state }: ZoneHealth): readonly Finding[] {
   const [first = ''] = nodes;
-  if (state === 'cut off') {
+  if (state === 'isolated') {
     const other = runningMembers(facts).find(({ id }) => !nodes.includes(id))?.id ?? first;
-    const what = `zone ${zone} is cut off: no node of another zone is connected to ${nodes.join(', ')}`;
+    const what = `zone ${zone} is isolated: no node in another zone is connected to ${nodes.join(', ')}`;
     return [{ cause: 'zone-isolated', nodes, what, command: probePeerCommand(facts, first, other) }];
   }
   // The finding about a single node says it all.
   if (state === 'up' || nodes.length === 1) return [];
-  const what = `zone ${zone} is down, or cut off from here: none of ${nodes.join(', ')} answers or is connected. Start them as before, or repair the network`;
+  const what = `zone ${zone} is down or unreachable: none of ${nodes.join(', ')} is responding or connected. Restart them, or fix the network`;
   return [{ cause: 'zone-down', nodes, what, command: startNodeCommand(facts, first) }];
 }
 
@@ -177,7 +177,7 @@ function checkVotersMatchPlacement(facts: ClusterFacts, zones: readonly ZoneHeal
   const [wanted, actual] = [formatZoneCounts(placement.voters), formatZoneCounts(counts)];
   const wantedSize = placement.voters.reduce((sum, { count }) => sum + count, 0);
   if (wanted === actual && wantedSize === facts.size) return [];
-  const what = `the placement asks for the voters ${wanted}, but ${facts.size} vote (${actual}): the leader waits until each zone has enough members that are connected and caught up`;
+  const what = `the placement requires voters ${wanted}, but the cluster has ${facts.size} (${actual}): waiting for enough connected, caught-up members in each zone`;
   return [{ cause: 'placement-pending', nodes: [], what, command: 'quorate placement' }];
 }
 
@@ -186,7 +186,7 @@ function checkLeaderZone({ report, leader }: ClusterFacts, zones: readonly ZoneH
     ?.leaderZones.map((name) => zones.find(({ zone }) => zone === name))
     .find((zone) => (zone?.voters.working ?? 0) > 0);
   if (leader === null || preferred === undefined || preferred.nodes.includes(leader)) return [];
-  const what = `${leader} leads, although zone ${preferred.zone} is preferred: it transfers leadership by itself once a voter there has been steady for a while`;
+  const what = `leader ${leader} is outside the preferred zone ${preferred.zone}: leadership will transfer automatically once a voter there is stable`;
   return [{ cause: 'leader-misplaced', nodes: [], what, command: 'quorate placement' }];
 }
 
@@ -197,7 +197,7 @@ function checkSpareCapacity(zones: readonly ZoneHealth[]): readonly Finding[] {
     )
     .toSorted((a, b) => b.share - a.share);
   if (worst === undefined || worst.share <= threshold('utilization')) return [];
-  const what = `without zone ${worst.zone}, the other nodes may not carry the present load: they would be up to ${formatShare(worst.share)} busy`;
+  const what = `losing zone ${worst.zone} may overload the remaining nodes: utilization would reach up to ${formatShare(worst.share)}`;
   return [{ cause: 'capacity-low', nodes: [], what, command: 'quorate top' }];
 }
 
@@ -209,7 +209,7 @@ function checkBusyNodes({ responding }: ClusterFacts): readonly Finding[] {
   if (nodes.length === 0 && share <= threshold('utilization')) return [];
   const what =
     nodes.length > 0
-      ? `the event loop of ${nodes.join(', ')} is busy nearly all the time, so requests wait`
-      : `if a node fails, the others may not carry the present load: they would be up to ${formatShare(share)} busy`;
+      ? `the event loop on ${nodes.join(', ')} is saturated, so requests are delayed`
+      : `losing a node may overload the remaining nodes: utilization would reach up to ${formatShare(share)}`;
   return [{ cause: 'capacity-low', nodes, what, command: 'quorate top' }];
 }

@@ -13,7 +13,7 @@ const COLUMNS = [
 const STATE_NAMES: Readonly<Record<ZoneHealth['state'], string>> = {
   up: 'Up',
   down: 'Down',
-  'cut off': 'Cut off',
+  isolated: 'Isolated',
 };
 
 /** Returns the table that says for each zone what its loss would mean now. */

@@ -127,7 +127,7 @@ test('a joining node advises a recovery only once the majority has lost its data
   await logged(n2, 'quorate recover --dry-run');
   const { out } = await quorate(['doctor', '--endpoints', cluster.endpoints]);
   expect(out).toMatch(
-    /^critical\tno-quorum\tn2,n3\tthe majority is lost.*\tquorate recover --dry-run --endpoints /u,
+    /^critical\tno-quorum\tn2,n3\tpermanent quorum loss.*\tquorate recover --dry-run --endpoints /u,
   );
 });
 

@@ -116,7 +116,7 @@ test.for(['its own port', 'a tunnel'])(
     await reads(page, 'Serves, but tolerates no further failure', '.headline');
     await reads(page, new RegExp(`${other.id} *Down`, 'u'), '#nodes');
     await leader.kill9();
-    await reads(page, 'may still serve', '#findings');
+    await reads(page, 'may still be serving', '#findings');
     await page.setViewportSize({ width: 375, height: 1_400 });
     await look(page, 'one-node-alone');
   },
@@ -130,7 +130,7 @@ test('a page whose node is cut off shows both sides, and acts on the side of the
   await reads(page, TOLERATES_ONE, '.headline');
   await cluster.isolate(home);
   await reads(page, 'Serves, but tolerates no further failure', '.headline');
-  await reads(page, `and (${home.id}), which run but are not connected`, '#findings');
+  await reads(page, `and (${home.id}) are running but cannot reach each other`, '#findings');
   await expect.poll(() => page.locator('#links .broken').count(), { timeout: 30_000 }).toBe(4);
   await look(page, 'partition');
   await click(page, 'Back up');
@@ -146,6 +146,6 @@ test('a page whose node is paused shows the next leader', async () => {
   await page.goto(`http://${home.client}/`);
   await reads(page, TOLERATES_ONE, '.headline');
   await cluster.pause(home);
-  await reads(page, `${home.id} does not answer`, '#findings');
+  await reads(page, `${home.id} is not responding`, '#findings');
   await reads(page, `${(await cluster.leader()).id} has led for`, '.leads');
 });

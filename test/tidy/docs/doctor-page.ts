@@ -21,7 +21,7 @@ export function doctorPage(): string {
     ABOUT,
     markdownTable(['cause', 'level', '`status --check`', 'meaning'], causes),
     THRESHOLDS,
-    markdownTable(['what', 'from', 'why'], thresholds),
+    markdownTable(['condition', 'threshold', 'rationale'], thresholds),
   ].join('\n');
 }
 
@@ -32,16 +32,16 @@ Checks all members and lists the cluster's problems, the most severe first, each
 \`\`\`
 $ quorate doctor
 2 of 3 nodes answer, n1 leads: 2 problems.
-warning   if one more node fails, the cluster stops: 2 of 3 nodes are available, and 2 are needed
-warning   n3 is not reachable: no process answers at 10.0.0.3:7400 (ECONNREFUSED). If it has stopped, start it as before, …
+warning   if one more node fails, the cluster loses quorum: 2 of 3 nodes available, 2 required
+warning   n3 is not reachable: failed to connect to 10.0.0.3:7400 (ECONNREFUSED). If it has stopped, restart it …
 \`\`\`
 
 A command on a line of its own is safe to paste: it needs no editing and destroys nothing. It repeats your \`--context\`, \`--endpoints\` and
 \`--tls\`, but no token or password. Whatever starts, stops or deletes something is said in words, because \`doctor\` cannot know
-whether systemd, a container or a shell runs a node. It says that the majority is lost only if too many voters answer that they
-have no usable data. A node that does not answer may still have its data.
+whether systemd, a container or a shell runs a node. It reports permanent quorum loss only if too many voters report that they
+have no usable data. An unresponsive node may still have its data.
 
-The exit code is 7 if there is a \`critical\` problem or a \`warning\`, which need an operator, 0 if there are only notes, and 5 if no node answers.
+The exit code is 7 if there is a \`critical\` problem or a \`warning\`, which need an operator, 0 if there are only notes, and 5 if no node responds.
 \`-o json\` prints one object per line, with
 \`level\`, \`cause\`, \`nodes\`, \`what\` and \`command\`, which may be null. The names of causes are stable, their descriptions are not.
 

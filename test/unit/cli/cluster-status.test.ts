@@ -114,16 +114,16 @@ describe('the status of a cluster', () => {
     expect(unhealthyReason(report())).toBeNull();
     const short = { lowDiskMembers: ['n2', 'n3'], freeBytes: 120 * MIB };
     expect(unhealthyReason(report({}, short))).toBe(
-      'the disk of n2 has 120 MiB left, and needs 320 MiB after falling below its reserve of 256 MiB: free space there, or lower --disk-reserve-bytes if it is too high',
+      'low disk space on n2: 120 MiB left, needs 320 MiB after falling below its reserve of 256 MiB. Free up space, or lower --disk-reserve-bytes if it is too high',
     );
     expect(unhealthyReason(report({ rejectsGrowth: true }, short, short))).toContain(
-      'writes that grow the store are rejected: disks are full, n2 (120 MiB left, needs 320 MiB), n3 (120 MiB left, needs 320 MiB)',
+      'writes that grow the store are rejected: low disk space on n2 (120 MiB left, needs 320 MiB), n3 (120 MiB left, needs 320 MiB)',
     );
   });
 
   test('is not healthy while two processes run with the same node id', () => {
     expect(unhealthyReason(report({ duplicateIds: ['n3'] }, { duplicateIds: ['n3'] }))).toContain(
-      'two processes run as n3, one of them with a copy of its data: stop the one',
+      'two processes are running as n3, one of them with a copy of its data: stop the one',
     );
   });
 
@@ -139,13 +139,15 @@ describe('the status of a cluster', () => {
 
   test('is not healthy while the replacement of a lost data directory is still a learner', () => {
     const members = membersFor('n1').map((member) => Object.assign(member, { linked: member.id !== 'n3' }));
-    expect(unhealthyReason(report({ members }))).toBe('n1 leads, but n3 is not connected to it as a voter');
+    expect(unhealthyReason(report({ members }))).toBe(
+      'n1 is the leader, but n3 is not connected to it as a voter',
+    );
   });
 
   test('is not healthy while a running member does not know that its vote is committed', () => {
     const members = membersFor('n1');
     expect(unhealthyReason(report({ members }, {}, { hasVote: false }))).toBe(
-      'n3 is fetching its data from the others: it has no vote yet, so keep the other nodes running',
+      'n3 is resyncing from its peers: it is not a voter yet, so keep the other nodes running',
     );
   });
 
@@ -175,15 +177,15 @@ describe('the status of a cluster', () => {
   });
 
   test('is not healthy while a node knows no leader or a different one', () => {
-    expect(unhealthyReason(report({}, {}, { leader: null }))).toBe('n1 leads, but n3 has no leader');
-    expect(unhealthyReason(report({}, { leader: 'n2' }))).toBe('n1 leads, but n2 follows n2');
+    expect(unhealthyReason(report({}, {}, { leader: null }))).toBe('n1 is the leader, but n3 has no leader');
+    expect(unhealthyReason(report({}, { leader: 'n2' }))).toBe('n1 is the leader, but n2 follows n2');
   });
 
   test('says why writes are rejected: a full disk or no leader', () => {
     expect(writeRejectionReason(report({}, { leader: null }))).toBeNull();
     const full = { lowDiskMembers: ['n1'], freeBytes: 2 * MIB, rejectsGrowth: true };
     expect(writeRejectionReason(report(full))).toContain(
-      'writes that grow the store are rejected: disks are full, n1 (2 MiB left,',
+      'writes that grow the store are rejected: low disk space on n1 (2 MiB left,',
     );
     const lonely = heard(['n2'], [], null);
     expect(writeRejectionReason(lonely)).toMatch(/^there is no leader/u);

@@ -87,7 +87,7 @@ function counted(kind: string, count: number, peer: string | null = null): Chang
 
 /** The commands that change nothing and need no editing, however a node is run. */
 const SAFE_COMMAND =
-  /^(?:quorate (?:report|top|\w+ list(?: --principal \S+)?|recover --dry-run|[a-z ]+ --help|snapshot save "\S+ \S+")|nc -vz \S+ \d+|df -h|free -m|date -u|(?:dmesg|vmstat|iostat|top) [^A-Z#]+?)(?: {3}# on the machine of .+)?$/u;
+  /^(?:quorate (?:report|top|\w+ list(?: --principal \S+)?|recover --dry-run|[a-z ]+ --help|snapshot save "\S+ \S+")|nc -vz \S+ \d+|df -h|free -m|date -u|(?:dmesg|vmstat|iostat|top) [^A-Z#]+?)(?: {3}# run on .+)?$/u;
 
 const STALLED = {
   members: IDS.map((id) => ({ id, client: '', peer: `${id}:7401`, isStalled: id === 'n2' })),
@@ -428,8 +428,8 @@ describe('the doctor reports each problem, and nothing for a similar healthy clu
       ['nodejs-unsupported n2'],
       {},
     ],
-    ['one machine for all', onHosts('a', 'a', 'a'), ['one-machine n1 n2 n3'], onHosts('a', 'b', 'c')],
-    ['one machine for most', onHosts('a', 'b', 'a'), ['one-machine n1 n3'], onHosts('a', 'b', 'c')],
+    ['one machine for all', onHosts('a', 'a', 'a'), ['single-host n1 n2 n3'], onHosts('a', 'b', 'c')],
+    ['one machine for most', onHosts('a', 'b', 'a'), ['single-host n1 n3'], onHosts('a', 'b', 'c')],
     [
       'this machine for all',
       onHosts(...HERE),
@@ -531,7 +531,7 @@ test('a partition of five nodes is one finding, beside what it means for the quo
   ]);
   // The smaller id dials, so only that direction shows a firewall.
   const [, split] = examine(clusterOf({ ...all(side(IDS)), n4: minority, n5: minority }, ids));
-  expect(split?.command).toBe('nc -vz n4 7401   # on the machine of n1');
+  expect(split?.command).toBe('nc -vz n4 7401   # run on n1');
 });
 
 test('no finding about the past fails status --check', () => {
@@ -556,13 +556,13 @@ test('missing information from an older node causes no finding', () => {
 
 function remedyFor(principal: string): string | undefined {
   const tables = tablesWith({ sessions: usedBy(principal, 5_000) });
-  return examine(clusterOf(all({ tables })))[0]?.what.split(', run ')[1];
+  return examine(clusterOf(all({ tables })))[0]?.what.split('To release all of them ')[1];
 }
 
 test('the suggested command that closes the sessions of a principal quotes the name of the principal for the shell', () => {
-  expect(remedyFor('user:ci')).toBe('as this principal quorate session close --principal user:ci');
+  expect(remedyFor('user:ci')).toBe('as this principal, run quorate session close --principal user:ci');
   expect(remedyFor("user:$(x)'")).toBe(
-    String.raw`as this principal quorate session close --principal 'user:$(x)'\'''`,
+    String.raw`as this principal, run quorate session close --principal 'user:$(x)'\'''`,
   );
 });
 
@@ -629,8 +629,8 @@ async function printed(format: 'table' | 'json' | 'raw', changes: Case): Promise
 describe('the output of the doctor', () => {
   test('has two lines per problem as a table, and one line as raw text or JSON', async () => {
     const changes = { n2: recent(120, 0) };
-    const what = 'the disk of n2 is slow: half of its syncs take 120 ms or more, the slowest took 480 ms';
-    const command = 'iostat -x 1 5   # on the machine of n2';
+    const what = 'slow disk on n2: median fsync latency 120 ms, maximum 480 ms';
+    const command = 'iostat -x 1 5   # run on n2';
     expect(await printed('table', changes)).toBe(
       `3 of 3 nodes answer, n1 leads: 1 problem.\nwarning   ${what}\n          ${command}\n`,
     );
@@ -647,7 +647,7 @@ describe('the output of the doctor', () => {
   test('says of a leader that only the other nodes reach that it leads', async () => {
     expect(await printed('table', { n1: GONE })).toBe(
       '2 of 3 nodes answer, n1 leads, and is not reachable from here: no problems.\n' +
-        'note      n1 is not reachable from here at 10.0.0.1:7400 (ECONNREFUSED), but it leads: it is connected to n2, n3\n' +
+        'note      n1 is not reachable from here at 10.0.0.1:7400 (ECONNREFUSED), but it is the leader and is connected to n2, n3\n' +
         '          nc -vz 10.0.0.1 7400\n',
     );
   });

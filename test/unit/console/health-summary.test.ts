@@ -47,14 +47,14 @@ test.each<[string, ClusterTracker, string, string, readonly string[]]>([
     clusterOf(null, reportOf('n2', DEAD_LEADER, ['n1', 'n3']), null),
     'bad',
     'Does not serve: only 1 of 3 nodes is up, and 2 are needed',
-    ['no majority', 'n1 is not reachable', 'n3 is not reachable'],
+    ['no quorum', 'n1 is not reachable', 'n3 is not reachable'],
   ],
   [
     'everybody is silent',
     clusterOf(null, null, null),
     'bad',
     'No node answers this page',
-    ['no majority', 'n1', 'n2', 'n3'],
+    ['no quorum', 'n1', 'n2', 'n3'],
   ],
   [
     'a node recovers',
@@ -79,7 +79,7 @@ test.each<[string, ClusterTracker, string, string, readonly string[]]>([
     clusterOf(reportOf('n1'), reportOf('n2', {}, ['n3']), reportOf('n3')),
     'warn',
     'Serves, and tolerates one more failure',
-    ['n3 sees the connection to n2 as open, n2 does not'],
+    ['the connection from n3 to n2 is half-open'],
   ],
   [
     'the disks are full',
@@ -90,7 +90,7 @@ test.each<[string, ClusterTracker, string, string, readonly string[]]>([
     ),
     'bad',
     'Serves reads, but rejects writes: the disks are full',
-    ['disks are full, n1 (5 MiB left,'],
+    ['low disk space on n1 (5 MiB left,'],
   ],
   [
     'a certificate expires soon, and another one has ended',
@@ -181,7 +181,7 @@ test('a silent learner does not reduce the reported fault tolerance, and a remov
   expect(joining.findings).toMatchObject([
     {
       cause: 'node-joining',
-      what: expect.stringContaining('n4 is a new member and not a voter yet: it does not answer'),
+      what: expect.stringContaining('n4 is a new member and not a voter yet: it is not responding'),
     },
   ]);
 

@@ -54,7 +54,7 @@ describe('the majority is called lost', () => {
   ])('%s', (_, changes, command) => {
     expect(findingsOf(changes)[0]).toMatchObject({
       cause: 'no-quorum',
-      what: expect.stringMatching(/^the majority is lost/u),
+      what: expect.stringMatching(/^permanent quorum loss/u),
       command,
     });
   });
@@ -75,7 +75,9 @@ describe('the majority is called lost', () => {
     const findings = findingsOf(changes);
     expect(findings).not.toEqual([]);
     for (const { what, command } of findings)
-      expect(`${what} ${command}`).not.toMatch(/majority is lost| quorate recover makes|snapshot restore/u);
+      expect(`${what} ${command}`).not.toMatch(
+        /permanent quorum loss| quorate recover rebuilds|snapshot restore/u,
+      );
   });
 });
 
@@ -85,13 +87,17 @@ describe('of three nodes, the one with a mistyped cluster name is told to change
   const waiting = { ...NEW, ...agreeing };
 
   test.each<[string, Case, RegExp]>([
-    ['before init', { n1: waiting, n2: waiting, n3: mistyped }, /Only n3 must change.* --cluster prod /u],
+    [
+      'before init',
+      { n1: waiting, n2: waiting, n3: mistyped },
+      /Only n3 is misconfigured.* --cluster prod /u,
+    ],
     [
       'before init, if it is out of reach',
       { n1: waiting, n2: waiting, n3: GONE },
       /Only n3 .* --cluster prod /u,
     ],
-    ['before init, if only it answers', { n1: GONE, n2: GONE, n3: mistyped }, /Only n3 must change/u],
+    ['before init, if only it answers', { n1: GONE, n2: GONE, n3: mistyped }, /Only n3 is misconfigured/u],
     ['in a running cluster', { n1: agreeing, n2: agreeing, n3: mistyped }, /restart n3 with --cluster prod/u],
     [
       'in a running cluster, if it is out of reach',
@@ -140,7 +146,7 @@ describe('a copy of a node', () => {
     };
     const report = buildReport(place === 'first' ? [copy, ...nodes] : [...nodes, copy], new Map());
     expect(diagnose(report).findings).toMatchObject([
-      { cause: 'node-duplicate', what: expect.stringContaining('it answers at 10.0.0.9:7400') },
+      { cause: 'node-duplicate', what: expect.stringContaining('it responds at 10.0.0.9:7400') },
     ]);
   });
 

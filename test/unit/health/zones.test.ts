@@ -67,7 +67,7 @@ function causes(report: ClusterReport): readonly string[] {
 const CONTINUES = 'the cluster stays available; no data loss';
 const STOPS = 'quorum loss; quorate recover preserves all writes';
 const MAY_LOSE = 'quorum loss; quorate recover may lose recent writes';
-const LOSES = `${MAY_LOSE} (of the last 200 ms)`;
+const LOSES = `${MAY_LOSE} (up to 200 ms)`;
 const ENDS = 'all nodes are lost; restore from a backup';
 
 describe('what the loss of a zone means', () => {
@@ -92,8 +92,8 @@ describe('what the loss of a zone means', () => {
   test('does not count voters together that are cut off from each other', () => {
     const report = sitesOf('AABBC', { gone: ['n5'], cut: ['n1', 'n2'], leader: null });
     expect(outcomes(report)).toEqual([
-      `a cut off: ${MAY_LOSE}`,
-      `b cut off: ${MAY_LOSE}`,
+      `a isolated: ${MAY_LOSE}`,
+      `b isolated: ${MAY_LOSE}`,
       `c down: ${MAY_LOSE}`,
     ]);
   });
@@ -114,9 +114,9 @@ describe('what the loss of a zone means', () => {
 test('the load of all nodes is spread over those that a lost zone leaves', () => {
   const report = sitesOf('AABBC', { all: { utilization: 0.5 } });
   expect(diagnose(report).zones.map(formatLoadIfLost)).toEqual([
-    'may not fit (84 % busy)',
-    'may not fit (84 % busy)',
-    'fits (63 % busy)',
+    'overload risk (84% busy)',
+    'overload risk (84% busy)',
+    'ok (63% busy)',
   ]);
   expect(causes(report)).toEqual(['capacity-low']);
 });
@@ -184,5 +184,5 @@ test('status shows the zone of each node, the lag of replicas, and a row for eac
   const text = await statusText(sitesOf('AAAbb', { gone: ['n5'] }));
   expect(text).toMatch(/^n4 +b +replica +200 ms /mu);
   expect(text).toMatch(/^n5 +b +down /mu);
-  expect(text).toMatch(/^b +up +0 +1 of 2 +fits \(14 % busy\) +the cluster continues/mu);
+  expect(text).toMatch(/^b +up +0 +1 of 2 +ok \(14% busy\) +the cluster continues/mu);
 });

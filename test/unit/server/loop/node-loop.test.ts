@@ -22,7 +22,7 @@ function survivor(): Fixture {
   const fixture = new Fixture(['n1', 'n2', 'n3']);
   fixture.follow(10);
   told(fixture, 20, 1, [noop(1, 1), noop(2, 1), noop(3, 1)], 2);
-  expect(isRuntimeReady({ isBehind: false, raft: fixture.raft })).toBe(true);
+  expect(isRuntimeReady({ isCatchingUp: false, raft: fixture.raft })).toBe(true);
   return fixture;
 }
 
@@ -37,19 +37,19 @@ describe('entries that the last leader committed without informing anyone', () =
       now,
     );
     expect(fixture.raft.status()).toMatchObject({ role: 'leader', applied: 2 });
-    expect(isRuntimeReady({ isBehind: false, raft: fixture.raft })).toBe(false);
+    expect(isRuntimeReady({ isCatchingUp: false, raft: fixture.raft })).toBe(false);
     const response = { type: 'appendResponse', from: N2, to: N1, term: 2, readSeq: 0, sentAt: now } as const;
     fixture.hearRaft({ ...response, result: { accepted: true, match: 4 } }, now);
     expect(fixture.raft.status().applied).toBe(4);
-    expect(isRuntimeReady({ isBehind: false, raft: fixture.raft })).toBe(true);
+    expect(isRuntimeReady({ isCatchingUp: false, raft: fixture.raft })).toBe(true);
   });
 
   it('must be applied by the followers of the next leader before they are ready', () => {
     const fixture = survivor();
     told(fixture, 2_000, 2, [noop(4, 2)], 2);
-    expect(isRuntimeReady({ isBehind: false, raft: fixture.raft })).toBe(false);
+    expect(isRuntimeReady({ isCatchingUp: false, raft: fixture.raft })).toBe(false);
     told(fixture, 2_010, 2, [], 4);
-    expect(isRuntimeReady({ isBehind: false, raft: fixture.raft })).toBe(true);
+    expect(isRuntimeReady({ isCatchingUp: false, raft: fixture.raft })).toBe(true);
   });
 });
 
@@ -78,7 +78,7 @@ describe('a follower', () => {
       (membership, at): Entry => ({ kind: 'membership', index: at + 2, term: 1, membership }),
     );
     told(fixture, 20, 1, [noop(1, 1), ...changes], committed);
-    expect(isRuntimeReady({ isBehind: false, raft: fixture.raft })).toBe(isReady);
+    expect(isRuntimeReady({ isCatchingUp: false, raft: fixture.raft })).toBe(isReady);
   });
 
   it('is not ready while it lacks entries that its leader has committed', () => {
@@ -93,10 +93,10 @@ describe('a follower', () => {
     append([], 20);
     append(entries.slice(0, 3), 30);
     expect(fixture.raft.status()).toMatchObject({ committed: 3, applied: 3, leaderCommitted: 5 });
-    expect(isRuntimeReady({ isBehind: false, raft: fixture.raft })).toBe(false);
+    expect(isRuntimeReady({ isCatchingUp: false, raft: fixture.raft })).toBe(false);
     append(entries.slice(3), 40);
     expect(fixture.raft.status()).toMatchObject({ committed: 5, applied: 5, leaderCommitted: 5 });
-    expect(isRuntimeReady({ isBehind: false, raft: fixture.raft })).toBe(true);
+    expect(isRuntimeReady({ isCatchingUp: false, raft: fixture.raft })).toBe(true);
   });
 });
 
