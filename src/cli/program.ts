@@ -48,7 +48,7 @@ export function buildProgram(io: Io, setExitCode: (code: number) => void): Comma
 }
 
 export function addAllCommands(program: Command, { io, setExitCode, runWithSession }: ProgramContext): void {
-  program.commandsGroup('Run a cluster:');
+  program.commandsGroup('Cluster administration:');
   addDemoCommand(program, io, setExitCode);
   addStartCommand(program, io, setExitCode);
   addInitCommand(program, io);
@@ -67,21 +67,21 @@ export function addAllCommands(program: Command, { io, setExitCode, runWithSessi
   addAccessCommands(program, io, setExitCode);
   addBenchCommand(program, io, runInterruptible);
   addSimCommand(program, io, setExitCode);
-  program.commandsGroup('Back up, restore and examine data:');
+  program.commandsGroup('Backup, restore and inspection:');
   addSnapshotCommands(program, io, runInterruptible);
   addInspectCommands(program, io);
-  const exports = program.command('export').summary('write keys to a file, or move back to etcd');
-  const imports = program.command('import').summary('put the keys of a file, or move in from etcd');
+  const exports = program.command('export').summary('Export keys to a file, or roll back to etcd');
+  const imports = program.command('import').summary('Import keys from a file, or migrate from etcd');
   addClientFlags(addExportKeysCommand(exports, runWithSession));
   addClientFlags(addImportKeysCommand(imports, io, runWithSession));
   addMigrationCommands({ imports, exports }, io, runInterruptible);
-  program.commandsGroup('Read and write:');
+  program.commandsGroup('Key-value data:');
   addDataCommands(program, runWithSession).forEach(addClientFlags);
-  program.commandsGroup('Coordinate programs:');
+  program.commandsGroup('Coordination:');
   addLockAndElectCommands(program, io, setExitCode);
   addLockListCommands(program, runWithSession).forEach(addClientFlags);
   addQueueCommands(program, runWithSession).forEach(addClientFlags);
-  program.commandsGroup('Set up the command line:');
+  program.commandsGroup('CLI configuration:');
   addContextCommands(program, io);
   addCompletionCommands(program, io);
   shortenCommandList(program);

@@ -31,9 +31,9 @@ export async function runProcess(addCommands: AddCommands): Promise<void> {
     // The reader has closed the pipe (`quorate scan | head`) or the terminal. Stop printing, but do not treat it as an
     // error.
     if (error.code === 'EPIPE' || (error.code === 'EIO' && process.stdout.isTTY)) return markStdoutClosed();
-    const failure = new QuorateError('IO_FAILED', `standard output cannot be written: ${error.message}`, {
+    const failure = new QuorateError('IO_FAILED', `failed to write to standard output: ${error.message}`, {
       outcome: 'not-applied',
-      details: { hint: 'only the output is lost: a write may have taken effect' },
+      details: { hint: 'only the output was lost; a write may still have been applied' },
     });
     process.stderr.write(formatError(failure, false));
     process.exit(EXIT.failed);

@@ -59,11 +59,11 @@ export function createProgram(
   setExitCode: (code: number) => void,
 ): Command {
   const program = new Command('quorate')
-    .description('A replicated key-value store, available while a majority of its nodes runs.')
+    .description('A strongly consistent, distributed key-value store built on Raft.')
     .version(PACKAGE_VERSION, '-V, --version', 'print the version')
     // Accept global options only before the command name. Otherwise `quorate put key -V` would print the version.
     .enablePositionalOptions()
-    .helpCommand('help [COMMAND]', 'help for a command; with --all, nothing is left out')
+    .helpCommand('help [COMMAND]', 'Show help for a command; --all shows everything')
     .hook('preAction', (_program, command) => resolveConnection(command, io))
     .addHelpText('after', PROGRAM_HELP);
   // Configure parsing before adding the commands, because they inherit the configuration when they are created.
@@ -139,12 +139,12 @@ function argumentsAsLines(argv: readonly string[]): string {
 }
 
 const PROGRAM_HELP = `
-Options may stand before the command. As a file, - is standard input or output.
+Options may precede the command. Use - as a file name for stdin or stdout.
 Exit codes: 0 ok, 1 failed, 2 usage, 3 not found, 4 conflict or fenced,
 5 unavailable, 6 outcome unknown, 7 unhealthy, 8 lock lost, 130 interrupted.
 
-The first five minutes:
-  quorate demo                  a cluster of three nodes, and a shell
+Quick start:
+  quorate demo                  start a three-node cluster with a shell
   quorate put greeting hello    from another terminal
   quorate get greeting
   quorate status`;

@@ -210,7 +210,7 @@ test.for(['without a kill', 'with a kill at each step'])(
     expect(await lostPuts(db, load)).toEqual([]);
     expect(await db.get('cut-off')).toBeUndefined();
     expect((await sites.quorate('report')).out).toMatch(
-      /majority-lost\s+-\s+n[456]\s+\d+ m?s\s+none expected\s/u,
+      /quorum-lost\s+-\s+n[456]\s+\d+ m?s\s+none expected\s/u,
     );
     expect(await (await sites.leaderIn('b')).status()).toMatchObject({
       placement: { voters: [{ zone: 'b', count: 3 }] },

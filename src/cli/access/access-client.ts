@@ -26,10 +26,10 @@ export async function fetchAccess(context: AccessContext, options: CallOptions =
   const admin = clusterClient(context);
   const { revision, changes } = await admin.call('access', {}, options);
   if (!isChangeList(changes))
-    throw new QuorateError('PROTOCOL_MISMATCH', 'the node sent rules that this version cannot read');
+    throw new QuorateError('PROTOCOL_MISMATCH', 'the node returned access rules in an unsupported format');
   const rules = applyChanges(NO_RULES, changes);
   if ('reason' in rules)
-    throw new QuorateError('PROTOCOL_MISMATCH', `the node sent invalid rules: ${rules.reason}`);
+    throw new QuorateError('PROTOCOL_MISMATCH', `the node returned invalid access rules: ${rules.reason}`);
   return { state: new AccessState(rules, revision), admin };
 }
 

@@ -14,9 +14,9 @@ type CredentialActions = typeof import('./credential-actions.ts');
 export function addAccessCommands(parent: Command, io: Io, setExitCode: (code: number) => void): void {
   const access = parent
     .command('access')
-    .summary('manage users, roles, tokens and revoked certificates')
+    .summary('Manage users, roles, tokens and revoked certificates')
     .description(
-      'Show or change who may do what. The rules are part of the cluster, and take effect on all nodes at once.',
+      'Show or change the access rules. Rules are stored in the cluster and apply to all nodes immediately.',
     )
     .addHelpText('after', HELP);
   addRuleCommands(access, io, setExitCode);
@@ -38,42 +38,42 @@ async function run(
 
 function addRuleCommands(access: Command, io: Io, setExitCode: (code: number) => void): void {
   addClientFlags(access.command('apply'))
-    .summary('make the rules of the cluster equal to a file')
+    .summary('Apply an access rules file')
     .description(
-      'Show the difference, and then change all or nothing. On a terminal it asks first. Users and roles that the file ' +
-        'lacks are deleted. Passwords, tokens and revocations that it does not mention stay.',
+      'Show a diff, then apply it atomically. Prompts for confirmation on a terminal. Users and roles missing ' +
+        'from the file are deleted. Passwords, tokens and revocations not listed in the file are preserved.',
     )
-    .argument('<FILE>', 'the rules; - for standard input')
-    .addOption(flagWithoutEnv('--dry-run', 'only show the difference'))
-    .addOption(flagWithoutEnv('--yes', 'do not ask'))
+    .argument('<FILE>', 'rules file, or - for standard input')
+    .addOption(flagWithoutEnv('--dry-run', 'show the diff without applying it'))
+    .addOption(flagWithoutEnv('--yes', 'skip the confirmation prompt'))
     .action((file: string, flags: ApplyFlags, command: Command) =>
       run(command, io, (context, { applyRules }) => applyRules(context, file, flags)),
     );
   addClientFlags(access.command('export'))
-    .summary('print the rules of the cluster')
-    .description('Print the rules in the format that apply reads.')
-    .addOption(flagWithoutEnv('--credentials', 'also print the hashes of passwords and tokens'))
+    .summary('Export the access rules')
+    .description('Print the access rules in the format accepted by access apply.')
+    .addOption(flagWithoutEnv('--credentials', 'include password and token hashes'))
     .action((flags: { readonly credentials?: boolean }, command: Command) =>
       run(command, io, (context, { exportRules }) => exportRules(context, flags)),
     );
   addOutputFlag(access.command('check'))
-    .summary('find mistakes in a file with rules')
+    .summary('Validate an access rules file')
     .description(
-      'Print the rules of a file as export would, without a cluster. Errors have their line and column.',
+      'Validate a rules file offline and print it in export format. Errors include the line and column.',
     )
-    .argument('<FILE>', 'the rules; - for standard input')
+    .argument('<FILE>', 'rules file, or - for standard input')
     .action((file: string, _flags: object, command: Command) =>
       run(command, io, ({ out }, { checkRules }) => checkRules(out, io, file)),
     );
   addClientFlags(access.command('can'))
-    .summary('tell whether a user may do something')
-    .description('Print yes or no, and why. The exit code is 0 for yes and 1 for no.')
-    .argument('<USER>', 'the name of the user')
-    .argument('<PERMISSION...>', 'as in the rules: read config/db, lock nightly, observe, …')
+    .summary('Check whether a user has a permission')
+    .description('Print yes or no with the reason. The exit code is 0 for yes and 1 for no.')
+    .argument('<USER>', 'user name')
+    .argument('<PERMISSION...>', 'in rule syntax: read config/db, lock nightly, observe, …')
     .addOption(
       flagWithoutEnv(
         '--file <FILE>',
-        'judge by this file instead of the cluster; - for standard input',
+        'check against this file instead of the cluster; - for standard input',
         parseFilePath,
       ),
     )
@@ -84,19 +84,19 @@ function addRuleCommands(access: Command, io: Io, setExitCode: (code: number) =>
         ),
     );
   addClientFlags(access.command('enable'))
-    .summary('limit users to their permissions')
+    .summary('Enable access control')
     .description(
-      'Require a login, and limit users to their permissions. apply does this too, unless the file says auth off.',
+      'Require authentication and enforce permissions. Implied by access apply unless the file contains auth off.',
     )
     .action((_flags: object, command: Command) =>
       run(command, io, (context, { enableRules }) => enableRules(context)),
     );
   addClientFlags(access.command('disable'))
-    .summary('let every client do everything')
+    .summary('Disable access control')
     .description(
-      'Let every client do everything. With TLS, clients still need a login. The users and roles are kept.',
+      'Stop enforcing permissions. With TLS, clients must still authenticate. Users and roles are preserved.',
     )
-    .addOption(flagWithoutEnv('--anonymous', 'also with TLS, serve clients without a login'))
+    .addOption(flagWithoutEnv('--anonymous', 'allow unauthenticated clients, even with TLS'))
     .action((flags: { readonly anonymous?: boolean }, command: Command) =>
       run(command, io, (context, { disableRules }) => disableRules(context, flags)),
     );
@@ -104,30 +104,31 @@ function addRuleCommands(access: Command, io: Io, setExitCode: (code: number) =>
 
 function addCredentialCommands(access: Command, io: Io): void {
   addClientFlags(access.command('password'))
-    .summary('set the password of a user')
+    .summary("Set a user's password")
     .description(
-      'Read a new password from the terminal or standard input. A missing user is added. Logins with the old password end.',
+      'Read a new password from the terminal or standard input. Creates the user if needed, and invalidates ' +
+        'logins that used the old password.',
     )
-    .argument('<USER>', 'the name of the user')
+    .argument('<USER>', 'user name')
     .addOption(flagWithoutEnv('--remove', 'remove the password').conflicts('print'))
-    .addOption(
-      flagWithoutEnv('--print', 'change nothing, but print a line with the hash for a file of rules'),
-    )
+    .addOption(flagWithoutEnv('--print', 'print the hash as a rules file line instead of applying it'))
     .action((user: string, flags: PasswordFlags, command: Command) =>
       run(command, io, (context, { setPassword }) => setPassword(context, user, flags)),
     );
   const token = access
     .command('token')
-    .summary('add, list and revoke access tokens')
-    .description('An access token logs a client in without a certificate. The cluster stores only its hash.');
+    .summary('Add, list and revoke access tokens')
+    .description(
+      'An access token authenticates a client without a certificate. The cluster stores only its hash.',
+    );
   addClientFlags(token.command('add'))
-    .summary('print a new token')
-    .description('Print a new token for a user. It cannot be shown again. A missing user is added.')
-    .argument('<USER>', 'the name of the user')
+    .summary('Create an access token')
+    .description('Create and print a token. It is shown only once. Creates the user if needed.')
+    .argument('<USER>', 'user name')
     .addOption(
       flagWithoutEnv(
         '--expires <TIME>',
-        'how long it is valid, such as 12h or 30d; default: until it is revoked',
+        'token lifetime, such as 12h or 30d; default: no expiration',
         parseLifetime,
       ),
     )
@@ -135,25 +136,25 @@ function addCredentialCommands(access: Command, io: Io): void {
       run(command, io, (context, { addToken }) => addToken(context, user, expires)),
     );
   addClientFlags(token.command('list').alias('ls'))
-    .summary('list the tokens')
-    .description('List the id, the user and the expiry of each token.')
+    .summary('List access tokens')
+    .description("List each token's ID, user and expiration time.")
     .action((_flags: object, command: Command) =>
       run(command, io, (context, { listTokens }) => listTokens(context)),
     );
   addClientFlags(token.command('revoke'))
-    .summary('revoke tokens')
+    .summary('Revoke tokens')
     .description('Revoke tokens, and close the connections that use them.')
-    .argument('<TOKEN...>', 'a token, its id, or a user for all of its tokens')
+    .argument('<TOKEN...>', "token, token ID, or user name (all of the user's tokens)")
     .action((names: readonly string[], _flags: object, command: Command) =>
       run(command, io, (context, { revokeTokens }) => revokeTokens(context, names)),
     );
   addClientFlags(access.command('revoke'))
-    .summary('revoke certificates')
+    .summary('Revoke certificates')
     .description(
-      'Revoke certificates of clients, nodes or intermediate CAs for good, and close the connections that use them.',
+      'Permanently revoke client, node or intermediate CA certificates, and close connections that use them.',
     )
-    .argument('<CERTIFICATE...>', 'a file, a directory of quorate certs, or a serial number')
-    .addOption(flagWithoutEnv('--yes', 'do not ask'))
+    .argument('<CERTIFICATE...>', 'certificate file, certificate directory or serial number')
+    .addOption(flagWithoutEnv('--yes', 'skip the confirmation prompt'))
     .action((names: readonly string[], flags: { readonly yes?: boolean }, command: Command) =>
       run(command, io, (context, { revokeCertificates }) => revokeCertificates(context, names, flags)),
     );
@@ -168,7 +169,7 @@ function parseLifetime(text: string): number {
 }
 
 const HELP = `
-A user is the name in a client's certificate, or logs in with a token or a password. A file of rules:
+Users authenticate with a client certificate, a token or a password. Example rules file:
 
   user app      use app/*  read config/*
   user backup   snapshot
@@ -177,13 +178,13 @@ A user is the name in a client's certificate, or logs in with a token or a passw
 
   read, write, readwrite KEYS    KEYS is one key (config/db), a prefix (config/*), all keys (*) or a range ("a".."c").
                                  Conditions, previous values and counters also need read
-  lock NAME                      likewise election, semaphore and queue; NAME may be a prefix (jobs/*)
-  use KEYS                       readwrite, and the locks, elections, semaphores and queues of these names
+  lock NAME                      same for election, semaphore and queue; NAME may be a prefix (jobs/*)
+  use KEYS                       readwrite, plus locks, elections, semaphores and queues with matching names
   observe                        status, events, metrics, quorate report, and lists of sessions, leases and fences
-  snapshot                       save all data; includes observe
+  snapshot                       back up all data; includes observe
   all                            everything, including access, members, leadership, drills, compaction and fences
 
-The user root has all permissions. So has the certificate root of quorate certs, whatever the rules say.
+The root user has all permissions, as does the root certificate from quorate certs, regardless of the rules.
 
 Examples:
   quorate access apply access-rules --tls certs/root

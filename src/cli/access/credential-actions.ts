@@ -45,9 +45,9 @@ async function readPassword(io: Io): Promise<string> {
   const isTyped = io.stdin.isTTY === true;
   const password = isTyped ? await ask(io, 'new password: ', { isSecret: true }) : await readSecretLine(io);
   if (password === '')
-    throw new QuorateError('INVALID_ARGUMENT', 'the password is empty; --remove removes a password');
-  if (isTyped && password !== (await ask(io, 'again: ', { isSecret: true })))
-    throw new QuorateError('INVALID_ARGUMENT', 'the passwords differ');
+    throw new QuorateError('INVALID_ARGUMENT', 'the password is empty; use --remove to remove a password');
+  if (isTyped && password !== (await ask(io, 'confirm password: ', { isSecret: true })))
+    throw new QuorateError('INVALID_ARGUMENT', 'passwords do not match');
   return password;
 }
 
@@ -72,7 +72,7 @@ export async function addToken(
     ...addUserIfMissing(state, user),
     { type: 'addToken', ...record },
   ]);
-  if (changes.length > 1) context.io.stderr.write(`the user ${user} is new\n`);
+  if (changes.length > 1) context.io.stderr.write(`created user ${user}\n`);
   const json = { id: tokenIdOf(record.hash), user, token, expires: formatExpiry(record.expiresAtMs) };
   await context.out.printOne({ json, raw: token, cells: [token] });
 }
@@ -103,7 +103,7 @@ export async function revokeTokens(context: AccessContext, names: readonly strin
         id === name || id === tokenIdOf(hashToken(name)) || user === requireName(name) ? id : [],
       );
       if (found.length > 0) return found;
-      const details = { hint: 'quorate access token list shows the tokens' };
+      const details = { hint: 'run quorate access token list to list tokens' };
       throw new QuorateError('NOT_FOUND', `no token matches argument ${at + 1}`, { details });
     });
     return [...new Set(ids)].map((id) => ({ type: 'revokeToken', id }));
@@ -120,14 +120,14 @@ export async function revokeCertificates(
     certificates.map((each) => withInputFile(context.io, each, null, certificateOf)),
   );
   const list = named.map(({ serial, about }) => `${serial}${about}\n`).join('');
-  if (!yes) await confirm(context.io, `${list}a revocation cannot be undone. Revoke?`);
+  if (!yes) await confirm(context.io, `${list}revocation cannot be undone. Revoke?`);
   const serials = new Set(named.map(({ serial }) => serial));
   const changes = await updateAccess(context, ({ rules }) =>
     [...serials].flatMap((serial) =>
       rules.revokedSerials.has(serial) ? [] : { type: 'revokeCertificate', serial },
     ),
   );
-  if (changes.length === 0) context.io.stderr.write('revoked already\n');
+  if (changes.length === 0) context.io.stderr.write('already revoked\n');
   await printChanges(context.out, changes);
 }
 
@@ -147,7 +147,7 @@ async function certificateOf(argument: string): Promise<NamedCertificate> {
   const serial = argument.length >= MIN_BARE_SERIAL_LENGTH ? parseSerial(argument) : null;
   if (serial !== null) return { serial, about: '' };
   const details = {
-    hint: 'quorate certs --dir DIR --serials NAME prints the serial numbers of a name; write a short one as serial=1F',
+    hint: 'list serial numbers with quorate certs --dir DIR --serials NAME; specify a short one as serial=1F',
   };
   throw new QuorateError('INVALID_ARGUMENT', `${argument} is not a file, a directory or a serial number`, {
     details,
@@ -158,10 +158,10 @@ async function readCertificate(file: string): Promise<NamedCertificate> {
   const { serialNumber, subject, issuer, validFrom, ca } = await readFile(file)
     .then((bytes) => new X509Certificate(decodeTextFile(bytes) ?? bytes))
     .catch((cause: unknown) => {
-      throw new QuorateError('INVALID_ARGUMENT', `${file} cannot be read as a certificate`, { cause });
+      throw new QuorateError('INVALID_ARGUMENT', `failed to read certificate ${file}`, { cause });
     });
   if (ca && subject === issuer) {
-    const details = { hint: 'to distrust it, remove it from the CA files of the nodes' };
+    const details = { hint: "to stop trusting it, remove it from each node's CA file" };
     throw new QuorateError('INVALID_ARGUMENT', `${file} is a root CA, which cannot be revoked`, { details });
   }
   return {

@@ -42,7 +42,7 @@ export async function applyRules(
   const changes = differenceOf(access.state.rules, rulesOfFile(wanted, access.state.rules));
   checkChanges(access.state, changes);
   await printChanges(out, changes);
-  if (changes.length === 0) return void io.stderr.write('the cluster has these rules already\n');
+  if (changes.length === 0) return void io.stderr.write('access rules are already up to date\n');
   if (dryRun) return;
   if (!yes) await confirm(io, 'apply these changes?');
   await sendChanges(access, changes);
@@ -86,7 +86,7 @@ export async function checkPermission(
       ? (await fetchAccess(context)).state
       : new AccessState(rulesOfFile(await readRulesFile(file, context.io), NO_RULES));
   const denial = describeDenial(sender, state.permissionsOf(sender)?.check(required) ?? null);
-  const reason = denial?.message ?? (state.rules.isEnabled ? 'the rules allow it' : 'auth is off');
+  const reason = denial?.message ?? (state.rules.isEnabled ? 'allowed by the access rules' : 'auth is off');
   const answer = denial === null ? 'yes' : 'no';
   await context.out.printOne({ json: { answer, reason }, raw: answer, cells: [`${answer}: ${reason}`] });
   return denial === null ? EXIT.ok : EXIT.failed;
@@ -125,11 +125,14 @@ async function printLines(out: Output, lines: readonly string[]): Promise<void> 
 
 /** Reads a file of rules; `-` is standard input. Rejects with INVALID_ARGUMENT or CONFIG_INVALID. */
 export async function readRulesFile(file: string, { stdin, stderr }: Io): Promise<RulesFile> {
-  const bytes = await (file === '-' ? readAll(stdin) : readTextBytes(file, 'the rules'));
+  const bytes = await (file === '-' ? readAll(stdin) : readTextBytes(file, 'the rules file'));
   const rules = parseText(bytes, { name: inputName(file) }, (text) => {
     // An empty file would delete every user. It is more likely the result of a command that has failed.
     if (text.trim() === '')
-      throw new QuorateError('INVALID_ARGUMENT', `${file} is empty; rules without users are "user root"`);
+      throw new QuorateError(
+        'INVALID_ARGUMENT',
+        `${file} is empty; to delete all other users, specify only "user root"`,
+      );
     return parseRulesFile(text, file);
   });
   for (const [role, grants] of rules.roles)
@@ -137,14 +140,14 @@ export async function readRulesFile(file: string, { stdin, stderr }: Io): Promis
       const isDirectory =
         'keys' in grant && grant.keys.start.endsWith('/') && grant.keys.end === `${grant.keys.start}\0`;
       if (isDirectory)
-        stderr.write(`warning: ${role} gets a single key that ends with /; a prefix ends with /*\n`);
+        stderr.write(`warning: ${role} is granted a single key ending in /; use /* for a prefix\n`);
     }
   return rules;
 }
 
 export function requireName(text: string): string {
   const name = parseAccessName(text);
-  if (name === null) throw new QuorateError('INVALID_ARGUMENT', 'the name of a user is empty or too long');
+  if (name === null) throw new QuorateError('INVALID_ARGUMENT', 'user name is empty or too long');
   return name;
 }
 

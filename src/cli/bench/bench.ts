@@ -43,7 +43,7 @@ export async function runBench(
   if (keys * valueBytes > MAX_DATA_BYTES)
     throw new QuorateError(
       'INVALID_ARGUMENT',
-      `--keys times --value-bytes may be at most ${MAX_DATA_BYTES} bytes`,
+      `--keys times --value-bytes must not exceed ${MAX_DATA_BYTES} bytes`,
     );
   const prefix = `${flags.prefix}${randomBytes(8).toString('hex')}/`;
   const value = randomBytes(valueBytes);
@@ -60,7 +60,7 @@ export async function runBench(
       get: (index: number) => db.get(prefix + (index % keys)),
     };
     io.stderr.write(
-      `${keys} keys of ${valueBytes} bytes below ${prefix}, ${concurrency} requests in flight\n`,
+      `${keys} keys of ${valueBytes} bytes under ${prefix}, ${concurrency} requests in flight\n`,
     );
     await inParallel(concurrency, (index) => index < keys && !interrupt.aborted, send.put);
     const rows: OutputRow[] = [];

@@ -10,26 +10,23 @@ type RunInterruptible = (task: (interrupt: AbortSignal) => Promise<void>) => Pro
 export function addBenchCommand(parent: Command, io: Io, runInterruptible: RunInterruptible): void {
   const bench = parent
     .command('bench')
-    .summary('measure the throughput and latency of a cluster')
+    .summary('Measure cluster throughput and latency')
     .description(
-      'Measure puts, and then linearizable gets, from this machine. The command uses only keys below a new random ' +
-        'prefix, and deletes them at the end. They have a lease, so they are also deleted if the command is killed. ' +
-        'The load slows other clients, and each put uses up a revision of the history that the cluster keeps.',
+      'Benchmark puts, then linearizable gets, from this host. Test keys use a random prefix and are deleted ' +
+        'afterward. They are attached to a lease, so they expire if the command is killed. The load slows other ' +
+        'clients, and each put adds a revision to the retained history.',
     )
-    .argument('[OPERATION]', 'only put or get', choiceParser('put', 'get'))
+    .argument('[OPERATION]', 'put or get; default: both', choiceParser('put', 'get'))
     .addOption(
-      flagWithoutEnv('--duration <TIME>', 'how long each operation is measured', parseDuration).default(
-        5_000,
-        '5s',
-      ),
+      flagWithoutEnv('--duration <TIME>', 'duration per operation', parseDuration).default(5_000, '5s'),
     )
     .addOption(flagWithoutEnv('--concurrency <N>', 'requests in flight', integerParser(1, 1_024)).default(64))
     .addOption(flagWithoutEnv('--keys <N>', 'number of keys', integerParser(1, 100_000)).default(1_000))
     .addOption(
-      flagWithoutEnv('--value-bytes <N>', 'size of a value', integerParser(0, 1024 * 1024)).default(256),
+      flagWithoutEnv('--value-bytes <N>', 'value size in bytes', integerParser(0, 1024 * 1024)).default(256),
     )
     .addOption(
-      flagWithoutEnv('--prefix <PREFIX>', 'what the random prefix begins with', utf8Parser('prefix')).default(
+      flagWithoutEnv('--prefix <PREFIX>', 'base prefix for test keys', utf8Parser('prefix')).default(
         'quorate-bench/',
       ),
     );
@@ -47,5 +44,5 @@ export function addBenchCommand(parent: Command, io: Io, runInterruptible: RunIn
 const BENCH_EXAMPLES = `
 Examples:
   quorate bench
-  quorate bench put --concurrency 1            # the latency of one write at a time
-  quorate bench --prefix app/ --duration 30s   # with permissions only below app/`;
+  quorate bench put --concurrency 1            # sequential write latency
+  quorate bench --prefix app/ --duration 30s   # for a user restricted to app/`;

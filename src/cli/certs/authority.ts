@@ -37,8 +37,8 @@ export async function loadOrCreateAuthority(dir: string, now: number): Promise<C
 export async function loadAuthority(dir: string, now: number): Promise<CertificateAuthority> {
   const authority = await readAuthority(dir, now);
   if (authority !== null) return authority;
-  const hint = `--dir names the directory with the cluster's ${CA_KEY_FILE}; for a new cluster, add --peers`;
-  throw unusableCaError(`${dir} has no CA`, { hint });
+  const hint = `set --dir to the directory containing the cluster's ${CA_KEY_FILE}; for a new cluster, add --peers`;
+  throw unusableCaError(`no CA found in ${dir}`, { hint });
 }
 
 async function readAuthority(dir: string, now: number): Promise<CertificateAuthority | null> {
@@ -48,17 +48,17 @@ async function readAuthority(dir: string, now: number): Promise<CertificateAutho
   if (ca === null || keyText === null) {
     const missing = ca === null ? caFile : keyFile;
     const hint =
-      'put the file back, or use another --dir and copy the new certificates to all nodes and clients';
+      'restore the file, or use another --dir and copy the new certificates to all nodes and clients';
     throw unusableCaError(`${missing} is missing: certificates cannot be renewed without it`, { hint });
   }
   const { key, certificates } = parseAuthority(dir, ca, keyText);
   const certificate = certificates.find((each) => each.checkPrivateKey(key));
-  if (certificate === undefined) throw unusableCaError(`${keyFile} is not the key of ${caFile}`);
-  if (!certificate.ca) throw unusableCaError(`${caFile} is not the certificate of a CA (basic constraints)`);
+  if (certificate === undefined) throw unusableCaError(`${keyFile} does not match ${caFile}`);
+  if (!certificate.ca) throw unusableCaError(`${caFile} is not a CA certificate (basic constraints)`);
   if (!canSign(key)) {
     const hint = 'use a CA with an RSA or an EC key';
     throw unusableCaError(
-      `${keyFile} has the type ${key.asymmetricKeyType}, which cannot sign certificates`,
+      `${keyFile} has key type ${key.asymmetricKeyType}, which cannot sign certificates`,
       {
         hint,
       },
@@ -81,7 +81,7 @@ function parseAuthority(
     const certificates = (ca.match(PEM) ?? []).map((each) => new X509Certificate(each));
     return { key: createPrivateKey(key), certificates };
   } catch (cause) {
-    throw unusableCaError(`the CA in ${dir} cannot be read`, {}, cause);
+    throw unusableCaError(`failed to read the CA in ${dir}`, {}, cause);
   }
 }
 

@@ -12,23 +12,23 @@ const DEFAULT_DAYS = 730;
 export function addCertsCommand(parent: Command, io: Io): void {
   const certs = parent
     .command('certs')
-    .summary('make the certificates, settings and services of a cluster')
+    .summary('Generate certificates, node configuration and systemd units')
     .description(
-      'Create a CA, and a directory for each node and client with its certificate, its key and the CA certificate. ' +
-        'The client root has all permissions; it is made if it is missing. If the CA already exists, the certificates of ' +
-        'the given nodes and clients are renewed, and keep all their names: copy them over the old ones. The nodes ' +
-        'load them without a restart.',
+      'Create a CA and one directory per node and client, containing its certificate, key and the CA ' +
+        'certificate. The root client has all permissions and is created if missing. If the CA already exists, ' +
+        'the specified certificates are renewed with their existing names. Copy them over the old ones; nodes ' +
+        'reload them without a restart.',
     )
     .addOption(
       flagWithoutEnv(
         '--peers <ID=HOST:PORT,…>',
-        'all members, as for quorate start; later, new or moved ones',
+        'all members, as for quorate start; on later runs, new or moved members',
       ),
     )
     .addOption(
       flagWithoutEnv(
         '--cluster <NAME>',
-        'also write settings, units for systemd, install.sh and restore.sh for a cluster of this name',
+        'cluster name; also generates configuration, systemd units, install.sh and restore.sh',
       ),
     )
     .requiredOption(
@@ -37,32 +37,29 @@ export function addCertsCommand(parent: Command, io: Io): void {
       parseDirectoryPath,
     )
     .addOption(
-      flagWithoutEnv(
-        '--names <HOST,…>',
-        'host names that clients use for the nodes, besides the hosts in --peers',
-      ),
+      flagWithoutEnv('--names <HOST,…>', 'host names to add to node certificates, besides those in --peers'),
     )
     .addOption(
       flagWithoutEnv(
         '--clients <NAME,…>',
-        'make a directory for each of these clients; for a new cluster the default is client',
+        'clients to issue certificates for; default for a new cluster: client',
       ),
     )
     .addOption(
-      flagWithoutEnv('--days <N>', 'validity of the certificates', integerParser(1, MAX_DAYS)).default(
+      flagWithoutEnv('--days <N>', 'certificate lifetime in days', integerParser(1, MAX_DAYS)).default(
         DEFAULT_DAYS,
       ),
     )
     .addOption(
       flagWithoutEnv(
         '--renew [NAME,…]',
-        'renew all certificates in DIR, or these, with the names that they have',
+        'renew the listed certificates, or all in DIR, preserving their names',
       ).conflicts(['peers', 'cluster', 'clients']),
     )
     .addOption(
       flagWithoutEnv(
         '--serials <NAME,…>',
-        'print the serial numbers of all certificates ever made for these names, for quorate access revoke',
+        'print the serial numbers of all certificates issued for these names, for quorate access revoke',
       ).conflicts(['peers', 'cluster', 'clients', 'names', 'renew']),
     )
     .addHelpText('after', HELP);
@@ -80,7 +77,7 @@ export function addCertsCommand(parent: Command, io: Io): void {
 }
 
 const HELP = `
-Keep DIR/ca.key away from nodes and clients: anyone who has it can issue certificates. The metric
+Do not copy DIR/ca.key to nodes or clients: anyone who has it can issue certificates. The metric
 quorate_certificate_expiry_seconds at /metrics shows how long the certificates in use remain valid. A renewal
 does not end the old certificate. To drop a host name from a certificate, remove its directory and make it again.
 
@@ -90,9 +87,9 @@ drill get the units of their jobs. Later runs need no --cluster, and keep your e
 
 Example:
   quorate certs --dir certs --cluster prod --peers n1=10.0.0.1:7401,n2=10.0.0.2:7401,n3=10.0.0.3:7401
-  certs/n1/install.sh root@10.0.0.1 PACKAGE.tgz   # likewise for n2 and n3
+  certs/n1/install.sh root@10.0.0.1 PACKAGE.tgz   # repeat for n2 and n3
   quorate init --tls certs/root --endpoints 10.0.0.1:7400
-  quorate certs --dir certs --peers n4=10.0.0.4:7401   # one more node
-  quorate certs --dir certs --clients ci  # one more client
-  quorate certs --dir certs --renew       # all, before they expire
+  quorate certs --dir certs --peers n4=10.0.0.4:7401   # add a node
+  quorate certs --dir certs --clients ci  # add a client
+  quorate certs --dir certs --renew       # renew all certificates
   quorate access revoke $(quorate certs --dir certs --serials ci) --tls certs/root`;

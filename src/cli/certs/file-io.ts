@@ -38,9 +38,9 @@ export async function writeAtomically(
 
 export function throwWriteError(cause: unknown): never {
   const why = cause instanceof Error ? cause.message : String(cause);
-  throw new QuorateError('IO_FAILED', `the certificates cannot be written there: ${why}`, {
+  throw new QuorateError('IO_FAILED', `failed to write certificates: ${why}`, {
     outcome: 'not-applied',
     cause,
-    details: { hint: 'name another --dir' },
+    details: { hint: 'specify a different --dir' },
   });
 }

@@ -66,8 +66,8 @@ async function readNodes(output: string): Promise<readonly ExistingNode[]> {
     const file = await readSettingsFile(filePath);
     const { settings } = resolveSettings({ file });
     if (settings.id !== dir) {
-      throw new QuorateError('INVALID_ARGUMENT', `${filePath} has the id ${settings.id}, not ${dir}`, {
-        details: { hint: `correct the id, or move that directory out of ${output}` },
+      throw new QuorateError('INVALID_ARGUMENT', `${filePath} has node ID ${settings.id}, expected ${dir}`, {
+        details: { hint: `correct the ID, or move that directory out of ${output}` },
       });
     }
     nodes.push({ content: Object(file.content), settings });
@@ -81,12 +81,12 @@ function clusterNameOf(
 ): string | undefined {
   if (cluster === undefined) return existing[0]?.settings.clusterName;
   if (peers === undefined && existing.length === 0)
-    throw new QuorateError('INVALID_ARGUMENT', '--cluster needs --peers, which lists the nodes');
+    throw new QuorateError('INVALID_ARGUMENT', '--cluster requires --peers');
   const other = existing.find(({ settings }) => settings.clusterName !== cluster)?.settings;
   if (other === undefined) return parseFlagValue('--cluster', name, cluster);
-  const message = `${path.join(dir, other.id)} belongs to the cluster ${other.clusterName}, not to ${cluster}`;
+  const message = `${path.join(dir, other.id)} belongs to cluster ${other.clusterName}, not ${cluster}`;
   throw new QuorateError('INVALID_ARGUMENT', message, {
-    details: { hint: 'give each cluster its own --dir' },
+    details: { hint: 'use a separate --dir for each cluster' },
   });
 }
 

@@ -46,20 +46,26 @@ export async function chooseOwners(flags: CertsFlags): Promise<readonly Certific
 
 function parseOwners({ peers: members, clients }: CertsFlags, more: readonly string[]): CertificateOwner[] {
   if (members === undefined && clients === undefined) {
-    throw new QuorateError('INVALID_ARGUMENT', '--peers is missing: it lists the nodes', {
+    throw new QuorateError('INVALID_ARGUMENT', '--peers is required', {
       details: { hint: 'for an existing cluster, use --clients NAME or --renew' },
     });
   }
   if (members === undefined && more.length > 0)
-    throw new QuorateError('INVALID_ARGUMENT', '--names is for nodes: use it with --peers or --renew');
+    throw new QuorateError(
+      'INVALID_ARGUMENT',
+      '--names applies only to nodes and requires --peers or --renew',
+    );
   const nodes = members === undefined ? [] : parseFlagValue('--peers', peers, members);
   if (nodes.some(({ id }) => id === ROOT))
-    throw new QuorateError('INVALID_ARGUMENT', `"${ROOT}" is the administrator; give the node another id`);
+    throw new QuorateError(
+      'INVALID_ARGUMENT',
+      `"${ROOT}" is reserved for the administrator; choose a different node ID`,
+    );
   const others = parseFlagValue('--clients', NAMES, clients ?? 'client');
   const twice = others.find(
     (client, at) => others.indexOf(client) < at || nodes.some(({ id }) => id === client),
   );
-  if (twice !== undefined) throw new QuorateError('INVALID_ARGUMENT', `the name "${twice}" is given twice`);
+  if (twice !== undefined) throw new QuorateError('INVALID_ARGUMENT', `duplicate name "${twice}"`);
   return [
     ...nodes.map(
       ({ id, address }) =>
@@ -81,7 +87,7 @@ async function withPrevious(output: string, owner: CertificateOwner): Promise<Ce
   const file = path.join(output, owner.name, TLS_FILES.cert);
   throw new QuorateError(
     'INVALID_ARGUMENT',
-    `${file} is the certificate of a ${use}, not of a ${owner.use}`,
+    `${file} is a ${use} certificate, not a ${owner.use} certificate`,
     {
       details: { hint: `choose another name for the ${owner.use}, or remove that directory` },
     },
@@ -108,7 +114,9 @@ async function ownersToRenew(
 
 function nothingToRenewError(dir: string): QuorateError {
   return new QuorateError('INVALID_ARGUMENT', `${dir} has no certificate to renew`, {
-    details: { hint: '--dir names the directory with ca.key; --peers and --clients make new certificates' },
+    details: {
+      hint: 'set --dir to the directory containing ca.key, or issue new certificates with --peers or --clients',
+    },
   });
 }
 
@@ -118,7 +126,7 @@ async function readPrevious(output: string, dir: string): Promise<X509Certificat
   try {
     return text === null ? null : new X509Certificate(text);
   } catch (cause) {
-    const details = { hint: 'remove its directory, and make it again with --peers or --clients' };
+    const details = { hint: 'remove its directory and reissue it with --peers or --clients' };
     throw new QuorateError('INVALID_ARGUMENT', `${file} is not a certificate`, { cause, details });
   }
 }

@@ -28,8 +28,10 @@ export async function printSerials(out: Output, dir: string, listed: string): Pr
   const rows = names.flatMap((name) => {
     const own = issued.filter((line) => line.endsWith(` ${name}`));
     if (own.length === 0) {
-      throw new QuorateError('INVALID_ARGUMENT', `no certificate of "${name}" was made in ${dir}`, {
-        details: { hint: 'to revoke a certificate from elsewhere, give its file to quorate access revoke' },
+      throw new QuorateError('INVALID_ARGUMENT', `no certificate was issued for "${name}" in ${dir}`, {
+        details: {
+          hint: 'to revoke an externally issued certificate, pass its file to quorate access revoke',
+        },
       });
     }
     const serials = own.map((line) => line.slice(0, line.indexOf(' ')));

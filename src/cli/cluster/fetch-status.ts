@@ -49,8 +49,8 @@ function describeError(error: QuorateError): string {
       return NO_RESPONSE;
     case 'malformed':
       return cause instanceof SyntaxError
-        ? 'its response is not JSON'
-        : 'it is not a Quorate node, or one of another version';
+        ? 'response is not valid JSON'
+        : 'not a Quorate node, or an incompatible version';
     case 'unreachable':
       if (!(cause instanceof Error)) return String(cause);
       return 'code' in cause && typeof cause.code === 'string' ? cause.code : cause.message;
@@ -83,7 +83,7 @@ export function withoutReplaced(
     const clusterId = response.status?.clusterId ?? null;
     const recoveredCluster = recoveredClusterAmong(lineages, clusterId);
     if (clusterId === null || recoveredCluster === undefined) return response;
-    const error = `a recovery has replaced its cluster by ${recoveredCluster.clusterId}`;
+    const error = `superseded by recovered cluster ${recoveredCluster.clusterId}`;
     return { client: response.client, status: null, error, otherClusterId: clusterId };
   });
 }
@@ -106,7 +106,7 @@ export function reportOfOneCluster(
   const ofOwn = responses.map((response): StatusResult => {
     const clusterId = response.status?.clusterId ?? own;
     if (clusterId === own) return response;
-    const error = `a node of another cluster answers: ${clusterId}`;
+    const error = `node belongs to a different cluster: ${clusterId}`;
     return { client: response.client, status: null, error, otherClusterId: clusterId };
   });
   return buildReport(ofOwn, nodeIdsByAddress);
@@ -178,7 +178,7 @@ export function buildReport(
       ' ',
     );
     const code = silent.find(({ rejection = null }) => rejection !== null)?.rejection?.code;
-    throw new QuorateError(code ?? 'UNAVAILABLE', `no node answers (tried ${tried})`);
+    throw new QuorateError(code ?? 'UNAVAILABLE', `no node responded (tried ${tried})`);
   }
   const absent = buildMissingMemberReports(up, currentMembers(clusterReportOf(up)), silent, nodeIdsByAddress);
   return clusterReportOf([...up, ...absent].toSorted((a, b) => a.id.localeCompare(b.id)));

@@ -119,10 +119,10 @@ function chooseInitEndpoint(
     silent.find(({ error }) => error === 'PERMISSION_DENIED');
   if (rejecting !== undefined) return rejecting.client;
   const [first] = open;
-  if (first === undefined) return new QuorateError('UNAVAILABLE', `no node answers (tried ${tried})`);
+  if (first === undefined) return new QuorateError('UNAVAILABLE', `no node responded (tried ${tried})`);
   const difference = describePeerMismatch(open.map(({ status }) => status));
   if (difference !== null) {
-    const details = { hint: 'start all nodes with the same --peers, and repeat init' };
+    const details = { hint: 'start all nodes with the same --peers, then rerun init' };
     return new QuorateError('NOT_BOOTSTRAPPED', `cannot bootstrap a cluster: ${difference}`, { details });
   }
   // More endpoints than peers suggest that the cluster has grown since `--peers` was written.
@@ -131,9 +131,9 @@ function chooseInitEndpoint(
     silent.length > 0 &&
     responses.length > first.status.members.length
   ) {
-    const message = `cannot bootstrap a cluster: ${first.status.id} has only the peers ${formatMemberIds(first.status)}, and further endpoints do not answer (${tried})`;
+    const message = `cannot bootstrap a cluster: ${first.status.id} lists only the peers ${formatMemberIds(first.status)}, and additional endpoints are not responding (${tried})`;
     const hint =
-      'if they are members of its cluster, start them and do not run init; otherwise leave them out of --endpoints';
+      'if they are members of its cluster, start them and do not run init; otherwise remove them from --endpoints';
     return new QuorateError('UNAVAILABLE', message, { details: { hint } });
   }
   return first.client;

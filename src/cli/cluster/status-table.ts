@@ -82,7 +82,7 @@ function toNodeRow(report: ClusterReport, node: NodeReport, color: boolean): Out
           ),
           formatValueSizes(status),
           isLowOnDisk(status)
-            ? colorize(color, 'yellow', `${formatFreeSpace(status)} (short)`)
+            ? colorize(color, 'yellow', `${formatFreeSpace(status)} (low)`)
             : formatFreeSpace(status),
           client,
         ];

@@ -33,27 +33,24 @@ export function addOutputFlag(command: Command): Command {
 export function addEndpointsFlag(command: Command): Command {
   return command
     .addOption(
-      envFlag('--context <NAME>', 'use the addresses and credentials of this context; see quorate context'),
+      envFlag('--context <NAME>', "use this context's endpoints and credentials; see quorate context"),
     )
-    .addOption(envFlag('--endpoints <URL>', `addresses of the nodes; default ${DEFAULT_ENDPOINTS}`))
+    .addOption(envFlag('--endpoints <URL>', `node addresses; default ${DEFAULT_ENDPOINTS}`))
     .addOption(
       envFlag(
         '--tls <DIR>',
-        'use TLS with the certificates in this directory (quorate certs makes it)',
+        'use TLS with the certificates in this directory (see quorate certs)',
         parseDirectoryPath,
       ),
     )
     .addOption(
       envFlag(
         '--access-token <TOKEN>',
-        'use this token instead of a certificate. Prefer the variable: other users of this machine can see the flag',
+        'authenticate with a token. Prefer the environment variable: flags are visible to other local users',
       ),
     )
     .addOption(
-      envFlag(
-        '--user <NAME[:PASSWORD]>',
-        'log in with a password. Without it, the command asks on the terminal',
-      ),
+      envFlag('--user <NAME[:PASSWORD]>', 'authenticate with a password; prompts if PASSWORD is omitted'),
     );
 }
 
@@ -66,7 +63,7 @@ export function addClientFlagsWithTimeout(command: Command, defaultTimeoutMs: nu
   addEndpointsFlag(command).addOption(
     envFlag(
       '--timeout <TIME>',
-      'how long the command waits for the cluster, including connecting but not reading standard input; ' +
+      'request timeout, including connection setup but excluding reading standard input; ' +
         `default ${defaultTimeoutMs / 1_000}s`,
       parseDuration,
     ),
@@ -144,7 +141,7 @@ async function readValueFromStdin({ stdin, stderr }: Io, signal: AbortSignal): P
   }
   const printNotice = (line: string): void => void stderr.write(`${line}\n`);
   const hasTerminal = stdin.isTTY === true;
-  if (hasTerminal) printNotice('reading the value from the terminal; end with Ctrl-D');
+  if (hasTerminal) printNotice('reading the value from the terminal; press Ctrl-D to finish');
   // If the parent process never closes standard input, this command seems to hang. Tell the user what it waits for.
   const notice = setTimeout(() => {
     if (!hasTerminal) printNotice('still waiting for the end of standard input');
@@ -153,7 +150,7 @@ async function readValueFromStdin({ stdin, stderr }: Io, signal: AbortSignal): P
     return await readAll(addAbortSignal(signal, stdin));
   } catch (cause) {
     const why = cause instanceof Error ? cause.message : String(cause);
-    throw new QuorateError('INVALID_ARGUMENT', `standard input cannot be read: ${why}`, { cause });
+    throw new QuorateError('INVALID_ARGUMENT', `failed to read standard input: ${why}`, { cause });
   } finally {
     clearTimeout(notice);
   }

@@ -50,14 +50,14 @@ export function toUsageError(
   hintForOption?: (name: string) => string | null,
 ): QuorateError {
   if (error.code === 'commander.help') {
-    return new QuorateError('INVALID_ARGUMENT', 'no command was given', { cause: error });
+    return new QuorateError('INVALID_ARGUMENT', 'a command is required', { cause: error });
   }
   const [sentence = '', ...more] = error.message.replace(/^error: /, '').split('\n');
   const suggestion = more.join(' ').replace(/^\((.*)\)$/, '$1 ');
   const dashed = /unknown option '-[^-]/.test(sentence);
-  const dashes = dashed ? 'a value that begins with a dash comes after --; ' : '';
+  const dashes = dashed ? 'use -- before a value that starts with a dash; ' : '';
   const isSplit = error.code === 'commander.excessArguments' && !sentence.includes('Expected 0');
-  const quotes = isSplit ? 'put quotes around a value that has spaces; ' : '';
+  const quotes = isSplit ? 'quote values that contain spaces; ' : '';
   const unknown = /^unknown option '--?([\w-]+)/u.exec(sentence)?.[1];
   const optionHint = unknown === undefined ? null : hintForOption?.(unknown);
   const hint = optionHint ?? (suggestion === '' ? dashes + quotes : suggestion) + help;

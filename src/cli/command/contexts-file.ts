@@ -52,13 +52,13 @@ export function readContexts(env: Io['env']): Contexts {
   if (file === null || mode === null) return NO_CONTEXTS;
   // Another user who can write the file could direct a password to a server of their own.
   if (process.platform !== 'win32' && (mode & 0o077) !== 0)
-    throw invalidFile(file, 'other users have access to it', `chmod 600 ${shellQuote(file)}`);
+    throw invalidFile(file, 'file is accessible by other users', `chmod 600 ${shellQuote(file)}`);
   const parsed = parseContexts(file);
   if (parsed !== null) return parsed;
   throw invalidFile(
     file,
-    'it cannot be read as a file of contexts',
-    'mend or delete it; a command with --endpoints does not read it',
+    'not a valid contexts file',
+    'fix or delete the file, or bypass it with --endpoints',
   );
 }
 
@@ -67,9 +67,9 @@ export function findContext({ contexts }: Contexts, name: string): NamedContext 
   if (found !== undefined) return found;
   const hint =
     contexts.size === 0
-      ? 'quorate context set makes one'
-      : `the contexts are ${[...contexts.keys()].join(', ')}`;
-  throw new QuorateError('INVALID_ARGUMENT', `there is no context "${name}"`, { details: { hint } });
+      ? 'create one with quorate context set'
+      : `available contexts: ${[...contexts.keys()].join(', ')}`;
+  throw new QuorateError('INVALID_ARGUMENT', `context "${name}" not found`, { details: { hint } });
 }
 
 /** Returns null if the file is absent, or in a directory that this user cannot enter, as after `sudo -u`. */
@@ -92,5 +92,5 @@ function parseContexts(file: string): Contexts | null {
 }
 
 function invalidFile(file: string, why: string, hint: string): QuorateError {
-  return new QuorateError('CONFIG_INVALID', `${file} is not used: ${why}`, { details: { hint } });
+  return new QuorateError('CONFIG_INVALID', `cannot load ${file}: ${why}`, { details: { hint } });
 }

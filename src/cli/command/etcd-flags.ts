@@ -16,30 +16,30 @@ const COUNTERPARTS: readonly (readonly [pattern: string, advice: string])[] = [
   ['auth-token-ttl', 'use --login-ttl-ms'],
   [
     'initial-cluster-state',
-    'leave it out: run quorate init for a new cluster, or quorate member add for an existing one',
+    'omit it: run quorate init for a new cluster, or quorate member add for an existing one',
   ],
   ['force-new-cluster', 'use quorate recover'],
   [
     'listen-metrics-urls|metrics|enable-grpc-gateway',
-    'leave it out: the --client port serves metrics, probes and the JSON gateway',
+    'omit it: the --client port serves metrics, probes and the JSON gateway',
   ],
   ['heartbeat-interval', 'use --heartbeat-ms'],
   ['election-timeout', 'use --min-election-timeout-ms and --max-election-timeout-ms'],
   ['watch-progress-notify-interval', 'use --watch-progress-ms'],
   ['auto-compaction-(mode|retention)', 'use --history-retention-ms or --history-retention-revisions'],
   ['snapshot-(count|catchup-entries)|max-(snapshots|wals)', 'use --snapshot-log-bytes'],
-  ['quota-backend-bytes', 'there is no quota; --disk-reserve-bytes says how much of the disk stays free'],
+  ['quota-backend-bytes', 'there is no quota; --disk-reserve-bytes sets the minimum free disk space'],
   ['client-cert-auth', 'use --require-client-certificate, with --tls'],
   [
     '(peer-)?((client-)?(cert|key)-file|trusted-ca-file|auto-tls|client-cert-auth)|self-signed-cert-validity',
-    'use --tls with a directory of certificates, which quorate certs makes',
+    'use --tls with a certificate directory created by quorate certs',
   ],
   ['(client|peer)-crl-file', 'use quorate access revoke'],
   ['cors', 'use --allowed-origins'],
   ['host-whitelist', 'use --allowed-hosts'],
   [
     'debug|logger|log-(outputs|format|rotation-config-json)|enable-log-rotation',
-    'use --log-level; the log is JSON on standard error',
+    'use --log-level; logs are written to standard error as JSON',
   ],
 ];
 
@@ -56,8 +56,6 @@ const WITHOUT_COUNTERPART = [
 export function hintForEtcdFlag(name: string): string | null {
   const matches = (pattern: string): boolean => new RegExp(`^(experimental-)?(${pattern})$`, 'u').test(name);
   const advice = COUNTERPARTS.find(([pattern]) => matches(pattern))?.[1];
-  if (advice !== undefined) return `--${name} is a flag of etcd; ${advice}`;
-  return WITHOUT_COUNTERPART.some(matches)
-    ? `--${name} is a flag of etcd that has no counterpart; leave it out`
-    : null;
+  if (advice !== undefined) return `--${name} is an etcd flag; ${advice}`;
+  return WITHOUT_COUNTERPART.some(matches) ? `--${name} is an etcd flag with no equivalent; omit it` : null;
 }

@@ -54,8 +54,8 @@ export function integerParser(min: number, max: number = Number.MAX_SAFE_INTEGER
   return (text) => {
     const value = /^\d+$/.test(text) ? Number(text) : Number.NaN;
     if (value >= min && value <= max) return value;
-    const range = max === Number.MAX_SAFE_INTEGER ? `from ${min}` : `from ${min} to ${max}`;
-    throw new InvalidArgumentError(`it must be a whole number ${range}.`);
+    const range = max === Number.MAX_SAFE_INTEGER ? `of at least ${min}` : `from ${min} to ${max}`;
+    throw new InvalidArgumentError(`it must be an integer ${range}.`);
   };
 }
 
@@ -80,13 +80,13 @@ export function choicesOf(parse: object | undefined): readonly string[] {
  */
 export function parseFilePath(text: string): string {
   if (text !== '') return text;
-  throw new InvalidArgumentError('it must be a path, not empty.');
+  throw new InvalidArgumentError('it must be a non-empty path.');
 }
 
 /** Parses the path of a directory. Rejects `-`, which stands for standard input or output wherever a file is named. */
 export function parseDirectoryPath(text: string): string {
   if (text !== '-') return parseFilePath(text);
-  throw new InvalidArgumentError('it must be a directory, and - means standard input or output.');
+  throw new InvalidArgumentError('it must be a directory, not - (standard input or output).');
 }
 
 /** For each kind of argument, the hint that is shown when the argument is not valid UTF-8. */
@@ -95,8 +95,8 @@ const NON_UTF8_HINTS = {
   prefix: 'for a binary prefix, use txn with {"prefix": {"b64": "…"}}',
   value: 'for a binary value, omit VALUE: put then reads standard input, byte for byte',
   'fenced prefix': 'for a binary prefix, use db.fences in the SDK',
-  name: 'choose one that is UTF-8',
-  text: 'write it as UTF-8',
+  name: 'use a valid UTF-8 name',
+  text: 'encode it as UTF-8',
 } as const;
 
 /**

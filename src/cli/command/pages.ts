@@ -18,6 +18,6 @@ function rethrowWithPrefixHint(error: unknown): never {
   if (!QuorateError.is(error) || error.code !== 'PERMISSION_DENIED') throw error;
   throw withHint(
     error,
-    'give a PREFIX (and for locks a --kind) that your permissions cover: app/ for the right use app/*',
+    'specify a PREFIX (and, for locks, a --kind) that you can access, such as app/ for the permission use app/*',
   );
 }

@@ -22,5 +22,5 @@ export function selectItemOrPrincipal<T>(
 ): { readonly one: T } | { readonly principal: string } {
   if (one !== undefined && principal === undefined) return { one };
   if (one === undefined && principal !== undefined) return { principal };
-  return command.error(`error: give either ${what} or --principal`);
+  return command.error(`error: specify either ${what} or --principal`);
 }

@@ -62,10 +62,10 @@ async function withPassword(user: string, io: Io): Promise<string> {
   if (user.includes(':')) return user;
   // The message leaves out the value, which may be a password without its name.
   if (io.stdin.isTTY !== true) {
-    throw new QuorateError('INVALID_ARGUMENT', '--user and QUORATE_USER take NAME:PASSWORD', {
-      details: { hint: 'with only NAME, the password is asked for if standard input is a terminal' },
+    throw new QuorateError('INVALID_ARGUMENT', '--user and QUORATE_USER require NAME:PASSWORD', {
+      details: { hint: 'prompting for a password requires a terminal on standard input' },
     });
   }
   const { ask } = await import('../terminal/prompt.ts');
-  return `${user}:${await ask(io, `password of ${user}: `, { isSecret: true })}`;
+  return `${user}:${await ask(io, `password for ${user}: `, { isSecret: true })}`;
 }

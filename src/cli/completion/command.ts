@@ -8,10 +8,8 @@ import { SCRIPTS } from './scripts.ts';
 export function addCompletionCommands(program: Command, io: Io): void {
   program
     .command('completion')
-    .summary('print the script that completes commands in bash, zsh or fish')
-    .description(
-      'Print a script with which the Tab key completes commands, options, their values and contexts.',
-    )
+    .summary('Generate a completion script for bash, zsh or fish')
+    .description('Generate a shell completion script for commands, options, option values and contexts.')
     .argument('<SHELL>', 'bash, zsh or fish', choiceParser('bash', 'zsh', 'fish'))
     .addHelpText('after', COMPLETION_HELP)
     .action((shell: keyof typeof SCRIPTS) => void io.stdout.write(SCRIPTS[shell]));

@@ -33,7 +33,7 @@ export async function setContext(
   const { current, contexts } = readContexts(io.env);
   await writeContexts(io, { current, contexts: new Map(contexts).set(name, context) });
   io.stderr.write(
-    `saved context ${name}${current === name ? '' : `; quorate context use ${name} makes it the current one`}\n`,
+    `saved context ${name}${current === name ? '' : `; switch to it with quorate context use ${name}`}\n`,
   );
 }
 
@@ -41,7 +41,7 @@ export async function useContext(io: Io, name: string | undefined): Promise<void
   const file = readContexts(io.env);
   if (name !== undefined) findContext(file, name);
   await writeContexts(io, { ...file, current: name });
-  io.stderr.write(name === undefined ? 'there is no current context\n' : `the current context is ${name}\n`);
+  io.stderr.write(name === undefined ? 'cleared the current context\n' : `switched to context ${name}\n`);
   warnIfOverridden(io);
 }
 
@@ -69,13 +69,13 @@ export async function listContexts(io: Io, out: Output): Promise<void> {
 function warnIfOverridden({ env, stderr }: Io): void {
   const variable = ['QUORATE_ENDPOINTS', 'QUORATE_CONTEXT'].find((each) => (env[each] ?? '') !== '');
   if (variable !== undefined)
-    stderr.write(`${variable} is set, and takes precedence over the current context\n`);
+    stderr.write(`${variable} is set and takes precedence over the current context\n`);
 }
 
 async function readSecret(io: Io, flag: string, given: string): Promise<string> {
   const read = async (): Promise<string> =>
     io.stdin.isTTY === true
-      ? await ask(io, `value of ${flag}: `, { isSecret: true })
+      ? await ask(io, `value for ${flag}: `, { isSecret: true })
       : await readSecretLine(io);
   const secret = given === '-' ? await read() : given;
   if (secret === '') throw new QuorateError('INVALID_ARGUMENT', `${flag} is empty`);
@@ -85,9 +85,12 @@ async function readSecret(io: Io, flag: string, given: string): Promise<string> 
 async function writeContexts({ env }: Io, { current, contexts }: Contexts): Promise<void> {
   const file = contextsPath(env);
   if (file === null)
-    throw new QuorateError('INVALID_ARGUMENT', 'contexts need a directory: set HOME or XDG_CONFIG_HOME');
+    throw new QuorateError(
+      'INVALID_ARGUMENT',
+      'no configuration directory for contexts: set HOME or XDG_CONFIG_HOME',
+    );
   await mkdir(path.dirname(file), { recursive: true, mode: 0o700 }).catch((cause: unknown) => {
-    throw fileError('IO_FAILED', `${file} cannot be written`, cause);
+    throw fileError('IO_FAILED', `failed to write ${file}`, cause);
   });
   await replaceFile(
     file,

@@ -8,28 +8,28 @@ import type { Io } from '../terminal/io.ts';
 export function addContextCommands(parent: Command, io: Io): void {
   const context = parent
     .command('context')
-    .summary('give names to clusters, with their addresses and credentials')
+    .summary('Manage named cluster endpoints and credentials')
     .description(
-      'Keep the addresses and credentials of clusters under names, in quorate/contexts.json below XDG_CONFIG_HOME or ' +
-        '~/.config. Only you can read that file; it is not encrypted.',
+      'Store cluster endpoints and credentials as named contexts in quorate/contexts.json under XDG_CONFIG_HOME ' +
+        'or ~/.config. The file is readable only by its owner and is not encrypted.',
     )
     .addHelpText('after', CONTEXT_HELP);
   context
     .command('set')
-    .summary('make or replace a context')
-    .description('Make a context, or replace all of it. Only the flags are stored, and no variables.')
+    .summary('Create or replace a context')
+    .description('Create or replace a context. Only flags are stored; environment variables are ignored.')
     .argument('<NAME>', '', parseName)
-    .requiredOption('--endpoints <URL>', 'addresses of the nodes')
-    .addOption(flagWithoutEnv('--tls <DIR>', 'the directory with the certificates', parseDirectoryPath))
+    .requiredOption('--endpoints <URL>', 'node addresses')
+    .addOption(flagWithoutEnv('--tls <DIR>', 'certificate directory', parseDirectoryPath))
     .addOption(
-      flagWithoutEnv('--access-token <TOKEN>', 'a token, or - to read it from standard input').conflicts(
+      flagWithoutEnv('--access-token <TOKEN>', 'access token, or - to read it from standard input').conflicts(
         'user',
       ),
     )
     .addOption(
       flagWithoutEnv(
         '--user <NAME[:PASSWORD]>',
-        'a login, or - to read it from standard input. Without PASSWORD, each command asks for it',
+        'credentials, or - to read them from standard input. If PASSWORD is omitted, each command prompts',
       ),
     )
     .action(async (name: string, flags: NamedContext) => {
@@ -37,16 +37,16 @@ export function addContextCommands(parent: Command, io: Io): void {
     });
   context
     .command('use')
-    .summary('make a context the current one')
-    .description('Make a context the one that commands use if they name no context and no endpoints.')
+    .summary('Set the current context')
+    .description('Set the context to use when a command specifies neither a context nor endpoints.')
     .argument('[NAME]')
-    .addOption(flagWithoutEnv('--none', 'have no current context'))
+    .addOption(flagWithoutEnv('--none', 'clear the current context'))
     .action(async (name: string | undefined, { none = false }: { none?: boolean }, command: Command) => {
-      if (none !== (name === undefined)) command.error('error: give either NAME or --none');
+      if (none !== (name === undefined)) command.error('error: specify either NAME or --none');
       await (await import('./actions.ts')).useContext(io, name);
     });
   addOutputFlag(context.command('list').alias('ls'))
-    .summary('list the contexts, without their secrets')
+    .summary('List contexts, omitting secrets')
     .action(async (_flags: object, command: Command) => {
       applyEnvVariables(command, io.env);
       await (await import('./actions.ts')).listContexts(
@@ -56,7 +56,7 @@ export function addContextCommands(parent: Command, io: Io): void {
     });
   context
     .command('remove')
-    .summary('delete a context')
+    .summary('Delete a context')
     .argument('<NAME>')
     .action(async (name: string) => await (await import('./actions.ts')).removeContext(io, name));
 }
@@ -67,11 +67,11 @@ function parseName(text: string): string {
 }
 
 const CONTEXT_HELP = `
-A command takes its cluster from the first of these that is given. A flag always replaces what a context says.
-  --context NAME                     that context; the variables for addresses and credentials are ignored
-  --endpoints or QUORATE_ENDPOINTS   no context, so the secrets of one cluster are never sent to another
-  QUORATE_CONTEXT                    that context; variables replace its credentials
-  quorate context use NAME           likewise
+The cluster is selected in this order of precedence. Flags always override context values.
+  --context NAME                     that context; endpoint and credential environment variables are ignored
+  --endpoints or QUORATE_ENDPOINTS   no context, so stored credentials are never sent to another cluster
+  QUORATE_CONTEXT                    that context; environment variables override its credentials
+  quorate context use NAME           same as QUORATE_CONTEXT
 
 Examples:
   quorate context set prod --endpoints 10.0.0.1:7400,10.0.0.2:7400 --tls certs/client

@@ -11,11 +11,11 @@ export const MAX_DEMO_NODES = 9;
 export function addDemoCommand(parent: Command, io: Io, setExitCode: (code: ExitCode) => void): Command {
   const command = parent
     .command('demo')
-    .summary('start a cluster on this machine with a shell to try it')
+    .summary('Start a local demo cluster with an interactive shell')
     .description(
-      'Start a cluster of real node processes on this machine and open a shell. The shell reads from a terminal or ' +
-        'from a pipe. With --no-shell, the command prints one JSON line when the cluster is ready and runs until SIGTERM. ' +
-        'A node that has stopped stays stopped until you restart it.',
+      'Start a local cluster with one process per node, and open a shell that reads from a terminal or pipe. ' +
+        'With --no-shell, print one JSON line when the cluster is ready and run until SIGTERM. Stopped nodes are ' +
+        'not restarted automatically.',
     )
     .addOption(flagWithoutEnv('--nodes <N>', 'number of nodes; default 3', integerParser(1, MAX_DEMO_NODES)))
     .addOption(
@@ -33,12 +33,12 @@ export function addDemoCommand(parent: Command, io: Io, setExitCode: (code: Exit
     .addOption(
       flagWithoutEnv(
         '--data <DIR>',
-        'keep the data in this directory for the next start; by default the data is temporary',
+        'persist data in this directory; default: a temporary directory',
         parseDirectoryPath,
       ),
     )
     .addOption(
-      flagWithoutEnv('--no-shell', 'open no shell: print a line when ready, then run until SIGTERM'),
+      flagWithoutEnv('--no-shell', 'skip the shell: print a line when ready, then run until SIGTERM'),
     );
   return addOutputFlag(command)
     .addHelpText('after', DEMO_HELP)
@@ -55,9 +55,7 @@ function warnOfCurrentContext({ env, stderr }: Io): void {
   try {
     const name = (env['QUORATE_CONTEXT'] ?? '') || readContexts(env).current;
     if (name !== undefined)
-      stderr.write(
-        `note: outside this demo, commands use the context ${name} unless they have --endpoints\n`,
-      );
+      stderr.write(`note: outside this demo, commands use the context ${name} unless --endpoints is set\n`);
   } catch {
     // Those commands report a corrupt file themselves, and send nothing.
   }

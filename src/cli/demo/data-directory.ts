@@ -32,7 +32,8 @@ export async function readMarkerFile(dir: string): Promise<MarkerFileContent | n
     throw unusableDirectoryError(dir, cause.code === 'ENOTDIR' ? 'it is a file' : cause.message, cause);
   });
   if (names.length === 0) return null;
-  if (!names.includes(MARKER_FILE)) throw unusableDirectoryError(dir, 'it is not empty and not from a demo');
+  if (!names.includes(MARKER_FILE))
+    throw unusableDirectoryError(dir, 'it is not empty and was not created by a demo');
   const text = await readFile(path.join(dir, MARKER_FILE), 'utf8');
   const parsed = v.safeParse(v.pipe(v.string(), v.parseJson(), markerSchema), text);
   if (!parsed.success) throw unusableDirectoryError(dir, `its ${MARKER_FILE} is corrupt`);
@@ -81,8 +82,8 @@ export function deleteDirectoryIfTemporarySync(dir: DemoDirectory): void {
 }
 
 function unusableDirectoryError(dir: string, why: string, cause?: unknown): QuorateError {
-  return new QuorateError('DATA_DIR_UNUSABLE', `${dir} cannot hold a demo: ${why}`, {
+  return new QuorateError('DATA_DIR_UNUSABLE', `cannot use ${dir} as the demo directory: ${why}`, {
     cause,
-    details: { hint: 'use an empty directory, a new one, or one of an earlier demo' },
+    details: { hint: 'use a new or empty directory, or one from an earlier demo' },
   });
 }

@@ -132,8 +132,8 @@ export class DemoCluster {
     const found = this.nodes.filter(({ id, zone }) => id === name || zone === name);
     if (found.length > 0) return found;
     const kinds = this.hasZones ? 'nodes and zones' : 'nodes';
-    throw new QuorateError('INVALID_ARGUMENT', `there is no node "${name}"`, {
-      details: { hint: `the ${kinds} are ${this.names.join(', ')}` },
+    throw new QuorateError('INVALID_ARGUMENT', `node "${name}" not found`, {
+      details: { hint: `available ${kinds}: ${this.names.join(', ')}` },
     });
   }
 

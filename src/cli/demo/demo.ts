@@ -105,14 +105,14 @@ function resolveLayout(
   if (marker === null)
     return { nodes: sites ? SITES.zones.length : (nodes ?? DEFAULT_NODES), hasSites: sites };
   if (sites && !marker.hasSites) {
-    throw new QuorateError('CONFIG_INVALID', `${data} holds a cluster without sites`, {
+    throw new QuorateError('CONFIG_INVALID', `${data} contains a cluster created without --sites`, {
       details: { hint: 'omit --sites, or use another --data' },
     });
   }
   if (nodes === undefined || nodes === marker.nodes) return marker;
   throw new QuorateError(
     'CONFIG_INVALID',
-    `${data} holds a cluster of ${marker.nodes} nodes, not of ${nodes}`,
+    `${data} contains a cluster of ${marker.nodes} nodes, not ${nodes}`,
     {
       details: { hint: 'omit --nodes, or use another --data' },
     },
@@ -179,18 +179,18 @@ function consoleUrl({ endpoints }: DemoCluster): string {
 function formatBanner(cluster: DemoCluster, dir: DemoDirectory, color: boolean): string {
   const bold = (text: string): string => colorize(color, 'bold', text);
   const dim = (text: string): string => colorize(color, 'dim', text);
-  const kept = dir.temporary ? 'temporary: it is removed at the end; --data DIR keeps it' : 'kept';
+  const kept = dir.temporary ? 'temporary; use --data DIR to persist it' : 'persistent';
   const fault = cluster.hasZones ? 'partition a' : 'kill leader';
   return [
     '',
-    `${bold(`A cluster of ${cluster.nodes.length} is running.`)} help lists the commands; exit or Ctrl-D stops it.`,
+    `${bold(`Started a ${cluster.nodes.length}-node cluster.`)} Type help for commands, and exit or Ctrl-D to stop.`,
     '',
     ...cluster.nodes.map(
       ({ id, zone, client, pid }) =>
         `  ${bold(id)}  ${zone === null ? '' : `zone ${zone}  `}${client}  ${dim(`pid ${pid}`)}`,
     ),
     '',
-    `  console    ${consoleUrl(cluster)} ${dim(`(watch it survive: ${fault})`)}`,
+    `  console    ${consoleUrl(cluster)} ${dim(`(to watch a failover: ${fault})`)}`,
     `  data, logs ${dir.path} ${dim(`(${kept})`)}`,
     '',
     `  Try: ${dim(`put greeting hello · get greeting · status · ${fault} · get greeting`)}`,
@@ -203,7 +203,7 @@ function describeExit(node: NodeProcess, { code, signal }: ExitStatus): string {
   // A node exits with this code when it has been removed from the cluster.
   if (code === EXIT.conflict) return `${node.id} is no longer a member and has stopped`;
   const how = signal ?? `exit code ${code}`;
-  return `${node.id} has stopped (${how}); its log is ${node.logFile}; restart ${node.id} starts it again`;
+  return `${node.id} has stopped (${how}); see ${node.logFile}; run restart ${node.id} to start it`;
 }
 
 async function stopClusterAndCleanUp(
@@ -213,9 +213,9 @@ async function stopClusterAndCleanUp(
 ): Promise<void> {
   if (cluster.nodes.some(({ alive }) => alive)) printNotice('Stopping the nodes …');
   const late = await cluster.stop();
-  if (late.length > 0) printNotice(`${late.join(', ')} did not stop in time and was killed`);
+  if (late.length > 0) printNotice(`killed ${late.join(', ')} after the shutdown timeout`);
   await deleteDirectoryIfTemporary(dir);
-  printNotice(dir.temporary ? 'Stopped; the data is removed.' : `Stopped; the data is kept in ${dir.path}.`);
+  printNotice(dir.temporary ? 'Stopped; data removed.' : `Stopped; data saved in ${dir.path}.`);
 }
 
 export interface DemoFlags {

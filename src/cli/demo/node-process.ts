@@ -171,11 +171,11 @@ function readLastLoggedError(
   const lines = readFileSync(logFile).subarray(from).toString('utf8').trimEnd().split('\n');
   const at = lines.findLastIndex((line) => line.startsWith('error['));
   const match = /^error\[([A-Z_]+)\]: (.*)$/.exec(lines[at] ?? '');
-  const hint = /^hint: (.*)$/.exec(lines[at + 1] ?? '')?.[1] ?? `its log is ${logFile}`;
+  const hint = /^hint: (.*)$/.exec(lines[at + 1] ?? '')?.[1] ?? `see the log in ${logFile}`;
   const [, name = '', sentence = ''] = match ?? [];
   if (isErrorCode(name)) return new QuorateError(name, `${id}: ${sentence}`, { details: { hint } });
   const how = signal === null ? `exit code ${code}` : signal;
-  return new QuorateError('UNAVAILABLE', `${id} ended before it was ready (${how}): ${lines.at(-1)}`, {
+  return new QuorateError('UNAVAILABLE', `${id} exited before it was ready (${how}): ${lines.at(-1)}`, {
     details: { hint },
   });
 }

@@ -22,7 +22,7 @@ export function assignPorts(count: number, port: number): readonly NodePorts[] {
       'INVALID_ARGUMENT',
       `${count} nodes from port ${port} would need port ${highest}`,
       {
-        details: { hint: `--port may be at most ${MAX_PORT - PORT_STRIDE * (count - 1) - 1}` },
+        details: { hint: `--port must not exceed ${MAX_PORT - PORT_STRIDE * (count - 1) - 1}` },
       },
     );
   }
@@ -40,11 +40,11 @@ export async function assertPortsFree(
 ): Promise<void> {
   for (const { id, clientPort, peerPort } of plans) {
     for (const [port, purpose] of [
-      [clientPort, 'clients'],
-      [peerPort, 'peers'],
+      [clientPort, 'client'],
+      [peerPort, 'peer'],
     ] as const) {
       if (await isFree(port)) continue;
-      throw await portInUseError(port, `${purpose} of ${id}`, plans, isFree);
+      throw await portInUseError(port, `${id} ${purpose} port`, plans, isFree);
     }
   }
 }
@@ -58,9 +58,9 @@ async function portInUseError(
   const other = await findFreeBasePort(plans, isFree);
   const hint =
     other === null
-      ? 'stop the other process, or choose a --port'
-      : `all ports for quorate demo --port ${other} are free`;
-  return new QuorateError('ADDRESS_IN_USE', `another process uses port ${port} (for ${purpose})`, {
+      ? 'stop the other process, or choose a different --port'
+      : `try quorate demo --port ${other}`;
+  return new QuorateError('ADDRESS_IN_USE', `port ${port} is already in use (${purpose})`, {
     details: { hint },
   });
 }

@@ -48,7 +48,7 @@ const NODE_NAMES = 'n1, n2, …, leader, or a zone';
 
 export function buildShellProgram(context: ShellContext): Command {
   const program: Command = new Command('shell')
-    .helpCommand('help [COMMAND]', 'list the commands, or show help for one')
+    .helpCommand('help [COMMAND]', 'List commands, or show help for a command')
     .configureHelp({ commandUsage: (command) => usageOf(command, program) });
   configureCommander(program, context.io);
   const run: RunWithClient = async (command, use) => {
@@ -82,7 +82,7 @@ export function buildShellProgram(context: ShellContext): Command {
   addKillCommand(program, context);
   addRestartCommand(program, context);
   addPartitionCommands(program, context);
-  program.command('exit').alias('quit').summary('stop the cluster and leave').action(context.exitShell);
+  program.command('exit').alias('quit').summary('Stop the cluster and exit').action(context.exitShell);
   // Disable the top-level `--help` only after all commands are added. Otherwise they would lose their `--help` too.
   return program.helpOption(false);
 }
@@ -99,15 +99,15 @@ function createCommandOutput(command: Command, { io, format }: ShellContext): Ou
 
 function missingInputError(command: string): QuorateError {
   const isPut = command === 'put';
-  const hint = isPut ? "put KEY VALUE; an empty value is ''" : `${command} FILE`;
-  return new QuorateError('INVALID_ARGUMENT', `${command} needs a ${isPut ? 'value' : 'file'}`, {
+  const hint = isPut ? "put KEY VALUE; use '' for an empty value" : `${command} FILE`;
+  return new QuorateError('INVALID_ARGUMENT', `${command} requires a ${isPut ? 'value' : 'file'}`, {
     details: { hint },
   });
 }
 
 function addStatusCommand(program: Command, context: ShellContext): void {
   addOutputFlag(program.command('status'))
-    .summary('show the leader and the progress of all nodes')
+    .summary("Show the leader and each node's status")
     .action(async (_flags: object, command: Command) => {
       const report = await context.cluster.fetchReport();
       await printStatus(createCommandOutput(command, context), report, diagnose(report));
@@ -116,7 +116,7 @@ function addStatusCommand(program: Command, context: ShellContext): void {
 
 function addDoctorCommand(program: Command, context: ShellContext): void {
   addOutputFlag(program.command('doctor'))
-    .summary('find problems of the cluster, and say how to fix each')
+    .summary('Diagnose cluster problems and suggest fixes')
     .action(async (_flags: object, command: Command) => {
       const diagnosis = await pollUntilFindingsRepeat(() => context.cluster.fetchReport(), pause);
       await printDiagnosis(createCommandOutput(command, context), diagnosis);
@@ -125,9 +125,9 @@ function addDoctorCommand(program: Command, context: ShellContext): void {
 
 function addTransferCommand(program: Command, context: ShellContext): void {
   addOutputFlag(program.command('transfer'))
-    .summary('make another node the leader; no request fails')
-    .argument('[NODE]', 'n1, n2, …; by default the node with the newest log')
-    .addOption(flagWithoutEnv('--to <NODE>', 'same as the argument NODE'))
+    .summary('Transfer leadership without failing requests')
+    .argument('[NODE]', 'n1, n2, …; default: the most up-to-date node')
+    .addOption(flagWithoutEnv('--to <NODE>', 'same as the NODE argument'))
     .action(async (name: string | undefined, { to = name }: { readonly to?: string }, command: Command) => {
       const connection = { endpoints: context.cluster.url };
       const report = await context.cluster.fetchReport();
@@ -144,7 +144,7 @@ function addTransferCommand(program: Command, context: ShellContext): void {
 function addKillCommand(program: Command, { cluster, printNotice }: ShellContext): void {
   program
     .command('kill')
-    .summary('stop a node with SIGKILL, as in a crash')
+    .summary('Simulate a node crash with SIGKILL')
     .argument('<NODE...>', NODE_NAMES)
     .action(async (names: readonly string[]) => {
       for (const name of names) {
@@ -152,7 +152,7 @@ function addKillCommand(program: Command, { cluster, printNotice }: ShellContext
         const kill = async (node: NodeProcess): Promise<string> => {
           if (!node.alive) return `${node.id} is already stopped`;
           await node.kill();
-          return `${node.id} killed${role}; restart ${node.id} starts it again`;
+          return `${node.id} killed${role}; run restart ${node.id} to start it`;
         };
         for (const line of await Promise.all((await cluster.select(name)).map(kill))) printNotice(line);
       }
@@ -162,7 +162,7 @@ function addKillCommand(program: Command, { cluster, printNotice }: ShellContext
 function addRestartCommand(program: Command, { cluster, printNotice }: ShellContext): void {
   program
     .command('restart')
-    .summary('restart nodes, running or stopped')
+    .summary('Restart running or stopped nodes')
     .argument('<NODE...>', NODE_NAMES)
     .action(async (names: readonly string[]) => {
       const nodes = await selectNodes(cluster, names);
@@ -173,25 +173,25 @@ function addRestartCommand(program: Command, { cluster, printNotice }: ShellCont
 function addPartitionCommands(program: Command, { cluster, printNotice }: ShellContext): void {
   program
     .command('partition')
-    .summary('cut nodes off from all others, until heal')
+    .summary('Partition nodes from the rest of the cluster')
     .description(
-      'Close the connections between these nodes and all others, and reject new ones. Clients still reach every ' +
-        'node. It replaces an earlier partition. A real network would drop packets instead, which nodes notice ' +
-        'only after an election timeout.',
+      'Close connections between these nodes and all others, and reject new ones until you run heal. Clients ' +
+        'can still reach every node. Replaces any existing partition. A real partition drops packets instead, ' +
+        'which nodes detect only after an election timeout.',
     )
     .argument('<NODE...>', NODE_NAMES)
     .action(async (names: readonly string[]) => {
       const side = await selectNodes(cluster, names);
       const others = cluster.nodes.filter((node) => !side.includes(node));
       if (others.length === 0)
-        throw new QuorateError('INVALID_ARGUMENT', 'no node is left for the other side');
+        throw new QuorateError('INVALID_ARGUMENT', 'at least one node must remain outside the partition');
       await cluster.partition(side);
       const [inside, outside] = [side, others].map((nodes) => nodes.map(({ id }) => id).join(', '));
-      printNotice(`${inside} cut off from ${outside}; heal connects them again`);
+      printNotice(`${inside} partitioned from ${outside}; run heal to reconnect`);
     });
   program
     .command('heal')
-    .summary('end the partition')
+    .summary('Heal the network partition')
     .action(async () => {
       await cluster.partition([]);
       printNotice('all nodes can reach each other again');
@@ -213,7 +213,7 @@ export async function restartNode<Node extends Pick<NodeProcess, 'id' | 'alive' 
   const timers: NodeJS.Timeout[] = [];
   const timeout = new Promise<string>((resolve) => {
     const poll = (): void => {
-      if (!cluster.hasMajority) resolve(`${node.id} is running and waits for a majority`);
+      if (!cluster.hasMajority) resolve(`${node.id} is running and waiting for quorum`);
     };
     const giveUp = (): void => resolve(`${node.id} is running, but not ready yet; run doctor to see why`);
     timers.push(setInterval(poll, withoutMajorityMs), setTimeout(giveUp, maxMs));

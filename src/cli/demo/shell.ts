@@ -133,7 +133,7 @@ export class Shell {
  */
 function withRestartHint(error: QuorateError): QuorateError {
   if (error.code !== 'UNAVAILABLE' && error.code !== 'NO_QUORUM') return error;
-  return withHint(error, 'restart NODE starts a stopped node, and heal ends a partition');
+  return withHint(error, 'run restart NODE to start a stopped node, or heal to remove a partition');
 }
 
 function completeInput(line: string, cluster: DemoCluster): [string[], string] {
@@ -165,7 +165,7 @@ function completeInput(line: string, cluster: DemoCluster): [string[], string] {
 export function splitWords(line: string): readonly string[] {
   const words = trySplitWords(withoutComment(line));
   if (words !== null) return words;
-  throw new QuorateError('INVALID_ARGUMENT', 'a quote is not closed', {
+  throw new QuorateError('INVALID_ARGUMENT', 'unterminated quote', {
     details: { hint: `write a literal quote as \\" or \\'` },
   });
 }

@@ -8,11 +8,12 @@ import type { Io } from '../terminal/io.ts';
 
 export function addDoctorCommand(parent: Command, io: Io, setExitCode: (code: ExitCode) => void): Command {
   return addClientFlagsWithTimeout(parent.command('doctor'), STATUS_TIMEOUT_MS)
-    .summary('find problems of the cluster, and say how to fix each')
+    .summary('Diagnose cluster problems and suggest fixes')
     .description(
-      'Check all members and list the problems found, worst first: one line per cause, with what to ' +
-        'do. It covers the present, the last 15 minutes, and what would stop the next start of a node. Each finding is checked again after a second. If nodes have just started, the check takes up to ten ' +
-        'seconds. Exit code 7 if a finding needs attention; notes do not affect the exit code.',
+      'Check all members and list problems by severity, one line per cause, with a suggested fix. Covers the ' +
+        'current state, the last 15 minutes, and anything that would prevent a node from restarting. Findings are ' +
+        'rechecked after one second, or for up to ten seconds if nodes have just started. Exit code 7 if a ' +
+        'finding needs attention; notes do not affect the exit code.',
     )
     .addHelpText(
       'after',

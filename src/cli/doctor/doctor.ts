@@ -76,12 +76,12 @@ export async function printDiagnosis(out: Output, diagnosis: Diagnosis): Promise
 }
 
 function formatSummary({ report, leader, findings }: Diagnosis): string {
-  if (describeSplitBrain(report.nodes) !== null) return 'Nodes of more than one cluster answer: 1 problem.';
+  if (describeSplitBrain(report.nodes) !== null) return 'Nodes from multiple clusters responded: 1 problem.';
   const nodes = currentVoters(report);
   const answered = nodes.filter(({ status }) => status !== null).length;
   const alarms = findings.filter(needsAction).length;
   const verdict = alarms === 0 ? 'no problems' : `${alarms} ${alarms === 1 ? 'problem' : 'problems'}`;
-  const where = report.leader === null ? ', and is not reachable from here' : '';
-  const leads = leader === null ? 'there is no leader' : `${leader} leads${where}`;
-  return `${answered} of ${nodes.length} ${votersNoun(report)} answer, ${leads}: ${verdict}.`;
+  const where = report.leader === null ? ' (unreachable from this host)' : '';
+  const leadership = leader === null ? 'no leader' : `leader ${leader}${where}`;
+  return `${answered} of ${nodes.length} ${votersNoun(report)} responding, ${leadership}: ${verdict}.`;
 }

@@ -14,22 +14,22 @@ interface DrillFlags {
 export function addDrillCommands(parent: Command, run: RunWithClient): readonly Command[] {
   const drill = parent
     .command('drill')
-    .summary('make the leader fail for some seconds, and measure the effect on clients')
+    .summary('Run a failover drill and measure client impact')
     .description(
-      'Make the leader fail for a few seconds, and measure how long clients get no response to writes and reads (RTO) ' +
-        'and whether an acknowledged write is lost (RPO). The nodes must run with --drills, as those of quorate ' +
-        'demo do. A drill is rejected unless all nodes are running, caught up and in the same state, the cluster ' +
-        'can tolerate the loss of one node, and the last drill was at least ten seconds ago.',
+      'Inject a brief leader failure, then measure read and write downtime (RTO) and loss of acknowledged ' +
+        'writes (RPO). Nodes must run with --drills, which quorate demo enables. A drill is rejected unless all ' +
+        'nodes are running, caught up and consistent, the cluster can tolerate a node failure, and the last drill ' +
+        'was at least ten seconds ago.',
     )
     .argument('[FAULT]', FAULTS.join(' or '), choiceParser(...FAULTS))
     .addOption(
       flagWithoutEnv(
         '--for <TIME>',
-        `duration of the fault; at most ${FAULT_MS.max / 1_000}s, default ${FAULT_MS.default / 1_000}s`,
+        `fault duration; at most ${FAULT_MS.max / 1_000}s, default ${FAULT_MS.default / 1_000}s`,
         parseFaultDuration,
       ),
     )
-    .addOption(flagWithoutEnv('--dry-run', 'only show whether a drill is possible, and what would happen'))
+    .addOption(flagWithoutEnv('--dry-run', 'check preconditions and show the plan without injecting a fault'))
     .addHelpText('after', DRILL_HELP)
     .action(async (fault: FaultName | undefined, flags: DrillFlags, command: Command) => {
       if (fault === undefined)
@@ -42,11 +42,13 @@ export function addDrillCommands(parent: Command, run: RunWithClient): readonly 
     });
   const report = parent
     .command('report')
-    .summary('show all drills and real failovers, with RTO, MTBF, MTTR and availability')
+    .summary('Show drill and failover history with RTO, MTBF, MTTR and availability')
     .description(
-      'List the last 100 drills and the last 100 real failovers, with a summary. A drill shows no figures if its ' +
-        'measurement was incomplete. A failover (leader-lost) lasts from the last contact with the old leader ' +
-        'until the new one serves requests. A recovery (majority-lost) lasts until quorate recover has bootstrapped the recovered cluster. If all nodes were restarted meanwhile (restarted), the length is unknown, and so is the availability. Leadership transfers are not recorded.',
+      'List the last 100 drills and the last 100 unplanned failovers, with a summary. Incomplete drills show no ' +
+        'measurements. A failover (leader-lost) lasts from the last contact with the old leader until the new one ' +
+        'serves requests. A recovery (quorum-lost) lasts until quorate recover has bootstrapped the recovered ' +
+        'cluster. If all nodes restarted during an outage (restarted), its duration and the availability are ' +
+        'unknown. Leadership transfers are not recorded.',
     )
     .addHelpText(
       'after',
@@ -72,10 +74,10 @@ function parseFaultDuration(text: string): number {
 
 const DRILL_HELP = `
 Faults:
-  leader-pause      pauses the leader's process, as if its machine froze; the followers notice after a timeout
-  leader-isolate    closes the leader's peer connections, as if its process died; the followers notice at once
+  leader-pause      pauses the leader's process, simulating a frozen host; followers detect it after a timeout
+  leader-isolate    closes the leader's peer connections, simulating a crash; followers detect it immediately
 
-The node ends the fault by itself, even if this command is stopped. The drill sends about 40 writes and 40 reads per
+The fault is cleared automatically, even if this command is stopped. The drill sends about 40 writes and 40 reads per
 second to keys under ~drill-probe/, and deletes those keys at the end. Exit code 7 if an acknowledged write was lost or
 a node has not recovered.
 
@@ -83,4 +85,4 @@ Examples:
   quorate drill leader-pause --dry-run
   quorate drill leader-pause --for 3s
   quorate drill leader-isolate -o json | jq .measured.rtoMs
-  quorate report                              # all drills so far`;
+  quorate report                              # show drill history`;

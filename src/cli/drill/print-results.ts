@@ -12,7 +12,7 @@ import type { DrillRecord, DrillMeasurements } from '../../admin/event-log.ts';
 
 /** Returns a phrase for the fault, such as `is paused for 3000 ms`. */
 export function describeFault({ fault, forMs }: Pick<DrillRecord, 'fault' | 'forMs'> | DrillRequest): string {
-  const effect = fault === 'leader-isolate' ? 'is isolated from the others' : 'is paused';
+  const effect = fault === 'leader-isolate' ? 'is isolated from its peers' : 'is paused';
   return `${effect} for ${forMs} ms`;
 }
 
@@ -34,12 +34,12 @@ function measurementRows(measured: DrillMeasurements): readonly (readonly [strin
   const { noticedMs, electedMs, leader, writes, reads, rtoMs, usualGapMs } = measured;
   const gapMs = Math.max(writes.gapMs, reads.gapMs);
   return [
-    ['noticed', formatDelay(noticedMs)],
-    ['next leader', leader === null ? 'none' : `${leader}, ${formatDelay(electedMs)}`],
+    ['detected', formatDelay(noticedMs)],
+    ['new leader', leader === null ? 'none' : `${leader}, ${formatDelay(electedMs)}`],
     ['first write', formatDelay(writes.firstMs)],
-    ['RTO', `${rtoMs} ms: the longest wait of a client`],
-    ['longest gap', `${gapMs} ms without any response; before the fault ${usualGapMs} ms`],
-    ['lost writes', `${measured.lostWrites} of ${measured.acknowledgedWrites} that were acknowledged (RPO)`],
+    ['RTO', `${rtoMs} ms (longest client wait)`],
+    ['longest gap', `${gapMs} ms without a response; baseline ${usualGapMs} ms`],
+    ['lost writes', `${measured.lostWrites} of ${measured.acknowledgedWrites} acknowledged (RPO)`],
     ['failed calls', formatFailedCalls(measured)],
     ...anomalyRows(measured),
   ];
@@ -64,10 +64,10 @@ function anomalyRows({
   pausedMs,
 }: DrillMeasurements): readonly (readonly [string, string])[] {
   const rows: (readonly [string, string])[] = [];
-  if (doubleWrites > 0) rows.push(['double writes', `${doubleWrites} took effect more than once`]);
+  if (doubleWrites > 0) rows.push(['duplicate writes', `${doubleWrites} took effect more than once`]);
   if (staleReads > 0) rows.push(['stale reads', `${staleReads} missed a previously acknowledged write`]);
   if (pausedMs > MAX_PAUSED_MS)
-    rows.push(['unreliable', `this command stalled for ${pausedMs} ms, which may be included in the times`]);
+    rows.push(['unreliable', `this command stalled for ${pausedMs} ms, which may inflate the measurements`]);
   return rows;
 }
 
@@ -114,8 +114,8 @@ function toFailoverRow(record: FailoverRecord): OutputRow {
   if (recovery === undefined) return toReportRow(at, ['leader-lost', from, to, lasted, '-', '-']);
   const { isLossless, completeUntilMs } = recovery;
   const after = completeUntilMs === null ? null : new Date(completeUntilMs).toJSON();
-  const lost = isLossless ? 'none expected' : after === null ? 'unknown' : `those after ${after}`;
-  return toReportRow(at, ['majority-lost', '-', to, lasted, lost, '-']);
+  const lost = isLossless ? 'none expected' : after === null ? 'unknown' : `writes after ${after}`;
+  return toReportRow(at, ['quorum-lost', '-', to, lasted, lost, '-']);
 }
 
 function formatOutage(ms: number): string {
@@ -130,10 +130,10 @@ function formatPercent(availability: number): string {
 }
 
 function formatReliability({ count, periodMs, mtbfMs, mttrMs, availability }: ReliabilityStats): string {
-  if (periodMs === null) return 'no failover on record, apart from drills';
+  if (periodMs === null) return 'no unplanned failovers recorded';
   const failovers = `${count} ${count === 1 ? 'failover' : 'failovers'} in ${formatCoarseDuration(periodMs)}`;
   if (mtbfMs === null || mttrMs === null || availability === null)
-    return `${failovers}; the availability is unknown, because no running node saw when one of them began`;
+    return `${failovers}; availability unknown: the start of an outage was not recorded`;
   return `${failovers}; MTBF ${formatCoarseDuration(mtbfMs)}, MTTR ${formatOutage(mttrMs)}, availability ${formatPercent(availability)} %`;
 }
 
@@ -167,10 +167,10 @@ function formatDrillSummary({
   lastAgoMs,
 }: DrillSummary): string {
   if (lastAgoMs === null)
-    return 'no drill yet: quorate drill leader-pause --dry-run shows whether one is possible';
-  const last = `the last ${formatCoarseDuration(lastAgoMs)} ago`;
+    return 'no drills recorded; check readiness with quorate drill leader-pause --dry-run';
+  const last = `most recent ${formatCoarseDuration(lastAgoMs)} ago`;
   const drills = `${count} ${count === 1 ? 'drill' : 'drills'}, ${last}`;
-  if (measured === 0) return `${drills}, none of them measured`;
+  if (measured === 0) return `${drills}, none measured`;
   return `${drills}; RTO ${medianRtoMs} ms (median), ${worstRtoMs} ms (worst); ${lostWrites} writes lost`;
 }
 

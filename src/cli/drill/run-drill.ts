@@ -47,8 +47,7 @@ export async function runDrill(
   const leader = requireLeaderForDrill(report);
   await nodeClient(connection).call('drill', { ...faultRequest, dryRun: true }, { node: leader.client });
   const description = `the leader ${leader.id} ${describeFault(faultRequest)}`;
-  if (dryRun)
-    return printNotice(`a drill is possible now: ${description}, and the other nodes elect a new leader`);
+  if (dryRun) return printNotice(`ready for a drill: ${description}, and the other nodes elect a new leader`);
   printNotice(`starting in 1 s: ${description}`);
   const { record, problem } = await injectAndMeasure(session, faultRequest, { report, leader });
   await printDrill(out, record);
@@ -89,7 +88,8 @@ async function injectAndMeasure(
       await sleepUnlessInterrupted(faultRequest.forMs + AFTER_FAULT_MS, interrupt, 'applied');
       problem = await waitForRecovery(connection, interrupt);
     } catch (error) {
-      if (interrupt?.aborted === true) printNotice(`${leader.id} recovers by itself at the end of the drill`);
+      if (interrupt?.aborted === true)
+        printNotice(`${leader.id} will recover automatically when the drill ends`);
       throw error;
     } finally {
       end.abort();
@@ -170,7 +170,7 @@ export function drillRejectionReason(report: ClusterReport): string | null {
   const nodes = currentVoters(report);
   const problem = unhealthyReason(report);
   if (problem !== null) return problem;
-  if (nodes.length < MIN_VOTERS) return `a cluster of ${nodes.length} does not tolerate the loss of one node`;
+  if (nodes.length < MIN_VOTERS) return `a ${nodes.length}-node cluster cannot tolerate a node failure`;
   const committed = nodes.find(({ id }) => id === leader)?.status?.commitIndex ?? 0;
   const behind = nodes.filter(({ status }) => committed - (status?.appliedIndex ?? 0) > MAX_ENTRIES_BEHIND);
   return behind.length === 0 ? null : `not caught up: ${behind.map(({ id }) => id).join(', ')}`;
@@ -181,8 +181,8 @@ export function requireLeaderForDrill(report: ClusterReport): NodeReport {
   const why = drillRejectionReason(report);
   const leader = report.nodes.find(({ id }) => id === report.leader);
   if (why === null && leader !== undefined) return leader;
-  throw new QuorateError('DRILL_REJECTED', `no drill now: ${why ?? 'there is no leader'}`, {
-    details: { hint: 'quorate status shows the state of the nodes' },
+  throw new QuorateError('DRILL_REJECTED', `cannot run a drill: ${why ?? 'there is no leader'}`, {
+    details: { hint: 'check the nodes with quorate status' },
   });
 }
 

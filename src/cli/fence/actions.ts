@@ -8,7 +8,7 @@ import type { Output, OutputRow } from '../terminal/output.ts';
 
 export async function setFence(db: Db, out: Output, prefix: string, lock: string): Promise<void> {
   await db.fences.set(prefix, { lock });
-  const sentence = `writes under ${bytesToPrintableText(keyBytes(prefix, undefined))} now need the token of the lock`;
+  const sentence = `writes under ${bytesToPrintableText(keyBytes(prefix, undefined))} now require a fencing token`;
   await out.printOne({ json: { prefix, lock }, raw: prefix, cells: [sentence] });
 }
 
@@ -38,7 +38,7 @@ export async function removeFence(db: Db, out: Output, prefix: string): Promise<
   if (!(await db.fences.remove(prefix))) {
     throw new QuorateError('NOT_FOUND', `${bytesToPrintableText(keyBytes(prefix, undefined))} is not fenced`);
   }
-  await out.printOne({ json: { prefix }, raw: prefix, cells: ['writes no longer need a fencing token'] });
+  await out.printOne({ json: { prefix }, raw: prefix, cells: ['writes no longer require a fencing token'] });
 }
 
 export async function removeFencesOfPrincipal(db: Db, out: Output, principal: string): Promise<void> {

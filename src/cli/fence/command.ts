@@ -10,7 +10,7 @@ import type { RunWithClient } from '../command/context.ts';
 export function addFenceCommands(parent: Command, run: RunWithClient): readonly Command[] {
   const fence = parent
     .command('fence')
-    .summary('bind key prefixes to locks')
+    .summary('Bind key prefixes to locks')
     .description(
       "Bind key prefixes to locks. A write under such a prefix fails with FENCED without the lock's current token.",
     )
@@ -18,9 +18,9 @@ export function addFenceCommands(parent: Command, run: RunWithClient): readonly 
   return [
     fence
       .command('set')
-      .summary('bind a prefix to a lock')
+      .summary('Bind a prefix to a lock')
       .argument('<PREFIX>', '', utf8Parser('fenced prefix'))
-      .argument('<LOCK>', 'the name of the lock', utf8Parser('name'))
+      .argument('<LOCK>', 'lock name', utf8Parser('name'))
       .action(async (prefix: string, lock: string, _flags: object, command: Command) => {
         await run(
           command,
@@ -30,16 +30,16 @@ export function addFenceCommands(parent: Command, run: RunWithClient): readonly 
     fence
       .command('list')
       .alias('ls')
-      .summary('list all fenced prefixes and the principal that set each')
-      .addOption(principalFlag('only those of this principal'))
+      .summary('List fenced prefixes and their owners')
+      .addOption(principalFlag('filter by principal'))
       .action(async ({ principal }: PrincipalFlag, command: Command) => {
         await run(command, async ({ db, out }) => await (await loadActions()).listFences(db, out, principal));
       }),
     fence
       .command('remove')
-      .summary('remove the fence of a prefix, so that writes need no token')
+      .summary('Remove a fence, allowing writes without a token')
       .argument('[PREFIX]', '', utf8Parser('fenced prefix'))
-      .addOption(principalFlag('all fences of this principal'))
+      .addOption(principalFlag('remove all fences owned by this principal'))
       .action(async (prefix: string | undefined, { principal }: PrincipalFlag, command: Command) => {
         const which = selectItemOrPrincipal(command, prefix, principal, 'the prefix');
         await run(command, async ({ db, out }) => {
@@ -56,7 +56,7 @@ export function addFenceCommands(parent: Command, run: RunWithClient): readonly 
 export function fenceFlag(): Option {
   return flagWithoutEnv(
     '--fence <KEY>',
-    'only if this lock holder still holds the lock; pass $QUORATE_FENCE, which quorate lock sets',
+    'only if the lock is still held; pass $QUORATE_FENCE, set by quorate lock',
     parseSequentialKey,
   );
 }

@@ -16,19 +16,20 @@ export function addInitCommand(parent: Command, io: Io): Command {
   const command = addEndpointsFlag(parent.command('init')).addOption(
     envFlag(
       '--timeout <TIME>',
-      `how long to wait for nodes that are starting; default ${TIMEOUT_MS / 1_000}s`,
+      `how long to wait for nodes to start; default ${TIMEOUT_MS / 1_000}s`,
       parseDuration,
     ),
   );
   return addOutputFlag(command)
     .option(
       '--access <FILE>',
-      'the first access rules, as for quorate access apply, or - for standard input; the cluster never runs without them',
+      'initial access rules, enforced from bootstrap (see quorate access apply); - for standard input',
     )
-    .summary('bootstrap a new cluster; run it once, after its nodes have started')
+    .summary('Bootstrap a new cluster (run once, after starting the nodes)')
     .description(
-      'Found a new cluster of the nodes in --peers. Send it to any of them. All must be running and empty, with the ' +
-        'same list of peers. On a cluster that exists it changes nothing. If it was interrupted, repeat it.',
+      'Bootstrap a new cluster from the nodes in --peers, using any of them as the endpoint. All nodes must be ' +
+        'running, empty and configured with the same peers. Has no effect on an existing cluster, and is safe to ' +
+        'rerun if interrupted.',
     )
     .addHelpText('after', INIT_HELP)
     .action(async () => {
@@ -40,14 +41,16 @@ export function addInitCommand(parent: Command, io: Io): Command {
 }
 
 const INIT_HELP = `
-Do not run it for a node that has lost its data, which rejoins by itself, or after snapshot restore. Do not put it into
-a service, a job or a hook: if nodes lose their data while the other members are unreachable, it bootstraps a second cluster.
+Do not run init after snapshot restore, or for a node that lost its data (it rejoins automatically). Do not run it
+from a service, job or hook: if nodes lose their data while the other members are unreachable, it would bootstrap
+a second cluster.
 
-It waits until every node has run for ${INIT_MIN_UPTIME_MS / 1_000} s, so that the members of an existing cluster can reach them first. With TLS it
+init waits until every node has been up for ${INIT_MIN_UPTIME_MS / 1_000} s, so that members of an existing cluster can reach them first. With TLS it
 needs the client certificate root, or the certificate of a node.
 
-Exit codes: 0 bootstrapped now or before, 4 an empty node knows of an existing cluster, or the cluster was not bootstrapped with
-the rules of --access (INIT_REJECTED), 5 a node is missing or has other settings (NOT_BOOTSTRAPPED, UNAVAILABLE), 6 outcome unknown: repeat it.
+Exit codes: 0 bootstrapped or already exists, 4 an empty node detected an existing cluster, or the cluster was not
+bootstrapped with the --access rules (INIT_REJECTED), 5 a node is missing or its configuration differs
+(NOT_BOOTSTRAPPED, UNAVAILABLE), 6 outcome unknown: rerun the command.
 
 Examples:
   quorate init

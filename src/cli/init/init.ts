@@ -33,20 +33,20 @@ export async function runInit({
   const statuses = await waitForLeader(connection, isNew);
   const line = isNew
     ? `bootstrapped cluster ${clusterId}`
-    : `cluster ${clusterId} exists already; nothing was changed`;
+    : `cluster ${clusterId} already exists; nothing was changed`;
   await out.printOne({ json: { clusterId, isNew }, raw: line, cells: [line] });
   if (statuses === null) return;
   const notes = statuses.flatMap(({ id, phase, waitingFor }) =>
     phase === 'serving' ? [] : `${id} is ${phase}: ${waitingFor}`,
   );
   if (!statuses.some(hasLeader))
-    notes.push('no node of --endpoints has a leader now; quorate doctor shows the cause');
+    notes.push('no endpoint reports a leader; run quorate doctor to find the cause');
   for (const note of notes) io.stderr.write(`${note}\n`);
 }
 
 /** Returns the text of a rules file. It is parsed here too, so that an error names the file. */
 async function readRules(file: string, io: Io): Promise<string> {
-  const bytes = await withInputFile(io, file, null, (input) => readTextBytes(input, 'the rules of --access'));
+  const bytes = await withInputFile(io, file, null, (input) => readTextBytes(input, 'the --access file'));
   return parseText(bytes, { name: inputName(file) }, (text) => {
     parseRulesFile(text, file);
     // An empty body would bootstrap a cluster without rules.

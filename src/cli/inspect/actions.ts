@@ -39,7 +39,7 @@ export async function inspectLog(
   if (out.format === 'json') await out.write(`${JSON.stringify(toStartCheckJson(verdict))}\n`);
   if (verdict.verdict === 'rejected') throw verdict.error;
   stderr.write(`${describeWhetherNodeCanStart(verdict)}\n`);
-  throwIfCorrupt(path, corruption, 'a node can still start with it, as described above');
+  throwIfCorrupt(path, corruption, 'a node can still start from this directory, as described above');
 }
 
 function describeCorruption(line: Extract<LogListingItem, { corruption: string }>): string {
@@ -73,15 +73,15 @@ function toStartCheckJson(verdict: StartCheck): object {
 
 function describeWhetherNodeCanStart(verdict: Exclude<StartCheck, { verdict: 'rejected' }>): string {
   return verdict.verdict === 'sound'
-    ? 'sound: a node can start with it'
-    : `a node can start with it: ${verdict.how.join('; ')}`;
+    ? 'intact: a node can start from this directory'
+    : `a node can start from this directory: ${verdict.how.join('; ')}`;
 }
 
 /** Throws CORRUPT unless `corruption` is empty. The default hint says how to check whether a node can still start. */
 function throwIfCorrupt(
   path: string,
   corruption: readonly string[],
-  hint = `quorate inspect log ${path} shows whether a node can start with it`,
+  hint = `run quorate inspect log ${path} to check whether a node can still start`,
 ): void {
   const [first, ...more] = corruption;
   if (first === undefined) return;
@@ -110,9 +110,11 @@ export async function inspectState(
     committedIndex,
     lastIndex,
   });
-  const behind = lastIndex - machine.appliedIndex;
-  if (behind > 0) {
-    stderr.write(`${behind} more in the log, not known to be committed; --uncommitted applies them too\n`);
+  const unapplied = lastIndex - machine.appliedIndex;
+  if (unapplied > 0) {
+    stderr.write(
+      `possibly uncommitted log entries skipped: ${unapplied}; use --uncommitted to include them\n`,
+    );
   }
   throwIfCorrupt(path, corruption);
 }
@@ -148,7 +150,7 @@ export async function inspectIdentity(out: Output, path: string): Promise<void> 
 export async function inspectSnapshot(out: Output, path: string): Promise<void> {
   if (await isFile(path)) {
     throw new QuorateError('INVALID_ARGUMENT', `${path} is a file, not a data directory`, {
-      details: { hint: `quorate snapshot verify ${path} checks a snapshot file` },
+      details: { hint: `use quorate snapshot verify ${path} to check a snapshot file` },
     });
   }
   await using directory = await openOfflineDirectory(path);

@@ -23,10 +23,10 @@ type InspectAction = (
 export function addInspectCommands(parent: Command, io: Io): void {
   const inspect = parent
     .command('inspect')
-    .summary('show the data of a stopped node: log, state, identity, snapshots')
+    .summary("Inspect a stopped node's log, state, identity and snapshots")
     .description(
-      'Show the data directory of a stopped node, corrupt or not, without changing it. ' +
-        'Fails with DATA_LOCKED while a node uses it. Corruption is reported with its location and exit code 7.',
+      "Inspect a stopped node's data directory read-only, even if it is corrupt. Fails with DATA_LOCKED if the " +
+        'directory is in use. Corruption is reported with its location and exit code 7.',
     )
     .addHelpText('after', EXAMPLES);
   const add = (
@@ -56,39 +56,36 @@ export function addInspectCommands(parent: Command, io: Io): void {
 
   add(
     'log',
-    'list the entries, and check whether a node can start with the log',
+    'List log entries and check whether the node can start',
     'Print the index, term, kind, size and operations of each log entry, then whether a node can start with this log.',
     '<DIR>',
     (actions, out, path, flags) => actions.inspectLog(out, io.stderr, path, flags),
   )
-    .addOption(flagWithoutEnv('--from <INDEX>', 'the first entry', integerParser(1)))
-    .addOption(flagWithoutEnv('--to <INDEX>', 'the last entry', integerParser(1)))
+    .addOption(flagWithoutEnv('--from <INDEX>', 'first log index to show', integerParser(1)))
+    .addOption(flagWithoutEnv('--to <INDEX>', 'last log index to show', integerParser(1)))
     .addOption(flagWithoutEnv('--keys', 'also print the keys that each entry writes or deletes'));
 
   add(
     'state',
-    'show the state: revision, digest, keys, leases, sessions',
-    'Rebuild and show the state from the newest snapshot and the later log entries that the node knew to be ' +
-      'committed. For a file from quorate snapshot save, show the state that it contains.',
+    'Show the revision, digest, and key, lease and session counts',
+    'Rebuild the state from the latest snapshot and subsequent log entries known to be committed. Also ' +
+      'accepts a backup file created by quorate snapshot save.',
     '<DIR|FILE>',
     (actions, out, path, flags) => actions.inspectState(out, io.stderr, path, flags),
   ).addOption(
-    flagWithoutEnv(
-      '--uncommitted',
-      'include the uncommitted rest of the log, which the cluster may have discarded',
-    ),
+    flagWithoutEnv('--uncommitted', 'include uncommitted log entries, which the cluster may have discarded'),
   );
 
   add(
     'identity',
-    'show the node and the cluster',
-    "Print the node's id, its incarnation (the id of its data directory), its cluster, and the initial members.",
+    'Show the node and cluster identity',
+    'Print the node ID, incarnation (data directory ID), cluster and initial members.',
     '<DIR>',
     (actions, out, path) => actions.inspectIdentity(out, path),
   );
   add(
     'snapshot',
-    'list the snapshots, and check each chunk',
+    'List snapshots and verify each chunk',
     'List the snapshots in a data directory, and check every chunk. For a backup, use quorate snapshot verify.',
     '<DIR>',
     (actions, out, path) => actions.inspectSnapshot(out, path),

@@ -16,19 +16,19 @@ import type { ImportFlags } from './import-keys.ts';
 export function addExportKeysCommand(parent: Command, run: RunWithClient): Command {
   parent.addHelpText('after', EXPORT_EXAMPLES);
   return addDefaultCommand(parent, 'keys')
-    .summary('write keys to a file; the word keys may be left out')
+    .summary('Export keys to a file (default subcommand)')
     .description(
-      'Write the keys of one revision as lines of JSON, with their values and the time that each has left. A key with ' +
-        'a lease gets the time that its lease has left. The keys of locks and queues are left out; quorate snapshot ' +
-        'save has everything. FILE is replaced only when the export is complete.',
+      "Export keys, values and remaining TTLs at a single revision as JSON Lines. Leased keys use the lease's " +
+        'remaining TTL. Lock and queue keys are excluded; use quorate snapshot save for a full backup. FILE is ' +
+        'replaced only when the export is complete.',
     )
-    .argument('[FILE]', 'the file to write, or - for standard output', parseFilePath, '-')
-    .addOption(flagWithoutEnv('--prefix <PREFIX>', 'only keys that begin with it', utf8Parser('prefix')))
-    .addOption(flagWithoutEnv('--revision <N>', 'the keys as they were at this revision', integerParser(1)))
+    .argument('[FILE]', 'output file, or - for standard output', parseFilePath, '-')
+    .addOption(flagWithoutEnv('--prefix <PREFIX>', 'export only keys with this prefix', utf8Parser('prefix')))
+    .addOption(flagWithoutEnv('--revision <N>', 'export keys as of this revision', integerParser(1)))
     .addOption(
       flagWithoutEnv(
         '--lost <DIR>',
-        'the writes that the cluster lacks, from the directory lost of a node',
+        "export lost writes from a node's lost/ directory",
         parseDirectoryPath,
       ).conflicts('revision'),
     )
@@ -48,15 +48,15 @@ export function addExportKeysCommand(parent: Command, run: RunWithClient): Comma
 export function addImportKeysCommand(parent: Command, io: Io, run: RunWithClient): Command {
   parent.addHelpText('after', IMPORT_EXAMPLES);
   return addDefaultCommand(parent, 'keys')
-    .summary('put the keys of a file; the word keys may be left out')
+    .summary('Import keys from a file (default subcommand)')
     .description(
-      'Put the keys that quorate export has written. The whole input is checked first: if it is invalid or cut off, ' +
-        'nothing is written. Then the keys are put in batches, with new revisions; other keys stay as they are. A ' +
-        'time to live counts from the import. If the import is interrupted, run it again.',
+      'Import keys written by quorate export. The entire input is validated first; nothing is written if it is ' +
+        'invalid or truncated. Keys are written in batches with new revisions, and other keys are unaffected. ' +
+        'TTLs start at import time. An interrupted import is safe to rerun.',
     )
-    .argument('[FILE]', 'the file to read, or - for standard input', parseFilePath, '-')
-    .addOption(flagWithoutEnv('--if-absent', 'leave keys that exist as they are'))
-    .addOption(flagWithoutEnv('--dry-run', 'only check the input'))
+    .argument('[FILE]', 'input file, or - for standard input', parseFilePath, '-')
+    .addOption(flagWithoutEnv('--if-absent', 'skip existing keys'))
+    .addOption(flagWithoutEnv('--dry-run', 'validate the input without importing it'))
     .addHelpText('after', IMPORT_EXAMPLES)
     .action(async (file: string, flags: ImportFlags, command: Command) => {
       const { importKeys } = await import('./import-keys.ts');
@@ -65,7 +65,7 @@ export function addImportKeysCommand(parent: Command, io: Io, run: RunWithClient
 }
 
 const LOST_HELP = `
-With --lost, revisions that share a key form a group, including deletes and jobs. FILE gets all groups. Those that
+With --lost, revisions that share a key form a group, including deletes and jobs. FILE contains all groups. Those that
 cannot be re-applied are also listed in FILE.conflicts, and the exit code is then 4. Neither file may exist yet.
 The node may be running.`;
 

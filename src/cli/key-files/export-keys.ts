@@ -22,8 +22,8 @@ export async function exportKeys(
   flags: ExportFlags,
 ): Promise<void> {
   if (file.endsWith('/')) {
-    const details = { hint: `to export the keys that begin with it, write --prefix ${shellQuote(file)}` };
-    throw new QuorateError('INVALID_ARGUMENT', `${file} is not the name of a file`, { details });
+    const details = { hint: `to export keys with this prefix, use --prefix ${shellQuote(file)}` };
+    throw new QuorateError('INVALID_ARGUMENT', `${file} is not a valid file name`, { details });
   }
   const revision = flags.revision ?? (await db.txn({ do: [] })).revision;
   const counts = { exported: 0, expired: 0, leased: 0, coordination: 0 };
@@ -52,11 +52,13 @@ export async function exportKeys(
   if (file === '-') for await (const piece of pieces()) await out.write(piece);
   else await replaceFile(file, pieces());
   const { exported, expired, leased, coordination } = counts;
-  if (coordination > 0) printNotice(`keys of locks and queues that were left out: ${coordination}`);
-  if (expired > 0) printNotice(`keys that were left out because they have expired: ${expired}`);
+  if (coordination > 0) printNotice(`lock and queue keys skipped: ${coordination}`);
+  if (expired > 0) printNotice(`expired keys skipped: ${expired}`);
   if (leased > 0)
-    printNotice(`keys that were left out because their lease has ended or is another user's: ${leased}`);
-  const sentence = `exported ${exported} ${exported === 1 ? 'key' : 'keys'} of revision ${revision}`;
+    printNotice(
+      `keys skipped because their lease expired, was revoked or belongs to another user: ${leased}`,
+    );
+  const sentence = `exported ${exported} ${exported === 1 ? 'key' : 'keys'} at revision ${revision}`;
   if (file === '-') printNotice(sentence);
   else await out.printOne({ json: { exported, revision }, raw: String(exported), cells: [sentence] });
 }

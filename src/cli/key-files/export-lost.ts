@@ -19,8 +19,8 @@ import { compareKeys } from './lost-keys.ts';
 const MAX_GROUP_WRITES = 10_000;
 
 const DIFFERENCES = {
-  lost: 'the cluster lacks this write',
-  deleted: 'the cluster lacks this delete',
+  lost: 'this write is missing from the cluster',
+  deleted: 'this delete is missing from the cluster',
   conflict: 'the cluster may have changed this key too',
 } as const;
 
@@ -120,9 +120,7 @@ async function* compareStates(
   prefix: string,
 ): AsyncGenerator<GroupLine> {
   const cause =
-    state.sharedRevision === null
-      ? 'it is unknown where the histories diverged'
-      : 'the lost revisions were compacted';
+    state.sharedRevision === null ? 'the divergence point is unknown' : 'the lost revisions were compacted';
   const atRevision = (await db.txn({ do: [] })).revision;
   const current = db.scan({ prefix, includeInternal: true }, { atRevision });
   let part = 0;
@@ -144,8 +142,9 @@ async function* compareStates(
 /** An earlier export may be the last copy of the writes of a directory that was removed. */
 function requireNewFile(name: string): void {
   if (!existsSync(name)) return;
-  const hint = 'name another FILE, or move this one away: it may have the writes of another directory';
-  throw new QuorateError('INVALID_ARGUMENT', `${name} exists already`, { details: { hint } });
+  const hint =
+    'specify a different FILE or move the existing one, which may contain lost writes from another directory';
+  throw new QuorateError('INVALID_ARGUMENT', `${name} already exists`, { details: { hint } });
 }
 
 /** Replaces the hints that are meant for the data directory of a stopped node. */
@@ -158,13 +157,15 @@ async function rethrowWithDirectoryHint(dir: string, error: unknown): Promise<ne
   const isEmptied =
     /^lost(?:\.\d+)?$/u.test(path.basename(dir)) && (await readdir(dir).catch(() => null))?.length === 0;
   const hint = isEmptied
-    ? `it is empty; remove the directory itself, so that quorate doctor stops reporting it: rmdir ${shellQuote(dir)}`
-    : 'leave the node running, and name the directory DIR/lost in its data directory DIR; quorate doctor shows which nodes keep one';
+    ? `the directory is empty; remove it to clear the quorate doctor finding: rmdir ${shellQuote(dir)}`
+    : 'leave the node running and specify DIR/lost, where DIR is its data directory; quorate doctor lists ' +
+      'affected nodes';
   throw new QuorateError(error.code, error.message, { details: { hint }, cause: error });
 }
 
 function corruptionError(dir: string, corruption: readonly string[]): QuorateError {
   const hint =
-    'the export has what could be read, and may be incomplete or wrong; prefer the directory of another old node';
+    'the export contains only readable data and may be incomplete or incorrect; prefer another original ' +
+    "node's directory";
   return new QuorateError('CORRUPT', `${dir} is corrupt: ${corruption.join('; ')}`, { details: { hint } });
 }

@@ -67,7 +67,7 @@ export async function importKeys(
       throw imported > 0 && isNotApplied(error) ? withOutcome(error, 'unknown') : error;
     }
     const kept = total - imported;
-    const sentence = `imported ${imported} ${imported === 1 ? 'key' : 'keys'}${kept === 0 ? '' : `; ${kept} existed already`}`;
+    const sentence = `imported ${imported} ${imported === 1 ? 'key' : 'keys'}${kept === 0 ? '' : `; ${kept} already existed`}`;
     await out.printOne({ json: { imported, kept }, raw: String(imported), cells: [sentence] });
   });
 }
@@ -92,7 +92,8 @@ async function importGroups(
 }
 
 function checkSize(what: string, bytes: number, limit: number): void {
-  if (bytes > limit) throw new Error(`${what} has ${bytes} bytes; the limit of this cluster is ${limit}`);
+  if (bytes > limit)
+    throw new Error(`${what} is ${bytes} bytes, which exceeds the cluster limit of ${limit}`);
 }
 
 async function* toBatches(

@@ -72,8 +72,8 @@ const LINE_BREAKS: Readonly<Record<TextEncoding, Uint8Array>> = {
   'utf-16be': Uint8Array.of(0, 0x0a),
 };
 const FORMAT_HINT =
-  'each line is one object {"key": K, "value": V}, as jq -c writes it. For the keys of etcd, use quorate import etcd; ' +
-  'to store a whole file as one value, quorate put KEY <FILE';
+  'each line must be an object {"key": K, "value": V}, as written by jq -c. For etcd data, use quorate import etcd; ' +
+  'to store a whole file as one value, use quorate put KEY <FILE';
 const KEY_FIELDS = new Set([
   'key',
   'value',
@@ -122,15 +122,15 @@ export async function* readKeyLines(
   for await (const bytes of splitLines(file, LINE_BREAKS[encoding])) {
     number += 1;
     try {
-      if (bytes.length > MAX_LINE_BYTES) throw new Error(`it has more than ${MAX_LINE_BYTES} bytes`);
+      if (bytes.length > MAX_LINE_BYTES) throw new Error(`length exceeds ${MAX_LINE_BYTES} bytes`);
       const fields = parseObject(bytes, encoding);
       if (fields === null) continue;
       if ('format' in fields) {
         assertFormat(fields['format'], name);
-        if (state === 'in-export') throw new Error('the export before this line is cut off');
+        if (state === 'in-export') throw new Error('the preceding export is truncated');
         state = 'in-export';
       } else if (fields['end'] === true) {
-        if (state !== 'in-export') throw new Error('the export that ends here lacks its first line');
+        if (state !== 'in-export') throw new Error('end marker without an export header');
         state = 'keys';
       } else {
         const line = toLine(fields);
@@ -150,14 +150,14 @@ export async function* readKeyLines(
   if (state === 'in-export')
     throw new QuorateError(
       'INVALID_ARGUMENT',
-      `the export is cut off after line ${number}: its last line is missing`,
+      `the export is truncated after line ${number}: missing end marker`,
     );
 }
 
 function assertFormat(format: unknown, name: string): void {
   if (format === FORMAT) return;
   if (typeof format !== 'string' || !/^quorate-keys-\d{1,9}$/u.test(format))
-    throw new Error(`the format is not ${FORMAT}`);
+    throw new Error(`expected format ${FORMAT}`);
   const message = `${name} has the format ${format}; this version of Quorate reads ${FORMAT}`;
   const hint = 'import it with the version of Quorate that exported it';
   throw new QuorateError('FORMAT_UNSUPPORTED', message, { details: { hint } });
@@ -179,7 +179,7 @@ async function* splitLines(file: string, lineBreak: Uint8Array): AsyncGenerator<
       if (bytes > MAX_LINE_BYTES) break;
     }
   } catch (cause) {
-    throw fileError('INVALID_ARGUMENT', 'the input cannot be read', cause);
+    throw fileError('INVALID_ARGUMENT', 'failed to read the input', cause);
   }
   if (bytes > 0) yield Buffer.concat(parts);
 }
@@ -194,9 +194,9 @@ function indexOfUnit(chunk: Buffer, unit: Uint8Array): number {
 /** Returns null for a blank line. */
 function parseObject(bytes: Uint8Array, encoding: TextEncoding): Readonly<Record<string, unknown>> | null {
   const text = decodeTextFile(bytes, encoding)?.trim();
-  if (text === undefined) throw new Error(`it is not ${encoding.toUpperCase()}; ${ENCODING_HINT}`);
+  if (text === undefined) throw new Error(`invalid ${encoding.toUpperCase()}; ${ENCODING_HINT}`);
   if (text === '') return null;
-  if (!text.startsWith('{')) throw new Error('it is not a JSON object such as {"key": "a", "value": "b"}');
+  if (!text.startsWith('{')) throw new Error('expected a JSON object such as {"key": "a", "value": "b"}');
   return JSON.parse(text);
 }
 
@@ -211,11 +211,11 @@ function toLine(fields: Readonly<Record<string, unknown>>): KeyLine | GroupLine 
 function toKeyLine(fields: Readonly<Record<string, unknown>>): KeyLine {
   const unknown = Object.keys(fields).find((name) => !KEY_FIELDS.has(name));
   if (unknown !== undefined)
-    throw new Error(`unknown field "${unknown}"; a key has key, value and remainingMs`);
+    throw new Error(`unknown field "${unknown}"; expected key, value or remainingMs`);
   // A record of etcd from grpcurl has the same names, but its key and value are base64.
   if (typeof fields['createRevision'] === 'string') throw new Error('createRevision must be a number');
   const { remainingMs, lease = '0' } = fields;
-  if (lease !== '0') throw new Error('a lease cannot be imported; quorate export writes its time instead');
+  if (lease !== '0') throw new Error('a lease cannot be imported; quorate export converts leases to TTLs');
   const [key, value] = [toBytes('key', fields['key']), toBytes('value', fields['value'])];
   if (key.length === 0) throw new Error('a key cannot be empty');
   if (remainingMs === undefined) return { key, value, remainingMs };
@@ -225,7 +225,7 @@ function toKeyLine(fields: Readonly<Record<string, unknown>>): KeyLine {
     remainingMs < 0 ||
     remainingMs > MAX_TTL_MS
   )
-    throw new Error(`remainingMs must be a whole number from 0 to ${MAX_TTL_MS}`);
+    throw new Error(`remainingMs must be an integer from 0 to ${MAX_TTL_MS}`);
   return { key, value, remainingMs: Math.max(remainingMs, 1) };
 }
 

@@ -208,5 +208,5 @@ function entryMetadata({
 }
 
 export function keyNotFoundError(key: string): QuorateError {
-  return new QuorateError('NOT_FOUND', `there is no key "${bytesToPrintableText(Buffer.from(key))}"`);
+  return new QuorateError('NOT_FOUND', `key "${bytesToPrintableText(Buffer.from(key))}" not found`);
 }

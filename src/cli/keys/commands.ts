@@ -15,7 +15,7 @@ export function addPutCommand(parent: Command, run: RunWithClient): Command {
   return parent
     .command('put')
     .alias('set')
-    .summary('write a key')
+    .summary('Write a key')
     .description(
       'Write a key. If VALUE is - or missing, the value is read from standard input, byte for byte.',
     )
@@ -40,9 +40,9 @@ export function addPutCommand(parent: Command, run: RunWithClient): Command {
     .addOption(
       flagWithoutEnv('--ttl <TIME>', 'delete the key after this time, such as 30s, 5m or 1h', parseKeyTtl),
     )
-    .addOption(flagWithoutEnv('--keep-ttl', 'keep the time at which the key expires, if it has one'))
-    .addOption(flagWithoutEnv('--lease <ID>', 'delete the key when this lease ends', parseLeaseId))
-    .addOption(flagWithoutEnv('--keep-lease', 'keep the lease of the key, if it has one'))
+    .addOption(flagWithoutEnv('--keep-ttl', "preserve the key's existing TTL"))
+    .addOption(flagWithoutEnv('--lease <ID>', 'attach the key to this lease', parseLeaseId))
+    .addOption(flagWithoutEnv('--keep-lease', "preserve the key's existing lease"))
     .addOption(fenceFlag())
     .addHelpText('after', PUT_EXAMPLES)
     .action(async (key: string, value: string | undefined, flags: PutFlags, command: Command) => {
@@ -56,13 +56,13 @@ export function addPutCommand(parent: Command, run: RunWithClient): Command {
 export function addTouchCommand(parent: Command, run: RunWithClient): Command {
   return parent
     .command('touch')
-    .summary('give a key a new time to live')
+    .summary("Set a key's TTL")
     .description(
-      'Make a key expire after TIME from now, and keep its value. The time replaces its old one or its lease. ' +
-        'Exit code 3 if the key does not exist.',
+      "Set a key's TTL without changing its value. Replaces any existing TTL or lease. Exit code 3 if the key " +
+        'does not exist.',
     )
     .argument('<KEY>', '', utf8Parser('key'))
-    .argument('<TIME>', 'time to live, such as 30s, 500ms, 5m or 1h', parseKeyTtl)
+    .argument('<TIME>', 'TTL, such as 30s, 500ms, 5m or 1h', parseKeyTtl)
     .addOption(fenceFlag())
     .addHelpText('after', TOUCH_EXAMPLES)
     .action(async (key: string, ttlMs: number, { fence }: Pick<PutFlags, 'fence'>, command: Command) => {
@@ -75,7 +75,7 @@ export function addTouchCommand(parent: Command, run: RunWithClient): Command {
 
 export function addGetCommand(parent: Command, run: RunWithClient): Command {
   return addReadFlags(parent.command('get'))
-    .summary('read a key')
+    .summary('Read a key')
     .description(
       'Read a key. With -o raw, the value is printed exactly as it is stored. Exit code 3 if the key does not exist.',
     )
@@ -100,14 +100,12 @@ export function addDeleteCommand(parent: Command, run: RunWithClient): Command {
   return parent
     .command('delete')
     .alias('del')
-    .summary('delete a key or all keys with a prefix')
+    .summary('Delete a key or all keys with a prefix')
     .description(
       'Delete a key, or all keys that begin with a prefix. Prints the number of deleted keys; 0 is not an error.',
     )
     .argument('[KEY]', '', utf8Parser('key'))
-    .addOption(
-      flagWithoutEnv('--prefix <PREFIX>', 'delete every key that begins with it', utf8Parser('prefix')),
-    )
+    .addOption(flagWithoutEnv('--prefix <PREFIX>', 'delete all keys with this prefix', utf8Parser('prefix')))
     .addOption(
       flagWithoutEnv(
         '--if-revision <N>',
@@ -135,14 +133,14 @@ export function addDeleteCommand(parent: Command, run: RunWithClient): Command {
 function deleteTarget(key: string | undefined, flags: DeleteFlags): string | { readonly prefix: string } {
   const { prefix, ifRevision, yes = false } = flags;
   if ((key === undefined) === (prefix === undefined)) {
-    throw new QuorateError('INVALID_ARGUMENT', 'delete takes either KEY or --prefix PREFIX');
+    throw new QuorateError('INVALID_ARGUMENT', 'delete requires either KEY or --prefix PREFIX');
   }
   if (key !== undefined) return key;
   if (ifRevision !== undefined) {
     throw new QuorateError('INVALID_ARGUMENT', '--if-revision cannot be used with --prefix');
   }
   if (prefix === '' && !yes) {
-    throw new QuorateError('INVALID_ARGUMENT', 'the empty prefix means all keys', {
+    throw new QuorateError('INVALID_ARGUMENT', 'an empty prefix matches all keys', {
       details: { hint: 'add --yes to delete all keys' },
     });
   }
@@ -151,16 +149,16 @@ function deleteTarget(key: string | undefined, flags: DeleteFlags): string | { r
 
 export function addScanCommand(parent: Command, run: RunWithClient): Command {
   return addReadFlags(parent.command('scan').alias('ls'))
-    .summary('list keys that begin with a prefix')
+    .summary('List keys by prefix')
     .description(
       'List keys that begin with PREFIX, in byte order. Without PREFIX, list all keys. ' +
         'Keys are fetched in pages; --timeout applies to each page.',
     )
     .argument('[PREFIX]', '', utf8Parser('prefix'), '')
     .addOption(flagWithoutEnv('--limit <N>', 'maximum number of keys', integerParser(1)))
-    .addOption(flagWithoutEnv('--reverse', 'in reverse order'))
-    .addOption(flagWithoutEnv('--keys-only', 'without the values'))
-    .addOption(flagWithoutEnv('--count', 'only the number of keys'))
+    .addOption(flagWithoutEnv('--reverse', 'list in reverse order'))
+    .addOption(flagWithoutEnv('--keys-only', 'omit values'))
+    .addOption(flagWithoutEnv('--count', 'print only the key count'))
     .addOption(
       flagWithoutEnv(
         '--min-mod-revision <N>',
@@ -178,14 +176,14 @@ export function addScanCommand(parent: Command, run: RunWithClient): Command {
     .addOption(
       flagWithoutEnv(
         '--min-create-revision <N>',
-        'only keys that were created at this revision or later',
+        'only keys created at this revision or later',
         integerParser(1),
       ),
     )
     .addOption(
       flagWithoutEnv(
         '--max-create-revision <N>',
-        'only keys that were created at this revision or earlier',
+        'only keys created at this revision or earlier',
         integerParser(1),
       ),
     )
@@ -204,17 +202,13 @@ export function addScanCommand(parent: Command, run: RunWithClient): Command {
 export function addIncrementCommand(parent: Command, run: RunWithClient): Command {
   return parent
     .command('increment')
-    .summary('add to a counter')
-    .description(
-      'Add N to a counter and print the sum. An absent key counts as 0; the sum is a signed 64-bit number.',
-    )
+    .summary('Increment a counter')
+    .description('Add N to a signed 64-bit counter and print the new value. A missing key is treated as 0.')
     .argument('<KEY>', '', utf8Parser('key'))
     .addArgument(
-      new Argument('[N]', 'the amount, negative to subtract').argParser(parseInt64).default(1n, '1'),
+      new Argument('[N]', 'amount to add; negative to decrement').argParser(parseInt64).default(1n, '1'),
     )
-    .addOption(
-      flagWithoutEnv('--ttl <TIME>', 'if this creates the key, delete it after this time', parseKeyTtl),
-    )
+    .addOption(flagWithoutEnv('--ttl <TIME>', 'TTL to set if the key is created', parseKeyTtl))
     .addOption(fenceFlag())
     .addHelpText('after', INCREMENT_EXAMPLES)
     .action(async (key: string, by: bigint, flags: IncrementFlags, command: Command) => {
@@ -228,22 +222,20 @@ export function addIncrementCommand(parent: Command, run: RunWithClient): Comman
 function addReadFlags(command: Command): Command {
   const level = flagWithoutEnv(
     '--level <LEVEL>',
-    'linearizable: the newest state (default); bounded: see --max-staleness; ' +
-      'local: the state of one node, works without a majority',
+    "linearizable: latest data (default); bounded: see --max-staleness; local: one node's data, available " +
+      'without quorum',
     choiceParser('linearizable', 'bounded', 'local'),
   );
   const bound = flagWithoutEnv(
     '--max-staleness <TIME>',
-    'read from any node whose state is at most this old, such as 500ms',
+    'read from any node within this staleness bound, such as 500ms',
     parseDuration,
   );
   return command
     .addOption(level)
     .addOption(bound)
-    .addOption(
-      flagWithoutEnv('--min-revision <N>', 'read a state at this revision or later', integerParser(1)),
-    )
-    .addOption(flagWithoutEnv('--revision <N>', 'read the state at this revision', integerParser(1)));
+    .addOption(flagWithoutEnv('--min-revision <N>', 'read at this revision or later', integerParser(1)))
+    .addOption(flagWithoutEnv('--revision <N>', 'read at this revision', integerParser(1)));
 }
 
 function parseInt64(text: string): bigint {
@@ -251,7 +243,7 @@ function parseInt64(text: string): bigint {
     const value = BigInt(text.replace(/^\+/, ''));
     if (BigInt.asIntN(64, value) === value) return value;
   }
-  throw new InvalidArgumentError('it must be a whole number of at most 64 bits.');
+  throw new InvalidArgumentError('it must be a signed 64-bit integer.');
 }
 
 const PUT_EXAMPLES = `
@@ -270,7 +262,7 @@ const GET_EXAMPLES = `
 Examples:
   quorate get config/color
   quorate get config/motd -o raw > motd.txt
-  quorate get config/color --max-staleness 500ms   # from any node that is at most 500 ms behind
+  quorate get config/color --max-staleness 500ms   # allow data up to 500 ms stale
   quorate get config/color --level local
   quorate get config/color --revision 17`;
 
@@ -291,5 +283,5 @@ Examples:
 const INCREMENT_EXAMPLES = `
 Examples:
   quorate increment hits
-  quorate increment requests/alice --ttl 1m   # starts again from 0 after a minute
+  quorate increment requests/alice --ttl 1m   # resets after a minute
   quorate increment stock/apples -3`;

@@ -9,11 +9,11 @@ import type { HistoryFlags } from './versions.ts';
 export function addHistoryCommand(parent: Command, run: RunWithClient): Command {
   return parent
     .command('history')
-    .summary('list the versions of a key')
+    .summary("Show a key's version history")
     .description(
-      'List the puts and deletions of a key that have not been compacted, newest first. An expiry is a deletion. ' +
-        'The table has approximate times, and JSON has ageMs; a change before an outage appears too recent. ' +
-        'Exit code 3 if the store knows no version.',
+      "List a key's uncompacted puts and deletes, newest first. Expirations appear as deletes. Times (ageMs in " +
+        'JSON) are approximate: changes made before an outage appear more recent than they are. Exit code 3 if no ' +
+        'versions are found.',
     )
     .argument('<KEY>', '', utf8Parser('key'))
     .addOption(
@@ -32,13 +32,13 @@ export function addHistoryCommand(parent: Command, run: RunWithClient): Command 
 export function addRevertCommand(parent: Command, run: RunWithClient): Command {
   return parent
     .command('revert')
-    .summary('give a key an earlier value again')
+    .summary('Revert a key to an earlier value')
     .description(
       'Write the value that a key had at REVISION as a new version, or delete the key if it did not exist then. ' +
-        'The key keeps its present lease or time to live. Exit code 4 if it changes meanwhile.',
+        'The current lease or TTL is preserved. Exit code 4 if the key is modified concurrently.',
     )
     .argument('<KEY>', '', utf8Parser('key'))
-    .argument('[REVISION]', 'default: that of the version before the last change', integerParser(1))
+    .argument('[REVISION]', 'revision to restore; default: the previous version', integerParser(1))
     .addOption(
       flagWithoutEnv(
         '--if-revision <N>',
@@ -70,4 +70,4 @@ export function addRevertCommand(parent: Command, run: RunWithClient): Command {
 const REVERT_EXAMPLES = `
 Examples:
   quorate revert config/color                       # undo the last put or delete
-  quorate revert config/color 17 --if-revision 23   # only if revision 23 is still its last change`;
+  quorate revert config/color 17 --if-revision 23   # only if last modified at revision 23`;

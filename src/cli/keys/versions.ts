@@ -24,11 +24,10 @@ export async function printHistory(
   const revisions = versions.map(({ revision }) => revision);
   const agesMs = await fetchAgesMs(context, out.format === 'raw' ? [] : revisions);
   await out.printMany(
-    ['REVISION', 'AT ABOUT', 'CHANGE', 'VALUE'],
+    ['REVISION', 'APPROX TIME', 'CHANGE', 'VALUE'],
     versions.map((version) => toVersionRow(key, version, agesMs.get(version.revision) ?? null)),
   );
-  if (more)
-    printNotice(`there are older versions: add --max-revision ${oldest.revision - 1}, or raise --limit`);
+  if (more) printNotice(`older versions exist: add --max-revision ${oldest.revision - 1}, or raise --limit`);
   else if (compactRevision > 0) printNotice(`changes before revision ${compactRevision} were compacted`);
 }
 
@@ -41,7 +40,7 @@ export async function revertKey(
 ): Promise<void> {
   const target = revision === undefined ? await beforeLastChange(db, key) : { revision, conditions: {} };
   const result = await db.revert(key, target.revision, { ...target.conditions, ...options });
-  const done = result.type === 'put' ? 'the key has the value that it had' : 'the key is absent, as it was';
+  const done = result.type === 'put' ? 'reverted to the value' : 'deleted the key, which did not exist';
   await out.printOne({
     json: { ...result, revertedTo: target.revision },
     raw: String(result.revision),
@@ -56,8 +55,8 @@ async function beforeLastChange(
   const [last, previous] = (await db.history(key, { limit: 2 })).versions;
   if (last === undefined) throw keyNotFoundError(key);
   if (previous === undefined) {
-    throw new QuorateError('NOT_FOUND', 'the store knows no earlier version of this key', {
-      details: { hint: 'quorate history lists the versions; quorate delete removes the key' },
+    throw new QuorateError('NOT_FOUND', 'no earlier version of this key found', {
+      details: { hint: 'use quorate history to list versions, or quorate delete to remove the key' },
     });
   }
   return { revision: previous.revision, conditions: { ifRevision: last.entry?.modRevision ?? 0 } };

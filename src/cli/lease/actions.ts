@@ -27,7 +27,7 @@ export async function grantLease(
   await out.printOne({
     json,
     raw: lease.toString(),
-    cells: [`lease ${lease}, ends after ${ttlMs} ms without renewal`],
+    cells: [`lease ${lease} granted with TTL ${ttlMs} ms`],
   });
 }
 
@@ -58,7 +58,7 @@ export async function keepAlive(
         // `clusterId` is null until a node has answered. In that case the address is probably wrong, so do not retry.
         const isTransient = QuorateError.is(error) && error.retryable && db.status().clusterId !== null;
         if (!isTransient || interrupt.aborted) throw error;
-        printNotice(`not renewed yet, trying again: ${error.message}`);
+        printNotice(`renewal failed, retrying: ${error.message}`);
         return RETRY_DELAY_MS * RENEWALS_PER_TTL;
       });
       await pause(Math.min(ttlMs / RENEWALS_PER_TTL, MAX_PAUSE_MS), undefined, { signal: interrupt });
@@ -71,10 +71,10 @@ export async function keepAlive(
 function notInShellError(): QuorateError {
   return new QuorateError(
     'INVALID_ARGUMENT',
-    'this command does not end by itself, and the shell of the demo cannot interrupt it',
+    'this command runs until interrupted, which the demo shell does not support',
     {
       details: {
-        hint: 'lease keep-alive ID --once renews it once; to keep it, run quorate lease keep-alive in another terminal',
+        hint: 'use lease keep-alive ID --once, or run quorate lease keep-alive in another terminal',
       },
     },
   );
@@ -102,7 +102,7 @@ export async function revokeLeasesOfPrincipal(db: Db, out: Output, principal: st
 
 export async function printLeaseLimit(db: Db, out: Output): Promise<void> {
   const json = await db.leases.limit();
-  const cells = [`the cluster may have ${json.maxLeases} leases, and has ${json.leaseCount}`];
+  const cells = [`lease limit: ${json.maxLeases} (${json.leaseCount} in use)`];
   await out.printOne({ json, raw: String(json.maxLeases), cells });
 }
 

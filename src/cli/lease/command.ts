@@ -13,17 +13,15 @@ const UNIT_MS = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000 } as const;
 export function addLeaseCommands(parent: Command, run: RunWithClient): readonly Command[] {
   const lease = parent
     .command('lease')
-    .summary('grant, renew, revoke and list leases')
-    .description('Manage leases. When a lease ends, the keys attached to it (put --lease ID) are deleted.')
+    .summary('Grant, renew, revoke and list leases')
+    .description('Manage leases. When a lease expires or is revoked, its keys (put --lease ID) are deleted.')
     .addHelpText('after', LEASE_EXAMPLES);
   return [
     lease
       .command('grant')
-      .summary('make a lease, and print its id')
-      .argument('<TIME>', 'time to live, such as 30s, 500ms, 5m or 1h', parseTtl)
-      .addOption(
-        flagWithoutEnv('--id <ID>', 'id of the lease; by default the cluster chooses one', parseLeaseId),
-      )
+      .summary('Grant a lease and print its ID')
+      .argument('<TIME>', 'TTL, such as 30s, 500ms, 5m or 1h', parseTtl)
+      .addOption(flagWithoutEnv('--id <ID>', 'lease ID; default: assigned by the cluster', parseLeaseId))
       .action(async (ttlMs: number, { id }: { readonly id?: bigint }, command: Command) => {
         await run(
           command,
@@ -32,21 +30,21 @@ export function addLeaseCommands(parent: Command, run: RunWithClient): readonly 
       }),
     lease
       .command('renew')
-      .summary('renew a lease once')
+      .summary('Renew a lease once')
       .argument('<ID>', '', parseLeaseId)
       .action(async (id: bigint, _flags: object, command: Command) => {
         await run(command, async ({ db, out }) => void (await (await loadActions()).renewLease(db, out, id)));
       }),
     lease
       .command('keep-alive')
-      .summary('renew a lease until interrupted')
+      .summary('Renew a lease until interrupted')
       .description(
-        'Renew a lease every third of its time to live, and print a line each time. Ctrl-C or SIGTERM exits with ' +
-          'code 0 and does not revoke the lease. Exit code 3 if the lease has ended. --timeout applies to each ' +
+        'Renew a lease three times per TTL, and print a line each time. Ctrl-C or SIGTERM exits with ' +
+          'code 0 and does not revoke the lease. Exit code 3 if it has expired or was revoked. --timeout applies to each ' +
           'renewal. A failed renewal is retried, because leases do not expire while the cluster is unavailable.',
       )
       .argument('<ID>', '', parseLeaseId)
-      .addOption(flagWithoutEnv('--once', 'renew it once and exit'))
+      .addOption(flagWithoutEnv('--once', 'renew once and exit'))
       .action(async (id: bigint, { once = false }: { readonly once?: boolean }, command: Command) => {
         await run(command, async (session) => {
           const { keepAlive, renewLease } = await loadActions();
@@ -55,9 +53,9 @@ export function addLeaseCommands(parent: Command, run: RunWithClient): readonly 
       }),
     lease
       .command('revoke')
-      .summary('end a lease and delete its keys')
+      .summary('Revoke a lease and delete its keys')
       .argument('[ID]', '', parseLeaseId)
-      .addOption(principalFlag('all leases of this principal'))
+      .addOption(principalFlag('revoke all leases owned by this principal'))
       .action(async (id: bigint | undefined, { principal }: PrincipalFlag, command: Command) => {
         const which = selectItemOrPrincipal(command, id, principal, 'the lease');
         await run(command, async ({ db, out }) => {
@@ -70,24 +68,24 @@ export function addLeaseCommands(parent: Command, run: RunWithClient): readonly 
     lease
       .command('list')
       .alias('ls')
-      .summary('list all leases with their principals')
-      .addOption(principalFlag('only those of this principal'))
+      .summary('List all leases with their principals')
+      .addOption(principalFlag('filter by principal'))
       .action(async ({ principal }: PrincipalFlag, command: Command) => {
         await run(command, async ({ db, out }) => await (await loadActions()).listLeases(db, out, principal));
       }),
     lease
       .command('show')
-      .summary('show a lease and its keys')
+      .summary('Show a lease and its keys')
       .argument('<ID>', '', parseLeaseId)
       .action(async (id: bigint, _flags: object, command: Command) => {
         await run(command, async ({ db, out }) => await (await loadActions()).printLease(db, out, id));
       }),
     lease
       .command('limit')
-      .summary('show or change how many leases there may be')
+      .summary('Show or set the lease limit')
       .description(
-        'Show how many leases the cluster may have, or set that to N on all nodes. One principal gets about half of ' +
-          'them. A lower limit ends no lease. Keys with --ttl need no lease.',
+        'Show the cluster-wide lease limit, or set it to N. A single principal can use about half of the limit. ' +
+          'Lowering it does not revoke existing leases. Keys written with --ttl do not use leases.',
       )
       .argument('[N]', `from 1 to ${HIGHEST_MAX_LEASES}`, integerParser(1, HIGHEST_MAX_LEASES))
       .action(async (maxLeases: number | undefined, _flags: object, command: Command) => {
@@ -106,7 +104,7 @@ async function loadActions(): Promise<typeof import('./actions.ts')> {
 export function parseLeaseId(text: string): bigint {
   const id = /^-?\d{1,19}$/.test(text) ? BigInt(text) : 0n;
   if (id !== 0n && BigInt.asIntN(64, id) === id) return id;
-  throw new InvalidArgumentError('it must be the id of a lease: a whole number of at most 64 bits, not 0.');
+  throw new InvalidArgumentError('it must be a lease ID (a nonzero 64-bit integer).');
 }
 
 export const parseTtl: (text: string) => number = ttlParser(MIN_TTL_MS);

@@ -40,7 +40,7 @@ export async function startCommand(
     return command;
   } catch (cause) {
     watchdog[Symbol.dispose]();
-    const message = `the command cannot be run: ${cause instanceof Error ? cause.message : String(cause)}`;
+    const message = `failed to run the command: ${cause instanceof Error ? cause.message : String(cause)}`;
     const details = /\s/u.test(file) ? { hint: "for a shell command use sh -c '…'" } : {};
     throw new QuorateError('INVALID_ARGUMENT', message, { cause, details });
   }

@@ -9,21 +9,21 @@ import { parseTtl } from '../lease/command.ts';
 export function addLockAndElectCommands(parent: Command, io: Io, setExitCode: (code: number) => void): void {
   const lock = parent
     .command('lock')
-    .summary('run a command while holding a lock')
+    .summary('Run a command while holding a lock')
     .description(
       `Wait for a lock, and run a command while holding it. ${describeEnvVariables('LOCK')} ${TERMINATION_HELP}`,
     )
     .addOption(
       flagWithoutEnv(
         '--who <TEXT>',
-        'name that quorate locks shows for this holder; default: the host name and process id',
+        'holder name shown by quorate locks; default: host name and PID',
         utf8Parser('text'),
       ),
     )
     .addHelpText('after', LOCK_EXAMPLES);
   const elect = parent
     .command('elect')
-    .summary('run a command while leading an election')
+    .summary('Run a command as the elected leader')
     .description(
       `Campaign in an election, and run a command as leader. ${describeEnvVariables('ELECTION')} ${TERMINATION_HELP}`,
     )
@@ -38,11 +38,11 @@ export function addLockAndElectCommands(parent: Command, io: Io, setExitCode: (c
   for (const [kind, command] of [['lock', lock] as const, ['election', elect] as const]) {
     addEndpointsFlag(command)
       .argument('<NAME>', '', utf8Parser('name'))
-      .argument('<COMMAND...>', 'the command with its arguments, after --')
+      .argument('<COMMAND...>', 'command and arguments, after --')
       .addOption(
         flagWithoutEnv(
           '--ttl <TIME>',
-          'time after which the lock is released if this machine fails; default 20s',
+          'lease TTL, after which the lock is released if this host fails; default 20s',
           parseTtl,
         ),
       )
@@ -69,13 +69,13 @@ function describeEnvVariables(kind: 'LOCK' | 'ELECTION'): string {
 
 const TERMINATION_HELP =
   'Stop signals are forwarded to the command and its child processes. Once all these processes have exited, quorate ' +
-  "releases the lock and exits with the command's exit code (128 + N if signal N ended the command). If the lease " +
-  'is not renewed, the processes get SIGTERM after 2/3 of --ttl and SIGKILL after 9/10, so they have ended before ' +
-  'another machine can get the lock. If the lock is revoked, they get SIGTERM at once and SIGKILL within 5 s. In both ' +
+  "releases the lock and exits with the command's exit code (128 + N if terminated by signal N). If the lease " +
+  'is not renewed, the processes receive SIGTERM after 2/3 of --ttl and SIGKILL after 9/10, so they exit before ' +
+  'another host can acquire the lock. On revocation, they receive SIGTERM immediately and SIGKILL within 5 s. In both ' +
   'cases quorate exits with code 8.';
 
 const PLATFORM_HELP = `
-Which processes quorate signals and waits for depends on the system:
+Which processes quorate signals and waits for depends on the platform:
   Linux        the command and its child processes
   other Unix   the same, but only the command if standard input is a terminal; add < /dev/null to include the children
   Windows      only the command

@@ -9,17 +9,19 @@ const KINDS = ['lock', 'election', 'semaphore'] as const;
 export function addLockListCommands(parent: Command, run: RunWithClient): readonly Command[] {
   const locks = parent
     .command('locks')
-    .summary('list the locks, elections and semaphores that are held')
+    .summary('List active locks, elections and semaphores')
     .description(
-      'List the locks, elections and semaphores whose names begin with PREFIX: the holder or leader, its fencing ' +
-        'token, the time left on its lease, and the number of programs that wait. -o json names the first 20 of these.',
+      'List locks, elections and semaphores whose names start with PREFIX, with the holder or leader, fencing ' +
+        'token, remaining TTL and number of waiters. -o json includes the first 20 waiters.',
     )
     .argument('[PREFIX]', '', utf8Parser('name'), '')
-    .addOption(flagWithoutEnv('--kind <KIND>', 'only lock, election or semaphore', choiceParser(...KINDS)))
+    .addOption(
+      flagWithoutEnv('--kind <KIND>', 'filter by kind: lock, election or semaphore', choiceParser(...KINDS)),
+    )
     .addOption(
       flagWithoutEnv(
         '--name <NAME>',
-        'show one lock in full: its holder, then all waiting programs in order, each with token and lease; nothing if it is free',
+        "show a lock's holder and all waiters in order, with tokens and leases; empty if the lock is free",
         utf8Parser('name'),
       ),
     )
@@ -29,9 +31,9 @@ export function addLockListCommands(parent: Command, run: RunWithClient): readon
     )
     .action(async (prefix: string, { kind, name }: { kind?: LockKind; name?: string }, command: Command) => {
       if (name !== undefined) {
-        if (prefix !== '') command.error('error: give either PREFIX or --name');
+        if (prefix !== '') command.error('error: specify either PREFIX or --name');
         if ((kind ?? 'lock') !== 'lock')
-          command.error(`error: --name shows only locks; give the name of the ${kind} as PREFIX`);
+          command.error(`error: --name shows only locks; pass the ${kind} name as PREFIX`);
         const { printLockStatus } = await import('./lock-status.ts');
         return await run(command, ({ db, out }) => printLockStatus(db, out, name));
       }
@@ -40,13 +42,14 @@ export function addLockListCommands(parent: Command, run: RunWithClient): readon
     });
   const release = parent
     .command('unlock')
-    .summary('take a stuck lock away from its holder')
+    .summary('Force-release a stuck lock')
     .description(
-      'Take a lock away from the holder that has TOKEN, so that the next program gets it. The old holder is told, and ' +
-        'its fenced writes are rejected, but it may still be running. Exit code 4 if TOKEN does not hold the lock.',
+      'Force-release the lock held with TOKEN so that the next waiter can acquire it. The previous holder is ' +
+        'notified and its fenced writes are rejected, but it may still be running. Exit code 4 if TOKEN does not ' +
+        'hold the lock.',
     )
     .argument('<NAME>', '', utf8Parser('name'))
-    .argument('<TOKEN>', "the holder's token, as quorate locks shows it", integerParser(1))
+    .argument('<TOKEN>', "the holder's token, as shown by quorate locks", integerParser(1))
     .addOption(
       flagWithoutEnv('--kind <KIND>', 'lock, election or semaphore', choiceParser(...KINDS)).default('lock'),
     )

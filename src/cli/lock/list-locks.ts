@@ -25,13 +25,13 @@ export async function unlock(
 ): Promise<void> {
   if (!(await db.forceRelease(name, token, { kind }))) {
     throw new QuorateError('CONFLICT', `token ${token} does not hold ${kind} "${name}"`, {
-      details: { hint: 'nothing was changed; quorate locks shows the kind and the token of each holder' },
+      details: { hint: "nothing was changed; run quorate locks to see each holder's kind and token" },
     });
   }
   await out.printOne({
     json: { kind, name, token },
     raw: String(token),
-    cells: [`took ${kind} "${name}" from token ${token}`],
+    cells: [`released ${kind} "${name}" held by token ${token}`],
   });
 }
 

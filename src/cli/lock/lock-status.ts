@@ -7,15 +7,15 @@ const COLUMNS = ['STATE', 'WHO', 'TOKEN', 'LEASE', 'REMAINING'];
 
 export async function printLockStatus(db: Db, out: Output, name: string): Promise<void> {
   const { holder, remainingMs, waiting } = await db.lockStatus(name);
-  const waiters = waiting.map((contender) => toContenderRow('waits', contender));
+  const waiters = waiting.map((contender) => toContenderRow('waiting', contender));
   await out.printMany(
     COLUMNS,
-    holder === undefined ? [] : [toContenderRow('holds', holder, remainingMs), ...waiters],
+    holder === undefined ? [] : [toContenderRow('holding', holder, remainingMs), ...waiters],
   );
 }
 
 function toContenderRow(
-  state: 'holds' | 'waits',
+  state: 'holding' | 'waiting',
   { who, token, lease }: LockContender,
   remainingMs?: number,
 ): OutputRow {

@@ -108,7 +108,7 @@ async function acquireLock(
     }
     // The write that adds this client's key to the lock's wait queue may still be committed. It is safe to report
     // `not-applied` anyway: this client has stopped renewing the key's lease, so the cluster will delete the key.
-    const message = `cannot wait for ${kind} ${name}: the cluster did not answer in time`;
+    const message = `failed to acquire ${kind} ${name}: the cluster did not respond in time`;
     throw new QuorateError(error.code, message, { outcome: 'not-applied', cause: error });
   }
 }
@@ -117,7 +117,7 @@ function lockLostError({ aborted, reason }: AbortSignal): QuorateError {
   const why = aborted
     ? toQuorateError(reason).message
     : 'its lease was not renewed within two thirds of --ttl';
-  return new QuorateError('LOCK_LOST', `the lock was lost, and the command no longer runs: ${why}`);
+  return new QuorateError('LOCK_LOST', `the lock was lost and the command was terminated: ${why}`);
 }
 
 // Prints a notice if `lock` or `elect` waits because the cluster accepts no writes. Waiting for other holders is normal

@@ -243,7 +243,9 @@ describe('the shell, from a pipe', () => {
     expect(out).toMatch(/^a +cut off +0 of 2 .*the cluster stays available; no data loss$/mu);
     expect(out).toMatch(/^a +- +n1, n2 /mu);
     expect(out).toContain('again');
-    expect(err.match(/^error.*/gmu)).toEqual(['error[INVALID_ARGUMENT]: no node is left for the other side']);
+    expect(err.match(/^error.*/gmu)).toEqual([
+      'error[INVALID_ARGUMENT]: at least one node must remain outside the partition',
+    ]);
   });
 
   test('ends gracefully when its output is closed', { tags: ['long'] }, async () => {
@@ -336,7 +338,7 @@ test.each([
       npm.end();
       const ready = await readyLine(npm);
       process.kill(to === 'npm' ? npm.pid : -npm.pid, signal);
-      await npm.logs(/Stopped; the data is removed/);
+      await npm.logs(/Stopped; data removed/);
       await gone(ready);
     } catch (error) {
       await attempt('kill', ['--', String(-npm.pid)]);

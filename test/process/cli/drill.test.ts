@@ -47,7 +47,7 @@ test('a drill that would cost the cluster its majority is rejected by the comman
 
   expect(dry).toMatchObject({ code: 0, out: '' });
   expect(dry.err).toBe(
-    `a drill is possible now: the leader ${leader.id} is paused for 1000 ms, and the other nodes elect a new leader\n`,
+    `ready for a drill: the leader ${leader.id} is paused for 1000 ms, and the other nodes elect a new leader\n`,
   );
 
   const follower = await order(one.client, 'fault=leader-pause&dryRun');

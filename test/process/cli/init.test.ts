@@ -78,7 +78,7 @@ test('empty nodes wait and print both cases, two inits at once found one cluster
   expect(both.map(({ out }) => JSON.parse(out).isNew)).toContain(true);
   expect(await at(nodes, 'init')).toMatchObject({
     code: 0,
-    out: `cluster ${clusterId} exists already; nothing was changed\n`,
+    out: `cluster ${clusterId} already exists; nothing was changed\n`,
   });
 });
 

@@ -82,7 +82,7 @@ test('without the lock in time nothing runs, and a command that cannot be starte
     expect(late.err).toContain("hint: quorate locks --name 'jobs' shows the holder\n");
     for (const command of ['no-such-command', '/etc/passwd/foo', '']) {
       const unknown = await quorate(['lock', 'other', ...at, '--', command]);
-      const said = expect.stringMatching(/^error\[INVALID_ARGUMENT\]: the command cannot be run: .*\n$/u);
+      const said = expect.stringMatching(/^error\[INVALID_ARGUMENT\]: failed to run the command: .*\n$/u);
       expect(unknown).toMatchObject({ code: 2, out: '', err: said });
     }
     await lock.release();

@@ -145,7 +145,7 @@ test('two survivors of five: rejections, what clients see, the lost writes, and 
     code: 0,
     out: expect.stringContaining('Recovered already'),
   });
-  expect((await run(survivors, 'report')).out).toMatch(/majority-lost\s+-\s+n[45]\s+unknown\s+unknown/);
+  expect((await run(survivors, 'report')).out).toMatch(/quorum-lost\s+-\s+n[45]\s+unknown\s+unknown/);
 
   // The old majority returns, meets the recovered cluster, and keeps its data.
   for (const node of old) node.launch();

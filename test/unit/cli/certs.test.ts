@@ -82,7 +82,7 @@ test('a CA that cannot sign is rejected with the reason, and no file is created'
   await certs(own, ...PEERS);
   const { cert, key } = await keysIn(`${own}/n1`);
   const node = await withAuthority('node', { cert, key });
-  expect(await certs(node, ...PEERS)).toContain('ca.crt is not the certificate of a CA');
+  expect(await certs(node, ...PEERS)).toContain('ca.crt is not a CA certificate');
   await expect(readFile(`${strange}/n1/tls.crt`)).rejects.toMatchObject({ code: 'ENOENT' });
 });
 

@@ -208,7 +208,7 @@ describe('contexts', () => {
     expect((await stat(file)).mode & 0o777).toBe(0o600);
     expect((await quorate('context ls -o json')).out).toMatch(/"login":"user al"\}\n$/u);
     expect((await quorate('context ls')).out).not.toContain('secret');
-    expect((await quorate('--context b get k')).err).toContain('the contexts are a');
+    expect((await quorate('--context b get k')).err).toContain('available contexts: a');
     await chmod(file, 0o644);
     expect((await quorate('--context a get k')).err).toContain('chmod 600');
   });

@@ -56,7 +56,7 @@ test('keep-alive continues after a failed renewal, because an outage ends no lea
     return true;
   };
   expect(await runCli(['lease', 'keep-alive', '7', '--timeout', '1s'], io)).toBe(0);
-  expect(io.said.err()).toMatch(/^not renewed yet, trying again: n1 did not respond within .*\n$/);
+  expect(io.said.err()).toMatch(/^renewal failed, retrying: n1 did not respond within .*\n$/);
   expect(io.said.out()).toMatch(/^150\n/);
 });
 

@@ -26,7 +26,7 @@ describe('usage errors exit with 2, and standard error contains the mistake and 
     ['--limit 1 get k', "unknown option '--limit'", 'quorate get --help'],
     ['certs --dir -', 'it must be a directory', 'quorate certs --help'],
     ['lease grnt 30s', "unknown command 'grnt'", 'quorate lease --help'],
-    ['locks a --name b', 'give either PREFIX or --name', 'quorate locks --help'],
+    ['locks a --name b', 'specify either PREFIX or --name', 'quorate locks --help'],
     ['locks --name b --kind election', '--name shows only locks', 'quorate locks --help'],
     ['inspect snapshot package.json', 'not a data directory', 'quorate snapshot verify package.json'],
     ['help statsu', "unknown command 'statsu'", 'quorate --help'],
@@ -46,9 +46,9 @@ describe('usage errors exit with 2, and standard error contains the mistake and 
     ['get a b', 'too many arguments', 'quorate get --help'],
     ['get k --password=secret', "unknown option '--password'", 'quorate get --help'],
     ['quorate://ann:secret@a', "unknown command 'quorate://ann:…@a'", 'quorate --help'],
-    ['put k two words', 'too many arguments', 'put quotes around a value that has spaces'],
-    ['put k -v', "unknown option '-v'", 'a value that begins with a dash comes after --'],
-    ['put k -V', "unknown option '-V'", 'a value that begins with a dash comes after --'],
+    ['put k two words', 'too many arguments', 'quote values that contain spaces'],
+    ['put k -v', "unknown option '-v'", 'use -- before a value that starts with a dash'],
+    ['put k -V', "unknown option '-V'", 'use -- before a value that starts with a dash'],
     ['lease revoke 5 --version', "unknown option '--version'", 'quorate lease revoke --help'],
     ['put k v --if-revision x', 'it must be a whole number from 1', 'quorate put --help'],
     ['get k --level eventual', 'it must be one of linearizable, bounded, local', 'quorate get --help'],
@@ -56,12 +56,8 @@ describe('usage errors exit with 2, and standard error contains the mistake and 
     ['get k --timeout 3h', 'it must be a time like 3s or 500ms', 'quorate get --help'],
     ['get k --timeout 5', '--timeout is "5": it must be a time like 3s or 500ms', 'quorate get --help'],
     ['get k --endpoints', 'argument missing', 'quorate get --help'],
-    ['increment k 1.5', 'it must be a whole number of at most 64 bits', 'quorate increment --help'],
-    [
-      'increment k 9223372036854775808',
-      'it must be a whole number of at most 64 bits',
-      'quorate increment --help',
-    ],
+    ['increment k 1.5', 'it must be a signed 64-bit integer', 'quorate increment --help'],
+    ['increment k 9223372036854775808', 'it must be a signed 64-bit integer', 'quorate increment --help'],
     ['get k --level bounded', '--level bounded requires --max-staleness, and no other level accepts it', ''],
     [
       'scan --level local --max-staleness 1s',
@@ -69,10 +65,10 @@ describe('usage errors exit with 2, and standard error contains the mistake and 
       '',
     ],
     ['resolve 5', 'OPERATION is "5": it must be SESSION/SEQUENCE', 'quorate resolve --help'],
-    ['delete', 'delete takes either KEY or --prefix PREFIX', ''],
-    ['delete k --prefix p', 'delete takes either KEY or --prefix PREFIX', ''],
+    ['delete', 'delete requires either KEY or --prefix PREFIX', ''],
+    ['delete k --prefix p', 'delete requires either KEY or --prefix PREFIX', ''],
     ['delete --prefix p --if-revision 3', '--if-revision cannot be used with --prefix', ''],
-    ['delete --prefix=', 'the empty prefix means all keys', 'add --yes to delete all keys'],
+    ['delete --prefix=', 'an empty prefix matches all keys', 'add --yes to delete all keys'],
     ['scan --count --limit 2', '--count cannot be used with --limit', ''],
     // Results from `--data "$DIR"` with a misspelled variable. It would be the working directory.
     ['demo --port 65530 --data=', '--data is "": it must be a path', 'quorate demo --help'],
@@ -83,7 +79,7 @@ describe('usage errors exit with 2, and standard error contains the mistake and 
       'quorate snapshot restore --help',
     ],
     ['demo --nodes 0', 'it must be a whole number from 1 to 9', 'quorate demo --help'],
-    ['demo --port 65530', '3 nodes from port 65530 would need port 65551', '--port may be at most 65514'],
+    ['demo --port 65530', '3 nodes from port 65530 would need port 65551', '--port must not exceed 65514'],
   ])('quorate %s', async (line, sentence, hint) => {
     const { code, out, err } = await quorate(line);
     expect(err).toMatch(/^error\[INVALID_ARGUMENT\]: /);
@@ -260,7 +256,7 @@ test.each(['get a', 'put a b', 'lock a --timeout 300ms -- true'])(
 
 test('status without a cluster exits with 5 and names the endpoints that it tried', async () => {
   const { code, out, err } = await quorate('status --endpoints quorate://127.0.0.1:1 --timeout 2s');
-  expect(err).toContain('error[UNAVAILABLE]: no node answers (tried 127.0.0.1:1 ');
+  expect(err).toContain('error[UNAVAILABLE]: no node responded (tried 127.0.0.1:1 ');
   expect({ code, out }).toEqual({ code: 5, out: '' });
 });
 

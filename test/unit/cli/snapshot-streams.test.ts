@@ -80,7 +80,7 @@ test('a save fails if the reader of its output has exited', async () => {
   const stdout = new Writable({ write: (_chunk, _encoding, done) => done(new Error('write EPIPE')) });
   const io = { ...fakeIo(), stdout: stdout.on('error', () => {}) };
   expect(await runCli(['snapshot', 'save', '-', '--data', await survivor()], io)).toBe(7);
-  expect(io.said.err()).toContain('error[IO_FAILED]: standard output cannot be written: write EPIPE');
+  expect(io.said.err()).toContain('error[IO_FAILED]: failed to write to standard output: write EPIPE');
 });
 
 test('a snapshot is neither written to a terminal nor read from one, nor saved there by schedule', async () => {
