@@ -33,7 +33,7 @@ try {
   const leader = await cluster.leader();
   const page = await browser.newPage({ viewport: { width: 1_280, height: 800 }, deviceScaleFactor: SCALE });
   await page.goto(`http://${leader.client}/`);
-  await page.getByText('has led for').waitFor();
+  await page.getByText('has been leader for').waitFor();
   await setTimeout(KILL_AFTER_MS);
   await (await cluster.leader()).kill9();
   await setTimeout(PICTURE_AFTER_MS);

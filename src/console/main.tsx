@@ -108,14 +108,10 @@ function Frame({ session, logOut }: { readonly session: Session; readonly logOut
       <main>
         {page !== '' && !hasService && (
           <p class="notice warn" role="alert">
-            This page reaches no leader. What it shows may be out of date, and changes will fail.
+            No leader is reachable. Data may be stale, and writes will fail.
           </p>
         )}
-        {current === undefined ? (
-          <p class="empty">There is no such page.</p>
-        ) : (
-          <current.View params={params} />
-        )}
+        {current === undefined ? <p class="empty">Page not found.</p> : <current.View params={params} />}
       </main>
     </>
   );

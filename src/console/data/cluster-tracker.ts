@@ -5,16 +5,16 @@ import { isLinked, type NodeStatus } from '../../admin/status.ts';
 import { type Lineage, relationTo } from '../../wire/names/lineage.ts';
 
 /**
- * Why the page has no status from a node. `silent`: the connection fails. `late`: the node does not respond in time.
+ * Why the page has no status from a node. `unreachable`: the connection fails. `late`: the node does not respond in time.
  * `rejecting`: the node responds, but rejects the page's request. `locked`: the node requires a valid access token.
  */
-export type PollFailure = 'silent' | 'late' | 'rejecting' | 'locked';
+export type PollFailure = 'unreachable' | 'late' | 'rejecting' | 'locked';
 
 const ERRORS: Readonly<Record<PollFailure, string>> = {
   silent: 'the browser cannot connect',
   late: NO_RESPONSE,
-  rejecting: 'the request of this page is rejected',
-  locked: 'the access token is rejected',
+  rejecting: 'the console request was rejected',
+  locked: 'the access token was rejected',
 };
 
 export interface MemberView {

@@ -92,13 +92,13 @@ function describeEvent(
         reports.map((each) => ({ at: each.at, leaderlessMs: Number(each.about['leaderlessMs'] ?? 0) })),
       );
       const gap = leaderlessMs === 0 ? '' : ` after ${formatMilliseconds(leaderlessMs)} without a leader`;
-      return `${leader} leads${gap} (term ${termOf(first)})`;
+      return `${leader} elected leader${gap} (term ${termOf(first)})`;
     }
     case 'leader-lost':
-      if (hasEndedTerm(first, reports, events)) return `The leader ${leader} was lost`;
-      return nodes === leader ? `${nodes}: no longer leads` : `${nodes}: no contact with a leader`;
+      if (hasEndedTerm(first, reports, events)) return `Leader ${leader} was lost`;
+      return nodes === leader ? `${nodes}: stepped down` : `${nodes}: no contact with a leader`;
     case 'leader-transfer':
-      return `The leader ${leader} is transferring leadership`;
+      return `Leader ${leader} is transferring leadership`;
     // The message gives advice that is wrong once the node has joined. Until then a finding gives it.
     case 'empty':
       return `${nodes}: started without data`;

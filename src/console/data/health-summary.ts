@@ -1,4 +1,4 @@
-/** Words the result of `diagnose` as the headline of the page. */
+/** Formats the result of `diagnose` as the headline of the page. */
 import { type FindingCause, CAUSES, type Finding, type Severity } from '../../health/finding-causes.ts';
 import { diagnose, type ClusterHealth } from '../../health/diagnose.ts';
 import { votersNoun } from '../../health/report.ts';
@@ -15,10 +15,10 @@ export interface HealthSummary
 
 /** The headlines of a page that has no status to diagnose. */
 const WITHOUT_STATUS: Readonly<Record<PollFailure, string>> = {
-  silent: 'The node that served this page does not answer',
-  late: 'The node that served this page does not answer',
-  rejecting: 'This node does not answer the status request of the page',
-  locked: 'The health of the cluster needs a login with the permission "observe"',
+  unreachable: 'The node that served this page is not responding',
+  late: 'The node that served this page is not responding',
+  rejecting: 'This node rejected the status request',
+  locked: 'Viewing cluster health requires the "observe" permission',
 };
 
 const TONES: Readonly<Record<Severity, StatusTone>> = { critical: 'bad', warning: 'warn', note: 'good' };
@@ -32,12 +32,12 @@ export function summarizeHealth({
   // Nodes that reject the page may be healthy, so their missing statuses are no findings.
   if (hasNoStatus && (nodes.length === 0 || nodes.some(({ isRunning }) => isRunning === true))) {
     const nothing = { findings: [], zones: [], leader: null, failureTolerance: null, term };
-    if (failure === null) return { ...nothing, tone: 'warn', headline: 'Asking the nodes …' };
+    if (failure === null) return { ...nothing, tone: 'warn', headline: 'Loading cluster status…' };
     return { ...nothing, tone: 'bad', headline: WITHOUT_STATUS[failure] };
   }
   const health = diagnose(report);
   const { findings, zones, leader, failureTolerance } = health;
-  const headline = hasNoStatus ? 'No node answers this page' : headlineOf(health, votersNoun(report));
+  const headline = hasNoStatus ? 'No nodes are reachable' : headlineOf(health, votersNoun(report));
   return { findings, zones, leader, failureTolerance, term, tone: toneOf(health), headline };
 }
 
@@ -52,18 +52,19 @@ function headlineOf(health: ClusterHealth, voters: string): string {
   const found = (cause: FindingCause): Finding | undefined =>
     findings.find((finding) => finding.cause === cause);
   const waiting = found('not-bootstrapped')?.nodes.length;
-  if (found('peer-mismatch')) return 'No cluster yet: the nodes have different lists of peers';
-  if (waiting !== undefined) return `No cluster yet: ${waiting} of ${size} nodes wait for quorate init`;
-  if (found('history-forked')) return 'The history has forked';
-  if (found('no-quorum'))
-    return `Does not serve: only ${available} of ${size} ${voters} ${available === 1 ? 'is' : 'are'} up, and ${needed} are needed`;
-  if (failureTolerance === null) return 'Does not serve: the nodes are electing a leader';
-  if (found('writes-stalled')) return 'Writes wait: the leader cannot commit';
-  if (found('memory-full')) return 'Serves reads, but rejects writes: memory is full of keys';
-  if (found('disk-full')) return 'Serves reads, but rejects writes: the disks are full';
-  if (size === 1) return 'Serves on a single node, and tolerates no failure';
-  if (failureTolerance === 0) return 'Serves, but tolerates no further failure';
+  if (found('peer-mismatch')) return 'Not bootstrapped: the peer lists differ';
+  if (waiting !== undefined) return `Not bootstrapped: ${waiting} of ${size} nodes waiting for quorate init`;
+  if (found('history-forked')) return 'Node histories have diverged';
+  if (found('no-quorum')) return `No quorum: ${available} of ${size} ${voters} available, ${needed} required`;
+  if (failureTolerance === null) return 'Unavailable: leader election in progress';
+  if (found('writes-stalled')) return 'Writes stalled: the leader cannot commit';
+  if (found('memory-full')) return 'Writes rejected: memory pressure (reads available)';
+  if (found('disk-full')) return 'Writes rejected: low disk space (reads available)';
+  if (size === 1) return 'Single node: no fault tolerance';
+  // Without fault tolerance, any available voter beyond the quorum is not replicating, so it is not counted.
+  if (failureTolerance === 0)
+    return `${size === needed ? 'No fault tolerance' : 'Degraded'}: ${needed} of ${size} ${voters} available`;
   if (toneOf(health) === 'good')
     return `Healthy: tolerates ${failureTolerance === 1 ? 'one failure' : `${failureTolerance} failures`}`;
-  return `Serves, and tolerates ${failureTolerance === 1 ? 'one more failure' : `${failureTolerance} more failures`}`;
+  return `Available: tolerates ${failureTolerance === 1 ? 'one more failure' : `${failureTolerance} more failures`}`;
 }

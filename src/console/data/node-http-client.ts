@@ -51,7 +51,7 @@ export class NodeHttpClient {
       if (!QuorateError.is(error)) throw error;
       if (requestFailureKind(error) === 'late') return { failure: 'late' };
       if (requestFailureKind(error) === 'unreachable')
-        return { failure: (await isReachable(node)) ? 'rejecting' : 'silent' };
+        return { failure: (await isReachable(node)) ? 'rejecting' : 'unreachable' };
       if (error.code === 'UNAUTHENTICATED' && node === HOME_NODE) this.#onRejected();
       return { failure: AUTH_ERROR_CODES.has(error.code) ? 'locked' : 'rejecting' };
     }

@@ -25,7 +25,7 @@ export function ClientsPage(): VNode {
               label="Principals"
               rows={principals.slice(0, ROWS_SHOWN)}
               idOf={({ principal }) => principal}
-              empty="No client uses the cluster."
+              empty="No active principals."
               columns={{
                 Principal: ({ principal }) => (
                   <strong>
@@ -36,35 +36,35 @@ export function ClientsPage(): VNode {
                 Watches: ({ watches }) => formatCount(watches),
                 Sessions: ({ sessions }) => formatCount(sessions),
                 Leases: ({ leases }) => formatCount(leases),
-                'Keys on leases': ({ leasedKeys }) => formatCount(leasedKeys),
+                'Leased keys': ({ leasedKeys }) => formatCount(leasedKeys),
                 Reads: ({ reads }) => formatCount(reads),
                 Writes: ({ writes }) => formatCount(writes),
               }}
             />
           </section>
           <section>
-            <h2>Connected now</h2>
+            <h2>Connected clients</h2>
             <Table
-              label="Connected now"
+              label="Connected clients"
               rows={clients.slice(0, ROWS_SHOWN)}
               idOf={({ node, principal, address, name }) => [node, principal, address, name].join('\n')}
-              empty="No client is connected."
+              empty="No connected clients."
               columns={{
                 Client: ({ name }) => (name === '' ? <em>HTTP or etcd</em> : <Name text={name} />),
                 Principal: ({ principal }) => <Name text={principal} />,
-                From: ({ address }) => <Name text={address} />,
+                Address: ({ address }) => <Name text={address} />,
                 Node: ({ node }) => node,
                 Connections: ({ connections }) => formatCount(connections),
                 Watches: ({ watches }) => formatCount(watches),
-                'Open requests': ({ openRequests }) => formatCount(openRequests),
+                'In-flight requests': ({ openRequests }) => formatCount(openRequests),
                 Reads: ({ reads }) => formatCount(reads),
                 Writes: ({ writes }) => formatCount(writes),
               }}
             />
             <p class="quiet">
-              Reads and writes are those of the connections that are open now.
+              Read and write counts cover open connections only.
               {Math.max(clients.length, principals.length) > ROWS_SHOWN &&
-                ` Each table has the ${ROWS_SHOWN} busiest.`}
+                ` Each table shows the ${ROWS_SHOWN} busiest.`}
             </p>
           </section>
         </>

@@ -58,14 +58,14 @@ export function HealthPage(): VNode {
           <NodesTable members={members} leader={leader} now={now} />
         </section>
         <section>
-          <h2>Links</h2>
+          <h2>Connectivity</h2>
           <LinksTable members={members} />
         </section>
       </div>
       <div class="beside past">
         <Timeline periods={toLeaderPeriods(history.events, present)} now={now} />
         <section>
-          <h2>What happened</h2>
+          <h2>Events</h2>
           <Events events={mergeEvents(history.events).slice(0, EVENTS_SHOWN)} now={now} />
         </section>
       </div>
@@ -116,7 +116,7 @@ function Timeline({
   const minutes = minutesShown(history.knownSince, now);
   return (
     <section>
-      <h2>The last {minutes === 1 ? 'minute' : `${minutes} minutes`}</h2>
+      <h2>Last {minutes === 1 ? 'minute' : `${minutes} minutes`}</h2>
       <Leaders periods={periods} now={now} span={charts?.drawTimeline(timeline) ?? timeline.span} />
       <div ref={parent} />
     </section>
@@ -132,14 +132,14 @@ function TransferButton({ leader }: { readonly leader: string | null }): VNode {
   const onClick = (): void => {
     let to = '';
     ask({
-      title: 'Transfer the leadership?',
+      title: 'Transfer leadership?',
       body: (
         <div class="fields">
-          <p>{leader} hands over to another node. Requests wait for a moment.</p>
+          <p>{leader} will transfer leadership to another node. Requests will pause briefly.</p>
           <label>
             New leader
             <select onChange={(event) => (to = event.currentTarget.value)}>
-              <option value="">The most suitable node</option>
+              <option value="">Select automatically</option>
               {voters.map(({ id }) => (
                 <option value={id}>{id}</option>
               ))}
@@ -152,7 +152,7 @@ function TransferButton({ leader }: { readonly leader: string | null }): VNode {
         const response = await nodes.admin.call('transfer', to === '' ? {} : { to }, {
           node: health.addressForActions(),
         });
-        return `${response.leader} leads now.`;
+        return `${response.leader} is now the leader.`;
       },
     });
   };
@@ -178,7 +178,7 @@ function BackupButton(): VNode {
   };
   const body = (
     <p>
-      The file has all keys, and the hashes of passwords and tokens. Check it with{' '}
+      The backup contains all keys, as well as password and token hashes. Verify it with{' '}
       <code>quorate snapshot verify</code>.
     </p>
   );

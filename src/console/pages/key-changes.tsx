@@ -24,9 +24,7 @@ export function KeyChanges({ params }: Pick<Address, 'params'>): VNode {
         {({ changes, from, hasOlder }) => (
           <>
             <Changes changes={changes} prefix={prefix} />
-            <p class="quiet">
-              From revision {formatCount(from)} on. Of a write to very many keys, only some are listed.
-            </p>
+            <p class="quiet">Since revision {formatCount(from)}. Bulk writes are only partially listed.</p>
             <Pager
               first={until > 0 ? linkTo('keys', { ...params, until: undefined }) : null}
               next={hasOlder ? linkTo('keys', { ...params, until: String(from - 1) }) : null}
@@ -51,7 +49,7 @@ function Changes({
       label="Recent changes"
       rows={changes.map((change, index) => ({ ...change, time: times[index] }))}
       idOf={({ revision, key }) => `${revision} ${key}`}
-      empty="No key here has changed in these revisions."
+      empty="No changes in this revision range."
       columns={{
         Key: ({ key }) => (
           <a href={linkTo('keys', { prefix, key, tab: 'history' })}>
@@ -59,7 +57,7 @@ function Changes({
           </a>
         ),
         Change: ({ type }) => type,
-        When: ({ time }) => <span class="quiet">{time}</span>,
+        Time: ({ time }) => <span class="quiet">{time}</span>,
       }}
     />
   );

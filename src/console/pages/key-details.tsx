@@ -42,12 +42,12 @@ export function KeyDetails({ name, params }: Props): VNode {
           Delete <Name text={name} />?
         </>
       ),
-      body: <p>Its history can bring it back, until that is compacted.</p>,
+      body: <p>You can restore the key from its history until the history is compacted.</p>,
       verb: 'Delete',
       isDestructive: true,
       act: async () => {
         await db.delete(name, { ifRevision: modRevision });
-        return 'The key was deleted.';
+        return 'Key deleted.';
       },
     });
   return (
@@ -70,10 +70,11 @@ export function KeyDetails({ name, params }: Props): VNode {
       </div>
       {owner !== null && (
         <p class="notice warn">
-          This key belongs to the {owner.kind} <Name text={owner.name} />. A change here can break it.
+          This key belongs to the {owner.kind} <Name text={owner.name} />. Modifying it can break the{' '}
+          {owner.kind}.
         </p>
       )}
-      <nav class="tabs" aria-label="Views of the key">
+      <nav class="tabs" aria-label="Key views">
         <a href={link()} aria-current={tab === 'history' ? undefined : 'page'}>
           Value
         </a>
@@ -174,19 +175,19 @@ function Versions({
       ),
       body: (
         <>
-          <p>This makes the following change, as a new version.</p>
+          <p>The following change will be saved as a new version.</p>
           <Diff before={current?.valueBytes} after={entry?.valueBytes} />
         </>
       ),
       verb: 'Revert',
       act: async () => {
         await db.revert(name, revision, { ifRevision: current?.modRevision ?? 0 });
-        return `The key has the value of revision ${formatCount(revision)} again.`;
+        return `Key reverted to revision ${formatCount(revision)}.`;
       },
     });
   return (
     <>
-      {page.length === 0 && <p class="empty">The cluster knows no version of this key.</p>}
+      {page.length === 0 && <p class="empty">No history for this key.</p>}
       <ol class="versions">
         {page.map((version, index) => {
           const { revision, entry } = version;
@@ -205,7 +206,7 @@ function Versions({
                   entry !== undefined &&
                   permissions.mayWrite(name) && (
                     <button type="button" onClick={() => revert(version)}>
-                      Revert to this
+                      Revert to this version
                     </button>
                   )
                 )}
@@ -232,7 +233,7 @@ function WholeValue({ bytes }: { readonly bytes: Uint8Array }): VNode {
   return (
     <div>
       <button type="button" class="link" aria-expanded={isShown} onClick={() => setShown(!isShown)}>
-        {isShown ? 'Hide' : 'Show'} the whole value
+        {isShown ? 'Hide' : 'Show'} full value
       </button>
       {isShown && <Value bytes={bytes} />}
     </div>
@@ -245,7 +246,7 @@ function Change({ before, after }: Readonly<Record<'before' | 'after', Entry | u
   if (isShown) return <Diff before={before?.valueBytes} after={after?.valueBytes} />;
   return (
     <button type="button" class="link" onClick={() => setShown(true)}>
-      Show the change of this large value
+      Show large diff
     </button>
   );
 }

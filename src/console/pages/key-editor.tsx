@@ -35,9 +35,9 @@ export function KeyEditor({ name, entry, list }: EditorProps): VNode {
   const { submit, isRunning, error } = useAction(async () => {
     await db.put(key, bytesOf(draft), optionsFor(base, seconds)).catch((cause: unknown) => {
       const isTaken = base === undefined && QuorateError.is(cause) && cause.code === 'CONFLICT';
-      throw isTaken ? new Error('a key of this name exists already; open it to change it', { cause }) : cause;
+      throw isTaken ? new Error('the key already exists; open it to edit it', { cause }) : cause;
     });
-    tell('The key was saved.');
+    tell('Key saved.');
     leaveTo(key);
   });
   const load = async (file: File | undefined): Promise<void> => {
@@ -59,17 +59,17 @@ export function KeyEditor({ name, entry, list }: EditorProps): VNode {
       <DraftField draft={draft} setDraft={setDraft} />
       <div class="row">
         <label>
-          Or take the value from a file
+          Or upload a file
           <input type="file" onChange={(event) => void load(event.currentTarget.files?.[0])} />
         </label>
         {(base?.lease ?? 0n) === 0n && (
           <label>
-            Expires after (seconds; 0 for never)
+            TTL (seconds; 0 for no expiry)
             <input
               type="number"
               min={0}
               step={1}
-              placeholder={base?.remainingMs === undefined ? 'never' : 'as before'}
+              placeholder={base?.remainingMs === undefined ? 'never' : 'unchanged'}
               onInput={(event) => setSeconds(event.currentTarget.value)}
             />
           </label>
@@ -77,10 +77,10 @@ export function KeyEditor({ name, entry, list }: EditorProps): VNode {
       </div>
       {!isRunning && entry?.modRevision !== base?.modRevision && (
         <div class="notice warn" role="alert">
-          <p>Another client has changed this key since you began:</p>
+          <p>Another client has changed this key since you started editing:</p>
           <Diff before={base?.valueBytes} after={entry?.valueBytes} />
           <button type="button" onClick={() => setBase(entry)}>
-            Let my value replace that change
+            Overwrite with my value
           </button>
         </div>
       )}
@@ -97,7 +97,7 @@ export function KeyEditor({ name, entry, list }: EditorProps): VNode {
   );
 }
 
-/** Asks before another address or a reload discards a changed value. Returns a function that ends the asking. */
+/** Asks before another address or a reload discards a changed value. Returns a function that removes the prompt. */
 function useLeaveWarning({ isChanged }: { readonly isChanged: boolean }): () => void {
   const { ask } = useFeedback();
   const { href } = location;
@@ -113,8 +113,8 @@ function useLeaveWarning({ isChanged }: { readonly isChanged: boolean }): () => 
       // Back cannot be prevented. So the editor's address returns before the page is drawn again.
       history.pushState(null, '', href);
       ask({
-        title: 'Discard your change?',
-        body: <p>The value is not saved.</p>,
+        title: 'Discard changes?',
+        body: <p>Your changes have not been saved.</p>,
         verb: 'Discard',
         isDestructive: true,
         act,
@@ -148,14 +148,14 @@ function DraftField({
   if (draft.format === 'file')
     return (
       <p class="notice">
-        This value of {formatBytes(draft.bytes.length)} is too large to type in. A file can replace it.
+        This value is too large to edit ({formatBytes(draft.bytes.length)}). Upload a file to replace it.
       </p>
     );
   const { format, text } = draft;
   return (
     <>
       <label>
-        {format === 'text' ? 'Value' : 'Value, in Base64'}
+        {format === 'text' ? 'Value' : 'Value (Base64)'}
         <textarea
           rows={10}
           spellcheck={false}
@@ -165,7 +165,7 @@ function DraftField({
       </label>
       {/^\s*[[{]/u.test(text) && (
         <p class="quiet">
-          {isJson(text) ? '✓ Valid JSON' : '✕ This is not valid JSON. It would be saved as it is.'}
+          {isJson(text) ? '✓ Valid JSON' : '✕ Invalid JSON. The value will be saved as is.'}
         </p>
       )}
     </>

@@ -45,7 +45,7 @@ export function KeysPage({ params }: Props): VNode {
           )}
         </div>
       </section>
-      <section class="details" aria-label="The chosen key">
+      <section class="details" aria-label="Selected key">
         {isOpen && (
           <a class="back" href={linkTo('keys', list)}>
             ‹ All keys
@@ -60,8 +60,9 @@ export function KeysPage({ params }: Props): VNode {
           <KeyChanges params={params} />
         ) : key === undefined ? (
           <p class="empty">
-            Choose a key to see its value and its history.
-            <br />A deleted key is under Recent changes, or search for its full name.
+            Select a key to view its value and history.
+            <br />
+            To find a deleted key, open Recent changes or search for its full name.
           </p>
         ) : (
           <KeyDetails key={key} name={key} params={params} />
@@ -97,8 +98,8 @@ function SearchForm({ params }: Props): VNode {
       <input
         id="search"
         type="search"
-        aria-label="Part of a key"
-        placeholder="Part of a key"
+        aria-label="Search keys"
+        placeholder="Search keys"
         autocapitalize="off"
         value={q}
         onInput={(event) => setQ(event.currentTarget.value)}
@@ -123,7 +124,7 @@ function moveFocus(event: KeyboardEvent): void {
   const rows = [...tree.querySelectorAll<HTMLElement>('a, button')];
   if (key === 'ArrowDown' || key === 'ArrowUp')
     rows[rows.indexOf(target) + (key === 'ArrowUp' ? -1 : 1)]?.focus();
-  else if (key === 'ArrowPermission' && target.ariaExpanded === 'false') target.click();
+  else if (key === 'ArrowRight' && target.ariaExpanded === 'false') target.click();
   else if (key === 'ArrowLeft' && target.ariaExpanded === 'true') target.click();
   else return;
   event.preventDefault();
@@ -151,7 +152,7 @@ function Directory({ prefix, params }: Props & { readonly prefix: string }): VNo
       <Loaded live={live} subject="key">
         {({ items, next }) => (
           <>
-            {items.length === 0 && <p class="empty">There are no keys here.</p>}
+            {items.length === 0 && <p class="empty">No keys.</p>}
             <ul>
               {items.map(({ type, path }) =>
                 type === 'key' ? (
@@ -221,8 +222,8 @@ function Matches({ params }: Props): VNode {
           {items.length === 0 && (
             <p class="empty">
               {next === null
-                ? 'No key matches.'
-                : `None of these ${formatCount(MAX_SEARCHED_KEYS)} keys matches. The next page searches further.`}
+                ? 'No matching keys.'
+                : `No matches in these ${formatCount(MAX_SEARCHED_KEYS)} keys. Go to the next page to continue searching.`}
             </p>
           )}
           <ul>
@@ -237,7 +238,7 @@ function Matches({ params }: Props): VNode {
           {!items.some(({ path }) => path === q) && (
             <p class="pager">
               <a href={linkTo('keys', { prefix, q, key: q, tab: 'history' })}>
-                History of a deleted key named <Name text={q} />
+                View history of deleted key <Name text={q} />
               </a>
             </p>
           )}

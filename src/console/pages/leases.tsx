@@ -52,11 +52,13 @@ function OneLease({ id }: { readonly id: string }): VNode {
       <Loaded live={live}>
         {(lease) =>
           lease === null ? (
-            <p class="empty">This lease has ended, or your login may not see it.</p>
+            <p class="empty">
+              This lease has expired or was revoked, or you do not have permission to view it.
+            </p>
           ) : (
             <>
               <LeaseTable leases={[lease]} />
-              <h3>{lease.keyCount > KEYS_SHOWN ? 'Its first keys' : 'Its keys'}</h3>
+              <h3>{lease.keyCount > KEYS_SHOWN ? 'Attached keys (partial list)' : 'Attached keys'}</h3>
               <ul>
                 {lease.keys.slice(0, KEYS_SHOWN).map((key) => (
                   <li key={key}>
@@ -82,14 +84,15 @@ function LeaseTable({ leases }: { readonly leases: readonly LeaseState[] }): VNo
       title: `Revoke lease ${id}?`,
       body: (
         <p>
-          This deletes its keys (now {formatCount(keyCount)}), and releases the locks that are held with it.
+          This deletes the attached keys (currently {formatCount(keyCount)}) and releases any locks held with
+          the lease.
         </p>
       ),
       verb: 'Revoke',
       isDestructive: true,
       act: async () => {
         await db.leases.revoke(id);
-        return 'The lease was revoked.';
+        return 'Lease revoked.';
       },
     });
   return (
@@ -97,11 +100,11 @@ function LeaseTable({ leases }: { readonly leases: readonly LeaseState[] }): VNo
       label="Leases"
       rows={leases}
       idOf={({ id }) => String(id)}
-      empty="There are no leases."
+      empty="No leases."
       columns={{
         Lease: ({ id }) => <a href={linkTo('leases', { id: String(id) })}>{String(id)}</a>,
         Owner: ({ principal }) => <Name text={principal} />,
-        'Time left': ({ remainingMs, ttlMs }) => (
+        'Remaining TTL': ({ remainingMs, ttlMs }) => (
           <>
             <progress value={remainingMs} max={ttlMs} aria-hidden="true" /> {formatDuration(remainingMs)} of{' '}
             {formatDuration(ttlMs)}

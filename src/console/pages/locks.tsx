@@ -63,19 +63,19 @@ function LocksOfKind({ kind, title, prefix, after }: KindProps): VNode {
       body: (
         <>
           <p>
-            <Who who={who} /> loses it, and{' '}
+            <Who who={who} /> will lose it, and{' '}
             {waiting[0] === undefined ? (
-              'it becomes free'
+              'it will become available'
             ) : (
               <>
-                <Who who={waiting[0].who} /> gets it
+                <Who who={waiting[0].who} /> will acquire it
               </>
             )}
             .
           </p>
           <p>
-            The cluster then rejects writes that are fenced with token {token}. If the holder still runs, its
-            other work may go on.
+            Writes with fencing token {token} will be rejected. If the holder is still running, its other work
+            may continue.
           </p>
         </>
       ),
@@ -96,7 +96,7 @@ function LocksOfKind({ kind, title, prefix, after }: KindProps): VNode {
               label={title}
               rows={items.flatMap((lock) => lock.holders.map((holder) => ({ lock, holder })))}
               idOf={({ lock, holder }) => `${holder.token} ${lock.name}`}
-              empty={`No ${kind} is in use.`}
+              empty={`No active ${kind}s.`}
               columns={{
                 Name: ({ lock }) => (
                   <strong>
@@ -105,8 +105,8 @@ function LocksOfKind({ kind, title, prefix, after }: KindProps): VNode {
                 ),
                 [kind === 'election' ? 'Leader' : 'Holder']: ({ holder }) => <Who who={holder.who} />,
                 Token: ({ holder }) => holder.token,
-                'Asked for it': ({ holder }) => times[tokens.indexOf(holder.token)] ?? '–',
-                'Time left, unless renewed': ({ holder: { lease, remainingMs } }) =>
+                Requested: ({ holder }) => times[tokens.indexOf(holder.token)] ?? '–',
+                'Remaining TTL': ({ holder: { lease, remainingMs } }) =>
                   remainingMs === undefined ? (
                     '–'
                   ) : (

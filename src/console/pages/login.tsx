@@ -43,7 +43,7 @@ export function LoginForm({ logIn }: { readonly logIn: (login: Login) => Promise
           </label>
           {location.protocol === 'https:' ? (
             <label>
-              Or an access token
+              Or use an access token
               <input
                 id="token"
                 type="password"
@@ -52,11 +52,11 @@ export function LoginForm({ logIn }: { readonly logIn: (login: Login) => Promise
               />
             </label>
           ) : (
-            <p class="quiet">This cluster has no TLS, so the password is sent unencrypted.</p>
+            <p class="quiet">TLS is not enabled, so the password is sent unencrypted.</p>
           )}
           {isRejected && (
             <p class="notice bad" role="alert">
-              The cluster does not accept this login.
+              Invalid credentials.
             </p>
           )}
           <Problem error={error} />

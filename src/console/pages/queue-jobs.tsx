@@ -19,14 +19,14 @@ const TABS = [
   { status: 'waiting', title: 'Waiting' },
   { status: 'delayed', title: 'Delayed' },
   { status: 'running', title: 'Running' },
-  { status: 'dead', title: 'Dead' },
+  { status: 'dead', title: 'Dead-letter' },
 ] as const;
 
 /** By the names of the SDK's methods. */
 const ACTIONS = {
-  cancel: { verb: 'Cancel', effect: 'It will never run.', done: 'was cancelled', needs: 'waiting' },
-  retry: { verb: 'Retry', effect: 'A worker will run it again.', done: 'waits for a worker', needs: 'dead' },
-  remove: { verb: 'Remove', effect: 'It will never run.', done: 'was removed', needs: 'dead' },
+  cancel: { verb: 'Cancel', effect: 'The job will not run.', done: 'was canceled', needs: 'waiting' },
+  retry: { verb: 'Retry', effect: 'The job will be requeued.', done: 'was requeued', needs: 'dead' },
+  remove: { verb: 'Remove', effect: 'The job will not run.', done: 'was removed', needs: 'dead' },
 } as const;
 type Method = keyof typeof ACTIONS;
 
@@ -86,8 +86,8 @@ function JobForm({ queue }: OfQueue): VNode {
     <form class="row" role="search" onSubmit={submit}>
       <input
         type="search"
-        aria-label="Id of a job"
-        placeholder="Id of a job"
+        aria-label="Job ID"
+        placeholder="Job ID"
         value={id}
         onInput={(event) => setId(event.currentTarget.value)}
       />
@@ -116,7 +116,7 @@ function JobList({
             label="Jobs"
             rows={items}
             idOf={({ id }) => id}
-            empty={`This queue has no ${after === undefined ? '' : 'further '}${status} jobs.`}
+            empty={`This queue has no ${after === undefined ? '' : 'more '}${status === 'dead' ? 'dead-letter' : status} jobs.`}
             columns={{
               Job: ({ id }) => <a href={linkTo('queues', { queue, job: id })}>{id}</a>,
               ...(items.some(({ type }) => type !== undefined) && {
@@ -155,7 +155,7 @@ function JobDetails({ queue, id }: OfQueue & { readonly id: string }): VNode {
     <Loaded live={live}>
       {({ job }) =>
         job === undefined ? (
-          <p class="empty">This queue has no job {id}. A job that is done or cancelled is not kept.</p>
+          <p class="empty">Job {id} not found. Completed and canceled jobs are not retained.</p>
         ) : (
           <>
             <div class="row heading">
@@ -225,7 +225,7 @@ function Actions({ queue, job: { id, status, value } }: OfQueue & { readonly job
         </>
       ),
       verb: `${verb} job`,
-      rejection: 'Leave it',
+      rejection: 'Go back',
       isDestructive: method !== 'retry',
       act: async () => {
         if (!(await db.queue(queue)[method](id))) throw new Error(`the job is no longer ${needs}`);

@@ -34,7 +34,7 @@ function QueueList({ params }: Pick<Address, 'params'>): VNode {
                 label="Queues"
                 rows={items}
                 idOf={({ name }) => name}
-                empty="No queue has jobs."
+                empty="No queues with jobs."
                 columns={{
                   Name: ({ name }) => (
                     <strong>
@@ -46,12 +46,12 @@ function QueueList({ params }: Pick<Address, 'params'>): VNode {
                   Waiting: ({ waiting }) => formatCount(waiting),
                   Delayed: ({ delayed }) => formatCount(delayed),
                   Running: ({ running }) => formatCount(running),
-                  Dead: ({ name, dead }) =>
+                  'Dead-letter': ({ name, dead }) =>
                     dead === 0 ? (
                       '0'
                     ) : (
                       <a class="state bad" href={linkTo('queues', { queue: name, status: 'dead' })}>
-                        {formatCount(dead)} dead ›
+                        {formatCount(dead)} dead-letter ›
                       </a>
                     ),
                 }}

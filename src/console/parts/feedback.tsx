@@ -17,12 +17,12 @@ export function Problem({ error }: { readonly error: unknown }): VNode | null {
 
 function describe(error: unknown): string {
   const message = error instanceof Error ? error.message : 'unknown error';
-  if (!QuorateError.is(error)) return `This failed: ${message}`;
-  if (error.outcome === 'unknown') return `It is unknown whether this took effect: ${message}`;
+  if (!QuorateError.is(error)) return `Request failed: ${message}`;
+  if (error.outcome === 'unknown') return `Outcome unknown: ${message}`;
   if (error.code === 'CONFLICT')
-    return 'Nothing was written, because another client has changed or created the key meanwhile.';
-  if (error.code === 'PERMISSION_DENIED') return `Your login may not do this: ${message}`;
-  return `This failed: ${message}`;
+    return 'Write conflict: another client modified or created the key. Nothing was written.';
+  if (error.code === 'PERMISSION_DENIED') return `Permission denied: ${message}`;
+  return `Request failed: ${message}`;
 }
 
 /** Renders the value once it is loaded. If a later load fails, the old value stays below the error. */
@@ -50,10 +50,10 @@ export function Loaded<T>({
 
 function ReadableParts({ subject }: { readonly subject: ListSubject }): VNode {
   const parts = useSession().permissions.readableParts(subject);
-  if (parts.length === 0) return <p class="empty">Your login may not list these {subject}s.</p>;
+  if (parts.length === 0) return <p class="empty">You do not have permission to list these {subject}s.</p>;
   return (
     <>
-      <p class="quiet">Your login may read only these {subject}s:</p>
+      <p class="quiet">You have permission to read only these {subject}s:</p>
       <ul>
         {parts.map(({ label, link }) => (
           <li key={label}>

@@ -63,8 +63,8 @@ export function PrefixForm({ page, prefix }: Readonly<Record<'page' | 'prefix', 
     <form class="row" role="search" onSubmit={submit}>
       <input
         type="search"
-        aria-label="Names that begin with"
-        placeholder="Names that begin with"
+        aria-label="Name prefix"
+        placeholder="Name prefix"
         autocapitalize="off"
         value={text}
         onInput={(event) => setText(event.currentTarget.value)}

@@ -87,15 +87,11 @@ function compare(before: Uint8Array | undefined, after: Uint8Array | undefined):
     const isSame =
       before?.length === after?.length && before?.every((byte, at) => byte === after?.[at]) !== false;
     return [
-      note(
-        isSame
-          ? 'The value is the same.'
-          : 'The values differ only in white space, or beyond the part that is compared.',
-      ),
+      note(isSame ? 'No changes.' : 'The values differ only in whitespace, or beyond the comparison limit.'),
     ];
   }
   const changes = diffLines(old, next, { timeout: DIFF.timeoutMs });
-  if (changes === undefined) return [note('The values differ in too many lines to compare them here.')];
+  if (changes === undefined) return [note('The diff is too large to display.')];
   const lines = changes.flatMap(({ value, added, removed }, index) => {
     const kind = added ? 'added' : removed ? 'removed' : 'same';
     // Removed lines are followed by the lines that replace them.

@@ -83,7 +83,7 @@ function toPart({ start, end }: Permission): ReadablePart {
   const first = keyText(start);
   if (keyText(end) === `${first}\0`) return { label: first, link: linkTo('keys', { key: first }) };
   if (compareKeys(end, prefixRange(start).end ?? end) !== 0)
-    return { label: `from ${first}${end.length === 0 ? '' : ` to before ${keyText(end)}`}`, link: null };
+    return { label: `from ${first}${end.length === 0 ? '' : ` to ${keyText(end)} (exclusive)`}`, link: null };
   const owner = ownerOf(start);
   if (owner?.kind === 'queue' && first.includes('#'))
     return { label: owner.name, link: linkTo('queues', { queue: owner.name }) };

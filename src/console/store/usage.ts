@@ -31,7 +31,7 @@ export async function readUsage({ db, health }: Session, signal: AbortSignal): P
   const clients = health.cluster.members.flatMap(({ id: node }) => {
     const response = answers.find(({ id }) => id === node)?.response;
     const answer = response !== undefined && 'json' in response ? response.json : null;
-    if (answer?.omitted !== 0) gaps.push(`Clients of ${node} may be missing.`);
+    if (answer?.omitted !== 0) gaps.push(`Clients connected to ${node} may be missing.`);
     return answer?.clients.map((client) => ({ ...client, node })) ?? [];
   });
   const principals = new Map<string, PrincipalUsage>();

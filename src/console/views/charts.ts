@@ -21,13 +21,13 @@ interface ChartSpec {
 }
 
 const RATES: ChartSpec = {
-  title: 'Requests a second',
+  title: 'Requests per second',
   lines: ['reads', 'writes'],
   text: (value) => formatCount(Math.round(value)),
   scale: { range: (_, __, max) => [0, roundUpToAxisLimit(max)] },
 };
 const LATENCIES: ChartSpec = {
-  title: 'Time to answer',
+  title: 'Latency',
   lines: ['p50', 'p99'],
   text: formatMilliseconds,
   // `distr: 3` is a logarithmic scale. uPlot declares an enum for it, but does not export it at run time.

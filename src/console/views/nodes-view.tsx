@@ -9,13 +9,13 @@ const COLUMNS = [
   'Node',
   'State',
   'Term',
-  'Committed',
-  'Behind',
+  'Commit index',
+  'Lag',
   'Keys',
   'Memory',
   'Disk free',
   'Version',
-  'Clients at',
+  'Client address',
 ] as const;
 
 interface NodesProps {
@@ -70,7 +70,7 @@ function nodeRow(member: MemberView, leader: string | null, now: number): VNode 
           {text}
         </td>
       ))}
-      <td role="cell" data-label="Clients at">
+      <td role="cell" data-label="Client address">
         {address === '' ? '–' : <a href={`//${address}/`}>{address}</a>}
       </td>
     </tr>
@@ -83,8 +83,8 @@ function memoryText({ heap }: NodeStatus): string {
 }
 
 /** Returns the age of a replica's state, and for other members the number of entries that they lack. */
-function lagText({ role, behind }: MemberView, { stalenessMs }: NodeStatus): string {
-  return role === 'replica' && stalenessMs !== null ? formatAge(stalenessMs) : formatCount(behind);
+function lagText({ role, lag }: MemberView, { stalenessMs }: NodeStatus): string {
+  return role === 'replica' && stalenessMs !== null ? formatAge(stalenessMs) : formatCount(lag);
 }
 
 /** Returns the text for a node's uptime, or for a failed node's downtime. Returns an empty string in other cases. */
@@ -102,7 +102,7 @@ function stateBadgeOf(
   if (condition === 'responding' && report?.phase === 'forked') return { kind: 'bad', name: 'Forked' };
   if (id === leader) return { kind: 'leader', name: 'Leader' };
   if (condition === 'hidden') return { kind: 'plain', name: 'Running' };
-  if (condition === 'unknown' || report === null) return { kind: 'plain', name: 'Asking' };
+  if (condition === 'unknown' || report === null) return { kind: 'plain', name: 'Connecting' };
   const name = stateLabelOf(report);
   if (name !== 'Follower') return { kind: 'warn', name };
   return { kind: 'plain', name: role === 'replica' ? 'Replica' : name };
@@ -123,7 +123,7 @@ function capitalized(word: string): string {
 /** Returns the connection matrix: each row shows to which other nodes one node reports a connection. */
 export function LinksTable({ members }: Pick<NodesProps, 'members'>): VNode {
   return (
-    <table id="links" aria-label="Links">
+    <table id="links" aria-label="Connectivity">
       <thead>
         <tr>
           <td />
@@ -150,7 +150,7 @@ function linkCell(from: MemberView, to: MemberView): VNode {
     from.condition !== 'responding' || from.report === null
       ? ['unknown', '·', 'unknown']
       : isLinked(from.report, to.id)
-        ? ['up', '✓', 'linked']
+        ? ['up', '✓', 'connected']
         : ['broken', '✕', 'not connected'];
   return (
     <td class={kind}>

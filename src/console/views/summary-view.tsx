@@ -31,10 +31,11 @@ export function Sign({ tone }: { readonly tone: StatusTone | 'note' }): VNode {
 
 export function Summary({ summary, members, leaderSince, now }: SummaryProps): VNode {
   const { tone, headline, leader, term } = summary;
-  const since = leaderSince === null ? 'leads' : `has led for ${formatDuration(now - leaderSince)}`;
+  const since =
+    leaderSince === null ? 'is the leader' : `has been leader for ${formatDuration(now - leaderSince)}`;
   const leads = `${leader === null ? 'No leader' : `${leader} ${since}`} · term ${term}`;
   return (
-    <section id="summary" class={tone} aria-label="State of the cluster">
+    <section id="summary" class={tone} aria-label="Cluster status">
       <Sign tone={tone} />
       <div>
         <p class="headline" role="status">
@@ -74,7 +75,7 @@ export function Findings({ findings }: { readonly findings: readonly Finding[] }
     );
   });
   return (
-    <ul id="findings" aria-label="What is wrong">
+    <ul id="findings" aria-label="Findings">
       {items}
     </ul>
   );

@@ -80,7 +80,7 @@ export function Leaders({ periods, now, span }: LeadersProps): VNode {
         {leader} <small>term {term}</small>
       </>
     );
-    const bar = timelineBar('period', { from, to: to ?? next }, span, `${leader} led, term ${term}`, name);
+    const bar = timelineBar('period', { from, to: to ?? next }, span, `Leader ${leader}, term ${term}`, name);
     return to === null || to >= next || wasTransferred
       ? [bar]
       : [bar, timelineBar('gap', { from: to, to: next }, span, 'no leader')];
@@ -123,7 +123,7 @@ export function Events({
 }): VNode {
   const clock = (at: number): string => new Date(Date.now() - (now - at)).toLocaleTimeString();
   return (
-    <ol id="events" tabindex={0} aria-label="What happened, newest first">
+    <ol id="events" tabindex={0} aria-label="Events, newest first">
       {events.map(({ at, level, text }) => (
         <li class={level}>
           <time>{clock(at)}</time>

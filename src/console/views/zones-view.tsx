@@ -7,8 +7,8 @@ const COLUMNS = [
   'Nodes',
   'Voters',
   'Replicas',
-  'If the zone is lost',
-  'The load then',
+  'Impact of zone loss',
+  'Load after zone loss',
 ] as const;
 const STATE_NAMES: Readonly<Record<ZoneHealth['state'], string>> = {
   up: 'Up',

@@ -14,7 +14,7 @@ const QUIET = [
 ];
 
 /** The headline of three nodes that all serve. A busy machine may cause a warning, which takes "Healthy" away. */
-export const TOLERATES_ONE = /Healthy: tolerates one failure|Serves, and tolerates one more failure/u;
+export const TOLERATES_ONE = /Healthy: tolerates one failure|Available: tolerates one more failure/u;
 
 export async function openBrowser(): Promise<Browser> {
   return await chromium.launch({ executablePath: findProgram('chromium') ?? 'chromium', args: QUIET });

@@ -75,9 +75,9 @@ test('with the keyboard alone, a user finds when a key changed and what it was, 
   await reads(page, /Changed about \d+ s ago/u, '.versions');
   await reads(page, '"pool": 20,', '.removed');
   await look(page, 'history');
-  await choose(page, 'Revert to this');
+  await choose(page, 'Revert to this version');
   await choose(page, 'Revert');
-  await reads(page, 'has the value of revision', '.toast');
+  await reads(page, 'reverted to revision', '.toast');
   expect((await db.get('config/db'))?.text()).toBe(CONFIG);
 });
 
@@ -93,13 +93,13 @@ test('an edit or a deletion does not overwrite a change that the user has not se
   await click(page, 'Save');
   await reads(page, 'Nothing was written');
   await look(page, 'conflict');
-  await click(page, 'Let my value replace that change');
+  await click(page, 'Overwrite with my value');
   await click(page, 'Save');
   await reads(page, 'mine', '.value');
   expect((await db.get('draft'))?.remainingMs).toBeGreaterThan(0);
   await page.getByRole('link', { name: 'Edit' }).click();
   await page.locator('textarea').fill('lasting');
-  await page.getByLabel('Expires after').fill('0');
+  await page.getByLabel('TTL').fill('0');
   await click(page, 'Save');
   await reads(page, 'lasting', '.value');
   expect((await db.get('draft'))?.remainingMs).toBeUndefined();
@@ -120,7 +120,7 @@ test('an edit or a deletion does not overwrite a change that the user has not se
   await db.compact((await db.get('config/db'))?.modRevision ?? 1);
   await page.reload();
   await page.locator('.list').getByRole('link', { name: 'draft' }).first().click();
-  await click(page, 'Revert to this');
+  await click(page, 'Revert to this version');
   await click(page, 'Revert', 'dialog');
   await reads(page, 'Current');
   expect((await db.get('draft'))?.text()).toBe('newer');
@@ -164,7 +164,7 @@ test('an old version can be read whole, and its time is not called unknown while
   await page.route('**/v1/ages*', () => {});
   await page.getByRole('link', { name: 'History' }).click();
   expect.soft(await page.locator('.versions').textContent()).not.toContain('time unknown');
-  await page.getByRole('button', { name: 'Show the whole value' }).last().click();
+  await page.getByRole('button', { name: 'Show full value' }).last().click();
   await reads(page, '"pool": 20', '.value');
   await look(page, 'whole');
   await reads(page, 'time unknown');
@@ -177,7 +177,7 @@ test('recent changes reach back past the writes to other keys, and their pages l
   const rows = page.locator('.list a');
   const seen: string[] = [];
   for (;;) {
-    const footer = await page.getByText('From revision').innerText();
+    const footer = await page.getByText('Since revision').innerText();
     expect(await rows.count()).toBeGreaterThan(0);
     seen.push(...(await rows.allTextContents()));
     if (seen.length >= 250) break;
@@ -193,7 +193,7 @@ test('a new key does not replace one that exists, and neither a link nor Back di
   await page.getByLabel('Key', { exact: true }).fill('taken');
   await page.locator('textarea').fill('mine');
   await click(page, 'Save');
-  expect.soft(await page.locator('.notice.bad').textContent()).toContain('exists already');
+  expect.soft(await page.locator('.notice.bad').textContent()).toContain('already exists');
   await page.getByRole('link', { name: 'Locks' }).click();
   await click(page, 'Cancel', 'dialog');
   await page.locator('dialog').waitFor({ state: 'detached' });
@@ -217,7 +217,7 @@ test('an action that fails after its dialog was closed is still reported', async
   expect.soft(await page.locator('dialog').textContent()).not.toContain('Cancel');
   await page.keyboard.press('Escape');
   await held[0]?.abort();
-  await reads(page, 'This failed', '.toast');
+  await reads(page, 'Request failed', '.toast');
 });
 
 test('on a phone, a user frees a stuck lock, retries a dead job, and sees leases and clients', async () => {
@@ -235,7 +235,7 @@ test('on a phone, a user frees a stuck lock, retries a dead job, and sees leases
   expect((await next).token).toBeGreaterThan(stuck.token);
 
   await page.getByRole('link', { name: 'Queues' }).click();
-  await page.getByRole('link', { name: '1 dead' }).click();
+  await page.getByRole('link', { name: '1 dead-letter' }).click();
   await reads(page, 'the mailbox is full');
   await look(page, 'phone-queues');
   await page.getByRole('link', { name: id, exact: true }).click();
@@ -245,7 +245,7 @@ test('on a phone, a user frees a stuck lock, retries a dead job, and sees leases
   await reads(page, 'Last error');
   await click(page, 'Retry job');
   await click(page, 'Retry job', 'dialog');
-  await reads(page, 'This queue has no dead jobs');
+  await reads(page, 'This queue has no dead-letter jobs');
   expect(await mails.counts()).toMatchObject({ waiting: 1, dead: 0 });
 
   for (const [view, text] of [
@@ -276,7 +276,7 @@ test('a user lists waiting jobs, finds one by its id, and cancels only jobs that
   const started = await reports.take();
   await click(page, 'Cancel job', 'dialog');
   await reads(page, 'the job is no longer waiting', 'dialog');
-  await click(page, 'Leave it', 'dialog');
+  await click(page, 'Go back', 'dialog');
   await started.done();
 
   const last = await reports.push('last report');
@@ -285,16 +285,16 @@ test('a user lists waiting jobs, finds one by its id, and cancels only jobs that
   await reads(page, 'last report');
   await click(page, 'Cancel job');
   await click(page, 'Cancel job', 'dialog');
-  await reads(page, 'no further waiting jobs');
+  await reads(page, 'no more waiting jobs');
   expect(await reports.get(last.id)).toBeUndefined();
 
-  await page.getByLabel('Id of a job').fill(later.id);
+  await page.getByLabel('Job ID').fill(later.id);
   await click(page, 'Find');
   await reads(page, /delayedStarts in[12] h.*yearly report/su);
   await look(page, 'job');
   await click(page, 'Cancel job');
   await click(page, 'Cancel job', 'dialog');
-  await reads(page, `This queue has no job ${later.id}`);
+  await reads(page, `Job ${later.id} not found`);
   expect(await reports.counts()).toEqual({ waiting: 30, delayed: 0, running: 0, dead: 0 });
 });
 
@@ -305,7 +305,7 @@ test('the page of a follower transfers the leadership, and downloads a valid bac
   await click(page, 'Transfer leadership');
   await page.getByLabel('New leader').selectOption({ label: follower?.id ?? '' });
   await click(page, 'Transfer', 'dialog');
-  await reads(page, `${follower?.id} leads now`, '.toast');
+  await reads(page, `${follower?.id} is now the leader`, '.toast');
   await click(page, 'Back up');
   const [backup] = await Promise.all([page.waitForEvent('download'), click(page, 'Download', 'dialog')]);
   expect(await quorate(['snapshot', 'verify', await backup.path()])).toMatchObject({ code: 0 });
@@ -344,7 +344,7 @@ test('the page writes after its own node was killed, and still shows keys withou
   await click(page, 'Save');
   await reads(page, 'new', '.value');
   await second?.kill9();
-  await reads(page, 'This page reaches no leader');
+  await reads(page, 'No leader is reachable');
   await page.evaluate(`location.hash = '#/keys?key=config/db'`);
   await reads(page, 'db1.internal', '.value');
   await look(page, 'no-majority');
@@ -370,13 +370,13 @@ test('a user logs in with a form, has only the permissions of the login, and eve
   await page.getByLabel('User').fill('ada');
   await page.getByLabel('Password').fill('wrong');
   await page.keyboard.press('Enter');
-  await reads(page, 'does not accept this login');
+  await reads(page, 'Invalid credentials');
   await look(page, 'login');
   await page.getByLabel('Password').fill('secret-word');
   await page.keyboard.press('Enter');
   await page.getByLabel('Key', { exact: true }).fill('other');
   await click(page, 'Save');
-  await reads(page, 'Your login may not do this');
+  await reads(page, 'Permission denied');
   await page.getByLabel('Key', { exact: true }).fill('app/x');
   await click(page, 'Save');
   await reads(page, 'x', '.tree .key');
@@ -388,7 +388,7 @@ test('a user logs in with a form, has only the permissions of the login, and eve
   await reads(page, 'only these semaphores');
   await look(page, 'few-locks');
   await page.getByRole('link', { name: 'app/*' }).first().click();
-  await reads(page, 'No lock is in use');
+  await reads(page, 'No active locks');
   await page.getByRole('link', { name: 'Keys' }).click();
   await page.getByRole('link', { name: 'shared' }).click();
   await reads(page, 'for all', '.value');

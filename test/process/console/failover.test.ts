@@ -48,12 +48,12 @@ test('charts show the values at the cursor, and a period can be selected by drag
   tags: ['long'],
 }, async () => {
   const { page, complaints } = await open(`http://${cluster.nodes[0]?.client}/`);
-  await reads(page, /has led for (?:[1-9]\d s|\d+ min)/u, '.leads');
+  await reads(page, /has been leader for (?:[1-9]\d s|\d+ min)/u, '.leads');
   const chart = page.locator('.u-over').first();
   await chart.scrollIntoViewIfNeeded();
   const { x, y, width } = (await chart.boundingBox()) ?? { x: 0, y: 0, width: 0 };
   await page.mouse.move(x + 0.95 * width, y + 20);
-  await reads(page, /Requests a second\s*\d+:\d\d:\d\d.*reads\s*\d/su, '.u-legend');
+  await reads(page, /Requests per second\s*\d+:\d\d:\d\d.*reads\s*\d/su, '.u-legend');
   await page.mouse.down();
   await page.mouse.move(x + 0.99 * width, y + 20);
   await page.mouse.up();
@@ -94,21 +94,21 @@ test('when the node that served the page is killed, the page shows the next lead
     const back = await quorate(['transfer', '--to', old.id, '--endpoints', cluster.endpoints]);
     expect(back).toMatchObject({ code: 0 });
   }
-  await reads(page, `${old.id} has led for`, '.leads');
+  await reads(page, `${old.id} has been leader for`, '.leads');
 
   await old.kill9();
-  await reads(page, 'Serves, but tolerates no further failure', '.headline');
+  await reads(page, 'Degraded: 2 of 3 nodes available', '.headline');
   const next = await cluster.leader();
-  await reads(page, `${next.id} has led for`, '.leads');
+  await reads(page, `${next.id} has been leader for`, '.leads');
   await reads(page, `${old.id} is not reachable`, '#findings');
-  await reads(page, new RegExp(`${next.id} leads after .* without a leader`, 'u'), '#events');
+  await reads(page, new RegExp(`${next.id} elected leader after .* without a leader`, 'u'), '#events');
 
   await old.start();
   await reads(page, TOLERATES_ONE, '.headline');
 
   // A page that is opened now must also show earlier events.
   const late = await open(`http://${next.client}/`);
-  await reads(late.page, `The leader ${old.id} was lost`, '#events');
+  await reads(late.page, `Leader ${old.id} was lost`, '#events');
   expect([...complaints, ...late.complaints]).toEqual([]);
 });
 
@@ -143,7 +143,7 @@ test('with TLS, the page asks for a token, sends it to every node, and continues
   await reads(page, TOLERATES_ONE, '.headline');
   expect(await page.isVisible('#token')).toBe(false);
   await nodes[0]?.kill9();
-  await reads(page, 'Serves, but tolerates no further failure', '.headline');
+  await reads(page, 'Degraded: 2 of 3 nodes available', '.headline');
   await page.evaluate(`location.hash = '#/keys?key=secret&tab=edit'`);
   await page.locator('textarea').fill('over TLS');
   await page.getByRole('button', { name: 'Save' }).click();

@@ -78,7 +78,7 @@ test.for(['its own port', 'a tunnel'])(
     await click(page, 'Transfer leadership');
     await page.getByLabel('New leader').selectOption({ label: other.id });
     await click(page, 'Transfer', 'dialog');
-    await reads(page, `${other.id} has led for`, '.leads');
+    await reads(page, `${other.id} has been leader for`, '.leads');
     await reads(page, 'No backup yet');
     await click(page, 'Back up');
     await Promise.all([page.waitForEvent('download'), click(page, 'Download', 'dialog')]);
@@ -108,12 +108,12 @@ test.for(['its own port', 'a tunnel'])(
     await goTo(page, 'locks');
     await click(page, 'Release');
     await click(page, 'Release', 'dialog');
-    await reads(page, 'No lock is in use');
+    await reads(page, 'No active locks');
     await db.close();
 
     await goTo(page, '');
     await other.kill9();
-    await reads(page, 'Serves, but tolerates no further failure', '.headline');
+    await reads(page, 'Degraded: 2 of 3 nodes available', '.headline');
     await reads(page, new RegExp(`${other.id} *Down`, 'u'), '#nodes');
     await leader.kill9();
     await reads(page, 'may still be serving', '#findings');
@@ -129,7 +129,7 @@ test('a page whose node is cut off shows both sides, and acts on the side of the
   await page.goto(`http://${home.client}/`);
   await reads(page, TOLERATES_ONE, '.headline');
   await cluster.isolate(home);
-  await reads(page, 'Serves, but tolerates no further failure', '.headline');
+  await reads(page, 'Degraded: 2 of 3 nodes available', '.headline');
   await reads(page, `and (${home.id}) are running but cannot reach each other`, '#findings');
   await expect.poll(() => page.locator('#links .broken').count(), { timeout: 30_000 }).toBe(4);
   await look(page, 'partition');
@@ -147,5 +147,5 @@ test('a page whose node is paused shows the next leader', async () => {
   await reads(page, TOLERATES_ONE, '.headline');
   await cluster.pause(home);
   await reads(page, `${home.id} is not responding`, '#findings');
-  await reads(page, `${(await cluster.leader()).id} has led for`, '.leads');
+  await reads(page, `${(await cluster.leader()).id} has been leader for`, '.leads');
 });

@@ -27,8 +27,8 @@ const FAILOVER: readonly NodeEvent[] = [
 
 test('a failover that several nodes report is shown once, with the newest event first', () => {
   expect(mergeEvents(FAILOVER).map(({ text }) => text)).toEqual([
-    'n2 leads after 295 ms without a leader (term 2)',
-    'The leader n1 was lost',
+    'n2 elected leader after 295 ms without a leader (term 2)',
+    'Leader n1 was lost',
     'n2 and n3: connection to n1 closed',
     'n2 and n3: ready',
   ]);
@@ -48,8 +48,8 @@ function listed(
 
 test('two leaders that are lost within a second are shown as two events', () => {
   expect(listed(['n2', 0, 'leader-lost', 'n2', 2], ['n3', 900, 'leader-lost', 'n3', 3])).toEqual([
-    'The leader n2 was lost',
-    'The leader n3 was lost',
+    'Leader n2 was lost',
+    'Leader n3 was lost',
   ]);
 });
 
@@ -67,8 +67,8 @@ test('a follower that was paused or cut off says nothing about the leader', () =
     listed(missed, ['n2', 9_000, 'leader-transfer', 'n1', 1], ['n2', 9_010, 'leader', 'n2', 2, 10]),
   ).toEqual([
     'n3: no contact with a leader',
-    'The leader n1 is transferring leadership',
-    'n2 leads after 10 ms without a leader (term 2)',
+    'Leader n1 is transferring leadership',
+    'n2 elected leader after 10 ms without a leader (term 2)',
   ]);
 });
 
@@ -78,14 +78,14 @@ test('a node that was cut off neither dates a failover, nor measures it, nor rep
     ['n2', 50_000, 'leader-lost', 'n1', 1],
     ['n2', 50_300, 'leader', 'n2', 2, 300],
   ] as const;
-  const start = ['n3: no contact with a leader', 'The leader n1 was lost'];
+  const start = ['n3: no contact with a leader', 'Leader n1 was lost'];
   expect(listed(...before, ['n3', 90_000, 'leader', 'n2', 2, 90_000])).toEqual([
     ...start,
-    'n2 leads after 300 ms without a leader (term 2)',
+    'n2 elected leader after 300 ms without a leader (term 2)',
   ]);
   expect(listed(...before, ['n3', 50_310, 'leader', 'n2', 2, 50_310])).toEqual([
     ...start,
-    'n2 leads (term 2)',
+    'n2 elected leader (term 2)',
   ]);
 });
 

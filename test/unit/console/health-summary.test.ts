@@ -21,14 +21,14 @@ test.each<[string, ClusterTracker, string, string, readonly string[]]>([
     'a follower is dead',
     clusterOf(reportOf('n1', {}, ['n3']), reportOf('n2', {}, ['n3']), null),
     'warn',
-    'Serves, but tolerates no further failure',
+    'Degraded: 2 of 3 nodes available',
     [AT_RISK, 'n3 is not reachable'],
   ],
   [
     'the leader has just died',
     clusterOf(null, reportOf('n2', DEAD_LEADER, ['n1']), reportOf('n3', {}, ['n1'])),
     'bad',
-    'Does not serve: the nodes are electing a leader',
+    'Unavailable: leader election in progress',
     ['there is no leader', 'n1 is not reachable'],
   ],
   [
@@ -39,21 +39,21 @@ test.each<[string, ClusterTracker, string, string, readonly string[]]>([
       reportOf('n3', { leader: 'n2', term: 5 }, ['n1']),
     ),
     'warn',
-    'Serves, but tolerates no further failure',
+    'Degraded: 2 of 3 nodes available',
     [AT_RISK, 'n1 is not reachable'],
   ],
   [
     'a majority is dead',
     clusterOf(null, reportOf('n2', DEAD_LEADER, ['n1', 'n3']), null),
     'bad',
-    'Does not serve: only 1 of 3 nodes is up, and 2 are needed',
+    'No quorum: 1 of 3 nodes available, 2 required',
     ['no quorum', 'n1 is not reachable', 'n3 is not reachable'],
   ],
   [
     'everybody is silent',
     clusterOf(null, null, null),
     'bad',
-    'No node answers this page',
+    'No nodes are reachable',
     ['no quorum', 'n1', 'n2', 'n3'],
   ],
   [
@@ -64,21 +64,21 @@ test.each<[string, ClusterTracker, string, string, readonly string[]]>([
       reportOf('n3', { phase: 'repairing', waitingFor: 'what it has lost' }),
     ),
     'warn',
-    'Serves, but tolerates no further failure',
+    'Degraded: 2 of 3 nodes available',
     [AT_RISK, 'n3 is repairing: what it has lost'],
   ],
   [
     'a node hears no leader',
     clusterOf(reportOf('n1'), reportOf('n2'), reportOf('n3', { leader: null })),
     'warn',
-    'Serves, but tolerates no further failure',
+    'Degraded: 2 of 3 nodes available',
     [AT_RISK, 'n3 has no leader'],
   ],
   [
     'two followers have lost their link',
     clusterOf(reportOf('n1'), reportOf('n2', {}, ['n3']), reportOf('n3')),
     'warn',
-    'Serves, and tolerates one more failure',
+    'Available: tolerates one more failure',
     ['the connection from n3 to n2 is half-open'],
   ],
   [
@@ -89,7 +89,7 @@ test.each<[string, ClusterTracker, string, string, readonly string[]]>([
       reportOf('n3'),
     ),
     'bad',
-    'Serves reads, but rejects writes: the disks are full',
+    'Writes rejected: low disk space (reads available)',
     ['low disk space on n1 (5 MiB left,'],
   ],
   [
@@ -100,10 +100,10 @@ test.each<[string, ClusterTracker, string, string, readonly string[]]>([
       reportOf('n3', { certificateValidMs: 30 * 86_400_000 }),
     ),
     'bad',
-    'Serves, and tolerates one more failure',
+    'Available: tolerates one more failure',
     ['the certificate of n2 has expired', 'the certificate of n1 expires in 2 d'],
   ],
-  ['nobody has answered yet', new ClusterTracker(), 'warn', 'Asking the nodes …', []],
+  ['nobody has answered yet', new ClusterTracker(), 'warn', 'Loading cluster status…', []],
 ])('%s', (_, cluster, tone, headline, findings) => {
   const verdict = summarizeHealth(cluster);
   expect([verdict.tone, verdict.headline]).toEqual([tone, expect.stringContaining(headline)]);
@@ -114,10 +114,10 @@ test.each<[string, ClusterTracker, string, string, readonly string[]]>([
 
 test('a node that the browser cannot reach counts as running if others are connected with it', () => {
   const cluster = clusterOf(reportOf('n1'), reportOf('n2'), reportOf('n3'));
-  cluster.recordFailure('n3', 'silent', 2_000);
+  cluster.recordFailure('n3', 'unreachable', 2_000);
   // A single occurrence is not reported.
   expect(summarizeHealth(cluster).findings).toEqual([]);
-  cluster.recordFailure('n3', 'silent', 3_000);
+  cluster.recordFailure('n3', 'unreachable', 3_000);
   const { tone, findings } = summarizeHealth(cluster);
   expect(tone).toBe('good');
   expect(findings).toMatchObject([
@@ -135,7 +135,7 @@ test('a page asks for an access token at first, and again after its token has be
   expect(cluster.needsToken).toBe(true);
   for (const id of ['n2', 'n3']) cluster.recordFailure(id, 'locked', 2_000);
   expect(summarizeHealth(cluster)).toMatchObject({
-    headline: expect.stringContaining('needs a login'),
+    headline: expect.stringContaining('requires the "observe" permission'),
     findings: [],
   });
 });
@@ -145,7 +145,7 @@ test('a page whose first request fails says so instead of waiting forever', () =
   cluster.recordFailure(null, 'rejecting', 0);
   expect(summarizeHealth(cluster)).toMatchObject({
     tone: 'bad',
-    headline: 'This node does not answer the status request of the page',
+    headline: 'This node rejected the status request',
   });
   cluster.recordHomeStatus(reportOf('n1'), 1_000);
   // Its report about the other nodes is used until they answer themselves.
@@ -171,7 +171,7 @@ test('a silent learner does not reduce the reported fault tolerance, and a remov
     reportOf('n2'),
     reportOf('n3'),
   );
-  cluster.recordFailure('n4', 'silent', 2_000);
+  cluster.recordFailure('n4', 'unreachable', 2_000);
   const joining = summarizeHealth(cluster);
   expect(joining).toMatchObject({
     tone: 'good',
@@ -188,7 +188,7 @@ test('a silent learner does not reduce the reported fault tolerance, and a remov
   const members = membersWith({ n1: 'voter', n2: 'voter', n4: 'voter' });
   for (const id of ['n1', 'n2', 'n4'])
     cluster.recordStatus(id, reportOf(id, { members, appliedIndex: 20 }), 3_000);
-  cluster.recordFailure('n3', 'silent', 4_000);
+  cluster.recordFailure('n3', 'unreachable', 4_000);
   expect(cluster.members.map(({ id }) => id)).toEqual(['n1', 'n2', 'n4']);
   expect([...cluster.addresses.keys()]).not.toContain('n3');
 });
@@ -217,12 +217,12 @@ test('a node is shown as behind only for entries that were already committed at 
     reportOf('n1', { commitIndex: 50 }),
     reportOf('n2', { commitIndex: 50, appliedIndex: 40 }),
   );
-  expect(cluster.members[1]?.behind).toBe(0);
+  expect(cluster.members[1]?.lag).toBe(0);
   cluster.recordStatus('n2', reportOf('n2', { commitIndex: 70, appliedIndex: 43 }), 2_000);
   // A node that has just started catches up, and the page does not need to report that.
-  expect(cluster.members[1]?.behind).toBe(0);
+  expect(cluster.members[1]?.lag).toBe(0);
   cluster.recordStatus('n2', reportOf('n2', { commitIndex: 70, appliedIndex: 65 }), 3_000);
-  expect(cluster.members[1]?.behind).toBe(5);
+  expect(cluster.members[1]?.lag).toBe(5);
 });
 
 test('the address of a node is remembered when no other node is connected with it any more', () => {

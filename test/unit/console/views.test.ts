@@ -36,7 +36,7 @@ test('the table of links explains its symbols in words, and shows nothing for no
   const { members } = clusterOf(reportOf('n1', {}, ['n3']), reportOf('n2', {}, ['n3']), null);
   const text = textOf(LinksTable({ members }));
   expect(text).toContain('✕ not connected');
-  expect(text).toContain('✓ linked');
+  expect(text).toContain('✓ connected');
   expect(text).toContain('· unknown');
 });
 
