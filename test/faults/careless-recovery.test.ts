@@ -105,11 +105,11 @@ test('two recovered clusters raise an alarm on both sides, until a person has ch
   for (const [key, side] of Object.entries({ a, b })) {
     expect(await run(side, 'put', key, 'written')).toMatchObject({ code: 0 });
     const doctor = await run(side, 'doctor');
-    expect(doctor.out).toContain('choose-between-split-brain');
+    expect(doctor.out).toContain('resolve-a-split-brain');
     expect(doctor.code).not.toBe(0);
   }
 
-  expect((await run([...a, ...b], 'doctor')).out).toContain('choose-between-split-brain');
+  expect((await run([...a, ...b], 'doctor')).out).toContain('resolve-a-split-brain');
   const exported = await run(a, 'export');
   expect(exported).toMatchObject({ code: 0, out: expect.stringContaining('written') });
   await sites.kill('a');
