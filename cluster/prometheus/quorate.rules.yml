@@ -26,7 +26,7 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.job }} rejects writes: the disks or the memory of a majority are full"
+          summary: "{{ $labels.job }} is rejecting writes: a majority of nodes are low on disk space or memory"
           runbook: docs/operate/troubleshoot.md#writes-are-rejected
 
       - alert: QuorateImportUnfinished
@@ -34,7 +34,7 @@ groups:
         for: 30m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.job }} rejects clients: an import has not finished"
+          summary: "{{ $labels.job }} is rejecting client requests: an import is incomplete"
           runbook: docs/guide/etcd.md#migrate-from-etcd
 
       - alert: QuorateHistoryForked
@@ -42,7 +42,7 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.job }} has two histories: an older copy of a data directory was put back, or a recovery has left two clusters"
+          summary: "{{ $labels.job }} has diverged histories: a data directory was rolled back, or a recovery left two clusters"
           runbook: docs/operate/troubleshoot.md#the-history-has-forked
 
       - alert: QuorateStateDiverged
@@ -52,7 +52,7 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} sees different states, or two processes that run as one node"
+          summary: "{{ $labels.instance }} reports diverged state or a duplicate node ID"
           runbook: docs/operate/troubleshoot.md#states-differ
 
       - alert: QuorateNodeDown
@@ -60,7 +60,7 @@ groups:
         for: 2m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} does not answer"
+          summary: "{{ $labels.instance }} is unreachable"
           runbook: docs/operate/troubleshoot.md#a-node-is-down
 
       - alert: QuorateQuorumAtRisk
@@ -68,7 +68,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.job }} stops if one more node fails"
+          summary: "{{ $labels.job }} will lose quorum if one more node fails"
           runbook: docs/operate/troubleshoot.md#a-node-is-down
 
       # A follower knows only of the commits that it has received, so the second line compares it with the others. It uses
@@ -82,7 +82,7 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} lacks data that the others have"
+          summary: "{{ $labels.instance }} is lagging behind the cluster"
           runbook: docs/operate/troubleshoot.md#replication-lag
 
       - alert: QuorateStateStale
@@ -90,21 +90,21 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "the state of {{ $labels.instance }} is {{ $value | humanizeDuration }} old: a recovery from it may lose that much"
+          summary: "{{ $labels.instance }} is stale by {{ $value | humanizeDuration }}: recovering from it may lose writes from that period"
           runbook: docs/operate/troubleshoot.md#replication-lag
 
       - alert: QuorateNodeRepaired
         expr: sum by (job, instance) (increase(quorate_logged_problems_total{code=~"CORRUPT|REPAIRING"}[1h])) > 0
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} found corrupt or missing data, and replaces it"
+          summary: "{{ $labels.instance }} found corrupt or missing data and started a repair"
           runbook: docs/operate/troubleshoot.md#a-node-was-repaired
 
       - alert: QuorateFrequentLeaderChanges
         expr: max by (job) (increase(quorate_leader_changes_total[15m])) > 5
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.job }} has changed its leader {{ $value | printf "%.0f" }} times in 15 minutes'
+          summary: '{{ $labels.job }} had {{ $value | printf "%.0f" }} leader changes in 15 minutes'
           runbook: docs/operate/troubleshoot.md#the-leader-changes-often
 
       - alert: QuorateDiskSlow
@@ -112,7 +112,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "the disk of {{ $labels.instance }} takes {{ $value | humanizeDuration }} for a write"
+          summary: "p99 log write latency on {{ $labels.instance }} is {{ $value | humanizeDuration }}"
           runbook: docs/operate/troubleshoot.md#a-disk-is-slow
 
       - alert: QuorateEventLoopLag
@@ -122,10 +122,10 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "the process of {{ $labels.instance }} runs too late"
+          summary: "high event loop lag or utilization on {{ $labels.instance }}"
           runbook: docs/operate/troubleshoot.md#the-event-loop-is-slow
 
-      # The busy time of all nodes that answer, shared by one node less. A single node has QuorateQuorumAtRisk instead.
+      # The busy time of all responding nodes, divided among one node fewer. A single node has QuorateQuorumAtRisk instead.
       - alert: QuorateCapacityLow
         expr: |
           sum by (job) (rate(nodejs_event_loop_busy_seconds_total{job=~"quorate.*"}[5m]))
@@ -133,7 +133,7 @@ groups:
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: "if a node of {{ $labels.job }} fails, the others may be {{ $value | humanizePercentage }} busy"
+          summary: "if a node of {{ $labels.job }} fails, utilization of the remaining nodes may reach {{ $value | humanizePercentage }}"
           runbook: docs/operate/troubleshoot.md#capacity-is-low
 
       - alert: QuorateDiskFilling
@@ -143,7 +143,7 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "the disk of {{ $labels.instance }} has {{ $value | humanize1024 }}B left, now or in a day"
+          summary: "low disk space on {{ $labels.instance }}: {{ $value | humanize1024 }}B free now or projected in 24 hours"
           runbook: docs/operate/troubleshoot.md#a-disk-is-full
 
       - alert: QuorateSnapshotFailing
@@ -151,7 +151,7 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} cannot make a snapshot, so its log grows"
+          summary: "{{ $labels.instance }} cannot create snapshots, so its log keeps growing"
           runbook: docs/operate/troubleshoot.md#snapshots-fail
 
       - alert: QuorateMemoryHigh
@@ -159,7 +159,7 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "keys take {{ $value | humanizePercentage }} of the heap of {{ $labels.instance }}; writes are rejected from 75 % on"
+          summary: "heap usage on {{ $labels.instance }} is {{ $value | humanizePercentage }}; writes are rejected at 75%"
           runbook: docs/operate/troubleshoot.md#memory-is-full
 
       - alert: QuorateClockSkew
@@ -167,7 +167,7 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "the clock of {{ $labels.instance }} is off by {{ $value | humanizeDuration }}"
+          summary: "clock skew on {{ $labels.instance }} is {{ $value | humanizeDuration }}"
           runbook: docs/operate/troubleshoot.md#clock-skew
 
       - alert: QuorateCertificateExpiring
@@ -175,7 +175,7 @@ groups:
         for: 1h
         labels: { severity: warning }
         annotations:
-          summary: "the certificate of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}"
+          summary: "the certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
           runbook: docs/operate/maintain.md#renew-certificates
 
       - alert: QuorateCertificateExpiringSoon
@@ -183,7 +183,7 @@ groups:
         for: 5m
         labels: { severity: critical }
         annotations:
-          summary: "the certificate of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}"
+          summary: "the certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
           runbook: docs/operate/maintain.md#renew-certificates
 
       # Three intervals of the backup job, or 8 days if the cluster knows of no job.
@@ -195,7 +195,7 @@ groups:
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.job }} has had no backup for three intervals of its backup job, or for 8 days"
+          summary: "{{ $labels.job }} has had no backup for three backup intervals, or for 8 days"
           runbook: docs/operate/troubleshoot.md#the-backup-job-fails
 
       # A node forgets the index when it restarts, so Prometheus remembers it. A cluster without an archive has no such index.
@@ -206,7 +206,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "the backup directory of {{ $labels.job }} is not usable, or its log archive lacks writes that are older than a minute"
+          summary: "the backup directory of {{ $labels.job }} is unusable, or continuous archiving lags by more than a minute"
           runbook: docs/operate/troubleshoot.md#the-backup-job-fails
 
       - alert: QuorateDrillOverdue
@@ -214,7 +214,7 @@ groups:
         for: 1h
         labels: { severity: info }
         annotations:
-          summary: "{{ $labels.job }} has had no drill in the last 90 days"
+          summary: "{{ $labels.job }} has had no failover drill in the last 90 days"
           runbook: docs/operate/maintain.md#failover-drills
 
       - alert: QuorateVersionSkew
@@ -222,5 +222,5 @@ groups:
         for: 4h
         labels: { severity: info }
         annotations:
-          summary: "the nodes of {{ $labels.job }} have {{ $value }} versions"
+          summary: "the nodes of {{ $labels.job }} are running {{ $value }} different versions"
           runbook: docs/operate/maintain.md#upgrade

@@ -1,4 +1,4 @@
-/** What has happened on a node lately, and who is connected to it. */
+/** A node's recent events and connected clients. */
 import * as v from 'valibot';
 import { fields, list, oneOf } from './json.ts';
 

@@ -41,7 +41,7 @@ export type SendRequest = (
 export interface ClusterNodes {
   /** Returns the addresses to which a read may go. */
   endpoints(): Promise<readonly string[]>;
-  /** Returns what the nodes say now; `status` is null for one that does not answer. */
+  /** Returns what the nodes say now; `status` is null for one that does not respond. */
   statuses(): Promise<readonly { readonly client: string; readonly status: NodeStatus | null }[]>;
 }
 
@@ -72,7 +72,7 @@ type NodeCallOptions = CallOptions & { readonly node: string };
 type ClusterRouteName = { [Name in RouteName]: Routes[Name]['to'] extends 'node' ? never : Name }[RouteName];
 export type ArgumentsOf<Name extends RouteName> = ParamsInput<Routes[Name]['params']>;
 
-/** A node ends a request at its `timeoutMs`. Its error, which has the reason, may take this much longer. */
+/** A node times out a request at its `timeoutMs`. Its error, which has the reason, may take this much longer. */
 const RESPONSE_MARGIN_MS = 500;
 const RETRY_DELAY_MS = 200;
 /** The largest response that is not a download is that with the access rules. */
@@ -119,8 +119,8 @@ export class AdminClient {
         if (!QuorateError.is(error) || error.outcome === 'applied') throw error;
         this.#responder = null;
         mayBeApplied ||= error.outcome === 'unknown' && isChange(route, params);
-        const mayRepeat = isTransient(error) && (!mayBeApplied || route.isRepeatable?.(params) === true);
-        if (!mayRepeat || signal?.aborted === true || performance.now() >= giveUpAt)
+        const mayRetry = isTransient(error) && (!mayBeApplied || route.isRepeatable?.(params) === true);
+        if (!mayRetry || signal?.aborted === true || performance.now() >= giveUpAt)
           throw mayBeApplied
             ? withOutcome(error, 'unknown', route.unknownHint)
             : withOutcome(error, 'not-applied');
@@ -158,7 +158,7 @@ export class AdminClient {
     }
   }
 
-  /** Sends the request to all chosen nodes, and resolves with the first answer. */
+  /** Sends the request to all chosen nodes, and resolves with the first response. */
   async #askCluster(route: Route, params: object, options: CallOptions): Promise<unknown> {
     const nodes = await this.#chooseNodes(route);
     const answered = new AbortController();
@@ -173,9 +173,9 @@ export class AdminClient {
       return await Promise.any(asked);
     } catch {
       const errors = await Promise.all(asked.map((each) => each.catch((error: unknown) => error)));
-      // A node that has answered says more than one that is down.
+      // A node that has responded says more than one that is down.
       const answer = errors.find((each) => QuorateError.is(each) && each.code !== 'UNAVAILABLE');
-      throw answer ?? errors[0] ?? new QuorateError('UNAVAILABLE', 'no node answers');
+      throw answer ?? errors[0] ?? new QuorateError('UNAVAILABLE', 'no nodes are reachable');
     } finally {
       if (nodes.length > 1) answered.abort();
     }
@@ -183,7 +183,8 @@ export class AdminClient {
 
   /** A read may go to several nodes. Anything else goes to one: the leader, or else a node that knows a leader. */
   async #chooseNodes({ method, path }: Route): Promise<readonly string[]> {
-    if (this.#cluster === undefined) throw new Error(`this client knows no cluster, so ${path} needs a node`);
+    if (this.#cluster === undefined)
+      throw new Error(`${path} requires a node address because the client has no endpoints`);
     if (this.#responder !== null) return [this.#responder];
     if (method === 'GET') return await this.#cluster.endpoints();
     const up = (await this.#cluster.statuses()).flatMap(({ client, status }) =>
@@ -235,7 +236,7 @@ export class AdminClient {
   }
 }
 
-/** An administrative route answers CONFLICT while another change is in progress, or a node has not caught up. */
+/** An administrative route returns CONFLICT while another change is in progress, or a node has not caught up. */
 export function isTransient(error: QuorateError): boolean {
   return error.retryable || error.code === 'CONFLICT';
 }
@@ -245,7 +246,7 @@ async function readText(body: AsyncIterable<Uint8Array>): Promise<string> {
   let [text, bytes] = ['', 0];
   for await (const piece of body) {
     bytes += piece.length;
-    if (bytes > MAX_BODY_BYTES) throw new Error('its response is too long for a Quorate node');
+    if (bytes > MAX_BODY_BYTES) throw new Error('the response is too large for a Quorate node');
     text += decoder.decode(piece, { stream: true });
   }
   return text + decoder.decode();

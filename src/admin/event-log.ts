@@ -20,7 +20,7 @@ const measuredSchema = v.object({
    * writes or between successful reads, whichever is greater.
    */
   rtoMs: v.number(),
-  /** The baseline for comparison: the longest gap between answers before the fault was injected. */
+  /** The baseline for comparison: the longest gap between responses before the fault was injected. */
   usualGapMs: v.number(),
   /**
    * Number of writes that were acknowledged during the whole drill. `lostWrites` counts those of them that are missing.
@@ -62,7 +62,7 @@ export const failoverSchema = v.object({
    * The times are null, and `at` is the end of the outage, if no node that saw it begin was running at its end.
    */
   servedMs: v.nullable(v.number()),
-  /** Present if `quorate recover` has ended the outage. `from` is then the id of the cluster that was replaced. */
+  /** Present if `quorate recover` has ended the outage. `from` is then the ID of the cluster that was replaced. */
   recovery: v.optional(
     v.object({
       isStartKnown: v.boolean(),

@@ -46,7 +46,7 @@ export function responseTimeoutError(node: string, outcome: Outcome): QuorateErr
 }
 
 export function malformedError(node: string, cause: unknown): QuorateError {
-  const message = `${node} is not a Quorate node, or one of another version`;
+  const message = `${node} is not a Quorate node, or runs an incompatible version`;
   return new QuorateError('PROTOCOL_MISMATCH', message, {
     outcome: 'unknown',
     cause,
@@ -57,7 +57,7 @@ export function malformedError(node: string, cause: unknown): QuorateError {
 /** Returns the error in a response whose status is not 200. */
 export function responseError(status: number, body: string): QuorateError {
   const parsed = v.safeParse(v.pipe(v.string(), v.parseJson(), errorSchema), body);
-  // A proxy answers 502 or 504 if it has passed the request on and has lost the response.
+  // A proxy returns 502 or 504 if it has passed the request on and has lost the response.
   const mayBeFromProxy = status === 502 || status === 504;
   if (parsed.success) {
     const { code, message, details, outcome = mayBeFromProxy ? 'unknown' : 'not-applied' } = parsed.output;
@@ -66,7 +66,9 @@ export function responseError(status: number, body: string): QuorateError {
   return new QuorateError('UNAVAILABLE', `the node returned HTTP ${status}: ${body.trim()}`, {
     outcome: status >= 500 ? 'unknown' : 'not-applied',
     details:
-      status === 404 ? { hint: 'the node may run an older version that does not serve this path' } : {},
+      status === 404
+        ? { hint: 'the node may be running an older version that does not support this path' }
+        : {},
   });
 }
 

@@ -1,4 +1,4 @@
-/** What has disturbed a node in the last quarter of an hour. The node counts, and `health` judges. */
+/** A node's incidents in the last 15 minutes. The node counts them, and `health` evaluates them. */
 import * as v from 'valibot';
 import { fields, oneOf } from './json.ts';
 
@@ -12,7 +12,7 @@ export const incidentsSchema = fields({
    *   failover          the elections after the loss of a leader, by the cluster's event log
    *   leader-change     all changes of leader, also transfers
    *   restart           the starts of this node or of a peer, except for the first one
-   *   crash             those of its own restarts before which it had not stopped in order
+   *   crash             those of its own restarts before which it had not shut down gracefully
    *   reconnect         the new connections to a process that was connected before
    *   repair            how often the node found corrupt or missing data
    *
@@ -20,7 +20,7 @@ export const incidentsSchema = fields({
    *   pause             a pause of the process ended
    *   slow-sync         a slow write to the log ended
    *   slow-commit       the leader had waited long for a majority
-   *   slow-round-trip   a peer answered the leader late
+   *   slow-round-trip   a peer responded to the leader late
    *   late-heartbeats   a follower had the longest election timeouts, because heartbeats were often late
    *   overload          requests were rejected with OVERLOADED
    *   port-full         the client port rejected or closed connections

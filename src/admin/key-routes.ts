@@ -7,14 +7,14 @@ import { route } from './route.ts';
 const READ = {
   timeoutMs,
   level: v.optional(text("`linearizable` (the default), `bounded`, or `local` for this node's own state")),
-  maxStalenessMs: v.optional(integer('the greatest age of the state, which `level=bounded` requires', 1)),
+  maxStalenessMs: v.optional(integer('maximum staleness; required with `level=bounded`', 1)),
   minRevision: v.optional(integer('waits until the node has applied this revision', 0)),
   atRevision: v.optional(integer('reads the keys as they were at this revision', 1)),
 };
 
 const CONDITIONS = {
   ifPresent: flag('only if the key exists'),
-  ifRevision: v.optional(integer('only if the last change of the key has this revision', 0)),
+  ifRevision: v.optional(integer('only if the key was last modified at this revision', 0)),
   ifVersion: v.optional(integer('only if the key has this version', 0)),
 };
 
@@ -47,19 +47,17 @@ export const KEY_ROUTES = {
     path: '/v1/kv/',
     permission: 'read',
     to: 'any',
-    about: 'one page of records as JSON, in the order of their keys',
+    about: 'one page of records as JSON, sorted by key',
     params: {
       ...READ,
-      prefix: v.optional(key('only keys that begin with it')),
-      after: v.optional(key('the page begins after this key')),
-      limit: v.optional(integer('the most records in the page', 1)),
+      prefix: v.optional(key('only keys with this prefix')),
+      after: v.optional(key('starts the page after this key')),
+      limit: v.optional(integer('maximum number of records per page', 1)),
       reverse: flag('descending order'),
-      keysOnly: flag('leaves the values out'),
+      keysOnly: flag('omits the values'),
       countOnly: flag('returns only the number of keys'),
-      minModRevision: v.optional(integer('only keys whose last change has this revision or a later one', 1)),
-      maxModRevision: v.optional(
-        integer('only keys whose last change has this revision or an earlier one', 1),
-      ),
+      minModRevision: v.optional(integer('only keys last modified at this revision or later', 1)),
+      maxModRevision: v.optional(integer('only keys last modified at this revision or earlier', 1)),
       minCreateRevision: v.optional(integer('only keys that were created at this revision or later', 1)),
       maxCreateRevision: v.optional(integer('only keys that were created at this revision or earlier', 1)),
     },
@@ -82,10 +80,10 @@ export const KEY_ROUTES = {
       timeoutMs,
       ifAbsent: flag('only if the key does not exist'),
       ...CONDITIONS,
-      lease: v.optional(longInteger('the key ends with the lease of this id')),
-      keepLease: flag('the key keeps its lease'),
-      ttlMs: v.optional(integer('the key expires after this time', 1)),
-      keepTtl: flag('the key keeps its time to live'),
+      lease: v.optional(longInteger('ID of the lease to attach the key to')),
+      keepLease: flag('preserves the current lease'),
+      ttlMs: v.optional(integer('TTL of the key', 1)),
+      keepTtl: flag('preserves the current TTL'),
     },
     response: fields({ revision: v.number() }),
     body: 'application/octet-stream',
@@ -100,7 +98,7 @@ export const KEY_ROUTES = {
     params: {
       timeoutMs,
       increment: longInteger('the amount, which may be negative'),
-      ttlMs: v.optional(integer('a counter that this request creates expires after this time', 1)),
+      ttlMs: v.optional(integer('TTL of the counter, if this request creates it', 1)),
     },
     response: fields({ value: v.string(), revision: v.number(), remainingMs: v.optional(v.number()) }),
     isRaw: true,

@@ -19,8 +19,8 @@ export function flag(about: string): v.OptionalSchema<v.GenericSchema<boolean>, 
 export function integer(about: string, min: number, max = Number.MAX_SAFE_INTEGER): v.GenericSchema<number> {
   const rule =
     max === Number.MAX_SAFE_INTEGER
-      ? `must be a whole number of at least ${min}`
-      : `must be from ${min} to ${max}`;
+      ? `must be an integer of at least ${min}`
+      : `must be between ${min} and ${max}`;
   return v.pipe(
     v.number(rule),
     v.integer(rule),
@@ -52,10 +52,7 @@ export function key(about: string): v.GenericSchema<string | Uint8Array, string>
 }
 
 /** `AdminClient.call` sets this parameter by itself. */
-export const timeoutMs = v.optional(
-  integer('how long the request may take', 1, MAX_TIMEOUT_MS),
-  DEFAULT_TIMEOUT_MS,
-);
+export const timeoutMs = v.optional(integer('request timeout', 1, MAX_TIMEOUT_MS), DEFAULT_TIMEOUT_MS);
 
 /** Returns the text after `?`. */
 export function formatQuery(params: object): string {
@@ -85,7 +82,7 @@ export function parseQuery<Schemas extends ParamSchemas>(
       throw invalidArgumentError(
         `unknown parameter "${name}"; allowed: ${Object.keys(schemas).join(', ') || 'none'}`,
       );
-    if (Object.hasOwn(values, name)) throw invalidArgumentError(`the parameter "${name}" is given twice`);
+    if (Object.hasOwn(values, name)) throw invalidArgumentError(`duplicate parameter "${name}"`);
     values[name] = valueOf(given, (schema.wrapped ?? schema).type);
   }
   const parsed = v.safeParse(v.object(schemas), values);
@@ -93,7 +90,7 @@ export function parseQuery<Schemas extends ParamSchemas>(
   const [issue] = parsed.issues;
   const name = v.getDotPath(issue) ?? '';
   throw invalidArgumentError(
-    query.has(name) ? `${name}=${query.get(name)}: ${issue.message}` : `the parameter "${name}" is missing`,
+    query.has(name) ? `${name}=${query.get(name)}: ${issue.message}` : `parameter "${name}" is required`,
   );
 }
 

@@ -5,7 +5,7 @@ import { flag, integer, text } from './params.ts';
 import { route } from './route.ts';
 
 const verbose = flag('lists the checks');
-const maxLagMs = v.optional(integer("fails if the node's state is older", 0));
+const maxLagMs = v.optional(integer("fails if the node's staleness exceeds this", 0));
 
 export const PROBE_ROUTES = {
   live: route({
@@ -13,7 +13,7 @@ export const PROBE_ROUTES = {
     path: '/livez',
     permission: 'none',
     to: 'node',
-    about: '200 while the process answers',
+    about: '200 while the process is responsive',
     params: { verbose },
     response: 'text/plain',
     isRaw: true,
@@ -33,8 +33,8 @@ export const PROBE_ROUTES = {
     path: '/readyz',
     permission: 'none',
     to: 'node',
-    about: '200 while the node has a leader, is caught up, and has a committed vote or is a replica',
-    params: { maxLagMs, verbose, exclude: v.optional(text('a check to leave out')) },
+    about: '200 while the node has a leader, is caught up, and is a committed voter or replica',
+    params: { maxLagMs, verbose, exclude: v.optional(text('a check to exclude')) },
     response: 'text/plain',
     isRaw: true,
   }),
@@ -43,7 +43,7 @@ export const PROBE_ROUTES = {
     path: '/readyz/CHECK',
     permission: 'none',
     to: 'node',
-    about: 'makes only one of the checks that ?verbose lists',
+    about: 'runs one of the checks listed by ?verbose',
     params: { maxLagMs, verbose },
     response: 'text/plain',
     isRaw: true,
@@ -63,10 +63,10 @@ export const PROBE_ROUTES = {
     path: '/health',
     permission: 'none',
     to: 'node',
-    about: 'readiness as JSON, for clients of etcd',
+    about: 'readiness as JSON, for etcd clients',
     params: {
-      serializable: v.optional(text('with `true`, it passes without a leader')),
-      exclude: v.optional(text('an alarm to leave out: `NOSPACE` or `CORRUPT`')),
+      serializable: v.optional(text('if `true`, passes without a leader')),
+      exclude: v.optional(text('an alarm to exclude: `NOSPACE` or `CORRUPT`')),
     },
     response: fields({ health: v.string(), reason: v.string() }),
     isRaw: true,
@@ -76,7 +76,7 @@ export const PROBE_ROUTES = {
     path: '/version',
     permission: 'none',
     to: 'node',
-    about: "the version of etcd's API, whose JSON gateway is at /v3/",
+    about: 'the etcd API version; the JSON gateway is at /v3/',
     params: {},
     response: fields({ etcdserver: v.string(), etcdcluster: v.string() }),
     isRaw: true,

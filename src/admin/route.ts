@@ -34,7 +34,7 @@ export interface Route<Schemas extends ParamSchemas = ParamSchemas> {
   isRepeatable?(params: Partial<ParamsOutput<Schemas>>): boolean;
   /** Tells an operator how to find out an unknown outcome. */
   readonly unknownHint?: string;
-  /** The name of the request in the audit trail and in the check of permissions. @default the last part of the path */
+  /** The name of the request in the audit log and in the check of permissions. @default the last part of the path */
   operation?(query: URLSearchParams): string;
   /** The target in the audit record of a change; null for no record. @default the parameters */
   auditTarget?(params: ParamsOutput<Schemas>): string | null;

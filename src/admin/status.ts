@@ -75,7 +75,7 @@ export const statusSchema = fields({
   /** The setting `zone`; null if the node has none. */
   zone: v.nullable(v.string()),
   version: v.string(),
-  /** The version of Node.js, such as `24.11.0`; null on a simulated machine. */
+  /** The version of Node.js, such as `24.11.0`; null on a simulated host. */
   nodejs: v.nullable(v.string()),
   /** The purposes of the hooks into private parts of Node.js that failed their check at the start. */
   brokenHooks: v.optional(strings, []),
@@ -97,7 +97,7 @@ export const statusSchema = fields({
   awaitsInit: v.boolean(),
   cluster: v.string(),
   clusterId: v.nullable(v.string()),
-  /** The ids of the clusters that this one has replaced by recoveries, the newest first. */
+  /** The IDs of the clusters that this one has replaced by recoveries, the newest first. */
   originalClusters: strings,
   incarnation: v.string(),
   role: oneOf('follower', 'preCandidate', 'candidate', 'leader'),
@@ -109,15 +109,15 @@ export const statusSchema = fields({
   leaderContactMsAgo: v.number(),
   /** How long this node has known no leader, at most since its start; 0 while it knows one. */
   leaderlessMs: v.number(),
-  /** How long the leader has waited for a majority to store an entry or to answer a heartbeat; null on other nodes. */
+  /** How long the leader has waited for a majority to store an entry or to acknowledge a heartbeat; null on other nodes. */
   commitWaitMs: v.nullable(v.number()),
   /**
-   * This node has every write that was acknowledged at least this long ago. The age keeps growing while the node is cut
-   * off. It is null in a cluster without a placement, and until the node has first caught up with a leader.
+   * This node has every write that was acknowledged at least this long ago. Staleness keeps growing while the node is
+   * partitioned. It is null in a cluster without a placement, and until the node has first caught up with a leader.
    */
   stalenessMs: v.nullable(v.number()),
   /**
-   * The factor, from 1 to 3, by which election timeouts are extended because of packet loss or busy machines
+   * The factor, from 1 to 3, by which election timeouts are extended because of packet loss or busy hosts
    * (src/raft/state/heartbeat-gaps.ts).
    */
   timeoutMultiplier: v.number(),
@@ -178,15 +178,15 @@ export const statusSchema = fields({
   oldNodesWithLostWrites: namedAddresses,
   /** The free disk space for the data directory; null if it is unknown or not watched. */
   freeBytes: v.nullable(v.number()),
-  /** The forecast from the last six hours, which may be negative; null until the node has run that long. */
+  /** Free space in 24 hours, extrapolated from the last six; may be negative. null during the first six hours. */
   projectedFreeBytes: v.nullish(v.number(), null),
-  /** The setting `diskReserveBytes`: below this much free space the node reports a shortage. 0 disables the check. */
+  /** The setting `diskReserveBytes`: below this much free space the node reports low disk space. 0 disables the check. */
   reserveBytes: v.optional(v.number(), 0),
-  /** The members that are known to be short of disk space, including this node. */
+  /** The members that are known to be low on disk space, including this node. */
   lowDiskMembers: strings,
   /** The heap size after the last full garbage collection, and the heap limit; null if the heap is not monitored. */
   heap: v.nullable(fields({ liveBytes: v.number(), limitBytes: v.number() })),
-  /** The members that are known to be short of memory for more keys, including this node. */
+  /** The members that are known to be low on memory for more keys, including this node. */
   lowMemoryMembers: strings,
   /** True if writes that increase the amount of data are rejected (NO_SPACE), because no majority has space for them. */
   rejectsGrowth: v.boolean(),
@@ -235,7 +235,7 @@ export const statusSchema = fields({
   incidents: v.optional(list(incidentsSchema), []),
   /** The result of `GET /v1/next-start` as of some seconds ago. Missing if the node cannot check its next start. */
   startProblems: v.exactOptional(list(startProblemSchema)),
-  /** The certificates and access tokens that clients have used lately and that expire soon; at most 20. */
+  /** The certificates and access tokens that clients have used recently and that expire soon; at most 20. */
   expiringCredentials: v.optional(
     list(
       fields({
@@ -258,7 +258,7 @@ export const statusSchema = fields({
    * The code is UNAUTHENTICATED if this node rejects the member's certificate.
    */
   rejectedPeers: list(fields({ peer: v.string(), code: v.string(), message: v.string() })),
-  /** The node ids that two processes use at once. This happens when a process runs on a copy of a data directory. */
+  /** The node IDs that two processes use at once. This happens when a process runs on a copy of a data directory. */
   duplicateIds: strings,
   /** Those of the copies whose peer address is known. */
   copies: namedAddresses,
@@ -295,8 +295,8 @@ export const statusSchema = fields({
   /** For at least this long, no log archive has asked this node for entries; null if no archive is known. */
   archiveMsAgo: v.nullable(v.number()),
   /**
-   * The time of day on the node's machine (`nowMs`), and how far that clock has been adjusted since the node started
-   * (`adjustedByMs`); null if the time of day is unknown.
+   * The wall-clock time on the node's host (`nowMs`), and how far that clock has been adjusted since the node started
+   * (`adjustedByMs`); null if the wall-clock time is unknown.
    */
   wallClock: v.nullish(fields({ nowMs: v.number(), adjustedByMs: v.number() }), null),
 });

@@ -1,4 +1,4 @@
-/** The report with which a node answers each step of `quorate recover`. */
+/** The report that a node returns for each step of `quorate recover`. */
 import * as v from 'valibot';
 import { fields, list, namedAddresses, strings } from './json.ts';
 
@@ -9,7 +9,7 @@ const logSchema = fields({
   revision: v.number(),
   /** False if the node's state is known to be wrong or corrupt. Its log still counts, but cannot be chosen. */
   isTrusted: v.boolean(),
-  /** The memberships from the last committed one on. Each has one list of voters' member ids, or two if it is joint. */
+  /** The memberships from the last committed one on. Each has one list of voters' member IDs, or two if it is joint. */
   voterLists: list(list(strings)),
   /** The names of the members and invited nodes in the last membership. */
   names: strings,
@@ -35,7 +35,7 @@ const stateSchema = v.union([
     /** True if no change of members is under way: no node is invited, and all that should vote do. */
     isSettled: v.boolean(),
   }),
-  // `initialMember` is a member id.
+  // `initialMember` is a member ID.
   fields({ kind: v.literal('retired'), log: logSchema, initialMember: v.nullable(v.string()) }),
 ]);
 

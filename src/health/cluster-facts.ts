@@ -1,15 +1,15 @@
-/** Derives from the statuses what several checks need: which voters answer, which node leads, and the quorum. */
+/** Derives from the statuses what several checks need: which voters respond, which node leads, and the quorum. */
 import { type ClusterReport, currentMembers, type NodeReport, statusesOf, currentVoters } from './report.ts';
 import { isLinked, type NodeStatus, type MemberStatus } from '../admin/status.ts';
 
-/** A voter or replica that answered the status request. */
+/** A voter or replica that responded to the status request. */
 export interface RespondingNode extends NodeReport {
   readonly status: NodeStatus;
 }
 
-/** A voter or replica that did not answer the status request. */
+/** A voter or replica that did not respond to the status request. */
 export interface UnreachableNode extends NodeReport {
-  /** The answering nodes that are connected to this one. */
+  /** The responding nodes that are connected to this one. */
   readonly linkedBy: readonly string[];
 }
 
@@ -18,7 +18,7 @@ export interface ClusterFacts {
   readonly report: ClusterReport;
   readonly responding: readonly RespondingNode[];
   readonly unreachable: readonly UnreachableNode[];
-  /** The ids of the replicas. */
+  /** The IDs of the replicas. */
   readonly replicas: readonly string[];
   /** The voters among `responding`. */
   readonly present: readonly RespondingNode[];
@@ -28,9 +28,9 @@ export interface ClusterFacts {
   readonly size: number;
   /** The number of voters that are a majority. */
   readonly needed: number;
-  /** The leader's id, even if the observer cannot reach the leader; null if there is none. */
+  /** The leader's ID, even if the observer cannot reach the leader; null if there is none. */
   readonly leader: string | null;
-  /** The members as the leader reports them; empty if no leader answers. */
+  /** The members as the leader reports them; empty if no leader responds. */
   readonly seenByLeader: readonly MemberStatus[];
 }
 
@@ -41,7 +41,7 @@ export function toClusterFacts(report: ClusterReport): ClusterFacts {
   const responding = nodes.filter((node): node is RespondingNode => node.status !== null);
   const unreachable = nodes.flatMap((node) => {
     if (node.status !== null) return [];
-    // A learner's links count too: it may be the only node that answers.
+    // A learner's links count too: it may be the only node that responds.
     const linkedBy = statusesOf(report.nodes).flatMap((status) =>
       isLinked(status, node.id) ? status.id : [],
     );
@@ -89,7 +89,7 @@ export function replicatingVoters(facts: ClusterFacts): readonly NodeReport[] {
 
 /**
  * Whether the node runs under the name of a voter, and has not got its vote back after it lost its data. A node without
- * a leader is not judged: after a restart it may not know yet that its vote is committed.
+ * a leader is not checked: after a restart it may not know yet that its vote is committed.
  */
 export function isRejoining({ hasVote, leader }: NodeStatus): boolean {
   return !hasVote && leader !== null;

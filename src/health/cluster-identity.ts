@@ -9,7 +9,7 @@ export const SPLIT_BRAIN_HINT =
 
 /**
  * Returns a sentence that names each cluster with its nodes, as after a restore beside an old node that still runs;
- * null if the nodes that answer belong to at most one cluster.
+ * null if the nodes that respond belong to at most one cluster.
  */
 export function describeSplitBrain(nodes: readonly NodeReport[]): string | null {
   const up = nodes.flatMap(({ client, status }) => (status === null ? [] : [{ ...status, client }]));
@@ -26,7 +26,7 @@ export function describeSplitBrain(nodes: readonly NodeReport[]): string | null 
 }
 
 /**
- * Describes two leaders of different histories. They have one cluster id if one runs on an old copy of its data. If no
+ * Describes two leaders of different histories. They have one cluster ID if one runs on an old copy of its data. If no
  * node dials that one, only a client that reaches both can notice.
  */
 function describeTwoLeaders(up: readonly (NodeStatus & { readonly client: string })[]): string | null {
@@ -56,7 +56,7 @@ function listsAsMember({ members }: NodeStatus, other: { readonly id: string }):
   return members.some(({ id }) => id === other.id);
 }
 
-/** Returns findings only if all nodes that answer are empty and know of no cluster. */
+/** Returns findings only if all nodes that respond are empty and know of no cluster. */
 export function checkInitialized({ nodes }: ClusterReport): readonly Finding[] {
   const statuses = statusesOf(nodes);
   if (statuses.length === 0 || !statuses.every(({ awaitsInit }) => awaitsInit)) return [];

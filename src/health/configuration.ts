@@ -1,4 +1,4 @@
-/** Finds problems in how the cluster is operated: versions, settings, machines, certificates, access and backups. */
+/** Finds problems in how the cluster is operated: versions, settings, hosts, certificates, access and backups. */
 import { isLoopback } from '../wire/names/networks.ts';
 import type { Finding } from './finding-causes.ts';
 import { DEMO_CLUSTER_NAME, renewalAdvice } from './suggested-commands.ts';
@@ -34,7 +34,7 @@ export function checkSettingsMatch({ responding, unreachable }: ClusterFacts): r
 
 /**
  * Reports a host that runs so many voters that its failure would cost the cluster its quorum. Hosts are identified by
- * their peer address, so a machine with two addresses counts as two hosts.
+ * their peer address, so a host with two addresses counts as two hosts.
  */
 export function checkSharedHosts({ present, size }: ClusterFacts): readonly Finding[] {
   const members = present[0]?.status.members.filter(({ role }) => role === 'voter') ?? [];
@@ -45,7 +45,7 @@ export function checkSharedHosts({ present, size }: ClusterFacts): readonly Find
   // cannot tolerate a failure wherever they run.
   if (size < 3 || size - nodes.length > Math.floor(size / 2)) return [];
   if (isLoopback(host)) {
-    // A demo runs all nodes on one machine on purpose.
+    // A demo runs all nodes on one host on purpose.
     if (present[0]?.status.cluster === DEMO_CLUSTER_NAME) return [];
     const what =
       'all nodes run on localhost, which is suitable only for testing: run each node on a separate host';
@@ -94,7 +94,7 @@ export function checkBackupDirectory({ responding, unreachable }: ClusterFacts):
   const idleMs = Math.min(...responding.map(({ status }) => status.archiveMsAgo ?? Infinity));
   const backupMs = Math.min(...responding.map(({ status }) => status.backupMsAgo ?? Infinity));
   const limitMs = threshold('archiveMs');
-  // The job may read from a node that does not answer here.
+  // The job may read from a node that does not respond here.
   if (unreachable.length > 0 || idleMs === Infinity || idleMs <= limitMs || backupMs < idleMs - limitMs)
     return [];
   const what = `continuous archiving has been inactive for ${formatDuration(idleMs)}: check the backup job. If you disabled archiving, take a backup`;
@@ -113,7 +113,7 @@ const END_OF_LIFE: Readonly<Record<string, string>> = {
 };
 
 /**
- * Finds nodes on a Node.js that gets no more security fixes, each by its own time of day. A version that is not in the
+ * Finds nodes on a Node.js that gets no more security fixes, each by its own wall-clock time. A version that is not in the
  * table is newer, and counts as supported.
  */
 export function checkNodejsVersion({ responding }: ClusterFacts): readonly Finding[] {

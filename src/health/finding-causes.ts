@@ -11,10 +11,10 @@ interface CauseInfo {
   /**
    * Set if `quorate status --check` fails with this finding: the cluster is degraded, or would be degraded after a
    * restart, so an operator must not take down a node.
-   * Other findings, such as a slow disk, must not block the restart that may mend them.
+   * Other findings, such as a slow disk, must not block the restart that may fix them.
    */
   readonly check?: 'fails' | 'fails if the node responds';
-  /** Missing for a finding about the present. One about the past lasts for a quarter of an hour. */
+  /** Missing for a finding about the present. One about the past lasts for 15 minutes. */
   readonly about?: 'past' | 'future';
   readonly meaning: string;
 }
@@ -319,7 +319,7 @@ export interface Finding {
   readonly what: string;
   /**
    * A command that is safe to paste: it has no placeholder, destroys nothing, and works however the node is run. If it
-   * must run on a certain machine, a comment after `#` says which. It is null if `what` says in words what to do.
+   * must run on a certain host, a comment after `#` says which. It is null if `what` says in words what to do.
    */
   readonly command: string | null;
 }

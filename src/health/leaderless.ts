@@ -11,7 +11,7 @@ export interface LeaderObservation {
 }
 
 /**
- * Returns how long the cluster had no leader, or 0 if that is unknown. A node that was cut off reports too much, and one
+ * Returns how long the cluster had no leader, or 0 if that is unknown. A node that was isolated reports too much, and one
  * that was paused or restarted too little. So only the nodes that saw the election count, and they must agree.
  */
 export function agreedLeaderlessMs(observations: readonly LeaderObservation[]): number {

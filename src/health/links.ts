@@ -112,7 +112,7 @@ export function formatPairs(pairs: readonly (readonly string[])[]): string {
   return `between ${[...new Set(pairs.map((pair) => pair.toSorted().join(' and ')))].join(', ')}`;
 }
 
-/** Leaves out the findings that only repeat that a zone is cut off, or that the network is split. */
+/** Leaves out the findings that only repeat that a zone is isolated, or that the network is split. */
 export function withoutEffectsOfPartition(findings: readonly Finding[]): readonly Finding[] {
   const nodesOf = (cause: Finding['cause']): readonly string[] =>
     findings.flatMap((finding) => (finding.cause === cause ? finding.nodes : []));

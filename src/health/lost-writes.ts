@@ -12,7 +12,7 @@ export function checkLostWrites({ report }: ClusterFacts): readonly Finding[] {
   return [...checkRetainedDirectories(statuses, members), ...checkOldNodes(statuses, members)];
 }
 
-/** The list of members is empty if no member answers. */
+/** The list of members is empty if no member responds. */
 function joinAdvice(id: string, members: readonly string[]): string {
   return members.length === 0 || members.includes(id)
     ? ''

@@ -63,7 +63,7 @@ function describeTotalLoss({ report }: ClusterFacts): Pick<Finding, 'what' | 'co
   return { what, command: 'quorate snapshot restore --help' };
 }
 
-/** Returns what to add about voters that do not answer, if the majority depends on them. They may still run. */
+/** Returns what to add about voters that do not respond, if the majority depends on them. They may still run. */
 export function unreachableVotersHint(facts: ClusterFacts): string {
   const gone = facts.absent.flatMap(({ id, linkedBy }) => (linkedBy.length === 0 ? id : []));
   if (facts.size - votersWithoutData(facts).length - gone.length >= facts.needed) return '';

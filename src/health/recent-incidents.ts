@@ -1,4 +1,4 @@
-/** Finds what has gone wrong repeatedly in the last quarter of an hour, although it may work at this moment. */
+/** Finds what has gone wrong repeatedly in the last 15 minutes, although it may work at this moment. */
 import { INCIDENT_WINDOW_MS, type IncidentKind, type Incidents, SLOW_MS } from '../admin/incidents.ts';
 import type { ClusterFacts } from './cluster-facts.ts';
 import type { Finding } from './finding-causes.ts';

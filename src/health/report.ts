@@ -9,27 +9,27 @@ export interface NodeReport {
   readonly status: NodeStatus | null;
   /** Why the status request failed; null if it succeeded, or has not ended yet. */
   readonly error: string | null;
-  /** Why the node has not answered the request to check its next start. */
+  /** Why the node has not responded to the request to check its next start. */
   readonly startCheckError?: string;
-  /** When the request was sent and answered, in milliseconds since 1970. */
+  /** When the request was sent and completed, in milliseconds since 1970. */
   readonly requestTime?: { readonly fromMs: number; readonly untilMs: number } | undefined;
   /** True if a process at the address has responded, but has rejected the request. */
   readonly isRunning?: boolean;
-  /** Set if a node of another cluster answers at the address: the id of that cluster. */
+  /** Set if a node of another cluster responds at the address: the ID of that cluster. */
   readonly otherClusterId?: string | undefined;
   /** True if a process at the address has presented a certificate that the observer rejects. */
   readonly isUntrusted?: boolean;
-  /** The client address of a second process that has answered as this node. */
+  /** The client address of a second process that has responded as this node. */
   readonly copyAt?: string;
 }
 
-/** The `error` of a node that does not answer before the timeout. */
+/** The `error` of a node that does not respond before the timeout. */
 export const NO_RESPONSE = 'response timed out';
 
 export interface ClusterReport {
   readonly nodes: readonly NodeReport[];
   /**
-   * The node that has answered that it leads in `term`. `ClusterHealth.leader` also knows a leader that is out of
+   * The node that has reported that it leads in `term`. `ClusterHealth.leader` also knows a leader that is out of
    * reach.
    */
   readonly leader: string | null;
@@ -115,7 +115,7 @@ export function currentVoters(report: ClusterReport): readonly NodeReport[] {
 /**
  * Returns a node's state for display:
  * - `learner` or `leaving` for a member that joins or is being removed
- * - `down` for a voter or replica that did not answer
+ * - `down` for a voter or replica that did not respond
  * - `deposed` for a leader that has not noticed a newer term yet
  * - the Raft role for a voter that is serving clients, and `replica` for such a replica
  * - the phase, such as `starting`, for any other node

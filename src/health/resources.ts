@@ -87,7 +87,7 @@ export function checkDiskSpace(facts: ClusterFacts): readonly Finding[] {
   ];
 }
 
-/** Leaves out the nodes that are short of disk space, because `checkDiskSpace` names that cause. */
+/** Leaves out the nodes that are low on disk space, because `checkDiskSpace` names that cause. */
 export function checkSnapshots({ responding }: ClusterFacts): readonly Finding[] {
   return responding.flatMap(({ id, status }): readonly Finding[] => {
     if (status.snapshotFailure === null || isLowOnDisk(status)) return [];
@@ -101,7 +101,7 @@ function formatNeededSpace({ reserveBytes }: NodeStatus): string {
   return formatSize(SHORTAGE_END_SHARE * reserveBytes);
 }
 
-/** Returns the voters that are short of space or memory, if the leader rejects writes that grow the store. */
+/** Returns the voters that are low on space or memory, if the leader rejects writes that grow the store. */
 function votersBlockingGrowth(
   { present, absent }: ClusterFacts,
   field: 'lowDiskMembers' | 'lowMemoryMembers',
@@ -125,7 +125,7 @@ function formatNodesWithDetail(
   return named.join(', ');
 }
 
-/** Finds nodes that are short of memory for keys. Keys are always kept in memory, so free disk space does not help. */
+/** Finds nodes that are low on memory for keys. Keys are always kept in memory, so free disk space does not help. */
 export function checkMemory(facts: ClusterFacts): readonly Finding[] {
   const nodes = votersBlockingGrowth(facts, 'lowMemoryMembers');
   if (nodes.length > 0) {

@@ -33,7 +33,7 @@ export function probeCommand(address: string): string | null {
 }
 
 /**
- * Returns a command that tests whether two nodes can connect. The one with the smaller id dials (`shouldDial`), so a
+ * Returns a command that tests whether two nodes can connect. The one with the smaller ID dials (`shouldDial`), so a
  * test in the other direction could pass a firewall that separates them.
  */
 export function probePeerCommand({ responding }: ClusterFacts, one: string, other: string): string | null {

@@ -1,4 +1,4 @@
-/** Says for each zone what its loss would mean now, and finds zones that are lost or cut off. */
+/** Says for each zone what its loss would mean now, and finds zones that are lost or isolated. */
 import {
   formatZoneCounts,
   LAST_ZONE_LOSS_TEXT,
@@ -23,7 +23,7 @@ export interface HealthyCount {
 export interface ZoneHealth {
   readonly zone: string;
   readonly nodes: readonly string[];
-  /** `down`: none of its nodes runs, as far as the statuses show. `cut off`: they run, but reach no other zone. */
+  /** `down`: none of its nodes runs, as far as the statuses show. `isolated`: they run, but reach no other zone. */
   readonly state: 'up' | 'down' | 'isolated';
   readonly voters: HealthyCount;
   readonly replicas: HealthyCount;
@@ -82,7 +82,7 @@ function countConnected(voters: readonly NodeReport[], leader: string | null): n
   return Math.max(...statuses.map((status) => voters.filter(({ id }) => isLinked(status, id)).length));
 }
 
-/** Returns the voters and replicas that answer, or to which a node that answers is connected. */
+/** Returns the voters and replicas that respond, or to which a node that responds is connected. */
 function runningMembers({ responding, unreachable }: ClusterFacts): readonly { readonly id: string }[] {
   return [...responding, ...unreachable.filter(({ linkedBy }) => linkedBy.length > 0)];
 }

@@ -1,9 +1,9 @@
-# Unit tests of the alerts: in each, one trouble begins and ends. `firing` lists all alerts that are firing then.
+# Unit tests of the alerts: in each, one problem appears and clears. `firing` lists all alerts that are firing then.
 rule_files: [../../cluster/prometheus/quorate.rules.yml]
 evaluation_interval: 1m
 
 tests:
-  - name: a majority is gone, and comes back
+  - name: quorum is lost, then restored
     interval: 1m
     input_series:
       - { series: 'quorate_has_leader{job="quorate",instance="n1"}', values: "1x5 0x10 1x20" }
@@ -28,7 +28,7 @@ tests:
           - { labels: '{alertname="QuorateWritesRejected"}', value: 1 }
       - { expr: *firing, eval_time: 20m, exp_samples: [] }
 
-  - name: an import is interrupted, then given up
+  - name: an import is interrupted, then aborted
     interval: 1m
     input_series:
       - { series: 'quorate_importing{job="quorate",instance="n1"}', values: "0x5 1x40 0x20" }
@@ -63,7 +63,7 @@ tests:
           - { labels: '{alertname="QuorateStateDiverged"}', value: 1 }
       - { expr: *firing, eval_time: 20m, exp_samples: [] }
 
-  - name: a machine is switched off and on
+  - name: a host is powered off and on
     interval: 1m
     input_series:
       - { series: 'up{job="quorate",instance="n1"}', values: "1x5 0x10 1x20" }
@@ -75,7 +75,7 @@ tests:
           - { labels: '{alertname="QuorateNodeDown"}', value: 1 }
       - { expr: *firing, eval_time: 20m, exp_samples: [] }
 
-  - name: one of three nodes is away
+  - name: one of three nodes is down
     interval: 1m
     input_series:
       - { series: 'quorate_spare_voters{job="quorate",instance="n1"}', values: "1x5 0x10 1x20" }
@@ -86,7 +86,7 @@ tests:
           - { labels: '{alertname="QuorateQuorumAtRisk"}', value: 1 }
       - { expr: *firing, eval_time: 20m, exp_samples: [] }
 
-  - name: the state of a replica is old for ten minutes
+  - name: a replica is stale for ten minutes
     interval: 1m
     input_series:
       - { series: 'quorate_staleness_seconds{job="quorate",instance="n4"}', values: "0.3x5 4x10 0.3x20" }
@@ -97,7 +97,7 @@ tests:
           - { labels: '{alertname="QuorateStateStale"}', value: 1 }
       - { expr: *firing, eval_time: 20m, exp_samples: [] }
 
-  - name: the job of the log archive stops, the node that it asked restarts, and the job continues at another
+  - name: archiving stops, its source node restarts, and it resumes from another node
     interval: 1m
     input_series:
       - { series: 'quorate_commit_index{job="quorate",instance="n1"}', values: "100+100x50" }
@@ -112,7 +112,7 @@ tests:
           - { labels: '{alertname="QuorateArchiveStalled"}', value: 1 }
       - { expr: *firing, eval_time: 35m, exp_samples: [] }
 
-  - name: a node lacks many entries
+  - name: a node lags by many entries
     interval: 1m
     input_series:
       - { series: 'quorate_commit_index{job="quorate",instance="n1"}', values: "20000x60" }
@@ -143,7 +143,7 @@ tests:
           - { labels: '{instance="n2"}', value: 1 }
       - { expr: *firing, eval_time: 30m, exp_samples: [] }
 
-  - name: a corrupt chunk was replaced; the alert ends an hour later
+  - name: a corrupt chunk was replaced; the alert resolves an hour later
     interval: 1m
     input_series:
       - {
@@ -194,7 +194,7 @@ tests:
           - { labels: '{alertname="QuorateDiskSlow"}', value: 1 }
       - { expr: *firing, eval_time: 45m, exp_samples: [] }
 
-  - name: another process takes the processor
+  - name: another process uses all CPU time
     interval: 1m
     input_series:
       - {
@@ -271,7 +271,7 @@ tests:
           - { labels: '{alertname="QuorateMemoryHigh"}', value: 1 }
       - { expr: *firing, eval_time: 30m, exp_samples: [] }
 
-  - name: a clock is set back by a minute, and right again
+  - name: a clock is set back by a minute, then corrected
     interval: 1m
     input_series:
       - {
@@ -285,7 +285,7 @@ tests:
           - { labels: '{alertname="QuorateClockSkew"}', value: 1 }
       - { expr: *firing, eval_time: 20m, exp_samples: [] }
 
-  - name: a certificate ends in 20 days, then it is renewed
+  - name: a certificate expires in 20 days, then it is renewed
     interval: 1m
     input_series:
       - {
@@ -299,7 +299,7 @@ tests:
           - { labels: '{alertname="QuorateCertificateExpiring"}', value: 1 }
       - { expr: *firing, eval_time: 100m, exp_samples: [] }
 
-  - name: a certificate ends in 6 days, then it is renewed
+  - name: a certificate expires in 6 days, then it is renewed
     interval: 1m
     input_series:
       - {

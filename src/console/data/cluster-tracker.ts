@@ -24,7 +24,7 @@ export interface MemberView {
   readonly zone: string | null;
   /** The member's client address as HOST:PORT; empty while it is unknown. */
   readonly address: string;
-  /** The latest status from this member, however old; null if it has never answered. */
+  /** The latest status from this member, however old; null if it has never responded. */
   readonly report: NodeStatus | null;
   /**
    * `hidden`: the member runs, but the page cannot read its status, for example because it is connected
@@ -42,9 +42,9 @@ export interface MemberView {
 }
 
 interface PollState {
-  /** When the request for `report` was sent and answered, by the time of day. */
+  /** When the request for `report` was sent and completed, by the wall-clock time. */
   requestTime?: NodeReport['requestTime'];
-  /** Set while a node of another cluster answers at the member's address: the id of that cluster. */
+  /** Set while a node of another cluster responds at the member's address: the ID of that cluster. */
   otherClusterId?: string | undefined;
   address: string;
   report: NodeStatus | null;
@@ -75,7 +75,7 @@ interface ReceivedStatus {
 export class ClusterTracker {
   readonly #polls = new Map<string, PollState>();
   readonly #commits: { readonly at: number; readonly index: number }[] = [];
-  /** The id of the home node, which served the page; null until that node has answered a status request. */
+  /** The ID of the home node, which served the page; null until that node has responded to a status request. */
   #home: string | null = null;
   /** The cluster that the page shows: that of the home node, or a recovered cluster of it. */
   #followed: Lineage = { clusterId: null, originalClusters: [] };
@@ -97,7 +97,7 @@ export class ClusterTracker {
     return this.failure === 'locked';
   }
 
-  /** Records a status from the node that served the page, and thereby learns that node's id. */
+  /** Records a status from the node that served the page, and thereby learns that node's ID. */
   recordHomeStatus(report: NodeStatus, now: number, requestTime?: NodeReport['requestTime']): void {
     this.#home = report.id;
     if (this.#followed.clusterId === null || relationTo(this.#followed, report) === 'unrelated')
@@ -169,7 +169,7 @@ export class ClusterTracker {
 
   /**
    * Records a failed status request. `id` is null if the request went to the node that served the page and that node's
-   * id is not known yet.
+   * ID is not known yet.
    */
   recordFailure(id: string | null, failure: PollFailure, now: number, otherClusterId?: string): void {
     if (id === null) {
@@ -186,7 +186,7 @@ export class ClusterTracker {
   }
 
   /**
-   * The ids and addresses of the nodes to poll. Excludes the node that served the page, which is polled at the page's
+   * The IDs and addresses of the nodes to poll. Excludes the node that served the page, which is polled at the page's
    * own URL.
    */
   get addresses(): ReadonlyMap<string, string> {
@@ -194,12 +194,12 @@ export class ClusterTracker {
     return new Map(known.map(({ id, address }) => [id, address]));
   }
 
-  /** The ids of the members that answer. */
+  /** The IDs of the members that respond. */
   get responding(): readonly string[] {
     return this.members.flatMap(({ id, condition }) => (condition === 'responding' ? id : []));
   }
 
-  /** The current members, sorted by id. */
+  /** The current members, sorted by ID. */
   get members(): readonly MemberView[] {
     return this.#currentMembers
       .flatMap(({ id, role, zone }) => {

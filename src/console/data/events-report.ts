@@ -4,7 +4,7 @@ import type { EventsResponse } from '../../admin/activity.ts';
 export interface EventsReport {
   /** Lower and upper bound of the node's start time. The bounds differ by the round-trip time of the request. */
   readonly startedWithin: readonly [number, number];
-  /** The node's uptime when it answered. The next request passes it as `sinceMs` to get only newer events. */
+  /** The node's uptime when it responded. The next request passes it as `sinceMs` to get only newer events. */
   readonly uptimeMs: number;
   readonly events: readonly NodeEvent[];
   readonly load: readonly LoadSample[];
@@ -20,7 +20,7 @@ export interface NodeEvent {
   readonly about: EventsResponse['events'][number]['about'];
 }
 
-/** The requests that a node answered between `from` and `to`, counted by latency bucket. */
+/** The requests that a node served between `from` and `to`, counted by latency bucket. */
 export interface LoadSample {
   readonly from: number;
   readonly to: number;

@@ -1,4 +1,4 @@
-/** Polls every node once a second, and keeps what the nodes answer. */
+/** Polls every node once a second, and keeps the responses. */
 import type { ArgumentsOf } from '../../admin/client.ts';
 import { ClusterTracker } from './cluster-tracker.ts';
 import { EventHistory } from './event-history.ts';
@@ -13,7 +13,7 @@ export class HealthMonitor {
   readonly cluster = new ClusterTracker();
   readonly history = new EventHistory();
   readonly #nodes: NodeHttpClient;
-  /** The members with a request in flight. A slow node is not polled again before it has answered. */
+  /** The members with a request in flight. A slow node is not polled again before it has responded. */
   readonly #inFlight = new Set<string | null>();
   /** The address through which the last status of each member came. */
   readonly #via = new Map<string, string>();
@@ -23,7 +23,7 @@ export class HealthMonitor {
     this.#nodes = nodes;
   }
 
-  /** Calls `changed` after each answer, until the returned function is called. */
+  /** Calls `changed` after each response, until the returned function is called. */
   start(changed: () => void): () => void {
     this.#changed = changed;
     const poll = (): void => this.#pollAll();
@@ -72,7 +72,7 @@ export class HealthMonitor {
   #pollAll(): void {
     // Send no requests while the page is hidden, as in a background tab.
     if (document.hidden || this.#changed === null) return;
-    // Each request that the login may not make would be recorded in the audit trail. The page is still drawn
+    // Each request that the login may not make would be recorded in the audit log. The page is still drawn
     // again, so that the times on it go on.
     if (this.cluster.needsToken) return this.#changed();
     for (const id of [null, ...this.cluster.addresses.keys()]) {
@@ -97,7 +97,7 @@ export class HealthMonitor {
     const isFirst = cluster.homeNodeId === null;
     if (id === null) cluster.recordHomeStatus(report, now, period);
     else cluster.recordStatus(id, report, now, period);
-    // The first response names the other nodes, so poll them at once.
+    // The first response names the other nodes, so poll them immediately.
     if (isFirst) this.#pollAll();
     this.#changed?.();
     if (cluster.isOtherCluster(report)) return;

@@ -7,7 +7,7 @@ import type { PollFailure } from './cluster-tracker.ts';
 import type { RequestTimes } from './events-report.ts';
 
 export type PollResult<Name extends RouteName> =
-  /** `via` is the address that has answered, or `HOME_NODE`. */
+  /** `via` is the address that has responded, or `HOME_NODE`. */
   | { readonly json: ResponseOf<Name>; readonly via: string; readonly times: RequestTimes }
   | { readonly failure: PollFailure };
 
@@ -15,7 +15,7 @@ export type PollResult<Name extends RouteName> =
 export const HOME_NODE = 'this node';
 
 /**
- * Request timeout: long enough for a busy node or a slow connection, and short enough to notice soon that a machine is
+ * Request timeout: long enough for a busy node or a slow connection, and short enough to notice soon that a host is
  * down.
  */
 const TIMEOUT_MS = 3_000;

@@ -71,7 +71,7 @@ async function follow<T>(db: Db, { load, trigger, report }: Follower<T>, signal:
     } catch (error) {
       round.abort();
       report({ error });
-      // Each further rejection would be recorded in the audit trail.
+      // Each further rejection would be recorded in the audit log.
       if (QuorateError.is(error) && error.code === 'PERMISSION_DENIED') return;
       await pause(POLL_MS);
     }

@@ -26,7 +26,7 @@ export function useTimes(revisions: readonly number[]): readonly string[] {
             [revision, { atMs: Date.now() - (minMs + maxMs) / 2, spreadMs: (maxMs - minMs) / 2 }] as const,
           ];
         });
-        // A late answer about other revisions must not remove the times that are shown now.
+        // A late response about other revisions must not remove the times that are shown now.
         return setKnown(
           (old) =>
             new Map([

@@ -110,7 +110,7 @@ function compare(before: Uint8Array | undefined, after: Uint8Array | undefined):
     : lines;
 }
 
-/** Returns where to begin showing a line, so that its first difference from `other` is not cut off. */
+/** Returns where to begin showing a line, so that its first difference from `other` is not truncated. */
 function shownFrom(line: string, other: string): number {
   if (Math.max(line.length, other.length) <= DIFF.lineCharacters) return 0;
   let same = 0;

@@ -25,7 +25,7 @@ export class LoginPermissions {
   readonly #principal: string;
   readonly #permissions: readonly Permission[];
 
-  /** Without a node's answer, the page offers everything. */
+  /** Without a node's response, the page offers everything. */
   constructor(
     { principal, permissions }: ResponseOf<'permissions'> = {
       principal: '',

@@ -33,7 +33,7 @@ export async function openSession(login: Login | null, onEnded: () => void): Pro
   return { login, permissions, db, nodes, health: new HealthMonitor(nodes) };
 }
 
-/** Returns the options of a read of keys. While the cluster has no leader, one node answers from its own state. */
+/** Returns the options of a read of keys. While the cluster has no leader, one node responds from its own state. */
 export function readOptions(db: Db, signal: AbortSignal): ReadOptions {
   return { signal, level: db.status().available ? 'linearizable' : 'local' };
 }

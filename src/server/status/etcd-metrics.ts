@@ -31,7 +31,7 @@ const GRPC_CODE_NAMES = [
 /** These codes are exported as 0 from the start, because dashboards sum over them, and a sum of nothing is no data. */
 const PRESET_CODES: ReadonlySet<string> = new Set(['OK', 'Unavailable']);
 
-/** While the heap is emptier than this, the program itself may be most of it, so it says little about the keys. */
+/** While the heap is emptier than this, the server code may be most of it, so it says little about the keys. */
 const MIN_SIGNIFICANT_HEAP_SHARE = 0.5;
 
 /** A metric of Quorate's own table under a second name. */
@@ -52,7 +52,7 @@ const ALIASES: readonly Alias[] = [
   {
     name: 'etcd_disk_backend_commit_duration_seconds',
     of: 'quorate_log_write_duration_seconds',
-    note: 'A write waits for no other sync than that of the log.',
+    note: 'Writes wait only for the log fsync.',
   },
   { name: 'etcd_debugging_mvcc_keys_total', of: 'quorate_keys' },
   { name: 'etcd_debugging_mvcc_current_revision', of: 'quorate_revision' },
@@ -62,74 +62,74 @@ const DERIVED: readonly MetricDefinition[] = [
   {
     name: 'etcd_server_version',
     type: 'gauge',
-    help: 'Always 1. The label has the version of etcd that clients are told.',
+    help: 'Always 1. The label is the etcd version reported to clients.',
     value: () => [{ value: 1, labels: { server_version: ETCD_VERSION.etcdserver } }],
   },
   {
     name: 'etcd_cluster_version',
     type: 'gauge',
-    help: 'Always 1. The label has that version without its last number.',
+    help: 'Always 1. The label is the major and minor etcd version.',
     value: () => [{ value: 1, labels: { cluster_version: ETCD_VERSION.etcdcluster.replace(/\.\d+$/u, '') } }],
   },
   {
     name: 'etcd_server_is_learner',
     type: 'gauge',
-    help: '1 on a member without a vote: a node that joins, or a replica.',
+    help: '1 on a non-voting member (learner or replica).',
     value: ({ status: { id: self, members } }) =>
       Number(members.some(({ id, role }) => id === self && (role === 'learner' || role === 'replica'))),
   },
   {
     name: 'etcd_server_proposals_pending',
     type: 'gauge',
-    help: 'Entries in the log of this node that are not applied yet.',
+    help: 'Log entries not yet applied on this node.',
     value: ({ status }) => Math.max(0, status.lastIndex - status.appliedIndex),
   },
   {
     name: 'etcd_mvcc_put_total',
     type: 'counter',
-    help: 'Puts of all clients that this node has executed, including those in transactions.',
+    help: 'Puts applied by this node, including those in transactions.',
     value: ({ putCount }) => putCount,
   },
   {
     name: 'etcd_debugging_mvcc_watcher_total',
     type: 'gauge',
-    help: 'Open watches of all clients on this node.',
+    help: 'Active watches on this node.',
     value: ({ watchCount }) => watchCount,
   },
   {
     name: 'etcd_mvcc_db_total_size_in_bytes',
     type: 'gauge',
-    help: 'Values in memory and on the disk, with their history. Clients of etcd see it as the size of the database.',
+    help: 'Size of values in memory and on disk, including history. Reported to etcd clients as the database size.',
     value: ({ status }) => storeBytes(status),
   },
   {
     name: 'etcd_mvcc_db_total_size_in_use_in_bytes',
     type: 'gauge',
-    help: 'The same size, because a node needs no defragmentation.',
+    help: 'Equal to the total size, because no defragmentation is needed.',
     value: ({ status }) => storeBytes(status),
   },
   {
     name: 'etcd_server_quota_backend_bytes',
     type: 'gauge',
-    help: 'An estimate of the size at which this node will be short of disk space or of memory for keys.',
+    help: 'Estimated database size at which this node runs low on disk space or memory.',
     value: ({ status }) => quotaBytes(status) ?? [],
   },
   {
     name: 'etcd_network_peer_sent_bytes_total',
     type: 'counter',
-    help: 'Bytes sent to each other node. It begins at 0 with each connection.',
+    help: 'Bytes sent to each peer. Resets on reconnect.',
     value: perPeer('To', ({ sentBytes }, labels) => [{ value: sentBytes, labels }]),
   },
   {
     name: 'etcd_network_peer_received_bytes_total',
     type: 'counter',
-    help: 'Bytes received from each other node. It begins at 0 with each connection.',
+    help: 'Bytes received from each peer. Resets on reconnect.',
     value: perPeer('From', ({ receivedBytes }, labels) => [{ value: receivedBytes, labels }]),
   },
   {
     name: 'etcd_network_peer_sent_failures_total',
     type: 'counter',
-    help: 'Messages to each other node that were dropped, because it is not connected or does not read.',
+    help: 'Messages dropped because the peer was disconnected or not reading.',
     value: perPeer('To', ({ unsentMessages }, labels) => [{ value: unsentMessages, labels }]),
   },
   {
@@ -153,13 +153,13 @@ const DERIVED: readonly MetricDefinition[] = [
   {
     name: 'grpc_server_started_total',
     type: 'counter',
-    help: 'Calls of clients of etcd that have begun, by method, including those of the JSON gateway.',
+    help: 'etcd RPCs started, by method, including JSON gateway requests.',
     value: perMethod(({ begun }, labels) => [{ value: begun, labels }]),
   },
   {
     name: 'grpc_server_handled_total',
     type: 'counter',
-    help: 'Calls that have ended, by method and status code.',
+    help: 'RPCs completed, by method and status code.',
     value: perMethod(({ ended }, labels) =>
       GRPC_CODE_NAMES.flatMap((name, code) =>
         ended.has(code) || PRESET_CODES.has(name)
@@ -171,7 +171,7 @@ const DERIVED: readonly MetricDefinition[] = [
   {
     name: 'grpc_server_handling_seconds',
     type: 'histogram',
-    help: 'Duration of calls, for each method that has been called.',
+    help: 'RPC latency, for each method that has been called.',
     value: perMethod(({ begun, durations }, labels) =>
       begun === 0 ? [] : histogramSamples(durations, labels),
     ),
@@ -182,7 +182,7 @@ const DERIVED: readonly MetricDefinition[] = [
 export function etcdMetricsFrom(own: readonly MetricDefinition[]): readonly MetricDefinition[] {
   const aliases = ALIASES.map(({ name, of, note }) => {
     const original = own.find((each) => each.name === of);
-    if (original === undefined) throw new Error(`${name} is made from ${of}, which is no metric`);
+    if (original === undefined) throw new Error(`${name} is an alias of unknown metric ${of}`);
     return { ...original, name, help: `The same as ${of}.${note === undefined ? '' : ` ${note}`}` };
   });
   return [...aliases, ...DERIVED];

@@ -34,63 +34,57 @@ export const OWN_METRICS: readonly MetricDefinition[] = [
   {
     name: 'quorate_phase',
     type: 'gauge',
-    help: '1 for the phase that the node is in, 0 for the others.',
+    help: '1 for the current phase, 0 for the others.',
     value: ({ status }) =>
       PHASES.map((phase) => ({ value: toGaugeValue(status.phase === phase), labels: { phase } })),
   },
   gauge('quorate_is_leader', '1 on the leader.', ({ role }) => toGaugeValue(role === 'leader')),
-  gauge('quorate_has_leader', '1 while the node knows a leader.', ({ leader }) =>
+  gauge('quorate_has_leader', '1 while the node has a leader.', ({ leader }) =>
     toGaugeValue(leader !== null),
   ),
   gauge('quorate_term', 'The current Raft term.', ({ term }) => term),
   {
     name: 'quorate_leader_changes_total',
     type: 'counter',
-    help: 'Changes of the leader that this node has seen. If there are many in an hour, check the network and the disks.',
+    help: 'Leader changes seen by this node. If they are frequent, check the network and disks.',
     value: ({ meters }) => meters.leaderChanges,
   },
   gauge(
     'quorate_election_timeout_multiplier',
-    'Factor by which election timeouts are extended. Above 1, packets are lost or a machine is too busy.',
+    'Factor by which election timeouts are extended. Values above 1 indicate packet loss or an overloaded host.',
     ({ timeoutMultiplier }) => timeoutMultiplier,
   ),
   gauge(
     'quorate_log_base_index',
-    'The last entry that was deleted from the log.',
+    'Index of the last compacted log entry.',
     ({ logBaseIndex }) => logBaseIndex,
   ),
-  gauge('quorate_log_last_index', 'The last entry of the log.', ({ lastIndex }) => lastIndex),
+  gauge('quorate_log_last_index', 'Index of the last log entry.', ({ lastIndex }) => lastIndex),
   gauge(
     'quorate_log_durable_index',
-    'The last entry that is durable on this node.',
+    'Index of the last entry persisted on this node.',
     ({ durableIndex }) => durableIndex,
   ),
-  gauge(
-    'quorate_commit_index',
-    'The last committed entry that this node knows of.',
-    ({ commitIndex }) => commitIndex,
-  ),
+  gauge('quorate_commit_index', 'Highest commit index known to this node.', ({ commitIndex }) => commitIndex),
   gauge(
     'quorate_applied_index',
-    'The last entry that was applied to the state. Compare nodes to see their lag.',
+    'Index of the last applied entry. Compare across nodes to see replication lag.',
     ({ appliedIndex }) => appliedIndex,
   ),
   {
     name: 'quorate_staleness_seconds',
     type: 'gauge',
-    help: 'The node has every write that is older. Only with a placement; the uptime until the node has first caught up.',
+    help: 'Upper bound on staleness. Requires a placement; equals the uptime until the node first catches up.',
     value: ({ status }) =>
       status.placement === null && !status.isReplica ? [] : (status.stalenessMs ?? status.uptimeMs) / 1_000,
   },
   gauge(
     'quorate_snapshot_index',
-    'The last entry in the newest snapshot.',
+    'Index of the last entry in the latest snapshot.',
     ({ snapshotIndex }) => snapshotIndex,
   ),
-  gauge(
-    'quorate_snapshot_failing',
-    '1 from a failed snapshot until the next complete one.',
-    ({ snapshotFailure }) => Number(snapshotFailure !== null),
+  gauge('quorate_snapshot_failing', '1 if the last snapshot attempt failed.', ({ snapshotFailure }) =>
+    Number(snapshotFailure !== null),
   ),
   gauge('quorate_revision', 'The revision of the store.', ({ revision }) => revision),
   gauge('quorate_keys', 'Keys in the store.', ({ keyCount }) => keyCount),
@@ -124,7 +118,7 @@ export const OWN_METRICS: readonly MetricDefinition[] = [
   {
     name: 'quorate_queue_oldest_job_age_seconds',
     type: 'gauge',
-    help: 'How long the oldest waiting job has waited for a worker, by queue; 0 if none waits. Delays do not count.',
+    help: 'Age of the oldest waiting job, by queue, excluding any delay; 0 if no job is waiting.',
     value: ({ queues }) =>
       (queues?.series ?? []).map(({ queue, oldestAgeMs }) => ({
         value: oldestAgeMs / 1_000,
@@ -134,13 +128,13 @@ export const OWN_METRICS: readonly MetricDefinition[] = [
   {
     name: 'quorate_queues_truncated',
     type: 'gauge',
-    help: '1 if there are too many queues to count, so that the metrics of queues leave some out.',
+    help: '1 if there are too many queues to count and the queue metrics are incomplete.',
     value: ({ queues }) => (queues === null ? [] : toGaugeValue(queues.isTruncated)),
   },
   {
     name: 'quorate_request_duration_seconds',
     type: 'histogram',
-    help: 'Time from receiving a request to answering it, by kind (read, write).',
+    help: 'Request latency, by kind (read, write).',
     value: ({ meters: { reads, writes } }) => [
       ...histogramSamples(reads, { kind: 'read' }),
       ...histogramSamples(writes, { kind: 'write' }),
@@ -149,7 +143,7 @@ export const OWN_METRICS: readonly MetricDefinition[] = [
   {
     name: 'quorate_rejections_total',
     type: 'counter',
-    help: 'Failed requests by error code. CONFLICT means that a condition did not hold.',
+    help: 'Failed requests by error code. CONFLICT means that a precondition failed.',
     value: ({ meters }) => [...meters.rejections].map(([code, value]) => ({ value, labels: { code } })),
   },
   {
@@ -169,13 +163,13 @@ export const OWN_METRICS: readonly MetricDefinition[] = [
   {
     name: 'quorate_max_connections',
     type: 'gauge',
-    help: 'Limit of connected clients: the setting maxConnections, or less if the limit of open files is too low.',
+    help: 'Client connection limit: maxConnections, or less if the open file limit is too low.',
     value: ({ descriptors }) => descriptors?.maxConnections ?? [],
   },
   {
     name: 'quorate_connections_over_limit_total',
     type: 'counter',
-    help: 'Connections that were closed or rejected because the client port was full.',
+    help: 'Connections that were closed or rejected because the connection limit was reached.',
     value: ({ descriptors }) => descriptors?.connectionsOverLimit ?? [],
   },
   {
@@ -188,7 +182,7 @@ export const OWN_METRICS: readonly MetricDefinition[] = [
   {
     name: 'quorate_spare_voters',
     type: 'gauge',
-    help: 'Working voters that can fail without the leader losing its majority. Only the leader reports it.',
+    help: 'Healthy voters that can fail without quorum loss. Only the leader reports it.',
     value: ({ status }) => (status.role === 'leader' ? tolerableVoterFailures(status) : []),
   },
   {
@@ -211,7 +205,7 @@ export const OWN_METRICS: readonly MetricDefinition[] = [
   {
     name: 'quorate_unauthenticated_total',
     type: 'counter',
-    help: 'Requests without a valid certificate or token, by what they sent (none, certificate, token).',
+    help: 'Requests without a valid certificate or token, by credential type (none, certificate, token).',
     value: ({ status: { unauthenticated } }) =>
       Object.entries(unauthenticated).map(([credential, value]) => ({ value, labels: { credential } })),
   },
@@ -224,7 +218,7 @@ export const OWN_METRICS: readonly MetricDefinition[] = [
   {
     name: 'quorate_heap_live_bytes',
     type: 'gauge',
-    help: 'Size of the heap after the last full garbage collection, or at the start. Mostly keys.',
+    help: 'Size of the heap after the last full garbage collection, or at startup. Mostly keys.',
     value: ({ status: { heap } }) => (heap === null ? [] : heap.liveBytes),
   },
   {
@@ -238,18 +232,16 @@ export const OWN_METRICS: readonly MetricDefinition[] = [
     '1 while writes that grow the store are rejected (NO_SPACE).',
     ({ rejectsGrowth }) => toGaugeValue(rejectsGrowth),
   ),
-  gauge(
-    'quorate_importing',
-    '1 while an import runs or is interrupted, so that clients are rejected.',
-    ({ isImporting }) => toGaugeValue(isImporting),
+  gauge('quorate_importing', '1 while an incomplete import blocks client requests.', ({ isImporting }) =>
+    toGaugeValue(isImporting),
   ),
-  gauge('quorate_values_memory_bytes', 'Values held in memory.', ({ values }) => values.memoryBytes),
+  gauge('quorate_values_memory_bytes', 'Size of values in memory.', ({ values }) => values.memoryBytes),
   gauge(
     'quorate_values_memory_budget_bytes',
     'The limit for values in memory. 0: all values stay in memory.',
     ({ values }) => values.budgetBytes,
   ),
-  gauge('quorate_values_disk_bytes', 'Values held on the disk.', ({ values }) => values.coldBytes),
+  gauge('quorate_values_disk_bytes', 'Size of values on disk.', ({ values }) => values.coldBytes),
   {
     name: 'quorate_value_reads_total',
     type: 'counter',
@@ -266,22 +258,22 @@ export const OWN_METRICS: readonly MetricDefinition[] = [
   ),
   gauge(
     'quorate_integrity_diverged',
-    '1 while nodes have different states and none has a majority.',
+    '1 while node states have diverged and no majority agrees.',
     ({ integrity }) => toGaugeValue(integrity.undecided !== null),
   ),
   gauge(
     'quorate_forks',
-    'Nodes that are known to have another history than this one.',
+    'Nodes whose history is known to have diverged from this node.',
     ({ forks }) => forks.length,
   ),
   gauge(
     'quorate_scrub_corrupt',
-    'Corrupt files that the last check of the disk found and replaced.',
+    'Corrupt files found and replaced by the last disk scrub.',
     ({ integrity }) => integrity.corrupt.length,
   ),
   gauge(
     'quorate_duplicate_members',
-    'Members whose id is in use by two processes.',
+    'Members whose ID is in use by two processes.',
     ({ duplicateIds }) => duplicateIds.length,
   ),
   {
@@ -297,25 +289,25 @@ export const OWN_METRICS: readonly MetricDefinition[] = [
   {
     name: 'quorate_last_backup_timestamp_seconds',
     type: 'gauge',
-    help: 'When a client last saved a backup from any node, as Unix time; 0 for never.',
+    help: 'Unix time of the last backup from any node; 0 for never.',
     value: ({ lastBackupAt }) => lastBackupAt / 1_000,
   },
   {
     name: 'quorate_backup_interval_seconds',
     type: 'gauge',
-    help: 'The interval of the job that makes backups; 0 if none is known.',
+    help: 'Backup job interval; 0 if unknown.',
     value: ({ status }) => (status.backupIntervalMs ?? 0) / 1_000,
   },
   {
     name: 'quorate_backup_failing',
     type: 'gauge',
-    help: '1 while a backup job reports that it cannot write its directory, or that files in it are lost.',
+    help: '1 while a backup job reports that it cannot write to its directory, or that files are missing.',
     value: ({ status }) => Number(status.backupFailure !== null),
   },
   {
     name: 'quorate_log_archived_index',
     type: 'gauge',
-    help: 'The last entry that a log archive had stored when it last asked this node. Absent until one has asked.',
+    help: 'Last archived log index reported to this node. Absent until an archiver has polled it.',
     value: ({ archivedIndex }) => archivedIndex ?? [],
   },
   {
@@ -327,25 +319,25 @@ export const OWN_METRICS: readonly MetricDefinition[] = [
   {
     name: 'quorate_wall_clock_seconds',
     type: 'gauge',
-    help: 'The time of day on the machine of the node, as Unix time.',
+    help: 'System clock of the host, as Unix time.',
     value: ({ status: { wallClock } }) => (wallClock === null ? [] : wallClock.nowMs / 1_000),
   },
   gauge(
     'quorate_event_loop_delay_seconds',
-    'How late the event loop ran its timers; the median of the last minute.',
+    'Median event loop lag over the last minute.',
     ({ recent }) => recent.timerDelays.medianMs / 1_000,
   ),
   gauge('quorate_uptime_seconds', 'Time since the node started.', ({ uptimeMs }) => uptimeMs / 1_000),
   {
     name: 'process_cpu_seconds_total',
     type: 'counter',
-    help: 'Processor time of the process, all its threads.',
+    help: 'Total CPU time of all threads in the process.',
     value: ({ process }) => process.cpuSeconds,
   },
   {
     name: 'process_resident_memory_bytes',
     type: 'gauge',
-    help: 'Memory of the process.',
+    help: 'Resident memory size.',
     value: ({ process }) => process.residentBytes,
   },
   {
@@ -357,13 +349,13 @@ export const OWN_METRICS: readonly MetricDefinition[] = [
   {
     name: 'process_open_fds',
     type: 'gauge',
-    help: 'Open files and sockets of the process. Only on Linux.',
+    help: 'Open file descriptors. Linux only.',
     value: ({ process }) => process.openFiles ?? [],
   },
   {
     name: 'process_max_fds',
     type: 'gauge',
-    help: 'Limit of open files and sockets of the process.',
+    help: 'Maximum number of open file descriptors.',
     value: ({ descriptors }) => descriptors?.maxOpenFiles ?? [],
   },
   {

@@ -1,4 +1,4 @@
-/** What a node answers to clients and to probes in each phase. `NodeStatus.phase` describes the phases. */
+/** How a node responds to clients and to probes in each phase. `NodeStatus.phase` describes the phases. */
 import type { NodeCondition, NodeStatus } from '../../admin/status.ts';
 
 /** The error for a client that the node does not serve. */
@@ -8,7 +8,7 @@ export interface Rejection {
 }
 
 interface PhaseRow {
-  /** Builds the error for clients from what the node waits for; null if the runtime answers them. */
+  /** Builds the error for clients from what the node waits for; null if the runtime serves them. */
   readonly rejection: ((waitingFor: string) => Rejection) | null;
   /** Whether `/startupz` passes. */
   readonly hasStarted: boolean;
@@ -43,7 +43,7 @@ export function probeFailure(
 }
 
 export function notServingYet(waitingFor: string): Rejection {
-  return { code: 'NO_QUORUM', message: `this node does not serve yet: ${waitingFor}` };
+  return { code: 'NO_QUORUM', message: `this node is not serving yet: ${waitingFor}` };
 }
 
 function withoutData(waitingFor: string): Rejection {

@@ -65,7 +65,7 @@ function cannotFollowReason(status: Readiness): string | null {
   const notServing = probeFailure('isServing', status);
   if (notServing !== null) return notServing;
   if (status.leader === null) return 'no leader';
-  return status.isCatchingUp ? 'fetching a snapshot, or the commit index is not known yet' : null;
+  return status.isCatchingUp ? 'fetching a snapshot, or waiting for the commit index' : null;
 }
 
 function notMemberReason({ hasVote, isReplica }: Readiness): string | null {
@@ -74,16 +74,14 @@ function notMemberReason({ hasVote, isReplica }: Readiness): string | null {
 
 function lagReason(status: Readiness, maxLagMs: number | null): string | null {
   if (maxLagMs !== null && status.stalenessMs !== null && status.stalenessMs > maxLagMs)
-    return `the state may be ${status.stalenessMs} ms old`;
+    return `stale by up to ${status.stalenessMs} ms`;
   if (maxLagMs !== null && status.leaderContactMsAgo > maxLagMs)
-    return `the leader was last heard ${status.leaderContactMsAgo} ms ago`;
+    return `last leader contact was ${status.leaderContactMsAgo} ms ago`;
   const lag = status.commitIndex - status.appliedIndex;
   if (lag <= 0) return null;
   // The state digest is empty while the state machine is applying an operation on many keys. The resulting lag gets its
   // own message, because it ends by itself and normally affects all nodes at once.
-  return status.digest === ''
-    ? `${lag} entries wait until an operation on many keys is done`
-    : `${lag} entries behind`;
+  return status.digest === '' ? `${lag} entries blocked by a bulk operation` : `${lag} entries behind`;
 }
 
 /**

@@ -45,9 +45,7 @@ export class StartChecker {
     this.#waiting.set(result, this.#clock.now());
     const cancel = this.#clock.schedule(timeoutMs, () => {
       this.#waiting.delete(result);
-      result.reject(
-        new QuorateError('TIMEOUT', `the checks of the next start took more than ${timeoutMs} ms`),
-      );
+      result.reject(new QuorateError('TIMEOUT', `startup checks timed out after ${timeoutMs} ms`));
     });
     void this.#run();
     return await result.promise.finally(cancel);

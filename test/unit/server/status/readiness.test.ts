@@ -21,7 +21,7 @@ test.each([
   {
     what: 'with blocked writes is not ready',
     status: { commitIndex: 9, digest: '' },
-    reason: '2 entries wait until an operation on many keys is done',
+    reason: '2 entries blocked by a bulk operation',
   },
   {
     what: 'without a committed vote is not ready',
@@ -38,14 +38,11 @@ test('a node is not ready if its last message from the leader is older than the 
   const status = { ...READY, leaderContactMsAgo: 300 };
   expect([notReadyReason(status, 300), notReadyReason(status, 299)]).toEqual([
     null,
-    'the leader was last heard 300 ms ago',
+    'last leader contact was 300 ms ago',
   ]);
 });
 
 test('a node that hears the leader is not ready if its state is older than the given limit', () => {
   const status = { ...READY, stalenessMs: 900 };
-  expect([notReadyReason(status, 900), notReadyReason(status, 899)]).toEqual([
-    null,
-    'the state may be 900 ms old',
-  ]);
+  expect([notReadyReason(status, 900), notReadyReason(status, 899)]).toEqual([null, 'stale by up to 900 ms']);
 });
