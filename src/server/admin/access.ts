@@ -24,7 +24,7 @@ function parseChanges(body: Buffer): readonly AccessChange[] {
   } catch {
     // The parser's message quotes the body, which may hold a password by mistake.
   }
-  throw invalidArgumentError('the body must be a JSON list of valid changes, as GET /v1/access returns them');
+  throw invalidArgumentError('the body must be a JSON array of valid changes, as returned by GET /v1/access');
 }
 
 /**
@@ -39,7 +39,7 @@ export async function changeAccess(
   const operation = { type: 'accessChange', ifRevision, changes: encodeChanges(changes) } as const;
   const { response } = await client.write({ operation, timeoutMs });
   if (response.type !== 'accessChange')
-    throw new Error(`a change of access was answered with ${response.type}`);
+    throw new Error(`unexpected response to an access change: ${response.type}`);
   return response.accessRevision;
 }
 

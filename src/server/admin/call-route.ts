@@ -107,7 +107,7 @@ export function requestWithoutHttp(admin: NodeAdmin, caller: AdminCaller): Admin
 
 function leaderRouteOf({ name }: RouteCall): HandledRouteName {
   if (hasHandler(name) && ROUTES[name].to === 'leader') return name;
-  throw invalidArgumentError(`the leader does not take the request "${name}" from another node`);
+  throw invalidArgumentError(`the leader does not accept forwarded "${name}" requests`);
 }
 
 /** `params` must come from the schemas of the same route. The compiler cannot see that for a name that varies. */

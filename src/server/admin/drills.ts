@@ -80,7 +80,7 @@ export class Drills {
     const atMs = faults.wallNow();
     const record = { kind: 'drill', atMs, details, minGapMs: MIN_DRILL_INTERVAL_MS } as const;
     if (!(await writeToEventLog(this.#node.client, record, TIMEOUT_MS)))
-      throw drillRejectedError('another drill has just begun');
+      throw drillRejectedError('another drill has just started');
     // Check again that this node is the leader. The successful write of the drill's record does not prove that, because
     // the write may have been forwarded to a new leader.
     this.#requireAllowed();
@@ -98,14 +98,14 @@ export class Drills {
     const { faults } = this.#node;
     const status = this.#node.status();
     if (faults === undefined) {
-      throw drillRejectedError(`drills are not allowed on ${status.id}`, {
-        hint: 'start the nodes with --drills if the cluster may be without a leader for some seconds',
+      throw drillRejectedError(`drills are disabled on ${status.id}`, {
+        hint: 'start the nodes with --drills if a few seconds without a leader are acceptable',
       });
     }
     if (faults.now() < this.#faultEndsAt) throw drillRejectedError(`a drill is in progress on ${status.id}`);
     const followers = this.#node.runtime()?.raft.status().peers ?? [];
     const why = checkDrillPreconditions(status, followers, faults.now(), faults.maxSilentMs);
-    if (why !== null) throw drillRejectedError(why, { hint: 'quorate status shows the state of the nodes' });
+    if (why !== null) throw drillRejectedError(why, { hint: 'run quorate status to check the nodes' });
     return faults;
   }
 
@@ -123,7 +123,7 @@ export class Drills {
     const agoMs = date - Math.max(...times.filter((atMs) => atMs <= date));
     if (agoMs < MIN_DRILL_INTERVAL_MS) {
       const retryAfterMs = MIN_DRILL_INTERVAL_MS - agoMs;
-      const message = `the last drill began ${Math.ceil(agoMs / 1_000)} s ago, and there is a pause between drills`;
+      const message = `the last drill started ${Math.ceil(agoMs / 1_000)} s ago, and the cooldown has not elapsed`;
       throw drillRejectedError(message, {
         retryAfterMs,
         hint: `try again in ${Math.ceil(retryAfterMs / 1_000)} s`,
@@ -138,7 +138,7 @@ export class Drills {
 }
 
 function drillRejectedError(why: string, details: ErrorDetails = {}): QuorateError {
-  return new QuorateError('DRILL_REJECTED', `no drill now: ${why}`, { details });
+  return new QuorateError('DRILL_REJECTED', `cannot start a drill: ${why}`, { details });
 }
 
 // The conditions for making a leader fail on purpose.
@@ -164,9 +164,9 @@ export function checkDrillPreconditions(
 ): string | null {
   const { id, role, leader, members, commitIndex, lowDiskMembers, duplicateIds } = status;
   if (role !== 'leader')
-    return `${id} is not the leader; ${leader === null ? 'there is none' : `${leader} is`}`;
+    return `${id} is not the leader; ${leader === null ? 'there is no leader' : `the leader is ${leader}`}`;
   const voters = members.filter((each) => each.role === 'voter').length;
-  if (voters < MIN_VOTERS) return `a cluster of ${voters} does not survive the loss of one`;
+  if (voters < MIN_VOTERS) return `a ${voters}-voter cluster cannot tolerate a failure`;
   const responsive = new Set(
     followers.filter(({ contactAt }) => now - contactAt <= maxSilentMs).map((each) => nodeNameOf(each.id)),
   );
@@ -178,8 +178,8 @@ export function checkDrillPreconditions(
   );
   if (behind.length > 0)
     return `not all nodes are caught up: ${behind.map((each) => nodeNameOf(each.id)).join(', ')}`;
-  if (lowDiskMembers.length > 0) return `short of disk space: ${lowDiskMembers.join(', ')}`;
-  return duplicateIds.length > 0 ? `two processes run as ${duplicateIds.join(', ')}` : null;
+  if (lowDiskMembers.length > 0) return `low disk space: ${lowDiskMembers.join(', ')}`;
+  return duplicateIds.length > 0 ? `two processes are running as ${duplicateIds.join(', ')}` : null;
 }
 
 function idOf({ id }: { readonly id: string }): string {

@@ -14,11 +14,11 @@ export function withFaults(host: NodeHost, settings: NodeSettings, log: Logger):
   const gate = new PeerGate(host.clock);
   const faults: FaultInjector = {
     inject: (fault, forMs) => {
-      log.warn({ fault, forMs }, 'a drill begins');
+      log.warn({ fault, forMs }, 'drill started');
       if (fault === 'leader-isolate')
-        return gate.closeFor(forMs, () => log.warn({ fault }, 'the drill is over'));
+        return gate.closeFor(forMs, () => log.warn({ fault }, 'drill finished'));
       blockEventLoop(forMs);
-      log.warn({ fault }, 'the drill is over');
+      log.warn({ fault }, 'drill finished');
     },
     cutOff: (peers) => gate.cutOff(peers),
     now: host.clock.now,

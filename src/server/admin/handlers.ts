@@ -58,7 +58,7 @@ export const HANDLERS: { readonly [Name in HandledRouteName]: Handler<Name> } = 
   async compact({ revision, timeoutMs }, { client }) {
     const { response } = await client.write({ operation: { type: 'compact', revision }, timeoutMs });
     if (response.type !== 'compact')
-      throw new QuorateError('INTERNAL', `a compaction was answered with ${response.type}`);
+      throw new QuorateError('INTERNAL', `unexpected response to a compaction: ${response.type}`);
     return { compactRevision: response.compactRevision, revision: response.revision };
   },
 
@@ -66,8 +66,7 @@ export const HANDLERS: { readonly [Name in HandledRouteName]: Handler<Name> } = 
   async import({ timeoutMs }, { admin: { limits }, client, body }) {
     const decoded = decodeOperation(await body(maxClientFrameBytes(limits.maxRequestBytes)), limits);
     if (!decoded.ok) throw new QuorateError(decoded.code, decoded.message);
-    if (!isImport(decoded.value))
-      throw invalidArgumentError(`${decoded.value.type} is not a step of an import`);
+    if (!isImport(decoded.value)) throw invalidArgumentError(`${decoded.value.type} is not an import step`);
     return (await client.write({ operation: decoded.value, timeoutMs })).response;
   },
 
@@ -81,7 +80,7 @@ export const HANDLERS: { readonly [Name in HandledRouteName]: Handler<Name> } = 
       if (caller.credential?.startsWith('token:') === true)
         throw new QuorateError(
           'PERMISSION_DENIED',
-          'init needs the certificate root; an access token is not enough',
+          "init requires the root user's certificate; an access token is not sufficient",
         );
       const rules = await body(MAX_ACCESS_BYTES);
       const access = rules.length === 0 ? undefined : rules.toString();

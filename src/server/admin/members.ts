@@ -10,7 +10,7 @@ import type { AdminRequest, Handler } from './handler.ts';
 import type { NodeAdmin } from './node-admin.ts';
 
 const USAGE =
-  'POST needs ?add=ID or ?peer=HOST:PORT, each with or without ?replica; or ?remove=ID, ?promote=ID or ?update=ID&peer=HOST:PORT';
+  'POST requires ?add=ID or ?peer=HOST:PORT, optionally with ?replica; or ?remove=ID, ?promote=ID or ?update=ID&peer=HOST:PORT';
 
 export const handleMemberList: Handler<'members'> = async ({ timeoutMs }, { admin }) => {
   await admin.catchUp(timeoutMs);
@@ -69,8 +69,8 @@ function parseChange(
 export const handlePlacement: Handler<'place'> = async (params, { admin, caller }) => {
   const { voters, leader = null, replaceAfterMs: replaceAfter = null, clear, dryRun, timeoutMs } = params;
   if (clear && (dryRun || (voters ?? leader ?? replaceAfter) !== null))
-    throw invalidArgumentError('?clear takes no other parameter than ?timeoutMs');
-  if (!clear && voters === undefined) throw invalidArgumentError('POST needs ?voters=ZONE=N,… or ?clear');
+    throw invalidArgumentError('?clear can only be combined with ?timeoutMs');
+  if (!clear && voters === undefined) throw invalidArgumentError('POST requires ?voters=ZONE=N,… or ?clear');
   const placement = voters === undefined ? null : parsePlacement({ voters, leader, replaceAfter });
   if (placement === null || !dryRun) {
     const change = { type: 'place', placement } as const;

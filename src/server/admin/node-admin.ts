@@ -168,7 +168,10 @@ export class NodeAdmin {
   permissionsOf(sender: Sender): readonly AccessPermission[] {
     const { state } = this.node.access;
     if (state === null)
-      throw new QuorateError('UNAVAILABLE', 'the node does not know the rules yet; use another node');
+      throw new QuorateError(
+        'UNAVAILABLE',
+        'this node has not loaded the access rules yet; use another node',
+      );
     return state.permissionsOf(sender)?.granted ?? [{ permission: 'all' }];
   }
 
@@ -252,7 +255,8 @@ export class NodeAdmin {
       this.#requireServingRuntime();
       const client = new LocalClient((adapter) => this.node.connect(info, adapter));
       response?.once('close', () => {
-        if (client.pendingCount > 0) client.disconnect(new QuorateError('ABORTED', 'the client has hung up'));
+        if (client.pendingCount > 0)
+          client.disconnect(new QuorateError('ABORTED', 'the client disconnected'));
       });
       try {
         return await request(client);
@@ -298,7 +302,7 @@ export class NodeAdmin {
     if (lowDiskMembers.includes(id)) {
       throw new QuorateError(
         'NO_SPACE',
-        `${id} is short of disk space and cannot make a snapshot; use another node`,
+        `${id} is low on disk space and cannot create a snapshot; use another node`,
       );
     }
     if (timeoutMs === 'local') this.#requireServingRuntime();
@@ -320,7 +324,7 @@ export class NodeAdmin {
     // One read barrier releases many callers, and each may go on to list thousands of names.
     await this.node.waitForLongStep(principal);
     const { state } = this.node.access;
-    if (state === null) throw new Error('a node has answered a read without having the access rules');
+    if (state === null) throw new Error('a read was served before the access rules were loaded');
     return state;
   }
 
@@ -346,7 +350,7 @@ export class NodeAdmin {
       const record = { kind: 'backup', atMs: wallClock.nowMs, details } as const;
       await writeToEventLog(this.ownClient, record, RECORD_TIMEOUT_MS);
     } catch (error) {
-      this.node.events.log.warn({ err: error }, 'a backup was fetched, but its time could not be stored');
+      this.node.events.log.warn({ err: error }, 'failed to record the time of a completed backup');
     }
   }
 

@@ -62,7 +62,7 @@ export class JoinResponder {
     if (newest !== null && isRecoveredFrom(newest, request.clusterId))
       return { type: 'recoveredCluster', genesis: newest };
     if (retired !== null)
-      return { type: 'reject', code: 'UNAVAILABLE', message: `quorate recover has retired ${nodeId}` };
+      return { type: 'reject', code: 'UNAVAILABLE', message: `${nodeId} was retired by quorate recover` };
     const ordinary = (): PeerMessage => members.respondToJoin(request, runtime(), links);
     const own = directory.identity.genesis?.clusterId;
     const isOwnCluster = own !== undefined && (request.clusterId ?? own) === own && isName(request.nodeId);
@@ -90,7 +90,7 @@ export class JoinResponder {
       members.isAddressOf(member, address) || (dialed !== null && formatEndpoint(dialed) === address);
     if (linkId === null || isOwn || !isAddress(address)) return null;
     if (!this.#copies.record({ member, address, linkId }, clock.now())) return null;
-    const message = `the process at ${address} runs on a copy of the data of ${name}, and ${name} itself still runs: stop the copy`;
+    const message = `the process at ${address} is using a copy of ${name}'s data while ${name} is still running: stop the copy`;
     links.warn({ kind: 'copy', peer: name, code: 'WRONG_NODE', message });
     return { type: 'reject', code: 'WRONG_NODE', message };
   }
@@ -101,7 +101,7 @@ export class JoinResponder {
     const { nodeId: name, clusterId, memberSince, outline } = request;
     const { nodeId: self, genesis } = directory.identity;
     if (genesis === null) {
-      const message = `${self} is empty, and does not know ${name}; if that is a node of its cluster, add it to --peers of ${self}`;
+      const message = `${self} has no data and does not recognize ${name}; if that node belongs to the cluster, add it to --peers on ${self}`;
       if (clusterId !== null) links.warn({ kind: 'rejected', peer: name, code: 'WRONG_NODE', message });
       return { type: 'reject', code: 'NOT_BOOTSTRAPPED', message };
     }
@@ -113,6 +113,6 @@ export class JoinResponder {
           code: 'MEMBER_REPLACED',
           message: 'this data directory is no longer a member of its cluster',
         }
-      : { type: 'reject', code: 'NO_QUORUM', message: `${self} does not know ${name}` };
+      : { type: 'reject', code: 'NO_QUORUM', message: `${self} does not recognize ${name}` };
   }
 }

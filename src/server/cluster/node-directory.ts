@@ -43,7 +43,7 @@ function checkClusterName({ clusterName, dataDir }: NodeSettings, genesis: Genes
     `${dataDir} belongs to cluster "${genesis.clusterName}", not to "${clusterName}"`,
     {
       details: {
-        hint: `Start it with the cluster name "${genesis.clusterName}", or name the data directory of "${clusterName}".`,
+        hint: `Start it with the cluster name "${genesis.clusterName}", or specify the data directory for "${clusterName}".`,
       },
     },
   );
@@ -65,7 +65,7 @@ function checkPeerAddresses(
   if (missing.length === 0) return null;
   const message = `peers lists ${given.join(', ')}, but the cluster also has ${missing.join(', ')}`;
   const hint =
-    'editing peers does not change the members: add the missing addresses; ' +
-    'quorate member --help explains how to change members';
+    'editing peers does not change membership: add the missing addresses; ' +
+    'to change membership, see quorate member --help';
   return new QuorateError('CONFIG_INVALID', message, { details: { hint } });
 }

@@ -265,7 +265,7 @@ export class Peers {
     if (replaces === null && rejection !== null)
       return awaitsInit ? `${rejection}; ${waitingFor}` : rejection;
     if (replaces === null) return waitingFor;
-    return `${replaces.reason}; asking the other nodes to let it join again${rejection === null ? '' : `: ${rejection}`}`;
+    return `${replaces.reason}; requesting to rejoin the cluster${rejection === null ? '' : `: ${rejection}`}`;
   }
 
   start(): void {

@@ -48,18 +48,15 @@ export class Relay {
   /** Resolves with the JSON of the response of the node `name`. Rejects with its error, UNAVAILABLE or OVERLOADED. */
   async callRoute(name: string, call: RouteCall, { principal, credential = '' }: Sender): Promise<string> {
     const peer = this.#node.linkedPeers().find((id) => nodeNameOf(id) === name);
-    if (peer === undefined) throw noReportError(name, 'no node of that name is connected to this one');
+    if (peer === undefined) throw noReportError(name, 'no node with that name is connected');
     const open = [...this.#open.values()].filter((each) => each.peer === peer);
     // One principal gets no more than are still free.
     if (open.filter((each) => each.principal === principal).length >= MAX_OPEN_REQUESTS - open.length)
-      throw new QuorateError(
-        'OVERLOADED',
-        `${open.length} requests for ${name} are waiting; try again later`,
-      );
+      throw new QuorateError('OVERLOADED', `${open.length} requests to ${name} are pending; try again later`);
     const [request, result] = [this.#node.newRequestId(), new Deferred<RouteResult>()];
     this.#open.set(request, { peer, principal, result });
     const cancel = this.#node.clock.schedule(TIMEOUT_MS, () =>
-      result.resolve(failureOf(noReportError(name, `it has not answered within ${TIMEOUT_MS} ms`))),
+      result.resolve(failureOf(noReportError(name, `no response within ${TIMEOUT_MS} ms`))),
     );
     this.#node.send(peer, { type: 'relayRequest', request, call, principal, credential });
     const response = await result.promise;
@@ -85,7 +82,7 @@ export class Relay {
   linkDown(peer: MemberId): void {
     for (const [request, open] of this.#open)
       if (open.peer === peer)
-        this.#end(request, failureOf(noReportError(nodeNameOf(peer), 'its connection has closed')));
+        this.#end(request, failureOf(noReportError(nodeNameOf(peer), 'connection closed')));
   }
 
   close(): void {
@@ -95,7 +92,10 @@ export class Relay {
   async #report(call: RouteCall, sender: Sender): Promise<RouteResult> {
     const json = await this.#node.report(call, sender);
     if (Buffer.byteLength(json) <= MAX_RELAYED_BYTES) return { type: 'responded', json };
-    throw new QuorateError('RESULT_TOO_LARGE', 'the response is too large to relay; ask that node itself');
+    throw new QuorateError(
+      'RESULT_TOO_LARGE',
+      'the response is too large to relay; query that node directly',
+    );
   }
 
   #end(request: string, result: RouteResult): void {
@@ -105,5 +105,5 @@ export class Relay {
 }
 
 function noReportError(name: string, reason: string): QuorateError {
-  return new QuorateError('UNAVAILABLE', `no report from "${name}": ${reason}; ask that node itself`);
+  return new QuorateError('UNAVAILABLE', `no report from "${name}": ${reason}; query that node directly`);
 }

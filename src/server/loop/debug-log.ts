@@ -37,8 +37,7 @@ export function traceResponse(trace: DecisionLogger, connection: ConnectionId, {
 export function describeMembers({ membership, index, isCommitted }: EffectiveMembership): string {
   const { voters, outgoing, learners } = membership;
   const parts = [`voters ${formatMemberIds(voters)}`];
-  if (outgoing.length > 0)
-    parts.push(`and a majority of the former voters ${formatMemberIds(outgoing)} is needed too`);
+  if (outgoing.length > 0) parts.push(`in joint consensus with outgoing voters ${formatMemberIds(outgoing)}`);
   if (learners.length > 0) parts.push(`learners ${formatMemberIds(learners)}`);
   return `members since entry ${index}, ${isCommitted ? 'committed' : 'not committed yet'}: ${parts.join('; ')}`;
 }

@@ -8,7 +8,7 @@ import type { RunningNode } from '../node/node.ts';
 export async function bootstrapAndAwaitReady(node: RunningNode): Promise<void> {
   const bootstrapped = node.init({ minUptimeMs: 0 }).catch((cause: unknown) => {
     if (!QuorateError.is(cause) || cause.code !== 'TIMEOUT') throw cause;
-    const message = `${node.id} has not started in time; it waits for ${node.status().waitingFor}`;
+    const message = `${node.id} did not start in time; waiting for ${node.status().waitingFor}`;
     throw new QuorateError('TIMEOUT', message, { cause });
   });
   // `init` notices its success only at its next attempt, and the node may be ready before that.

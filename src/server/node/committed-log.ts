@@ -31,7 +31,7 @@ export async function readCommittedEntries(
   return await new Promise((resolve, reject) => {
     store.read(index + 1, lastIndex, maxBytes, (cause, entries) => {
       if (cause !== null)
-        reject(new QuorateError('UNAVAILABLE', `the log cannot be read: ${cause.message}`, { cause }));
+        reject(new QuorateError('UNAVAILABLE', `failed to read the log: ${cause.message}`, { cause }));
       else if (entries.length === 0) reject(compactedError(index));
       else resolve({ after, entries, lastIndex });
     });
@@ -39,6 +39,6 @@ export async function readCommittedEntries(
 }
 
 function compactedError(index: LogIndex): QuorateError {
-  const details = { hint: 'ask another node, or save a snapshot and continue after its index' };
-  return new QuorateError('COMPACTED', `this node has deleted log entry ${index + 1}`, { details });
+  const details = { hint: 'use another node, or save a snapshot and resume after its index' };
+  return new QuorateError('COMPACTED', `log entry ${index + 1} has been compacted on this node`, { details });
 }

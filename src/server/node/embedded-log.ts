@@ -12,15 +12,16 @@ const SILENT: Logger = { error: ignore, warn: ignore, info: ignore, debug: ignor
 export function checkLogOptions(log: unknown, logLevel: unknown): void {
   if (log === undefined) return;
   if (!LEVELS.every((level) => typeof Object(log)[level] === 'function')) {
-    const hint =
-      "pass a logger of pino or console; for lines on standard error, set logLevel: 'info' instead";
+    const hint = "pass a pino logger or console; to log to standard error, set logLevel: 'info' instead";
     throw new QuorateError('CONFIG_INVALID', `log must have the methods ${LEVELS.join(', ')}`, {
       details: { hint },
     });
   }
   if (logLevel !== undefined) {
-    const hint = 'set the level in your logger, and leave logLevel out';
-    throw new QuorateError('CONFIG_INVALID', 'log and logLevel exclude each other', { details: { hint } });
+    const hint = 'set the level in your logger, and omit logLevel';
+    throw new QuorateError('CONFIG_INVALID', 'log and logLevel are mutually exclusive', {
+      details: { hint },
+    });
   }
 }
 

@@ -56,7 +56,7 @@ export async function bindPorts(
     return {
       status: 401,
       code: 'UNAUTHENTICATED',
-      message: `this node needs a client certificate; ${problem}`,
+      message: `a client certificate is required; ${problem}`,
     };
   };
   const client = await listen({
@@ -163,7 +163,7 @@ function rejectNonPeer(
 ): HttpRejection | null {
   const identified = certificates.identifyPeer(request);
   if ('name' in identified) return null;
-  const message = `a peer needs the certificate of its node; ${identified.problem}`;
+  const message = `peer connections require a node certificate; ${identified.problem}`;
   const credential = certificates.clientCertificateOf(request).kind === 'none' ? 'none' : 'certificate';
   failures.record(credential, request.socket.remoteAddress ?? '', message);
   return { status: 401, code: 'UNAUTHENTICATED', message };

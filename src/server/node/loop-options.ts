@@ -53,7 +53,10 @@ function auditedKeys(setting: 'auditWrites' | 'auditReads', settings: NodeSettin
     patterns.map((text) => {
       const keys = parseKeyRange(text);
       if (keys !== null) return keys;
-      throw new QuorateError('CONFIG_INVALID', `${setting} has "${text}", which is not a key or a prefix`);
+      throw new QuorateError(
+        'CONFIG_INVALID',
+        `${setting} contains "${text}", which is not a key or a prefix`,
+      );
     }),
   );
 }

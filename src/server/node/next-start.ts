@@ -60,11 +60,11 @@ export async function findStartProblems(
 function hintOf(error: unknown, run: PresentRun): string | null {
   const hint = QuorateError.is(error) ? (error.details.hint ?? null) : null;
   if (hint === CERTS_HINT)
-    return 'Copy all files that belong together, or put the old ones back; that needs no restart.';
+    return 'Install a matching set of files, or restore the previous ones; no restart is required.';
   if (!isDataLoss(error)) return hint;
   return run.directory()?.hasOtherVoters === true
     ? 'Save a backup. Then restart only this node, which fetches the data from a majority of the others.'
-    : 'No other node has this data: save a backup while the node still runs, and restore it.';
+    : 'No other node has this data: save a backup while the node is still running, and restore it.';
 }
 
 async function checkTls(
@@ -96,7 +96,7 @@ async function checkFreeSpace(
   if (freeBytes === null || !isDiskLow(freeBytes, diskReserveBytes, false)) return;
   throw new QuorateError(
     'NO_SPACE',
-    `with diskReserveBytes ${diskReserveBytes} it would be short of space: its disk has ${freeBytes} bytes free`,
+    `with diskReserveBytes ${diskReserveBytes} it would be low on disk space: ${freeBytes} bytes are free`,
   );
 }
 
@@ -124,7 +124,7 @@ function checkHandshake(next: NodeSettings, { settings, hasLinks }: PresentRun):
   );
   const name = [...SETTINGS_MUST_BE_EQUAL, 'tls'].find((each) => before?.[each] !== after?.[each]);
   if (!hasLinks || name === undefined) return;
-  const message = `${name} would be ${after?.[name]}, which the other nodes reject while theirs is ${before?.[name]}`;
-  const hint = 'Undo the change, or make it on all nodes and restart them together.';
+  const message = `${name} would be ${after?.[name]}, which conflicts with ${before?.[name]} on the other nodes`;
+  const hint = 'Revert the change, or apply it to all nodes and restart them together.';
   throw new QuorateError('CONFIG_INVALID', message, { details: { hint } });
 }

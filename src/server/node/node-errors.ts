@@ -25,7 +25,7 @@ export function toLoopError(error: unknown): QuorateError {
  */
 export function interruptionError(cause: 'stopping' | 'behind'): QuorateError {
   if (cause === 'stopping') return new QuorateError('SHUTTING_DOWN', 'the node is stopping');
-  return new QuorateError('NO_QUORUM', 'the node was far behind and is installing a snapshot; try again');
+  return new QuorateError('NO_QUORUM', 'the node is installing a snapshot to catch up; try again');
 }
 
 /** Returns a function that logs an exception which has failed a request. It skips repeats, which a client can cause. */
@@ -34,14 +34,17 @@ export function createBugLogger(logger: Logger): (error: unknown) => void {
   return (error) => {
     if (String(error) === last) return;
     last = String(error);
-    logger.error({ code: 'INTERNAL', err: error }, 'a bug in Quorate failed a request; the node continues');
+    logger.error(
+      { code: 'INTERNAL', err: error },
+      'a request failed due to a bug in Quorate; the node is still running',
+    );
   };
 }
 
 /** The error of a node without TLS in a cluster that uses it. Any process could ask its peer port for the data. */
 export function missingTlsError(): QuorateError {
-  const hint = 'start it with --tls DIR; --insecure starts it anyway, and clients still need a login';
-  return new QuorateError('CONFIG_INVALID', 'this cluster uses TLS, and this node does not', {
+  const hint = 'start it with --tls DIR, or override with --insecure (clients must still authenticate)';
+  return new QuorateError('CONFIG_INVALID', 'this cluster uses TLS, but TLS is disabled on this node', {
     details: { hint },
   });
 }

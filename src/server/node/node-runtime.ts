@@ -317,13 +317,10 @@ export class NodeRuntime implements ActiveRuntime {
           this.#node.peers.send(peer, message);
           this.#node.flush();
         },
-        made: ({ id, bytes }) => logger.info({ id, bytes }, 'made a snapshot'),
+        made: ({ id, bytes }) => logger.info({ id, bytes }, 'created a snapshot'),
         fetching: ({ id, bytes }, there) => logger.info({ id, bytes, there }, 'fetching a snapshot'),
         compact: (through) => {
-          this.#explain?.(
-            { about: 'snapshots' },
-            `the log is deleted up to entry ${through}, which a snapshot contains`,
-          );
+          this.#explain?.({ about: 'snapshots' }, `compacted the log through entry ${through}`);
           this.#log.compact(through, (base) => this.post({ type: 'compacted', base }));
         },
         fetched: (manifest) => this.#owner.snapshotFetched(manifest),
@@ -428,6 +425,6 @@ export class NodeRuntime implements ActiveRuntime {
     this.halt();
     if (QuorateError.is(cause)) return this.#node.failed(cause);
     const message = messageOf(cause);
-    this.#node.failed(new QuorateError('IO_FAILED', `the disk failed: ${message}`, { cause }));
+    this.#node.failed(new QuorateError('IO_FAILED', `disk failure: ${message}`, { cause }));
   }
 }

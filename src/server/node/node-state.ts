@@ -74,7 +74,7 @@ export function nextState(state: NodeState, transition: NodeTransition): NodeSta
       if (state.type === 'closing') break;
       return { type: 'closing', from: state, done: transition.done };
   }
-  throw new Error(`a node in the state ${state.type} cannot make the transition ${transition.type}`);
+  throw new Error(`invalid node state transition ${transition.type} in state ${state.type}`);
 }
 
 /** Whether the node has peers and is not closing them. */

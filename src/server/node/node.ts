@@ -64,7 +64,7 @@ import {
 } from './node-state.ts';
 
 const WITHOUT_STATE =
-  'it is replaying its log or needs a leader to finish that, has just joined and is fetching its data, or was removed';
+  'it is replaying its log (which may require a leader), is catching up after joining, or was removed';
 
 export class RunningNode {
   readonly id: string;
@@ -230,7 +230,7 @@ export class RunningNode {
   }
 
   get #boundListeners(): BoundListeners {
-    if (this.#listeners === null) throw new Error('the ports of this node are not open yet');
+    if (this.#listeners === null) throw new Error('this node is not listening yet');
     return this.#listeners;
   }
 
@@ -325,7 +325,7 @@ export class RunningNode {
   async #recover(request: RecoveryRequest): Promise<SurvivorReport> {
     // After a crash, the log can have a revocation that the stored rules lack.
     if (request.step !== 'survey' && this.runtime?.loop.isReplaying === true)
-      throw new QuorateError('UNAVAILABLE', `${this.id} is replaying its log; repeat the command`);
+      throw new QuorateError('UNAVAILABLE', `${this.id} is replaying its log; retry the command`);
     return await this.survivor.handle(request);
   }
 
@@ -378,10 +378,7 @@ export class RunningNode {
     const retirement = describeRetirement(directory.identity, directory.retainedDirectories);
     if (retirement !== null) this.#log.warn({ code: 'REPAIRING', event: 'retired' }, retirement);
     else if (replaces !== null)
-      this.#log.warn(
-        { code: 'REPAIRING' },
-        `${replaces.reason}; this node asks the others to let it join again`,
-      );
+      this.#log.warn({ code: 'REPAIRING' }, `${replaces.reason}; requesting to rejoin the cluster`);
     if (replaces !== null && replaces.recoveredCluster === undefined)
       this.#recentEvents.incidents.record('repair', this.#host.clock.now());
     const peers: Peers = new Peers({
@@ -436,7 +433,7 @@ export class RunningNode {
 
   async #restartForRecovery(work: () => Promise<void>): Promise<void> {
     const [peers, lifecycle] = [this.#peers, this.#lifecycle];
-    if (peers === null) throw new Error('a step of a recovery began while the node was restarting');
+    if (peers === null) throw new Error('a recovery step started while the node was restarting');
     this.#rejoinCluster(peers, async () => {
       // The commit index tells which memberships of the log may still be in force.
       await lifecycle?.storeCommitIndex();
@@ -508,7 +505,7 @@ export class RunningNode {
   }
 
   #requirePeers(): Peers {
-    if (this.#peers === null) throw new QuorateError('NO_QUORUM', 'the node does not serve yet');
+    if (this.#peers === null) throw new QuorateError('NO_QUORUM', 'the node is not ready');
     return this.#peers;
   }
 

@@ -66,14 +66,11 @@ async function checkHooks(log: Logger): Promise<readonly string[]> {
     if (broken.length > 0)
       log.warn(
         { nodejs: process.versions.node, broken: broken.join(', ') },
-        'some hooks into Node.js do not work in this version: upgrade Quorate, or use an earlier LTS release of Node.js',
+        'some Node.js hooks do not work in this version: upgrade Quorate, or use an earlier LTS release of Node.js',
       );
     return broken;
   } catch (error) {
-    log.warn(
-      { reason: messageOf(error) },
-      'the hooks into Node.js were not checked: no connection to 127.0.0.1',
-    );
+    log.warn({ reason: messageOf(error) }, 'skipped the Node.js hook check: cannot connect to 127.0.0.1');
     return [];
   }
 }

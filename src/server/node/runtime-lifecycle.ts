@@ -105,7 +105,7 @@ export class RuntimeLifecycle {
   get stallReason(): string | null {
     const stalledMs = this.#runtime?.stalledMs ?? null;
     if (stalledMs === null) return null;
-    return `a write to the disk of ${this.#settings.dataDir} has not finished for ${Math.floor(stalledMs / 1_000)} s`;
+    return `a disk write in ${this.#settings.dataDir} has been stalled for ${Math.floor(stalledMs / 1_000)} s`;
   }
 
   /** The Raft core, which also runs while this node's state is being repaired; null while the log is not open. */
@@ -202,8 +202,11 @@ export class RuntimeLifecycle {
 
   /** Sends the clients to other nodes while the disk is stalled, because this node falls behind them. */
   #onStallChanged(isStalled: boolean): void {
-    if (!isStalled) return this.#log.info({}, 'the disk has finished the write: this node serves again');
-    this.#log.error({ code: 'IO_FAILED' }, `${this.stallReason}: this node serves nothing until it has`);
+    if (!isStalled) return this.#log.info({}, 'disk stall cleared: this node is serving again');
+    this.#log.error(
+      { code: 'IO_FAILED' },
+      `${this.stallReason}: this node is unavailable until the write completes`,
+    );
     this.#node.interrupted();
   }
 
@@ -238,7 +241,7 @@ export class RuntimeLifecycle {
   #onStateDiverged(reason: string): void {
     this.#log.error(
       { code: 'CORRUPT' },
-      `${reason}; this node answers no requests until it has fetched the right state`,
+      `${reason}; this node is unavailable until it has fetched the correct state`,
     );
     this.#node.interrupted();
     this.#enqueue(() => this.#directory.markSnapshotsUntrusted(reason));
@@ -278,7 +281,9 @@ export class RuntimeLifecycle {
         isStateDisputed: () => this.#guard.isUnconfirmed,
         agreedIndex: () => this.#guard.status.agreedIndex,
         logRegressed: (by) =>
-          this.#onLogRegression(`${nodeNameOf(by)} has entries that this node had acknowledged and has lost`),
+          this.#onLogRegression(
+            `${nodeNameOf(by)} has entries that this node acknowledged but has since lost`,
+          ),
       },
       host: this.#host,
       logger: this.#log,
@@ -330,7 +335,7 @@ export class RuntimeLifecycle {
     if (this.#closed) return;
     const fetched = await this.#installer.install(manifest);
     if (fetched !== null) {
-      this.#log.info({ index: manifest.last.index }, 'a snapshot was installed');
+      this.#log.info({ index: manifest.last.index }, 'installed a snapshot');
       if (this.#directory.identity.distrusted !== null)
         await this.#directory.keepOnlyTrustedSnapshot(manifest);
     }

@@ -77,8 +77,8 @@ export async function startNode(options: NodeOptions): Promise<EmbeddedNode> {
 function clientAddressOf(port: number | undefined, client: string | undefined): string | undefined {
   if (port === undefined) return client;
   if (client !== undefined) {
-    const details = { hint: "give the port in client: 'HOST:PORT'" };
-    throw new QuorateError('CONFIG_INVALID', 'port and client exclude each other', { details });
+    const details = { hint: "specify the port in client: 'HOST:PORT'" };
+    throw new QuorateError('CONFIG_INVALID', 'port and client are mutually exclusive', { details });
   }
   if (Number.isInteger(port) && port >= 0 && port <= 65_535) return formatEndpoint({ ...FREE_PORT, port });
   const message = `port is ${inspect(port)} in the options of startNode; allowed: a whole number from 0 to 65535`;

@@ -96,8 +96,7 @@ export class ClientGate {
         // Node.js does not destroy the socket of an upgrade when the client closes its side.
         hasLeft: () => !request.socket.readable,
       });
-      if (identity === null)
-        this.#rejected.set(request, unauthenticated('the user or the password is wrong'));
+      if (identity === null) this.#rejected.set(request, unauthenticated('invalid user name or password'));
       else this.#users.set(request, identity);
     } catch (error) {
       const { code, message } = QuorateError.is(error) ? error : new QuorateError('INTERNAL', String(error));
@@ -108,7 +107,7 @@ export class ClientGate {
   /** Returns why a new request is rejected, or null. */
   readonly admit = (request: AnyRequest, wants: Wants): HttpRejection | null => {
     // The client only asks whether this port has TLS. That is no failed login.
-    if (request.url === TLS_PROBE_TARGET) return unauthenticated('send the login now');
+    if (request.url === TLS_PROBE_TARGET) return unauthenticated('credentials are required');
     const { source } = this.#authenticator.access;
     if (source === 'runtime' || source === 'none' || isOpen(request, wants))
       return this.#checkLogin(request, wants);
@@ -118,7 +117,7 @@ export class ClientGate {
     return {
       status: 503,
       code: 'UNAVAILABLE',
-      message: `this node does not serve yet; ${rejection.message}`,
+      message: `this node is not ready; ${rejection.message}`,
     };
   };
 
@@ -133,7 +132,7 @@ export class ClientGate {
     const hasToken = extractToken(request.headers) !== null;
     const hasCertificate = this.#certificateOf(request).kind !== 'none';
     if (access.state === null && (hasToken || !hasCertificate)) {
-      const message = `until this node has the cluster's access rules, it accepts only client certificates; ${problem}`;
+      const message = `this node accepts only client certificates until it has loaded the access rules; ${problem}`;
       return { status: 503, code: 'UNAVAILABLE', message };
     }
     const message = hasToken ? problem : this.#describeMissingLogin(problem);
@@ -151,8 +150,8 @@ export class ClientGate {
   }
 
   #describeMissingLogin(problem: string): string {
-    if (this.#certificates === null) return 'this cluster needs a user and password';
-    return `this cluster needs a client certificate of its CA, an access token or a password; ${problem}`;
+    if (this.#certificates === null) return 'a user name and password are required';
+    return `this cluster requires a client certificate signed by its CA, an access token or a password; ${problem}`;
   }
 
   /** Remembers the request's user, if it has one. Returns why it has none although a login is needed, or null. */
@@ -204,10 +203,10 @@ export class ClientGate {
       if (identity?.login !== undefined) this.#keepOpen(identity);
       return null;
     }
-    if (identity === undefined) return unauthenticated('this cluster now needs a login');
+    if (identity === undefined) return unauthenticated('this cluster now requires authentication');
     const isDistrusted = isCertificate(identity.credential) && this.#certificateOf(request).kind !== 'valid';
     if (isDistrusted || !this.#authenticator.isStillValid(identity))
-      return unauthenticated('the certificate, token or password of this connection is no longer valid');
+      return unauthenticated("this connection's credentials are no longer valid");
     this.#keepOpen(identity);
     return null;
   };

@@ -7,12 +7,12 @@ export function bindError(address: Endpoint, cause: Error): QuorateError {
   const where = formatEndpoint(address);
   switch ('code' in cause ? cause.code : undefined) {
     case 'EADDRINUSE':
-      return new QuorateError('ADDRESS_IN_USE', `another process listens on ${where}`, {
+      return new QuorateError('ADDRESS_IN_USE', `address ${where} is already in use`, {
         cause,
-        details: { hint: 'stop that process, or give this node another port' },
+        details: { hint: 'stop the process using it, or choose another port' },
       });
     case 'EACCES':
-      return new QuorateError('CONFIG_INVALID', `this user may not listen on ${where}`, {
+      return new QuorateError('CONFIG_INVALID', `permission denied to listen on ${where}`, {
         cause,
         details: { hint: 'use a port above 1023' },
       });
@@ -20,7 +20,7 @@ export function bindError(address: Endpoint, cause: Error): QuorateError {
       // At boot, the address or the name service may come up after the node.
       return new QuorateError('RESOURCE_UNAVAILABLE', `cannot listen on ${where}: ${cause.message}`, {
         cause,
-        details: { hint: 'use an address that this machine has' },
+        details: { hint: 'use an address assigned to this host' },
       });
   }
 }

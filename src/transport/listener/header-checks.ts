@@ -77,8 +77,8 @@ function checkHost(header: string | undefined, rules: HeaderRules): HttpRejectio
     status: 403,
     code: 'INVALID_ARGUMENT',
     message:
-      `${named} is neither an address nor an allowed host of this node; ` +
-      'start it with that name in --allowed-hosts, or connect by IP address',
+      `${named} is neither an IP address nor an allowed host; ` +
+      'add the name to --allowed-hosts, or connect by IP address',
   };
 }
 
@@ -112,7 +112,7 @@ function checkOrigin(
   return {
     status: 403,
     code: 'INVALID_ARGUMENT',
-    message: 'this Origin is not allowed; add it to the allowed origins if its pages may use this cluster',
+    message: 'this Origin is not allowed; add it to the allowed origins if you trust it',
   };
 }
 
@@ -129,7 +129,7 @@ function checkCrossSiteEmbedding(headers: IncomingHttpHeaders): HttpRejection | 
   return {
     status: 403,
     code: 'INVALID_ARGUMENT',
-    message: 'pages of other origins may link to this node, but not embed its responses',
+    message: 'cross-origin pages may link to this node, but not embed its responses',
   };
 }
 
@@ -139,6 +139,6 @@ function checkSubprotocol(headers: IncomingHttpHeaders, rules: HeaderRules): Htt
   return {
     status: 400,
     code: 'PROTOCOL_MISMATCH',
-    message: `this port needs the WebSocket subprotocol ${rules.subprotocol}; a node has one port for clients and another for the other nodes`,
+    message: `this port requires the WebSocket subprotocol ${rules.subprotocol}; check that the client and peer ports are not swapped`,
   };
 }

@@ -374,7 +374,7 @@ export class Listener {
       if (request.complete) return;
       this.#invalidRequests += 1;
       if (response.headersSent) return void socket.destroy();
-      const message = `no part of the request's body has arrived for ${bodyTimeoutMs} ms`;
+      const message = `request body timed out: no data for ${bodyTimeoutMs} ms`;
       sendRejection(response, { status: 408, code: 'TIMEOUT', message });
     };
     // Node.js emits `timeout` on the response when the socket has been idle for `bodyTimeoutMs`.
@@ -388,7 +388,7 @@ export class Listener {
 
   #checkServesHttp(): HttpRejection | null {
     if (this.#options.onRequest !== undefined) return null;
-    const message = `this port speaks ${this.#options.subprotocol} over WebSocket only; clients and commands use the client port`;
+    const message = `this port accepts only ${this.#options.subprotocol} over WebSocket; clients must use the client port`;
     return { status: 426, code: 'PROTOCOL_MISMATCH', message };
   }
 
@@ -398,7 +398,7 @@ export class Listener {
    */
   #checkNotPipelined({ socket }: IncomingMessage): HttpRejection | null {
     if (!this.#activeResponses.has(socket)) return null;
-    const message = 'send one request at a time on a connection: the previous one is not answered yet';
+    const message = 'HTTP pipelining is not supported: send one request at a time';
     return { status: 429, code: 'OVERLOADED', message };
   }
 
@@ -407,7 +407,7 @@ export class Listener {
    */
   #checkAnonymousChunkedBody(request: IncomingMessage): HttpRejection | null {
     if (!isChunked(request) || this.#options.isAnonymous?.(request) !== true) return null;
-    const message = 'a request without a certificate or token needs a Content-Length';
+    const message = 'a request without a certificate or token requires a Content-Length';
     return { status: 411, code: 'INVALID_ARGUMENT', message };
   }
 
@@ -447,7 +447,7 @@ export class Listener {
     if (this.#webSockets.size < this.#maxWebSockets) return null;
     this.#webSocketsOverLimit += 1;
     const limit = this.#maxWebSockets < this.#options.maxConnections ? 'open files' : 'maxConnections';
-    const message = `this node has ${this.#maxWebSockets} connections, its limit (${limit}); use another node`;
+    const message = `this node has reached its limit of ${this.#maxWebSockets} connections (${limit}); use another node`;
     return { status: 503, code: 'OVERLOADED', message };
   }
 

@@ -55,7 +55,7 @@ export class OpenWebSockets {
     });
     const cancel = this.#clock.schedule(this.#limits.firstFrameTimeoutMs, () => {
       this.#firstFrameTimeouts += 1;
-      closeWith(webSocket, CLOSE_POLICY, 'the client sent no message in time');
+      closeWith(webSocket, CLOSE_POLICY, 'timed out waiting for a client message');
       this.#terminateAfter(webSocket, this.#limits.firstFrameTimeoutMs);
     });
     webSocket.once('message', () => {

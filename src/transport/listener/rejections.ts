@@ -40,7 +40,7 @@ function rejectionBody({ code, message, body = { code, message } }: HttpRejectio
 export const UNKNOWN_EXPECTATION: HttpRejection = {
   status: 417,
   code: 'INVALID_ARGUMENT',
-  message: 'the only known value of the Expect header is 100-continue',
+  message: 'unsupported Expect header: only 100-continue is allowed',
 };
 
 const PARSER_STATUS: Readonly<Record<string, number>> = {

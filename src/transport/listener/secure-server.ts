@@ -79,5 +79,5 @@ function remoteEndpointKey({ remoteAddress, remotePort }: Socket): string {
 const TLS_REQUIRED_RESPONSE = formatRawRejection({
   status: 426,
   code: 'PROTOCOL_MISMATCH',
-  message: 'this port speaks TLS: dial it with quorates:// or https://',
+  message: 'this port requires TLS: connect with quorates:// or https://',
 });

@@ -92,7 +92,7 @@ const PROBES: Readonly<Record<string, Probe>> = {
     return received === text;
   },
   // The handles of terminals and of sockets inherit the same method.
-  'logging to a halted terminal': (socket) => makeNonBlocking(socket),
+  'logging to a blocked terminal': (socket) => makeNonBlocking(socket),
   'writing the last log lines after a crash': () => {
     const stream = new Writable({ write: () => {} });
     for (const line of ['in progress', 'waiting']) stream.write(line);

@@ -98,7 +98,7 @@ export const SETTINGS_MUST_BE_EQUAL: readonly string[] = ['heartbeatMs', 'maxReq
 const STRANGER_REJECTION: HandshakeRejected = {
   accept: false,
   code: 'MEMBER_UNKNOWN',
-  message: 'the name in the certificate is not that of a known member',
+  message: 'the certificate name does not match a known member',
 };
 
 /** Whether node `from` dials node `to`. Two nodes share one connection, which the node with the smaller id opens. */
@@ -160,8 +160,8 @@ export function checkCommonFeatureLevel(
   if (negotiateVersion(own, theirs) !== null) return null;
   return handshakeRejection(
     'FORMAT_UNSUPPORTED',
-    `${self.nodeId} supports the feature levels ${formatLevelRange(own)}, ${peer} ${formatLevelRange(theirs)}`,
-    'run versions of Quorate that have a level in common on all nodes',
+    `${self.nodeId} supports feature levels ${formatLevelRange(own)}, but ${peer} supports ${formatLevelRange(theirs)}`,
+    'run Quorate versions with a common feature level on all nodes',
   );
 }
 
@@ -174,7 +174,7 @@ function checkClusterFeatureLevel(
   if (needed === null) return null;
   return handshakeRejection(
     'FORMAT_UNSUPPORTED',
-    `cluster "${self.clusterName}" has the feature level ${releaseOfLevel(level)}, which ${other.nodeId} does not support`,
+    `cluster "${self.clusterName}" has feature level ${releaseOfLevel(level)}, which ${other.nodeId} does not support`,
     `run ${needed} on ${other.nodeId}`,
   );
 }
@@ -184,7 +184,7 @@ function checkSameCluster({ self, genesis }: HandshakeContext, other: PeerHello)
     return handshakeRejection(
       'WRONG_CLUSTER',
       `${self.nodeId} belongs to cluster "${self.clusterName}", ${other.nodeId} to "${other.clusterName}"`,
-      'give both nodes the same cluster name, or each the addresses of its own cluster',
+      'use the same cluster name on both nodes, or correct their peer addresses',
     );
   }
   if (genesis === null || other.clusterId === null || other.clusterId === genesis.clusterId) return null;
@@ -192,7 +192,7 @@ function checkSameCluster({ self, genesis }: HandshakeContext, other: PeerHello)
     'WRONG_CLUSTER',
     `two clusters are named "${self.clusterName}": ${self.nodeId} belongs to ${genesis.clusterId}, ` +
       `${other.nodeId} to ${other.clusterId}`,
-    'give each node the addresses of its own cluster, and its own data directory',
+    "check that each node uses its own cluster's peer addresses and its own data directory",
   );
 }
 
@@ -200,8 +200,8 @@ export function checkCertifiedNodeId(certified: string | null, nodeId: string): 
   if (certified === null || certified === nodeId) return null;
   return handshakeRejection(
     'WRONG_NODE',
-    `a node with the id ${nodeId} uses the certificate of ${certified}`,
-    'give every node the certificate that was made for its id',
+    `node ${nodeId} presented a certificate issued to ${certified}`,
+    'configure each node with the certificate issued for its ID',
   );
 }
 
@@ -211,25 +211,21 @@ function checkNodeIds(own: HandshakeContext, other: PeerHello): HandshakeRejecte
     const who =
       other.incarnation === self.incarnation
         ? `${self.nodeId} has connected to itself, or to a process with a copy of its data directory`
-        : `two nodes have the id ${self.nodeId}`;
-    return handshakeRejection(
-      'WRONG_NODE',
-      who,
-      'give every node an id, an address and a data directory of its own',
-    );
+        : `duplicate node ID ${self.nodeId}`;
+    return handshakeRejection('WRONG_NODE', who, 'use a unique ID, address and data directory for each node');
   }
   if (other.expects !== self.nodeId) {
     return handshakeRejection(
       'WRONG_NODE',
       `${other.nodeId} expected ${other.expects} at the address of ${self.nodeId}`,
-      `correct the address of ${other.expects} in the list of peers of ${other.nodeId}`,
+      `correct the address of ${other.expects} in ${other.nodeId}'s peer list`,
     );
   }
   if (dialed !== null && other.nodeId !== dialed) {
     return handshakeRejection(
       'WRONG_NODE',
       `${self.nodeId} expected ${dialed} at the address of ${other.nodeId}`,
-      `correct the address of ${dialed} in the list of peers of ${self.nodeId}`,
+      `correct the address of ${dialed} in ${self.nodeId}'s peer list`,
     );
   }
   if (own.genesis === null && !self.voters.includes(other.nodeId)) {
@@ -237,14 +233,14 @@ function checkNodeIds(own: HandshakeContext, other: PeerHello): HandshakeRejecte
     if (other.clusterId !== null) return notMemberRejection(self.nodeId, self.clusterName);
     return handshakeRejection(
       'WRONG_NODE',
-      `${other.nodeId} is not in the list of peers of ${self.nodeId} (${self.voters.join(', ')})`,
-      'give all nodes the same list of peers',
+      `${other.nodeId} is not in ${self.nodeId}'s peer list (${self.voters.join(', ')})`,
+      'use the same peer list on all nodes',
     );
   }
   if (dialed !== null || shouldDial(other.nodeId, self.nodeId)) return null;
   return handshakeRejection(
     'PROTOCOL_MISMATCH',
-    `${other.nodeId} has connected to ${self.nodeId}, but the node with the smaller id has to open the connection`,
+    `${other.nodeId} connected to ${self.nodeId}, but the node with the lower ID must initiate the connection`,
     'run the same version of Quorate on both nodes',
   );
 }
@@ -259,7 +255,7 @@ function checkSameVoters(side: HandshakeContext, other: PeerHello): HandshakeRej
   return handshakeRejection(
     'WRONG_CLUSTER',
     `${self.nodeId} has the voters ${own.join(', ')}; ${other.nodeId} has ${theirs.join(', ')}`,
-    'give all nodes the same list of peers',
+    'use the same peer list on all nodes',
   );
 }
 
@@ -271,7 +267,7 @@ function checkPeerIsMember(own: HandshakeContext, other: PeerHello): HandshakeRe
 }
 
 function notMemberRejection(nodeId: string, clusterName: string): HandshakeRejected {
-  const message = `${nodeId} with its data directory is not a member of cluster "${clusterName}" and has to ask to join`;
+  const message = `${nodeId} is not a member of cluster "${clusterName}" with its current data directory and must request to join`;
   // The message gives the operator no advice, because the rejected node asks to join automatically.
   return { accept: false, code: 'MEMBER_UNKNOWN', message };
 }
@@ -286,7 +282,7 @@ function checkEqualSettings(self: PeerIdentity, other: PeerHello): HandshakeReje
   return handshakeRejection(
     'CONFIG_INVALID',
     unequal.map((name) => describeSettingMismatch(name, self, other)).join('; '),
-    `give ${unequal.join(', ')} the same value on all nodes`,
+    `set ${unequal.join(', ')} to the same value on all nodes`,
   );
 }
 

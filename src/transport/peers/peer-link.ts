@@ -219,7 +219,7 @@ export class PeerLink {
     // Reject empty frames. Otherwise a sender could use them to keep resetting the handshake timeout.
     if (messages.length === 0) return this.#closeAsInvalid('a frame without a message');
     if (arrival === 'in pieces' && messages.some(isPiece))
-      return this.#closeAsInvalid('a reassembled frame that contains another piece');
+      return this.#closeAsInvalid('a nested frame fragment');
     this.counters.messagesReceived += messages.length;
     let at = 0;
     while (!this.isUp) {
@@ -259,7 +259,7 @@ export class PeerLink {
    */
   #answerAndClose(response: PeerMessage): void {
     this.#sendFrame([response]);
-    closeWith(this.#socket, CLOSE_GOING_AWAY, 'the request was answered');
+    closeWith(this.#socket, CLOSE_GOING_AWAY, 'request completed');
     this.#markClosed('closed');
   }
 
@@ -300,7 +300,7 @@ export class PeerLink {
   #onPiece(piece: FramePiece): void {
     const frame = this.#partial.add(piece);
     if (frame === 'too large' || frame === 'too fragmented')
-      this.#closeAsInvalid(`a frame in pieces that is ${frame}`);
+      this.#closeAsInvalid(`a multipart frame that is ${frame}`);
     else if (frame !== 'incomplete') this.#decodeAndHandleFrame(frame, 'in pieces');
   }
 

@@ -357,7 +357,7 @@ export class PeerLinks {
         return {
           type: 'reject',
           code: 'WRONG_NODE',
-          message: 'this certificate is not that of a known node',
+          message: 'this certificate does not belong to a known node',
         };
       },
       onPeerRejected: ({ remote }, hello, { code, message }) => {

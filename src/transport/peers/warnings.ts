@@ -46,6 +46,6 @@ export function wrongServerWarning(peer: string, address: Endpoint, reason: stri
 }
 
 export function duplicateNodeWarning(peer: string): LinkWarning {
-  const message = `two processes run as ${peer}, with the same data directory or a copy of it; stop one of them`;
+  const message = `two processes are running as ${peer}, with the same data directory or a copy of it; stop one of them`;
   return { kind: 'duplicate', peer, code: 'WRONG_NODE', message };
 }

@@ -63,8 +63,8 @@ export class TlsDialer {
 
 function checkNodeId(named: string | null, id: string): Error | undefined {
   if (named === id) return undefined;
-  const whose = named === null ? 'no node' : named;
-  return new QuorateError('WRONG_NODE', `the certificate is that of ${whose}, not of ${id}`);
+  const whose = named === null ? 'a non-node identity' : named;
+  return new QuorateError('WRONG_NODE', `the certificate was issued to ${whose}, not to ${id}`);
 }
 
 /** Returns the certificate followed by its issuers. The chain ends at the root CA, which is its own issuer. */

@@ -81,8 +81,8 @@ export class AuditFile {
       await file.#append();
       file.#hasPartialLine = await endsWithPartialLine(path);
     } catch (cause) {
-      const hint = 'the directory must exist, and this user must be allowed to write there';
-      const message = `the audit trail cannot be written: ${messageOf(cause)}`;
+      const hint = 'check that the directory exists and is writable by this user';
+      const message = `failed to write the audit log: ${messageOf(cause)}`;
       throw new QuorateError('RESOURCE_UNAVAILABLE', message, { cause, details: { hint } });
     }
     return file;
@@ -137,10 +137,7 @@ export class AuditFile {
     // Name the principal in the log at once, because the node may end before the file can be written again.
     if (before > 0) return;
     const reason = this.#writeError ?? 'the disk is too slow';
-    this.#options.log.error(
-      { file: this.#path, principal: name },
-      `records of the audit trail are dropped: ${reason}`,
-    );
+    this.#options.log.error({ file: this.#path, principal: name }, `dropping audit log records: ${reason}`);
   }
 
   #startWriting(): void {
@@ -200,7 +197,7 @@ export class AuditFile {
 
   #onWriteFailed(reason: string): void {
     if (this.#writeError === null)
-      this.#options.log.error({ file: this.#path }, `the audit trail cannot be written now: ${reason}`);
+      this.#options.log.error({ file: this.#path }, `audit log write failed: ${reason}`);
     this.#writeError = reason;
     if (this.#isStopped) return;
     this.#cancelRetry = this.#options.clock.schedule(RETRY_MS, () => {
@@ -214,12 +211,11 @@ export class AuditFile {
    * audit file.
    */
   #onWriteSucceeded(): void {
-    if (this.#writeError !== null)
-      this.#options.log.info({ file: this.#path }, 'writing to the audit trail has resumed');
+    if (this.#writeError !== null) this.#options.log.info({ file: this.#path }, 'audit log writes resumed');
     this.#writeError = null;
     if (this.#unreportedDrops.size === 0) return;
     const dropped = [...this.#unreportedDrops.values()].reduce((sum, count) => sum + count, 0);
-    this.#options.log.error({ file: this.#path, dropped }, 'the audit trail lacks records');
+    this.#options.log.error({ file: this.#path, dropped }, 'the audit log is missing records');
     for (const [principal, count] of this.#unreportedDrops)
       this.#push({ bytes: this.#encode({ audit: 'dropped', principal, count }), owner: 'admin' });
     this.#unreportedDrops.clear();

@@ -46,8 +46,7 @@ const CATCH_UP_MS = 1_000;
 const MAX_REHASH_ATTEMPTS = 5;
 const MAX_AUDITED_ADDRESSES = 256;
 
-export const UNKNOWN_RENEWAL =
-  'this node has not caught up with a leader, so it cannot tell whether the token has expired';
+export const UNKNOWN_RENEWAL = 'cannot check token expiry: this node has not caught up with a leader';
 
 export class Authenticator implements Authentication {
   readonly access: NodeAccess;
@@ -126,11 +125,11 @@ export class Authenticator implements Authentication {
   #identifyCertificate({ certificate, address, isBootstrapping = false }: Presented): Identity | string {
     if (certificate.kind !== 'valid') return describeCertificateProblem(certificate);
     const { name, node, serials, isFromPeerCa, endsAt } = certificate;
-    if (name === null) return 'the certificate has neither a common name nor a URI name, so it names no user';
+    if (name === null) return 'the certificate identifies no user: it has no common name or URI SAN';
     const isNode =
       node !== null && (certificate.isMarkedAsNode === true || this.#parts.isNodeName?.(node) === true);
     if (isNode && !isBootstrapping)
-      return `the certificate of node ${name} is only for connections between nodes: make one for clients with quorate certs --clients NAME`;
+      return `the certificate of node ${name} is for peer connections only: create a client certificate with quorate certs --clients NAME`;
     const isRoot = (name === ROOT || isNode) && isFromPeerCa;
     const credential = certificateCredential(isRoot ? 'root' : 'certificate', serials);
     const identity = { principal: userPrincipal(name), credential, address, endsAtMs: endsAt };
@@ -176,19 +175,19 @@ export class Authenticator implements Authentication {
   /** Returns the key of the user's present password, or null. */
   async #checkPassword(user: string, password: string, client: LoginClient): Promise<PasswordKey | null> {
     if (this.access.state === null)
-      throw new QuorateError('UNAVAILABLE', "this node does not have the cluster's users yet");
+      throw new QuorateError('UNAVAILABLE', "this node has not loaded the cluster's users yet");
     const { address } = client;
     for (let attempt = 0; attempt < MAX_REHASH_ATTEMPTS; attempt += 1) {
       const hash = this.#passwordHashOf(user);
       const key = await this.#passwords.check({ user, password, hash, client }).catch((error: unknown) => {
-        this.#recordRejection('a password that was not checked', user, address);
+        this.#recordRejection('password not verified', user, address);
         throw error;
       });
-      if (key === null) return this.#recordRejection('a wrong password', user, address);
+      if (key === null) return this.#recordRejection('wrong password', user, address);
       if (key.hash !== hash && hash === this.#passwordHashOf(user)) await this.#replaceHash(user, key.hash);
       if (key.hash === this.#passwordHashOf(user)) return key;
     }
-    throw new QuorateError('UNAVAILABLE', 'the password has changed during the login; try again');
+    throw new QuorateError('UNAVAILABLE', 'the password changed during login; try again');
   }
 
   #passwordHashOf(user: string): string | null {

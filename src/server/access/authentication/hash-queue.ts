@@ -105,5 +105,5 @@ export class HashQueue<T> {
 }
 
 function overloaded(): QuorateError {
-  return new QuorateError('OVERLOADED', 'too many passwords wait to be checked; try again');
+  return new QuorateError('OVERLOADED', 'too many pending password checks; try again');
 }

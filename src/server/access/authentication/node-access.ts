@@ -11,13 +11,13 @@ import type { Cancel } from '../../../transport/index.ts';
 import { describeDenial, type RequestRejection } from '../authorization/rejections.ts';
 
 export const CORRUPT_RULES: string =
-  'the file quorate.access of this node is corrupt, so it admits no client until it has the access rules from its log ' +
-  'or its cluster. If it cannot get them, keep untrusted clients away, delete that file and restart the node';
+  'quorate.access is corrupt; this node rejects all clients until it recovers the access rules from its log ' +
+  'or its peers. If that fails, block untrusted clients, delete the file and restart the node';
 
 const INIT_NEEDS_ROOT: RequestRejection = {
   code: 'PERMISSION_DENIED',
-  message: "init needs the certificate root or a node's certificate",
-  details: { hint: 'use --tls with the directory root that quorate certs makes' },
+  message: "init requires the root user's certificate or a node certificate",
+  details: { hint: 'use --tls with the "root" directory created by quorate certs' },
 };
 
 type KnownRules =
@@ -27,9 +27,9 @@ type KnownRules =
 const NO_STATE: RequestRejection = {
   code: 'PERMISSION_DENIED',
   message:
-    "this node does not have the cluster's access rules, so it does this only for the certificate root",
+    "this node has not loaded the cluster's access rules, so this request requires the root user's certificate",
   details: {
-    hint: 'use --tls with the directory root that quorate certs makes, or wait until the node has caught up',
+    hint: 'use --tls with the "root" directory created by quorate certs, or wait for the node to catch up',
   },
 };
 

@@ -76,7 +76,7 @@ export class PasswordChecks {
   /** Returns the hash for a new password. Rejects with OVERLOADED if too many hashes wait. */
   async hash(password: string, client: LoginClient): Promise<string> {
     const key = await this.#queue.add(null, client, () => derivePasswordKey(password));
-    if (key === null) throw new Error('a new password has got no key');
+    if (key === null) throw new Error('failed to derive a key for the new password');
     return key.hash;
   }
 
@@ -125,7 +125,7 @@ export class PasswordChecks {
   #requireAttempt(budget: AttemptBudget): void {
     const retryAfterMs = this.#msUntilAttempt(budget);
     if (retryAfterMs <= 0) return;
-    const message = `too many wrong passwords for this user from this address; try again in ${Math.ceil(retryAfterMs / 1_000)} s`;
+    const message = `too many failed logins for this user from this address; try again in ${Math.ceil(retryAfterMs / 1_000)} s`;
     throw new QuorateError('OVERLOADED', message, { details: { retryAfterMs } });
   }
 

@@ -16,12 +16,12 @@ export function encodeFirstRules(text: string, { hasTls }: { readonly hasTls: bo
   const changes = differenceOf(NO_RULES, wanted);
   const result = applyChanges(NO_RULES, changes);
   if ('reason' in result) {
-    const message = `no cluster was bootstrapped: ${result.reason}${result.subject === '' ? '' : ` (${result.subject})`}`;
+    const message = `cluster not bootstrapped: ${result.reason}${result.subject === '' ? '' : ` (${result.subject})`}`;
     throw new QuorateError('ACCESS_CHANGE_REJECTED', message, { details: { reason: result.reason } });
   }
   const bytes = encodeChanges(changes);
   if (bytes.length <= MAX_FIRST_RULES_BYTES) return Buffer.from(bytes).toString('base64');
-  const message = `no cluster was bootstrapped: the rules take ${bytes.length} bytes, and init takes ${MAX_FIRST_RULES_BYTES}`;
-  const hint = 'give init only the administrators, and then run quorate access apply FILE';
+  const message = `cluster not bootstrapped: the access rules (${bytes.length} bytes) exceed the init limit of ${MAX_FIRST_RULES_BYTES} bytes`;
+  const hint = 'pass only the administrators to init, then run quorate access apply FILE';
   throw new QuorateError('REQUEST_TOO_LARGE', message, { details: { hint } });
 }

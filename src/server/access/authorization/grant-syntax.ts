@@ -54,7 +54,7 @@ function useGrants(text: string): readonly Grant[] | null {
 
 function waitQueueSyntax(kind: WaitQueueKind): PermissionSyntax {
   return {
-    argument: `the name of a ${kind}, or the beginning of names such as jobs/*`,
+    argument: `a ${kind} name, or a name prefix such as jobs/*`,
     grants: (text) => keyGrants('readwrite', [waitQueueRange(kind, text)]),
   };
 }

@@ -25,11 +25,11 @@ export function describeDenial({ principal }: Sender, denial: Denial | null): Re
   const [code, user] = [codeOfDenial(denial), userNameOf(principal)];
   switch (denial.type) {
     case 'anonymous':
-      return { code, message: 'this cluster needs a login' };
+      return { code, message: 'authentication is required' };
     case 'revoked':
-      return { code, message: `this certificate, token or password of ${user} is no longer valid` };
+      return { code, message: `the credentials for ${user} are no longer valid` };
     case 'unknownUser':
-      return { code, message: `the access rules have no user ${user}`, details: DENIAL_DETAILS };
+      return { code, message: `user ${user} not found in the access rules`, details: DENIAL_DETAILS };
     case 'missing': {
       const { missing } = denial;
       const message = `the access rules do not allow ${user} to ${describePermission(missing)}`;
@@ -69,7 +69,7 @@ function describeListPermission({
 }
 
 const PERMISSION_DESCRIPTIONS = {
-  someWrite: 'have leases or sessions (permission: write, for any key)',
+  someWrite: 'hold leases or sessions (permission: write, for any key)',
   observe: 'observe the cluster (permission: observe)',
   snapshot: 'save snapshots (permission: snapshot)',
   all: 'administer the cluster (permission: all)',

@@ -58,7 +58,7 @@ export function checkWriteRequest(
   const decoded = decodeOperationWithAck(request.operation, limits);
   if (!decoded.ok) return decoded;
   if (request.session !== 0n && request.sequence < 1)
-    return invalidArgument('sequences of a session start at 1');
+    return invalidArgument('session sequence numbers start at 1');
   const { operation } = decoded.value;
   const permissions = judge?.access.permissionsOf(judge.sender) ?? null;
   const denial = permissions === null ? null : permissions.check(requiredPermissions(operation));
@@ -69,7 +69,7 @@ export function checkWriteRequest(
 
 function checkOperation(operation: Operation, limits: NodeLimits, level: number): RequestRejection | null {
   if (SPECS[operation.type].permission === 'leader')
-    return invalidArgument(`${operation.type} is proposed by the leader alone`);
+    return invalidArgument(`${operation.type} can only be proposed by the leader`);
   const needed = featureLevelOf(operation);
   if (needed > level) return featureLevelRejection(operation, needed, level);
   if (operation.type === 'txn') return checkTxn(operation, limits.maxTxnOps);
@@ -83,16 +83,16 @@ function checkOperation(operation: Operation, limits: NodeLimits, level: number)
 
 function checkAccessChanges(bytes: Bytes): RequestRejection | null {
   const changes = decodeChanges(bytes);
-  if (changes === null) return invalidArgument('the changes of access are malformed');
+  if (changes === null) return invalidArgument('malformed access changes');
   const isInternal = changes.some(({ type }) => type === 'requireTls');
-  return isInternal ? invalidArgument('requireTls is proposed by the leader alone') : null;
+  return isInternal ? invalidArgument('requireTls can only be proposed by the leader') : null;
 }
 
 /** A member of an older version could not decode the entry, and would stop. */
 function featureLevelRejection({ type }: Operation, needed: number, level: number): RequestRejection {
   return {
     code: 'PROTOCOL_MISMATCH',
-    message: `this ${type} needs feature level ${releaseOfLevel(needed)}, and the cluster has ${releaseOfLevel(level)}; run Quorate ${releaseOfLevel(needed)} or later on all members`,
+    message: `this ${type} requires feature level ${releaseOfLevel(needed)}, but the cluster is at ${releaseOfLevel(level)}; run Quorate ${releaseOfLevel(needed)} or later on all members`,
   };
 }
 
@@ -102,16 +102,19 @@ const FIELD_LIMITS: { readonly [T in keyof FieldTypes]?: (value: FieldTypes[T]) 
     renewedIds: ({ length }) =>
       length <= MAX_RENEWALS
         ? null
-        : { code: 'TOO_MANY_OPERATIONS', message: `${length} renewals in one; the limit is ${MAX_RENEWALS}` },
+        : {
+            code: 'TOO_MANY_OPERATIONS',
+            message: `${length} renewals in one request; the limit is ${MAX_RENEWALS}`,
+          },
     sessionTtlMs: (ttlMs) =>
       ttlMs <= MAX_SESSION_TTL_MS
         ? null
-        : invalidArgument(`a session of ${ttlMs} ms; the limit is ${MAX_SESSION_TTL_MS} ms between renewals`),
+        : invalidArgument(`session TTL of ${ttlMs} ms exceeds the limit of ${MAX_SESSION_TTL_MS} ms`),
     fencedPrefix: ({ length }) =>
       length >= MIN_FENCED_BYTES
         ? null
         : invalidArgument(
-            `a fenced prefix has at least ${MIN_FENCED_BYTES} bytes, since it binds every principal`,
+            `a fenced prefix must be at least ${MIN_FENCED_BYTES} bytes long, because it applies to every principal`,
           ),
   };
 
@@ -190,5 +193,5 @@ function checkKeys(keys: readonly Bytes[], limits: NodeLimits): RequestRejection
 function checkKey({ length }: Bytes, { maxKeyBytes }: NodeLimits): RequestRejection | null {
   if (length === 0) return invalidArgument('a key cannot be empty');
   if (length <= maxKeyBytes) return null;
-  return { code: 'KEY_TOO_LARGE', message: `a key of ${length} bytes; the limit is ${maxKeyBytes}` };
+  return { code: 'KEY_TOO_LARGE', message: `key of ${length} bytes exceeds the limit of ${maxKeyBytes}` };
 }

@@ -131,14 +131,14 @@ class Parser implements RulesFile {
       else if (words.skip('role')) {
         const role = takeName(words);
         user.roles.add(role);
-        this.#require(words, () => this.#sharedRoles.has(role), `there is no line "role ${role}"`);
+        this.#require(words, () => this.#sharedRoles.has(role), `role "${role}" is not defined`);
       } else {
         this.#grant(name, takeGrants(words, ['role', 'password']));
         user.roles.add(name);
         const clash =
           name === ROOT
-            ? 'root has all permissions already'
-            : `a role is named ${name} too; give the permissions to a role`;
+            ? 'root already has all permissions'
+            : `a role named ${name} also exists; grant the permissions to a role`;
         this.#require(words, () => !this.#sharedRoles.has(name), clash);
       }
     }
@@ -153,7 +153,7 @@ class Parser implements RulesFile {
 
   #parseToken(words: Words): void {
     const user = takeName(words);
-    this.#require(words, () => this.users.has(user), `there is no line "user ${user}"`);
+    this.#require(words, () => this.users.has(user), `user "${user}" is not defined`);
     const hash = words.take(
       'the SHA-256 of a token',
       (text) => (/^[0-9a-f]{64}$/u.test(text) ? text : null),
@@ -262,7 +262,7 @@ class Words {
   /** Takes the next word. Throws if there is none or `parse` returns null. The error does not show a `secret` word. */
   take<T>(expected: string, parse: (text: string) => T | null, secrecy?: 'secret'): T {
     const text = this.#words[this.#taken]?.[0];
-    if (text === undefined) throw this.error(`the line ends, but needs ${expected}`);
+    if (text === undefined) throw this.error(`unexpected end of line, expected ${expected}`);
     this.#taken += 1;
     const value = parse(text);
     if (value === null)

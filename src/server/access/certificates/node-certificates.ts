@@ -171,9 +171,6 @@ export class NodeCertificates {
   #warnIfKeyIsWorldReadable(): void {
     if (!this.#keys.isKeyWorldReadable) return;
     const file = path.join(this.#dir, TLS_FILES.key);
-    this.#log.warn(
-      { file },
-      'every user of this machine can read the private key of this node: run chmod 600 on it',
-    );
+    this.#log.warn({ file }, "this node's private key is world-readable: run chmod 600 on it");
   }
 }

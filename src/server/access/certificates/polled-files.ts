@@ -90,7 +90,7 @@ export class PolledFile<Content, Value> {
     } catch (error) {
       const reason = messageOf(error);
       const { what } = this.#format;
-      if (reason !== this.#fault) this.#log.warn({ reason }, `${what} were not reloaded: ${reason}`);
+      if (reason !== this.#fault) this.#log.warn({ reason }, `failed to reload ${what}: ${reason}`);
       this.#fault = reason;
       return 'same';
     }

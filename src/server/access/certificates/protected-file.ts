@@ -27,13 +27,13 @@ export async function readProtectedFile(file: string, what: string, hint?: strin
     await using opened = await open(file, constants.O_RDONLY | constants.O_NONBLOCK);
     const found = await opened.stat();
     if (!found.isFile()) {
-      const details = { hint: 'the node reads this file again every second, so it cannot be a pipe' };
+      const details = { hint: 'use a regular file, not a pipe: the node rereads it every second' };
       throw new QuorateError('CONFIG_INVALID', `${file} is not a regular file`, { details });
     }
     // Skip the check on Windows, which has no Unix permission bits: Node.js reports every file as world-writable.
     const permissions = process.platform === 'win32' ? 0 : found.mode & 0o777;
     if ((permissions & OTHERS_WRITE) !== 0) {
-      const message = `${file} can be written by every user of this machine (mode ${permissions.toString(8)})`;
+      const message = `${file} is world-writable (mode ${permissions.toString(8)})`;
       throw new QuorateError('CONFIG_INVALID', message, { details: { hint: `chmod o-w ${file}` } });
     }
     return {
@@ -43,7 +43,7 @@ export async function readProtectedFile(file: string, what: string, hint?: strin
   } catch (cause) {
     if (QuorateError.is(cause)) throw cause;
     const why = messageOf(cause);
-    throw new QuorateError('RESOURCE_UNAVAILABLE', `${what} cannot be read: ${why}`, {
+    throw new QuorateError('RESOURCE_UNAVAILABLE', `failed to read ${what}: ${why}`, {
       cause,
       details: hint === undefined ? {} : { hint },
     });

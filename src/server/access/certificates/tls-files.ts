@@ -33,12 +33,12 @@ const PEM = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/gu;
  * The hint in errors about TLS files. `quorate start` replaces it with the exact `quorate certs` command for its node
  * (cli/start/recovery-hints.ts).
  */
-export const CERTS_HINT = 'quorate certs makes all certificates of a cluster';
+export const CERTS_HINT = "run quorate certs to generate the cluster's certificates";
 
 /** Reads the files in the TLS directory. Rejects as `readProtectedFile` does. */
 export async function readTlsFiles(dir: string): Promise<TlsFileContents> {
   const read = async (name: string): Promise<{ readonly text: string; readonly isWorldReadable: boolean }> =>
-    await readProtectedFile(path.join(dir, name), 'a file for TLS', CERTS_HINT);
+    await readProtectedFile(path.join(dir, name), 'a TLS file', CERTS_HINT);
   // Read one file at a time. If the directory hangs, each read blocks one of the four threads that LevelDB also needs.
   const cert = await read(TLS_FILES.cert);
   const key = await read(TLS_FILES.key);
@@ -76,20 +76,20 @@ export function parseNodeKeys(texts: TlsFileContents, dir: string, id: string, n
   const clientAuthorities = texts.clientCa === null ? [] : parseCertificates(texts.clientCa, files.clientCa);
   requireRoot(authorities, authorities, files.ca);
   requireRoot(clientAuthorities, [...authorities, ...clientAuthorities], files.clientCa);
-  if (own === undefined) throw unusableFileError(files.cert, 'has no certificate');
+  if (own === undefined) throw unusableFileError(files.cert, 'contains no certificate');
   if (!matchesPrivateKey(own, texts.key, files.key))
-    throw unusableFileError(files.key, `is not the key of ${files.cert}`);
+    throw unusableFileError(files.key, `does not match the certificate ${files.cert}`);
   const named = nodeIdOfCertificate(own.toLegacyObject());
   if (named !== id) {
-    const message = `${files.cert} is the certificate of ${named ?? 'no node'}, not of ${id}`;
+    const message = `${files.cert} was issued to ${named ?? 'a non-node identity'}, not to ${id}`;
     const hint =
       named === null
         ? CERTS_HINT
-        : `If this is ${named}, it has the settings of another node: give it its own. If it is ${id}, give it the TLS files of ${id}.`;
+        : `If this node is ${named}, fix its settings. If it is ${id}, install the TLS files for ${id}.`;
     throw new QuorateError('CONFIG_INVALID', message, { details: { hint } });
   }
   if (!allowsClientAuth(own.toLegacyObject())) {
-    const message = `${files.cert} does not allow client auth, which a node needs to connect to its peers`;
+    const message = `${files.cert} does not allow client auth, which is required for peer connections`;
     throw new QuorateError('CONFIG_INVALID', message, { details: { hint: CERTS_HINT } });
   }
   const trust = new TrustStore(authorities, clientAuthorities);
@@ -97,12 +97,12 @@ export function parseNodeKeys(texts: TlsFileContents, dir: string, id: string, n
   if (chain === null) throw unusableFileError(files.cert, `is not signed by the CA in ${files.ca}`);
   const endsAt = earliestExpiryOf(chain);
   if (endsAt <= now)
-    throw unusableFileError(files.cert, `or its CA has expired, at ${new Date(endsAt).toISOString()}`);
+    throw unusableFileError(files.cert, `or its CA expired at ${new Date(endsAt).toISOString()}`);
   if (Date.parse(own.validFrom) > now)
     throw unusableFileError(files.cert, `is not valid before ${own.validFrom}`);
   const checked = trust.verifyChain([own, ...intermediates]);
   if ('isFromPeerCa' in checked && !checked.isFromPeerCa)
-    throw unusableFileError(files.cert, `is not signed by the CA for peers: list its own CA in ${files.ca}`);
+    throw unusableFileError(files.cert, `is not signed by the peer CA: add its issuing CA to ${files.ca}`);
   rejectClientCaBelowPeerCa(clientAuthorities, authorities, files);
   const fingerprints = {
     [TLS_FILES.ca]: fingerprintOf(authorities),
@@ -123,7 +123,7 @@ function rejectClientCaBelowPeerCa(
     if (checked !== null && 'isFromPeerCa' in checked && checked.isFromPeerCa)
       throw unusableFileError(
         files.clientCa,
-        `is signed by the CA for peers: add the intermediate CA for peers to ${files.ca}`,
+        `is signed by the peer CA: add the intermediate peer CA to ${files.ca}`,
       );
   }
 }
@@ -136,7 +136,7 @@ function requireRoot(
 ): void {
   const roots = trusted.filter(isRootCa);
   if (listed.length > 0 && listed.every((each) => buildChain(each, trusted, roots) === null))
-    throw unusableFileError(file, 'has no root CA: append the certificate of the CA that has signed these');
+    throw unusableFileError(file, "contains no root CA: append the issuing CA's certificate");
 }
 
 function fingerprintOf(authorities: readonly X509Certificate[]): string {
@@ -147,13 +147,13 @@ function fingerprintOf(authorities: readonly X509Certificate[]): string {
 
 function parseCertificates(text: string, file: string): readonly X509Certificate[] {
   const found = text.match(PEM) ?? [];
-  if (found.length === 0) throw unusableFileError(file, 'has no certificate in PEM');
+  if (found.length === 0) throw unusableFileError(file, 'contains no PEM certificate');
   if (text.split('-----BEGIN CERTIFICATE').length - 1 > found.length)
-    throw unusableFileError(file, 'has an incomplete certificate');
+    throw unusableFileError(file, 'contains a truncated certificate');
   try {
     return found.map((each) => new X509Certificate(each));
   } catch (cause) {
-    throw unusableFileError(file, 'has a certificate that cannot be read', cause);
+    throw unusableFileError(file, 'contains a malformed certificate', cause);
   }
 }
 
@@ -161,7 +161,7 @@ function matchesPrivateKey(certificate: X509Certificate, key: string, file: stri
   try {
     return certificate.checkPrivateKey(createPrivateKey(key));
   } catch (cause) {
-    throw unusableFileError(file, 'has no PEM private key, or the key is password-protected', cause);
+    throw unusableFileError(file, 'contains no PEM private key, or the key is password-protected', cause);
   }
 }
 

@@ -20,8 +20,8 @@ export interface InitFailureReason {
 }
 
 const EMPTY_NODE_ADVICE =
-  'this node is empty. For a new cluster, run quorate init once. ' +
-  'If this node has lost its data, do not run it: the node rejoins when it reaches the other members';
+  'this node has no data. For a new cluster, run quorate init once. ' +
+  'If this node lost its data, do not run init: the node rejoins when it reaches the other members';
 
 export interface BootstrapEffects {
   /** Returns why the connection to a peer has failed; null if the peer has not answered at all. */
@@ -68,7 +68,7 @@ export class BootstrapRunner {
     if (this.#state.phase !== 'fresh') return 'opening the log';
     const member = existingClusterMemberOf(this.#state);
     if (member !== null)
-      return `this node is empty and asks to join the existing cluster of ${member}; do not run quorate init`;
+      return `this node has no data and is requesting to join ${member}'s existing cluster; do not run quorate init`;
     const missing = disconnectedVoters(this.#self, this.#state);
     return missing.length === 0
       ? EMPTY_NODE_ADVICE
@@ -144,7 +144,7 @@ export class BootstrapRunner {
         const fact =
           named === by
             ? `${by} belongs to a cluster, or did until it lost its data`
-            : `${by} has heard from ${named}, which belongs to an existing cluster`;
+            : `${by} was contacted by ${named}, which belongs to an existing cluster`;
         return { isFinal: true, message: fact };
       }
       case 'unlinked': {

@@ -347,22 +347,22 @@ function checkGenesisMatchesSelf(
   const ids = genesis.voters.map((voter) => voter.id).toSorted();
   const sameVoters = ids.length === self.voters.length && ids.every((id, index) => id === self.voters[index]);
   if (genesis.clusterName !== self.clusterName || !sameVoters) {
-    const message = `a genesis of cluster "${genesis.clusterName}" with the voters ${ids.join(', ')} is not ours`;
+    const message = `genesis record for cluster "${genesis.clusterName}" with voters ${ids.join(', ')} does not match this node's configuration`;
     return { code: 'WRONG_CLUSTER', message };
   }
   const names = (peer: { nodeId: string; incarnation: string }): boolean =>
     genesis.voters.some((voter) => voter.id === peer.nodeId && voter.incarnation === peer.incarnation);
   if (names(self) && sender !== undefined && names(sender)) return null;
-  const unlisted = names(self) ? 'its sender' : self.nodeId;
+  const unlisted = names(self) ? 'the sender' : self.nodeId;
   return {
     code: 'MEMBER_UNKNOWN',
-    message: `cluster ${genesis.clusterId} was bootstrapped with another data directory of ${unlisted}`,
+    message: `cluster ${genesis.clusterId} was bootstrapped with a different data directory for ${unlisted}`,
   };
 }
 
 function checkSameCluster(own: Genesis, other: Genesis): GenesisRejection | null {
   if (own.clusterId === other.clusterId) return null;
-  const message = `a genesis of cluster ${other.clusterId} came to a member of cluster ${own.clusterId}`;
+  const message = `received a genesis record for cluster ${other.clusterId}, but this node belongs to cluster ${own.clusterId}`;
   return { code: 'WRONG_CLUSTER', message };
 }
 

@@ -55,9 +55,9 @@ const ATTEMPT_EVERY_MS: Millis = 50;
 const GENESIS_GRACE_MS: Millis = 1_000;
 
 const REJECTED_HINT =
-  'an empty node rejoins its cluster by itself, and quorate status shows what it waits for. ' +
-  'Only if that cluster is given up: stop all its nodes, start all nodes of the new one with empty data directories, and repeat init';
-const NOT_BOOTSTRAPPED_HINT = 'start every node of --peers, all with the same list, and repeat init';
+  'an empty node rejoins its cluster automatically; run quorate status to see its progress. ' +
+  "To abandon that cluster instead, stop all its nodes, start the new cluster's nodes with empty data directories, and rerun init";
+const NOT_BOOTSTRAPPED_HINT = 'start every node in --peers with the same list, and rerun init';
 
 interface PendingInit {
   readonly result: Deferred<InitResult>;
@@ -89,10 +89,7 @@ export class InitRequests {
     signal,
   }: InitOptions): Promise<InitResult> {
     if (![timeoutMs, minUptimeMs].every((ms) => Number.isSafeInteger(ms) && ms >= 0))
-      throw new QuorateError(
-        'INVALID_ARGUMENT',
-        'timeoutMs and minUptimeMs must be whole numbers of at least 0',
-      );
+      throw new QuorateError('INVALID_ARGUMENT', 'timeoutMs and minUptimeMs must be non-negative integers');
     if (this.#isClosed) throw shuttingDownError();
     if (signal?.aborted === true) throw abortedError();
     const firstRules = access === undefined ? null : this.#owner.encodeFirstRules(access);
@@ -165,8 +162,8 @@ export class InitRequests {
 
 function timeoutError(obstacle: InitFailureReason | null): QuorateError {
   const reason = obstacle === null ? '' : `: ${obstacle.message}`;
-  const hint = obstacle?.isFinal === true ? REJECTED_HINT : 'repeat init: it finishes what has begun';
-  return new QuorateError('TIMEOUT', `init has not finished in time${reason}`, { details: { hint } });
+  const hint = obstacle?.isFinal === true ? REJECTED_HINT : 'rerun init to resume the bootstrap';
+  return new QuorateError('TIMEOUT', `init timed out${reason}`, { details: { hint } });
 }
 
 function initError(obstacle: InitFailureReason): QuorateError {
@@ -177,8 +174,8 @@ function initError(obstacle: InitFailureReason): QuorateError {
 }
 
 function otherRulesError(clusterId: string): QuorateError {
-  const message = `nothing was changed: cluster ${clusterId} exists already, and was not bootstrapped with these rules`;
-  const hint = 'quorate access apply FILE shows the difference to its present rules, and changes them';
+  const message = `nothing was changed: cluster ${clusterId} already exists and was not bootstrapped with these rules`;
+  const hint = 'run quorate access apply FILE to review and apply the differences';
   return new QuorateError('INIT_REJECTED', message, { details: { hint } });
 }
 
@@ -187,5 +184,5 @@ function shuttingDownError(): QuorateError {
 }
 
 function abortedError(): QuorateError {
-  return new QuorateError('ABORTED', 'init was cancelled');
+  return new QuorateError('ABORTED', 'init was canceled');
 }

@@ -23,7 +23,7 @@ const ALARM_MS: Millis = 10_000;
 const UNDECIDED: PeerMessage = {
   type: 'reject',
   code: 'NO_QUORUM',
-  message: 'this node cannot decide that now',
+  message: 'this node cannot check for a forked history yet',
 };
 
 export interface Fork {
@@ -238,14 +238,14 @@ function isHistoryReport(message: PeerMessage): message is LogHistoryMessage {
 
 function describeFork(self: string, facts: Omit<Fork, 'message'>): Fork {
   const { peer, index, stopped } = facts;
-  const what = `the history has forked at index ${index}, because some node was started on an older copy of its data`;
+  const what = `the history has forked at index ${index}, because a node was started from an outdated copy of its data`;
   const message =
     stopped === null
-      ? `${what}. ${self} and ${peer} have different entries from there on, and ignore each other. ` +
-        'One side stops as soon as the other has a leader, and then says what to do'
-      : `${what}. ${stopped} has stopped serving and keeps its data, which may have acknowledged writes that the others lack. ` +
-        `End its process and save it: quorate snapshot save ${stopped}.snapshot --data DIR. If that succeeds, either move the contents of DIR aside and ` +
-        `start ${stopped}, which gives up those writes and needs the others to be a majority; or back up the others and restore that file on all nodes, which ` +
-        'gives up theirs (docs/operate/troubleshoot.md#the-history-has-forked)';
+      ? `${what}. The logs of ${self} and ${peer} diverge from that index, and the nodes ignore each other. ` +
+        'Once one side elects a leader, the other stops and logs recovery instructions'
+      : `${what}. ${stopped} has stopped serving and preserves its data, which may contain acknowledged writes missing from the other nodes. ` +
+        `Stop the process and back it up: quorate snapshot save ${stopped}.snapshot --data DIR. If that succeeds, either move the contents of DIR aside and ` +
+        `start ${stopped}, which discards those writes and requires the others to have a quorum; or back up the others and restore that file on all nodes, which ` +
+        'discards theirs (docs/operate/troubleshoot.md#the-history-has-forked)';
   return { ...facts, message };
 }

@@ -327,10 +327,7 @@ export class ClusterMembers {
     const response = this.#decideJoin(request, runtime);
     const id = memberId(request.nodeId, request.incarnation);
     if (response.type === 'reject')
-      this.#effects.explain?.(
-        { about: 'members', peer: id },
-        `request to join rejected: ${response.message}`,
-      );
+      this.#effects.explain?.({ about: 'members', peer: id }, `join request rejected: ${response.message}`);
     if (response.type === 'admitted' && this.#moved.record(id, request, this.#addressOf(id)))
       this.#updateLinks(links);
     return response;
@@ -375,18 +372,18 @@ export class ClusterMembers {
       return reject(
         'WRONG_CLUSTER',
         genesis === null
-          ? `${self} is empty and has another cluster name, "${own}": quorate doctor shows which node must change`
+          ? `${self} has no data and a different cluster name, "${own}": run quorate doctor to find the misconfigured node`
           : `${self} belongs to cluster "${own}"; use that name`,
       );
     if (genesis === null || committed === null)
       return reject(
         'NOT_BOOTSTRAPPED',
-        `${self} is empty, and its list of peers is ${this.#settings.peers.map(({ id }) => id).join(', ')}`,
+        `${self} has no data, and its peer list is ${this.#settings.peers.map(({ id }) => id).join(', ')}`,
       );
     if (clusterId !== null && clusterId !== genesis.clusterId)
-      return reject('WRONG_CLUSTER', `${self} belongs to another cluster with the name "${own}"`);
+      return reject('WRONG_CLUSTER', `${self} belongs to a different cluster named "${own}"`);
     if (!isName(name) || !isAddress(address) || (zone !== null && !isName(zone)))
-      return reject('INVALID_ARGUMENT', 'the name, the address or the zone of the new member is not valid');
+      return reject('INVALID_ARGUMENT', 'invalid name, address or zone for the new member');
     const needed = describeRequiredRelease(this.level, { min: request.minLevel, max: request.maxLevel });
     if (needed !== null)
       return reject(
@@ -398,10 +395,7 @@ export class ClusterMembers {
     if (present.includes(id))
       return { type: 'admitted', genesis, ...committed, clients: this.#clientsExcept(name) };
     if (runtime !== null && present.some((each) => runtime.loop.view.linkIdOf(each) !== null))
-      return reject(
-        'MEMBER_RUNNING',
-        `${name} is already running as the member, using another data directory`,
-      );
+      return reject('MEMBER_RUNNING', `member ${name} is already running with another data directory`);
     if (memberSince !== null && committed.index > memberSince)
       return reject('MEMBER_REPLACED', `this data directory is no longer a member of cluster "${own}"`);
     if (memberSince === null) for (const former of present) this.#withoutData.add(former);
@@ -431,13 +425,13 @@ export class ClusterMembers {
     if (2 * voters.filter((id) => !this.#withoutData.has(id)).length > voters.length)
       return reject(
         'UNAVAILABLE',
-        `${this.#settings.id} has no leader at the moment. This node joins by itself as soon as a majority of ${names} ` +
-          'has elected one. If that takes longer than a few seconds, quorate doctor shows the cause',
+        `${this.#settings.id} currently has no leader. This node will join automatically once a majority of ${names} ` +
+          'elects one. If that takes more than a few seconds, run quorate doctor',
       );
     return reject(
       'UNAVAILABLE',
-      `${this.#settings.id} has data but no leader: a majority of ${names} has to run with its former data. ` +
-        'If that data is lost, quorate recover --dry-run shows how the cluster can go on with what is left',
+      `${this.#settings.id} has data but no leader: a majority of ${names} must be running with their existing data. ` +
+        'If that data is lost, run quorate recover --dry-run to preview recovery from the surviving nodes',
     );
   }
 

@@ -87,7 +87,7 @@ export class LeaderRequests {
     checkMemberChange(change);
     const result = await this.#request(change, sender, timeoutMs);
     if (result.type === 'committed') return result.hasChanged;
-    throw new QuorateError('INTERNAL', `a change of members was answered with ${result.type}`);
+    throw new QuorateError('INTERNAL', `unexpected response to a membership change: ${result.type}`);
   }
 
   /** Resolves with the JSON of the leader's response. Rejects with its error, or with the outcome `unknown`. */
@@ -95,11 +95,11 @@ export class LeaderRequests {
     if (call.query.length > MAX_ROUTE_TEXT_LENGTH)
       throw new QuorateError(
         'REQUEST_TOO_LARGE',
-        `the parameters have more than ${MAX_ROUTE_TEXT_LENGTH} characters`,
+        `the parameters exceed ${MAX_ROUTE_TEXT_LENGTH} characters`,
       );
     const result = await this.#request(call, sender, timeoutMs);
     if (result.type === 'responded') return result.json;
-    throw new QuorateError('INTERNAL', `${call.name} was answered with ${result.type}`);
+    throw new QuorateError('INTERNAL', `unexpected response to ${call.name}: ${result.type}`);
   }
 
   #request(task: LeaderTask, sender: Sender, timeoutMs: Millis): Promise<LeaderResult> {
@@ -108,7 +108,7 @@ export class LeaderRequests {
       for (;;) {
         const runtime = this.#runtime;
         if (runtime === null)
-          throw new QuorateError('UNAVAILABLE', 'this node has stopped serving; ask another one');
+          throw new QuorateError('UNAVAILABLE', 'this node has stopped serving; use another node');
         const { isLeader, reachableLeader: leader } = runtime.loop.view;
         if (isLeader || leader !== null) {
           const result =
@@ -117,7 +117,7 @@ export class LeaderRequests {
           if (result.type !== 'notLeader') return result;
         }
         if (this.#remainingMs(open) === 0)
-          throw new QuorateError('NO_QUORUM', `no leader took ${nounOf(task)} within ${timeoutMs} ms`);
+          throw new QuorateError('NO_QUORUM', `no leader accepted ${nounOf(task)} within ${timeoutMs} ms`);
         await this.#polled();
       }
     });
@@ -164,7 +164,7 @@ export class LeaderRequests {
     if (this.#openCount >= MAX_OPEN_REQUESTS)
       throw new QuorateError(
         'OVERLOADED',
-        `${MAX_OPEN_REQUESTS} requests for the leader are waiting; try again later`,
+        `${MAX_OPEN_REQUESTS} requests to the leader are pending; try again later`,
       );
     this.#openCount += 1;
     try {
@@ -199,7 +199,7 @@ export class LeaderRequests {
     if (json.length <= MAX_ROUTE_TEXT_LENGTH) return { type: 'responded', json };
     throw new QuorateError(
       'RESULT_TOO_LARGE',
-      'the response is too large to pass on; ask the leader itself',
+      'the response is too large to forward; query the leader directly',
       { outcome: 'applied' },
     );
   }
@@ -262,7 +262,7 @@ export function errorOf({ code, message, outcome, reason, details }: Failure): Q
 }
 
 function nounOf(task: LeaderTask): string {
-  return task.type === 'route' ? `the request "${task.name}"` : 'the change of members';
+  return task.type === 'route' ? `the request "${task.name}"` : 'the membership change';
 }
 
 function describeDoubt(task: LeaderTask): string {
@@ -278,8 +278,7 @@ function leadershipLost(task: LeaderTask, { hasBegun }: { readonly hasBegun: boo
 }
 
 function timeoutError(task: LeaderTask, { hasBegun }: { readonly hasBegun: boolean }): QuorateError {
-  if (hasBegun)
-    return new QuorateError('TIMEOUT', `${nounOf(task)} did not end in time; ${describeDoubt(task)}`);
-  const message = 'another change of members or of the leader was in progress until the timeout; try again';
+  if (hasBegun) return new QuorateError('TIMEOUT', `${nounOf(task)} timed out; ${describeDoubt(task)}`);
+  const message = 'timed out waiting for another membership or leader change; try again';
   return new QuorateError('TIMEOUT', message, { outcome: 'not-applied' });
 }

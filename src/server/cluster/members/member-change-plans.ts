@@ -37,15 +37,14 @@ export function describeMemberChange(change: MemberChange): string {
 export function checkMemberChange(change: MemberChange): void {
   if (change.type === 'place') return;
   const valid = nameKind.parse(change.id);
-  if (!valid.ok)
-    throw new QuorateError('INVALID_ARGUMENT', `"${change.id}" is an invalid node id: ${valid.rule}`);
+  if (!valid.ok) throw new QuorateError('INVALID_ARGUMENT', `invalid node ID "${change.id}": ${valid.rule}`);
   if (!('peerUrls' in change)) return;
   const { peerUrls } = change;
   const areValid = peerUrls.every((url) => isAddress(addressOfPeerUrl(url) ?? ''));
   if (!areValid || peerUrls.length === 0 || peerUrls.length > MAX_PEER_URLS)
     throw rejection(
       'invalidAddress',
-      `a member needs 1 to ${MAX_PEER_URLS} peer addresses, each as HOST:PORT`,
+      `a member requires 1 to ${MAX_PEER_URLS} peer addresses in HOST:PORT format`,
     );
 }
 
@@ -56,14 +55,17 @@ export function checkMemberChange(change: MemberChange): void {
 export function planMemberChange(change: MemberChange, context: MembershipContext): Membership | null {
   const { status, roster } = context;
   if (status.role !== 'leader') {
-    const leader = status.leader === null ? 'there is none now' : nodeNameOf(status.leader);
+    const leader = status.leader === null ? 'there is no leader' : nodeNameOf(status.leader);
     throw new QuorateError('NO_QUORUM', `only the leader can change members: ${leader}`);
   }
   checkMemberChange(change);
   if (isChangeApplied(change, { ...status.membership, outgoing: [] })) return null;
   const next = planChange(change, { ...status.membership, roster }, context);
   if (!status.mayReconfigure)
-    throw new QuorateError('CONFLICT', 'another change of members is in progress; try again when it is done');
+    throw new QuorateError(
+      'CONFLICT',
+      'another membership change is in progress; try again when it completes',
+    );
   return next;
 }
 
@@ -107,7 +109,7 @@ function findMember(id: string, membership: Membership): FoundMember {
 function requireMember(id: string, membership: Membership): FoundMember {
   const found = findMember(id, membership);
   if (found.name !== null || found.registration !== null) return found;
-  throw rejection('notFound', `${id} is not a member; quorate member list shows the members`);
+  throw rejection('notFound', `${id} is not a member; see quorate member list`);
 }
 
 function planChange(change: MemberChange, membership: Membership, context: MembershipContext): Membership {
@@ -172,10 +174,7 @@ function planInvitation(
   const { name: present, registration } = findMember(name, membership);
   if (isReplica && placement !== undefined) throw placementDecides();
   if (!isInvited && (present !== null || registration !== null))
-    throw new QuorateError(
-      'INVALID_ARGUMENT',
-      `${name} is a member already; to add it anew, remove it first`,
-    );
+    throw new QuorateError('INVALID_ARGUMENT', `${name} is already a member; to re-add it, remove it first`);
   if (!isInvited) checkRoom(membership);
   const next = isInvited ? membership : { ...membership, invited: [...invited, name].toSorted() };
   if (!isReplica) return next;
@@ -185,7 +184,7 @@ function planInvitation(
 function checkRoom(membership: Membership): void {
   const unnamed = (membership.registrations ?? []).filter(({ name }) => name === null);
   if (nodeNamesOf(membership).size + unnamed.length >= MAX_MEMBERS)
-    throw new QuorateError('INVALID_ARGUMENT', `a cluster has at most ${MAX_MEMBERS} members`);
+    throw new QuorateError('INVALID_ARGUMENT', `a cluster can have at most ${MAX_MEMBERS} members`);
 }
 
 function planRemoval(
@@ -201,9 +200,9 @@ function planRemoval(
   if (voters.length < membership.voters.length && 2 * voters.filter(context.isUp).length <= voters.length) {
     const left =
       voters.length === 0
-        ? 'no voter would be left'
+        ? 'no voters would remain'
         : `too few of ${voters.map(nodeNameOf).join(', ')} are up`;
-    throw rejection('noMajority', `without ${name} there would be no majority: ${left}`, 'NO_QUORUM');
+    throw rejection('noMajority', `removing ${name} would cause quorum loss: ${left}`, 'NO_QUORUM');
   }
   return { ...membership, voters, learners, ...withoutInvitation(membership, name) };
 }
@@ -213,10 +212,13 @@ function planPromotion(id: string, membership: Membership, { isCaughtUp }: Membe
   if (membership.placement !== undefined) throw placementDecides();
   const replica = membership.learners.find((each) => nodeNameOf(each) === name);
   const notYet = (state: string): QuorateError =>
-    rejection('notCaughtUp', `${name ?? id} cannot vote yet: it ${state}`, 'CONFLICT');
+    rejection('notCaughtUp', `cannot promote ${name ?? id} yet: it ${state}`, 'CONFLICT');
   if (replica === undefined) throw notYet('has not joined');
   if (registration?.isReplica !== true)
-    throw rejection('notReplica', `${name} was not added as a replica: it votes once it has caught up`);
+    throw rejection(
+      'notReplica',
+      `${name} was not added as a replica: it is promoted automatically once it catches up`,
+    );
   if (!isCaughtUp(replica)) throw notYet('is not connected to the leader, or has not caught up');
   return withVoters(membership, [...membership.voters, replica]);
 }
@@ -224,7 +226,7 @@ function planPromotion(id: string, membership: Membership, { isCaughtUp }: Membe
 function placementDecides(): QuorateError {
   return rejection(
     'placed',
-    'the placement decides which members vote; change it with quorate placement set',
+    'voters are managed by the placement policy; change it with quorate placement set',
   );
 }
 
@@ -264,7 +266,8 @@ function checkAddressesAreFree(
     ...addressesExcept(own.name ?? '', roster),
     ...registered.flatMap(({ peerUrls }) => peerUrls.flatMap((url) => addressOfPeerUrl(url) ?? [])),
   ].find((address) => hasAddress(wanted, address));
-  if (taken !== undefined) throw rejection('addressInUse', `another member has the peer address ${taken}`);
+  if (taken !== undefined)
+    throw rejection('addressInUse', `peer address ${taken} is already used by another member`);
 }
 
 function replaceRegistration(

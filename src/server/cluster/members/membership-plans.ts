@@ -56,7 +56,7 @@ export function notAMemberMessage(name: string): string {
 /** Returns a sentence for a node that may have been added with another address than it has; '' if none was. */
 export function describeUnclaimed({ registrations = [] }: Membership, address: string): string {
   return registrations.some(({ name }) => name === null)
-    ? `. If it was added by its peer address: no waiting member has ${address}, which is its address in --peers`
+    ? `. If it was added by peer address: no pending member matches its --peers address ${address}`
     : '';
 }
 
@@ -79,11 +79,11 @@ export function planJoin(joiner: JoiningNode, context: MembershipContext): Membe
     return notAMemberMessage(name) + describeUnclaimed(membership, joiner.address);
   if (present.some(isUp)) return `${name} is already running with another data directory`;
   if (present.some((id) => id !== joiner.replaces && disconnectedMs(id) < REPLACE_AFTER_MS))
-    return `the former ${name} may come back with its data; it is replaced after ${REPLACE_AFTER_MS / 1_000} s`;
+    return `the previous ${name} may still return with its data; it will be replaced after ${REPLACE_AFTER_MS / 1_000} s`;
   const { id, address, zone = null } = joiner;
   if (!isReachable(address, addressesExcept(name, roster)))
-    return `${name} reports the address ${address}, which other machines cannot reach; set its address in --peers`;
-  if (!status.mayReconfigure) return 'another change of members is in progress';
+    return `${name} advertises ${address}, which is unreachable from other hosts; set its address in --peers`;
+  if (!status.mayReconfigure) return 'another membership change is in progress';
   const others = membership.learners.filter((each) => nodeNameOf(each) !== name);
   return {
     ...withRegistrations(

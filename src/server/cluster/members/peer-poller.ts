@@ -115,7 +115,7 @@ export class PeerPoller {
     this.#couldReturn = retired?.kind === 'survivor' && mayReturn(poll, retired.initialMember?.id ?? null);
     if (couldBefore && this.#couldReturn)
       this.#options.returns(
-        `quorate recover had retired ${nodeId}, but its cluster serves without it`,
+        `${nodeId} was retired by quorate recover, but its cluster is still serving without it`,
         leaderIn(poll)?.log ?? null,
       );
   }
@@ -172,10 +172,10 @@ export class PeerPoller {
 
 function describeRivals(...rivals: readonly PeerStatus[]): string {
   const sides = rivals.map(
-    ({ member, client, lineage }) => `${nodeNameOf(member)} at ${client} runs in ${lineage[0]}`,
+    ({ member, client, lineage }) => `${nodeNameOf(member)} at ${client} is running in ${lineage[0]}`,
   );
   return (
-    `quorate recover has left two clusters of one origin: ${sides.join(', and ')}. Both can accept writes and grant ` +
+    `split brain after quorate recover: ${sides.join(', and ')}. Both clusters can accept writes and grant ` +
     'the same lock. Choose one, save the data of the other, and stop its nodes: see docs/operate/recovery.md#resolve-a-split-brain'
   );
 }

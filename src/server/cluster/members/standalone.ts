@@ -13,7 +13,7 @@ import type { NodeSettings } from '../../config/settings.ts';
 import { genesisMembership } from './genesis-members.ts';
 
 export const NEW_CLUSTER_NOTICE =
-  'the data directory is empty, so this standalone node bootstraps a new cluster with a new id and no access rules. ' +
+  'the data directory is empty; bootstrapping a new standalone cluster with a new ID and no access rules. ' +
   'Its revisions and fencing tokens are unrelated to those of any earlier cluster';
 
 /** Returns an error if the directory belongs to a cluster that has other nodes. */
@@ -22,8 +22,8 @@ export function checkStandaloneDirectory(
   { genesis, membership, replaces, forked, retired }: IdentityRecord,
 ): QuorateError | null {
   if (settings.standalone !== true) return null;
-  if (replaces !== null) return notAloneError(settings, 'waits to rejoin its cluster');
-  if (forked !== null) return notAloneError(settings, `has another history than ${forked.peer}`);
+  if (replaces !== null) return notAloneError(settings, 'is waiting to rejoin its cluster');
+  if (forked !== null) return notAloneError(settings, `has diverged from ${forked.peer}`);
   if (retired !== null) return notAloneError(settings, 'was retired by a recovery');
   if (genesis === null) return null;
   return checkStandaloneMembers(settings, (membership ?? genesisMembership(genesis)).membership);
@@ -46,15 +46,19 @@ export function checkStandaloneChange(
   { type }: MemberChange,
 ): QuorateError | null {
   if (standalone !== true || type === 'remove' || type === 'place') return null;
-  const hint = `start it with --id ${id} --cluster ${clusterName} --peers ${id}=HOST:7401 in place of --standalone; it keeps its data`;
-  return new QuorateError('INVALID_ARGUMENT', `${id} is standalone, and takes no peers or members`, {
-    details: { hint, reason: 'standalone' },
-  });
+  const hint = `start it with --id ${id} --cluster ${clusterName} --peers ${id}=HOST:7401 instead of --standalone; its data is preserved`;
+  return new QuorateError(
+    'INVALID_ARGUMENT',
+    `${id} is in standalone mode and does not accept peers or members`,
+    {
+      details: { hint, reason: 'standalone' },
+    },
+  );
 }
 
 function notAloneError({ id, dataDir }: NodeSettings, fact: string): QuorateError {
   const hint =
-    'start it with its cluster name and its peers. If the other members are lost for good, run quorate recover after that';
+    'start it with its cluster name and peers. If the other members are permanently lost, then run quorate recover';
   return new QuorateError('CONFIG_INVALID', `${id} cannot run standalone: ${dataDir} ${fact}`, {
     details: { hint },
   });

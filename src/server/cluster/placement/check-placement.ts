@@ -29,16 +29,16 @@ export function parsePlacement(text: PlacementText): Placement {
   const zones = voters.map(({ zone }) => zone);
   const leaderZones = text.leader === null ? [] : splitList(text.leader);
   const repeated = [zones, leaderZones].flatMap((list) => list.filter((zone, at) => list.indexOf(zone) < at));
-  if (repeated.length > 0) throw invalid(`zone "${repeated[0]}" is in the list twice`);
+  if (repeated.length > 0) throw invalid(`zone "${repeated[0]}" is listed twice`);
   const voteless = leaderZones.find((zone) => !zones.includes(zone));
   if (voteless !== undefined)
     throw invalid(
-      `the leader cannot be in zone "${voteless}", which gets no voters; choose among ${zones.join(', ')}`,
+      `the leader cannot be in zone "${voteless}", which has no voters; choose one of ${zones.join(', ')}`,
     );
   const replaceAfter = REPLACE_AFTER.parse(text.replaceAfter ?? DEFAULT_REPLACE_AFTER_MS);
   if (!replaceAfter.ok)
     throw invalid(
-      `a voter cannot be replaced after "${text.replaceAfter}": give a time from 1s to 24h, such as 30s`,
+      `invalid voter replacement delay "${text.replaceAfter}": expected a duration from 1s to 24h, such as 30s`,
     );
   return {
     voters: voters.toSorted((a, b) => (a.zone < b.zone ? -1 : 1)),
@@ -53,10 +53,10 @@ function splitList(text: string): readonly string[] {
 
 function parseZoneCount(text: string): ZoneCount {
   const [, zone, digits] = /^(.*)=(\d+)$/u.exec(text) ?? [];
-  if (!isName(zone)) throw invalid(`"${text}" is not ZONE=NUMBER; the voters are given like a=2,b=2,c=1`);
+  if (!isName(zone)) throw invalid(`"${text}" is not ZONE=NUMBER; expected a list such as a=2,b=2,c=1`);
   const count = Number(digits);
   if (count >= 1 && count <= MAX_MEMBERS) return { zone, count };
-  throw invalid(`"${text}": a zone has 1 to ${MAX_MEMBERS} voters; leave out a zone that has only replicas`);
+  throw invalid(`"${text}": a zone must have 1 to ${MAX_MEMBERS} voters; omit zones that have only replicas`);
 }
 
 /**
@@ -74,9 +74,9 @@ export function checkPlacement(
     if (present >= count) continue;
     const problem =
       present === 0
-        ? `no member is in zone "${zone}"`
+        ? `zone "${zone}" has no members`
         : `zone "${zone}" has too few members for ${count} voters`;
-    const hint = 'a node gets its zone from quorate start --zone; quorate member add ID adds a node';
+    const hint = "set a node's zone with quorate start --zone, or add a node with quorate member add ID";
     throw new QuorateError('INVALID_ARGUMENT', `${problem} (${describeZones(members)})`, {
       details: { hint },
     });
@@ -88,12 +88,15 @@ export function checkPlacement(
   if (choice.type === 'chosen') return choice.voters;
   const [problem, concerned] =
     choice.type === 'unfilled'
-      ? [`zone "${choice.zone}" cannot be filled`, members.filter(({ zone }) => zone === choice.zone)]
-      : ['the new voters would have no majority', members.filter(({ id }) => choice.voters.includes(id))];
+      ? [
+          `zone "${choice.zone}" has too few available members`,
+          members.filter(({ zone }) => zone === choice.zone),
+        ]
+      : ['the new voters would have no quorum', members.filter(({ id }) => choice.voters.includes(id))];
   const missing = concerned.flatMap(({ id, isConnected }) => (isConnected ? [] : id)).join(', ');
   throw new QuorateError('UNAVAILABLE', `${problem}: the leader is not connected to ${missing}`, {
     outcome: 'not-applied',
-    details: { hint: 'start these nodes, or ask for fewer voters in their zone' },
+    details: { hint: 'start these nodes, or request fewer voters in their zone' },
   });
 }
 
@@ -109,7 +112,7 @@ export function checkRemoval(name: string, placement: Placement, members: readon
   const { zone, count = 0 } = placement.voters.find((each) => each.zone === own) ?? {};
   if (members.filter((member) => member.zone === zone && member.id !== name).length >= count) return;
   const message = `without ${name}, zone "${zone}" would have too few members for the placement ${zone}=${count}`;
-  const hint = 'first add another node to that zone, or lower its number with quorate placement set';
+  const hint = 'first add another node to that zone, or lower its voter count with quorate placement set';
   throw new QuorateError('INVALID_ARGUMENT', message, { details: { hint } });
 }
 

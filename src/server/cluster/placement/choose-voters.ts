@@ -62,7 +62,7 @@ export function nextMembership(
   if (unneeded !== undefined)
     return {
       membership: { ...membership, learners: learners.filter((id) => id !== unneeded) },
-      reason: 'removing a learner: the voter with the same name is back',
+      reason: 'removing a learner: the voter with the same name has reconnected',
     };
   const promoted = learners.find(
     (id) =>
@@ -72,7 +72,7 @@ export function nextMembership(
     const others = voters.filter((id) => id !== originalClusterOf(promoted));
     return {
       membership: withVoters(membership, [...others, promoted]),
-      reason: 'a learner has caught up: it becomes a voter',
+      reason: 'promoting a learner that has caught up',
     };
   }
   if (placement === undefined) return null;
@@ -89,7 +89,7 @@ export function nextMembership(
   if (chosen === null || chosen.join() === voters.join()) return null;
   return {
     membership: withVoters(membership, chosen),
-    reason: `the placement gives the votes to ${chosen.map(nodeNameOf).join(', ')}`,
+    reason: `the placement policy selects voters ${chosen.map(nodeNameOf).join(', ')}`,
   };
 }
 

@@ -111,21 +111,20 @@ export class AdmissionControl {
     const maxInFlight = (forKeepAlive ? 2 : 1) * this.#maxInFlight;
     // etcd's clients know no such limit. Their calls count against the memory for clients, which bounds them.
     if (!isLocal && this.#requests.inFlight(connection) >= maxInFlight) {
-      return `this connection has ${maxInFlight} requests in flight, which is its limit`;
+      return `this connection has reached its limit of ${maxInFlight} in-flight requests`;
     }
     const forSmall = forKeepAlive || bytes <= SMALL_BYTES ? SMALL_REQUEST_HEADROOM : 0;
     const max = this.#maxOpenRequestBytes * (1 + forSmall + (forKeepAlive ? RENEWAL_HEADROOM : 0));
     const exceeded = this.#requests.memory.exceededLimit(principal, bytes, max);
     if (exceeded === null) return null;
-    if (exceeded === 'pool')
-      return 'the open requests of all clients fill the memory that this node has for them';
-    return `the open requests of ${principal} fill the memory that this node has for one principal`;
+    if (exceeded === 'pool') return "in-flight requests have reached this node's memory limit";
+    return `in-flight requests from ${principal} have reached the per-principal memory limit`;
   }
 
   #checkRenewalBytes(connection: ConnectionId, { length }: Bytes): string | null {
     if (length <= SMALL_RENEWAL_BYTES) return null;
     const bytes = this.#requests.openRenewalBytes(connection) + length;
-    return bytes > MAX_OPEN_RENEWAL_BYTES ? 'this connection has too many open renewals' : null;
+    return bytes > MAX_OPEN_RENEWAL_BYTES ? 'this connection has too many pending renewals' : null;
   }
 
   #checkOverload(kind: ClientRequest['kind'], sender: RequestOrigin): string | null {
@@ -134,7 +133,7 @@ export class AdmissionControl {
     if (open < limit.max || (open < this.#hardLimit && this.#isWithinFairShare(sender, limit.max)))
       return null;
     limit.recordRejection();
-    return `the node has more open ${kind}s than it can answer in time`;
+    return `the node is overloaded: too many pending ${kind}s`;
   }
 
   #isWithinFairShare(sender: RequestOrigin, max: number): boolean {

@@ -305,11 +305,11 @@ function validateLocalRequest(request: ReceivedMessage, maxOperationBytes: numbe
   });
   // A larger write would not fit into a frame between nodes.
   if (request.type === 'write' && request.operation.length > maxOperationBytes) {
-    const message = `a write of ${request.operation.length} bytes; the limit is ${maxOperationBytes}`;
+    const message = `write of ${request.operation.length} bytes exceeds the limit of ${maxOperationBytes}`;
     return invalid('REQUEST_TOO_LARGE', message);
   }
   if (request.type === 'watch' && request.from < 1)
-    return invalid('INVALID_ARGUMENT', `a watch begins at revision 1 or later, not at ${request.from}`);
+    return invalid('INVALID_ARGUMENT', `watch start revision must be at least 1, got ${request.from}`);
   const number = findInvalidNumber(request);
   return number === null ? request : invalid('INVALID_ARGUMENT', `the number ${number} is out of range`);
 }

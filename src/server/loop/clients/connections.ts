@@ -64,7 +64,7 @@ import type { LoopObserver } from '../../runtime/host/node-host.ts';
 const IDLE_TIMEOUT_MS = 30_000;
 
 const AUDIT_BACKLOG_MESSAGE =
-  'too many administrative actions wait for the audit file of this node; try again, and check its disk if this lasts';
+  "too many administrative actions are waiting for the audit log; try again, and check this node's disk if the problem persists";
 
 interface ClientConnectionsOptions
   extends Pick<
@@ -426,7 +426,7 @@ export class ClientConnections {
 
   #closeUnlessIdUnused(connection: ConnectionId, id: number): boolean {
     if (!this.#requests.has(connection, id) && !this.watches.has(connection, id)) return true;
-    this.#closeWithError(connection, 'FRAME_INVALID', `request ${id} is already open`);
+    this.#closeWithError(connection, 'FRAME_INVALID', `request ${id} is already in flight`);
     return false;
   }
 
@@ -502,8 +502,8 @@ export class ClientConnections {
       const isDelayedByClient = request.kind === 'read' && this.#reads.isDelayedByClient(request);
       if (code === 'TIMEOUT' && !isDelayedByClient) this.#admission.recordLatency(request);
       const message = unknown
-        ? 'the deadline passed before the write was known to be committed'
-        : 'the deadline passed before the request could be served';
+        ? 'deadline exceeded before the write was confirmed as committed'
+        : 'deadline exceeded before the request could be served';
       this.fail(request, code, message, unknown ? 'unknown' : 'not-applied');
     }
     this.#deadlineTimer.runBy(this.#requests.nextScanAt);

@@ -12,7 +12,7 @@ type Hello = Extract<ClientMessage, { type: 'hello' }>;
 type Welcome = Omit<Extract<ServerMessage, { type: 'welcome' }>, 'revision'>;
 type HelloRejection = readonly [code: ErrorCode, message: string, details?: ErrorDetails];
 
-const RESTORED_HINT = 'a cluster that was restored from a backup is a new one: open a new client';
+const RESTORED_HINT = 'a cluster restored from a backup has a new ID: create a new client';
 
 export function respondToHello(
   { minProtocol: min, maxProtocol: max, clusterId: expectedId }: Hello,
@@ -23,7 +23,10 @@ export function respondToHello(
   const protocol = negotiateVersion(CLIENT_PROTOCOL, { min, max });
   if (protocol === null) {
     const own = `${CLIENT_PROTOCOL.min} to ${CLIENT_PROTOCOL.max}`;
-    return ['PROTOCOL_MISMATCH', `this node supports client protocol ${own}, the client ${min} to ${max}`];
+    return [
+      'PROTOCOL_MISMATCH',
+      `this node supports client protocol ${own}, but the client supports ${min} to ${max}`,
+    ];
   }
   if (expectedId !== null && expectedId !== clusterId && !originalClusters.includes(expectedId)) {
     const message = `this node belongs to cluster ${clusterId}, not to ${expectedId}`;
@@ -44,6 +47,6 @@ export function respondToHello(
 
 /** Returns the error for all new clients of a node that is not a member of its cluster. */
 export function notMemberRejection(self: MemberId): HelloRejection {
-  const message = `${nodeNameOf(self)} is not a member according to its log: it has just joined and is fetching its data, or it was removed`;
+  const message = `${nodeNameOf(self)} is not a member according to its log: it is still catching up after joining, or it was removed`;
   return ['NO_QUORUM', message];
 }

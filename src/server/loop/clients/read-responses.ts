@@ -47,7 +47,7 @@ export function createReadResponses(
     respond: (...response) => clients().respondToRead(...response),
     rejectTooStale: (request, ageMs) => {
       const age = ageMs === null ? 'of unknown age' : `up to ${ageMs} ms old`;
-      const message = `the state of this node is ${age}, and no leader has confirmed it in time`;
+      const message = `this node's state is ${age}, and no leader confirmed it in time`;
       const details = ageMs === null ? {} : { ageMs };
       clients().fail(request, 'TOO_STALE', message, 'not-applied', details);
     },

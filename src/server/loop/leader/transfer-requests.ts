@@ -73,7 +73,7 @@ export class TransferRequests {
       return reject(
         leader === null
           ? 'there is no leader'
-          : `${nodeNameOf(self)} is not the leader, ${nodeNameOf(leader)} is`,
+          : `${nodeNameOf(self)} is not the leader; the leader is ${nodeNameOf(leader)}`,
       );
     if (request.to === nodeNameOf(self))
       return request.respond({ ok: true, leader: nodeNameOf(self), term, leaderlessMs: 0 });
@@ -170,10 +170,10 @@ export class TransferRequests {
     const name = nodeNameOf(id);
     if (!linkUp || this.#view.linkIdOf(id) === null)
       return `${name} is not reachable from ${nodeNameOf(this.#view.self)}`;
-    if (this.isSilent(peer, now)) return `${name} has not answered for ${now - contactAt} ms`;
-    if (state === 'snapshot') return `${name} is far behind and is fetching a snapshot`;
+    if (this.isSilent(peer, now)) return `${name} has not responded for ${now - contactAt} ms`;
+    if (state === 'snapshot') return `${name} is lagging and is fetching a snapshot`;
     if (committed - match > MAX_LAG_ENTRIES) return `${name} is ${committed - match} entries behind`;
-    if (this.#space.shortMembers.includes(id)) return `${name} is short of disk space or memory`;
+    if (this.#space.shortMembers.includes(id)) return `${name} is low on disk space or memory`;
     return null;
   }
 

@@ -24,7 +24,7 @@ export type RequestFailure = readonly [
 /** Describes the failure of a request whose checking, reading or answering has thrown an exception. */
 export function bugFailure(error: unknown, outcome: Outcome = 'not-applied'): RequestFailure {
   const reason = messageOf(error);
-  return ['INTERNAL', `a bug in Quorate failed this request: ${reason}`, outcome];
+  return ['INTERNAL', `request failed due to a bug in Quorate: ${reason}`, outcome];
 }
 
 /**

@@ -24,7 +24,7 @@ export function checkNewWatch(
   if (others >= max) {
     return {
       code: 'OVERLOADED',
-      message: `this connection has ${max} watches, its limit (maxWatchesPerConnection)`,
+      message: `this connection has reached its limit of ${max} watches (maxWatchesPerConnection)`,
     };
   }
   if (leaderless !== null) return { code: 'NO_QUORUM', message: leaderless };

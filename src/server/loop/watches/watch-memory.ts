@@ -47,19 +47,15 @@ export class WatchMemory {
     const maxOwn = this.#limits.maxWatchesPerConnection * RANGE_BYTES_ON_AVERAGE;
     if ((this.#connections.get(connection)?.rangeBytes ?? 0) + rangeBytes > maxOwn) {
       return overloadedRejection(
-        `the keys in the watched ranges of this connection have ${maxOwn} bytes, its limit`,
+        `watch range keys on this connection have reached the limit of ${maxOwn} bytes`,
       );
     }
     const maxAll = maxWatchBytes(this.#limits);
     const exceeded = this.#budget.exceededLimit(principal, watchMemoryBytes(rangeBytes), maxAll);
     if (exceeded === null) return null;
     if (exceeded === 'share')
-      return overloadedRejection(
-        `the watches of ${principal} fill the memory that this node has for one principal`,
-      );
-    return overloadedRejection(
-      `the watches of all clients use ${maxAll} bytes of memory, the limit of this node`,
-    );
+      return overloadedRejection(`watches from ${principal} have reached the per-principal memory limit`);
+    return overloadedRejection(`watches have reached this node's memory limit of ${maxAll} bytes`);
   }
 
   add({ connection, principal }: RequestOrigin, range: KeyRange): void {

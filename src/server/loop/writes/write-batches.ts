@@ -98,7 +98,12 @@ export interface WriteResponses {
 }
 
 export function notLeaderResult(): ForwardResult {
-  return { accepted: false, code: 'NO_QUORUM', message: 'this node does not lead', outcome: 'not-applied' };
+  return {
+    accepted: false,
+    code: 'NO_QUORUM',
+    message: 'this node is not the leader',
+    outcome: 'not-applied',
+  };
 }
 
 /**

@@ -34,9 +34,9 @@ import type { WriteResponses, WritePathOptions } from './write-batches.ts';
 import type { InboundBatch, Proposal } from './proposal.ts';
 import { NEVER, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';
 
-const OVERLOADED = 'the leader has too many writes that are not committed yet';
+const OVERLOADED = 'the leader has too many uncommitted writes';
 const POSITION_TOO_LATE = "the write's entry was applied before the leader reported its position";
-const POSITION_WRONG = 'the leader reported a position for a write that its entry does not have';
+const POSITION_WRONG = 'the leader reported a write position that does not exist in the entry';
 
 interface WritePathParts {
   readonly raft: Raft;
@@ -113,7 +113,7 @@ export class WritePath {
   route(request: WriteRequest): void {
     if (request.settled) return;
     if (this.#hasOlderTermWrites) {
-      this.#holdWrite(request, 'a write that an earlier leader accepted may have to be repeated first');
+      this.#holdWrite(request, 'a write accepted by a previous leader may need to be retried first');
     } else if (this.#view.isLeader) {
       this.#enqueueProposal(this.#longWrites.toProposal({ type: 'client', request }, request));
     } else if (this.#view.reachableLeader !== null) {
@@ -127,7 +127,7 @@ export class WritePath {
   }
 
   #holdWrite(request: WriteRequest, reason: string): void {
-    if (this.#waiting.length === 0) this.#deps.explain?.({ about: 'writes' }, `writes wait: ${reason}`);
+    if (this.#waiting.length === 0) this.#deps.explain?.({ about: 'writes' }, `writes blocked: ${reason}`);
     this.#waiting.push(request);
   }
 
@@ -177,8 +177,11 @@ export class WritePath {
   ): void {
     const inbound = batches.createInboundBatch(peer, this.#view.linkIdOf(peer), batch, requests);
     if (!this.#view.isLeader) {
-      const count = `${requests.length} writes of the peer rejected`;
-      this.#deps.explain?.({ about: 'writes', peer }, `${count}: this node does not lead (batch ${batch})`);
+      const count = `rejected ${requests.length} forwarded writes`;
+      this.#deps.explain?.(
+        { about: 'writes', peer },
+        `${count}: this node is not the leader (batch ${batch})`,
+      );
     }
     const proposals: Proposal[] = [];
     requests.forEach((request, slot) => {
@@ -283,7 +286,7 @@ export class WritePath {
    */
   #retryLost(requests: readonly WriteRequest[]): void {
     if (requests.length > 0) {
-      const text = `${requests.length} writes are retried: another leader overwrote their log entries`;
+      const text = `retrying ${requests.length} writes: another leader overwrote their log entries`;
       this.#deps.explain?.({ about: 'writes' }, text);
     }
     const waiting = this.#waiting.takeAll();
@@ -297,7 +300,7 @@ export class WritePath {
       if (request.settled) return;
       const result = results[slot];
       if (result === undefined)
-        return this.#failWithUnknownOutcome(request, 'INTERNAL', 'the response of the leader lacks a write');
+        return this.#failWithUnknownOutcome(request, 'INTERNAL', "the leader's response is missing a write");
       if (result.accepted)
         return this.#trackAppendedWrite(request, result.term, result.index, result.ordinal, peer);
       request.mayApply = result.outcome === 'unknown';
@@ -311,7 +314,7 @@ export class WritePath {
    * has closed or the peer's runtime has stopped.
    */
   peerDown(peer: MemberId): void {
-    const message = `the connection to the leader ${nodeNameOf(peer)} was lost before it answered`;
+    const message = `lost the connection to leader ${nodeNameOf(peer)} before it responded`;
     for (const request of this.#forwarding.abandonBatches(peer))
       this.#failWithUnknownOutcome(request, 'UNAVAILABLE', message);
   }
@@ -346,7 +349,7 @@ export class WritePath {
     if (proposal.origin.type === 'client') {
       // During a leadership transfer this node still leads but accepts no proposals, so the write must wait.
       if (this.#view.isLeader)
-        this.#retryLater(proposal.origin.request, now, 'this node transfers its leadership');
+        this.#retryLater(proposal.origin.request, now, 'leadership transfer in progress');
       else this.route(proposal.origin.request);
     } else if (proposal.origin.type === 'peer')
       this.#recordForwardResult(proposal.origin.batch, proposal.origin.slot, batches.notLeaderResult());

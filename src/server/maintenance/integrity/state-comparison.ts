@@ -161,16 +161,14 @@ export class StateComparison {
   #warnOfDivergedPeers(index: LogIndex, wrong: readonly MemberId[]): void {
     for (const id of wrong) {
       if (!this.#wrong.has(id))
-        this.#options.warn(
-          `the state of ${nodeNameOf(id)} differs from that of the majority at index ${index}`,
-        );
+        this.#options.warn(`state on ${nodeNameOf(id)} diverges from the majority at index ${index}`);
       this.#wrong.add(id);
     }
   }
 
   #reportNoMajority(index: LogIndex, states: readonly (readonly MemberId[])[]): void {
     const who = states.map((ids) => ids.map(nodeNameOf).join(' and ')).join(', ');
-    const message = `the nodes have different states at index ${index} (${who}), and none has a majority`;
+    const message = `node states diverge at index ${index} (${who}), and none has a majority`;
     if (this.#undecided === null) this.#options.warn(message);
     if (index >= (this.#undecided?.index ?? 0)) this.#undecided = { index, message };
   }

@@ -162,7 +162,7 @@ export class SnapshotFetcher {
       this.#options.explain?.(
         { about: 'snapshots', peer },
         manifest === null
-          ? 'the peer has no snapshot that it trusts'
+          ? 'the peer has no trusted snapshot'
           : `snapshot ${manifest.id} rejected: ${isWrong ? 'it belongs to another cluster' : 'it is too old'}`,
       );
       return;
@@ -250,7 +250,7 @@ export class SnapshotFetcher {
   /** Throws NO_SPACE unless the disk has room for `bytes` more bytes of the snapshot. */
   #requireSpace(bytes: number): void {
     if (bytes <= this.#options.availableBytes()) return;
-    throw new QuorateError('NO_SPACE', `another ${bytes} bytes would use the disk's reserve`);
+    throw new QuorateError('NO_SPACE', `another ${bytes} bytes would use reserved disk space`);
   }
 
   /**

@@ -69,7 +69,7 @@ export class SnapshotInstaller {
   async backOffOrRethrow({ id }: SnapshotManifest, error: unknown): Promise<void> {
     if (!QuorateError.is(error) || (error.code !== 'CORRUPT' && error.code !== 'NO_SPACE')) throw error;
     const { store, warn } = this.#options;
-    warn(`snapshot ${id} could not be installed: ${error.message}; ${this.#backoff.failed()}`);
+    warn(`failed to install snapshot ${id}: ${error.message}; ${this.#backoff.failed()}`);
     if (error.code === 'CORRUPT') this.#lastCorruptId = id;
     else await store.discard(id);
   }

@@ -200,10 +200,10 @@ export class SnapshotMaker {
     if (machine.appliedIndex < committedAtStart) return;
     if (this.#current !== null && this.#pinsTooMuchMemory(this.#current)) {
       this.#restarts += 1;
-      return this.#abandon(this.#current, 'it keeps compacted keys, and memory is short');
+      return this.#abandon(this.#current, 'it retains compacted keys under memory pressure');
     }
     if (this.#current !== null && this.#onlyDelaysBackup(this.#current))
-      this.#abandon(this.#current, 'a backup needs a newer one');
+      this.#abandon(this.#current, 'a backup requires a newer snapshot');
     const freesSpace = this.#wouldFreeSpace();
     const isWanted = store.hasLostSnapshot || isAwaited(machine.appliedIndex) || freesSpace === 'yes';
     const isDue = isWanted || this.#isDueByLogGrowth || this.#failure !== null;
@@ -221,7 +221,7 @@ export class SnapshotMaker {
     const isWritten = mayWrite && isDue && this.#expectedBytes <= this.#availableBytes;
     this.#options.explain?.(
       { about: 'snapshots' },
-      `the ${isWritten ? 'snapshot' : 'measurement of a snapshot'} at entry ${now.last.index} begins: ${this.#snapshotReason}`,
+      `starting ${isWritten ? 'snapshot' : 'snapshot size measurement'} at entry ${now.last.index}: ${this.#snapshotReason}`,
     );
     try {
       this.#begin(now, isWritten);
@@ -247,7 +247,7 @@ export class SnapshotMaker {
 
   /** Ends a snapshot without a pause. It is still due, so the next review begins another one. */
   #abandon({ id }: SnapshotInProgress, why: string): void {
-    this.#options.explain?.({ about: 'snapshots' }, `snapshot ${id} is abandoned: ${why}`);
+    this.#options.explain?.({ about: 'snapshots' }, `aborted snapshot ${id}: ${why}`);
     this.#discardCurrentSnapshot();
   }
 
@@ -261,13 +261,13 @@ export class SnapshotMaker {
 
   get #snapshotReason(): string {
     const { store, machine, isAwaited, isShortOfDisk } = this.#options;
-    if (store.hasLostSnapshot) return 'an earlier one is corrupt';
-    if (isAwaited(machine.appliedIndex)) return 'a node or a client waits for it';
+    if (store.hasLostSnapshot) return 'a previous snapshot is corrupt';
+    if (isAwaited(machine.appliedIndex)) return 'requested by a peer or client';
     if (this.#failure !== null) return 'the last attempt failed';
-    if (isShortOfDisk() && !this.#isDueByLogGrowth) return 'it may free space on the disk';
+    if (isShortOfDisk() && !this.#isDueByLogGrowth) return 'it may free disk space';
     const { bytes, replayMs } = this.#log;
     const [moreBytes, moreMs] = [bytes - this.#logBefore.bytes, replayMs - this.#logBefore.replayMs];
-    return `${moreBytes} bytes were applied since the last one; replaying them takes ${Math.round(moreMs)} ms`;
+    return `${moreBytes} bytes applied since the last snapshot; estimated replay time ${Math.round(moreMs)} ms`;
   }
 
   /**
@@ -478,7 +478,7 @@ export class SnapshotMaker {
   #giveUp(cause: unknown): void {
     this.#discardCurrentSnapshot();
     const code = QuorateError.is(cause) && cause.code === 'IO_FAILED' ? 'IO_FAILED' : 'INTERNAL';
-    const message = `a snapshot could not be made: ${messageOf(cause)}`;
+    const message = `failed to create a snapshot: ${messageOf(cause)}`;
     this.#report(new QuorateError(code, message, { cause, outcome: 'not-applied' }), this.#availableBytes);
   }
 

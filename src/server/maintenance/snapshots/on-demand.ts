@@ -67,14 +67,14 @@ export class SnapshotsOnDemand {
     if (this.#requests.size === MAX_PINNED) {
       throw new QuorateError(
         'OVERLOADED',
-        `${MAX_PINNED} snapshots of this node are being saved, which is the limit; try again later`,
+        `this node has reached its limit of ${MAX_PINNED} concurrent snapshot downloads; try again later`,
       );
     }
     const own = [...this.#requests].filter((request) => request.principal === principal).length;
     if (own === MAX_PINNED_PER_PRINCIPAL) {
       throw new QuorateError(
         'OVERLOADED',
-        `${principal} is saving ${own} snapshots of this node, which is the limit for one principal`,
+        `${principal} has reached the per-principal limit of ${own} concurrent snapshot downloads`,
       );
     }
     const request: SnapshotRequest = { principal, through, made: new Deferred(), id: null };
@@ -90,7 +90,7 @@ export class SnapshotsOnDemand {
         if (waitMs > 0) await new Promise<void>((resolve) => void clock.schedule(waitMs, resolve));
         const bytes = await store.read(manifest.id, chunk);
         if (bytes !== null) return bytes;
-        throw new QuorateError('CORRUPT', `snapshot ${manifest.id} has lost its data`);
+        throw new QuorateError('CORRUPT', `snapshot ${manifest.id} is missing data`);
       },
       release: () => void this.#requests.delete(request),
     };
@@ -114,6 +114,6 @@ export class SnapshotsOnDemand {
   }
 
   halt(): void {
-    this.reject(new QuorateError('SHUTTING_DOWN', 'the node stopped before the snapshot was made'));
+    this.reject(new QuorateError('SHUTTING_DOWN', 'the node stopped before the snapshot was created'));
   }
 }

@@ -49,7 +49,7 @@ export async function restoreState(
       );
     } catch (error) {
       if (!QuorateError.is(error) || error.code !== 'CORRUPT') throw error;
-      warn(`${error.message}; an older one is used`);
+      warn(`${error.message}; falling back to an older snapshot`);
       store.markCorrupt(manifest);
     }
   }
@@ -67,7 +67,7 @@ export async function restoreState(
     `all snapshots are corrupt, and the log begins after index ${logBase}`,
     {
       details: {
-        hint: 'Put back a copy of the directory, or restore a snapshot (quorate snapshot restore).',
+        hint: 'Restore the directory from a copy, or restore a snapshot (quorate snapshot restore).',
       },
     },
   );
@@ -85,7 +85,7 @@ export async function decodeSnapshot(
     const chunks = readAhead(concurrentReads, async (index) => {
       if (index >= manifest.chunks.length) return null;
       const chunk = await read(index);
-      if (chunk === null) throw new QuorateError('CORRUPT', `the snapshot ${manifest.id} has lost its data`);
+      if (chunk === null) throw new QuorateError('CORRUPT', `snapshot ${manifest.id} is missing data`);
       return chunk;
     });
     for await (const chunk of chunks) state.add(chunk);

@@ -66,7 +66,7 @@ export class SnapshotRetention {
   freeSpace(): void {
     const { store, idsBeingSent, idsBeingSaved } = this.#options;
     const [newest, ...older] = store.manifests;
-    if (newest?.id !== this.#soleKeptId) return this.#beginPruneToNewest('the disk is short of space');
+    if (newest?.id !== this.#soleKeptId) return this.#beginPruneToNewest('low disk space');
     if (newest === undefined || older.length === 0 || this.#halted) return;
     // Delete older snapshots that were kept for a peer or a client, once those have finished reading them.
     const inUse = new Set([...idsBeingSent(), ...idsBeingSaved()]);
@@ -106,7 +106,7 @@ export class SnapshotRetention {
       return store.markCorrupt(newest);
     }
     this.#soleKeptId = newest.id;
-    warn(`${why}: only the newest snapshot is kept, ${newest.id}`);
+    warn(`${why}: retaining only the newest snapshot, ${newest.id}`);
     this.#deleteAllExcept([newest], true);
   }
 

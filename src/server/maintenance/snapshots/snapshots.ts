@@ -156,8 +156,7 @@ export class Snapshots {
    */
   async take(through: LogIndex, principal: Principal): Promise<PinnedSnapshot> {
     if (this.#options.isUnconfirmed()) {
-      const message =
-        'the state of this node differs from that of another one, and there is no majority for either';
+      const message = "this node's state diverges from a peer's, and neither has a majority";
       throw new QuorateError('CORRUPT', message);
     }
     const taking = this.#onDemand.take(through, principal);

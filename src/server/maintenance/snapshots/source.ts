@@ -104,15 +104,15 @@ export class SnapshotSource {
     if (manifest === null && mayCome) {
       explain?.(
         { about: 'snapshots', peer },
-        `the peer waits for a snapshot that contains entry ${minIndex}`,
+        `the peer is waiting for a snapshot that contains entry ${minIndex}`,
       );
       return void this.#waiting.set(peer, minIndex);
     }
     explain?.(
       { about: 'snapshots', peer },
       manifest === null
-        ? 'no snapshot for the peer: the state of this node may be wrong'
-        : `the peer gets snapshot ${manifest.id}, ${manifest.bytes} bytes`,
+        ? "not sending a snapshot: this node's state may be corrupt"
+        : `sending snapshot ${manifest.id} to the peer, ${manifest.bytes} bytes`,
     );
     if (manifest !== null) {
       const transfer = { peer, manifest, waiting: [], isSending: false, hasAll: false, chunk: null };

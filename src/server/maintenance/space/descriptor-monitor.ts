@@ -78,7 +78,7 @@ export class DescriptorMonitor {
     if (maxConnections >= this.#parts.maxConnections) return;
     this.#parts.log.warn(
       { maxOpenFiles, maxConnections },
-      `the limit of ${maxOpenFiles} open files allows only ${maxConnections} connections of clients: ${RAISE_LIMIT_HINT}`,
+      `the limit of ${maxOpenFiles} open files allows only ${maxConnections} client connections: ${RAISE_LIMIT_HINT}`,
     );
   }
 
@@ -104,6 +104,9 @@ export class DescriptorMonitor {
     if (count === 0 || clock.now() - this.#warnedAt < WARN_EVERY_MS) return;
     this.#overLimitLogged = connectionsOverLimit;
     this.#warnedAt = clock.now();
-    log.warn({ ...limits, count }, `the client port is full: ${count} connections were closed or rejected`);
+    log.warn(
+      { ...limits, count },
+      `client connection limit reached: ${count} connections were closed or rejected`,
+    );
   }
 }

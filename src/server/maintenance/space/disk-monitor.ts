@@ -142,15 +142,15 @@ export class DiskMonitor {
   #logShortage(freeBytes: number): void {
     const facts = { freeBytes, diskReserveBytes: this.#settings.diskReserveBytes };
     if (this.#isShort) this.#log.warn(facts, 'free disk space is below diskReserveBytes');
-    else this.#log.info(facts, 'enough disk space is free again');
+    else this.#log.info(facts, 'low disk space cleared');
   }
 
   #logWriteRejection(): void {
     const rejection = this.#node.shortages()?.rejection ?? null;
     if (rejection === this.#rejection) return;
     this.#rejection = rejection;
-    if (rejection === null) this.#log.info({}, 'writes that grow the store are accepted again');
-    else this.#log.warn({}, `writes that grow the store are rejected: ${rejection}`);
+    if (rejection === null) this.#log.info({}, 'accepting writes that grow the store again');
+    else this.#log.warn({}, `rejecting writes that grow the store: ${rejection}`);
   }
 
   #stopIfNearlyFull(freeBytes: number): void {
@@ -158,8 +158,8 @@ export class DiskMonitor {
     const leaves = isNearly && this.#node.shortages()?.hasQuorumWithoutSelf === true;
     this.#nearlyFullPolls = leaves ? this.#nearlyFullPolls + 1 : 0;
     if (this.#nearlyFullPolls < POLLS_BEFORE_STOPPING) return;
-    const message = `the disk has only ${formatMebibytes(freeBytes)} left: this node stops before it is full, and the others continue`;
-    const hint = `free some space and start the node again; it waits for ${this.#spaceNeededMessage}, then continues`;
+    const message = `only ${formatMebibytes(freeBytes)} of disk space left: stopping this node before the disk fills up; other nodes keep running`;
+    const hint = `free up space and restart the node; it resumes once it has ${this.#spaceNeededMessage}`;
     this.#node.fail(new QuorateError('IO_FAILED', message, { outcome: 'not-applied', details: { hint } }));
   }
 }

@@ -99,9 +99,9 @@ export class HeapMonitor {
     const wasShort = this.#isShort;
     this.#isShort = bytes >= limitBytes * (wasShort ? SHORTAGE_END_SHARE : SHORTAGE_START_SHARE);
     if (this.#isShort && !wasShort) {
-      this.#log.warn({ heapBytes: bytes, limitBytes }, 'little memory is left for more keys');
+      this.#log.warn({ heapBytes: bytes, limitBytes }, 'memory pressure: little heap left for new keys');
     } else if (wasShort && !this.#isShort) {
-      this.#log.info({ heapBytes: bytes, limitBytes }, 'enough memory is left for more keys again');
+      this.#log.info({ heapBytes: bytes, limitBytes }, 'memory pressure cleared');
     }
     if (this.#isShort || wasShort) this.#postShortageEvent();
   }

@@ -176,11 +176,11 @@ export class ShortageTracker {
     if (!decoded.ok) return request;
     const { operation, ackDistance } = decoded.value;
     if (operation.type === 'leaseGrant' && this.#machine.leaseCount >= this.#maxLeases)
-      return `${this.#rejection}, and the reserve for new leases is used up`;
+      return `${this.#rejection}, and the reserve for new leases is exhausted`;
     if (operation.type !== 'queueTake')
       return mayGrowStore(operation, this.#keyExists) ? this.#rejection : request;
     const take = this.#machine.restrictTake(operation, request.principal);
-    if (take === null) return `${this.#rejection}, and the reserve for new queue workers is used up`;
+    if (take === null) return `${this.#rejection}, and the reserve for new queue workers is exhausted`;
     const encoded = encodeOperation(take);
     return {
       ...request,
@@ -252,7 +252,7 @@ export class ShortageTracker {
     const what = RESOURCES.filter((resource) => this.membersShortOf(resource).length > 0);
     const others = gone.length === 0 ? '' : `, not connected: ${gone.map(nodeNameOf).join(', ')}`;
     const lack = what.map((resource) => names[resource]).join(' or ');
-    return `too few nodes have enough ${lack} (short: ${this.shortMembers.map(nodeNameOf).join(', ')}${others})`;
+    return `too few nodes have enough ${lack} (low: ${this.shortMembers.map(nodeNameOf).join(', ')}${others})`;
   }
 }
 

@@ -147,7 +147,7 @@ export async function readBody(
   // Read and discard the rest of the body, because the next request follows it on this connection.
   request.resume();
   const details = { limit: maxBytes };
-  throw new QuorateError('REQUEST_TOO_LARGE', `the body is larger than ${maxBytes} bytes`, { details });
+  throw new QuorateError('REQUEST_TOO_LARGE', `the request body exceeds ${maxBytes} bytes`, { details });
 }
 
 function growBuffer(body: Buffer, length: number): Buffer {

@@ -57,7 +57,7 @@ export function isConsoleRequest({ headers }: IncomingMessage, path: string): bo
 export function serveConsole(response: ServerResponse, path: string): void {
   const file = FILES[path];
   const bytes = CONTENTS.get(path);
-  if (!file || !bytes) return sendText(response, 404, `${path} is not built here: npm run build\n`);
+  if (!file || !bytes) return sendText(response, 404, `${path} has not been built: run npm run build\n`);
   response.setHeader('content-security-policy', CONTENT_SECURITY_POLICY);
   response.setHeader('referrer-policy', 'no-referrer');
   sendBytes(response, 200, bytes, file.type);

@@ -19,10 +19,10 @@ export function conditionsOf(params: Partial<ParamsOf<'put'>>): Condition[] {
 /** Returns the lease that a put assigns to its key. */
 export function leaseOf({ lease: id, keepLease }: ParamsOf<'put'>): { readonly lease?: bigint | 'keep' } {
   if (id === undefined) return keepLease ? { lease: 'keep' } : {};
-  if (keepLease) throw invalidArgumentError('lease and keepLease exclude each other');
+  if (keepLease) throw invalidArgumentError('lease and keepLease are mutually exclusive');
   const lease = BigInt(id);
   if (lease === 0n || BigInt.asIntN(64, lease) !== lease)
-    throw invalidArgumentError(`${lease} is not the id of a lease`);
+    throw invalidArgumentError(`invalid lease ID ${lease}`);
   return { lease };
 }
 
@@ -33,7 +33,7 @@ export function ttlOf({ ttlMs }: ParamsOf<'put' | 'increment'>): { readonly ttlM
 
 export function ttlOrKeepOf(params: ParamsOf<'put'>): { readonly ttlMs?: number | 'keep' } {
   if (!params.keepTtl) return ttlOf(params);
-  if (params.ttlMs !== undefined) throw invalidArgumentError('ttlMs and keepTtl exclude each other');
+  if (params.ttlMs !== undefined) throw invalidArgumentError('ttlMs and keepTtl are mutually exclusive');
   return { ttlMs: 'keep' };
 }
 

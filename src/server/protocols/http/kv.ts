@@ -107,9 +107,7 @@ export async function handleKeyRequest(
  */
 function rejectUnsupportedHeaders({ headers }: IncomingMessage): void {
   if (headers['if-match'] !== undefined || headers['if-none-match'] !== undefined) {
-    throw invalidArgumentError(
-      'put conditions into the query, as ?ifAbsent or ?ifRevision=N, not into a header',
-    );
+    throw invalidArgumentError('conditional headers are not supported; use ?ifAbsent or ?ifRevision=N');
   }
   if (headers['content-range'] !== undefined)
     throw invalidArgumentError('PUT writes the whole value; ranges are not supported');
@@ -140,7 +138,7 @@ async function scan(url: HttpTarget, client: KvClient): Promise<KeyResponse> {
     keysOnly,
     countOnly,
   });
-  if (result.type !== 'scan') throw new QuorateError('INTERNAL', 'a scan was answered as a get');
+  if (result.type !== 'scan') throw new QuorateError('INTERNAL', 'unexpected get response to a scan');
   const { records, count, more } = result;
   const last = resume ?? (more ? (records.at(-1)?.key ?? null) : null);
   const head = { revision, count, more, ...(last === null ? {} : { resume: bytesJson(last) }) };
@@ -215,7 +213,7 @@ async function read(
   if (result.type === 'historical')
     return { response, revision: of, result: result.result, resume: result.resume };
   if (result.type === 'txn' || !isRecordQueryResult(result)) {
-    throw new QuorateError('INTERNAL', 'a read was answered as something else');
+    throw new QuorateError('INTERNAL', 'unexpected response to a read');
   }
   return { response, revision: of, result, resume: null };
 }
@@ -240,5 +238,5 @@ function responseJson(response: Exclude<OperationResponse, { type: 'failure' }>)
       revision: response.revision,
       remainingMs: response.remainingMs,
     };
-  throw new QuorateError('INTERNAL', `no path asks for ${response.type}`);
+  throw new QuorateError('INTERNAL', `unexpected response type ${response.type}`);
 }

@@ -40,7 +40,7 @@ function paramNameOf(pair: string): string | undefined {
 /** Decodes percent-encoded text into bytes. The result need not be UTF-8: `%ff` is one byte. */
 export function percentDecode(text: string): Bytes {
   if (BROKEN_ESCAPE.test(text)) {
-    throw new QuorateError('INVALID_ARGUMENT', 'the URL has a % without two hexadecimal digits after it');
+    throw new QuorateError('INVALID_ARGUMENT', 'invalid percent-encoding in the URL');
   }
   // latin1 maps each character to one byte. That is safe, because Node.js rejects URLs with non-ASCII characters.
   return Buffer.from(text.replaceAll(ESCAPE, decodeEscape), 'latin1');

@@ -60,7 +60,7 @@ export function sendPreflightResponse(response: ServerResponse, page: 'console' 
 
 export function sendNotAllowed(response: ServerResponse, allowed: string): void {
   response.setHeader('allow', allowed);
-  sendText(response, 405, `this path takes ${allowed} only\n`);
+  sendText(response, 405, `method not allowed; use ${allowed}\n`);
 }
 
 function send(response: ServerResponse, status: number, type: string, body: string | Uint8Array): void {

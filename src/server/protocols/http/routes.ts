@@ -121,7 +121,7 @@ function servePage({ response, url: { path } }: HttpExchange): void {
  * `Sec-Fetch-Site` for plain HTTP addresses other than localhost.
  */
 function sendHeaderMissing(response: ServerResponse): void {
-  const message = `this request needs the header "${ADMIN_REQUEST_HEADER}: 1", which web pages cannot add (curl -H '${ADMIN_REQUEST_HEADER}: 1')`;
+  const message = `this request requires the header "${ADMIN_REQUEST_HEADER}: 1" for CSRF protection (curl -H '${ADMIN_REQUEST_HEADER}: 1')`;
   sendJson(response, 403, new QuorateError('INVALID_ARGUMENT', message));
 }
 
@@ -136,10 +136,10 @@ function routeIndex(): string {
         ...(Object.keys(params).length === 0 ? [] : [`${' '.repeat(22)}?${Object.keys(params).join(' ?')}`]),
       ]),
   ]);
-  return `Quorate node. A browser shows the console here. docs/reference/http.md explains the parameters.
+  return `Quorate node. Open this URL in a browser for the console. See docs/reference/http.md for parameters.
 ${lines.join('\n')}
 
-The routes of the last group need this header, which foreign web pages cannot add:
+Routes in the last group require this header for CSRF protection:
 curl -H '${ADMIN_REQUEST_HEADER}: 1' -o FILE http://HOST:PORT/v1/snapshot
 `;
 }

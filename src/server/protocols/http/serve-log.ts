@@ -44,13 +44,16 @@ async function sendPage(
   const { principal } = caller;
   const { memory } = bodies;
   if (!memory.hasBudgetFor(principal))
-    throw new QuorateError('OVERLOADED', `the unread responses of ${principal} fill its share of the memory`);
+    throw new QuorateError(
+      'OVERLOADED',
+      `buffered responses for ${principal} have reached the per-principal memory limit`,
+    );
   const reservation = memory.open(principal, () => response.destroy());
   const beforePiece = async (bytes: number): Promise<void> => {
     memory.setUsage(reservation, 0, bytes + request.pieceBytes);
     memory.enforceLimit();
     await bodies.waitForTurn(principal);
-    if (response.destroyed) throw new QuorateError('ABORTED', 'the client has hung up');
+    if (response.destroyed) throw new QuorateError('ABORTED', 'the client disconnected');
   };
   const node: LogSource = {
     catchUp: (timeoutMs) => admin.catchUp(timeoutMs),

@@ -186,7 +186,7 @@ export class FailoverRecorder {
     } catch (error) {
       outage.attempts += 1;
       if (outage.attempts < MAX_ATTEMPTS) return RETRY_MS;
-      log.warn({ err: error }, 'the record of an outage could not be stored, so quorate report may lack it');
+      log.warn({ err: error }, 'failed to record an outage; it may be missing from quorate report');
     }
     this.#unstored.shift();
     return 0;

@@ -10,7 +10,7 @@ import type { Logger } from '../host/logger.ts';
 /** A node that knows no leader this long after its start logs a warning. */
 const FIRST_LEADER_MS = 10_000;
 const NO_LEADER_MESSAGE =
-  'no leader yet: check that a majority of the nodes runs, and that they can connect to each other at their peer addresses';
+  "no leader yet: check that a majority of the nodes are running and can reach each other's peer addresses";
 
 /** The number of leader changes that are kept for the node's status. */
 const MAX_CHANGES = 5;
@@ -51,17 +51,14 @@ export class LeaderChangeLog {
     if (view.leader === null) return this.#logMissingLeader(view, log, now);
     if (this.#lastLeader?.term === term) {
       if (this.#lostAt !== null)
-        log.info(
-          { event: 'leader-regained', ...this.#lastLeader },
-          'this node has contact with the leader again',
-        );
+        log.info({ event: 'leader-regained', ...this.#lastLeader }, 'regained contact with the leader');
       this.#lostAt = null;
       return;
     }
     const leader = nodeNameOf(view.leader);
     const leaderlessMs = this.#lostAt === null ? 0 : Math.round(now - this.#lostAt);
     if (this.#lastLeader !== null)
-      log.info({ event: 'leader', leader, term, leaderlessMs }, `${leader} leads`);
+      log.info({ event: 'leader', leader, term, leaderlessMs }, `${leader} is the leader`);
     this.#changes = [{ change: { leader, term, leaderlessMs }, at: now }, ...this.#changes].slice(
       0,
       MAX_CHANGES,
@@ -83,7 +80,7 @@ export class LeaderChangeLog {
     const isOwn = last.leader === nodeNameOf(self);
     log.warn(
       { event: 'leader-lost', ...last },
-      isOwn ? 'this node no longer leads' : 'this node has no contact with a leader',
+      isOwn ? 'this node is no longer the leader' : 'this node has no contact with a leader',
     );
   }
 

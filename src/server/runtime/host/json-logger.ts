@@ -19,7 +19,7 @@ export function createLogger(
     formatters: { level: (label: string) => ({ level: label }) },
   };
   const report = (dropped: number): void =>
-    log.error({ dropped }, `${dropped} lines of this log were dropped, because its reader was too slow`);
+    log.error({ dropped }, `dropped ${dropped} log lines because the log consumer was too slow`);
   const log: Logger = pino(options, createBoundedDestination(stream, report));
   return log;
 }
