@@ -1,6 +1,6 @@
 #!/bin/sh
 # Replaces the data of all nodes whose directories are beside this script with a backup, over ssh as root.
-# It may be repeated after any failure: each run makes a new cluster, so no revision or fencing token is issued twice.
+# It is safe to rerun after any failure: each run creates a new cluster, so no revision or fencing token is issued twice.
 set -eu
 
 HEALTH_CHECKS=120
@@ -15,14 +15,14 @@ setting() {
   node -p "const s = require(process.argv[1]); $2" "$directory/$1/node.json"
 }
 
-# on ID=HOST:PORT SCRIPT: runs the script on the machine of a node, with its data directory as $data.
+# on ID=HOST:PORT SCRIPT: runs the script on the host of a node, with its data directory as $data.
 on() {
   address=${1#*=}
   ssh "root@$(echo "${address%:*}" | tr -d '[]')" "set -eu; id=${1%%=*}; cluster=$cluster"'
     [ -e /etc/quorate/node.json ] || { echo "$id is not installed: run its install.sh" >&2; exit 1; }
     data=$(node -p "const s = require(process.argv[1]);
       s.id === \"$id\" && s.cluster === \"$cluster\" ? fs.realpathSync(s.data) : \"\"" /etc/quorate/node.json)
-    [ -n "$data" ] || { echo "the machine of $id has another node or cluster" >&2; exit 1; }
+    [ -n "$data" ] || { echo "the host for $id is configured for a different node or cluster" >&2; exit 1; }
     '"$2"
 }
 
@@ -55,7 +55,7 @@ on_all true
 quorate snapshot restore "$@" --dir "$work/nodes" --cluster "$cluster" --peers "$(echo "$members" | tr ' ' ,)" \
   >/dev/null 2>"$work/report" || fail "$(cat "$work/report")"
 sed '/^Copy each directory/,$d' "$work/report" >&2
-printf 'This replaces all data of %s. To go on, type the name of the cluster (%s): ' "$members" "$cluster" >&2
+printf 'This replaces all data of %s. To continue, type the cluster name (%s): ' "$members" "$cluster" >&2
 read -r answer || true
 [ "$answer" = "$cluster" ] || exit 1
 
@@ -66,7 +66,7 @@ for member in $members; do
 done
 
 # All old nodes stop before a new one starts, so the two clusters never serve at the same time.
-outcome='The restore is incomplete, and nodes may be stopped. Remove the cause, and repeat the command.'
+outcome='The restore is incomplete, and nodes may be stopped. Fix the cause and rerun the command.'
 on_all 'systemctl stop quorate'
 # The data directory may be a mount point, so its contents are moved.
 on_all 'old=$(mktemp -d "$data.old.$(date -u +%Y-%m-%dT%H-%M-%SZ).XXX")
@@ -75,10 +75,10 @@ on_all 'old=$(mktemp -d "$data.old.$(date -u +%Y-%m-%dT%H-%M-%SZ).XXX")
   mv "$data.restored"/* "$data"; rmdir "$data.restored"; sync --file-system "$old" "$data"'
 on_all 'systemctl start quorate'
 
-outcome='The data is restored, but the cluster is not healthy yet. quorate doctor shows why.'
+outcome='The data is restored, but the cluster is not healthy yet. Run quorate doctor for details.'
 for _ in $(seq $HEALTH_CHECKS); do
   if quorate status --check --endpoints "$endpoints" --tls "$directory/root" >/dev/null 2>&1; then
-    outcome='The cluster is restored and healthy. Restart the programs that use it.'
+    outcome='The cluster is restored and healthy. Restart its client applications.'
     exit 0
   fi
   sleep 1

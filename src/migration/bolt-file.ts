@@ -56,7 +56,7 @@ export class BoltFile {
     const { size } = fstatSync(fd);
     this.hasChecksum = size % this.#pageBytes === SHA256_BYTES;
     const isWhole = this.hasChecksum || size % this.#pageBytes === 0;
-    if (!isWhole || size < this.#pageCount * this.#pageBytes) throw this.corrupt('its end is missing');
+    if (!isWhole || size < this.#pageCount * this.#pageBytes) throw this.corrupt('the file is truncated');
     if (this.hasChecksum) this.#checkSha256(size - SHA256_BYTES);
   }
 
@@ -66,14 +66,14 @@ export class BoltFile {
       .filter(isMeta)
       .toSorted((a, b) => Number(b.readBigUInt64LE(META.transaction) - a.readBigUInt64LE(META.transaction)));
     if (newest !== undefined) return newest;
-    throw this.notOfEtcd('it does not begin like one');
+    throw this.notOfEtcd('invalid file header');
   }
 
   #checkSha256(bytes: number): void {
     const hash = createHash('sha256');
     for (let at = 0; at < bytes; at += READ_BYTES)
       hash.update(this.#read(at, Math.min(READ_BYTES, bytes - at)));
-    if (!hash.digest().equals(this.#read(bytes, SHA256_BYTES))) throw this.corrupt('its checksum is wrong');
+    if (!hash.digest().equals(this.#read(bytes, SHA256_BYTES))) throw this.corrupt('checksum mismatch');
   }
 
   /** Whether a program has written to the file since it was opened. What was read may then be inconsistent. */
@@ -96,7 +96,7 @@ export class BoltFile {
       root === 0n ? header.subarray(BUCKET_BYTES) : this.#page(root, seen),
       seen,
     )) {
-      if (later !== null && entry[0].compare(later) >= 0) throw this.corrupt('its keys are not in order');
+      if (later !== null && entry[0].compare(later) >= 0) throw this.corrupt('keys are out of order');
       [later] = entry;
       yield entry;
     }
@@ -105,7 +105,7 @@ export class BoltFile {
   *#walk(page: Buffer, seen: Set<number>): Generator<BoltEntry> {
     const header = this.#slice(page, 0, HEADER_BYTES);
     const [flags, count] = [header.readUInt16LE(8), header.readUInt16LE(10)];
-    if (flags !== BRANCH && flags !== LEAF) throw this.corrupt('a page of the tree has another type');
+    if (flags !== BRANCH && flags !== LEAF) throw this.corrupt('unexpected B+tree page type');
     for (let index = count - 1; index >= 0; index -= 1) {
       const at = HEADER_BYTES + index * ELEMENT_BYTES;
       const element = this.#slice(page, at, ELEMENT_BYTES);
@@ -123,18 +123,17 @@ export class BoltFile {
 
   #page(id: bigint, seen: Set<number>): Buffer {
     const number = Number(id);
-    if (number >= this.#pageCount || seen.has(number))
-      throw this.corrupt(`a reference to page ${id} is wrong`);
+    if (number >= this.#pageCount || seen.has(number)) throw this.corrupt(`invalid reference to page ${id}`);
     seen.add(number);
     const first = this.#read(number * this.#pageBytes, this.#pageBytes);
     const pages = 1 + this.#slice(first, 12, 4).readUInt32LE();
     if (first.readBigUInt64LE(0) !== id || number + pages > this.#pageCount)
-      throw this.corrupt(`page ${id} has a wrong header`);
+      throw this.corrupt(`page ${id} has an invalid header`);
     return pages === 1 ? first : this.#read(number * this.#pageBytes, pages * this.#pageBytes);
   }
 
   #slice(page: Buffer, at: number, length: number): Buffer {
-    if (at + length > page.length) throw this.corrupt('an entry exceeds its page');
+    if (at + length > page.length) throw this.corrupt('an element exceeds its page bounds');
     return page.subarray(at, at + length);
   }
 
@@ -146,8 +145,8 @@ export class BoltFile {
 
   notOfEtcd(why: string): QuorateError {
     const hint =
-      'etcdctl snapshot save writes one; for other stores, see "Files of other stores" in docs/guide/cli.md';
-    return new QuorateError('FORMAT_UNSUPPORTED', `${this.#name} is not a snapshot of etcd: ${why}`, {
+      'create one with etcdctl snapshot save; for other stores, see "Files of other stores" in docs/guide/cli.md';
+    return new QuorateError('FORMAT_UNSUPPORTED', `${this.#name} is not an etcd snapshot: ${why}`, {
       details: { hint },
     });
   }

@@ -120,7 +120,7 @@ async function firstOf<R>(responses: AsyncIterable<R>): Promise<R> {
 /** Turns an error of etcd into one for the user. `who` names the cluster. */
 export function toMigrationError(error: unknown, who: string, loginHint: string): unknown {
   if (!(error instanceof EtcdError)) return error;
-  const message = `${who} answers: ${error.message}`;
+  const message = `${who} returned an error: ${error.message}`;
   const details = { hint: loginHint };
   if (isEtcdError(error, 'permissionDenied'))
     return new QuorateError('PERMISSION_DENIED', message, { details });

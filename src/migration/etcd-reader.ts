@@ -118,9 +118,9 @@ export class EtcdReader {
         create_request: { key: ZERO, range_end: ZERO },
       })) {
         if (!response.canceled) return;
-        throw new EtcdError(GRPC.UNAVAILABLE, `the watch ended: ${response.cancel_reason}`);
+        throw new EtcdError(GRPC.UNAVAILABLE, `the watch was canceled: ${response.cancel_reason}`);
       }
-      throw new EtcdError(GRPC.UNAVAILABLE, 'the watch ended');
+      throw new EtcdError(GRPC.UNAVAILABLE, 'the watch stream closed');
     });
   }
 
@@ -140,7 +140,7 @@ export class EtcdReader {
       for await (const response of this.client.stream(WATCH, { create_request: create })) {
         if (response.compact_revision > 0) throw etcdError('compacted');
         if (response.canceled)
-          throw new EtcdError(GRPC.UNAVAILABLE, `the watch ended: ${response.cancel_reason}`);
+          throw new EtcdError(GRPC.UNAVAILABLE, `the watch was canceled: ${response.cancel_reason}`);
         const changes = response.events.flatMap(({ type, kv }) =>
           kv === undefined ? [] : { record: toRecord(kv), isDeletion: type === 'DELETE' },
         );
@@ -153,7 +153,7 @@ export class EtcdReader {
         if (!response.fragment) reached = last;
         if (reached >= until) return;
       }
-      throw new EtcdError(GRPC.UNAVAILABLE, 'the watch ended');
+      throw new EtcdError(GRPC.UNAVAILABLE, 'the watch stream closed');
     };
     try {
       if (reached < until) await this.client.retry(watch);

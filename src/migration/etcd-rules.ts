@@ -24,7 +24,7 @@ export interface EtcdRules {
 }
 
 export const NO_ETCD_RULES: EtcdRules = { isEnabled: false, users: [], roles: [] };
-export const SKIP_USERS_HINT = '--skip-users imports only keys and leases';
+export const SKIP_USERS_HINT = 'use --skip-users to import only keys and leases';
 
 export interface MergedRules extends AccessUpdate {
   /** What was imported, and what was not. */
@@ -42,18 +42,18 @@ export function mergeRules({ rules, revision }: AccessState, etcd: EtcdRules): M
   const result = applyChanges(rules, changes);
   if ('reason' in result) throw rulesError(`${result.reason} ${result.subject}`.trim());
   if (changes.length > 0 && JSON.stringify([...pagesOfRules(result)].flat()).length > MAX_ACCESS_BYTES)
-    throw rulesError(`the rules would have more than ${MAX_ACCESS_BYTES} bytes`);
+    throw rulesError(`the access rules would exceed ${MAX_ACCESS_BYTES} bytes`);
   if (changes.length > 0) {
     const count = (type: AccessChange['type']): number => changes.filter((each) => each.type === type).length;
-    const login = etcd.isEnabled ? '; clients must log in, as in etcd' : '';
+    const login = etcd.isEnabled ? '; clients must authenticate, as in etcd' : '';
     notices.push(`imported users: ${count('addUser')}, roles: ${count('addRole')}${login}`);
   }
   return { ifRevision: revision, changes, notices };
 }
 
 export function rulesError(why: string): QuorateError {
-  const hint = `change that in etcd or in this cluster; ${SKIP_USERS_HINT}`;
-  return new QuorateError('IMPORT_REJECTED', `the users of etcd cannot be imported: ${why}`, {
+  const hint = `fix this in etcd or in this cluster; ${SKIP_USERS_HINT}`;
+  return new QuorateError('IMPORT_REJECTED', `failed to import etcd users: ${why}`, {
     details: { hint },
   });
 }
@@ -62,7 +62,7 @@ function* roleChanges(rules: AccessRules, etcd: EtcdRules, notices: string[]): G
   for (const { name, permissions } of etcd.roles) {
     const role = encodeName(name);
     if (rules.roles.has(role)) {
-      if (role !== ROOT) notices.push(`the cluster has a role ${role}, which stays as it is`);
+      if (role !== ROOT) notices.push(`role ${role} already exists; skipped`);
       continue;
     }
     yield { type: 'addRole', role };
@@ -71,7 +71,7 @@ function* roleChanges(rules: AccessRules, etcd: EtcdRules, notices: string[]): G
       // etcd 3.4 accepts a range from the empty key, and ranges that hold no key.
       const isFromStart = permission.key.length === 0 && permission.range_end.length > 0;
       const grant = toKeyGrant(isFromStart ? { ...permission, key: Uint8Array.of(0) } : permission);
-      if (grant === null) notices.push(`a permission of the role ${role} covers no key, and is left out`);
+      if (grant === null) notices.push(`role ${role} has a permission with an empty key range; skipped`);
       else grants.set(targetOf(grant), combine(grant, grants.get(targetOf(grant))));
     }
     for (const grant of grants.values()) yield { type: 'grant', role, grant };
@@ -90,7 +90,7 @@ function* userChanges(rules: AccessRules, etcd: EtcdRules, notices: string[]): G
   for (const { name, passwordHash, roles } of etcd.users) {
     const user = encodeName(name);
     if (rules.users.has(user)) {
-      notices.push(`the cluster has a user ${user}, which stays as it is`);
+      notices.push(`user ${user} already exists; skipped`);
       continue;
     }
     const isUsable = isPasswordHash(passwordHash);
@@ -106,6 +106,6 @@ function* userChanges(rules: AccessRules, etcd: EtcdRules, notices: string[]): G
 function encodeName(name: string): string {
   const encoded = percentEncode(name);
   if (percentEncode(`${name}.`) !== encoded && isAccessName(encoded)) return encoded;
-  const message = `the name "${encoded.slice(0, 40)}" of a user or role of etcd is empty or too long`;
+  const message = `etcd user or role name "${encoded.slice(0, 40)}" is empty or too long`;
   throw new QuorateError('IMPORT_REJECTED', message, { details: { hint: SKIP_USERS_HINT } });
 }

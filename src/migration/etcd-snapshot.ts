@@ -31,7 +31,7 @@ export class EtcdSnapshot {
     this.#file = file;
     const [anyEntry] = file.entriesBackwards('meta');
     if (anyEntry === undefined)
-      throw file.notOfEtcd('it is a database of another program, such as Consul or Vault');
+      throw file.notOfEtcd('it is a database from another application, such as Consul or Vault');
   }
 
   /** Compaction may have removed the last change, if that was a deletion. */
@@ -43,7 +43,7 @@ export class EtcdSnapshot {
   }
 
   #revisionOf(key: Buffer): Revision {
-    if (key.length < REVISION_KEY_BYTES) throw this.#file.corrupt('a revision is too short');
+    if (key.length < REVISION_KEY_BYTES) throw this.#file.corrupt('truncated revision');
     return Number(key.readBigUInt64BE(0));
   }
 
@@ -58,7 +58,7 @@ export class EtcdSnapshot {
       seen.add(text);
       if (revision.length > REVISION_KEY_BYTES) continue;
       if (record.modRevision !== this.#revisionOf(revision))
-        throw this.#file.corrupt('a record has a wrong revision');
+        throw this.#file.corrupt('a record has an invalid revision');
       yield record;
     }
   }

@@ -74,7 +74,7 @@ export class ClusterImport {
     await this.#catchUp();
     cutover.onCaughtUp();
     const result = await this.#follow(cutover);
-    reporter.notice('The cluster serves clients. Looking for late writes to etcd.');
+    reporter.notice('The cluster is serving clients. Checking for late writes to etcd.');
     await sleep(AFTERWARDS_MS, null, { signal });
     client.patienceMs = 0;
     const leaseOf = (text: string): bigint => writer.records.get(text)?.lease ?? NO_LEASE;
@@ -182,7 +182,7 @@ export class ClusterImport {
     for (;;) {
       const newest = await this.#source.revision();
       if (newest < this.#revision) {
-        const message = `the revision of etcd has gone back from ${this.#revision} to ${newest}`;
+        const message = `the etcd revision decreased from ${this.#revision} to ${newest}`;
         throw new QuorateError('IMPORT_REJECTED', message);
       }
       const reached = await this.#source.readChanges(this.#revision, newest, (changes) =>
@@ -232,10 +232,10 @@ export class ClusterImport {
       this.#failedComparisons = 0;
       return 'equal';
     }
-    const message = `at revision ${this.#revision} etcd has ${count} keys and the import ${writer.records.size}; ${equal} are equal`;
+    const message = `at revision ${this.#revision} etcd has ${count} keys and the import has ${writer.records.size}; ${equal} match`;
     this.#failedComparisons += 1;
     if (this.#failedComparisons === MAX_COMPARISONS) {
-      const hint = 'the members of etcd may differ: etcdctl endpoint hashkv --cluster';
+      const hint = 'the etcd members may be inconsistent; check with etcdctl endpoint hashkv --cluster';
       throw new QuorateError('IMPORT_REJECTED', message, { details: { hint } });
     }
     reporter.notice(`${message}; copying the differences`);

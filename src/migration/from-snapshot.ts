@@ -15,7 +15,7 @@ export async function importSnapshot(job: ImportJob, fd: number, name: string): 
   const rules = job.skipsUsers ? NO_ETCD_RULES : snapshot.rules;
   if (!file.hasChecksum)
     reporter.notice(
-      `${name} has no checksum. The file of a member lacks the last writes, unless etcd was stopped cleanly`,
+      `${name} has no checksum. A member database may be missing recent writes unless etcd was stopped cleanly`,
     );
   await beginImport(job, rules);
   for (const { id, seconds } of snapshot.leases()) await writer.addLease(id, toTtlMs(seconds));
@@ -27,7 +27,7 @@ export async function importSnapshot(job: ImportJob, fd: number, name: string): 
   }
   if (file.hasChanged) {
     const hint = 'use --from for a running etcd, or take a snapshot with etcdctl snapshot save';
-    throw new QuorateError('IMPORT_REJECTED', `${name} has changed while it was read`, { details: { hint } });
+    throw new QuorateError('IMPORT_REJECTED', `${name} changed while being read`, { details: { hint } });
   }
   return await finishImport(job, revision, rules);
 }

@@ -60,7 +60,7 @@ export class GrpcConnection {
     let timer: NodeJS.Timeout | undefined;
     const allow = (ms: number): void => {
       clearTimeout(timer);
-      timer = setTimeout(() => call.destroy(new Error('no response in time')), ms);
+      timer = setTimeout(() => call.destroy(new Error('request timed out')), ms);
     };
     allow(SILENCE_MS);
     call.once('metadata', () => allow(TRANSFER_MS));

@@ -29,7 +29,7 @@ export interface SentRecord extends Hash128, Pick<KvRecord, 'modRevision' | 'lea
 const MAX_BATCH_BYTES = 256 * 1024;
 /** At least what an item of a batch takes beside its key and value. It also keeps the lists short. */
 const ITEM_BYTES = 64;
-const STALE_RULES: ChangeRejection['reason'] = 'the rules have changed meanwhile';
+const STALE_RULES: ChangeRejection['reason'] = 'the access rules were modified concurrently';
 
 export class ImportWriter {
   readonly #id: bigint;
@@ -172,7 +172,7 @@ function withLargestRecord(error: unknown, records: readonly KvRecord[]): unknow
   if (largest === undefined) return error;
   const hint =
     largest.key.length > DEFAULT_LIMITS.maxKeyBytes
-      ? 'a key has at most 32 KiB: rename or delete this one in etcd'
+      ? 'keys are limited to 32 KiB: rename or delete this one in etcd'
       : 'raise the limit on all nodes (docs/reference/limits.md), or delete the key in etcd';
   return new QuorateError(error.code, `${showKey(largest.key)}: ${error.message}`, { details: { hint } });
 }

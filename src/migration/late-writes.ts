@@ -35,10 +35,10 @@ export async function failOnLateWrites(
     if (reached === null) keys.add('keys whose history is compacted');
   } catch (error) {
     if (!QuorateError.is(error) || error.code !== 'UNAVAILABLE') throw error;
-    reporter.notice(`the source cannot be checked for writes after revision ${revision}: ${error.message}`);
+    reporter.notice(`failed to check the source for writes after revision ${revision}: ${error.message}`);
   }
   if (keys.size === 0) return;
-  const message = `the copy is complete up to revision ${revision}, but lacks later writes to the source, such as those of ${[...keys].join(', ')}`;
+  const message = `the copy is complete up to revision ${revision}, but is missing later writes to the source, including writes to ${[...keys].join(', ')}`;
   const hint = `a writer is still running. Stop it, and copy again into an empty cluster; etcdctl watch "" --prefix --rev ${revision + 1} shows the writes`;
   throw new QuorateError('IMPORT_REJECTED', message, { outcome: 'applied', details: { hint } });
 }

@@ -81,13 +81,13 @@ export class RunningRules {
       for await (const { blob } of this.#client.stream(SNAPSHOT, {})) {
         await file.appendFile(blob);
         bytes += blob.length;
-        this.#reporter.progress(`reading the users from a snapshot of etcd: ${Math.round(bytes / 1e6)} MB`);
+        this.#reporter.progress(`reading users from an etcd snapshot: ${Math.round(bytes / 1e6)} MB`);
       }
-      return new EtcdSnapshot(new BoltFile(file.fd, 'what the source has sent')).rules;
+      return new EtcdSnapshot(new BoltFile(file.fd, 'the downloaded snapshot')).rules;
     } catch (cause) {
       if (cause instanceof EtcdError || !isError(cause)) throw cause;
-      const hint = `a snapshot must fit into the directory TMPDIR; ${SKIP_USERS_HINT}`;
-      const message = `the users cannot be read: ${cause.message}`;
+      const hint = `TMPDIR must have enough space for a snapshot; ${SKIP_USERS_HINT}`;
+      const message = `failed to read etcd users: ${cause.message}`;
       throw new QuorateError('IMPORT_REJECTED', message, { cause, details: { hint } });
     }
   }

@@ -63,7 +63,7 @@ export class EtcdExport {
       throw withOutcome(
         error,
         'unknown',
-        'etcd may have some of the keys; repeat the command, which says how to delete them',
+        'etcd may have some of the keys; rerun the command for cleanup instructions',
       );
     }
   }
@@ -111,7 +111,7 @@ export class EtcdExport {
     if (count === 0) return;
     this.#reporter.notice(
       `delayed or running jobs: ${count}. etcd has no queues, so only the payload of such a job remains there after ` +
-        'its time. To keep the jobs, run quorate snapshot save FILE.',
+        'its delay or timeout. To keep the jobs, run quorate snapshot save FILE.',
     );
   }
 
@@ -119,7 +119,7 @@ export class EtcdExport {
     const [count, own] = [await this.#target.keyCount(), await this.#target.revision()];
     if (count > 0) {
       const hint =
-        '--to must name a new etcd, not the one that you moved in from. Only if all its keys are from an interrupted ' +
+        '--to must point to a new etcd, not the one you imported from. Only if all its keys are from an interrupted ' +
         'export, delete them: etcdctl --endpoints URL del "" --from-key';
       throw new QuorateError('IMPORT_REJECTED', `etcd is not empty: it has ${count} keys`, {
         details: { hint },
@@ -127,10 +127,10 @@ export class EtcdExport {
     }
     if (own >= revision) return;
     const hint =
-      'raise it first. Run etcdctl snapshot save empty.db, stop etcd, and start each member from the directory that this makes: ' +
+      'bump the revision first. Run etcdctl snapshot save empty.db, stop etcd, and start each member from the directory created by: ' +
       `etcdutl snapshot restore empty.db --bump-revision ${revision + REVISION_MARGIN} --mark-compacted --data-dir DIR ` +
       "(with the member's --name, --initial-cluster and --initial-advertise-peer-urls)";
-    const message = `the revision of etcd is ${own}, so that of the clients would fall from ${revision}`;
+    const message = `etcd is at revision ${own}, so clients would see the revision decrease from ${revision}`;
     throw new QuorateError('IMPORT_REJECTED', message, { details: { hint } });
   }
 
@@ -203,9 +203,9 @@ export class EtcdExport {
       await this.#renewLeases(performance.now());
     }
     if (digest.toHex() === this.#digest.toHex()) return;
-    const message = `the ${count} keys of etcd differ from the ${this.#keyCount} that were copied`;
+    const message = `the ${count} keys in etcd differ from the ${this.#keyCount} that were copied`;
     throw new QuorateError('IMPORT_REJECTED', message, {
-      details: { hint: 'no program may use etcd during the export' },
+      details: { hint: 'stop all etcd clients during the export' },
     });
   }
 }

@@ -152,7 +152,7 @@ test('an interrupted import rejects clients after a restart, and can be given up
   interrupted.signal('SIGINT');
   expect(await interrupted.ended).toMatchObject({
     code: 130,
-    err: expect.stringContaining('The import is unfinished'),
+    err: expect.stringContaining('The import is incomplete'),
   });
   await node.kill9();
   await node.start();

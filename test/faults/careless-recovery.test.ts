@@ -15,7 +15,7 @@ import { type LocalNode, startCluster } from '../support/cluster.ts';
 import { startZones } from '../support/zones.ts';
 
 const SLOW = { timeout: 180_000 };
-const NOT_NEEDED = { code: 4, err: expect.stringContaining('the cluster needs no recovery') };
+const NOT_NEEDED = { code: 4, err: expect.stringContaining('the cluster does not need recovery') };
 
 /** Runs a command at the nodes' own addresses, which no cut affects. */
 function run(nodes: readonly LocalNode[], ...args: readonly string[]): Promise<Ended> {

@@ -37,7 +37,7 @@ const JOIN_WAIT_MS = 5_000;
 export type NoticePrinter = (line: string, kind: 'warning' | 'progress') => void;
 
 const JOINING_NOTICE =
-  'the node is being added, and is ready once it has fetched the data; quorate member remove ID undoes it';
+  'the node is being added, and will be ready once it has caught up; to cancel, run quorate member remove ID';
 
 type MemberList = ResponseOf<'members'>;
 
@@ -102,10 +102,10 @@ function newestKnownMembers(
   const reason = error instanceof Error ? error.message : String(error);
   if (furthest === undefined) {
     const hint =
-      'add the address of a running member to --endpoints; quorate status shows what each node knows';
-    throw new QuorateError('UNAVAILABLE', `no voter answers (${reason})`, { details: { hint } });
+      'add the address of a running member to --endpoints; quorate status shows the state of each node';
+    throw new QuorateError('UNAVAILABLE', `no voter is reachable (${reason})`, { details: { hint } });
   }
-  warn(`warning: this is the list of ${furthest.id}, and no leader has confirmed it (${reason})`);
+  warn(`warning: this member list is from ${furthest.id} and may be stale (${reason})`);
   return furthest;
 }
 
@@ -192,11 +192,11 @@ export async function commitChange(
 function describeResult(change: CommittedChange, id: string): string {
   switch (change.type) {
     case 'register':
-      return `a node can join now as member ${id}: start it with ${change.peer} as its own address in --peers`;
+      return `a node can now join as member ${id}: start it with ${change.peer} as its own address in --peers`;
     case 'promote':
-      return `${id} is a voter now`;
+      return `${id} is now a voter`;
     case 'update':
-      return `${id} has the peer address ${change.peer} now: start it with that address in --peers`;
+      return `${id} now has peer address ${change.peer}: start it with that address in --peers`;
   }
 }
 
@@ -219,8 +219,8 @@ function toleratedFailures(voters: number): number {
 
 function faultToleranceWarning(voters: number): string {
   const failures = toleratedFailures(voters);
-  const survives = failures === 0 ? 'stops if one of them fails' : `tolerates the loss of ${failures}`;
-  return `warning: with ${voters} ${voters === 1 ? 'voter' : 'voters'} the cluster ${survives}; quorate member add ID adds one`;
+  const survives = failures === 0 ? 'cannot tolerate any failure' : `tolerates the loss of ${failures}`;
+  return `warning: with ${voters} ${voters === 1 ? 'voter' : 'voters'} the cluster ${survives}; add a voter with quorate member add ID`;
 }
 
 /**
@@ -241,12 +241,12 @@ function unreachableMemberError({ id, peer, role }: MemberStatus): QuorateError 
   const [what, hint] =
     role === 'voter'
       ? [
-          'is a member already, but does not vote now',
-          'start it; a node that has lost its data rejoins by itself, and quorate status --check passes when it votes',
+          'is already a member, but is not currently voting',
+          'start it; a node that has lost its data rejoins automatically, and quorate status --check passes once it is a voter',
         ]
       : [
-          role === 'replica' ? 'is a replica without a connection' : 'was added but is not a voter yet',
-          `if the address is wrong, start the node with its right address in --peers; quorate member remove ${id} undoes it`,
+          role === 'replica' ? 'is a disconnected replica' : 'was added but is not a voter yet',
+          `if the address is wrong, start the node with the correct address in --peers; to cancel, run quorate member remove ${id}`,
         ];
   const message = `${id} ${what}: the leader cannot connect to it at ${peer}`;
   return new QuorateError('UNAVAILABLE', message, { details: { hint } });
@@ -258,7 +258,7 @@ async function printChangeResult(
   { type, id }: MemberChange,
 ): Promise<void> {
   const ids = members.map((member) => member.id);
-  const became = type === 'add' ? 'is a member now' : 'is no longer a member';
+  const became = type === 'add' ? 'is now a member' : 'is no longer a member';
   await out.printOne({
     json: { id, members: ids },
     raw: ids.join(','),
@@ -272,7 +272,7 @@ async function printJoinInstructions(
   id: string,
 ): Promise<void> {
   const ids = members.map((member) => member.id);
-  const sentence = `${id} can join now: start it like any other node, with itself and some of the members in its --peers`;
+  const sentence = `${id} can now join: start it like any other node, with itself and some of the members in its --peers`;
   await out.printOne({ json: { id, members: ids }, raw: ids.join(','), cells: [sentence] });
 }
 

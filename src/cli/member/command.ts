@@ -6,18 +6,18 @@ import type { NoticePrinter } from './actions.ts';
 
 const ABOUT = `
 A member is identified by its name (--id). A node whose data is lost, corrupt or an older copy, or that has moved to
-another machine, rejoins automatically: start it as usual. Only a new or previously removed name needs member add.
+another host, rejoins automatically: start it as usual. Only a new or previously removed name needs member add.
 When you add or remove a member, you need not change --peers on the other nodes.
 
 Examples:
-  quorate member add n4        # on any machine, before or after starting n4; n4 votes once it has caught up
+  quorate member add n4        # on any host, before or after starting n4; n4 votes once it has caught up
   quorate start --id n4 --data /var/lib/quorate --cluster prod --tls /etc/quorate \\
     --peers n1=10.0.0.1:7401,n2=10.0.0.2:7401,n4=10.0.0.4:7401 --client 10.0.0.4:7400   # some members, plus n4
   quorate member remove n2     # whether or not n2 is running
-  quorate member add n5 --replica          # n5 gets the data but no vote, until: quorate member promote n5
-  quorate member add --peer 10.0.0.6:7401  # as etcdctl does: the node with this peer address joins, whatever its name`;
+  quorate member add n5 --replica          # n5 is a non-voting member until: quorate member promote n5
+  quorate member add --peer 10.0.0.6:7401  # as in etcdctl: add the node with this peer address, under any name`;
 
-const MEMBER_ID = 'name of the node (its --id), or the ID that member list shows for a member without a name';
+const MEMBER_ID = 'node name (--id), or the ID of an unnamed member from member list';
 
 interface AddFlags {
   readonly peer?: string;
@@ -27,14 +27,14 @@ interface AddFlags {
 export function addMemberCommands(parent: Command, io: Io): Command {
   const member = parent
     .command('member')
-    .summary('add or remove members of the cluster')
+    .summary('Manage cluster membership')
     .description('List, add, promote or remove members while the cluster is running.')
     .addHelpText('after', ABOUT);
   addClientFlags(member.command('list').alias('ls'))
-    .summary('list all members with their addresses')
+    .summary('List members and their addresses')
     .description(
       'List the committed members, and those that were added and have not joined yet. Without a leader, print ' +
-        'the newest list that a voter knows, with a warning.',
+        'the most recent list available from a voter, with a warning.',
     )
     .action(async (_flags: object, command: Command) => {
       const { connection, timeoutMs, out } = readClientFlags(command, io);
@@ -46,17 +46,17 @@ export function addMemberCommands(parent: Command, io: Io): Command {
       );
     });
   addClientFlags(member.command('add'))
-    .summary('add a node')
+    .summary('Add a member')
     .description(
-      'Add a node by its name, or with --peer by its address. If the named node is running, wait until it is a voter, or a replica that has the data. ' +
-        '--timeout limits each wait for the cluster, not the time that the node needs to catch up.',
+      'Add a node by its name, or with --peer by its address. If the named node is running, wait until it is a voter, or an up-to-date replica. ' +
+        '--timeout limits each wait for the cluster, not the catch-up time.',
     )
-    .argument('[ID]', 'name of the node (its --id)')
+    .argument('[ID]', 'node name (--id)')
     .option(
       '--peer <HOST:PORT>',
-      'instead of ID: add the first node that has this peer address, and do not wait for it',
+      'instead of ID: add the first node with this peer address, without waiting for it',
     )
-    .option('--replica', 'give the node no vote until member promote')
+    .option('--replica', 'add a non-voting member; see member promote')
     .action(
       async (id: string | undefined, { peer, replica: isReplica = false }: AddFlags, command: Command) => {
         const { connection, timeoutMs, out } = readClientFlags(command, io);
@@ -71,28 +71,28 @@ export function addMemberCommands(parent: Command, io: Io): Command {
           );
         else if (id === undefined && peer !== undefined)
           await commitChange(out, connection, timeoutMs, { type: 'register', peer, isReplica });
-        else command.error('error: member add needs either the ID of the node or --peer');
+        else command.error('error: member add requires either a node ID or --peer');
       },
     );
   addClientFlags(member.command('promote'))
-    .summary('give a replica a vote')
+    .summary('Promote a replica to voter')
     .description(
-      'Give a vote to a node that was added with --replica. Waits up to --timeout for the node to catch up. Rejected ' +
-        'if the cluster has a placement, which decides who votes.',
+      'Promote a node added with --replica to voter. Waits up to --timeout for the node to catch up. Rejected ' +
+        'if the cluster has a placement, which selects the voters.',
     )
-    .argument('<ID>', 'name of the node (its --id)')
+    .argument('<ID>', 'node name (--id)')
     .action(async (id: string, _flags: object, command: Command) => {
       const { connection, timeoutMs, out } = readClientFlags(command, io);
       await (await import('./actions.ts')).commitChange(out, connection, timeoutMs, { type: 'promote', id });
     });
   addClientFlags(member.command('update'))
-    .summary('change the peer address of a member')
+    .summary('Update the peer address of a member')
     .description(
-      'Change the peer address of a member, for example a wrong one of member add --peer. A node that has joined ' +
-        'does not need it: it reports its new address when it starts.',
+      'Change the peer address of a member, for example to correct member add --peer. A node that has already joined ' +
+        'reports its new address automatically at startup.',
     )
     .argument('<ID>', MEMBER_ID)
-    .requiredOption('--peer <HOST:PORT>', 'the new address')
+    .requiredOption('--peer <HOST:PORT>', 'new peer address')
     .action(async (id: string, { peer }: { readonly peer: string }, command: Command) => {
       const { connection, timeoutMs, out } = readClientFlags(command, io);
       await (await import('./actions.ts')).commitChange(out, connection, timeoutMs, {
@@ -102,9 +102,9 @@ export function addMemberCommands(parent: Command, io: Io): Command {
       });
     });
   addClientFlags(member.command('remove'))
-    .summary('remove a node')
+    .summary('Remove a member')
     .description(
-      'Remove a node, running or not. It then answers no requests. Rejected if the other nodes would have no majority, ' +
+      'Remove a node, running or not. It stops serving requests. Rejected if the cluster would lose quorum, ' +
         'or if its zone would have too few members for the placement.',
     )
     .argument('<ID>', MEMBER_ID)

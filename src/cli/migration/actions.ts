@@ -37,8 +37,8 @@ const QUIET_AFTER_ENTER_MS = 1_000;
 export async function importEtcd(context: MigrationContext, flags: ImportFlags): Promise<void> {
   const { from, fromSnapshot, whenQuiet, skipUsers = false } = flags;
   if ((from === undefined) === (fromSnapshot === undefined))
-    throw invalid('give either --from or --from-snapshot');
-  if (from === undefined && whenQuiet !== undefined) throw invalid('--when-quiet needs --from');
+    throw invalid('specify either --from or --from-snapshot');
+  if (from === undefined && whenQuiet !== undefined) throw invalid('--when-quiet requires --from');
   const channel = new ImportChannel(context);
   using reporter = new ProgressLine(context.io.stderr);
   const writer = new ImportWriter(
@@ -54,11 +54,11 @@ export async function importEtcd(context: MigrationContext, flags: ImportFlags):
           fromFile(job, file, inputName(fromSnapshot)),
         ));
     reporter[Symbol.dispose]();
-    await printResult(context, result, 'imported', 'the cluster serves clients');
+    await printResult(context, result, 'imported', 'the cluster is serving clients');
   } catch (error) {
     if (channel.isOpen)
       reporter.notice(
-        'The import is unfinished, and the cluster rejects clients. Run the command again, or quorate import abort.',
+        'The import is incomplete, and the cluster rejects clients. Rerun the command, or run quorate import abort.',
       );
     throw toMigrationError(error, 'etcd', loginHint('from'));
   }
@@ -68,7 +68,7 @@ async function fromFile(job: ImportJob, path: string, name: string): Promise<Mig
   rejectOtherDataDirectory(path, existsSync);
   await using file = await openFile(path);
   if (!(await file.stat()).isFile())
-    throw invalid(`${name} is not a file; in a directory of etcd, the data is in member/snap/db`);
+    throw invalid(`${name} is not a file; in an etcd data directory, the database is member/snap/db`);
   rejectUnclosedMember(path);
   try {
     return await importSnapshot(job, file.fd, name);
@@ -88,9 +88,9 @@ function rejectUnclosedMember(database: string): void {
   if (member === undefined) return;
   const spare = [`${member}wal/0.tmp`, `${member}wal/1.tmp`].find((file) => existsSync(file));
   if (spare === undefined) return;
-  const message = `${database} may lack the last writes: ${spare} shows that etcd runs, or was killed`;
+  const message = `${database} may be missing recent writes: ${spare} indicates that etcd is running or was killed`;
   const hint =
-    'start etcd (with --force-new-cluster if its majority is lost), and use --from URL. To accept the loss, import a copy of this one file';
+    'start etcd (with --force-new-cluster after quorum loss), and use --from URL. To accept the loss, import a copy of this one file';
   throw new QuorateError('IMPORT_REJECTED', message, { details: { hint } });
 }
 
@@ -98,7 +98,7 @@ async function openFile(name: string): Promise<FileHandle> {
   try {
     return await open(name);
   } catch (error) {
-    throw invalid(`${name} cannot be read: ${error instanceof Error ? error.message : String(error)}`);
+    throw invalid(`failed to read ${name}: ${error instanceof Error ? error.message : String(error)}`);
   }
 }
 
@@ -142,11 +142,9 @@ class EnterCutover implements Cutover, Disposable {
     if (this.#state !== 'closed') return this.#state === 'allowed';
     const hint =
       'without a terminal, use --when-quiet, or write a line to standard input when the writers have stopped';
-    throw new QuorateError(
-      'INVALID_ARGUMENT',
-      'standard input has ended, so nothing can tell the import to finish',
-      { details: { hint } },
-    );
+    throw new QuorateError('INVALID_ARGUMENT', 'standard input was closed before the cutover was confirmed', {
+      details: { hint },
+    });
   }
 
   [Symbol.dispose](): void {
@@ -157,7 +155,7 @@ class EnterCutover implements Cutover, Disposable {
 export async function abortImport(context: MigrationContext): Promise<void> {
   const { wasRunning = false } = await new ImportChannel(context).send({ type: 'importAbort' });
   const line = wasRunning
-    ? 'the import was given up; the cluster is empty and serves clients'
+    ? 'import aborted; the cluster is empty and serving clients'
     : 'no import is running';
   await context.out.printOne({ json: { wasRunning }, raw: line, cells: [line] });
 }
@@ -173,16 +171,16 @@ export async function exportEtcd(context: MigrationContext, flags: EtcdFlags<'to
       listExpiringKeys(context, revision),
     );
     if (rules.users.size > 0)
-      reporter.notice('Users and roles were not copied; quorate access export lists them.');
+      reporter.notice('Users and roles were not copied; list them with quorate access export.');
     reporter[Symbol.dispose]();
-    await printResult(context, result, 'exported', 'etcd can serve the clients');
+    await printResult(context, result, 'exported', 'etcd is ready for clients');
   } catch (error) {
     throw toMigrationError(error, 'etcd', loginHint('to'));
   }
 }
 
 function loginHint(side: 'from' | 'to'): string {
-  return `log in to etcd as a user with the role root: --${side}-user, or --${side}-cert. --user is the login for Quorate`;
+  return `authenticate as an etcd user with the root role: --${side}-user, or --${side}-cert. --user applies only to Quorate`;
 }
 
 async function printResult(
@@ -192,6 +190,6 @@ async function printResult(
   next: string,
 ): Promise<void> {
   const { revision, keyCount, leaseCount } = result;
-  const line = `${verb} ${keyCount} keys and ${leaseCount} leases at revision ${revision}; both sides are equal, and ${next}`;
+  const line = `${verb} ${keyCount} keys and ${leaseCount} leases at revision ${revision}; source and destination match, and ${next}`;
   await out.printOne({ json: result, raw: line, cells: [line] });
 }

@@ -8,9 +8,9 @@ type RunInterruptible = (task: (interrupt: AbortSignal) => Promise<void>) => Pro
 type Actions = typeof import('./actions.ts');
 
 const IMPORT_HELP = `
-From a running etcd, the command copies everything and then follows the changes. Stop the programs that write to
-etcd, and press Enter. The command compares both sides and finishes. Then start the programs with the addresses of
-this cluster. The command only reads from etcd, and cannot see a write that comes after its end.
+From a running etcd, the command copies everything and then streams changes. Stop the applications that write to
+etcd, and press Enter. The command verifies the copy and exits. Then start the applications with the endpoints of
+this cluster. The command only reads from etcd, and cannot detect writes made after it exits.
 
 Examples:
   quorate import etcd --from http://10.0.0.1:2379,http://10.0.0.2:2379
@@ -19,8 +19,8 @@ Examples:
   quorate import etcd --from-snapshot etcd.db`;
 
 const EXPORT_HELP = `
-Start a new etcd and save its snapshot. Stop it, and start each member from a directory that etcdutl has restored, with
-the member's --name, --initial-cluster and --initial-advertise-peer-urls. Then export. The new etcd needs no login
+Start a new etcd and save its snapshot. Stop it, and start each member from a directory restored by etcdutl, with
+the member's --name, --initial-cluster and --initial-advertise-peer-urls. Then export. The new etcd is unauthenticated
 until you add the users and run etcdctl auth enable.
 
 Examples:
@@ -43,48 +43,48 @@ export function addMigrationCommands(
     });
   const from = imports
     .command('etcd')
-    .summary('copy a running etcd or a snapshot of it into a cluster without writes')
+    .summary('Import a running etcd or an etcd snapshot into a new cluster')
     .description(
-      'Copy the keys of etcd with their revisions and versions, its leases with their ids, and its users and roles. ' +
-        'The cluster must have had no write, and rejects clients until the import has finished. Earlier history ' +
-        'counts as compacted. If the command is interrupted, run it again, or run quorate import abort.',
+      'Import etcd keys with their revisions and versions, leases with their IDs, users and roles. ' +
+        'The cluster must be unused, and rejects clients until the import has finished. Earlier history ' +
+        'is treated as compacted. If the command is interrupted, rerun it, or run quorate import abort.',
     );
   addEtcdFlags(from, 'from')
     .addOption(
       flagWithoutEnv(
         '--from-snapshot <FILE>',
-        'a file of etcdctl snapshot save, or the member/snap/db of a stopped etcd; - for standard input',
+        'file from etcdctl snapshot save, or member/snap/db of a stopped etcd; - for standard input',
         parseFilePath,
       ),
     )
     .addOption(
       flagWithoutEnv(
         '--when-quiet <TIME>',
-        'do not wait for Enter, but finish when etcd has had no write for this long',
+        'finish after this long without an etcd write, instead of on Enter',
         parseDuration,
       ),
     )
-    .addOption(flagWithoutEnv('--skip-users', 'leave the users and roles of this cluster as they are'));
+    .addOption(flagWithoutEnv('--skip-users', 'do not import users and roles'));
   addClientFlags(from)
     .addHelpText('after', IMPORT_HELP)
     .action((_, command: Command) =>
       run(command, ({ importEtcd }, context) => importEtcd(context, command.opts())),
     );
   addClientFlags(imports.command('abort'))
-    .summary('give up an import')
+    .summary('Abort an import')
     .description(
-      'Discard what an unfinished import has copied. The cluster is then empty, and serves clients again.',
+      'Discard the data of an incomplete import. The cluster is then empty, and serves clients again.',
     )
     .addHelpText('after', '\nExamples:\n  quorate import abort')
     .action((_, command: Command) => run(command, ({ abortImport }, context) => abortImport(context)));
   const to = exports
     .command('etcd')
-    .summary('copy all keys and leases into an empty etcd')
+    .summary('Export all keys and leases to an empty etcd')
     .description(
-      'Copy all keys, and the leases with their ids, into an empty etcd, and compare both sides. Stop the writers ' +
-        'first. etcd gives the keys new revisions. So that none falls, the revision of etcd must have been raised to ' +
-        'at least that of this cluster; if it is lower, the command prints the steps. A key with a time to live ' +
-        'gets a lease of its remaining time. Users and roles are not copied.',
+      'Copy all keys and leases (with their IDs) to an empty etcd, and verify the copy. Stop the writers ' +
+        'first. etcd assigns new revisions. To keep them monotonic, the etcd revision must be bumped to ' +
+        'at least that of this cluster; if it is lower, the command prints the steps. A key with a TTL ' +
+        'is attached to a lease with the remaining TTL. Users and roles are not copied.',
     );
   addClientFlags(addEtcdFlags(to, 'to'))
     .addHelpText('after', EXPORT_HELP)
@@ -95,11 +95,14 @@ export function addMigrationCommands(
 
 function addEtcdFlags(command: Command, side: 'from' | 'to'): Command {
   return command
-    .addOption(flagWithoutEnv(`--${side} <URL,…>`, 'the client URLs of etcd'))
+    .addOption(flagWithoutEnv(`--${side} <URL,…>`, 'etcd client URLs'))
     .addOption(flagWithoutEnv(`--${side}-ca <FILE>`, "etcdctl's --cacert", parseFilePath))
     .addOption(flagWithoutEnv(`--${side}-cert <FILE>`, "etcdctl's --cert", parseFilePath))
     .addOption(flagWithoutEnv(`--${side}-key <FILE>`, "etcdctl's --key", parseFilePath))
     .addOption(
-      envFlag(`--${side}-user <NAME:PASSWORD>`, 'a user of etcd with the role root. Prefer the variable'),
+      envFlag(
+        `--${side}-user <NAME:PASSWORD>`,
+        'etcd user with the root role; prefer the environment variable',
+      ),
     );
 }

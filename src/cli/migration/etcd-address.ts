@@ -16,25 +16,25 @@ export type EtcdFlags<S extends Side> = {
 export function etcdAddressOf(side: Side, flags: EtcdFlags<Side>): EtcdAddress {
   const [ca, cert, key] = [flags[`${side}Ca`], flags[`${side}Cert`], flags[`${side}Key`]].map(readPem);
   if ((cert === undefined) !== (key === undefined))
-    throw invalid(`--${side}-cert and --${side}-key go together`);
+    throw invalid(`--${side}-cert and --${side}-key must be specified together`);
   try {
     createSecureContext({ ca, cert, key });
   } catch (error) {
-    throw invalid(`--${side}-cert and --${side}-key are not a certificate and its key: ${String(error)}`);
+    throw invalid(`--${side}-cert and --${side}-key are not a valid key pair: ${String(error)}`);
   }
   const hasTls = ca !== undefined || cert !== undefined;
   const urls = (flags[side] ?? '').split(',').map((given) => {
     if (side === 'from' && /^[./]|\.(?:db|snap|snapshot)$/u.test(given))
-      throw invalid('--from takes the client URLs of etcd; for a file, use --from-snapshot');
+      throw invalid('--from expects etcd client URLs; for a file, use --from-snapshot');
     const url = given.includes('://') ? given : `${hasTls ? 'https' : 'http'}://${given}`;
     if (!URL.canParse(url) || !/^https?:\/\/[^/@]+\/?$/u.test(url))
-      throw invalid(`--${side} takes the client URLs of etcd, such as http://10.0.0.1:2379`);
+      throw invalid(`--${side} expects etcd client URLs, such as http://10.0.0.1:2379`);
     if (hasTls && url.startsWith('http:'))
-      throw invalid(`certificates are given, but ${url} is not an https URL`);
+      throw invalid(`certificates were specified, but ${url} is not an https URL`);
     return url;
   });
   const user = flags[`${side}User`];
-  if (user?.includes(':') === false) throw invalid(`--${side}-user takes NAME:PASSWORD`);
+  if (user?.includes(':') === false) throw invalid(`--${side}-user expects NAME:PASSWORD`);
   return { urls, tls: { ca, cert, key }, login: loginOf(user) };
 }
 
@@ -59,9 +59,9 @@ function readPem(file: string | undefined): string | undefined {
     const text = decodePemFile(readFileSync(file === '-' ? 0 : file));
     if (text.includes('-----BEGIN ')) return text;
   } catch (error) {
-    throw invalid(`${file} cannot be read: ${error instanceof Error ? error.message : String(error)}`);
+    throw invalid(`failed to read ${file}: ${error instanceof Error ? error.message : String(error)}`);
   }
-  throw invalid(`${file} is not in the format PEM; name the file that etcdctl uses`);
+  throw invalid(`${file} is not in PEM format; specify the file that etcdctl uses`);
 }
 
 export function invalid(message: string): QuorateError {

@@ -12,7 +12,7 @@ import type { MigrationContext } from './context.ts';
 
 const ATTEMPT_MS = 10_000;
 const NOT_NEW_HINT =
-  'an import needs a new cluster, and deleting the keys is not enough. Check --endpoints, or start nodes with empty data directories and run quorate init';
+  'an import requires a new cluster; deleting the keys is not enough. Check --endpoints, or start nodes with empty data directories and run quorate init';
 
 export class ImportChannel {
   /** True from when the cluster may have begun the import until it may have finished it. */

@@ -38,8 +38,9 @@ export async function showPlacement(context: PlacementContext): Promise<void> {
   const report = await fetchReport(context);
   const statuses = statusesOf(report.nodes).toSorted((one, other) => other.membersIndex - one.membersIndex);
   const status = leaderStatusOf(report) ?? statuses[0];
-  if (status === undefined) throw new Error('a report has at least one status');
-  if (report.leader === null) context.warn(`warning: no leader answers; this is what ${status.id} knows`);
+  if (status === undefined) throw new Error('a report must have at least one status');
+  if (report.leader === null)
+    context.warn(`warning: no leader is reachable; showing the local state of ${status.id}`);
   const lack = status.placement === null ? null : describeMismatch(status, status.placement);
   if (lack !== null) context.warn(`warning: ${lack}`);
   await printPlacement(context.out, { ...status, leader: report.leader });
@@ -55,7 +56,7 @@ export async function setPlacement(context: PlacementContext, flags: PlacementFl
       role: response.voters?.includes(member.id) === true ? 'voter' : 'replica',
     }),
   );
-  context.warn('dry run: nothing has changed');
+  context.warn('dry run: no changes made');
   await printPlacement(context.out, { placement: response.placement, members, leader: null });
 }
 
@@ -93,7 +94,7 @@ async function awaitPlacement(context: PlacementContext, placement: Placement | 
     // The change is stored, so a moment in which no node answers must not look like its failure.
     const status = await fetchReport(context).then(leaderStatusOf, () => undefined);
     // A new leader may not know yet that the placement is committed, so another one does not end the wait.
-    const lack = status === undefined ? 'no leader answers' : describeMismatch(status, placement);
+    const lack = status === undefined ? 'no leader is reachable' : describeMismatch(status, placement);
     if (status !== undefined && lack === null) {
       const zone =
         status.role === 'leader' ? status.zone : status.members.find(({ id }) => id === status.leader)?.zone;
@@ -101,15 +102,13 @@ async function awaitPlacement(context: PlacementContext, placement: Placement | 
       leaderTimeout ??= AbortSignal.timeout(LEADER_WAIT_MS);
       if (zone === preferred || leaderTimeout.aborted) {
         if (zone !== preferred)
-          context.warn(
-            `${status.leader} leads until a voter in zone ${preferred} has been free of trouble for a while`,
-          );
+          context.warn(`${status.leader} remains leader until a voter in zone ${preferred} is stable`);
         return await printPlacement(context.out, status);
       }
     } else if (timeout.aborted) {
       const hint =
-        'the voters change by themselves once the replicas have caught up; quorate status shows their state';
-      throw new QuorateError('TIMEOUT', `the change is stored, but ${lack}`, {
+        'replicas are promoted automatically once they catch up; check progress with quorate status';
+      throw new QuorateError('TIMEOUT', `the change is committed, but ${lack}`, {
         outcome: 'applied',
         details: { hint },
       });
@@ -120,12 +119,12 @@ async function awaitPlacement(context: PlacementContext, placement: Placement | 
 
 /** Returns how the members that this node knows differ from the placement, or null if they match it. */
 function describeMismatch(status: NodeStatus, placement: Placement | null): string | null {
-  if (!isDeepStrictEqual(status.placement, placement)) return `${status.id} has another placement`;
-  if (status.role === 'leader' && !status.hasVote) return `${status.id} is still handing over the leadership`;
+  if (!isDeepStrictEqual(status.placement, placement)) return `${status.id} has a different placement`;
+  if (status.role === 'leader' && !status.hasVote) return `${status.id} is still transferring leadership`;
   const { members } = status;
   if (placement === null) {
     const waiting = members.find(({ role, linked }) => role === 'learner' && linked);
-    return waiting === undefined ? null : `${waiting.id} has no vote yet`;
+    return waiting === undefined ? null : `${waiting.id} is not a voter yet`;
   }
   const voters = members.filter(({ role }) => role === 'voter');
   for (const { zone, count } of placement.voters) {
@@ -133,5 +132,5 @@ function describeMismatch(status: NodeStatus, placement: Placement | null): stri
     if (present !== count) return `the number of voters in zone ${zone} is ${present}, not ${count}`;
   }
   const outside = voters.find((voter) => placement.voters.every(({ zone }) => zone !== voter.zone));
-  return outside === undefined ? null : `${outside.id} still votes`;
+  return outside === undefined ? null : `${outside.id} is still a voter`;
 }

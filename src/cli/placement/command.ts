@@ -6,12 +6,12 @@ import { flagWithoutEnv } from '../command/flags.ts';
 import type { PlacementContext, PlacementFlags } from './actions.ts';
 
 const ABOUT = `
-A node gets its zone from quorate start --zone. Members beyond the number of voters of their zone are replicas: they
-serve reads and watches, forward writes, and take the vote of a voter in their zone that has fallen silent.
+Set the zone of a node with quorate start --zone. Members beyond the voter count of a zone are replicas: they
+serve reads and watches, forward writes, and replace unresponsive voters in their zone.
 
 Examples:
   quorate placement
-  quorate placement set --voters a=1,b=1,c=1                # three zones; further nodes are spares
+  quorate placement set --voters a=1,b=1,c=1                # three zones; extra nodes are spares
   quorate placement set --voters a=2,b=2,c=1 --leader a,b   # two sites and a witness
   quorate placement set --voters a=3                        # all nodes outside of a are a standby site
   quorate placement set --voters b=3 --dry-run              # check a switchover to b`;
@@ -23,45 +23,41 @@ export function addPlacementCommands(
 ): readonly Command[] {
   const placement = parent
     .command('placement')
-    .summary('choose the zones of the voters and of the leader')
+    .summary('Manage voter and leader placement across zones')
     .description('Show or change how many voters each zone has. Without a placement, every member votes.')
     .addHelpText('after', ABOUT);
   addDefaultCommand(placement, 'show')
-    .summary('show the placement, and what the loss of each zone means (the default)')
-    .description('Show the placement, the voters and replicas of each zone, and what its loss means.')
+    .summary('Show the placement and the impact of zone failures (default)')
+    .description('Show the placement, the voters and replicas of each zone, and the impact of losing it.')
     .action(async (_flags: object, command: Command) => {
       await run(command, (await import('./actions.ts')).showPlacement);
     });
   placement
     .command('set')
-    .summary('set the placement')
+    .summary('Set the placement')
     .description(
       'Replace the whole placement, and wait until the voters match it, at most 10s longer than --timeout. Clients keep ' +
         'their sessions, locks and watches. Rejected if a zone has too few members, or too few that are connected.',
     )
-    .addOption(
-      flagWithoutEnv('--voters <ZONE=N,…>', 'the number of voters in each zone').makeOptionMandatory(),
-    )
-    .addOption(
-      flagWithoutEnv('--leader <ZONE,…>', 'the zones of the leader, the most preferred first; default: any'),
-    )
+    .addOption(flagWithoutEnv('--voters <ZONE=N,…>', 'number of voters per zone').makeOptionMandatory())
+    .addOption(flagWithoutEnv('--leader <ZONE,…>', 'leader zones, in order of preference; default: any'))
     .addOption(
       flagWithoutEnv(
         '--replace-after <TIME>',
-        `a replica takes the vote of a voter that is silent for this long; default ${DEFAULT_REPLACE_AFTER_MS / 1_000}s`,
+        `replace a voter with a replica after it is unresponsive for this long; default ${DEFAULT_REPLACE_AFTER_MS / 1_000}s`,
         requireUnit,
       ),
     )
-    .addOption(flagWithoutEnv('--dry-run', 'check the placement and show its result, but change nothing'))
+    .addOption(flagWithoutEnv('--dry-run', 'validate and preview the placement without applying it'))
     .action(async (flags: PlacementFlags, command: Command) => {
       const { setPlacement } = await import('./actions.ts');
       await run(command, (context) => setPlacement(context, flags));
     });
   placement
     .command('clear')
-    .summary('remove the placement')
+    .summary('Remove the placement')
     .description(
-      'Remove the placement, and wait until every connected member votes, also those in distant zones.',
+      'Remove the placement, and wait until every connected member is a voter, including those in remote zones.',
     )
     .action(async (_flags: object, command: Command) => {
       await run(command, (await import('./actions.ts')).clearPlacement);

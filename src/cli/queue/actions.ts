@@ -25,7 +25,7 @@ export async function printDeadJobs({ db, out, printNotice }: CommandContext, na
   }
   const count = await out.printMany(['ID', 'TYPE', 'ATTEMPTS', 'FAILED', 'ERROR', 'CAUSE', 'VALUE'], rows());
   if (count === 0 && out.format === 'table')
-    printNotice('no queue of this name has dead jobs; quorate queue list shows the names');
+    printNotice('no dead-letter jobs found for this queue; check the name with quorate queue list');
 }
 
 export async function changeDeadJobs(
@@ -43,7 +43,7 @@ export async function changeDeadJobs(
     throw count > 0 && isNotApplied(error) ? withOutcome(error, 'unknown') : error;
   }
   if (count === 0 && target !== 'all')
-    throw new QuorateError('NOT_FOUND', `queue "${name}" has no dead job ${target.id}`);
+    throw new QuorateError('NOT_FOUND', `queue "${name}" has no dead-letter job ${target.id}`);
   const done = verb === 'retry' ? 'retried' : 'removed';
   await out.printOne({
     json: { [done]: count },

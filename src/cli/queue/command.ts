@@ -6,12 +6,12 @@ import { flagWithoutEnv, utf8Parser } from '../command/flags.ts';
 export function addQueueCommands(parent: Command, run: RunWithClient): readonly Command[] {
   const queue = parent
     .command('queue')
-    .summary('list work queues, and retry or remove their dead jobs')
+    .summary('Manage work queues and dead-letter jobs')
     .addHelpText('after', QUEUE_EXAMPLES);
   const list = queue
     .command('list')
     .alias('ls')
-    .summary('list the queues with their counts')
+    .summary('List queues and their job counts')
     .description(
       'List the queues that have jobs or workers and whose names begin with PREFIX, with the number of jobs in each state.',
     )
@@ -22,9 +22,9 @@ export function addQueueCommands(parent: Command, run: RunWithClient): readonly 
     });
   const dead = queue
     .command('dead')
-    .summary('list the jobs that have no attempts left, with their last errors')
+    .summary('List dead-letter jobs and their last errors')
     .description(
-      'List the jobs that have no attempts left, with the time, error and cause of their last failure. --output json adds the stack.',
+      'List jobs that exhausted their attempts, with the time, error and cause of their last failure. --output json adds the stack.',
     )
     .argument('<NAME>', '', utf8Parser('name'))
     .action(async (name: string) => {
@@ -35,12 +35,10 @@ export function addQueueCommands(parent: Command, run: RunWithClient): readonly 
     queue
       .command(verb)
       .summary(summary)
-      .description(
-        `${summary.replace(/^./u, (first) => first.toUpperCase())}. Exit code 3 if no dead job has this id.`,
-      )
+      .description(`${summary}. Exit code 3 if the job is not found.`)
       .argument('<NAME>', '', utf8Parser('name'))
-      .argument('[ID]', 'as quorate queue dead shows it')
-      .addOption(flagWithoutEnv('--all', 'all dead jobs of the queue'))
+      .argument('[ID]', 'job ID from quorate queue dead')
+      .addOption(flagWithoutEnv('--all', 'all dead-letter jobs in the queue'))
       .action(
         async (
           name: string,
@@ -48,7 +46,7 @@ export function addQueueCommands(parent: Command, run: RunWithClient): readonly 
           { all = false }: { all?: boolean },
           command: Command,
         ) => {
-          if (all !== (id === undefined)) command.error('error: give either ID or --all');
+          if (all !== (id === undefined)) command.error('error: specify either ID or --all');
           const { changeDeadJobs } = await import('./actions.ts');
           await run(command, (session) =>
             changeDeadJobs(session, verb, name, id === undefined ? 'all' : { id }),
@@ -58,8 +56,8 @@ export function addQueueCommands(parent: Command, run: RunWithClient): readonly 
   return [
     list,
     dead,
-    defineChange('retry', 'give a dead job all its attempts again'),
-    defineChange('remove', 'delete a dead job'),
+    defineChange('retry', 'Retry a dead-letter job and reset its attempts'),
+    defineChange('remove', 'Delete a dead-letter job'),
   ];
 }
 

@@ -19,34 +19,30 @@ export function addRecoverCommand(parent: Command, io: Io): Command {
     .addOption(
       flagWithoutEnv('--dry-run', 'only show the survivors, the newest log, and whether writes can be lost'),
     )
-    .addOption(flagWithoutEnv('--accept-loss', 'go on even if acknowledged writes may be lost'))
+    .addOption(flagWithoutEnv('--accept-loss', 'proceed even if acknowledged writes may be lost'))
     .addOption(
       flagWithoutEnv(
         '--without <IDS>',
-        'confirm that these nodes are off, and go on without them, such as n1,n2',
+        'confirm that these nodes (such as n1,n2) are shut down, and exclude them',
       ),
     )
     .addOption(
       flagWithoutEnv(
         '--bump-revision <N>',
-        "begin at least N revisions above the survivors'; needed only if the clock gives no higher revision",
+        'advance the revision by at least N; needed only if the clock-based revision is too low',
         integerParser(1),
       ),
     )
     .addOption(
-      flagWithoutEnv(
-        '--timeout <TIME>',
-        `how long it may take; default ${TIMEOUT_MS / 60_000}m`,
-        parseDuration,
-      ),
+      flagWithoutEnv('--timeout <TIME>', `recovery timeout; default ${TIMEOUT_MS / 60_000}m`, parseDuration),
     );
   return addOutputFlag(command)
-    .summary('make a working cluster of the nodes that are left after a lost majority')
+    .summary('Recover the cluster from the surviving nodes after quorum loss')
     .description(
-      'Make a working cluster of the nodes that are left after the loss of a majority. They must be running. The one ' +
+      'Recover the cluster from the surviving nodes after quorum loss. They must be running. The one ' +
         'with the newest log bootstraps a recovered cluster, and the others join it. Clients follow without a restart. ' +
-        'The command and the survivors first ask all members. If they find a leader or a majority, no flag makes it go on. ' +
-        'If it was interrupted, repeat it.',
+        'The command and the survivors first poll all members. If they find a leader or a quorum, recovery is always rejected. ' +
+        'If interrupted, rerun the command.',
     )
     .addHelpText('after', RECOVER_HELP)
     .action(async (flags: RecoverFlags) => {
@@ -67,17 +63,17 @@ export function addRecoverCommand(parent: Command, io: Io): Command {
 }
 
 const RECOVER_HELP = `
-If the lost nodes can be started again, do that instead: the cluster then goes on by itself and loses nothing.
+If the lost nodes can be restarted, do that instead: the cluster then resumes automatically without data loss.
 
-Switch the other nodes off first: if they run as a majority where neither this command nor a survivor reaches them, they
-accept writes that the recovered cluster lacks. If half of the voters are missing, confirm with --without that they are off,
+Shut down the other nodes first: if they form a quorum that is partitioned from this command and the survivors, they run as a majority where neither this command nor a survivor reaches them, they
+accept writes that will be lost. If half of the voters are missing, confirm with --without that they are shut down,
 because they could be recovered too. If more are missing, writes may be lost, and --accept-loss confirms both.
 
-All locks, leases, sessions and watches end, and fencing tokens from before are rejected. An old node stops when it meets
-the recovered cluster, and moves its data to the directory lost in its data directory; quorate member add brings it back.
+All locks, leases, sessions and watches are terminated, and old fencing tokens are rejected. An old node stops on contacting
+the recovered cluster, and moves its data to lost/ in its data directory; re-add it with quorate member add.
 
-Exit codes: 0 recovered now or before, or possible (--dry-run), 4 rejected (RECOVERY_REJECTED), 5 no survivor answers,
-6 not finished in time: repeat it.
+Exit codes: 0 recovered (now or earlier) or recoverable (--dry-run), 4 RECOVERY_REJECTED, 5 no survivor is reachable,
+6 timed out: rerun the command.
 
 Examples:
   quorate recover --dry-run

@@ -12,10 +12,10 @@ import { bytesToPrintableText, toPrintableJson } from '../terminal/bytes-text.ts
 import type { Output } from '../terminal/output.ts';
 
 const ABSENCES: Readonly<Record<Absence, string>> = {
-  'left-out': 'runs, but is left out by --without',
-  'peers-only': 'runs, but answers only its peers: add its address to --endpoints',
-  'no-answer': 'no answer',
-  'not-asked': 'not asked: its client address is not known; add it to --endpoints',
+  'left-out': 'running, but excluded by --without',
+  'peers-only': 'running, but reachable only by its peers: add its address to --endpoints',
+  'no-answer': 'no response',
+  'not-asked': 'not contacted: client address unknown; add it to --endpoints',
 };
 
 export async function printAssessment(
@@ -36,15 +36,15 @@ export async function printAssessment(
   const { chosen, obstacle, isLossless } = assessment;
   if (chosen === null || obstacle !== null) return;
   // With --accept-loss, the operator has confirmed that the other nodes are off.
-  const advice = !isLossless && (isDryRun || !acceptsLoss) ? ['Switch them off first.'] : [];
+  const advice = !isLossless && (isDryRun || !acceptsLoss) ? ['Shut them down first.'] : [];
   await printLines(out, [...describeLoss(assessment, nowMs), ...advice, ...describeEffects(assessment)]);
 }
 
 function describeEffects({ empty, outageMs }: Assessment): readonly string[] {
   const joining = empty.map(({ id }) => id).join(', ');
   return [
-    ...(joining === '' ? [] : [`Leave ${joining} running, to join the recovered cluster.`]),
-    'A recovery ends all locks, leases, sessions and watches, and rejects the fencing tokens from before.',
+    ...(joining === '' ? [] : [`Leave ${joining} running to join the recovered cluster.`]),
+    'Recovery terminates all locks, leases, sessions and watches, and invalidates existing fencing tokens.',
     describeOutage(outageMs),
   ];
 }
@@ -68,12 +68,11 @@ function cellsOf(answer: Answer, assessment: Assessment): readonly string[] {
 }
 
 function describeState({ member, clusterId, state }: Answer, assessment: Assessment): string {
-  if (clusterId !== null && clusterId !== assessment.clusterId)
-    return 'still in the cluster that was replaced';
+  if (clusterId !== null && clusterId !== assessment.clusterId) return 'still in the superseded cluster';
   if (state.kind === 'empty') return 'no data';
   if (!('log' in state)) return `${state.kind}: ${state.reason}`;
-  if (!hasData(state.log)) return `${state.kind}; has not fetched the data yet`;
-  if (!state.log.isTrusted) return `${state.kind}; its state is wrong or corrupt`;
+  if (!hasData(state.log)) return `${state.kind}; initial sync incomplete`;
+  if (!state.log.isTrusted) return `${state.kind}; state is inconsistent or corrupt`;
   return member === assessment.chosen?.member ? `${state.kind}; has the newest log` : state.kind;
 }
 
@@ -83,18 +82,18 @@ function describeLoss(
 ): readonly string[] {
   if (isLossless)
     return [
-      'The survivors are at least half of the voters. They have every acknowledged write, unless one of them runs on an older copy of its data, which only the other nodes can tell.',
-      'If the other nodes still run, do not recover them too: that would make two separate clusters.',
+      'The survivors are at least half of the voters. They have every acknowledged write, unless one of them runs on an older copy of its data, which only the other nodes can detect.',
+      'If the other nodes are still running, do not recover them too: that would cause a split brain.',
     ];
   const at = (ms: number): string => `${new Date(ms).toISOString()} (${formatDuration(nowMs - ms)} ago)`;
   const others =
-    'If nodes that do not answer here still run as a majority, they accept writes until they reach a survivor.';
+    'If the unreachable nodes still form a quorum, they accept writes until they reach a survivor.';
   if (completeUntilMs !== null)
     return [`Writes acknowledged after ${at(completeUntilMs)} may be lost.`, others];
   const known =
     leaderLostAtMs === null
-      ? 'The survivors have seen no leader since they started, so the age of their data is not known.'
-      : `The survivors lost their leader at ${at(leaderLostAtMs)}; how far they were behind it is not known.`;
+      ? 'The survivors have seen no leader since they started, so the staleness of their data is unknown.'
+      : `The survivors lost their leader at ${at(leaderLostAtMs)}; their replication lag is unknown.`;
   return [`Acknowledged writes may be lost. ${known}`, others];
 }
 
@@ -109,18 +108,18 @@ export async function printResult(
   if (result.kind === 'possible') {
     const flag = before === null ? '' : flagsFor(before);
     return await printLines(out, [
-      `Nothing was changed. quorate recover${flag}${repeatedFlags} bootstraps a recovered cluster on ${before?.chosen?.id}.`,
+      `Nothing was changed. Run quorate recover${flag}${repeatedFlags} to bootstrap a recovered cluster on ${before?.chosen?.id}.`,
     ]);
   }
   const { clusterId, members, recoveryOrigin, outlook } = result;
   await printLines(out, [
-    `${outlook === null ? 'Recovered already' : 'Recovered'}: cluster ${clusterId} has the members ${members.join(', ')}. ` +
+    `${outlook === null ? 'Already recovered' : 'Recovered'}: cluster ${clusterId} has members ${members.join(', ')}. ` +
       `It continues from index ${recoveryOrigin.lastIndex} and revision ${recoveryOrigin.revision} of its original cluster.`,
     ...(outlook === null
-      ? ['quorate report shows whether writes may be lost.']
+      ? ['Run quorate report to see whether writes may be lost.']
       : [...describeLoss(outlook, nowMs).slice(0, 1), describeOutage(outlook.outageMs)]),
-    'An old node that returns with further writes keeps them in lost/, and quorate doctor shows how to import them.',
-    `${members.length < 3 ? 'It tolerates no failure yet. ' : ''}quorate member add ID adds an old or a new node.`,
+    'An old node that returns with additional writes preserves them in lost/, and quorate doctor shows how to import them.',
+    `${members.length < 3 ? 'It is not fault tolerant yet. ' : ''}Add old or new nodes with quorate member add ID.`,
   ]);
 }
 

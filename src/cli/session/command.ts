@@ -8,7 +8,7 @@ import type { RunWithClient } from '../command/context.ts';
 export function addSessionCommands(parent: Command, run: RunWithClient): readonly Command[] {
   const session = parent
     .command('session')
-    .summary('list and close the sessions of clients')
+    .summary('List and close client sessions')
     .description(
       'Manage sessions. A client opens a session with its first write, so that each write takes effect at most once. ' +
         'A principal can hold no more sessions than remain free, so a single principal gets half of the limit by default.',
@@ -18,8 +18,8 @@ export function addSessionCommands(parent: Command, run: RunWithClient): readonl
     session
       .command('list')
       .alias('ls')
-      .summary('list all sessions with their principals')
-      .addOption(principalFlag('only those of this principal'))
+      .summary('List sessions and their principals')
+      .addOption(principalFlag('filter by principal'))
       .action(async ({ principal }: PrincipalFlag, command: Command) => {
         await run(
           command,
@@ -28,11 +28,11 @@ export function addSessionCommands(parent: Command, run: RunWithClient): readonl
       }),
     session
       .command('close')
-      .summary('close a session; its client opens another one with its next write')
+      .summary('Close a session; the client opens a new one on its next write')
       .argument('[ID]', '', parseSessionId)
       .addOption(principalFlag('all sessions of this principal'))
       .action(async (id: bigint | undefined, { principal }: PrincipalFlag, command: Command) => {
-        const which = selectItemOrPrincipal(command, id, principal, 'the session');
+        const which = selectItemOrPrincipal(command, id, principal, 'session ID');
         await run(command, async ({ db, out }) => {
           const { closeSession, closeSessionsOfPrincipal } = await loadActions();
           await ('one' in which
@@ -50,7 +50,7 @@ async function loadActions(): Promise<typeof import('./actions.ts')> {
 function parseSessionId(text: string): bigint {
   const id = /^\d{1,19}$/.test(text) ? BigInt(text) : 0n;
   if (id !== 0n && BigInt.asIntN(64, id) === id) return id;
-  throw new InvalidArgumentError('it must be the number of a session, as in quorate session list.');
+  throw new InvalidArgumentError('it must be a session ID from quorate session list.');
 }
 
 const SESSION_EXAMPLES = `

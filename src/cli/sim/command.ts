@@ -14,13 +14,13 @@ const MAX_MINUTES = 1_440;
 export function addSimCommand(parent: Command, io: Io, setExitCode: (code: ExitCode) => void): Command {
   const command = parent
     .command('sim')
-    .summary('simulate clusters with faults, and check their invariants')
+    .summary('Simulate clusters under faults and check invariants')
     .description(
       'Run whole clusters in this process: real nodes, real clients, and a simulated clock, network and disk. A seed ' +
         'determines the cluster size, timing and faults, and always produces the same run. Each run is checked ' +
-        'against invariants of Raft and of the results that clients see. Writes no files and opens no ports.',
+        'against Raft invariants and client-visible guarantees. Writes no files and opens no ports.',
     )
-    .addOption(flagWithoutEnv('--seed <N>', 'the first seed; default: random', integerParser(0, MAX_SEED)))
+    .addOption(flagWithoutEnv('--seed <N>', 'first seed; default: random', integerParser(0, MAX_SEED)))
     .addOption(
       flagWithoutEnv(
         '--seeds <N>',
@@ -28,11 +28,11 @@ export function addSimCommand(parent: Command, io: Io, setExitCode: (code: ExitC
         integerParser(1, MAX_SEEDS),
       ),
     )
-    .addOption(flagWithoutEnv('--minutes <M>', 'simulated minutes of each seed; default 2', parseMinutes))
+    .addOption(flagWithoutEnv('--minutes <M>', 'simulated minutes per seed; default 2', parseMinutes))
     .addOption(
       flagWithoutEnv(
         '--nodes <N>',
-        'nodes that found the cluster: 1, 3 or 5; default: chosen by the seed',
+        'initial cluster size: 1, 3 or 5; default: chosen by the seed',
         parseClusterSize,
       ),
     )
@@ -75,7 +75,7 @@ export function addSimCommand(parent: Command, io: Io, setExitCode: (code: ExitC
     .addOption(
       flagWithoutEnv(
         '--extras <WHEN>',
-        'whether to include newer kinds of faults: often, or never to replay older seeds; default: same as --locks',
+        'whether to include newer fault types: often, or never to replay older seeds; default: same as --locks',
         choiceParser('often', 'never'),
       ),
     )
@@ -89,11 +89,11 @@ export function addSimCommand(parent: Command, io: Io, setExitCode: (code: ExitC
     .addOption(
       flagWithoutEnv(
         '--expiry <WHEN>',
-        'often adds clients that write keys with a time to live; default never',
+        'often adds clients that write keys with a TTL; default never',
         choiceParser('often', 'never'),
       ),
     )
-    .addOption(flagWithoutEnv('--faults <KINDS>', 'comma-separated kinds of faults; default all', parseList))
+    .addOption(flagWithoutEnv('--faults <KINDS>', 'comma-separated fault types; default all', parseList))
     .addOption(
       flagWithoutEnv(
         '--only <INDEXES>',

@@ -11,8 +11,8 @@ export function parseFaultKinds(names: readonly string[]): readonly FaultKind[] 
   return names.map((name) => {
     const kind = FAULT_KINDS.find((each) => toCliFaultName(each) === toCliFaultName(name));
     if (kind !== undefined) return kind;
-    throw new QuorateError('INVALID_ARGUMENT', `there is no fault "${name}"`, {
-      details: { hint: `--faults takes ${FAULT_KINDS.map(toCliFaultName).join(', ')}` },
+    throw new QuorateError('INVALID_ARGUMENT', `unknown fault "${name}"`, {
+      details: { hint: `--faults accepts ${FAULT_KINDS.map(toCliFaultName).join(', ')}` },
     });
   });
 }

@@ -28,7 +28,7 @@ export class ProgressPrinter {
     const line =
       `seed ${seed}, ${position}${total === null ? '' : ` of ${total}`}: ` +
       `${tally.simulatedHours.toFixed(2)} simulated hours, ${tally.operations} operations, ` +
-      `${violations === 0 ? 'no violation' : `${violations} broken`}, ${Math.round(this.elapsedMs / 1_000)} s`;
+      `${violations === 0 ? 'no violation' : `${violations} failed`}, ${Math.round(this.elapsedMs / 1_000)} s`;
     this.#stream.write(
       isTerminal ? `${CLEAR_LINE}${line.slice(0, (this.#stream.columns ?? 80) - 1)}` : `${line}\n`,
     );

@@ -78,7 +78,7 @@ class SeedRunner {
     const signal = await stopping.received;
     this.#isStopping = true;
     if (signal === 'SIGINT')
-      this.#progress.printNotice('stopping when this seed is done; Ctrl-C again stops at once');
+      this.#progress.printNotice('stopping after this seed; press Ctrl-C again to stop immediately');
   }
 
   #canStartSeed(index: number): boolean {
@@ -126,7 +126,7 @@ class SeedRunner {
   async #reportViolation(plan: RunPlan, faultIndexes: readonly number[], error: unknown): Promise<void> {
     this.#failedSeeds += 1;
     const what = error instanceof Error ? error.message.split('\n', 1)[0] : String(error);
-    this.#progress.printNotice(`seed ${plan.seed} broke: ${what}`);
+    this.#progress.printNotice(`seed ${plan.seed} failed: ${what}`);
     this.#progress.printNotice(
       `searching for the faults that cause it; full run: ${replayCommand(plan.seed, null, this.#flags)}`,
     );
@@ -204,7 +204,10 @@ function selectFaultIndexes(plan: RunPlan, { only }: SimFlags): readonly number[
   if (missing === undefined) return all.filter((index) => only.includes(index));
   throw new QuorateError('INVALID_ARGUMENT', `seed ${plan.seed} has no fault ${missing}`, {
     details: {
-      hint: all.length === 0 ? 'it has none' : `its faults are numbered from 0 to ${all.length - 1}`,
+      hint:
+        all.length === 0
+          ? 'this seed injects no faults'
+          : `its faults are numbered from 0 to ${all.length - 1}`,
     },
   });
 }

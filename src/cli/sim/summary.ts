@@ -60,10 +60,10 @@ export function formatSummary(summary: SimSummary): string {
   const rows = [
     [
       'seeds',
-      `${seeds}, from ${firstSeed} on; ${broken === 0 ? 'all held' : `${broken} broke an invariant`}`,
+      `${seeds}, starting at ${firstSeed}; ${broken === 0 ? 'all passed' : `${broken} violated an invariant`}`,
     ],
     ...(tally.runs === 0 ? [] : held),
-    ['processor time', processorTime],
+    ['CPU time', processorTime],
     ...(tally.runs === 0 ? [] : [speed]),
   ];
   const faults = sortByCount(tally.faults).map(([kind, count]) => [toCliFaultName(kind), String(count)]);
@@ -71,9 +71,9 @@ export function formatSummary(summary: SimSummary): string {
   const shares = (cpuShares ?? []).map(({ dir, percent }) => [dir, `${percent.toFixed(1)} %`]);
   return [
     ...formatTable(rows),
-    ...formatSection('faults that took effect', faults),
-    ...formatSection('situations that came up', situations),
-    ...formatSection('where the processor time went', shares),
+    ...formatSection('faults injected', faults),
+    ...formatSection('scenarios covered', situations),
+    ...formatSection('CPU profile', shares),
   ]
     .map((line) => `${line}\n`)
     .join('');

@@ -58,7 +58,7 @@ export async function minimizeFailure(
     (soFar) => {
       if (search.isStopped()) return false;
       search.onProgress(
-        `run ${soFar.runs + 1} of at most ${MAX_MINIMIZE_RUNS}: ${soFar.indexes.length} faults are enough so far`,
+        `run ${soFar.runs + 1} of at most ${MAX_MINIMIZE_RUNS}: minimized to ${soFar.indexes.length} faults so far`,
       );
       return true;
     },
@@ -142,13 +142,13 @@ export function toViolationJson(report: ViolationReport): Readonly<Record<string
 
 export function formatViolation(report: ViolationReport): string {
   const { seed, invariant, message, plan, faultIndexes, runs, replay, trace } = report;
-  const many = `${faultIndexes.length} of ${plan.faults.length} faults ${faultIndexes.length === 1 ? 'is' : 'are'} enough`;
+  const many = `minimized to ${faultIndexes.length} of ${plan.faults.length} faults`;
   return [
-    `seed ${seed} broke: ${invariant}`,
+    `seed ${seed} failed: ${invariant}`,
     `  ${message.replaceAll('\n', '\n  ')}`,
     '',
     faultIndexes.length === 0
-      ? `no fault is needed (${plan.size} nodes)`
+      ? `reproduces without faults (${plan.size} nodes)`
       : `${many} (${plan.size} nodes; found in ${runs} runs)`,
     ...(faultIndexes.length === 0 ? [] : formatFaultSchedule(plan, faultIndexes).map((line) => `  ${line}`)),
     '',

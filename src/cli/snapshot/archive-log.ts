@@ -66,20 +66,17 @@ function report(reporter: FailureReporter, event: ArchiverEvent): void {
   switch (event.type) {
     case 'current':
       reporter.forget();
-      return reporter.note(`the log archive is current at revision ${event.revision}`);
+      return reporter.note(`the log archive is up to date at revision ${event.revision}`);
     case 'failed':
-      return reporter.report(
-        event.error,
-        'the log archive falls behind until this is fixed; the job keeps trying',
-      );
+      return reporter.report(event.error, 'archiving is stalled until this is fixed; the job keeps retrying');
     case 'gap':
       reporter.forget();
       return reporter.report(
         event.reason,
         `the log archive has a gap, and continues with a snapshot at revision ${event.snapshot.revision}; ` +
-          'quorate snapshot verify lists what can be restored',
+          'list the restorable ranges with quorate snapshot verify',
       );
     case 'repaired':
-      return reporter.note(`${event.message}; the entries from there on are fetched again`);
+      return reporter.note(`${event.message}; refetching entries from that point`);
   }
 }

@@ -34,7 +34,7 @@ export async function verifyArchive(out: Output, dir: string, interrupt: AbortSi
   if (ranges.length > 0) return;
   rejectOtherDataDirectory(dir, existsSync);
   throw new QuorateError('INVALID_ARGUMENT', `${dir} has no snapshot`, {
-    details: { hint: 'name the directory of quorate snapshot save --every, or a snapshot file' },
+    details: { hint: 'specify a directory written by quorate snapshot save --every, or a snapshot file' },
   });
 }
 
@@ -85,8 +85,8 @@ export function archiveSource(
     const lagMs = target.type === 'time' && receivedAtMs !== null ? target.timeMs - receivedAtMs : 0;
     if (lagMs > USUAL_LAG_MS) {
       warn(
-        `the job was not current for the ${Math.round(lagMs / 1_000)} s before this time, so writes of that period ` +
-          'are not restored. --revision can select them',
+        `archiving was lagging for the ${Math.round(lagMs / 1_000)} s before this time, so writes from that period ` +
+          'are not restored. Use --revision to include them',
       );
     }
     return point;
@@ -107,8 +107,8 @@ export async function warnOfNewerWrites(
   const [range] = await readCatalog(dir, options).then(findRanges, () => []);
   if (range === undefined || range.lastRevision <= range.first.revision) return;
   stderr.write(
-    `warning: the log beside this file has newer writes, up to revision ${range.lastRevision}, which are not restored. ` +
-      `To get them, name the directory ${dir.path} instead of the file\n`,
+    `warning: the log archived with this file has newer writes, up to revision ${range.lastRevision}, which are not restored. ` +
+      `To include them, specify the directory ${dir.path} instead of the file\n`,
   );
 }
 

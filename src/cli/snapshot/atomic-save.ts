@@ -38,7 +38,7 @@ async function resolveTargetPath(file: string): Promise<string> {
   });
   if (found === null) return file;
   const resolved = await realpath(file).catch((cause: unknown) => {
-    throw invalidTargetError(file, 'it is a link to a file that does not exist', cause);
+    throw invalidTargetError(file, 'it is a dangling symbolic link', cause);
   });
   const there = await stat(resolved);
   if (there.isFile()) return resolved;
@@ -46,8 +46,8 @@ async function resolveTargetPath(file: string): Promise<string> {
 }
 
 export function invalidTargetError(file: string, why: string, cause?: unknown): QuorateError {
-  return new QuorateError('INVALID_ARGUMENT', `no snapshot can be saved as ${file}: ${why}`, {
+  return new QuorateError('INVALID_ARGUMENT', `cannot save a snapshot to ${file}: ${why}`, {
     cause,
-    details: { hint: 'give the path of a new file, or of a regular file to replace' },
+    details: { hint: 'specify the path of a new file, or of a regular file to replace' },
   });
 }

@@ -22,8 +22,8 @@ export type RunInterruptible = (run: (interrupt: AbortSignal) => Promise<void>) 
 export function addSnapshotCommands(parent: Command, io: Io, interruptible: RunInterruptible): void {
   const snapshot = parent
     .command('snapshot')
-    .summary('save a backup, check it, or restore it as a new cluster')
-    .description('Backup and restore: a snapshot of all keys in one file.')
+    .summary('Save, verify and restore backups')
+    .description('Back up and restore the cluster. A snapshot contains all keys in one file.')
     .addHelpText('after', EXAMPLES);
   addSaveCommand(snapshot, io, interruptible);
   addVerifyCommand(snapshot, io, interruptible);
@@ -64,23 +64,21 @@ function parseTime(text: string): number {
   // `Date` takes February 30 for a day in March.
   if (day !== '' && !Number.isNaN(timeMs) && new Date(day).toISOString().startsWith(day)) return timeMs;
   throw new InvalidArgumentError(
-    'it must be a time with its zone, like 2026-12-22T10:36:00Z or 2026-12-22T11:36+01:00.',
+    'it must be a timestamp with a time zone, like 2026-12-22T10:36:00Z or 2026-12-22T11:36+01:00.',
   );
 }
 
 function addSaveCommand(parent: Command, io: Io, interruptible: RunInterruptible): void {
   const save = parent
     .command('save')
-    .summary(
-      'save a snapshot of all keys to a file, from the running cluster or from the data of a stopped node',
-    )
+    .summary('Save a snapshot of a running cluster or a stopped node')
     .description(
       'Save a snapshot of all keys to a file. It contains every write that was acknowledged before the command began. ' +
         'The snapshot is downloaded from a follower if possible, verified, and only then renamed to FILE, replacing ' +
         'any existing file. If a step fails, FILE is unchanged. Symbolic links are followed; devices and named pipes ' +
         'are rejected.',
     )
-    .argument('<FILE>', 'the file to write, or - for standard output', parseFilePath)
+    .argument('<FILE>', 'output file, or - for standard output', parseFilePath)
     .addHelpText('after', SAVE_HELP);
   addEndpointsFlag(save)
     .addOption(
@@ -102,7 +100,7 @@ function addSaveCommand(parent: Command, io: Io, interruptible: RunInterruptible
     .addOption(
       flagWithoutEnv(
         '--local',
-        'save what the most advanced running node has applied. It needs no majority, and may lack acknowledged writes',
+        'save the state of the most up-to-date running node; works without quorum, but may miss acknowledged writes',
       ).conflicts(['data', 'every']),
     )
     .addOption(
@@ -115,15 +113,12 @@ function addSaveCommand(parent: Command, io: Io, interruptible: RunInterruptible
     .addOption(
       flagWithoutEnv(
         '--keep <COUNT>',
-        `with --every: how many snapshots to keep; default ${DEFAULT_KEEP}`,
+        `with --every: number of snapshots to retain; default ${DEFAULT_KEEP}`,
         integerParser(1),
       ),
     )
     .addOption(
-      flagWithoutEnv(
-        '--log',
-        'with --every: also archive every write, so that any revision or time can be restored',
-      ),
+      flagWithoutEnv('--log', 'with --every: enable continuous archiving for point-in-time recovery'),
     );
   addOutputFlag(save).action(async (file: string) => {
     const { connection, timeoutMs, out } = readClientFlags(save, io);
@@ -166,19 +161,19 @@ function checkSaveFlags(file: string, { every, keep, log, data, acceptLoss }: Sa
   if (every !== undefined && file === '-')
     throw new QuorateError(
       'INVALID_ARGUMENT',
-      '--every needs a directory, and cannot write to standard output',
+      '--every requires a directory, and cannot write to standard output',
     );
 }
 
 function addVerifyCommand(parent: Command, io: Io, interruptible: RunInterruptible): void {
   const verify = parent
     .command('verify')
-    .summary('check a snapshot file, or list what can be restored from a directory')
+    .summary('Verify a snapshot file, or list the restorable ranges of an archive')
     .description(
       'Check every byte of a snapshot file, and that its state matches its digest. If the file is corrupt, list ' +
         'the corrupt chunks and exit with code 7. Needs memory for all keys, but not for their values.\n\n' +
-        'For a directory, check the checksums of all its snapshots and log files, and print the ranges of revisions and ' +
-        'times that can be restored. Between two ranges is a gap. If a file is corrupt or missing, exit with code 7.',
+        'For a directory, verify the checksums of all its snapshots and log files, and print the ranges of revisions and ' +
+        'times that can be restored. Ranges are separated by gaps. If a file is corrupt or missing, exit with code 7.',
     )
     .argument('<FILE>', SOURCE_HELP);
   addOutputFlag(verify).action(async (file: string) => {
@@ -192,10 +187,10 @@ function addVerifyCommand(parent: Command, io: Io, interruptible: RunInterruptib
 function addRestoreCommand(parent: Command, io: Io, interruptible: RunInterruptible): void {
   const restore = parent
     .command('restore')
-    .summary('make the data directories of a new cluster from a snapshot file')
+    .summary('Restore a snapshot as a new cluster')
     .description(
       'Create the data directories of a new cluster from a snapshot file, one per member, and print their paths. ' +
-        'Copy each to its machine and run quorate start there. A corrupt snapshot is rejected, and existing files ' +
+        'Copy each to its host and run quorate start there. A corrupt snapshot is rejected, and existing files ' +
         'are never overwritten.',
     )
     .argument('[FILE]', SOURCE_HELP)
@@ -212,28 +207,25 @@ function addRestoreCommand(parent: Command, io: Io, interruptible: RunInterrupti
     .addOption(
       flagWithoutEnv(
         '--revision <N>',
-        'from a log archive: restore the keys as they were at this revision',
+        'with a log archive: restore to this revision',
         integerParser(1),
       ).conflicts('time'),
     )
     .addOption(
       flagWithoutEnv(
         '--time <TIME>',
-        'from a log archive: restore what it had received by this time, such as 2026-12-22T10:36:00Z',
+        'with a log archive: restore the writes archived by this time, such as 2026-12-22T10:36:00Z',
         parseTime,
       ),
     )
     .addOption(
       flagWithoutEnv(
         '--history <CLUSTER_ID>',
-        'from a directory with several clusters: the one to restore, as verify lists it',
+        'cluster ID to restore if the archive has several, as listed by verify',
       ),
     )
     .addOption(
-      flagWithoutEnv(
-        '--keep-times',
-        'give expiring keys and delayed jobs the time that they had left, however old the backup is',
-      ),
+      flagWithoutEnv('--keep-times', 'do not subtract the backup age from remaining TTLs and job delays'),
     )
     .addOption(
       flagWithoutEnv('--cluster <NAME>', 'name of the new cluster, as for quorate start').default('restored'),
@@ -241,7 +233,7 @@ function addRestoreCommand(parent: Command, io: Io, interruptible: RunInterrupti
     .addOption(
       flagWithoutEnv(
         '--bump-revision <N>',
-        "begin at least N revisions above the snapshot; needed only if the clock gives no revision above the snapshot's",
+        'advance the revision by at least N; needed only if the clock-based revision is too low',
         integerParser(1),
       ),
     );
@@ -254,7 +246,7 @@ function addRestoreCommand(parent: Command, io: Io, interruptible: RunInterrupti
       if (file === undefined && (data === undefined || (revision ?? time ?? history) !== undefined))
         restore.error("error: missing required argument 'FILE'");
       if (data !== undefined && restore.getOptionValueSource('cluster') === 'default')
-        restore.error('error: --data requires --cluster, with the name that the node is started with');
+        restore.error('error: --data requires --cluster, set to the cluster name that the node uses');
       const { restoreSnapshot } = await import('./verify-restore.ts');
       const out = createOutput(io, flags.output);
       await interruptible((interrupt) => restoreSnapshot(out, io, file, flags, interrupt));
@@ -262,7 +254,7 @@ function addRestoreCommand(parent: Command, io: Io, interruptible: RunInterrupti
 }
 
 const ACCEPT_LOSS_HELP = 'with --data: continue even if acknowledged writes may be lost';
-const SOURCE_HELP = 'a snapshot file, the directory of save --every, or - for standard input';
+const SOURCE_HELP = 'snapshot file, directory from save --every, or - for standard input';
 
 const EXAMPLES = `
 Backup and restore in three commands:
@@ -272,25 +264,25 @@ Backup and restore in three commands:
     --peers n1=10.0.0.1:7401,n2=10.0.0.2:7401,n3=10.0.0.3:7401`;
 
 const SAVE_HELP = `
-To encrypt, compress or upload a snapshot, write it to standard output. If the command fails, its exit code is not 0,
-and verify and restore reject what it has written. A shell shows that code only with pipefail:
+To encrypt, compress or upload a snapshot, write it to standard output. If the command fails, its exit code is nonzero,
+and verify and restore reject the partial output. A shell reports that code only with pipefail:
   set -o pipefail
   quorate snapshot save - | gpg --encrypt --recipient ops >monday.snapshot.gpg &&
   gpg --decrypt monday.snapshot.gpg | quorate snapshot verify -
 
 For scheduled backups, run the command as a service. It verifies each new snapshot before it deletes older scheduled
-snapshots of the same cluster, and leaves other files alone. It retries while no node answers, and exits with code 0
+snapshots of the same cluster, and ignores other files. It retries while no node is reachable, and exits with code 0
 on SIGTERM:
   quorate snapshot save /var/backups/quorate --every 6h --keep 28
 
-The job follows a recovery, and never returns to the replaced cluster. If its newest files are deleted or changed, it
-saves a new snapshot. quorate doctor warns while the job cannot write its directory.
+After a recovery, the job switches permanently to the recovered cluster. If its newest files are deleted or changed, it
+saves a new snapshot. quorate doctor warns while the job cannot write to its directory.
 
-With --log it also copies every write to that directory, usually within half a second. Log files are deleted with the
-snapshot before them. If the job was away until the nodes had deleted that part of their log, or the cluster was
-replaced, it saves a snapshot at once and reports the gap. Only one such job can use a directory.
+With --log it also archives every write to that directory, usually within half a second. Log files are deleted with the
+preceding snapshot. If the nodes compacted unarchived log entries while the job was down, or the cluster was
+replaced, it saves a snapshot immediately and reports the gap. Only one such job can use a directory.
 
-After the loss of a majority, save with --local, and use quorate recover. If no node with data can be started any more,
+After quorum loss, save with --local, and use quorate recover. If no node with data can be started,
 create a new cluster from the data directory of a stopped node:
   quorate snapshot save rescued.snapshot --data /var/lib/quorate &&
   quorate snapshot restore rescued.snapshot …
@@ -300,31 +292,31 @@ directories remain, restore the one with the highest term, then the highest inde
 salvages the longest consistent prefix. If acknowledged writes may be lost, it exits with code 7 unless --accept-loss is given.`;
 
 const RESTORE_HELP = `
-From a directory, the newest state is restored unless --revision or --time is given. quorate snapshot verify lists what
-the directory has; a target in a gap is rejected. With one of these flags, a snapshot file is restored with the log files
-beside it. A directory with several clusters, as after a recovery, needs --history, or a revision that only one has.
+From a directory, the newest state is restored unless --revision or --time is given. quorate snapshot verify lists the
+restorable ranges; a target in a gap is rejected. With one of these flags, a snapshot file is restored with the log files
+next to it. If the directory has several clusters, as after a recovery, specify --history or an unambiguous revision.
 
 A restore preserves every key with its value, revisions and version. These change:
-  revisions   begin at the number of microseconds since 2026, so above all that the old cluster or an earlier
-              restore has issued. The clock of this machine must be right
+  revisions   begin at the number of microseconds since 2026, above any revision that the old cluster or an earlier
+              restore has issued. The system clock must be correct
   tokens      from before the restore are rejected with FENCED
   history     begins at the restore; reads and watches of older revisions fail with COMPACTED
-  times       the age of the backup is subtracted from the time that expiring keys and delayed jobs had left,
-              unless --keep-times is given. Keys whose time has ended are deleted
-  leases      live for their full time to live once more, and cannot be renewed. Then their keys are deleted and
-              their locks are free. To keep such a key, put it again with a new lease or none
-  sessions    are closed; clients of the old cluster must connect again
+  TTLs        remaining TTLs and job delays are reduced by the age of the backup,
+              unless --keep-times is given. Expired keys are deleted
+  leases      restart with their full TTL, and cannot be renewed. On expiry, their keys are deleted and
+              their locks are released. To keep such a key, put it again with a new lease or none
+  sessions    are closed; clients of the old cluster must reconnect
   placement   is not restored, so every member votes. Set it again with quorate placement set
 The old and the new cluster reject each other's nodes and clients.
 
 With --data, the directory must be corrupt or empty, and may be a mount point. Its old files move to DIR/lost, and its
-access rules are preserved. If the command is interrupted, repeat it.
+access rules are preserved. If the command is interrupted, rerun it.
 
-For nodes from quorate certs --cluster, restore.sh in its directory runs this command and replaces the data of all nodes.
+The restore.sh script generated by quorate certs --cluster runs this command and replaces the data on all nodes.
 
 Example:
   quorate snapshot restore monday.snapshot --dir restored --cluster prod \\
     --peers n1=10.0.0.1:7401,n2=10.0.0.2:7401,n3=10.0.0.3:7401 &&
   scp -r restored/n1/* 10.0.0.1:/var/lib/quorate     # an empty directory; likewise for n2 and n3
-Then, on each machine:
+Then, on each host:
   quorate start --id n1 --data /var/lib/quorate --cluster prod --peers …`;

@@ -32,7 +32,7 @@ export async function restoreDataDirectory(
   if (members.length !== 1)
     throw new QuorateError('INVALID_ARGUMENT', '--data requires exactly one member in --peers');
   if (backup === null && ((await listDirectory(output)) ?? []).length === 0) {
-    const details = { hint: 'check --data and that the volume is mounted, or name a backup to restore' };
+    const details = { hint: 'check --data and that the volume is mounted, or specify a backup to restore' };
     throw new QuorateError('DATA_DIR_UNUSABLE', `${output} is missing or empty`, { details });
   }
   let notices: readonly string[] = [];

@@ -23,7 +23,7 @@ export function requireNoLoss(salvaged: SalvagedState, consent: string): void {
 /** Converts a failed system call to IO_FAILED, and replaces the hints that are meant for a starting node. */
 export function toSalvageError(dataDir: string, error: unknown): unknown {
   const hint =
-    'check the disk (space, permissions, health) and repeat the command. If a file stays unreadable, use a copy made with ddrescue';
+    'check the disk (space, permissions, health) and rerun the command. If a file stays unreadable, use a copy made with ddrescue';
   if (isError(error) && 'syscall' in error)
     return new QuorateError('IO_FAILED', `${dataDir}: ${error.message}`, { cause: error, details: { hint } });
   if (!QuorateError.is(error)) return error;

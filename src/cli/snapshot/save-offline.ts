@@ -78,7 +78,7 @@ async function salvageDataDirectory(
   try {
     await using directory = await openLatestData(data);
     const salvaged = await salvageState(directory, options, interrupt);
-    if (!acceptLoss) requireNoLoss(salvaged, 'repeat the command with --accept-loss');
+    if (!acceptLoss) requireNoLoss(salvaged, 'rerun the command with --accept-loss');
     return salvaged;
   } catch (error) {
     throw toSalvageError(data, error);
@@ -99,12 +99,12 @@ function describeContents(salvaged: SalvagedState): string {
   );
   if (forkedAt !== null) {
     lines.push(
-      `from index ${forkedAt} on, this is another history than that of the other nodes: see docs/operate/troubleshoot.md#the-history-has-forked`,
+      `from index ${forkedAt} on, the log diverges from the other nodes: see docs/operate/troubleshoot.md#the-history-has-forked`,
     );
   } else if (membership.voters.length > 1) {
     if (last.index > committedIndex) {
       lines.push(
-        `after index ${committedIndex}, ${nodeId} did not know what was committed: the file may have writes that were never acknowledged`,
+        `after index ${committedIndex}, the commit status on ${nodeId} is unknown: the file may contain writes that were never acknowledged`,
       );
     }
     lines.push(

@@ -69,16 +69,13 @@ async function rejectOtherFormats(dir: LocalArchiveDirectory): Promise<void> {
   const { corruption } = await readCatalog(dir, { check: 'summaries' });
   const other = corruption.find(({ error }) => error.code === 'FORMAT_UNSUPPORTED');
   if (other === undefined) return;
-  throw withHint(
-    other.error,
-    'give this job an empty directory, or run the version of Quorate that wrote this one',
-  );
+  throw withHint(other.error, 'use an empty directory, or run the version of Quorate that wrote this one');
 }
 
 function throwUnusableDirectory(dir: string): (cause: Error) => never {
   return (cause) => {
-    const details = { hint: 'with --every, name a directory that exists, and that this user may write' };
-    const message = `no snapshots can be saved in ${dir}: ${cause.message}`;
+    const details = { hint: 'with --every, specify an existing, writable directory' };
+    const message = `cannot save snapshots in ${dir}: ${cause.message}`;
     throw new QuorateError('INVALID_ARGUMENT', message, { cause, details });
   };
 }
@@ -139,7 +136,7 @@ class ScheduledSnapshots {
         const waitMs = Math.min(retryMs, schedule.everyMs);
         retryMs *= 2;
         this.#dueAt = performance.now() + waitMs;
-        const hint = `no snapshot is saved until this is fixed; the next attempt is in ${waitMs / 1_000} s`;
+        const hint = `backups will fail until this is fixed; retrying in ${waitMs / 1_000} s`;
         failures.report(error, hint);
       }
     }
@@ -158,12 +155,12 @@ class ScheduledSnapshots {
     if (loss === null && !isReplaced) return;
     this.#newest = null;
     this.#loss =
-      loss ?? new QuorateError('WRONG_CLUSTER', `a recovery has replaced cluster ${newest.clusterId}`);
+      loss ?? new QuorateError('WRONG_CLUSTER', `a recovery superseded cluster ${newest.clusterId}`);
     this.#dueAt = Math.min(this.#dueAt, performance.now() + this.#mendAfterMs);
     this.#mendAfterMs = Math.max(CHECK_EVERY_MS, 2 * this.#mendAfterMs);
     failures.report(
       this.#loss,
-      'the job saves a new snapshot; quorate snapshot verify lists what else can be restored',
+      'saving a new snapshot; list the restorable ranges with quorate snapshot verify',
     );
   }
 
@@ -194,10 +191,7 @@ class ScheduledSnapshots {
       await deleteOldFiles(dir, { newest, keep, unfinishedBeforeMs: timeOfDayMs - everyMs });
       failures.forget();
     } catch (error) {
-      failures.report(
-        error,
-        'snapshots are saved, but older ones are not deleted: make room in the directory',
-      );
+      failures.report(error, 'snapshots are saved, but older ones are not deleted: free up disk space');
     }
     return manifest;
   }

@@ -29,7 +29,7 @@ export async function verifyWithProgress(
   pieces: AsyncIterable<Uint8Array>,
   stderr?: OutputStream,
 ): Promise<SnapshotManifest> {
-  let step = 'making the snapshot';
+  let step = 'creating the snapshot';
   using _ = stderr === undefined ? null : showProgressIfSlow(stderr, () => step);
   await using backup = await readBackup(name, streamSource(pieces));
   let bytes = 0;

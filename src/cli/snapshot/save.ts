@@ -97,7 +97,7 @@ async function downloadFromAnyNode<Saved>(
       rejection = error;
     }
   }
-  const hint = 'snapshot save --local saves what a node has applied, and needs no majority';
+  const hint = 'use snapshot save --local to save the local state of a node without quorum';
   throw QuorateError.is(rejection) && rejection.code === 'NO_QUORUM' && options.isLocal !== true
     ? withHint(rejection, hint)
     : rejection;

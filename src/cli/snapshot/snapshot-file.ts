@@ -52,7 +52,7 @@ async function* writeAndReadBack(
       }
       while (readBytes < writtenBytes) {
         const count = readSync(target.fd, buffer, 0, buffer.length, readBytes);
-        if (count === 0) throw new Error('the file is shorter than what was written');
+        if (count === 0) throw new Error('the file was truncated after writing');
         readBytes += count;
         yield buffer.subarray(0, count);
       }
@@ -65,7 +65,7 @@ async function* writeAndReadBack(
 
 function throwWriteError(cause: unknown): never {
   const details = { hint: 'Use a file on a disk with more space; the incomplete file was removed.' };
-  throw new QuorateError('IO_FAILED', `the snapshot cannot be written here: ${messageOf(cause)}`, {
+  throw new QuorateError('IO_FAILED', `failed to write the snapshot: ${messageOf(cause)}`, {
     outcome: 'not-applied',
     details,
     cause,

@@ -13,8 +13,7 @@ import { withHint } from '../terminal/format-error.ts';
 import type { Io } from '../terminal/io.ts';
 import { verifyWithProgress } from './save-progress.ts';
 
-const INCOMPLETE_HINT =
-  'the output is incomplete, and verify and restore reject it. Discard it, and run the command again';
+const INCOMPLETE_HINT = 'the output is incomplete, and cannot be restored. Discard it and rerun the command';
 
 export class SnapshotOutput {
   readonly #io: Io;
@@ -27,8 +26,10 @@ export class SnapshotOutput {
   constructor(io: Io, interrupt: AbortSignal) {
     const { isTTY, fd } = io.stdout;
     if (isTTY === true) {
-      throw new QuorateError('INVALID_ARGUMENT', 'a snapshot is not written to a terminal', {
-        details: { hint: 'name a file, or use a pipe: quorate snapshot save - | gzip >backup.snapshot.gz' },
+      throw new QuorateError('INVALID_ARGUMENT', 'cannot write a snapshot to a terminal', {
+        details: {
+          hint: 'specify a file, or use a pipe: quorate snapshot save - | gzip >backup.snapshot.gz',
+        },
       });
     }
     this.#io = io;
@@ -90,7 +91,7 @@ export class SnapshotOutput {
     try {
       await write();
     } catch (cause) {
-      const message = `standard output cannot be written: ${cause instanceof Error ? cause.message : String(cause)}`;
+      const message = `failed to write to standard output: ${cause instanceof Error ? cause.message : String(cause)}`;
       throw new QuorateError('IO_FAILED', message, { outcome: 'not-applied', cause });
     }
   }
@@ -99,8 +100,10 @@ export class SnapshotOutput {
 /** Returns the snapshot on standard input. Throws INVALID_ARGUMENT if that is a terminal. */
 export function standardInputSource({ stdin }: Io, interrupt: AbortSignal): BackupSource<LoadedSnapshot> {
   if (stdin.isTTY === true) {
-    throw new QuorateError('INVALID_ARGUMENT', 'a snapshot is not read from a terminal', {
-      details: { hint: 'name a file, or use a pipe: gunzip <backup.snapshot.gz | quorate snapshot verify -' },
+    throw new QuorateError('INVALID_ARGUMENT', 'cannot read a snapshot from a terminal', {
+      details: {
+        hint: 'specify a file, or use a pipe: gunzip <backup.snapshot.gz | quorate snapshot verify -',
+      },
     });
   }
   let isRead = false;
@@ -113,7 +116,7 @@ export function standardInputSource({ stdin }: Io, interrupt: AbortSignal): Back
       return await decodeBackup(backup, options, interrupt);
     } catch (error) {
       if (!QuorateError.is(error) || error.code !== 'CORRUPT') throw error;
-      throw withHint(error, 'decrypt and decompress it first, and see whether that command has failed');
+      throw withHint(error, 'decrypt and decompress it first, and check that this step succeeded');
     }
   };
 }

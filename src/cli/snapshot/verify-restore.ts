@@ -45,7 +45,7 @@ async function restoreSourceOf(
   if (file === '-')
     throw new QuorateError(
       'INVALID_ARGUMENT',
-      '--revision, --time and --history need the directory of a log archive',
+      '--revision, --time and --history require a log archive directory',
     );
   // Reports a file that is missing or is no snapshot.
   await using _ = await openBackup(file);
@@ -125,7 +125,7 @@ export async function restoreSnapshot(
     }),
   );
   io.stderr.write(
-    `The new cluster has the state of revision ${restored.revision} (keys: ${restored.keyCount - made.due.keys}), and no later write.\n`,
+    `Restored the new cluster to revision ${restored.revision} (keys: ${restored.keyCount - made.due.keys}). Later writes are not included.\n`,
   );
   io.stderr.write(describeAge(made, flags));
   if (data !== undefined) {
@@ -136,21 +136,21 @@ export async function restoreSnapshot(
   }
   io.stderr.write(describeRestoredAccess(made));
   io.stderr.write(
-    `Copy each directory to its machine, and start it there: quorate start --id ${ids[0]} --data DIRECTORY ` +
+    `Copy each directory to its host, and start it there: quorate start --id ${ids[0]} --data DIRECTORY ` +
       `--cluster ${clusterName} --peers ${members} …\n`,
   );
   if (ids.length === 1)
-    io.stderr.write(`For a node that stays alone, write --standalone in place of --peers ${members}.\n`);
+    io.stderr.write(`For standalone mode, use --standalone instead of --peers ${members}.\n`);
 }
 
 function describeAge({ ageMs, due }: NewCluster, { keepTimes }: RestoreFlags): string {
   const age =
-    ageMs === undefined ? 'The age of that state is unknown' : `That state is ${formatDuration(ageMs)} old`;
+    ageMs === undefined ? 'The backup age is unknown' : `The backup is ${formatDuration(ageMs)} old`;
   if (ageMs === undefined || keepTimes === true)
-    return `${age}. Expiring keys and delayed jobs keep the time that they had left.\n`;
+    return `${age}. Remaining TTLs and job delays are preserved.\n`;
   return (
-    `${age}. This age is subtracted from the time that expiring keys and delayed jobs had left (keys due and deleted: ${due.keys}, jobs due: ${due.jobs}).` +
-    `${due.keys + due.jobs === 0 ? '' : ' To keep their remaining times, restore again with --keep-times.'}\n`
+    `${age}. Remaining TTLs and job delays are reduced by this age (keys expired: ${due.keys}, jobs due: ${due.jobs}).` +
+    `${due.keys + due.jobs === 0 ? '' : ' To preserve them, restore again with --keep-times.'}\n`
   );
 }
 
@@ -158,8 +158,8 @@ function describeRestoredAccess({ access }: NewCluster): string {
   const { users, tokens, revokedSerials, usesTls } = access;
   if (!usesTls && users.size === 0 && revokedSerials.size === 0) return '';
   return (
-    `The restore brings back the access of its state (users: ${users.size}, tokens: ${tokens.size}, revoked certificates: ${revokedSerials.size}). ` +
-    'Certificates, tokens and passwords that were revoked or changed later are valid again: repeat that with quorate access.\n' +
+    `Access rules were restored from the backup (users: ${users.size}, tokens: ${tokens.size}, revoked certificates: ${revokedSerials.size}). ` +
+    'Certificates, tokens and passwords that were revoked or changed later are valid again: reapply those changes with quorate access.\n' +
     (usesTls ? 'The cluster used TLS, so its nodes need --tls.\n' : '')
   );
 }

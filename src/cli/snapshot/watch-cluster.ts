@@ -24,7 +24,7 @@ export async function watchCluster(
       if (toJobError(error).code === 'WRONG_CLUSTER')
         reporter.report(
           error,
-          'no snapshot is saved until the nodes of one cluster are stopped, or left out of --endpoints',
+          'to resume backups, stop the nodes of one cluster or remove them from --endpoints',
         );
       return [];
     });

@@ -15,7 +15,7 @@ import type { Io } from '../terminal/io.ts';
 import type { StartFlags } from './next-settings.ts';
 
 const GROUPS: Readonly<Record<SettingRow['group'], string>> = {
-  node: 'The node:',
+  node: 'Node:',
   listening: 'Addresses:',
   security: 'Access:',
   timing: 'Timing:',
@@ -31,7 +31,7 @@ const USUAL_OPTIONS = new Set(
 export function addStartCommand(parent: Command, io: Io, setExitCode: (code: ExitCode) => void): Command {
   const command = parent
     .command('start')
-    .summary('run one node of a cluster')
+    .summary('Start a node')
     .description(
       'Run one node in the foreground. When it is ready, it prints one JSON line {"event":"ready",…} on standard ' +
         'output; its log goes to standard error. SIGTERM or Ctrl-C stops it gracefully (a leader first transfers ' +
@@ -80,10 +80,10 @@ export function parseStartArgs(args: readonly string[], env: Io['env']): StartFl
 }
 
 export function addConfigCommands(parent: Command, io: Io): Command {
-  const config = parent.command('config').summary('show settings').description('Show settings.');
+  const config = parent.command('config').summary('Show settings').description('Show settings.');
   const print = config
     .command('print')
-    .summary('print every setting with its value and source')
+    .summary('Print every setting with its value and source')
     .description('Print every setting of a node with its value and source, without starting the node.');
   addSettingFlags(addOutputFlag(print))
     .addHelpText(
@@ -102,7 +102,7 @@ export function addConfigCommands(parent: Command, io: Io): Command {
 function addSettingFlags(command: Command): Command {
   const file = envFlag(
     '--config <FILE>',
-    'JSON file of settings, or - for standard input; quorate config print lists the keys',
+    'JSON configuration file, or - for standard input; quorate config print lists the keys',
   );
   command.addOption(file.helpGroup(GROUPS.node));
   for (const row of SETTINGS) {
@@ -115,7 +115,7 @@ function addSettingFlags(command: Command): Command {
   return shortenHelp(
     command,
     { visibleOptions: ({ options }) => options.filter((each) => USUAL_OPTIONS.has(each.name())) },
-    'These are the usual settings. quorate help start --all has the others: more addresses, auditing, timing, limits and history.',
+    'Only common settings are shown. See quorate help start --all for other addresses, auditing, timing, limits and history.',
   );
 }
 
@@ -144,12 +144,12 @@ override variables, and variables override the file. Exit codes: 0 stopped, 1 fa
 (ADDRESS_IN_USE, DATA_LOCKED, DATA_DIR_UNUSABLE, WRONG_CLUSTER, …), 2 invalid settings, 4 another
 process runs as this node (MEMBER_RUNNING), 7 disk failure or corrupt data (IO_FAILED, CORRUPT).
 
-If the node's address, a host name, its certificates or another file is not there yet, it tries
-again for a minute (not on a terminal), and then exits with 1 (RESOURCE_UNAVAILABLE).
+If the node's address, a host name, its certificates or another file is unavailable, it
+retries for a minute (not on a terminal), and then exits with 1 (RESOURCE_UNAVAILABLE).
 
 A node with an empty data directory waits. For a new cluster, start all its nodes and run quorate
-init once. Only with --standalone does it found a cluster by itself, of which it stays the only
-member. A node whose data is lost or corrupt rejoins by itself while the others are a majority:
+init once. With --standalone, the node instead bootstraps a permanent single-node cluster.
+A node whose data is lost or corrupt rejoins automatically as long as the others have quorum:
 start it as usual, without init. Never start a node on an older copy of its data; use an empty
 directory.
 

@@ -78,7 +78,7 @@ async function readUnitChanges(
     const reason = messageOf(error)
       .replace(/^error: /u, '')
       .replaceAll('\n', ' ');
-    throw unitError(unit, `has a wrong ExecStart: ${reason}`);
+    throw unitError(unit, `has an invalid ExecStart: ${reason}`);
   }
 }
 
@@ -93,13 +93,13 @@ function checkNodeOption(unit: Unit, option: string): void {
   const [name = '', value = ''] = option.split('=');
   if (name.replaceAll('_', '-') !== '--max-old-space-size' || value === '0') return;
   if (!/^\d+$/u.test(value) || Number(value) <= TINY_HEAP_MIB)
-    throw unitError(unit, `sets ${name} to "${value}", but it takes a number of MiB, such as 8192`);
+    throw unitError(unit, `sets ${name} to "${value}", but it must be a size in MiB, such as 8192`);
 }
 
 async function requireProgram(file: string, mode: number): Promise<void> {
   await access(file, mode).catch((cause: unknown) => {
-    const hint = 'Install it again. If the service now starts another installation, restart the node.';
-    const message = `the program of this node cannot be run: ${messageOf(cause)}`;
+    const hint = 'Reinstall Quorate. If the service now starts another installation, restart the node.';
+    const message = `cannot run the Quorate executable: ${messageOf(cause)}`;
     throw new QuorateError('RESOURCE_UNAVAILABLE', message, { cause, details: { hint } });
   });
 }

@@ -152,7 +152,7 @@ function createSighupFilter(log: Logger): () => boolean {
  */
 function ignoreStdoutErrors({ stdout }: Io, log: Logger): void {
   stdout.removeAllListeners('error');
-  stdout.on('error', ({ message }) => log.warn({ reason: message }, 'the ready line cannot be written'));
+  stdout.on('error', ({ message }) => log.warn({ reason: message }, 'failed to write the ready line'));
 }
 
 function addressesOf(
@@ -172,7 +172,7 @@ function warnAboutSettings(settings: NodeSettings, log: Logger): void {
   if (settings.insecure) {
     const risk =
       settings.standalone === true
-        ? 'the client port can use the store'
+        ? 'the client port can read and write all data'
         : 'the peer port can impersonate a member that is down';
     log.warn(
       {},

@@ -8,17 +8,17 @@ import type { Io } from '../terminal/io.ts';
 
 export function addStatusCommand(parent: Command, io: Io, setExitCode: (code: ExitCode) => void): Command {
   return addClientFlagsWithTimeout(parent.command('status'), STATUS_TIMEOUT_MS)
-    .summary('show the state of all nodes')
+    .summary('Show the status of all nodes')
     .description(
       'Show the state of every member and the findings of quorate doctor, even if the cluster has no quorum. ' +
         'A leader that has not noticed a newer term yet is shown as deposed. ' +
-        'Exit code 0 if at least one node answers, 5 if none does, 7 if the nodes belong to different clusters. ' +
-        'One endpoint that answers is enough to find the others.',
+        'Exit code 0 if at least one node responds, 5 if none does, 7 if the nodes belong to different clusters. ' +
+        'One reachable endpoint is enough to discover the others.',
     )
     .addOption(
       flagWithoutEnv(
         '--check',
-        'exit code 7 unless all members are running, vote (unless they are replicas), have disk space, agree on a leader and could start again',
+        'exit code 7 unless all members are running, vote (unless they are replicas), have disk space, agree on a leader and can restart',
       ),
     )
     .addHelpText(

@@ -23,7 +23,7 @@ export async function withInputFile<Result>(
   const found = name === '-' ? null : await stat(name).catch(() => null);
   if (name !== '-' && found?.isFIFO() !== true) return await use(name);
   if (name === '-' && stdin.isTTY === true)
-    throw new QuorateError('INVALID_ARGUMENT', 'standard input is a terminal; name a file, or use a pipe');
+    throw new QuorateError('INVALID_ARGUMENT', 'standard input is a terminal; specify a file, or use a pipe');
   const dir = await mkdtemp(path.join(tmpdir(), 'quorate-')).catch(throwCopyError);
   using _ = deleteAtExit(dir);
   try {
@@ -50,15 +50,14 @@ export async function readHead(file: string): Promise<Uint8Array> {
 }
 
 function throwCopyError(cause: unknown): never {
-  throw fileError('IO_FAILED', `the input cannot be copied to ${tmpdir()}`, cause);
+  throw fileError('IO_FAILED', `failed to copy the input to ${tmpdir()}`, cause);
 }
 
 /** Writes a file that only its owner can read. A file of that name is replaced only once the new one is complete. */
 export async function replaceFile(name: string, content: string | AsyncIterable<string>): Promise<void> {
   const file = await realpath(name).catch(() => name);
   const found = await stat(file).catch(() => null);
-  if (found?.isFile() === false)
-    throw new QuorateError('INVALID_ARGUMENT', `${name} is not the name of a regular file`);
+  if (found?.isFile() === false) throw new QuorateError('INVALID_ARGUMENT', `${name} is not a regular file`);
   const temporary = `${file}.${randomBytes(4).toString('hex')}.new`;
   using _ = deleteAtExit(temporary);
   try {

@@ -37,25 +37,24 @@ function hintOf(
 }
 
 const UNAVAILABLE_HINT =
-  'is the cluster running? --endpoints or QUORATE_ENDPOINTS names its client ports; quorate demo starts one here';
+  'is the cluster running? Set --endpoints or QUORATE_ENDPOINTS to its client addresses, or start a local cluster with quorate demo';
 
 const HINTS: Partial<Record<QuorateError['code'], string>> = {
   UNAVAILABLE: UNAVAILABLE_HINT,
   UNAUTHENTICATED:
-    'log in with QUORATE_USER=NAME:PASSWORD or --user, with --access-token, or with a client certificate. If the cluster has TLS, ' +
-    '--tls DIR or QUORATE_TLS names a directory with the ca.crt of the cluster and the certificate, which quorate certs makes',
+    'authenticate with QUORATE_USER=NAME:PASSWORD or --user, with --access-token, or with a client certificate. If the cluster uses TLS, ' +
+    'set --tls DIR or QUORATE_TLS to a directory with ca.crt and the client certificate from quorate certs',
   NO_QUORUM:
-    'quorate doctor shows the cause and what to do; get --level local reads without a majority; ' +
-    'quorate recover --dry-run shows how to go on if the majority is lost permanently',
-  NO_SPACE:
-    'quorate status shows the nodes that are short of space; writes continue once there is space again',
+    'run quorate doctor to find the cause; use get --level local to read without quorum; ' +
+    'after permanent quorum loss, run quorate recover --dry-run',
+  NO_SPACE: 'run quorate status to find the nodes with low disk space; writes resume once space is freed',
   CONFLICT: 'read the key again and retry if the change still applies',
   LOCK_LOST:
     'raise --ttl to survive longer pauses; put --fence "$QUORATE_FENCE" is rejected once the lock is lost',
-  COMPACTED: 'history keeps at most a million revisions or 1 GiB unless settings say otherwise',
-  DATA_LOCKED: 'another process uses this directory; every node needs its own --data',
+  COMPACTED: 'by default, history retention is limited to one million revisions or 1 GiB',
+  DATA_LOCKED: 'another process is using this directory; every node needs its own --data',
   MEMBER_RUNNING:
-    'two processes run with the same --id: stop one of them; its data directory was not changed',
+    'two processes are running with the same --id: stop one of them; its data directory was not changed',
   INTERNAL: 'this is a bug in Quorate; please report it with the lines above',
 };
 
@@ -66,7 +65,7 @@ export function withCliUnavailableHint(thrown: unknown): unknown {
   const runs = QuorateError.is(cause) && (cause.code === 'NO_QUORUM' || cause.code === 'REPAIRING');
   return withHint(
     thrown,
-    runs ? 'the node runs, but does not serve; quorate doctor says what to do' : UNAVAILABLE_HINT,
+    runs ? 'the node is running but not serving requests; run quorate doctor for details' : UNAVAILABLE_HINT,
   );
 }
 

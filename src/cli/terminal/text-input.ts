@@ -18,7 +18,7 @@ export async function readTextBytes(file: string, what: string): Promise<Uint8Ar
   });
   if (bytes.length <= MAX_TEXT_BYTES) return bytes;
   rejectOtherKind(bytes, file, { code: 'INVALID_ARGUMENT' });
-  throw new QuorateError('INVALID_ARGUMENT', `${file} has more than ${MAX_TEXT_BYTES} bytes`);
+  throw new QuorateError('INVALID_ARGUMENT', `${file} exceeds ${MAX_TEXT_BYTES} bytes`);
 }
 
 /** Decodes and parses a text. If that fails for a file of another known kind, the error says what to do with it. */
@@ -42,6 +42,6 @@ export async function readSecretLine({ stdin }: Io): Promise<string> {
   return parseText(await readAll(stdin), { name: 'standard input' }, (text) => {
     const line = trimFileValue(text);
     if (!line.includes('\n')) return line;
-    throw new QuorateError('INVALID_ARGUMENT', 'standard input has several lines; give only the secret');
+    throw new QuorateError('INVALID_ARGUMENT', 'standard input has multiple lines; provide only the secret');
   });
 }

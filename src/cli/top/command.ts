@@ -15,7 +15,7 @@ interface TopFlags {
 
 export function addTopCommand(parent: Command, io: Io, setExitCode: (code: ExitCode) => void): Command {
   return addClientFlags(parent.command('top'))
-    .summary('show the load of all nodes, live')
+    .summary('Show live load statistics for all nodes')
     .description(
       "Show each node's lag in entries, requests per second, median and 99th percentile latency, median log sync " +
         'time, event loop utilization and memory, followed by the findings of quorate doctor and recent leader ' +

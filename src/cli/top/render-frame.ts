@@ -30,7 +30,7 @@ export function renderFrame(stats: ClusterStats, { color, width }: FrameStyle): 
   const { cluster, leader, term, revision, keys, nodes, findings, leaderChanges } = stats;
   const voters = nodes.filter(({ hasVote }) => hasVote);
   const up = voters.filter(({ state }) => state !== 'down').length;
-  const leads = leader === null ? colorize(color, 'red', 'no leader') : `${leader} leads term ${term}`;
+  const leads = leader === null ? colorize(color, 'red', 'no leader') : `leader ${leader}, term ${term}`;
   const rows = [...nodes.map((node) => nodeCells(node, color)), totalCells(stats)];
   const indexes = selectFittingColumns(COLUMNS, rows, width);
   const pick = (cells: readonly string[]): readonly string[] => indexes.map((index) => cells[index] ?? '');
@@ -81,7 +81,7 @@ function totalCells({ nodes, readsPerSecond, writesPerSecond }: ClusterStats): r
 
 function formatLeaderChange({ leader, term, msAgo, leaderlessMs }: ObservedLeaderChange): string {
   const before = leaderlessMs === 0 ? '' : `, after ${formatDuration(leaderlessMs)} without a leader`;
-  return `${leader} took over ${formatDuration(msAgo)} ago, term ${term}${before}`;
+  return `${leader} elected ${formatDuration(msAgo)} ago, term ${term}${before}`;
 }
 
 function formatNumber(figure: number | null | undefined): string {

@@ -6,14 +6,14 @@ import type { Io } from '../terminal/io.ts';
 
 export function addTransferCommand(parent: Command, io: Io): Command {
   return addClientFlags(parent.command('transfer'))
-    .summary('make another node the leader, without a failed request')
+    .summary('Transfer leadership to another node')
     .description(
-      'Make another node the leader, for example before maintenance of a machine. Requests are delayed by a few ' +
-        'milliseconds but do not fail. The transfer is rejected, and nothing changes, if the target is behind, ' +
+      'Transfer leadership to another node, for example before host maintenance. Requests are delayed by a few ' +
+        'milliseconds but do not fail. The transfer is rejected, and nothing changes, if the target is lagging, ' +
         'repairing or unreachable, or if there is no other node. A placement with --leader moves the leadership ' +
         'back to its zones.',
     )
-    .addOption(flagWithoutEnv('--to <NODE>', 'the new leader; by default the best one that can take over'))
+    .addOption(flagWithoutEnv('--to <NODE>', 'target node; default: the best eligible voter'))
     .addHelpText(
       'after',
       '\nExamples:\n  quorate transfer\n  quorate transfer --to n2\n  quorate transfer -o json | jq .leaderlessMs',

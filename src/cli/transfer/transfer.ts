@@ -26,7 +26,7 @@ export async function transferLeadership(
     raw: leader,
     cells: [
       isNew
-        ? `${leader} is the leader now (was ${previous}); there was no leader for ${leaderlessMs} ms`
+        ? `${leader} is now the leader (was ${previous}); there was no leader for ${leaderlessMs} ms`
         : `${leader} is already the leader`,
     ],
   });

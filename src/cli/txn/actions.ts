@@ -8,7 +8,7 @@ import type { Output } from '../terminal/output.ts';
 import { parseText } from '../terminal/text-input.ts';
 
 export async function runTxn(db: Db, out: Output, input: Uint8Array): Promise<void> {
-  const encodingHint = 'write other bytes as {"b64": "…"}';
+  const encodingHint = 'encode binary data as {"b64": "…"}';
   const txn = parseText(input, { name: 'the transaction', encodingHint }, parseTxn);
   const result = await db.txn(txn);
   const { succeeded, revision, results } = result;
@@ -24,7 +24,7 @@ export async function runTxn(db: Db, out: Output, input: Uint8Array): Promise<vo
     await out.printOne({ json, raw: toPrintableJson(json), cells: [] });
   }
   if (!succeeded && (txn.otherwise ?? []).length === 0) {
-    throw new QuorateError('CONFLICT', 'a condition in "when" does not hold, and there is no "otherwise"');
+    throw new QuorateError('CONFLICT', 'a condition in "when" failed, and there is no "otherwise"');
   }
 }
 
@@ -52,10 +52,10 @@ export async function resolveWrite(db: Db, out: Output, operation: string): Prom
   const resolved = await db.resolve(operation);
   if (resolved.outcome === 'not-applied') {
     const why = resolved.error === undefined ? '' : `: ${resolved.error.message}`;
-    throw new QuorateError('RESOLVED_NEVER', `it has not taken effect, and never will${why}`);
+    throw new QuorateError('RESOLVED_NEVER', `the write did not take effect, and never will${why}`);
   }
   const { outcome, revision } = resolved;
-  const cells = [`it has taken effect (revision ${revision})`];
+  const cells = [`the write took effect (revision ${revision})`];
   await out.printOne({ json: { outcome, revision }, raw: String(revision), cells });
 }
 
@@ -67,7 +67,7 @@ function parseTxn(text: string): Txn {
   } catch (cause) {
     if (QuorateError.is(cause)) throw cause;
     const why = cause instanceof Error ? cause.message : String(cause);
-    throw new QuorateError('INVALID_ARGUMENT', `the transaction is not JSON: ${why}`, { cause });
+    throw new QuorateError('INVALID_ARGUMENT', `the transaction is not valid JSON: ${why}`, { cause });
   }
 }
 
@@ -89,7 +89,7 @@ function decodeBase64({ b64, ...more }: { readonly b64: unknown }): Uint8Array {
   const bytes = Buffer.from(typeof b64 === 'string' ? b64 : '', 'base64');
   if (bytes.toString('base64') === b64 && Object.keys(more).length === 0) return new Uint8Array(bytes);
   const message = `${toPrintableJson({ b64, ...more })} must be {"b64": "…"} with valid base64`;
-  const hint = 'base64 has groups of four characters, the last padded with =';
+  const hint = 'pad base64 with = to a multiple of four characters';
   throw new QuorateError('INVALID_ARGUMENT', message, { details: { hint } });
 }
 
@@ -98,7 +98,7 @@ function parseFence(text: string): LockToken {
     return parseSequentialKey(text);
   } catch (cause) {
     const why = cause instanceof Error ? cause.message : String(cause);
-    throw new QuorateError('INVALID_ARGUMENT', `fence is "${text}": ${why}`, { cause });
+    throw new QuorateError('INVALID_ARGUMENT', `invalid fence "${text}": ${why}`, { cause });
   }
 }
 

@@ -6,13 +6,13 @@ import type { CommandContext, RunWithClient } from '../command/context.ts';
 export function addTxnCommand(parent: Command, run: RunWithClient): Command {
   return parent
     .command('txn')
-    .summary('do several operations atomically, with conditions')
+    .summary('Run an atomic, conditional transaction')
     .description(
       'Run a transaction, read as JSON from FILE or standard input. If every condition in "when" holds, the steps ' +
         'in "do" run as one revision; if not, the steps in "otherwise" do. Without "otherwise", a failed condition ' +
         'is a conflict (exit code 4).',
     )
-    .argument('[FILE]', 'the transaction; - or none for standard input')
+    .argument('[FILE]', 'transaction file; omit or use - for standard input')
     .addHelpText('after', TXN_HELP)
     .action(async (file: string | undefined, _flags: object, command: Command) => {
       await run(command, async (session) => {
@@ -31,7 +31,7 @@ async function readTxnInput(file: string | undefined, { stdin }: CommandContext)
 export function addCompactCommand(parent: Command, run: RunWithClient): Command {
   return parent
     .command('compact')
-    .summary('remove the history before a revision')
+    .summary('Compact the history before a revision')
     .description(
       'Remove the history before REVISION, which becomes the oldest readable revision. The leader compacts ' +
         'automatically when history exceeds --history-retention-bytes, --history-retention-revisions or --history-retention-ms. ' +
@@ -50,9 +50,9 @@ export function addCompactCommand(parent: Command, run: RunWithClient): Command 
 export function addResolveCommand(parent: Command, run: RunWithClient): Command {
   return parent
     .command('resolve')
-    .summary('find out whether a write took effect')
+    .summary('Check whether a write took effect')
     .description(
-      'Find out whether a write with an unknown outcome (exit code 6) took effect. Exit code 4 means that it did ' +
+      'Check whether a write with an unknown outcome (exit code 6) took effect. Exit code 4 means that it did ' +
         'not and never will. Run this within a minute of the write, before its session expires.',
     )
     .argument('<OPERATION>', 'SESSION/SEQUENCE from the error message', parseOperationId)

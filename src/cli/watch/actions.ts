@@ -36,10 +36,10 @@ export async function watch(
 function notInShellError(): QuorateError {
   return new QuorateError(
     'INVALID_ARGUMENT',
-    'this command does not end by itself, and the shell of the demo cannot interrupt it',
+    'this command runs until interrupted, which the demo shell does not support',
     {
       details: {
-        hint: 'watch … --limit 1 waits for one change; for more, run quorate watch in another terminal',
+        hint: 'use watch … --limit 1 to wait for one change; for more, run quorate watch in another terminal',
       },
     },
   );

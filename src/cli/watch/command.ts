@@ -8,7 +8,7 @@ import type { RunWithClient } from '../command/context.ts';
 export function addWatchCommand(parent: Command, run: RunWithClient): Command {
   return parent
     .command('watch')
-    .summary('print changes as they happen')
+    .summary('Watch keys for changes')
     .description(
       'Print changes to a key, or to all keys with a prefix, until Ctrl-C (exit code 130). Prints one line per ' +
         'change on a terminal, otherwise one line of JSON per revision. No change is missed when nodes fail. ' +
@@ -16,7 +16,7 @@ export function addWatchCommand(parent: Command, run: RunWithClient): Command {
     )
     .argument('[PREFIX]', 'watch the keys with this prefix; default: all keys', utf8Parser('prefix'))
     .addOption(flagWithoutEnv('--key <KEY>', 'watch only this key', utf8Parser('key')))
-    .addOption(flagWithoutEnv('--from <N>', 'from this revision on; default: from now on', integerParser(1)))
+    .addOption(flagWithoutEnv('--from <N>', 'start revision; default: only new changes', integerParser(1)))
     .addOption(flagWithoutEnv('--snapshot', 'first print the existing keys, then their changes'))
     .addOption(
       flagWithoutEnv('--filter <WHICH>', 'only puts or only deletes', choiceParser('puts', 'deletes')),
@@ -36,7 +36,7 @@ export function addWatchCommand(parent: Command, run: RunWithClient): Command {
 }
 
 function conflictingFlagsError(what: string): QuorateError {
-  return new QuorateError('INVALID_ARGUMENT', `watch takes either ${what}, not both`);
+  return new QuorateError('INVALID_ARGUMENT', `watch accepts either ${what}, not both`);
 }
 
 const WATCH_EXAMPLES = `

@@ -288,7 +288,7 @@ test('the job reports a gap after compaction and after a restore, and a target i
   await fresh.startAll();
   const next = await fresh.connect();
   await next.put('app/c', 'in the new cluster');
-  expect(await runJob(fresh)).toContain('error[WRONG_CLUSTER]: the cluster id has changed');
+  expect(await runJob(fresh)).toContain('error[WRONG_CLUSTER]: the cluster ID changed');
   expect((await quorate(['snapshot', 'verify', dir])).out.trim().split('\n')).toHaveLength(3);
   expect(await restoredRecords(dir, '--history', next.status().clusterId ?? '')).toEqual(
     await recordsOf(next),
@@ -309,7 +309,7 @@ test('the job follows a recovery, and both clusters can be restored', { tags: ['
     const { code } = await quorate(['recover', '--accept-loss', '--endpoints', cluster.endpoints]);
     return code === 0 || undefined;
   });
-  await job.logs(/error\[WRONG_CLUSTER\]: the cluster id has changed/u);
+  await job.logs(/error\[WRONG_CLUSTER\]: the cluster ID changed/u);
   const recoveredCluster = await cluster.connect({ only: cluster.nodes.slice(0, 1) });
   await archived(dir, (await recoveredCluster.put('app/b', 'after')).revision);
   expect(await restoredRecords(dir, '--revision', String(revision))).toEqual(before);

@@ -92,7 +92,7 @@ test(
       const keepsTimes = flags.includes('--keep-times');
       expect((await next.get('short')) !== undefined, err).toBe(keepsTimes);
       if (keepsTimes) continue;
-      expect(err).toContain('keys due and deleted: 1, jobs due: 1');
+      expect(err).toContain('keys expired: 1, jobs due: 1');
       expect((await next.get('long'))?.remainingMs).toBeLessThan(3_600_000 - TTL_MS);
     }
   },

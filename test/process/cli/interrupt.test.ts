@@ -71,7 +71,7 @@ test('Ctrl-C lets a simulation complete the current seed, and prints that', asyn
   expect(await command.ended).toMatchObject({
     code: 130,
     out: expect.stringContaining('seeds                            1, from'),
-    err: expect.stringContaining('stopping when this seed is done; Ctrl-C again stops at once\n'),
+    err: expect.stringContaining('stopping after this seed; press Ctrl-C again to stop immediately\n'),
   });
 });
 

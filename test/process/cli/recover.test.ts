@@ -129,7 +129,9 @@ test('two survivors of five: rejections, what clients see, the lost writes, and 
   const dryRun = await run(survivors, 'recover', '--dry-run');
   expect(dryRun).toMatchObject({
     code: 0,
-    out: expect.stringMatching(/the age of their data is not known.*ends all locks.*Nothing is subtracted/su),
+    out: expect.stringMatching(
+      /the staleness of their data is unknown.*ends all locks.*Nothing is subtracted/su,
+    ),
   });
   expect(await run(survivors, 'recover', '--without', 'n9')).toMatchObject({ code: 2 });
   expect(await n4.status()).toMatchObject({ phase: 'serving' });

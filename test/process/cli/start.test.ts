@@ -91,7 +91,7 @@ test('a node continues if its ready line cannot be written', async () => {
   await using there = await place();
   await using node = new Running(there.args);
   node.stopReading();
-  await initWhile(there, node.logs(/EPIPE.*the ready line cannot be written/));
+  await initWhile(there, node.logs(/EPIPE.*failed to write the ready line/));
   node.signal('SIGTERM');
   expect(await node.ended).toMatchObject({ code: 0, err: expect.stringContaining('"signal":"SIGTERM"') });
 });

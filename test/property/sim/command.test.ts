@@ -32,5 +32,5 @@ test('without faults, --trace prints the history on stderr, and the table has no
   const { out, err } = await sim('--seed 4 --minutes 0.1 --nodes 3 --only none --trace');
   expect(err).toContain('all faults have ended');
   expect(out).toContain('1, from 4 on; all held');
-  expect(out).not.toContain('faults that took effect');
+  expect(out).not.toContain('faults injected');
 });

@@ -73,11 +73,11 @@ export const spoiltSnapshot: Scenario = {
 export const spoiltVote: Scenario = {
   ...usual,
   row: 41,
-  name: 'a bit flips in the record of term and vote of a follower',
+  name: 'a bit flips in the hard state of a follower',
   promise:
     'it never uses the record, and takes no part until the others no longer count its earlier votes and acknowledgements',
   needs,
-  play: (stage) => corruptAndRestart(stage, { corruption: flipInVote, says: 'the record of term and vote' }),
+  play: (stage) => corruptAndRestart(stage, { corruption: flipInVote, says: 'the hard state' }),
 };
 
 export const directoryDeleted: Scenario = {

@@ -23,7 +23,7 @@ are stable. Messages may change, so programs should not compare them.
 
 - **retryable**: the same call may succeed later, or on another node.
 - **outcome**: what is known about the effect of a write. \`not-applied\`: it has not taken effect and never will.
-  \`applied\`: it has taken effect. \`unknown\`: it may have taken effect, or still may. The table has the default for each
+  \`applied\`: the write took effect. \`unknown\`: it may have taken effect, or still may. The table has the default for each
   code. Programs should use \`error.outcome\`, which can differ: after a broken connection it is \`unknown\`.
 `;
 

@@ -113,7 +113,7 @@ test('removing a voter prints how many failures the cluster now survives', async
   const notes: string[] = [];
   expect(await change('remove', 'n3', n1, 5_000, notes)).toBe('n1,n2\n');
   expect(notes).toEqual([
-    'warning: with 2 voters the cluster stops if one of them fails; quorate member add ID adds one',
+    'warning: with 2 voters the cluster cannot tolerate any failure; add a voter with quorate member add ID',
   ]);
 });
 

@@ -14,7 +14,7 @@ vi.mock(import('../../../src/sim/index.ts'), { spy: true });
 
 describe('invalid arguments are a usage error that contains the valid ones', () => {
   test.each([
-    ['--faults crash,slow-disks', 'there is no fault "slow-disks"', 'slow-disk, '],
+    ['--faults crash,slow-disks', 'unknown fault "slow-disks"', 'slow-disk, '],
     ['--nodes 4', 'it must be 1, 3 or 5', 'quorate sim --help'],
     ['--minutes 0', 'it must be a number from 0.1', 'quorate sim --help'],
     ['--until 10', 'it must be a time like 90s, 10m or 2h', 'quorate sim --help'],

@@ -58,7 +58,7 @@ test('a slow save shows its progress', async () => {
   const io = fakeIo();
   Object.assign(io.stderr, { isTTY: true });
   async function* download(): AsyncGenerator<Uint8Array> {
-    await expect.poll(io.said.err, { timeout: 10_000 }).toContain('making the snapshot');
+    await expect.poll(io.said.err, { timeout: 10_000 }).toContain('creating the snapshot');
     yield whole;
     await expect.poll(io.said.err, { timeout: 10_000 }).toContain('saving: 1 of 1 MiB');
   }

@@ -78,7 +78,7 @@ test('txn rejects input that is not UTF-8 or contains invalid base64', async () 
   await using store = await StoreNode.start();
   const latin1 = Buffer.from('{"do":[{"put":"d/\xe9","value":"x"}]}', 'latin1');
   const notText = await quorate(store, 'txn', latin1);
-  expect(notText.err).toContain('the transaction is not UTF-8\nhint: write other bytes as {"b64"');
+  expect(notText.err).toContain('the transaction is not UTF-8\nhint: encode binary data as {"b64"');
   const codes = [notText.code];
   for (const b64 of ['/w', '/x==', '/w==/w==', '_w==', 5]) {
     const rejected = await quorate(store, 'txn', JSON.stringify({ do: [{ put: 'a', value: { b64 } }] }));

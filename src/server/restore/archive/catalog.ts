@@ -145,7 +145,7 @@ function findMissingFiles(catalog: Catalog): readonly ArchiveCorruption[] {
       snapshots.every((each) => !mayInclude(each, after) || mayInclude(each, range.last));
     const isReported = corruption.some((each) => each.name >= previous && each.name < name);
     if (!ends.has(keyOf(after)) && !isReported && ranges.some(leadsHere))
-      missing.push(corruptFile(name, `follows a file that is missing, which ends at index ${after.index}`));
+      missing.push(corruptFile(name, `follows a missing file that ends at index ${after.index}`));
     ends.add(keyOf(last));
     previous = name;
   }

@@ -24,7 +24,7 @@ export function chooseHistory(dir: string, whole: Catalog, chosen: string | unde
     `${dir} has ${ends.length} histories of one cluster, which was started on an older copy of its data`,
     ends.map(
       ({ first, snapshots, lastRevision }) =>
-        `${path.join(dir, (snapshots.at(-1) ?? first).name)} --revision ${lastRevision} in place of the directory`,
+        `${path.join(dir, (snapshots.at(-1) ?? first).name)} --revision ${lastRevision} instead of the directory`,
     ),
   );
 }
@@ -55,7 +55,7 @@ function describeClusters(catalog: Catalog): readonly string[] {
   const newest = new Map(findRanges(catalog).map((range) => [range.last.clusterId, range]));
   return [...newest].map(([clusterId, { lastRevision, times }]) => {
     const until = times === null ? '' : ` at ${new Date(times.toMs).toISOString()}`;
-    const fate = recoveredClusterAmong(lineages, clusterId) === undefined ? '' : ', replaced by a recovery';
+    const fate = recoveredClusterAmong(lineages, clusterId) === undefined ? '' : ', superseded by a recovery';
     return `--history ${clusterId} (up to revision ${lastRevision}${until}${fate})`;
   });
 }

@@ -27,8 +27,8 @@ export class LocalArchiveDirectory implements ArchiveDirectory {
   async lock(): Promise<AsyncDisposable> {
     const release = await takeLock(path.resolve(this.path)).catch((cause: unknown) => {
       if (!QuorateError.is(cause) || cause.code !== 'DATA_LOCKED') throw cause;
-      const details = { hint: 'stop the other job, or give this one a directory of its own' };
-      throw new QuorateError('DATA_LOCKED', `another job saves backups in ${this.path}`, { details, cause });
+      const details = { hint: 'stop the other job, or use a separate directory' };
+      throw new QuorateError('DATA_LOCKED', `another backup job is using ${this.path}`, { details, cause });
     });
     return { [Symbol.asyncDispose]: release };
   }

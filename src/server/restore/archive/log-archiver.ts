@@ -147,7 +147,7 @@ export class LogArchiver {
   async #fetchFromAnyNode(last: ArchivePosition): Promise<LogPage | QuorateError> {
     if (this.#options.isReplaced?.(last.clusterId) === true) {
       this.#failedRounds += 1;
-      return new QuorateError('WRONG_CLUSTER', `a recovery has replaced cluster ${last.clusterId}`);
+      return new QuorateError('WRONG_CLUSTER', `a recovery superseded cluster ${last.clusterId}`);
     }
     const { maxTimeoutMs } = this.#options;
     const timeoutMs = Math.min(FIRST_TIMEOUT_MS * 2 ** this.#failedRounds, maxTimeoutMs);
@@ -168,7 +168,7 @@ export class LogArchiver {
     }
     this.#failedRounds += 1;
     const gap = errors.slice(-this.#nodes.length).find(({ code }) => GAP_CODES.has(code));
-    return gap ?? errors.at(-1) ?? new QuorateError('UNAVAILABLE', 'no node is known');
+    return gap ?? errors.at(-1) ?? new QuorateError('UNAVAILABLE', 'no known nodes');
   }
 
   async #fetchPage(node: string, last: ArchivePosition, timeoutMs: Millis): Promise<LogPage> {
@@ -179,10 +179,7 @@ export class LogArchiver {
     if (after.clusterId !== last.clusterId)
       throw new QuorateError('WRONG_CLUSTER', `${node} belongs to cluster ${after.clusterId}`);
     if (!isSamePosition(after, last))
-      throw new QuorateError(
-        'HISTORY_FORKED',
-        `${node} has another entry at index ${last.index} than the archive`,
-      );
+      throw new QuorateError('HISTORY_FORKED', `${node} diverges from the archive at index ${last.index}`);
     return { ...decoded.page, receivedAtMs: this.#options.timeOfDayMs() };
   }
 
@@ -258,12 +255,9 @@ function reasonOfGap(
   { clusterId }: SnapshotManifest,
 ): QuorateError {
   if (clusterId !== last.clusterId)
-    return new QuorateError(
-      'WRONG_CLUSTER',
-      `the cluster id has changed from ${last.clusterId} to ${clusterId}`,
-    );
+    return new QuorateError('WRONG_CLUSTER', `the cluster ID changed from ${last.clusterId} to ${clusterId}`);
   if (error.code === 'COMPACTED')
-    return new QuorateError('COMPACTED', `the nodes have deleted their log after index ${last.index}`);
+    return new QuorateError('COMPACTED', `the nodes have compacted their logs past index ${last.index}`);
   return new QuorateError(
     'HISTORY_FORKED',
     `the cluster no longer has the archive's entry at index ${last.index}`,

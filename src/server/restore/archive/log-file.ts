@@ -138,9 +138,9 @@ function parseLogFile(file: Uint8Array, name: string): LogFileContent {
   const beginsFooter = Buffer.compare(footer.subarray(0, rest.length), rest) === 0;
   const isWhole = summary !== null && beginsFooter && rest.length === footer.length;
   // An open file may end in the middle of a page or of its footer, because the job is writing it or was killed.
-  const isCutShort = beginsFooter || next.type === 'cut short';
-  const what = isCutShort ? 'is cut short' : 'fails its check';
-  const corruption = isWhole || (isCutShort && !isClosed) ? null : `${what} (at byte ${at})`;
+  const isTruncated = beginsFooter || next.type === 'truncated';
+  const what = isTruncated ? 'is truncated' : 'failed verification';
+  const corruption = isWhole || (isTruncated && !isClosed) ? null : `${what} (at byte ${at})`;
   return { pages, pageBytes: file.subarray(0, at), summary, corruption };
 }
 

@@ -49,7 +49,7 @@ export interface LogPage {
 
 export type DecodedPage =
   | { readonly type: 'page'; readonly page: LogPage; readonly bytes: number }
-  | { readonly type: 'cut short' | 'corrupt' };
+  | { readonly type: 'truncated' | 'corrupt' };
 
 export function encodeLogPage({ after, entries, currentRevision, receivedAtMs }: LogPage): Uint8Array {
   const bytes = Buffer.alloc(HEADER_BYTES + encodedEntriesBytes(entries));
@@ -70,13 +70,13 @@ export function encodeLogPage({ after, entries, currentRevision, receivedAtMs }:
 
 /** Decodes the page at the start of `bytes`. Its entries are views of `bytes`. Throws FORMAT_UNSUPPORTED. */
 export function decodeLogPage(bytes: Uint8Array, name = 'a log page'): DecodedPage {
-  if (bytes.length < HEADER_BYTES) return { type: 'cut short' };
+  if (bytes.length < HEADER_BYTES) return { type: 'truncated' };
   const header = verifyChecksumHeader(bytes.subarray(0, HEADER_BYTES), ARCHIVE_VERSION);
   if (header.kind === 'unsupported') throw unsupportedFormatError(name, header.version, ARCHIVE_VERSION);
   if (header.kind === 'corrupt') return { type: 'corrupt' };
   const view = new DataView(bytes.buffer, bytes.byteOffset, HEADER_BYTES);
   const end = HEADER_BYTES + view.getUint32(58);
-  if (bytes.length < end) return { type: 'cut short' };
+  if (bytes.length < end) return { type: 'truncated' };
   const body = bytes.subarray(HEADER_BYTES, end);
   const entries = crc32(body) === view.getUint32(62) ? decodeEntries(body) : null;
   const after = {

@@ -153,7 +153,7 @@ async function replay(
     if (!isDone() && machine.appliedIndex < file.last.index) throw corruption;
   }
   if (machine.revision >= minRevision) return;
-  const message = `the log in ${dir.path} leads to revision ${machine.revision}, but the cluster had ${minRevision}`;
+  const message = `the log in ${dir.path} replays to revision ${machine.revision}, but the cluster had ${minRevision}`;
   throw new QuorateError('CORRUPT', message, {
     details: { hint: 'restore an earlier revision, or a snapshot file' },
   });
@@ -165,7 +165,7 @@ async function readPages(
   { name }: LogFileInfo,
 ): Promise<{ readonly pages: readonly LogPage[]; readonly corruption: QuorateError }> {
   const content = await readLogFile(dir, name);
-  const corruption = corruptFile(name, content?.corruption ?? 'has changed during the restore').error;
+  const corruption = corruptFile(name, content?.corruption ?? 'changed during the restore').error;
   return { pages: content?.pages ?? [], corruption };
 }
 
@@ -225,8 +225,8 @@ async function planRestore(
 /** Returns the newest of the ranges that have a target. Throws if they may have different records there. */
 function onlyHistory(ranges: readonly ArchiveRange[]): ArchiveRange | undefined {
   if (ranges.every((range, place) => mayFollow(range, ranges[place - 1]))) return ranges.at(-1);
-  const hint = `in place of the directory, name the first snapshot of one of them: ${describeRanges(ranges)}`;
-  throw new QuorateError('INVALID_ARGUMENT', 'several clusters or histories have this target', {
+  const hint = `instead of the directory, specify the first snapshot of one of them: ${describeRanges(ranges)}`;
+  throw new QuorateError('INVALID_ARGUMENT', 'the restore target matches multiple clusters or histories', {
     details: { hint },
   });
 }
@@ -276,9 +276,9 @@ function unreachableTargetError(
 ): QuorateError {
   const hint =
     ranges.length === 0
-      ? 'name the directory of quorate snapshot save --every, or a snapshot file'
-      : `--revision or --time can restore ${describeRanges(ranges)}`;
-  const message = `${dir.path} ${ranges.length === 0 ? 'has no snapshot' : `does not have ${describeTarget(target)}`}`;
+      ? 'specify a directory written by quorate snapshot save --every, or a snapshot file'
+      : `use --revision or --time to restore ${describeRanges(ranges)}`;
+  const message = `${dir.path} ${ranges.length === 0 ? 'has no snapshot' : `does not contain ${describeTarget(target)}`}`;
   const corrupt = corruptionError(corruption, hint);
   if (corrupt === null) return new QuorateError('INVALID_ARGUMENT', message, { details: { hint } });
   return new QuorateError(corrupt.code, `${message}: ${corrupt.message}`, corrupt);
@@ -291,7 +291,7 @@ function describeTarget(target: RestoreTarget): string {
     case 'time':
       return `the time ${new Date(target.timeMs).toISOString()}`;
     case 'end':
-      return 'an unbroken log up to its newest file';
+      return 'a contiguous log up to its newest file';
   }
 }
 
@@ -303,6 +303,6 @@ function describeRanges(ranges: readonly ArchiveRange[]): string {
     const details = [...(times === null ? [] : [period.join(' to ')]), first.name];
     return `revisions ${first.revision} to ${lastRevision} (${details.join(', ')})`;
   });
-  if (ranges.length > MAX_DESCRIBED) described.push('earlier ones that quorate snapshot verify lists');
+  if (ranges.length > MAX_DESCRIBED) described.push('earlier ranges listed by quorate snapshot verify');
   return described.join(', and ');
 }

@@ -54,8 +54,8 @@ export async function readBackup(path: string, file: ByteSource): Promise<Backup
     if (head.length === 0) throw corruptBackupError(path, 'is not a snapshot: it is empty');
     if (!head.subarray(0, MAGIC.length).equals(MAGIC)) {
       rejectOtherKind(Buffer.concat([head, await file.read(HEAD_BYTES)]), path, { kind: 'backup' });
-      const message = `${path} is not a snapshot made by quorate snapshot save, or its header is corrupt`;
-      const hint = 'If it is compressed or encrypted, undo that first; otherwise use another snapshot file.';
+      const message = `${path} is not a snapshot created by quorate snapshot save, or its header is corrupt`;
+      const hint = 'Decompress or decrypt it first if necessary; otherwise use another snapshot file.';
       throw new QuorateError('CORRUPT', message, { details: { hint } });
     }
     const length = head.length === HEADER_BYTES ? head.readUInt32BE(MAGIC.length) : 0;
@@ -109,7 +109,7 @@ export class BackupFile implements AsyncDisposable {
         continue;
       }
       isSound = false;
-      const what = chunk.length < to - from ? 'is cut short' : 'fails its check';
+      const what = chunk.length < to - from ? 'is truncated' : 'failed verification';
       yield { offset, what: `chunk ${index} ${what}` };
     }
     // Check the file's hash only if all chunks are intact. A corrupt chunk is already reported, and always causes a
@@ -122,7 +122,7 @@ export class BackupFile implements AsyncDisposable {
     const end = padding + HASH_BYTES;
     const rest = await this.#file.read(end + 1);
     if (rest.length > end) {
-      yield { offset: this.#chunksEndOffset + end, what: 'extra data at the end' };
+      yield { offset: this.#chunksEndOffset + end, what: 'unexpected trailing data' };
     }
     hash.update(rest.subarray(0, padding));
     if (!rest.subarray(padding, end).equals(hash.digest())) {

@@ -114,11 +114,11 @@ export function firstRevision(
   if (isClockPlausible) return ofTime;
   const problem = ofTime > old ? 'too high' : `not above the snapshot's revision ${old}`;
   const message =
-    `this machine's clock says ${new Date(timeOfDayMs).toISOString()}, so the new cluster would begin at ` +
+    `the system time is ${new Date(timeOfDayMs).toISOString()}, so the new cluster would begin at ` +
     `revision ${ofTime}, which is ${problem}`;
   const hint =
-    'set the clock. If it is right, pass --bump-revision N, with an N that is more than the old cluster and every ' +
-    "earlier restore have added to the snapshot's revision";
+    'correct the system clock. If it is already correct, pass --bump-revision N, where N exceeds the number of revisions ' +
+    'issued since the snapshot by the old cluster and all earlier restores';
   throw new QuorateError('INVALID_ARGUMENT', message, { details: { hint } });
 }
 

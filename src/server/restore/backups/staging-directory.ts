@@ -99,7 +99,7 @@ function directoriesUpTo(innermost: string, outermost: string): string[] {
 function throwUnusable(target: string): (error: unknown) => never {
   return (cause) => {
     const why = errorCodeOf(cause) ?? String(cause);
-    const hint = 'Name a directory that this user may create and write (--dir).';
+    const hint = 'Specify a writable directory with --dir.';
     throw new QuorateError('DATA_DIR_UNUSABLE', `${target} cannot be used (${why})`, {
       details: { hint },
       cause,

@@ -142,7 +142,7 @@ function revisionsAfter(
 
 function recordOf(machine: StateMachine, key: Uint8Array): LostRecord | null {
   const result = machine.query({ type: 'get', keys: [key] }, PAGE);
-  if (result.type !== 'get') throw new Error(`a get has returned ${result.type}`);
+  if (result.type !== 'get') throw new Error(`unexpected get result: ${result.type}`);
   const [record = null] = result.records;
   return record && withLeaseTime(machine, record);
 }
@@ -151,7 +151,7 @@ function* recordsOf(machine: StateMachine, prefix: Uint8Array): Generator<LostRe
   const scan = { type: 'scan', limit: 0, reverse: false, keysOnly: false, countOnly: false } as const;
   for (let start = prefix; ; ) {
     const page = machine.query({ ...scan, range: { start, end: new Uint8Array(0) } }, PAGE);
-    if (page.type !== 'scan') throw new Error(`a scan has returned ${page.type}`);
+    if (page.type !== 'scan') throw new Error(`unexpected scan result: ${page.type}`);
     for (const record of page.records) {
       if (Buffer.compare(record.key.subarray(0, prefix.length), prefix) !== 0) return;
       yield withLeaseTime(machine, record);

@@ -74,11 +74,11 @@ export function nullIfDataLoss(error: unknown): null {
   throw error;
 }
 
-export const NOT_A_DATA_DIRECTORY_HINT = 'Name the directory that a node was started with (--data).';
+export const NOT_A_DATA_DIRECTORY_HINT = 'Specify the data directory of a node (--data).';
 
 function notADataDirectoryError(dir: string): QuorateError {
   const details = { hint: NOT_A_DATA_DIRECTORY_HINT };
-  return new QuorateError('DATA_DIR_UNUSABLE', `${dir} is not a data directory of Quorate`, { details });
+  return new QuorateError('DATA_DIR_UNUSABLE', `${dir} is not a Quorate data directory`, { details });
 }
 
 /**
@@ -106,7 +106,7 @@ export async function readIdentity({ files, path: dir }: OfflineDirectory): Prom
     assertFeatureLevel(identity.membership?.membership ?? {}, FEATURE_LEVELS, dir);
     return identity;
   }
-  throw new QuorateError('CORRUPT', `${dir} has lost its file ${IDENTITY_FILE}`);
+  throw new QuorateError('CORRUPT', `${dir} is missing the file ${IDENTITY_FILE}`);
 }
 
 /**
@@ -117,7 +117,7 @@ export function dataLossError({ nodeId, replaces }: IdentityRecord): QuorateErro
   if (replaces === null) return null;
   return new QuorateError(
     'REPAIRING',
-    `${nodeId} has no data: it is waiting to join its cluster again, because ${replaces.reason}`,
+    `${nodeId} has no data: it is waiting to rejoin its cluster, because ${replaces.reason}`,
   );
 }
 

@@ -41,8 +41,7 @@ export async function replay(
   const warn = (message: string): void => void corruption.push(message);
   const engine = await directory.openCorruptLog();
   const state = await readStateRecord(engine);
-  if (state === null)
-    warn('the record of term and vote is missing, so it is unknown how much of the log is committed');
+  if (state === null) warn('the hard state is missing, so the commit index is unknown');
   const snapshots = new SnapshotFiles({
     directory,
     hadSnapshots: true,

@@ -35,7 +35,7 @@ import type { StateOptions } from '../../maintenance/snapshots/chunks.ts';
 
 const UNKNOWN_CLUSTER_ID = '0'.repeat(32);
 const IDENTITY_LOST =
-  'the identity file is missing or corrupt, so the log was replayed without verifying its origin, and without any rules of init --access';
+  'the identity file is missing or corrupt, so the log was replayed without verifying its origin, and without any rules from init --access';
 
 export interface SalvagedState {
   /** Null if the identity file is lost. */
@@ -78,7 +78,10 @@ export async function salvageState(
 ): Promise<SalvagedState> {
   const identity = await readIdentity(directory).catch(nullIfDataLoss);
   if (identity !== null && identity.distrusted !== null)
-    throw new QuorateError('CORRUPT', `the state of ${identity.nodeId} is wrong: ${identity.distrusted}`);
+    throw new QuorateError(
+      'CORRUPT',
+      `the state of ${identity.nodeId} is inconsistent: ${identity.distrusted}`,
+    );
   if (identity?.genesis === null && identity.replaces !== null) throw dataLossError(identity);
   const ignoredCorruption = (await directory.findLogCorruption()).map(
     ({ file, offset, what }) => `${file}, at byte ${offset}: ${what}`,
@@ -145,7 +148,7 @@ async function salvageLog(
   const engine = await directory.openCorruptLog();
   const found = await readState(engine);
   if (found.kind === 'unsupported')
-    throw unsupportedFormatError('the record of term and vote', found.version, STATE_VERSION);
+    throw unsupportedFormatError('the hard state', found.version, STATE_VERSION);
   const state = found.kind === 'valid' ? found.state : null;
   if (
     state !== null &&

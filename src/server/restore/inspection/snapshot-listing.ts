@@ -30,7 +30,7 @@ export async function* listSnapshots(place: OfflineDirectory): AsyncGenerator<Sn
       yield {
         id,
         manifest,
-        corruption: record === null ? [] : [`${snapshotManifestPath(id)} fails its checks`],
+        corruption: record === null ? [] : [`${snapshotManifestPath(id)} failed verification`],
       };
   }
 }
@@ -46,7 +46,7 @@ async function findSnapshotCorruption(
     const chunk = await files.readPart(file, from, to - from);
     if (chunk === null) return [`${file} is missing`];
     if (!isValidChunk(manifest, place, chunk, SNAPSHOT_CHUNK_BYTES)) {
-      corruption.push(`${file}: chunk ${place} fails its check (at byte ${from})`);
+      corruption.push(`${file}: chunk ${place} failed verification (at byte ${from})`);
     }
   }
   return corruption;

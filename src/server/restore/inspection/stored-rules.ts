@@ -28,13 +28,13 @@ export async function keepStoredRules(
     const disablesLogin = !isComplete && needsLogin(stored.state.rules) && !needsLogin(machine.access.rules);
     if (versionOf(stored.state) <= versionOf(machine.access) && !disablesLogin) return [];
     machine.replaceAccess(stored.state);
-    return [`the data lacks the current access rules, so they are taken from ${ACCESS_FILE}`];
+    return [`the data does not include the current access rules; loading them from ${ACCESS_FILE}`];
   }
   if (isComplete) return [];
   if (file === null)
-    return [`there is no ${ACCESS_FILE}: if the missing writes changed access rules, repeat those changes`];
+    return [`${ACCESS_FILE} not found: if the missing writes changed access rules, reapply those changes`];
   const hint =
-    'to continue with older rules or none, block untrusted clients, delete that file and repeat the command. Then check the rules with quorate access';
+    'to continue with older rules or none, block untrusted clients, delete that file and rerun the command. Then check the rules with quorate access';
   const message = `${path.join(dir, ACCESS_FILE)} is corrupt, so the current access rules are unknown`;
   throw new QuorateError('CORRUPT', message, { details: { hint } });
 }

@@ -101,8 +101,8 @@ function obstacleOf(
   { clusterId, answers, survivors, leader, hasMajority }: Omit<Assessment, 'obstacle'>,
   { leftOut }: Bystanders,
 ): string | null {
-  if (leader !== null) return `${leader} leads it`;
-  if (hasMajority) return 'a majority of its voters runs';
+  if (leader !== null) return `${leader} is the leader`;
+  if (hasMajority) return 'a quorum of voters is running';
   const [reported] = [...answers, ...leftOut].flatMap((each) =>
     each.clusterId === clusterId ? (each.peers?.obstacle ?? []) : [],
   );
@@ -112,12 +112,12 @@ function obstacleOf(
     recoveryOrigin?.originalClusters.some((id) => id === clusterId),
   );
   if (recoveredCluster !== undefined)
-    return `${recoveredCluster.id} runs in its recovered cluster ${recoveredCluster.clusterId}`;
+    return `${recoveredCluster.id} is running in recovered cluster ${recoveredCluster.clusterId}`;
   // A node that still opens its directory knows no cluster yet.
   const names = running.flatMap((each) => ((each.clusterId ?? clusterId) === clusterId ? each.id : []));
   const lists = survivors[0]?.state.log.voterLists.at(-1)?.map(namesOfMembers);
   const isMajority = lists?.every((voters) => 2 * countIn(voters, names) > voters.length) === true;
-  return isMajority ? `a majority of its voters runs (${names.join(', ')})` : null;
+  return isMajority ? `a quorum of voters is running (${names.join(', ')})` : null;
 }
 
 function absenceOf(name: string, answers: readonly Answer[], { leftOut, asked }: Bystanders): Absence {
@@ -150,7 +150,7 @@ function newestClusterOf(answers: readonly Answer[]): string | null {
   const other = current.find(({ clusterId }) => clusterId !== first?.clusterId);
   if (first === undefined || other === undefined) return first?.clusterId ?? null;
   const message = `the nodes belong to different clusters: ${first.id} to ${first.clusterId}, ${other.id} to ${other.clusterId}`;
-  const hint = 'stop the nodes of the cluster that is not wanted, or leave them out with --without';
+  const hint = 'stop the nodes of the unwanted cluster, or exclude them with --without';
   throw new QuorateError('WRONG_CLUSTER', message, { details: { hint } });
 }
 

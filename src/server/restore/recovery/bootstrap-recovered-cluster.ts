@@ -89,7 +89,7 @@ async function applyLogThrough(
     const entries = await new Promise<readonly Entry[]>((resolve, reject) => {
       log.read(from, last, READ_BYTES, (error, read) => (error === null ? resolve(read) : reject(error)));
     });
-    if (entries.length === 0) throw new QuorateError('CORRUPT', `the log has lost entry ${from}`);
+    if (entries.length === 0) throw new QuorateError('CORRUPT', `the log is missing entry ${from}`);
     for (const entry of entries) applyEntry(machine, entry);
   }
 }
@@ -133,7 +133,7 @@ async function storeRecoveredCluster(
   const { originalClusters, lastIndex, revision, survivors } = recoveryOrigin;
   bootstrapping.log.warn(
     { clusterId, originalClusters, lastIndex, revision, survivors },
-    'this node has bootstrapped a recovered cluster',
+    'bootstrapped a recovered cluster',
   );
 }
 

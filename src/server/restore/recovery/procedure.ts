@@ -99,8 +99,8 @@ class Recovery {
       const result = await this.#advance(assessment, patientUntil);
       if (result !== null) return result;
       if (this.#deps.now() >= this.#deadline) {
-        const details = { hint: 'repeat quorate recover: it finishes what has begun' };
-        throw new QuorateError('TIMEOUT', `the recovery has not finished in time: ${this.#activity}`, {
+        const details = { hint: 'rerun quorate recover to resume the recovery' };
+        throw new QuorateError('TIMEOUT', `recovery timed out: ${this.#activity}`, {
           details,
         });
       }
@@ -116,7 +116,7 @@ class Recovery {
     if (known.length === 0) {
       requireKnownNames(without, found);
       if (answers.length === 0)
-        throw new QuorateError('UNAVAILABLE', `no survivor answers (tried ${tried.join(', ')})`);
+        throw new QuorateError('UNAVAILABLE', `no survivor is reachable (tried ${tried.join(', ')})`);
     }
     const silent = known.filter(
       ({ id, client }) => !answers.some((each) => each.id === id || each.client === client),
@@ -143,11 +143,11 @@ class Recovery {
     if (clusterId !== null && recoveryOrigin !== null && this.#isRecovered(assessment, recoveryOrigin))
       return await this.#awaitSurvivors(assessment, clusterId, recoveryOrigin);
     const silent = this.#participants.find(({ client }) => !answers.some((each) => each.client === client));
-    if (silent !== undefined) return await this.#wait(`waiting for ${silent.id}, which no longer answers`);
+    if (silent !== undefined) return await this.#wait(`waiting for ${silent.id}, which stopped responding`);
     for (const { id, state } of answers)
       if (state.kind === 'busy') return await this.#wait(`waiting for ${id}: ${state.reason}`);
     if (obstacle !== null && !hasMajority && this.#deps.now() < patientUntil)
-      return await this.#wait(`checking whether the cluster still works: ${obstacle}`);
+      return await this.#wait(`checking whether the cluster is still available: ${obstacle}`);
     if (this.#searchState === 'fresh' || (this.#isAssessed && isChoosing(assessment)))
       return await this.#decide(assessment);
     this.#searchState = 'due';
@@ -199,9 +199,9 @@ class Recovery {
       };
     const lost = missing.find((name) => this.#options.without.includes(name));
     if (lost !== undefined) throw lostSurvivorError(clusterId, lost);
-    const silent = missing.length === 0 ? '' : `. No answer from ${missing.join(', ')}`;
+    const silent = missing.length === 0 ? '' : `. No response from ${missing.join(', ')}`;
     return await this.#wait(
-      `cluster ${clusterId} serves; waiting until ${members.join(', ')} vote. Until then a write may be on one disk only${silent}`,
+      `cluster ${clusterId} is serving; waiting for ${members.join(', ')} to become voters. Until then a write may be on one disk only${silent}`,
     );
   }
 
@@ -300,8 +300,8 @@ function requireRecoverable(assessment: Assessment, { without }: RecoveryOptions
   const name = missingInitialMembers.find((each) => !without.includes(each));
   if (name !== undefined)
     throw rejection(
-      `an earlier attempt chose ${name}, which may have bootstrapped a recovered cluster and does not answer with its data`,
-      `start ${name} and repeat the command. If it is lost for good, keep it off and add --without ${name} --accept-loss`,
+      `an earlier attempt chose ${name}, which may have bootstrapped a recovered cluster and is unreachable or has no data`,
+      `start ${name} and rerun the command. If it is permanently lost, keep it shut down and add --without ${name} --accept-loss`,
     );
   return chosen;
 }
@@ -322,42 +322,39 @@ function requireKnownNames(without: readonly string[], found: readonly Answer[])
     recoveryOrigin?.formerPeers.some(({ id }) => id === unknown),
   );
   if (unknown !== undefined && !isFormer && found.some(({ state }) => 'log' in state))
-    throw new QuorateError(
-      'INVALID_ARGUMENT',
-      `--without names "${unknown}", which no node knows as a member`,
-    );
+    throw new QuorateError('INVALID_ARGUMENT', `unknown member "${unknown}" in --without`);
 }
 
 function requireOtherHalfOff({ otherHalf }: Assessment, { without }: RecoveryOptions): void {
   if (otherHalf.every((name) => without.includes(name))) return;
   throw rejection(
-    `the other half of the voters (${otherHalf.join(', ')}) may only be cut off, and could be recovered too: two clusters would then grant the same locks`,
-    `make sure that those nodes are off, and confirm it with --without ${[...new Set([...without, ...otherHalf])].join(',')}`,
+    `the other half of the voters (${otherHalf.join(', ')}) may only be partitioned, and could be recovered too: two clusters would then grant the same locks`,
+    `make sure that those nodes are shut down, and confirm with --without ${[...new Set([...without, ...otherHalf])].join(',')}`,
   );
 }
 
 function noDataError({ recoveryOrigin, clusterId }: Assessment): QuorateError {
   const data = recoveryOrigin === null ? 'DIR' : 'DIR/lost';
-  const restore = `otherwise quorate snapshot save --data ${data} saves what a stopped node has left, and quorate snapshot restore makes a cluster of that or of a backup`;
+  const restore = `otherwise run quorate snapshot save --data ${data} on a stopped node, then quorate snapshot restore with that snapshot or a backup`;
   if (recoveryOrigin === null)
-    return rejection('no node that answers has usable data', `start a node that has; ${restore}`);
+    return rejection('no reachable node has usable data', `start a node with intact data; ${restore}`);
   return rejection(
-    `no node that answers has the data of the recovered cluster ${clusterId}`,
+    `no reachable node has the data of the recovered cluster ${clusterId}`,
     `add one of ${recoveryOrigin.survivors.join(', ')} to --endpoints, or start it; ${restore}`,
   );
 }
 
 function lossError({ survivors }: Assessment): QuorateError {
   return rejection(
-    `acknowledged writes may be lost: the survivors (${namesOf(survivors)}) cannot prove that they have them all`,
-    'start more of the voters if you can. Otherwise make sure that the other nodes are off, and confirm it with --accept-loss',
+    `acknowledged writes may be lost: the survivors (${namesOf(survivors)}) are not guaranteed to have all of them`,
+    'start more of the voters if you can. Otherwise make sure that the other nodes are shut down, and confirm with --accept-loss',
   );
 }
 
 /** The recovered cluster would wait for the node for ever. With a placement, the other survivors get no vote until then. */
 function lostSurvivorError(clusterId: string, name: string): QuorateError {
   return rejection(
-    `the recovered cluster ${clusterId} serves already, and waits for ${name}: a write may be on one disk only`,
+    `the recovered cluster ${clusterId} is already serving, and is waiting for ${name}: a write may be on one disk only`,
     `run quorate member remove ${name}. If quorate placement shows a placement, first set one that does not need ${name}`,
   );
 }

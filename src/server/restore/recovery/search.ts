@@ -30,7 +30,7 @@ export async function search(
   };
   const poll = async (client: string, first: SurvivorReport): Promise<void> => {
     const report = await ask(client, { step: 'survey', asksPeers: true });
-    const state = { kind: 'busy', reason: 'it has not asked its peers yet' } as const;
+    const state = { kind: 'busy', reason: 'it has not polled its peers yet' } as const;
     const isComplete = report !== null && report.peers !== null;
     found.set(first.member, isComplete ? { ...report, client } : { ...first, state, client });
     if (report !== null) await follow(report);
@@ -65,7 +65,7 @@ async function askFormerAddress(
     if (!QuorateError.is(error)) throw error;
     if (error.code === 'PROTOCOL_MISMATCH') return null;
     // No flag skips such a node: it may belong to a majority that has revoked these credentials.
-    const hint = `${source.id} accepts this command, but the node at ${client} does not, and may have other access rules. Use credentials that both accept, or stop that node`;
+    const hint = `${source.id} accepts this command, but the node at ${client} does not, and may have different access rules. Use credentials that both accept, or stop that node`;
     throw new QuorateError(error.code, error.message, { details: { ...error.details, hint } });
   }
 }

@@ -73,9 +73,9 @@ export type RecoveryRequest = v.InferOutput<typeof requestSchema>;
 /** Returns the error with which both the command and a node reject to replace a cluster that works. */
 export function notNeededError(obstacle: string): QuorateError {
   const hint =
-    'quorate doctor, with all nodes in --endpoints, shows what is wrong. A retired node joins again by itself once it ' +
-    'reaches the leader. No flag overrides this: to give up the nodes that run, and their newer writes, stop them first';
-  return new QuorateError('RECOVERY_REJECTED', `the cluster needs no recovery: ${obstacle}`, {
+    'run quorate doctor with all nodes in --endpoints. A retired node rejoins automatically once it ' +
+    'reaches the leader. No flag overrides this: to abandon the running nodes and their newer writes, stop them first';
+  return new QuorateError('RECOVERY_REJECTED', `the cluster does not need recovery: ${obstacle}`, {
     details: { hint },
   });
 }
@@ -85,6 +85,6 @@ export function parseRecoveryRequest(step: string | null, json: string | null): 
   const others = v.safeParse(v.pipe(v.string(), v.parseJson(), v.looseObject({})), json);
   const request = v.safeParse(requestSchema, others.success ? { ...others.output, step } : null);
   if (request.success) return request.output;
-  const details = { hint: 'run quorate recover of the same version as the nodes' };
-  throw new QuorateError('INVALID_ARGUMENT', 'this is not a valid step of a recovery', { details });
+  const details = { hint: 'run quorate recover with the same version as the nodes' };
+  throw new QuorateError('INVALID_ARGUMENT', 'invalid recovery step', { details });
 }

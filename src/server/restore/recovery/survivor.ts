@@ -119,7 +119,7 @@ export class Survivor {
     if (retired?.kind !== 'survivor') throw new QuorateError('CONFLICT', `${id} is not retired`);
     const chosen = retired.initialMember?.id ?? null;
     if (chosen !== (request.step === 'choose' ? request.replaces : memberId(id, incarnation)))
-      throw new QuorateError('CONFLICT', `${id} has another initial member on record`);
+      throw new QuorateError('CONFLICT', `${id} has recorded a different initial member`);
     if (request.step === 'found') return await this.#found(directory, genesis, request, timeOfDayMs);
     const initialMember = {
       id: asMemberId(request.initialMember.id),
@@ -263,7 +263,7 @@ export class Survivor {
 }
 
 function requireNoObstacle(id: string, poll: PeerPoll | null): void {
-  if (poll === null) throw new QuorateError('UNAVAILABLE', `${id} has restarted while it asked its peers`);
+  if (poll === null) throw new QuorateError('UNAVAILABLE', `${id} restarted while polling its peers`);
   const obstacle = obstacleToRecovery(poll);
   if (obstacle !== null) throw notNeededError(obstacle);
 }
@@ -281,8 +281,8 @@ function describeWayOn(nodeId: string, retired: NonNullable<IdentityRecord['reti
   const condition =
     initialMember === nodeId
       ? ''
-      : `, once ${initialMember}, which may have bootstrapped a recovered cluster, answers or is removed with quorate member remove ${initialMember}`;
-  return `If that command was interrupted, repeat it. If the cluster serves again, ${nodeId} joins it by itself${condition}`;
+      : `, once ${initialMember}, which may have bootstrapped a recovered cluster, responds or is removed with quorate member remove ${initialMember}`;
+  return `If that command was interrupted, rerun it. If the cluster becomes available again, ${nodeId} rejoins automatically${condition}`;
 }
 
 /** Returns why a node with this identity is retired and what the operator can do, or null if it is not retired. */
@@ -295,12 +295,12 @@ export function describeRetirement(
   if (replaces === null || recoveryOrigin === undefined) return null;
   const kept = retainedDirectories.map(
     ({ path, fromIndex }) =>
-      `${nodeId} keeps writes that may be lost${fromIndex === null ? '' : `, from index ${fromIndex} on`}: ` +
-      `quorate export lost.jsonl --lost ${shellQuote(path)} saves them`,
+      `${nodeId} has preserved potentially lost writes${fromIndex === null ? '' : `, starting at index ${fromIndex}`}: ` +
+      `run quorate export lost.jsonl --lost ${shellQuote(path)} to save them`,
   );
   const next = recoveryOrigin.survivors.includes(nodeId)
-    ? `${nodeId} asks to join the recovered cluster`
-    : `To bring ${nodeId} back, run quorate member add ${nodeId}`;
+    ? `${nodeId} is requesting to join the recovered cluster`
+    : `To re-add ${nodeId}, run quorate member add ${nodeId}`;
   return [replaces.reason, ...kept, next].join('. ');
 }
 

@@ -133,7 +133,9 @@ test('a revision that two clusters have is rejected, unless a snapshot says whic
   cluster.log = new LogOfCluster('b'.repeat(32));
   await cluster.run(2);
   await cluster.archiveInFile('new');
-  await expect(cluster.restore(2)).rejects.toThrow('several clusters or histories have this target');
+  await expect(cluster.restore(2)).rejects.toThrow(
+    'the restore target matches multiple clusters or histories',
+  );
   const snapshots = [...cluster.dir.snapshots.keys()];
   expect(await Promise.all(snapshots.map((name) => cluster.restore(2, name)))).toEqual(['old', 'new']);
 });

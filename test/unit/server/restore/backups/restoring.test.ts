@@ -153,7 +153,7 @@ test.each([
   ['a flipped bit in chunk 1', (): Buffer => flipped(-300_000), 'chunk 1 fails its check'],
   ['a cut end', (): Buffer => sound.subarray(0, -100_000), 'chunk 2 is cut short'],
   ['a missing checksum', (): Buffer => sound.subarray(0, -1), 'the file checksum does not match'],
-  ['something behind it', (): Buffer => Buffer.concat([sound, Buffer.of(0)]), 'extra data at the end'],
+  ['something behind it', (): Buffer => Buffer.concat([sound, Buffer.of(0)]), 'unexpected trailing data'],
   ['another file', (): Buffer => Buffer.from('{}'), 'is not a snapshot'],
   ['an empty file', (): Buffer => Buffer.alloc(0), 'is not a snapshot'],
 ])('%s is rejected with a specific error, and leaves no files behind', async (_name, spoilt, said) => {

@@ -20,8 +20,8 @@ test('if the path is not a data directory, the error asks for the directory that
   for (const place of [import.meta.filename, import.meta.dirname]) {
     await expect(openOfflineDirectory(place)).rejects.toMatchObject({
       code: 'DATA_DIR_UNUSABLE',
-      message: `${place} is not a data directory of Quorate`,
-      details: { hint: 'Name the directory that a node was started with (--data).' },
+      message: `${place} is not a Quorate data directory`,
+      details: { hint: 'Specify the data directory of a node (--data).' },
     });
   }
 });

@@ -220,7 +220,7 @@ const RECOVERY_ORIGIN = {
 test('a node that has joined a recovered cluster, but has not fetched its data, bootstraps nothing', async () => {
   const joined = { ...survivor('b', 'a', '0@0'), recoveryOrigin: RECOVERY_ORIGIN };
   expect(await stepsOf([joined], { acceptsLoss: true })).toEqual([
-    expect.stringContaining('no node that answers has the data of the recovered cluster'),
+    expect.stringContaining('no reachable node has the data of the recovered cluster'),
   ]);
 });
 
