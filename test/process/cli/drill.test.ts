@@ -32,7 +32,7 @@ test('nodes that do not allow drills reject them, and report that setting', asyn
   const { code, out, err } = await drill(cluster);
   expect({ code, out }).toEqual({ code: 1, out: '' });
   expect(err).toMatch(
-    /^error\[DRILL_REJECTED\]: no drill now: drills are not allowed on n\d\nhint: .*--drills/,
+    /^error\[DRILL_REJECTED\]: cannot start a drill: drills are disabled on n\d\nhint: .*--drills/,
   );
   expect(await order((await cluster.leader()).client)).toMatchObject({ status: 409 });
 });

@@ -69,7 +69,7 @@ test('each fault is named at once, and no longer when it is undone', { timeout: 
   const faults: readonly (readonly [Fault, string])[] = [
     [overwritten(`${tls}/tls.crt`, foreign.cert), 'tls.key is not the key of'],
     [overwritten(`${tls}/ca.crt`, foreign.ca), 'is not signed by the CA'],
-    [moved(`${tls}/tls.key`), 'a file for TLS cannot be read'],
+    [moved(`${tls}/tls.key`), 'a TLS file cannot be read'],
     [worldWritable(`${tls}/tls.key`), 'can be written by every user'],
     [moved(audit), 'the audit trail cannot be written'],
     [moved(config), 'the configuration file cannot be read'],

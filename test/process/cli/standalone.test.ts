@@ -157,7 +157,7 @@ test('without the flag the node takes members, and from then on the flag is reje
 test('a directory that waits to rejoin, or whose identity is corrupt or gone, makes no new cluster', async () => {
   await createEmptyDirectory();
   await changeIdentity({ replaces: { reason: 'corrupt', incarnation: null, clusterId: null, roster: [] } });
-  expect(await failedStart()).toMatchObject(rejection('waits to rejoin its cluster'));
+  expect(await failedStart()).toMatchObject(rejection('is waiting to rejoin its cluster'));
 
   await rm(data, { recursive: true });
   await countOnce();

@@ -91,7 +91,7 @@ test('changes of members and of the placement, and a drill, reach the leader thr
   const admin = nodeClient({ endpoints: follower.client });
   const drill = await admin.call('drill', { fault: 'leader-isolate' }, { node: follower.client });
   expect(drill.node).toBe(leader.id);
-  await waitFor('the fault', () => leader.log.find((line) => line.includes('a drill begins')));
+  await waitFor('the fault', () => leader.log.find((line) => line.includes('drill started')));
 });
 
 test('with only a follower in reach, drill rejects to begin, and member remove can remove that follower', async () => {

@@ -46,11 +46,11 @@ test.each<readonly [object, string, string]>([
   [{ ports: 0 }, '"ports" in the options', 'did you mean "port"?'],
   [{ maxValueBytes: 1n }, 'maxValueBytes is 1n in the options of startNode; allowed: a whole number', ''],
   [{ port: '80' }, "port is '80'", ''],
-  [{ client: '127.0.0.1:0' }, 'port and client exclude each other', ''],
+  [{ client: '127.0.0.1:0' }, 'port and client are mutually exclusive', ''],
   [{ port: undefined, client: '0.0.0.0:0' }, 'which other machines can reach', ''],
   [{ peers: { a: '127.0.0.1:1' } }, 'cluster is not set', ''],
   [{ log: true }, 'log must have the methods', ''],
-  [{ log: console, logLevel: 'info' }, 'log and logLevel exclude each other', ''],
+  [{ log: console, logLevel: 'info' }, 'log and logLevel are mutually exclusive', ''],
 ])('startNode rejects wrong options, and creates nothing: %#', async (options, message, hint) => {
   const error: unknown = await startNode({ id: 'a', data, port: 0, ...options }).catch(
     (cause: unknown) => cause,

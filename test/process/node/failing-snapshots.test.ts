@@ -23,7 +23,7 @@ test('a node that cannot write a snapshot serves on, and raises an alarm until i
     try {
       const { err } = await run('snapshot', 'save', path.join(cluster.backend.dir, 'backup'));
       expect(node.alive).toBe(true);
-      expect(err).toMatch(/a snapshot could not be made: .*EROFS/u);
+      expect(err).toMatch(/failed to create a snapshot: .*EROFS/u);
       expect((await run('put', 'key', 'value')).code).toBe(0);
       expect((await run('doctor', '-o', 'json')).out).toContain('"snapshot-failing"');
       expect(await metrics()).toContain('\nquorate_snapshot_failing 1');

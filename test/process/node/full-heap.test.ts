@@ -73,7 +73,7 @@ test('a follower whose keys nearly fill its heap catches up from a snapshot of a
     const statuses = await caughtUp(cluster);
     expect(new Set(statuses.map(stateOf)).size, statuses.map(stateOf).join('\n')).toBe(1);
     expect((await away.status()).keyCount).toBeGreaterThanOrEqual(keys);
-    if (installs) expect(away.log.some((line) => line.includes('a snapshot was installed'))).toBe(true);
+    if (installs) expect(away.log.some((line) => line.includes('installed a snapshot'))).toBe(true);
     await away.kill9();
   }
 });

@@ -39,7 +39,7 @@ test.for([
   ['limiting small TLS records of WebSocket and gRPC', ignoreWrites('net.Socket.prototype', 'push')],
   ['suspending reads during an attack', `handlePrototypeWith('readStop').readStop = () => 0;`],
   ['accepting gRPC without TLS', ignoreWrites('Error.prototype', 'rawPacket')],
-  ['logging to a halted terminal', `delete handlePrototypeWith('setBlocking').setBlocking;`],
+  ['logging to a blocked terminal', `delete handlePrototypeWith('setBlocking').setBlocking;`],
 ] as const)(
   'the log and the doctor report a Node.js that breaks %s',
   { tags: ['long'] },

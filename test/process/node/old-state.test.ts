@@ -31,7 +31,7 @@ test('a node that has followed, led, compacted its log and served every API rele
   const old: WeakRef<object>[] = [];
   const kept: boolean[] = [];
   const node = await nodes.launch(follower.id, (message) => {
-    if (message !== 'a snapshot was installed') return;
+    if (message !== 'installed a snapshot') return;
     collect();
     kept.push(...old.map((state) => state.deref() !== undefined));
   });

@@ -32,7 +32,7 @@ test('a node that was down while the others compacted their logs gets a snapshot
   expect(new Set(states).size, states.join('\n')).toBe(1);
   // The status comes over HTTP and the log line through a pipe, so the line may arrive later.
   await until('it says that a snapshot is installed', async () =>
-    away.log.some((line) => line.includes('a snapshot was installed')),
+    away.log.some((line) => line.includes('installed a snapshot')),
   );
   const own = await cluster.connect({ only: [away] });
   expect(await differences(own, load)).toEqual([]);
@@ -68,7 +68,7 @@ test('a node that is stopped right after it has installed a snapshot ends', asyn
   });
   const stopping: Promise<void>[] = [];
   const back = await nodes.launch(away.id, (message) => {
-    if (message.startsWith('a snapshot was installed')) stopping.push(back.stop());
+    if (message.startsWith('installed a snapshot')) stopping.push(back.stop());
   });
   await until('the snapshot', () => stopping.length > 0);
   await Promise.all(stopping);

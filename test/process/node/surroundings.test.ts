@@ -307,7 +307,7 @@ test('a node waits for its certificates and the directory of its audit file', {
   const authority = new TestAuthority();
   await node.logs(/RESOURCE_UNAVAILABLE.*waiting to start: the audit trail cannot be written/u);
   await mkdir(at('logs'));
-  await node.logs(/quorate certs --dir.*waiting to start: a file for TLS cannot be read/u);
+  await node.logs(/quorate certs --dir.*waiting to start: a TLS file cannot be read/u);
   // A certificate from the future, as on a machine whose clock is not set yet.
   await writeKeys(at('tls'), authority.keys('n1', 'node', -2));
   await node.logs(/waiting to start: .*is not valid before/u);

@@ -95,8 +95,8 @@ test('a file that does not mention credentials keeps passwords, tokens and revoc
 
 test.each([
   ['cert:app read a', '1:1: a line cannot begin with "cert:app"'],
-  ['user app read', '1:10: the line ends, but needs a key'],
-  ['user app role raeder\nrole reader read *', '1:15: there is no line "role raeder"'],
+  ['user app read', '1:10: unexpected end of line, expected a key'],
+  ['user app role raeder\nrole reader read *', '1:15: role "raeder" is not defined'],
   ['user ops observe\nrole ops all', '1:10: a role is named ops too'],
   ['user * read a', '1:6: expected a name, not *'],
   ['user app read "c".."a"', '1:15: expected a key'],

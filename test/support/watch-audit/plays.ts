@@ -105,7 +105,7 @@ export async function snapshotInstalled(cluster: Cluster): Promise<Outcome> {
   node.resume();
   await waitFor(
     'a snapshot to be installed',
-    () => (node.log.some((line) => line.includes('a snapshot was installed')) ? true : undefined),
+    () => (node.log.some((line) => line.includes('installed a snapshot')) ? true : undefined),
     PATIENCE_MS,
   );
   return await judged(watches, writers, {});

@@ -217,7 +217,7 @@ describe('the status of a cluster', () => {
   });
 
   test('is not healthy while nodes have different states at one index and no state has a majority', () => {
-    const undecided = 'the nodes have different states at index 7 (n1, n2), and none has a majority';
+    const undecided = 'node states diverge at index 7 (n1, n2), and none has a majority';
     expect(unhealthyReason(report({ integrity: { undecided, corrupt: [] } }))).toContain(undecided);
   });
 });

@@ -36,7 +36,7 @@ const HOSTILE: readonly Hostile[] = [
     send: (peer) => peer.say(piece(new Uint8Array(100), false)),
   },
   {
-    what: 'a reassembled frame that contains another piece',
+    what: 'a nested frame fragment',
     closedWith: 1008,
     send: (peer) => peer.say(piece(encodePeerMessages([piece(encodePeerMessages([ping]))]))),
   },

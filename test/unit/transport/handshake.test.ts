@@ -113,7 +113,7 @@ test('a rejection names both sides and the next step', () => {
     code: 'WRONG_CLUSTER',
     message:
       'n2 belongs to cluster "test", n1 to "other"; ' +
-      'give both nodes the same cluster name, or each the addresses of its own cluster',
+      'use the same cluster name on both nodes, or correct their peer addresses',
   });
 });
 

@@ -132,7 +132,7 @@ test('listening on a port that is in use fails with ADDRESS_IN_USE, the address 
   const { host, port: number } = port.listener.address;
   await expect(open({ port: number })).rejects.toMatchObject({
     code: 'ADDRESS_IN_USE',
-    message: `another process listens on ${host}:${number}`,
+    message: `address ${host}:${number} is already in use`,
     details: { hint: expect.stringContaining('another port') },
   });
 });

@@ -294,7 +294,7 @@ test('a renewed certificate is used without a restart, and an invalid one is not
     { reason: expect.stringContaining('is the certificate of n2, not of n1') },
     { reason: expect.stringContaining('is not signed by the CA') },
     { reason: expect.stringContaining('has expired') },
-    { reason: expect.stringContaining('has no certificate') },
+    { reason: expect.stringContaining('contains no certificate') },
   ]);
   expect([access.keysOf('peer').cert, told.length]).toEqual([next.cert, 1]);
   access.stop();

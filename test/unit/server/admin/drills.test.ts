@@ -38,7 +38,7 @@ describe('a fault drill', () => {
   test.each<[string, Partial<Status>, readonly PeerStatus[], RegExp | null]>([
     ['is allowed in a healthy cluster', {}, others, null],
     ['is rejected by a follower', { role: 'follower', leader: 'n2' }, [], /^n1 is not the leader; n2 is$/],
-    ['is rejected without a leader', { role: 'candidate', leader: null }, [], /there is none$/],
+    ['is rejected without a leader', { role: 'candidate', leader: null }, [], /there is no leader$/],
     [
       'is rejected in a cluster of two nodes',
       { members: LEADER.members.slice(1) },

@@ -120,7 +120,7 @@ describe('a node that asks to be admitted', () => {
       "n3'",
       { up: 'n1 n2', mayReconfigure: false },
       null,
-      /another change of members is in progress/u,
+      /another membership change is in progress/u,
     ],
   ] as const)('waits while %s', (_why, text, given, replaces, sentence) => {
     expect(ask(text, given, replaces)).toMatch(sentence);

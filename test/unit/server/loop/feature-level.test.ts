@@ -18,7 +18,7 @@ test('a node rejects an operation until the cluster has its feature level', () =
   fixture.say(increment(1), 1_000);
   fixture.settle(1_000);
   const message =
-    'this increment needs feature level 0.3, and the cluster has 0.2; run Quorate 0.3 or later on all members';
+    'this increment requires feature level 0.3, but the cluster is at 0.2; run Quorate 0.3 or later on all members';
   expect(fixture.responses()).toMatchObject([{ type: 'failed', id: 1, message, ...REJECTED }]);
   fixture.featureLevel = INITIAL_FEATURE_LEVEL;
   fixture.say(increment(2), 1_000);

@@ -77,7 +77,7 @@ test('while the file cannot be written, a limited number of records is kept and 
   clock.advance(1_000);
   const records = await written(file, fit + 1);
   expect(records.at(-1)).toMatchObject({ audit: 'dropped', count: 10 });
-  expect(logs.slice(2)).toEqual(['writing to the audit trail has resumed', 'the audit trail lacks records']);
+  expect(logs.slice(2)).toEqual(['audit log writes resumed', 'the audit log is missing records']);
   await trail.stop();
 });
 

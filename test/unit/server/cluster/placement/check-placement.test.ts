@@ -52,10 +52,10 @@ test('a voter that is down may stay one, if the others are a majority', () => {
 });
 
 test.each([
-  ['x=1', 'INVALID_ARGUMENT', 'no member is in zone "x" (a: n1, n2; c: n3; b: n4, n5; no zone: n6)'],
+  ['x=1', 'INVALID_ARGUMENT', 'zone "x" has no members (a: n1, n2; c: n3; b: n4, n5; no zone: n6)'],
   ['a=3', 'INVALID_ARGUMENT', 'zone "a" has too few members for 3 voters'],
-  ['b=2', 'UNAVAILABLE', 'zone "b" cannot be filled: the leader is not connected to n5'],
-  ['a=1,c=1', 'UNAVAILABLE', 'the new voters would have no majority: the leader is not connected to n3'],
+  ['b=2', 'UNAVAILABLE', 'zone "b" has too few available members: the leader is not connected to n5'],
+  ['a=1,c=1', 'UNAVAILABLE', 'the new voters would have no quorum: the leader is not connected to n3'],
 ])('the voters %s are rejected with %s', (voters, code, message) => {
   expect(() => checkPlacement(placementOf(voters), MEMBERS, 'n1')).toThrow(
     expect.objectContaining({ code, message: expect.stringContaining(message) }),

@@ -89,14 +89,14 @@ describe('a transfer is rejected, and writes continue,', () => {
     expect(rejection(fixture, 'n3', 610)).toBe('n3 is not reachable from n1');
     fixture.loop.step({ type: 'peerUp', peer: N3, client: '' }, 620);
     for (let now = 650; now <= 1_250; now += HEARTBEAT_MS) fixture.acknowledge(1, now);
-    expect(rejection(fixture, 'n3', 1_250)).toMatch(/^n3 has not answered for \d+ ms$/u);
+    expect(rejection(fixture, 'n3', 1_250)).toMatch(/^n3 has not responded for \d+ ms$/u);
     expect(fixture.raft.status().transferTarget).toBeNull();
   });
 
-  test('while the successor is short of disk space or memory', () => {
+  test('while the successor is low on disk space or memory', () => {
     const fixture = leader();
     fixture.hear({ type: 'space', of: 'disk', isShort: true }, 610, N3);
-    expect(rejection(fixture, 'n3', 610)).toBe('n3 is short of disk space or memory');
+    expect(rejection(fixture, 'n3', 610)).toBe('n3 is low on disk space or memory');
   });
 
   test('while the successor is too far behind, but not because of the normal delay under load', () => {
@@ -120,7 +120,7 @@ describe('a transfer is rejected, and writes continue,', () => {
     fixture.hear({ type: 'space', of: 'disk', isShort: true }, 610, N3);
     fixture.loop.step({ type: 'peerDown', peer: N2, closed: true }, 610);
     expect(rejection(fixture, null, 610)).toBe(
-      'no node can take over: n2 is not reachable from n1, n3 is short of disk space or memory',
+      'no node can take over: n2 is not reachable from n1, n3 is low on disk space or memory',
     );
   });
 
@@ -131,6 +131,6 @@ describe('a transfer is rejected, and writes continue,', () => {
     const follower = new Fixture(['n1', 'n2', 'n3']);
     expect(rejection(follower, null, 5)).toBe('there is no leader');
     follower.follow(10);
-    expect(rejection(follower, 'n1', 20)).toBe('n1 is not the leader, n2 is');
+    expect(rejection(follower, 'n1', 20)).toBe('n1 is not the leader; the leader is n2');
   });
 });

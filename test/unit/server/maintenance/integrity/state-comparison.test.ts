@@ -116,7 +116,7 @@ test('with three different states, no node is considered wrong, and a warning is
   fixture.hears(N2, 7, WRONG);
   expect(fixture.said).toEqual([]);
   fixture.hears(N3, 7, OTHER);
-  const sentence = 'the nodes have different states at index 7 (n1, n2, n3), and none has a majority';
+  const sentence = 'node states diverge at index 7 (n1, n2, n3), and none has a majority';
   expect(fixture.said).toEqual([sentence]);
   expect(fixture.comparison.undecided).toBe(sentence);
   expect(fixture.wrong).toEqual([]);
@@ -160,5 +160,5 @@ test('another node with a wrong state is reported once', () => {
     fixture.hears(N2, index, RIGHT);
     fixture.hears(N3, index, WRONG);
   }
-  expect(fixture.said).toEqual(['the state of n3 differs from that of the majority at index 7']);
+  expect(fixture.said).toEqual(['state on n3 diverges from the majority at index 7']);
 });

@@ -21,5 +21,5 @@ test('a snapshot found corrupt at startup is replaced by one new snapshot that c
   await node.run(1_000);
   const made = node.directory.snapshots.manifests.map(({ last }) => last.index);
   expect(made[0]).toBeGreaterThanOrEqual(committed);
-  expect(node.said.filter((line) => line === 'made a snapshot')).toHaveLength(1);
+  expect(node.said.filter((line) => line === 'created a snapshot')).toHaveLength(1);
 });

@@ -7,7 +7,7 @@ test('a slow start logs its progress every two seconds, and a fast one logs none
   const disk = instantDisk();
   const first = await LoneNode.leading(disk);
   await first.writeMuch();
-  await first.until(() => first.said.includes('made a snapshot'));
+  await first.until(() => first.said.includes('created a snapshot'));
   await first.run(2_100);
   await first.life.close();
   await first.directory.close();

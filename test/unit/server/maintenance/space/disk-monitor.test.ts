@@ -93,10 +93,7 @@ describe('a node that is short of disk space', () => {
     const one = await watched(RESERVE);
     one.lookAt(RESERVE - 1, RESERVE, 1.25 * RESERVE - 1, 1.25 * RESERVE, RESERVE, RESERVE);
     expect(one.posted).toEqual([SHORT, SHORT, SHORT, AMPLE]);
-    expect(one.said).toEqual([
-      'free disk space is below diskReserveBytes',
-      'enough disk space is free again',
-    ]);
+    expect(one.said).toEqual(['free disk space is below diskReserveBytes', 'low disk space cleared']);
   });
 
   test('still counts as short of space while the free space is unknown', async () => {
@@ -114,8 +111,8 @@ describe('a node that is short of disk space', () => {
     one.rejection = null;
     one.lookAt(RESERVE, RESERVE);
     expect(one.said).toEqual([
-      'writes that grow the store are rejected: no space (short: n1, n2)',
-      'writes that grow the store are accepted again',
+      'rejecting writes that grow the store: no space (short: n1, n2)',
+      'accepting writes that grow the store again',
     ]);
   });
 });

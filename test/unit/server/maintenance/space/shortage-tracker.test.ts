@@ -316,9 +316,7 @@ describe('a shortage of memory', () => {
     fixture.hear({ type: 'space', of: 'disk', isShort: true }, 611, N2);
     fixture.hear({ type: 'space', of: 'memory', isShort: true }, 611, N3);
     fixture.loop.turn(611);
-    expect(fixture.loop.space.rejection).toBe(
-      'too few nodes have enough disk space or memory (short: n2, n3)',
-    );
+    expect(fixture.loop.space.rejection).toBe('too few nodes have enough disk space or memory (low: n2, n3)');
     expect([fixture.loop.space.membersShortOf('disk'), fixture.loop.space.membersShortOf('memory')]).toEqual([
       [N2],
       [N2, N3],

@@ -51,7 +51,7 @@ test('one principal cannot prevent others from saving a snapshot', async () => {
   const held = await Promise.all([some.take(1, one), some.take(1, one)]);
   await expect(some.take(1, one)).rejects.toMatchObject({
     code: 'OVERLOADED',
-    message: `${one} is saving 2 snapshots of this node, which is the limit for one principal`,
+    message: `${one} has reached the per-principal limit of 2 concurrent snapshot downloads`,
   });
   await some.take(1, other);
   held[0].release();
