@@ -212,13 +212,13 @@ test('the other files of a real etcd are rejected with the way to import its dat
   const source = await fill(etcd);
   const names = await readdir(data, { recursive: true });
   for (const [end, kind] of [
-    ['.wal', 'a write-ahead log'],
-    ['.snap', 'a .snap file'],
-    ['member', 'a data directory'],
+    ['.wal', 'an etcd write-ahead log'],
+    ['.snap', 'an etcd .snap file'],
+    ['member', 'contains etcd data'],
   ] as const) {
     const file = path.join(data, names.find((name) => name.endsWith(end)) ?? 'missing');
     const { err } = await run(cluster, `import etcd --from-snapshot ${file}`);
-    expect(err).toMatch(new RegExp(`${kind} of etcd[^]*member/snap/db`, 'u'));
+    expect(err).toMatch(new RegExp(`${kind}[^]*member/snap/db`, 'u'));
   }
   for (const format of ['simple', 'json', 'fields', 'protobuf']) {
     const input = await source(`get a --prefix -w ${format}`);

@@ -125,7 +125,7 @@ describe('with at most 20 calls on a connection', () => {
     const watches = await Promise.all(
       Array.from({ length: 20 }, async () => await watching(connection, 'w')),
     );
-    await expect(connection.call(RANGE, keys('a'))).rejects.toThrow('20 open calls, its limit');
+    await expect(connection.call(RANGE, keys('a'))).rejects.toThrow('limit of 20 concurrent calls');
     watches[0]?.stream.cancel();
     await watches[0]?.stream.status.catch(() => {});
     await connection.call(RANGE, keys('a'));

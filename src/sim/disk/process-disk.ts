@@ -213,7 +213,7 @@ class SimulatedDirectory implements DirectoryHandle {
     await this.#process.after(device.drawReadLatencyMs(), () => {
       if (device.lockedBy !== null) throw lockedError(this.path);
       if (!createIfMissing && !device.image.hasLog) {
-        throw corruptError(`the log of ${this.path} is missing or has lost its file CURRENT`);
+        throw corruptError(`the log of ${this.path} is missing or has no CURRENT file`);
       }
       device.lockedBy = this.#process;
     });

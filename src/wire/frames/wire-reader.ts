@@ -10,7 +10,7 @@ import type { WireValue } from './wire-value.ts';
  * Thrown for bytes that are not an acceptable MessagePack frame. `tryDecode` catches it and returns a failed result.
  */
 export class InvalidFrameError extends Error {
-  override readonly name = 'Flaw';
+  override readonly name = 'InvalidFrameError';
 }
 
 /**

@@ -84,7 +84,7 @@ test('each fault is named at once, and no longer when it is undone', { timeout: 
     [edited({ client: '192.0.2.1:7400' }), 'cannot listen on'],
     [edited({ data: `${data}2` }), 'is not the directory in use'],
     [moved(`${data}/quorate.identity`), 'quorate.identity was deleted'],
-    [overwritten(`${data}/quorate.identity`, 'junk'), 'fails its checks'],
+    [overwritten(`${data}/quorate.identity`, 'junk'), 'failed verification'],
     [moved(`${data}/quorate.watermark`), 'quorate.watermark is missing'],
     [moved(`${data}/snapshots`), 'snapshot '],
     [moved(`${data}/log/CURRENT`), 'log/CURRENT'],

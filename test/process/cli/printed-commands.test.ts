@@ -89,7 +89,7 @@ test('for every problem that prevents a node from joining, the printed command r
   const [n1] = initialMembers;
   if (n1 === undefined) expect.unreachable('there are initial members');
   n4.launch(argsOf(n4).map((word) => (word === n4.dataDir ? n1.dataDir : word)));
-  await printed(n4, /(name the data directory of n4)/u);
+  await printed(n4, /(specify the data directory for n4)/u);
   await n4.exit;
   await n4.start(argsOf(n4).map((word) => (word === backend.name ? name : word)));
 

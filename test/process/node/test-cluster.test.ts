@@ -59,10 +59,10 @@ test('a call that makes no sense is rejected, and says what to do', async () => 
 
 test.each<readonly [unknown, string]>([
   [3, 'is 3; allowed: an object'],
-  [{ size: 3 }, '"size" is not an option of startTestCluster; allowed: nodes, settings'],
+  [{ size: 3 }, 'unknown option "size" for startTestCluster; allowed: nodes, settings'],
   [{ nodes: 2 }, 'nodes is 2; allowed: 1, 3, 5'],
   [{ settings: null }, 'settings is null'],
-  [{ settings: { data: '.' } }, 'chooses the setting "data" itself'],
+  [{ settings: { data: '.' } }, 'the setting "data" is managed by the test cluster'],
   [{ nodes: 3, settings: { maxValueByte: 1 } }, '"maxValueByte" in the settings of startTestCluster is not'],
   [{ settings: { heartbeatMs: Number.NaN } }, 'heartbeatMs is NaN in the settings of startTestCluster'],
 ])('the options %j are rejected', async (options, message) => {

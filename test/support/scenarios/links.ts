@@ -58,7 +58,7 @@ export const slow: Scenario = {
   row: 23,
   name: 'a round trip of 200 ± 100 ms',
   promise:
-    'no write is lost and no read is stale; a write can have at most a few round trips; no election after the first seconds',
+    'no write is lost and no read is stale; a write takes at most a few round trips; no election after the first seconds',
   nodes: 3,
   needs: ['delay'],
   minOperations: 30,

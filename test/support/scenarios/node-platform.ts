@@ -34,7 +34,7 @@ class TestSocket implements ClientSocket {
     socket.on('open', () => events.opened());
     socket.on('message', (data: unknown, isBinary: boolean) => {
       if (isBinary && data instanceof Uint8Array) events.frame(data);
-      else events.malformed('a text frame');
+      else events.malformed('unexpected text frame');
     });
     socket.on('error', (error) => {
       reason = error.message;

@@ -68,7 +68,7 @@ test('txn exits with 4 if a comparison fails and there is no otherwise branch, a
     expect(rejected.err).toContain(`error[${code}]`);
   }
   expect((await quorate(store, 'txn', '[{"put":"a","value":"x"}]')).err).toContain(
-    'a transaction is an object, not a list',
+    'a transaction must be an object, not an array',
   );
   expect((await quorate(store, 'txn /nowhere.json')).err).toContain('the transaction cannot be read');
   expect(store.revision).toBe(1);
@@ -110,7 +110,7 @@ test('get, scan and --count can read an earlier revision until it is compacted',
   expect((await quorate(store, 'scan --revision 3 --count')).out).toBe('1\n');
   expect((await quorate(store, 'compact 3 -o json')).out).toBe('{"compactRevision":3,"revision":4}\n');
   const gone = await quorate(store, 'get a --revision 2');
-  expect(gone.err).toMatch(/^error\[COMPACTED\]: history begins at revision 3\nhint: /);
+  expect(gone.err).toMatch(/^error\[COMPACTED\]: the oldest available revision is 3\nhint: /);
   expect(gone.code).toBe(1);
   expect((await quorate(store, 'get a --revision 9')).err).toContain('error[FUTURE_REVISION]');
   expect((await quorate(store, 'compact 0')).code).toBe(2);

@@ -22,7 +22,7 @@ test('an invalid address is rejected at once, although others are valid', async 
 
 test.each([
   [null, 'null'],
-  [['a:7400'], 'a list'],
+  [['a:7400'], 'an array'],
   [new URL('quorate://a:7400'), 'an object'],
 ])('connect rejects %o as a URL, and the error shows a valid example', async (given, shown) => {
   const connected: unknown = Reflect.apply(connect, undefined, [given]);

@@ -25,7 +25,7 @@ test('a write whose connection breaks is unknown, and is never repeated', () => 
   expect(bench.sentTo('a:1')).toEqual([`write ${write}`]);
   bench.cut('a:1', 'ECONNRESET');
   expect(bench.result(write)).toBe('UNAVAILABLE unknown');
-  expect(bench.error(write).message).toMatch(/n1 broke before the write was acknowledged: ECONNRESET/);
+  expect(bench.error(write).message).toMatch(/n1 was lost before the write was acknowledged: ECONNRESET/);
   bench.passAlive(5_000, ['b:1', 'c:1']);
   expect(sentAnywhere(bench)).toEqual([]);
 });

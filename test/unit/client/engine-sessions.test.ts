@@ -183,7 +183,9 @@ describe('a client that is rejected a session because its principal has too many
     const { bench, first } = withoutSession();
     bench.cut('a:1');
     expect(bench.result(first)).toBe('UNAVAILABLE unknown');
-    expect(bench.error(first).message).toContain('without a session: user:ci has 5000 sessions');
+    expect(bench.error(first).message).toContain(
+      'without a session: quota exceeded: user:ci has 5000 sessions',
+    );
     expect(bench.error(first).details.operation).toBeUndefined();
   });
 

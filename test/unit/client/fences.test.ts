@@ -55,7 +55,7 @@ test('every kind of write accepts a fence, and the rejection names the current h
 test('a write with the wrong fencing token gets an error that names its own token and the current one', async () => {
   await withHolder(async (db, _held, fence) => {
     const message =
-      'the fencing token is missing or stale: the current token is 2; the write had token 3 of lock "jobs"';
+      'the fencing token is missing or stale: the current token is 2; the write used token 3 of lock "jobs"';
     for (const write of [
       db.put('a', 'x', { fence }),
       db.increment('n', 1n, { fence }),

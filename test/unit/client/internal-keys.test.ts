@@ -78,6 +78,6 @@ test('a watch and a cache of everything pass more internal changes than their wi
     await cache.waitFor(store.revision);
     await db.put('b', '1');
     expect((await watch[Symbol.asyncIterator]().next()).value).toMatchObject({ events: [{ key: 'b' }] });
-    expect(() => cache.get('~queue/x#1')).toThrow('not in the range');
+    expect(() => cache.get('~queue/x#1')).toThrow('outside the cached range');
   });
 });

@@ -50,7 +50,7 @@ test('a value that could not be read back, an asynchronous schema and any other 
   expect(() => json(v.date()).encode(new Date(0))).toThrow('Expected Date');
   expect(() => json(v.objectAsync({})).encode({})).toThrow('asynchronous');
   for (const other of [null, {}, String])
-    expect(() => Reflect.apply(json, undefined, [other])).toThrow('not a Standard Schema');
+    expect(() => Reflect.apply(json, undefined, [other])).toThrow('must implement Standard Schema');
 });
 
 test('a copy of an entry has its value, unless only keys were read', async () => {

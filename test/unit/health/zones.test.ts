@@ -184,5 +184,5 @@ test('status shows the zone of each node, the lag of replicas, and a row for eac
   const text = await statusText(sitesOf('AAAbb', { gone: ['n5'] }));
   expect(text).toMatch(/^n4 +b +replica +200 ms /mu);
   expect(text).toMatch(/^n5 +b +down /mu);
-  expect(text).toMatch(/^b +up +0 +1 of 2 +ok \(14% busy\) +the cluster continues/mu);
+  expect(text).toMatch(/^b +up +0 +1 of 2 +ok \(14% busy\) +the cluster stays available/mu);
 });

@@ -111,7 +111,7 @@ describe('a flipped bit', () => {
     for (let bit = 0; bit < record.length * 8; bit++) {
       const corrupt = Uint8Array.from(record);
       flip(corrupt, bit);
-      expect(() => decodeIdentity(corrupt, 'here')).toThrow('fails its checks');
+      expect(() => decodeIdentity(corrupt, 'here')).toThrow('failed verification');
     }
   });
 });

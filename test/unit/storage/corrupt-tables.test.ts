@@ -147,7 +147,7 @@ test('a single node with a corrupt table block rejects to start with CORRUPT, an
   await writeFile(table, content);
   const rejection = {
     code: 'CORRUPT',
-    message: expect.stringMatching(/log\/\d+\.ldb, at byte 0: a block fails its check$/u),
+    message: expect.stringMatching(/log\/\d+\.ldb, at byte 0: a block has a checksum mismatch$/u),
   };
   {
     await using place = await openOfflineDirectory(dir);

@@ -37,7 +37,7 @@ describe('a data directory with snapshots', () => {
     const dir = await temporaryDirectory();
     const { directory, log } = await openLogIn(dir);
     await written(log, append(commands(1, 9, 1)));
-    await expect(directory.openLog(MEMBERS)).rejects.toThrow('open already');
+    await expect(directory.openLog(MEMBERS)).rejects.toThrow('already open');
     const last = { index: 500, term: 3 };
     await fetchSnapshot(directory.snapshots, snapshotAt(last, SNAPSHOT_CHUNK_BYTES));
     await log.close();

@@ -177,7 +177,7 @@ describe('opening a log', () => {
     await written(log, append([], { truncateFrom: 21 }));
     await written(log, append([], { hardState: { term: 9, votedFor: null } }));
     disk.put(stateKey(20), recordAt(other, stateKey(20)));
-    await expect(openOn(disk)).rejects.toThrow('the removed entries are back');
+    await expect(openOn(disk)).rejects.toThrow('the removed entries reappeared');
   });
 
   it('rejects a log in which a truncation was lost but a later append was stored', async () => {

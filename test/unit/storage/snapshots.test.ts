@@ -120,7 +120,7 @@ describe('a snapshot', () => {
     expect(await rejection(store.read(manifest.id, 0))).toBe('CORRUPT');
     const warnings: string[] = [];
     expect((await foundOn(disk, warnings)).manifests).toEqual([]);
-    expect(warnings).toEqual([`the data of snapshot ${manifest.id} is missing`]);
+    expect(warnings).toEqual([`the data file for snapshot ${manifest.id} is missing`]);
   });
 
   it('with an unknown format is rejected with a specific error, and nothing is deleted', async () => {

@@ -104,7 +104,7 @@ describe('the error for a rejection by the state machine', () => {
   it('contains the oldest or newest readable revision if the requested one is out of range', () => {
     expect(errorFromFailure({ code: 'COMPACTED', compactRevision: 40 })).toMatchObject({
       code: 'COMPACTED',
-      message: 'history begins at revision 40',
+      message: 'the oldest available revision is 40',
       details: { compactRevision: 40 },
     });
     expect(errorFromFailure({ code: 'FUTURE_REVISION', revision: 41 })).toMatchObject({
@@ -131,7 +131,7 @@ describe('the error for a rejection by the state machine', () => {
       'the value is not a decimal 64-bit integer',
     );
     expect(errorFromFailure({ code: 'COUNTER_OVERFLOW', value: 2n ** 63n - 1n }).message).toBe(
-      '9223372036854775807 plus the amount does not fit in 64 bits',
+      'incrementing 9223372036854775807 would overflow a 64-bit integer',
     );
   });
 });

@@ -135,7 +135,7 @@ describe('a frame is rejected with the reason if', () => {
   });
 
   it('it exceeds the size limit, whatever it contains', () => {
-    const reason = 'a frame of 3 bytes; the limit is 2';
+    const reason = 'frame is too large: 3 bytes; the limit is 2';
     expect(unpackFrame(hex('92 01 01'), { maxFrameBytes: 2 })).toEqual({ ok: false, reason });
   });
 

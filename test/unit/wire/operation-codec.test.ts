@@ -26,7 +26,11 @@ describe('an operation', () => {
     ['a key beyond the limit', put(9, 0), 'KEY_TOO_LARGE: key of 9 bytes exceeds the limit of 8'],
     ['no key', put(0, 0), 'INVALID_ARGUMENT: a key cannot be empty'],
     ['a value at the limit', put(1, 16), 'ok'],
-    ['a value beyond the limit', put(1, 17), 'VALUE_TOO_LARGE: a value of 17 bytes; the limit is 16'],
+    [
+      'a value beyond the limit',
+      put(1, 17),
+      'VALUE_TOO_LARGE: value is too large: 17 bytes; the limit is 16',
+    ],
     [
       'a key to delete beyond the limit',
       remove(9, null),
@@ -77,7 +81,7 @@ describe('an operation', () => {
     ['a revision beyond 2^53', '01 01 00 01 03 0020000000000000 0001 61 00000000', 'truncated'],
     ['nine conditions', `01 01 00 09 ${'01 0000000000000000'.repeat(9)} 0001 61 00000000`, 'truncated'],
     ['a compaction with flags', '01 04 01 00 0000000000000001', 'flags or conditions'],
-    ['a compaction to beyond 2^53', '01 04 00 00 0020000000000000', 'compact needs a revision'],
+    ['a compaction to beyond 2^53', '01 04 00 00 0020000000000000', 'compact requires a revision'],
     ['a compaction that is cut', '01 04 00 00 00000000000001', 'truncated'],
     ['a key that is cut', '01 01 00 00 0005 61', 'truncated'],
     ['a value of 4 GiB', '01 01 00 00 0001 61 ffffffff', 'truncated'],

@@ -21,5 +21,5 @@ test('the key prefix of one lock is never a prefix of that of another lock, what
 });
 
 test.each(['', '\udc80'])('the lock name %j is rejected', (name) => {
-  expect(() => waitQueuePrefix('lock', name)).toThrow('the name of the lock must be a non-empty string');
+  expect(() => waitQueuePrefix('lock', name)).toThrow('lock name must be a non-empty string');
 });

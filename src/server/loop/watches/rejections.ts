@@ -48,7 +48,7 @@ export function checkImport(
 export function compactedRejection({ compactRevision }: ChangeLog): RequestRejection {
   return {
     code: 'COMPACTED',
-    message: `history begins at revision ${compactRevision}`,
+    message: `the oldest available revision is ${compactRevision}`,
     details: { compactRevision },
   };
 }

@@ -203,7 +203,7 @@ test('a namespace rejects to delete the key of a job, which it would not find', 
     await queue.push({ to: 'ada' });
     const job = await queue.take();
     const finishing = app.txn({ do: [{ delete: job.entry.key, fence: job }] });
-    await expect(finishing).rejects.toThrow('outside of every namespace');
+    await expect(finishing).rejects.toThrow('job keys are not namespaced');
     await app.txn({ do: [{ in: db, delete: job.entry.key, fence: job }] });
     expect(await queue.get(job.id)).toBeUndefined();
   });

@@ -191,7 +191,7 @@ test('a namespace puts its prefix before every name, and keeps its codec in eith
     expect(fenced).toEqual(['state/']);
 
     await expect(app.lock('')).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' });
-    await expect(db.namespace(Uint8Array.of(0xff)).lock('a')).rejects.toThrow('prefix is UTF-8');
+    await expect(db.namespace(Uint8Array.of(0xff)).lock('a')).rejects.toThrow('UTF-8 namespace prefix');
   });
 });
 

@@ -212,7 +212,7 @@ test('the SDK reports at once why a node rejects it, and stops trying', async ()
   });
   await expect(connect(`quorates://${at}`, { ...options, accessToken: token })).rejects.toMatchObject({
     code: 'UNAUTHENTICATED',
-    message: expect.stringMatching(/signed by an unknown CA .*pass the ca\.crt/u),
+    message: expect.stringMatching(/signed by an unknown CA .*pass the cluster CA certificate \(ca\.crt\)/u),
   });
   await expect(connect(`quorate://${at}`, options)).rejects.toMatchObject({
     code: 'PROTOCOL_MISMATCH',
