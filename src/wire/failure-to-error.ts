@@ -95,8 +95,8 @@ export function errorFromFailure(failure: Failure): QuorateError {
       return new QuorateError('IMPORTING', IMPORTING_MESSAGE);
     case 'IMPORT_REJECTED':
       return new QuorateError('IMPORT_REJECTED', failure.reason, { details: { reason: failure.reason } });
-    case 'RESOLVED_NEVER':
-      return new QuorateError('RESOLVED_NEVER', 'the write was canceled');
+    case 'WRITE_CANCELED':
+      return new QuorateError('WRITE_CANCELED', 'the write was canceled');
     case 'TOO_MANY_UNACKNOWLEDGED': {
       const message = `too many unacknowledged responses after sequence ${failure.acknowledgedThrough}`;
       return new QuorateError('TOO_MANY_UNACKNOWLEDGED', message);

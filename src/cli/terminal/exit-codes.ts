@@ -27,7 +27,7 @@ const BY_CODE: Partial<Record<ErrorCode, ExitCode>> = {
   RECOVERY_REJECTED: EXIT.conflict,
   ACCESS_CHANGE_REJECTED: EXIT.conflict,
   IMPORT_REJECTED: EXIT.conflict,
-  RESOLVED_NEVER: EXIT.conflict,
+  WRITE_CANCELED: EXIT.conflict,
   // Another process has replaced this node in the cluster, so restarting it does not help.
   MEMBER_RUNNING: EXIT.conflict,
   MEMBER_REPLACED: EXIT.conflict,

@@ -52,7 +52,7 @@ export async function resolveWrite(db: Db, out: Output, operation: string): Prom
   const resolved = await db.resolve(operation);
   if (resolved.outcome === 'not-applied') {
     const why = resolved.error === undefined ? '' : `: ${resolved.error.message}`;
-    throw new QuorateError('RESOLVED_NEVER', `the write did not take effect, and never will${why}`);
+    throw new QuorateError('WRITE_CANCELED', `the write did not take effect, and never will${why}`);
   }
   const { outcome, revision } = resolved;
   const cells = [`the write took effect (revision ${revision})`];

@@ -190,7 +190,7 @@ function asStepFailure(failure: Failure): StepFailure {
     case 'SESSION_EXPIRED':
     case 'SESSION_NOT_OWNED':
     case 'SEQUENCE_ACKNOWLEDGED':
-    case 'RESOLVED_NEVER':
+    case 'WRITE_CANCELED':
     case 'TOO_MANY_UNACKNOWLEDGED':
     case 'UNAUTHENTICATED':
     case 'ACCESS_CHANGE_REJECTED':

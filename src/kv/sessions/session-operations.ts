@@ -37,7 +37,7 @@ export function admitToSession(
     return failureResponse(state, { code: 'SEQUENCE_ACKNOWLEDGED', acknowledgedThrough });
   }
   const stored = session.responses.get(sequence);
-  if (stored !== undefined) return stored.response ?? failureResponse(state, { code: 'RESOLVED_NEVER' });
+  if (stored !== undefined) return stored.response ?? failureResponse(state, { code: 'WRITE_CANCELED' });
   const roomBytes = sessions.roomFor(session, sequence, state.weight);
   if (roomBytes === 0 || sessions.isFullFor(session, sequence)) {
     return failureResponse(state, { code: 'TOO_MANY_UNACKNOWLEDGED', acknowledgedThrough });

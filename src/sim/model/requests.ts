@@ -31,7 +31,7 @@ export function stepRequest(
   if (sequence <= acknowledgedThrough)
     return rejectRequest(state, { code: 'SEQUENCE_ACKNOWLEDGED', acknowledgedThrough });
   const stored = storedResponse(session, sequence);
-  if (stored === null) return rejectRequest(state, { code: 'RESOLVED_NEVER' });
+  if (stored === null) return rejectRequest(state, { code: 'WRITE_CANCELED' });
   if (stored !== undefined) return { state, response: stored, isExecuted: false };
   // There is always room for the oldest request; otherwise its client could never continue.
   const isOldest = sequence === acknowledgedThrough + 1;

@@ -256,7 +256,7 @@ const failure = taggedUnionShape<'code', Failure>('code', {
   SESSION_EXPIRED: { tag: 8, fields: {} },
   SESSION_NOT_OWNED: { tag: 19, fields: { owner: principal } },
   SEQUENCE_ACKNOWLEDGED: { tag: 9, fields: { acknowledgedThrough: count } },
-  RESOLVED_NEVER: { tag: 10, fields: {} },
+  WRITE_CANCELED: { tag: 10, fields: {} },
   TOO_MANY_UNACKNOWLEDGED: { tag: 11, fields: { acknowledgedThrough: count } },
   LEASE_EXISTS: { tag: 13, fields: { lease: int64 } },
   TOO_MANY_LEASES: { tag: 14, fields: quota },

@@ -124,7 +124,7 @@ test('if a node hangs, sent requests are unknown and unsent ones are not, and bo
   const [session, sequence] = (unheard.details.operation ?? '').split('/');
   expect(['applied', 'not-applied']).toContain((await db.resolve(unheard)).outcome);
   expect(await db.resolve(`${session}/${Number(sequence) + 1}`)).toMatchObject({ outcome: 'not-applied' });
-  await expectCode('RESOLVED_NEVER', db.increment('n'));
+  await expectCode('WRITE_CANCELED', db.increment('n'));
   await db.increment('n');
   await expectCode('SEQUENCE_ACKNOWLEDGED', db.resolve(`${session}/1`));
   await expectCode('TOO_MANY_UNACKNOWLEDGED', db.resolve(`${session}/100000`));

@@ -52,7 +52,7 @@ const failure: Arbitrary<Failure> = fc.oneof(
   fc.constant({ code: 'IMPORTING' as const }),
   fc.record({ code: fc.constant('IMPORT_REJECTED' as const), reason: name }),
   fc.constant<SessionFailure>({ code: 'SESSION_EXPIRED' }),
-  fc.constant<SessionFailure>({ code: 'RESOLVED_NEVER' }),
+  fc.constant<SessionFailure>({ code: 'WRITE_CANCELED' }),
   fc.record({
     code: fc.constantFrom('SEQUENCE_ACKNOWLEDGED' as const, 'TOO_MANY_UNACKNOWLEDGED' as const),
     acknowledgedThrough: count,

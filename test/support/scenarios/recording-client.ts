@@ -97,7 +97,7 @@ export class RecordingClient {
         if (response.type !== 'writeResponse' || response.response.type !== 'resolve')
           return heardFrom(response);
         const { resolution } = response.response;
-        if (resolution.type === 'never') return { type: 'error', code: 'RESOLVED_NEVER', applied: 'no' };
+        if (resolution.type === 'never') return { type: 'error', code: 'WRITE_CANCELED', applied: 'no' };
         return { type: 'writeResponse', response: resolution.response };
       } catch (error) {
         if (!QuorateError.is(error)) throw error;

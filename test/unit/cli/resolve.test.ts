@@ -66,6 +66,6 @@ test('resolve exits with 4 for a write that was not applied, and gives the reaso
   const [session] = operation.split('/');
   const never = await quorate(store, `resolve ${session}/7`);
   expect(never).toMatchObject({ code: 4, out: '' });
-  expect(never.err).toContain('error[RESOLVED_NEVER]');
+  expect(never.err).toContain('error[WRITE_CANCELED]');
   expect(await quorate(store, 'resolve nonsense')).toMatchObject({ code: 2 });
 });

@@ -47,7 +47,7 @@ test('resolve reports an unanswered write as applied with its response, or as no
   expect(await db.resolve(never)).toEqual({ outcome: 'not-applied', error: undefined });
   store.responds = () => true;
   expect(await failureOf(db.increment('n'))).toMatchObject({
-    code: 'RESOLVED_NEVER',
+    code: 'WRITE_CANCELED',
     outcome: 'not-applied',
   });
   expect((await db.get('n'))?.text()).toBe('6');

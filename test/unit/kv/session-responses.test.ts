@@ -115,6 +115,6 @@ describe('the responses that a session keeps for retries', () => {
     expect(codeOf(sessions.write(2, put('a', '')))).toBe('TOO_MANY_UNACKNOWLEDGED');
     expect(sessions.resolve(2)).toMatchObject({ resolution: { type: 'never' } });
     expect(codeOf(sessions.resolve(101))).toBe('TOO_MANY_UNACKNOWLEDGED');
-    expect(codeOf(sessions.write(2, put('a', '')))).toBe('RESOLVED_NEVER');
+    expect(codeOf(sessions.write(2, put('a', '')))).toBe('WRITE_CANCELED');
   });
 });

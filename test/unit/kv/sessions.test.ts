@@ -110,7 +110,7 @@ describe('resolving a request (asking for its outcome)', () => {
     const sessions = new Sessions();
     for (let time = 0; time < 2; time += 1) {
       expect(sessions.resolve(1)).toMatchObject({ resolution: { type: 'never' } });
-      expect(codeOf(sessions.write(1, increment('n', 3n)))).toBe('RESOLVED_NEVER');
+      expect(codeOf(sessions.write(1, increment('n', 3n)))).toBe('WRITE_CANCELED');
     }
     expect(sessions.store.get('n')).toBeNull();
     expect(sessions.write(2, increment('n', 3n))).toMatchObject({ value: 3n });

@@ -230,7 +230,7 @@ describe('a state restored from a snapshot', () => {
     expect(store.machine.apply(store.machine.appliedIndex + 1, 0, again)).toMatchObject([
       { type: 'failure', failure: { code: 'SEQUENCE_ACKNOWLEDGED', acknowledgedThrough: 1 } },
       { type: 'increment', value: 2n },
-      { type: 'failure', failure: { code: 'RESOLVED_NEVER' } },
+      { type: 'failure', failure: { code: 'WRITE_CANCELED' } },
     ]);
     expect(store.get('n')).toMatchObject({ value: bytes('2'), version: 2 });
   });

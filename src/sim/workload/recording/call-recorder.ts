@@ -257,7 +257,7 @@ export const RESOLVE_MS = 4_000;
 /** How late a call may complete after its deadline. Timers round to whole milliseconds, but virtual time does not. */
 const TIMER_MS = 2;
 
-const DISCARDED_CODES: ReadonlySet<string> = new Set(['SEQUENCE_ACKNOWLEDGED', 'RESOLVED_NEVER']);
+const DISCARDED_CODES: ReadonlySet<string> = new Set(['SEQUENCE_ACKNOWLEDGED', 'WRITE_CANCELED']);
 
 /** Error codes that a correct cluster never returns to a correct client, even under faults. They fail the run. */
 const UNEXPECTED: ReadonlySet<string> = new Set([
