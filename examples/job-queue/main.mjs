@@ -22,7 +22,7 @@ await queue.work(
   { concurrency: 4, signal: stop.signal },
 );
 
-for await (const { id, attempts, error } of queue.deadJobs()) {
+for await (const { id, attempts, error } of queue.deadLetters()) {
   console.log(`job ${id} is dead after ${attempts} attempts: ${error}`);
   await queue.remove(id);
 }

@@ -16,7 +16,7 @@ export async function printQueues({ db, out }: CommandContext, prefix: string): 
 
 export async function printDeadJobs({ db, out, printNotice }: CommandContext, name: string): Promise<void> {
   async function* rows(): AsyncGenerator<OutputRow> {
-    for await (const job of db.queue(name).deadJobs()) {
+    for await (const job of db.queue(name).deadLetters()) {
       const { id, type, attempts, error, cause, stack, value } = job;
       const failedAt = job.failedAt?.toJSON();
       const json = { id, type, attempts, failedAt, error, cause, stack, value: bytesToJson(value) };
@@ -37,7 +37,7 @@ export async function changeDeadJobs(
   const queue = db.queue(name);
   let count = 0;
   try {
-    for await (const { id } of target === 'all' ? queue.deadJobs() : [target])
+    for await (const { id } of target === 'all' ? queue.deadLetters() : [target])
       if (await queue[verb](id)) count += 1;
   } catch (error) {
     throw count > 0 && isNotApplied(error) ? withOutcome(error, 'unknown') : error;

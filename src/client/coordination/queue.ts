@@ -144,7 +144,7 @@ export class Queue<In = Value, Out = Decoded<In>> {
   }
 
   /** Iterates over the jobs that have no attempts left. */
-  deadJobs(options: CallOptions = {}): AsyncGenerator<JobInfo<Out>, void, undefined> {
+  deadLetters(options: CallOptions = {}): AsyncGenerator<JobInfo<Out>, void, undefined> {
     return this.list({ ...options, status: 'dead' });
   }
 

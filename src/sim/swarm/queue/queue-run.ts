@@ -236,7 +236,7 @@ export class QueueRun extends OperatedRun {
       },
     );
     const dead = new Map<string, number>();
-    for await (const { id, entry, attempts } of queue.deadJobs(patient)) {
+    for await (const { id, entry, attempts } of queue.deadLetters(patient)) {
       this.#invariants.onId(entry.text(), id);
       dead.set(entry.text(), attempts);
       await queue.remove(id, patient);

@@ -33,9 +33,9 @@ async function leftovers(db: Db): Promise<readonly string[]> {
   return await traces(db);
 }
 
-async function deadJobsOf(queue: Queue): Promise<unknown[]> {
+async function deadLettersOf(queue: Queue): Promise<unknown[]> {
   const found = [];
-  for await (const { entry, attempts, error } of queue.deadJobs())
+  for await (const { entry, attempts, error } of queue.deadLetters())
     found.push([entry.text(), attempts, error]);
   return found;
 }
@@ -95,7 +95,7 @@ test('a job that throws holds up no other job, waits longer each time, and ends 
     stop.abort();
     await working;
     expect(seen).toEqual(['bad', 'a', 'b', 'bad', 'bad']);
-    expect(await deadJobsOf(queue)).toEqual([
+    expect(await deadLettersOf(queue)).toEqual([
       ['bad', 3, 'attempt 3 after attempt 2 after attempt 1 after undefined'],
     ]);
   });
@@ -109,7 +109,7 @@ test('a dead job can be retried or removed, and other jobs cannot', async () => 
       ids.push((await queue.push(mail, { maxAttempts: 1 })).id);
       await (await queue.take()).fail('x'.repeat(600));
     }
-    expect(await deadJobsOf(queue)).toEqual(['a', 'b', 'c'].map((mail) => [mail, 1, 'x'.repeat(500)]));
+    expect(await deadLettersOf(queue)).toEqual(['a', 'b', 'c'].map((mail) => [mail, 1, 'x'.repeat(500)]));
     const [a = '', b = ''] = ids;
     expect([await queue.retry(a), await queue.retry(a), await queue.remove(a)]).toEqual([true, false, false]);
     expect([await queue.remove(b), await queue.retry(b)]).toEqual([true, false]);
@@ -161,7 +161,7 @@ test('the attempt of a worker that dies is counted', async () => {
     await queue.push('next');
     await abandon(db, store, second);
     expect((await queue.take()).entry.text()).toBe('next');
-    expect(await deadJobsOf(queue)).toEqual([['kills', 2, expect.stringContaining('the worker stopped')]]);
+    expect(await deadLettersOf(queue)).toEqual([['kills', 2, expect.stringContaining('the worker stopped')]]);
   });
 });
 
@@ -381,7 +381,7 @@ test('a dead job keeps its reason, whatever was thrown', async () => {
       await queue.push('a');
       await (await queue.take()).fail(thrown);
     }
-    expect(await deadJobsOf(queue)).toEqual(reasons.map(([, reason]) => ['a', 1, reason]));
+    expect(await deadLettersOf(queue)).toEqual(reasons.map(([, reason]) => ['a', 1, reason]));
   });
 });
 
