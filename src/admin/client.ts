@@ -161,8 +161,8 @@ export class AdminClient {
   /** Sends the request to all chosen nodes, and resolves with the first response. */
   async #askCluster(route: Route, params: object, options: CallOptions): Promise<unknown> {
     const nodes = await this.#chooseNodes(route);
-    const answered = new AbortController();
-    const signal = AbortSignal.any([answered.signal, ...(options.signal ? [options.signal] : [])]);
+    const settled = new AbortController();
+    const signal = AbortSignal.any([settled.signal, ...(options.signal ? [options.signal] : [])]);
     const ask = async (node: string): Promise<unknown> => {
       const response = await this.#ask(route, params, { ...options, node, signal });
       this.#responder ??= node;
@@ -174,10 +174,10 @@ export class AdminClient {
     } catch {
       const errors = await Promise.all(asked.map((each) => each.catch((error: unknown) => error)));
       // A node that has responded says more than one that is down.
-      const answer = errors.find((each) => QuorateError.is(each) && each.code !== 'UNAVAILABLE');
-      throw answer ?? errors[0] ?? new QuorateError('UNAVAILABLE', 'no nodes are reachable');
+      const nodeError = errors.find((each) => QuorateError.is(each) && each.code !== 'UNAVAILABLE');
+      throw nodeError ?? errors[0] ?? new QuorateError('UNAVAILABLE', 'no nodes are reachable');
     } finally {
-      if (nodes.length > 1) answered.abort();
+      if (nodes.length > 1) settled.abort();
     }
   }
 

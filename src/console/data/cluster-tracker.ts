@@ -38,7 +38,7 @@ export interface MemberView {
    * `REPLICATION_GRACE_MS` are not counted. To hide short spikes, this is the smaller of the values from the member's
    * last two reports.
    */
-  readonly behind: number;
+  readonly lag: number;
 }
 
 interface PollState {
@@ -52,7 +52,7 @@ interface PollState {
   /** The number of requests in a row without a response. */
   misses: number;
   previousLag: number;
-  behind: number;
+  lag: number;
   /** When the node last started or stopped responding to the page, as a `performance.now()` time. */
   since: number;
 }
@@ -161,7 +161,7 @@ export class ClusterTracker {
     contact.report = report;
     contact.requestTime = requestTime;
     const lag = Math.max(0, this.#commitIndexAt(now - REPLICATION_GRACE_MS) - report.appliedIndex);
-    contact.behind = Math.min(lag, contact.previousLag);
+    contact.lag = Math.min(lag, contact.previousLag);
     contact.previousLag = lag;
     this.#commits.push({ at: now, index: report.commitIndex });
     if (this.#commits.length > COMMITS_KEPT) this.#commits.shift();
@@ -251,7 +251,7 @@ export class ClusterTracker {
         failure: null,
         misses: 0,
         previousLag: 0,
-        behind: 0,
+        lag: 0,
         since: now,
       });
     else if (client !== '') contact.address = client;
@@ -259,14 +259,14 @@ export class ClusterTracker {
 
   #buildMemberView(
     { id, role, zone }: Pick<MemberView, 'id' | 'role' | 'zone'>,
-    { address, report, failure, misses, since, behind, otherClusterId }: PollState,
+    { address, report, failure, misses, since, lag, otherClusterId }: PollState,
   ): MemberView {
     const others = [...this.#polls].flatMap(([other, contact]) =>
       other !== id && contact.failure === null ? (contact.report ?? []) : [],
     );
     const isConnected = others.some((status) => isLinked(status, id));
     const isRejected = others.some(({ rejectedPeers }) => rejectedPeers.some(({ peer }) => peer === id));
-    return { id, role, zone, address, report, since, behind, condition: conditionOf() };
+    return { id, role, zone, address, report, since, lag, condition: conditionOf() };
 
     function conditionOf(): MemberView['condition'] {
       // After a single failed poll, treat the node as busy rather than down if other nodes are still connected to it.

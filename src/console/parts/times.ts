@@ -10,12 +10,12 @@ export function useTimes(revisions: readonly number[]): readonly string[] {
   const [known, setKnown] = useState<
     ReadonlyMap<number, { readonly atMs: number; readonly spreadMs: number }>
   >(new Map());
-  const [answeredList, setAnsweredList] = useState('');
+  const [loadedList, setLoadedList] = useState('');
   const latestList = useRef(list);
   useEffect(() => {
     if (revisions.length === 0) return;
     latestList.current = list;
-    const answers = (ids.length === 0 ? [null] : ids).map((id) =>
+    const requests = (ids.length === 0 ? [null] : ids).map((id) =>
       health.read(id, 'ages', { revisions: list }).then((response) => {
         const ages = 'json' in response ? response.json.ages : [];
         const found = revisions.flatMap((revision, index) => {
@@ -36,13 +36,11 @@ export function useTimes(revisions: readonly number[]): readonly string[] {
         );
       }),
     );
-    void Promise.all(answers).then(() =>
-      setAnsweredList((old) => (latestList.current === list ? list : old)),
-    );
+    void Promise.all(requests).then(() => setLoadedList((old) => (latestList.current === list ? list : old)));
   }, [list, ids.length]);
   return revisions.map((revision) => {
     const time = known.get(revision);
-    if (time === undefined) return answeredList === list ? 'time unknown' : '…';
+    if (time === undefined) return loadedList === list ? 'time unknown' : '…';
     const spread = time.spreadMs < 2_000 ? '' : ` ± ${formatDuration(time.spreadMs)}`;
     return `about ${formatDuration(Date.now() - time.atMs)} ago, ${new Date(time.atMs).toLocaleString()}${spread}`;
   });

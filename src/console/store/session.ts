@@ -17,7 +17,7 @@ export interface Session {
 /** Returns null if the node rejects the login. Calls `onEnded` if it does so later, for example after a revocation. */
 export async function openSession(login: Login | null, onEnded: () => void): Promise<Session | null> {
   const first = { isRejected: false };
-  const answer = await new NodeHttpClient(login, () => (first.isRejected = true)).poll(
+  const whoami = await new NodeHttpClient(login, () => (first.isRejected = true)).poll(
     HOME_NODE,
     'permissions',
     {},
@@ -29,7 +29,7 @@ export async function openSession(login: Login | null, onEnded: () => void): Pro
   // A first call makes the client learn the other nodes while this one still runs. The views report failures.
   db.txn({ do: [] }).catch(() => {});
   const nodes = new NodeHttpClient(login, onEnded);
-  const permissions = new LoginPermissions('json' in answer ? answer.json : undefined);
+  const permissions = new LoginPermissions('json' in whoami ? whoami.json : undefined);
   return { login, permissions, db, nodes, health: new HealthMonitor(nodes) };
 }
 

@@ -21,7 +21,7 @@ const MAX_COUNTED = 10_000;
 
 export async function readUsage({ db, health }: Session, signal: AbortSignal): Promise<Usage> {
   const responding = health.cluster.responding;
-  const [leases, sessions, answers] = await Promise.all([
+  const [leases, sessions, responses] = await Promise.all([
     firstOf(db.leases.list({ signal }), MAX_COUNTED),
     firstOf(db.sessions.list({ signal }), MAX_COUNTED),
     Promise.all(responding.map(async (id) => ({ id, response: await health.read(id, 'clients', {}) }))),
@@ -29,10 +29,10 @@ export async function readUsage({ db, health }: Session, signal: AbortSignal): P
   const gaps =
     leases.more || sessions.more ? [`Only the first ${MAX_COUNTED} leases and sessions are counted.`] : [];
   const clients = health.cluster.members.flatMap(({ id: node }) => {
-    const response = answers.find(({ id }) => id === node)?.response;
-    const answer = response !== undefined && 'json' in response ? response.json : null;
-    if (answer?.omitted !== 0) gaps.push(`Clients connected to ${node} may be missing.`);
-    return answer?.clients.map((client) => ({ ...client, node })) ?? [];
+    const response = responses.find(({ id }) => id === node)?.response;
+    const body = response !== undefined && 'json' in response ? response.json : null;
+    if (body?.omitted !== 0) gaps.push(`Clients connected to ${node} may be missing.`);
+    return body?.clients.map((client) => ({ ...client, node })) ?? [];
   });
   const principals = new Map<string, PrincipalUsage>();
   const rowOf = (principal: string): PrincipalUsage => {

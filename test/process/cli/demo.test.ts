@@ -240,7 +240,7 @@ describe('the shell, from a pipe', () => {
     const { out, err } = await quorate(args, { input: script });
     expect(err).toContain('n1, n2 cut off from n3, n4, n5');
     expect(out).toMatch(/^warning +zone a is cut off/mu);
-    expect(out).toMatch(/^a +cut off +0 of 2 .*the cluster stays available; no data loss$/mu);
+    expect(out).toMatch(/^a +isolated +0 of 2 .*the cluster stays available; no data loss$/mu);
     expect(out).toMatch(/^a +- +n1, n2 /mu);
     expect(out).toContain('again');
     expect(err.match(/^error.*/gmu)).toEqual([

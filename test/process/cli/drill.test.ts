@@ -63,7 +63,7 @@ test('a drill that would cost the cluster its majority is rejected by the comman
   expect(silent.body).toContain(`${leader.id} is not connected to ${one.id}`);
   const { code, err } = await drill(cluster);
   expect(code).toBe(1);
-  expect(err).toMatch(new RegExp(`${one.id} (?:is not reachable|does not answer)`, 'u'));
+  expect(err).toMatch(new RegExp(`${one.id} (?:is not reachable|is not responding)`, 'u'));
   one.resume();
   expect((await eventLogOf(cluster)).drill, 'nothing was done').toEqual([]);
 });

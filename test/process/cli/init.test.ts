@@ -100,10 +100,10 @@ test('init names a node that is missing or has another list of peers, and bootst
     'n3 has the voters n2, n3; n2 has n1, n2, n3',
   );
   expect((await at([n1, n3], 'init')).err).toContain(
-    'the lists of peers differ: n1 has n1, n2, n3; n3 has n2, n3',
+    'the peer lists differ: n1 has n1, n2, n3; n3 has n2, n3',
   );
   for (const { out } of await Promise.all([at([n1, n3], 'doctor'), at([n2], 'doctor')]))
-    expect(out).toMatch(/^critical\tpeers-differ\t.*n3 (?:has |has the voters |\()n2, n3/u);
+    expect(out).toMatch(/^critical\tpeer-mismatch\t.*n3 (?:has |has the voters |\()n2, n3/u);
 
   await n3.kill9();
   n3.launch();

@@ -138,7 +138,7 @@ test('the doctor names a connected client whose certificate ends tomorrow, until
   const db = await connectFor('1');
   expect(await doctor()).toMatchObject({
     code: 7,
-    out: expect.stringMatching(/the certificate of the client client at \S+ expires in 24 h/u),
+    out: expect.stringMatching(/the certificate of client client at \S+ expires in 24 h/u),
   });
   await db.close();
   await connectFor('90');

@@ -64,9 +64,9 @@ test('no client or command chooses between a restored cluster and an old node th
     expect(ended, command.join(' ')).toMatchObject({ code: Number(code) });
     expect(ended.out + ended.err, command.join(' ')).toSatisfy(namesBoth);
   }
-  expect((await quorate(['status', '--endpoints', url])).err).toContain('To mend it, stop the nodes');
+  expect((await quorate(['status', '--endpoints', url])).err).toContain('To fix this, stop the nodes');
   const { out } = await quorate(['doctor', '--endpoints', url]);
-  expect(out, 'the only finding').toMatch(/^critical\ttwo-clusters\t[^\n]*\n$/);
+  expect(out, 'the only finding').toMatch(/^critical\tsplit-brain\t[^\n]*\n$/);
 });
 
 // Guarantees: RESTORE-9
@@ -115,7 +115,7 @@ test('the doctor names an old node that still runs, although it gets only addres
   }
   await Promise.all(restored.map((node) => node.start()));
   for (const out of await Promise.all(restored.map(doctorAt))) {
-    expect(out).toMatch(/^critical\ttwo-clusters\tn2\tn2 runs, but belongs to another cluster/u);
+    expect(out).toMatch(/^critical\tsplit-brain\tn2\tn2 is running, but belongs to another cluster/u);
     expect(out).not.toContain('node-down');
   }
   await cluster.kill9(cluster.node('n2'));

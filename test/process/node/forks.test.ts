@@ -47,7 +47,9 @@ test('a node that has stopped because of a fork has kept its data, and rejoins w
   const index = await stopped(node);
   const { code, out } = await quorate(['doctor', '--endpoints', cluster.endpoints]);
   expect(out).toContain('history-forked');
-  expect(out).toContain(`To keep what only ${node.id} has, stop it and run quorate snapshot save`);
+  expect(out).toContain(
+    `To preserve data that exists only on ${node.id}, stop it and run quorate snapshot save`,
+  );
   expect(code).not.toBe(0);
 
   await node.stop();
@@ -135,7 +137,7 @@ test('no client or command chooses between a cluster and the old copy of a remov
   const endpoints = `${initialMember.client},${heir.client}`;
   for (const command of [['doctor'], ['status', '--check']]) {
     const { code, out, err } = await quorate([...command, '--endpoints', endpoints]);
-    expect(out + err).toContain('two clusters have the same id');
+    expect(out + err).toContain('two clusters have the same ID');
     expect(code).toBe(7);
   }
   // On a busy machine the second node can answer after the client has settled, which gives a warning instead.

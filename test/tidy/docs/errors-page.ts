@@ -37,7 +37,7 @@ const DETAIL_ROWS: readonly (readonly string[])[] = [
   [
     '`retryAfterMs`',
     'ms',
-    '`OVERLOADED`, `NO_SPACE`, a node that does not serve yet',
+    '`OVERLOADED`, `NO_SPACE`, a node that is not serving yet',
     'The time to wait before the next attempt.',
   ],
   [

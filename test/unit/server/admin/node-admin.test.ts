@@ -87,7 +87,7 @@ test('requests to a stopped node are answered at once', async () => {
 test('a request to a node that is still starting fails with NO_QUORUM and the current startup step', async () => {
   await expect(requests('starting').admin.ownClient.read(READ)).rejects.toMatchObject({
     code: 'NO_QUORUM',
-    message: 'this node does not serve yet: opening the log',
+    message: 'this node is not serving yet: opening the log',
   });
 });
 
