@@ -173,7 +173,7 @@ test('a timer runs a drill, whose service fails while the cluster cannot have on
   );
 
   await site.on(N3, 'systemctl start quorate');
-  await waitFor('a drill is possible', () => site.type('quorate drill leader-pause --dry-run'));
+  await waitFor('ready for a drill', () => site.type('quorate drill leader-pause --dry-run'));
   await site.on(
     JOBS,
     'systemctl start quorate-drill || { journalctl --unit quorate-drill --reverse -o cat >&2; false; }',

@@ -78,12 +78,12 @@ export function addCertsCommand(parent: Command, io: Io): void {
 
 const HELP = `
 Do not copy DIR/ca.key to nodes or clients: anyone who has it can issue certificates. The metric
-quorate_certificate_expiry_seconds at /metrics shows how long the certificates in use remain valid. A renewal
-does not end the old certificate. To drop a host name from a certificate, remove its directory and make it again.
+quorate_certificate_expiry_seconds at /metrics shows how long the certificates in use remain valid. Renewal
+does not revoke the old certificate. To drop a host name, delete the certificate's directory and reissue it.
 
-With --cluster, each node gets a node.json, with the client port one below its peer port. The clients backup and
-drill get the units of their jobs. Later runs need no --cluster, and keep your edits of node.json and the units:
---peers changes only addresses, and --renew only certificates. Delete the directory of a node that you have removed.
+--cluster generates a node.json per node, with the client port set to the peer port minus 1, and systemd units for
+the backup and drill clients. Later runs do not need --cluster and preserve your edits to these files: --peers
+changes only addresses, and --renew only certificates. After removing a node, delete its directory.
 
 Example:
   quorate certs --dir certs --cluster prod --peers n1=10.0.0.1:7401,n2=10.0.0.2:7401,n3=10.0.0.3:7401

@@ -80,7 +80,7 @@ export function choicesOf(parse: object | undefined): readonly string[] {
  */
 export function parseFilePath(text: string): string {
   if (text !== '') return text;
-  throw new InvalidArgumentError('it must be a non-empty path.');
+  throw new InvalidArgumentError('it must be a path, not an empty string.');
 }
 
 /** Parses the path of a directory. Rejects `-`, which stands for standard input or output wherever a file is named. */

@@ -45,8 +45,8 @@ Do not run init after snapshot restore, or for a node that lost its data (it rej
 from a service, job or hook: if nodes lose their data while the other members are unreachable, it would bootstrap
 a second cluster.
 
-init waits until every node has been up for ${INIT_MIN_UPTIME_MS / 1_000} s, so that members of an existing cluster can reach them first. With TLS it
-needs the client certificate root, or the certificate of a node.
+init waits until every node has been up for ${INIT_MIN_UPTIME_MS / 1_000} s, so that members of an existing cluster can reach them first.
+With TLS, it requires the root client certificate or a node certificate.
 
 Exit codes: 0 bootstrapped or already exists, 4 an empty node detected an existing cluster, or the cluster was not
 bootstrapped with the --access rules (INIT_REJECTED), 5 a node is missing or its configuration differs

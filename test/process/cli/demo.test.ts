@@ -76,7 +76,7 @@ describe('demo --no-shell', () => {
     demo.signal('SIGTERM');
     const ended = await demo.ended;
     expect(ended).toMatchObject({ code: 0, signal: null });
-    expect(ended.err).toContain('the data is removed');
+    expect(ended.err).toContain('data removed');
     expect(existsSync(ready.data)).toBe(false);
     await gone(ready);
   });
@@ -150,10 +150,10 @@ describe('demo --no-shell', () => {
       server.close(resolve);
     });
     expect(err).toMatch(
-      new RegExp(`^error\\[ADDRESS_IN_USE\\]: another process uses port ${port + 11} \\(for peers of n2\\)`),
+      new RegExp(`^error\\[ADDRESS_IN_USE\\]: port ${port + 11} is already in use \\(n2 peer port\\)`),
     );
     expect({ code, out }).toEqual({ code: 1, out: '' });
-    const [, offered = ''] = /quorate demo --port (\d+) are free/.exec(err) ?? [];
+    const [, offered = ''] = /try quorate demo --port (\d+)/.exec(err) ?? [];
     await using demo = new Running(['demo', '--nodes', '1', '--no-shell', '--port', offered]);
     expect((await readyLine(demo)).endpoints[0]).toBe(`127.0.0.1:${offered}`);
     demo.signal('SIGTERM');
@@ -186,7 +186,7 @@ describe('the shell, from a pipe', () => {
       '42',
       '',
     ]);
-    expect(err).toMatch(/n\d killed; it was the leader; restart n\d starts it again/);
+    expect(err).toMatch(/n\d killed; it was the leader; run restart n\d to start it/);
     // The next command must wait until the cluster serves again.
     expect(err).toMatch(/n\d is running again/);
     expect(code).toBe(0);
@@ -213,12 +213,12 @@ describe('the shell, from a pipe', () => {
       input: script.join('\n'),
     });
     expect(err).toContain("error[INVALID_ARGUMENT]: unknown command 'gte'\nhint: Did you mean get?");
-    expect(err).toContain('error[NOT_FOUND]: there is no key "nowhere"');
-    expect(err).toContain('error[INVALID_ARGUMENT]: there is no node "n9"\nhint: the nodes are n1, n2, n3');
-    expect(err).toContain('error[INVALID_ARGUMENT]: put needs a value');
-    expect(err).toContain('error[INVALID_ARGUMENT]: a quote is not closed');
-    expect(err).toMatch(/error\[INVALID_ARGUMENT\]: .*\nhint: lease keep-alive ID --once /);
-    expect(err).toMatch(/error\[UNAVAILABLE\]: .*\nhint: restart NODE starts a stopped node, /);
+    expect(err).toContain('error[NOT_FOUND]: key "nowhere" not found');
+    expect(err).toContain('error[INVALID_ARGUMENT]: node "n9" not found\nhint: available nodes: n1, n2, n3');
+    expect(err).toContain('error[INVALID_ARGUMENT]: put requires a value');
+    expect(err).toContain('error[INVALID_ARGUMENT]: unterminated quote');
+    expect(err).toMatch(/error\[INVALID_ARGUMENT\]: .*\nhint: use lease keep-alive ID --once, /);
+    expect(err).toMatch(/error\[UNAVAILABLE\]: .*\nhint: run restart NODE to start a stopped node, /);
     expect(out).toMatch(/^\d+\nx\n/);
     expect(out).toContain('kill');
     expect(code).toBe(2);
@@ -238,7 +238,7 @@ describe('the shell, from a pipe', () => {
       partition a b c`;
     const args = ['demo', '--sites', '--port', String(await freeBase(5)), '--output', 'table'];
     const { out, err } = await quorate(args, { input: script });
-    expect(err).toContain('n1, n2 cut off from n3, n4, n5');
+    expect(err).toContain('n1, n2 partitioned from n3, n4, n5');
     expect(out).toMatch(/^warning +zone a is cut off/mu);
     expect(out).toMatch(/^a +isolated +0 of 2 .*the cluster stays available; no data loss$/mu);
     expect(out).toMatch(/^a +- +n1, n2 /mu);
@@ -253,7 +253,7 @@ describe('the shell, from a pipe', () => {
     const [, data = ''] = await demo.logs(/data, logs (\S+)/);
     demo.stopReading();
     await demo.feed(Buffer.from('put a 1\n'));
-    expect(await demo.ended).toMatchObject({ code: 0, err: expect.stringContaining('the data is removed') });
+    expect(await demo.ended).toMatchObject({ code: 0, err: expect.stringContaining('data removed') });
     expect(existsSync(data)).toBe(false);
   });
 
@@ -273,10 +273,10 @@ test('keeps the directory given with --data, and can start from it again', { tag
     const args = ['demo', '--data', path.join(dir, 'here'), '--port', String(await freeBase(5))];
     const first = await quorate([...args, '--nodes', '5'], { input: 'put kept value' });
     expect(first).toMatchObject({ code: 0 });
-    expect(first.err).toContain(`the data is kept in ${dir}`);
+    expect(first.err).toContain(`data saved in ${dir}`);
     const other = await quorate([...args, '--nodes', '3'], { input: 'get kept' });
     expect(other).toMatchObject({ code: 2, out: '' });
-    expect(other.err).toContain('holds a cluster of 5 nodes, not of 3');
+    expect(other.err).toContain('contains a cluster of 5 nodes, not 3');
     const again = await quorate(args, { input: 'get kept' });
     expect(again).toMatchObject({ code: 0, out: 'value\n' });
   } finally {

@@ -72,7 +72,7 @@ test('a cluster of one node has no drill, because it cannot lose a node', async 
   await using cluster = await startCluster({ nodes: 1, ...ALLOWED });
   const { code, err } = await drill(cluster);
   expect(code).toBe(1);
-  expect(err).toContain('a cluster of 1 does not tolerate the loss of one node');
+  expect(err).toContain('a 1-node cluster cannot tolerate a node failure');
   const [node] = cluster.nodes;
   expect((await order(node?.client ?? '')).body).toContain('does not survive');
 });

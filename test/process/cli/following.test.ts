@@ -76,7 +76,7 @@ test.each([
   await job.ended;
   await sites.kill('b');
   await using restarted = new Running([...args, '--log']);
-  await restarted.logs(/a recovery has replaced its cluster/u);
+  await restarted.logs(/superseded by recovered cluster/u);
 
   const restore = ['snapshot', 'restore', dir, '--peers', 'n1=127.0.0.1:7401', '--dir', `${dir}.new`];
   expect(await quorate(restore)).toMatchObject({

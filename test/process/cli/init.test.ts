@@ -166,7 +166,7 @@ test('with TLS, init needs a certificate, takes the first rules, and is in the a
   expect(await clusterIds(cluster)).toEqual([null]);
 
   expect(await init('root')).toMatchObject({ code: 0, out: expect.stringContaining('bootstrapped cluster') });
-  expect(await init('root')).toMatchObject({ code: 0, out: expect.stringContaining('exists already') });
+  expect(await init('root')).toMatchObject({ code: 0, out: expect.stringContaining('already exists') });
   await writeFile(rules, 'user app  all\n');
   expect((await init('root')).err).toMatch(/INIT_REJECTED.*not bootstrapped with these rules/);
 

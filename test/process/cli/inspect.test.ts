@@ -50,7 +50,7 @@ test('the data of a running node cannot be inspected, and that of a stopped one 
   });
   // Operators should not delete data because of a snapshot that the log may be able to replace.
   expect(corrupt.err).toContain(
-    `hint: quorate inspect log ${dataDir} shows whether a node can start with it`,
+    `hint: run quorate inspect log ${dataDir} to check whether a node can still start`,
   );
   await truncate(path.join(dataDir, 'log', 'CURRENT'), 3);
   expect(await quorate(['inspect', 'log', dataDir])).toMatchObject({

@@ -84,7 +84,7 @@ describe('keys from the command line', () => {
   });
 
   test('a missing key causes exit code 3 and no output', async () => {
-    expect(await fails(3, 'get', 'nowhere')).toBe('error[NOT_FOUND]: there is no key "nowhere"\n');
+    expect(await fails(3, 'get', 'nowhere')).toBe('error[NOT_FOUND]: key "nowhere" not found\n');
   });
 
   test('a failed condition causes exit code 4 and no change', async () => {

@@ -115,16 +115,18 @@ test('the output shows which process has the lock and which ones wait for it', {
     await db.put('~lock/jobs#', '', { sequential: true, lease: await db.leases.grant({ ttlMs: 60_000 }) });
 
     const [first, ...others] = (await show('table')).out.trimEnd().split('\n').slice(1);
-    expect(first).toMatch(new RegExp(`^holds  ${hostname()} pid ${holder.pid}  \\d+ +-?\\d+ +\\d+ ms$`, 'u'));
+    expect(first).toMatch(
+      new RegExp(`^holding  ${hostname()} pid ${holder.pid}  \\d+ +-?\\d+ +\\d+ ms$`, 'u'),
+    );
     expect(others).toEqual([
-      expect.stringMatching(/^waits  CI job 7 +\d+ +-?\d+$/u),
-      expect.stringMatching(/^waits  - +\d+ +-?\d+$/u),
+      expect.stringMatching(/^waiting  CI job 7 +\d+ +-?\d+$/u),
+      expect.stringMatching(/^waiting  - +\d+ +-?\d+$/u),
     ]);
     const lines = (await show('json')).out.trimEnd().split('\n');
     expect(lines.map((line): unknown => JSON.parse(line))).toMatchObject([
-      { state: 'holds', who: `${hostname()} pid ${holder.pid}`, remainingMs: expect.any(Number) },
-      { state: 'waits', who: 'CI job 7' },
-      { state: 'waits', who: '' },
+      { state: 'holding', who: `${hostname()} pid ${holder.pid}`, remainingMs: expect.any(Number) },
+      { state: 'waiting', who: 'CI job 7' },
+      { state: 'waiting', who: '' },
     ]);
     holder.signal('SIGTERM');
     expect(await second.ended).toMatchObject({ code: 0, err: '' });
@@ -143,7 +145,7 @@ test('without a cluster the command waits for the given time, and prints the rea
   await cluster.startAll();
   const { code, err } = await patient.ended;
   expect(code).toBe(0);
-  expect(err).toMatch(/^waiting for lock jobs: no node answers \(tried [\d.:]+ ECONNREFUSED\)\n$/u);
+  expect(err).toMatch(/^waiting for lock jobs: no node responded \(tried [\d.:]+ ECONNREFUSED\)\n$/u);
 });
 
 test('all clients see the leader of an election while its command runs', { tags: ['long'] }, async () => {

@@ -68,7 +68,7 @@ test('old nodes that are added before they boot keep the lost writes, which can 
   expect(exported).toMatchObject({ code: 4, err: expect.stringContaining(`${file}.conflicts`) });
   expect(JSON.parse(exported.out)).toEqual({ applicable: 53, skipped: 0, conflicts: 1 });
   expect(await readFile(`${file}.conflicts`, 'utf8')).toContain('{"key":"both","value":"lost"}');
-  expect((await run(n3, 'export', file, '--lost', lost)).err).toContain('exists already');
+  expect((await run(n3, 'export', file, '--lost', lost)).err).toContain('already exists');
   for (const wrong of [n1.dataDir, `${lost}t`])
     expect((await run(n3, 'export', '--lost', wrong)).err).toContain('DIR/lost');
   expect(await run(n3, 'import', file)).toMatchObject({ code: 4 });
@@ -80,7 +80,7 @@ test('old nodes that are added before they boot keep the lost writes, which can 
   for (const { dataDir } of [n1, n2]) await rm(path.join(dataDir, 'lost'), { recursive: true });
   expect((await run(n3, 'doctor', '-o', 'json')).out).not.toContain('lost-writes');
   await mkdir(lost);
-  expect((await run(n3, 'export', '--lost', lost)).err).toContain('remove the directory itself');
+  expect((await run(n3, 'export', '--lost', lost)).err).toContain('the directory is empty; remove it');
 });
 
 test('after a recovery from an older copy, doctor reports the writes of the other voter', async () => {

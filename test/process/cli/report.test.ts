@@ -73,5 +73,5 @@ test('an outage counts as a whole although a restarted node ends it, and as unkn
     const out = await report('-o', 'table');
     return out.includes('restarted') ? out : undefined;
   });
-  expect(text).toContain('the availability is unknown');
+  expect(text).toContain('availability unknown');
 });

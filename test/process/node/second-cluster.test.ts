@@ -143,7 +143,7 @@ test('while the other members are down, an empty initial member waits, and init 
   await opened(grown.initialMembers);
   expect(await at(cluster.nodes, 'init', '--timeout', '1s')).toMatchObject({
     code: 5,
-    err: expect.stringContaining('n2 has only the peers n2, and additional endpoints are not responding'),
+    err: expect.stringContaining('n2 lists only the peers n2, and additional endpoints are not responding'),
   });
   expect(await grown.reads()).toEqual(['error']);
 

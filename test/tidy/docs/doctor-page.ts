@@ -31,7 +31,7 @@ Checks all members and lists the cluster's problems, the most severe first, each
 
 \`\`\`
 $ quorate doctor
-2 of 3 nodes answer, n1 leads: 2 problems.
+2 of 3 nodes responding, leader n1: 2 problems.
 warning   if one more node fails, the cluster loses quorum: 2 of 3 nodes available, 2 required
 warning   n3 is not reachable: failed to connect to 10.0.0.3:7400 (ECONNREFUSED). If it has stopped, restart it …
 \`\`\`

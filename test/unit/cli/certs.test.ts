@@ -75,9 +75,9 @@ test.each([
 
 test('a CA that cannot sign is rejected with the reason, and no file is created', async () => {
   const strange = await withAuthority('Ed25519', ED25519_AUTHORITY);
-  expect(await certs(strange, ...PEERS)).toContain('ca.key has the type ed25519');
+  expect(await certs(strange, ...PEERS)).toContain('ca.key has key type ed25519');
   const mixed = await withAuthority('mixed', { cert: RSA_AUTHORITY.cert, key: P384_AUTHORITY.key });
-  expect(await certs(mixed, ...PEERS)).toContain('ca.key is not the key of');
+  expect(await certs(mixed, ...PEERS)).toContain('ca.key does not match');
   const own = path.join(dir, 'own');
   await certs(own, ...PEERS);
   const { cert, key } = await keysIn(`${own}/n1`);
@@ -108,10 +108,10 @@ test('a client certificate is not written into the directory of a node, nor a no
   const before = await keysIn(`${output}/n1`);
   const peers = ['--peers', 'n2=127.0.0.1:7402'];
   expect(await certs(output, ...peers, '--clients', 'n1')).toMatch(
-    /n1\/tls\.crt is the certificate of a node, not of a client/u,
+    /n1\/tls\.crt is a node certificate, not a client certificate/u,
   );
   expect(await certs(output, '--peers', 'client=127.0.0.1:7403', '--clients', 'ci')).toMatch(
-    /client\/tls\.crt is the certificate of a client, not of a node/u,
+    /client\/tls\.crt is a client certificate, not a node certificate/u,
   );
   expect(await keysIn(`${output}/n1`)).toEqual(before);
 });
@@ -129,7 +129,7 @@ test('the serial numbers of a name include those of its replaced certificates, a
   }
   expect(new Set(serials).size).toBe(3);
   expect(await certs(output, '--serials', 'ci')).toBe(`${serials.join('\n')}\n`);
-  expect(await certs(output, '--serials', 'nobody')).toContain('no certificate of "nobody" was made in');
+  expect(await certs(output, '--serials', 'nobody')).toContain('no certificate was issued for "nobody" in');
 });
 
 test.each([[['--renew']], [['--renew', 'n1']], [PEERS]])(
@@ -154,13 +154,13 @@ test('root is made if it is missing, and is replaced only on request', async () 
   expect(await certs(output, '--renew', 'root')).toBe(`${output}/root\n`);
   await rm(`${output}/root`, { recursive: true });
   expect(await certs(output, '--renew', 'ci')).toBe(`${output}/ci\n${output}/root\n`);
-  expect(await certs(output, '--peers', 'root=127.0.0.1:7401')).toContain('give the node another id');
+  expect(await certs(output, '--peers', 'root=127.0.0.1:7401')).toContain('choose a different node ID');
 });
 
 test('a misspelled directory or name is rejected, and no CA is created', async () => {
   const output = path.join(dir, 'misspelled');
-  expect(await certs(output)).toContain('--peers is missing');
-  expect(await certs(output, '--clients', 'ci')).toContain('misspelled has no CA');
+  expect(await certs(output)).toContain('--peers is required');
+  expect(await certs(output, '--clients', 'ci')).toMatch(/no CA found in .*misspelled/u);
   expect(await certs(output, '--renew')).toContain('misspelled has no certificate to renew');
   await expect(readFile(output)).rejects.toMatchObject({ code: 'ENOENT' });
   await certs(output, ...PEERS);
@@ -226,10 +226,10 @@ test('all directories get the addresses of new and moved nodes, and lose that of
 test('another cluster, a used address and invalid settings are rejected before a certificate is issued', async () => {
   const output = await newCluster();
   const issued = await readFile(`${output}/issued.txt`, 'utf8');
-  expect(await certs(output, ...PEERS, '--cluster', 'test')).toContain('belongs to the cluster prod');
+  expect(await certs(output, ...PEERS, '--cluster', 'test')).toContain('belongs to cluster prod');
   expect(await certs(output, '--peers', 'n3=a:7401')).toContain('n1 and n3 have the same address');
   await editSettings(`${output}/n1`, { id: 'n2' });
-  expect(await certs(output, ...CLUSTER)).toContain('has the id n2, not n1');
+  expect(await certs(output, ...CLUSTER)).toContain('has node ID n2, expected n1');
   await editSettings(`${output}/n1`, { id: 'n1', zoen: 'a' });
   expect(await certs(output, ...CLUSTER)).toContain('n1/node.json');
   expect(await readFile(`${output}/issued.txt`, 'utf8')).toBe(issued);

@@ -94,7 +94,7 @@ describe('the status of a cluster', () => {
   test('shows the free disk space of each node, and which ones are short of it', async () => {
     const lowDiskMembers = ['n2'];
     const states = [{ lowDiskMembers }, { lowDiskMembers, freeBytes: 120.9 * MIB }, { freeBytes: null }];
-    expect(await column(8, ...states)).toEqual(['DISK FREE', '78 GiB', '120 MiB (short)', '-']);
+    expect(await column(8, ...states)).toEqual(['DISK FREE', '78 GiB', '120 MiB (low)', '-']);
   });
 
   test('shows the amount of values in memory and on disk', async () => {

@@ -139,7 +139,7 @@ describe('export and import', () => {
     await db.lock('nightly');
     const { out, err } = await quorate('export');
     expect(out).toMatch(/^\{"format".*\n\{"key":"leased","value":"","remainingMs":\d+\}\n\{"end":true\}\n$/u);
-    expect(err).toContain('left out: 1');
+    expect(err).toContain('keys skipped: 1');
   });
 
   test.each([
@@ -164,8 +164,8 @@ describe('export and import', () => {
     ['cannot be empty', '{"key":"","value":""}'],
     ['imported separately', '{"group":"g","writes":[{"delete":"a"}]}'],
     ['field at writes.0', '{"group":"g","writes":[{"push":"q","value":"","delay":1}]}'],
-    ['is cut off', '{"format":"quorate-keys-1"}\n{"key":"a","value":""}'],
-    ['the limit of this cluster', `{"key":"a","value":"${'x'.repeat(2 ** 21)}"}`],
+    ['is truncated', '{"format":"quorate-keys-1"}\n{"key":"a","value":""}'],
+    ['exceeds the cluster limit', `{"key":"a","value":"${'x'.repeat(2 ** 21)}"}`],
   ])('an import that fails with "%s" writes nothing', async (message, last) => {
     const { code, err } = await quorate('import -', '{"key":"good","value":""}\n'.repeat(100) + last);
     expect(err).toContain(message);

@@ -40,7 +40,7 @@ describe('a line in the shell', () => {
   test.each(["put a 'b", 'put a "b', 'put a "b\\"'])(
     '%j is rejected for its missing closing quote',
     (line) => {
-      expect(() => splitWords(line)).toThrow(/is not closed/);
+      expect(() => splitWords(line)).toThrow(/unterminated quote/);
     },
   );
 });
@@ -69,8 +69,8 @@ describe('ports', () => {
     const isFree = (port: number): Promise<boolean> => Promise.resolve(!taken.has(port));
     await expect(assertPortsFree(assignPorts(3, 7400), isFree)).rejects.toMatchObject({
       code: 'ADDRESS_IN_USE',
-      message: 'another process uses port 7411 (for peers of n2)',
-      details: { hint: 'all ports for quorate demo --port 7700 are free' },
+      message: 'port 7411 is already in use (n2 peer port)',
+      details: { hint: 'try quorate demo --port 7700' },
     });
   });
 

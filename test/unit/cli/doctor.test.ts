@@ -632,7 +632,7 @@ describe('the output of the doctor', () => {
     const what = 'slow disk on n2: median fsync latency 120 ms, maximum 480 ms';
     const command = 'iostat -x 1 5   # run on n2';
     expect(await printed('table', changes)).toBe(
-      `3 of 3 nodes answer, n1 leads: 1 problem.\nwarning   ${what}\n          ${command}\n`,
+      `3 of 3 nodes responding, leader n1: 1 problem.\nwarning   ${what}\n          ${command}\n`,
     );
     expect(await printed('raw', changes)).toBe(`warning\tdisk-slow\tn2\t${what}\t${command}\n`);
     expect(JSON.parse(await printed('json', changes))).toEqual({
@@ -646,14 +646,14 @@ describe('the output of the doctor', () => {
 
   test('says of a leader that only the other nodes reach that it leads', async () => {
     expect(await printed('table', { n1: GONE })).toBe(
-      '2 of 3 nodes answer, n1 leads (unreachable from this host): no problems.\n' +
+      '2 of 3 nodes responding, leader n1 (unreachable from this host): no problems.\n' +
         'note      n1 is not reachable from here at 10.0.0.1:7400 (ECONNREFUSED), but it is the leader and is connected to n2, n3\n' +
         '          nc -vz 10.0.0.1 7400\n',
     );
   });
 
   test('for a healthy cluster is one summary line as a table, and empty as JSON', async () => {
-    expect(await printed('table', {})).toBe('3 of 3 nodes answer, n1 leads: no problems.\n');
+    expect(await printed('table', {})).toBe('3 of 3 nodes responding, leader n1: no problems.\n');
     expect(await printed('json', {})).toBe('');
   });
 });

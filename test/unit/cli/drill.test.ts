@@ -213,7 +213,7 @@ function cluster(
 
 test.each<[string, ClusterReport, RegExp | null]>([
   ['whole', cluster(3), null],
-  ['of two', cluster(2), /a cluster of 2 does not tolerate the loss of one node/],
+  ['of two', cluster(2), /a 2-node cluster cannot tolerate a node failure/],
   ['without a node', cluster(5, { n4: null }), /n4 is not reachable/],
   ['of which a node is behind', cluster(3, { n2: { appliedIndex: 7_999 } }), /not caught up: n2/],
   [

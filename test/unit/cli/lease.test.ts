@@ -27,7 +27,7 @@ test.each(['lease grant 10s --id 0', 'lease keep-alive 0', 'put a 1 --lease 0'])
   async (line) => {
     await using store = await StoreNode.start();
     const { code, err } = await quorate(store, line);
-    expect(err).toMatch(/^error\[INVALID_ARGUMENT\]: .*not 0/);
+    expect(err).toMatch(/^error\[INVALID_ARGUMENT\]: .*nonzero/);
     expect(code).toBe(2);
     expect(store.node.writes).toEqual([]);
   },
