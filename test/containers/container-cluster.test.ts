@@ -63,12 +63,12 @@ test(
     await using db = await connect(cluster.url, PATIENT);
     await db.put('a', '1');
 
-    await cluster.cutOffClients();
+    await cluster.isolateClients();
     await cluster.restart(await cluster.leader());
     await expect(db.get('a', { timeoutMs: 1_000 })).rejects.toMatchObject({
       code: expect.stringMatching(/^(?:TIMEOUT|UNAVAILABLE)$/u),
     });
-    await cluster.cutOffClients(['n1', 'n2']);
+    await cluster.isolateClients(['n1', 'n2']);
     expect((await db.get('a'))?.text()).toBe('1');
   },
 );

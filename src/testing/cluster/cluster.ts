@@ -15,7 +15,7 @@ export class Cluster<M extends Member> {
   readonly #members: readonly M[];
   readonly #nodes: ReadonlyMap<M, TestNode>;
   /** One side of the partition; empty if there is none. */
-  #cutOff: readonly M[] = [];
+  #isolated: readonly M[] = [];
   #cutLinks: readonly { readonly from: string; readonly to: string }[] = [];
   /** Resolves when the latest call has ended. */
   #lastCall: Promise<unknown> = Promise.resolve();
@@ -86,7 +86,7 @@ export class Cluster<M extends Member> {
   }
 
   readonly #hears: Hears = (to, from) => {
-    const isCutOff = (id: string): boolean => this.#cutOff.some((member) => member.id === id);
+    const isCutOff = (id: string): boolean => this.#isolated.some((member) => member.id === id);
     return (
       isCutOff(to) === isCutOff(from) && !this.#cutLinks.some((cut) => cut.from === from && cut.to === to)
     );
@@ -143,7 +143,7 @@ export class Cluster<M extends Member> {
     const faults = Object.entries({
       killed: idsOf(this.#inState('down')),
       paused: idsOf(this.#inState('paused')),
-      isolated: idsOf(this.#cutOff),
+      isolated: idsOf(this.#isolated),
       'blocked links': this.#cutLinks.map(({ from, to }) => `${from} to ${to}`).join(', '),
     }).flatMap(([fault, ids]) => (ids === '' ? [] : [`${fault}: ${ids}`]));
     const message = `the test cluster has no quorum to elect a leader; ${faults.join('; ')}`;
@@ -172,7 +172,7 @@ export class Cluster<M extends Member> {
       const hint = "specify one side: partition('n1'); heal() removes the partition";
       throw new QuorateError('INVALID_ARGUMENT', message, { details: { hint } });
     }
-    this.#cutOff = side;
+    this.#isolated = side;
     await this.#backend.setLinks(this.#hears);
     return side.map((member) => this.#nodeOf(member));
   }
@@ -188,7 +188,7 @@ export class Cluster<M extends Member> {
   }
 
   async #heal(): Promise<void> {
-    this.#cutOff = [];
+    this.#isolated = [];
     this.#cutLinks = [];
     await this.#backend.setLinks(this.#hears);
     await this.#backend.heal?.();

@@ -80,7 +80,7 @@ export interface ContainerCluster extends TestCluster {
    * Drops the packets between your program and these nodes, by default all nodes. The nodes still reach each other. It
    * replaces an earlier call, so an empty list ends the fault.
    */
-  cutOffClients(nodes?: TestNode | string | readonly (TestNode | string)[]): Promise<void>;
+  isolateClients(nodes?: TestNode | string | readonly (TestNode | string)[]): Promise<void>;
   /** Freezes the process of a node, as a suspended machine does. */
   pause(node: TestNode | string): Promise<void>;
   /** Lets a paused node continue. Does nothing to another node. */

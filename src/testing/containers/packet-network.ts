@@ -116,7 +116,7 @@ export class PacketNetwork {
   }
 
   /** Cuts clients off from exactly these nodes. */
-  async cutOffClients(nodes: readonly NodeName[]): Promise<void> {
+  async isolateClients(nodes: readonly NodeName[]): Promise<void> {
     for (const host of this.#hosts.values())
       host.clientLoss = nodes.some(({ id }) => id === host.id) ? 'everything' : 'nothing';
     await this.#apply([...this.#hosts.values()]);

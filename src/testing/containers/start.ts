@@ -49,9 +49,9 @@ async function startNodes(deployment: Deployment, settings: TestSettings): Promi
     ...started,
     cutLink: (from, to) =>
       cluster.inTurn(() => cluster.cutLink(cluster.memberOf(from), cluster.memberOf(to))),
-    cutOffClients: (nodes) =>
+    isolateClients: (nodes) =>
       cluster.inTurn(() =>
-        deployment.network.cutOffClients(nodes === undefined ? backend.members : cluster.membersOf(nodes)),
+        deployment.network.isolateClients(nodes === undefined ? backend.members : cluster.membersOf(nodes)),
       ),
     pause: (node) => cluster.inTurn(() => cluster.memberOf(node).pause()),
     resume: (node) => cluster.inTurn(() => cluster.memberOf(node).resume()),
@@ -74,7 +74,7 @@ function backendOf(deployment: Deployment, settings: TestSettings): Backend<Cont
     found: async () => (await members[0]?.found()) ?? false,
     setLinks: (hears) => network.shape(hears),
     async heal() {
-      await settleAll([network.cutOffClients([]), ...members.map((member) => member.resume())]);
+      await settleAll([network.isolateClients([]), ...members.map((member) => member.resume())]);
     },
     async close() {
       for (const member of members) member.expectEnd();

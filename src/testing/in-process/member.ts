@@ -23,7 +23,7 @@ export class LocalMember implements Member {
   readonly #settingsOf: (member: LocalMember) => NodeSettings;
   #node: RunningNode | null = null;
   #peerIds: readonly string[] = [];
-  #cutOffFrom: readonly string[] = [];
+  #isolatedFrom: readonly string[] = [];
   #failure: QuorateError | null = null;
 
   /** `settingsOf` is called at each start, when the ports of all nodes are open. */
@@ -62,7 +62,7 @@ export class LocalMember implements Member {
     this.#node = node;
     this.#peerIds = settings.peers.map(({ id }) => id);
     void node.failed.then((error) => (this.#failure ??= error));
-    node.cutOff(this.#cutOffFrom);
+    node.isolated(this.#isolatedFrom);
     this.clientPort.forwardTo(node.clientAddress);
     this.peerPort.forwardTo(node.peerAddress);
   }
@@ -72,9 +72,9 @@ export class LocalMember implements Member {
   }
 
   /** Keeps this node from dialing these peers, also after a restart. */
-  cutOff(peers: readonly string[]): void {
-    this.#cutOffFrom = peers;
-    this.#node?.cutOff(peers);
+  isolated(peers: readonly string[]): void {
+    this.#isolatedFrom = peers;
+    this.#node?.isolated(peers);
   }
 
   /** Cuts all connections before the node closes, so that no client or peer hears a goodbye. */
@@ -83,7 +83,7 @@ export class LocalMember implements Member {
     this.#node = null;
     this.clientPort.disconnect();
     this.peerPort.disconnect();
-    node?.cutOff(this.#peerIds);
+    node?.isolated(this.#peerIds);
     await node?.close();
   }
 
