@@ -43,7 +43,7 @@ const findingsSchema = fields({
   /** The names of the nodes that run at their peer address. */
   running: strings,
   /** Why the cluster must not be replaced, such as "n1 leads it"; null if no peer has given a reason. */
-  obstacle: v.nullable(v.string()),
+  blocker: v.nullable(v.string()),
 });
 
 const takenOverSchema = fields({

@@ -33,8 +33,8 @@ export async function printAssessment(
     ['NODE', 'ZONE', 'TERM', 'INDEX', 'STATE'],
     rows.map((cells) => cells.map(printable)).map((cells) => ({ json: null, raw: cells.join('\t'), cells })),
   );
-  const { chosen, obstacle, isLossless } = assessment;
-  if (chosen === null || obstacle !== null) return;
+  const { chosen, blocker, isLossless } = assessment;
+  if (chosen === null || blocker !== null) return;
   // With --accept-loss, the operator has confirmed that the other nodes are off.
   const advice = !isLossless && (isDryRun || !acceptsLoss) ? ['Shut them down first.'] : [];
   await printLines(out, [...describeLoss(assessment, nowMs), ...advice, ...describeEffects(assessment)]);

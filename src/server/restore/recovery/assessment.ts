@@ -43,7 +43,7 @@ export interface Assessment extends Outlook {
   /** The missing voters if they are exactly half, and so could be recovered too without any warning of a loss. */
   readonly otherHalf: readonly string[];
   /** Why the cluster must not be replaced; null if no node has given a reason. */
-  readonly obstacle: string | null;
+  readonly blocker: string | null;
   /** The names of nodes that an earlier attempt has chosen as initial member, and that do not answer with their log. */
   readonly missingInitialMembers: readonly string[];
   readonly leader: string | null;
@@ -93,18 +93,18 @@ export function assess(
     // A missing initial member may have acknowledged writes as the leader of a recovered cluster.
     isLossless: outlook.isLossless && missingInitialMembers.length === 0,
   };
-  return { ...found, obstacle: obstacleOf(found, bystanders) };
+  return { ...found, blocker: obstacleOf(found, bystanders) };
 }
 
 /** Nodes that are left out count too. Only if they have no majority, as the other half behind a cut link, may they run. */
 function obstacleOf(
-  { clusterId, answers, survivors, leader, hasMajority }: Omit<Assessment, 'obstacle'>,
+  { clusterId, answers, survivors, leader, hasMajority }: Omit<Assessment, 'blocker'>,
   { leftOut }: Bystanders,
 ): string | null {
   if (leader !== null) return `${leader} is the leader`;
   if (hasMajority) return 'a quorum of voters is running';
   const [reported] = [...answers, ...leftOut].flatMap((each) =>
-    each.clusterId === clusterId ? (each.peers?.obstacle ?? []) : [],
+    each.clusterId === clusterId ? (each.peers?.blocker ?? []) : [],
   );
   if (reported !== undefined) return reported;
   const running = leftOut.filter(({ state }) => state.kind === 'running' || state.kind === 'busy');

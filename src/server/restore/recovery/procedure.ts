@@ -139,15 +139,15 @@ class Recovery {
 
   /** Takes the next step, or waits a moment. Returns null if the procedure must go on. */
   async #advance(assessment: Assessment, patientUntil: Millis): Promise<RecoveryResult | null> {
-    const { clusterId, recoveryOrigin, answers, obstacle, hasMajority } = assessment;
+    const { clusterId, recoveryOrigin, answers, blocker, hasMajority } = assessment;
     if (clusterId !== null && recoveryOrigin !== null && this.#isRecovered(assessment, recoveryOrigin))
       return await this.#awaitSurvivors(assessment, clusterId, recoveryOrigin);
     const silent = this.#participants.find(({ client }) => !answers.some((each) => each.client === client));
     if (silent !== undefined) return await this.#wait(`waiting for ${silent.id}, which stopped responding`);
     for (const { id, state } of answers)
       if (state.kind === 'busy') return await this.#wait(`waiting for ${id}: ${state.reason}`);
-    if (obstacle !== null && !hasMajority && this.#deps.now() < patientUntil)
-      return await this.#wait(`checking whether the cluster is still available: ${obstacle}`);
+    if (blocker !== null && !hasMajority && this.#deps.now() < patientUntil)
+      return await this.#wait(`checking whether the cluster is still available: ${blocker}`);
     if (this.#searchState === 'fresh' || (this.#isAssessed && isChoosing(assessment)))
       return await this.#decide(assessment);
     this.#searchState = 'due';
@@ -294,8 +294,8 @@ const PASSING_CODES: ReadonlySet<string> = new Set([
 
 /** Returns the survivor that must bootstrap the recovered cluster. Throws RECOVERY_REJECTED if no recovery may take place. */
 function requireRecoverable(assessment: Assessment, { without }: RecoveryOptions): LogHolder {
-  const { chosen, obstacle, missingInitialMembers } = assessment;
-  if (obstacle !== null) throw notNeededError(obstacle);
+  const { chosen, blocker, missingInitialMembers } = assessment;
+  if (blocker !== null) throw notNeededError(blocker);
   if (chosen === null) throw noDataError(assessment);
   const name = missingInitialMembers.find((each) => !without.includes(each));
   if (name !== undefined)

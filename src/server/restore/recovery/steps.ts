@@ -71,11 +71,11 @@ export type FoundStep = Extract<RecoveryStep, { step: 'found' }>;
 export type RecoveryRequest = v.InferOutput<typeof requestSchema>;
 
 /** Returns the error with which both the command and a node reject to replace a cluster that works. */
-export function notNeededError(obstacle: string): QuorateError {
+export function notNeededError(blocker: string): QuorateError {
   const hint =
     'run quorate doctor with all nodes in --endpoints. A retired node rejoins automatically once it ' +
     'reaches the leader. No flag overrides this: to abandon the running nodes and their newer writes, stop them first';
-  return new QuorateError('RECOVERY_REJECTED', `the cluster does not need recovery: ${obstacle}`, {
+  return new QuorateError('RECOVERY_REJECTED', `the cluster does not need recovery: ${blocker}`, {
     details: { hint },
   });
 }

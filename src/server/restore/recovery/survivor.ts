@@ -264,13 +264,13 @@ export class Survivor {
 
 function requireNoObstacle(id: string, poll: PeerPoll | null): void {
   if (poll === null) throw new QuorateError('UNAVAILABLE', `${id} restarted while polling its peers`);
-  const obstacle = obstacleToRecovery(poll);
-  if (obstacle !== null) throw notNeededError(obstacle);
+  const blocker = obstacleToRecovery(poll);
+  if (blocker !== null) throw notNeededError(blocker);
 }
 
 function findingsOf(poll: PeerPoll): PeerFindings {
   const running = [...poll.heard.map(({ member }) => nodeNameOf(member)), ...poll.busy];
-  return { running, obstacle: obstacleToRecovery(poll) };
+  return { running, blocker: obstacleToRecovery(poll) };
 }
 
 function describeWayOn(nodeId: string, retired: NonNullable<IdentityRecord['retired']>): string {

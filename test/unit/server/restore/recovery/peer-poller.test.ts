@@ -46,8 +46,8 @@ test.for([
   ],
   ['the leader of an unrelated cluster', [node('a', { ...LED, lineage: ['X'] })], [], null],
   ['a recovered cluster', [node('a', { lineage: ['S', 'O'] })], [], 'a runs in its recovered cluster S'],
-] as const)('a retired node that hears %s judges the recovery', ([, heard, busy, obstacle]) => {
-  expect(obstacleToRecovery({ own: RETIRED, heard, busy })).toBe(obstacle);
+] as const)('a retired node that hears %s judges the recovery', ([, heard, busy, blocker]) => {
+  expect(obstacleToRecovery({ own: RETIRED, heard, busy })).toBe(blocker);
 });
 
 const SERVING = node('a', { ...LED, linked: ids('bc') });

@@ -35,7 +35,7 @@ function survivor(id: string, voters: string, last = '9@1', changes: Partial<Log
     zone: null,
     clients: [],
     lastClients: [],
-    peers: { running: [], obstacle: null },
+    peers: { running: [], blocker: null },
     clusterId: CLUSTER,
     recoveryOrigin: null,
     state,
@@ -194,7 +194,7 @@ test.for([[[]], [['a', 'b']]] as const)(
 );
 
 test('a majority that returns after the survivors have retired ends the command', async () => {
-  const peers = { running: ['a', 'b'], obstacle: 'a leads it' };
+  const peers = { running: ['a', 'b'], blocker: 'a leads it' };
   expect(await stepsOf([survivor('c', 'abc')], CARELESS, (node) => ({ ...node, peers }))).toEqual([
     'retire c',
     expect.stringContaining('a leads it'),
@@ -202,7 +202,7 @@ test('a majority that returns after the survivors have retired ends the command'
 });
 
 test('the assessment says why each member takes no part', () => {
-  const answers = [{ ...survivor('a', 'abcde'), peers: { running: ['c'], obstacle: null } }];
+  const answers = [{ ...survivor('a', 'abcde'), peers: { running: ['c'], blocker: null } }];
   const { absences } = assess(answers, { leftOut: [survivor('b', 'abcde')], asked: ['b', 'c', 'd'] });
   expect(absences.map(({ why }) => why)).toEqual(['left-out', 'peers-only', 'no-answer', 'not-asked']);
 });
