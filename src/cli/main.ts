@@ -1,11 +1,11 @@
 #!/usr/bin/env node
 /**
- * Loads the smallest of three programs that has the command. Loading code is most of the processor time of a short
+ * Loads the smallest of three programs that has the command. Loading code is most of the CPU time of a short
  * command. scripts/build/bundle.mjs says how each program is bundled.
  */
 import { DATA_COMMAND_NAMES } from './data/names.ts';
 
-// Only the options that all commands for data share are skipped here. After any other, all commands are loaded.
+// Only the options that all data commands share are skipped here. After any other, all commands are loaded.
 const SHARED_OPTION = /^(?:-o|--(?:output|context|endpoints|tls|access-token|user|timeout))(=|$)/u;
 
 function commandOf([word = '', ...rest]: readonly string[]): string {
@@ -15,7 +15,7 @@ function commandOf([word = '', ...rest]: readonly string[]): string {
 
 const command = commandOf(process.argv.slice(2));
 
-// A program that cannot be loaded ends the process with an unhandled rejection.
+// A program that cannot be loaded terminates the process with an unhandled rejection.
 if (DATA_COMMAND_NAMES.includes(command)) void import('./main-data.ts');
 else if (command === 'start') void import('./main-start.ts');
 else void import('./main-all.ts');

@@ -1,4 +1,4 @@
-/** Reads and changes the access rules of a cluster, through whichever endpoint answers. */
+/** Reads and changes the access rules of a cluster, through whichever endpoint responds. */
 import type { AdminClient, CallOptions } from '../../admin/client.ts';
 import { AccessState } from '../../kv/access/access-state.ts';
 import { isChangeList } from '../../kv/access/change-codec.ts';
@@ -16,7 +16,7 @@ export interface AccessContext extends RequestContext {
   readonly io: Io;
 }
 
-/** The rules, and the client that has read them. It sends a change to the node that has answered. */
+/** The rules, and the client that has read them. It sends a change to the node that has responded. */
 export interface ClusterAccess {
   readonly state: AccessState;
   readonly admin: AdminClient;
@@ -42,10 +42,10 @@ export async function sendChanges(
   await admin.call('changeAccess', { ifRevision: state.revision }, { body: JSON.stringify(changes) });
 }
 
-/** How often a command repeats itself while other changes come between its read and its write. */
+/** Maximum number of attempts when the rules are modified concurrently. */
 const MAX_ATTEMPTS = 20;
 
-/** Makes changes from the present rules, applies them, and returns them. */
+/** Computes changes from the current rules, applies them, and returns them. */
 export async function updateAccess(
   context: AccessContext,
   changesFor: (state: AccessState) => readonly AccessChange[],
@@ -57,9 +57,9 @@ export async function updateAccess(
       await sendChanges(access, changes);
       return changes;
     } catch (error) {
-      const isOvertaken =
+      const isConflict =
         QuorateError.is(error) && error.details.reason === 'the rules have changed meanwhile';
-      if (!isOvertaken || attempt === MAX_ATTEMPTS) throw error;
+      if (!isConflict || attempt === MAX_ATTEMPTS) throw error;
     }
   }
 }

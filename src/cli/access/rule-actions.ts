@@ -49,7 +49,7 @@ export async function applyRules(
   io.stderr.write('applied\n');
 }
 
-/** Throws what the cluster would answer, so that `--dry-run` finds it too. */
+/** Throws what the cluster would return, so that `--dry-run` finds it too. */
 function checkChanges({ rules }: AccessState, changes: readonly AccessChange[]): void {
   const result = applyChanges(rules, changes);
   if (!('reason' in result)) return;

@@ -1,4 +1,4 @@
-/** The action of `bench`: a closed loop, in which each of several workers sends its next request after the last answer. */
+/** The action of `bench`: a closed loop, in which each of several workers sends its next request after the previous response. */
 import { randomBytes } from 'node:crypto';
 import { createHistogram } from 'node:perf_hooks';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -30,7 +30,7 @@ interface BenchContext {
 const COLUMNS = ['OPERATION', 'REQUESTS', 'PER SECOND', 'P50', 'P99', 'MAX', 'ERRORS'];
 const LEASE_TTL_MS = 30_000;
 const MAX_DATA_BYTES = 256 * 1024 * 1024;
-/** A request that the client rejects at once must not be repeated in a busy loop. */
+/** A request that the client rejects immediately must not be retried in a busy loop. */
 const PAUSE_AFTER_ERROR_MS = 10;
 
 export async function runBench(
@@ -47,7 +47,7 @@ export async function runBench(
     );
   const prefix = `${flags.prefix}${randomBytes(8).toString('hex')}/`;
   const value = randomBytes(valueBytes);
-  // Closing the client revokes its lease, which deletes the keys and rejects a put that is still on its way.
+  // Closing the client revokes its lease, which deletes the keys and rejects a put that is still in flight.
   await using db = await connect(connection.endpoints, {
     ...credentialsOf(connection),
     timeoutMs,
@@ -87,8 +87,8 @@ async function measure(
   const micros = createHistogram();
   const failures = new Map<string, number>();
   const startMs = performance.now();
-  const goesOn = (): boolean => performance.now() < startMs + duration && !interrupt.aborted;
-  await inParallel(concurrency, goesOn, async (index) => {
+  const shouldContinue = (): boolean => performance.now() < startMs + duration && !interrupt.aborted;
+  await inParallel(concurrency, shouldContinue, async (index) => {
     const sentMs = performance.now();
     try {
       await send(index);
@@ -118,16 +118,16 @@ async function measure(
   };
 }
 
-/** Calls `step` with 0, 1, 2, … while `goesOn`. After a failure, it waits for the running steps and then rejects. */
+/** Calls `step` with 0, 1, 2, … while `shouldContinue`. After a failure, it waits for the running steps and then rejects. */
 async function inParallel(
   workers: number,
-  goesOn: (index: number) => boolean,
+  shouldContinue: (index: number) => boolean,
   step: (index: number) => Promise<unknown>,
 ): Promise<void> {
   const errors: unknown[] = [];
   let next = 0;
   const work = async (): Promise<void> => {
-    while (errors.length === 0 && goesOn(next)) {
+    while (errors.length === 0 && shouldContinue(next)) {
       next += 1;
       await step(next - 1).catch((error: unknown) => errors.push(error));
     }

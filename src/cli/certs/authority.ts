@@ -14,7 +14,7 @@ import { readTextIfExists, throwWriteError, writeAtomically } from './file-io.ts
 
 /** The CA's private key, with which more certificates can be made. It is never copied to a node or client. */
 const CA_KEY_FILE = 'ca.key';
-/** Lifetime of a new CA: ten years, because replacing a CA means copying a new file to every machine. */
+/** Lifetime of a new CA: ten years, because replacing a CA means copying a new file to every host. */
 const CA_LIFETIME_MS = 10 * 365 * 24 * 60 * 60 * 1_000;
 const PEM = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/gu;
 

@@ -27,7 +27,7 @@ export interface CertificateSubject {
   readonly expiresAt: number;
 }
 
-/** A new certificate becomes valid this long before it is created, so that machines with a slow clock accept it. */
+/** A new certificate becomes valid this long before it is created, so that hosts with a slow clock accept it. */
 const BACKDATE_MS = 60 * 60 * 1_000;
 
 const COMMON_NAME = '2.5.4.3';

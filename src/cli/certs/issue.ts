@@ -25,15 +25,15 @@ export async function makeCertificates(out: Output, flags: CertsFlags): Promise<
   const authority = await (flags.peers === undefined ? loadAuthority : loadOrCreateAuthority)(output, now);
   // A certificate must not outlive the CA that signed it.
   const expiresAt = Math.min(now + flags.days * DAY_MS, authority.expiresAt);
-  const made = owners.map((owner) => ({
+  const issued = owners.map((owner) => ({
     owner,
     ...issueCertificate({ ...owner, expiresAt }, now, authority),
   }));
   await recordIssuedCertificates(
     output,
-    made.map(({ owner, certificate }) => ({ name: owner.name, certificate })),
+    issued.map(({ owner, certificate }) => ({ name: owner.name, certificate })),
   );
-  for (const { owner, certificate, key } of made) {
+  for (const { owner, certificate, key } of issued) {
     const dir = path.join(output, owner.name);
     await mkdir(dir, { recursive: true, mode: 0o700 }).catch(throwWriteError);
     await writeAtomically(path.join(dir, TLS_FILES.ca), authority.trusted);

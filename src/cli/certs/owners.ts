@@ -9,7 +9,7 @@ import { isServerCertificate } from './certificate.ts';
 import type { CertificateSubject } from './certificate.ts';
 import { listDirectories, readTextIfExists } from './file-io.ts';
 
-/** Host names that every node's certificate includes, so that programs on the node's own machine can connect. */
+/** Host names that every node's certificate includes, so that local clients can connect. */
 const LOOPBACK_HOSTS = ['localhost', '127.0.0.1', '::1'];
 /** The client whose certificate has all permissions, whatever the cluster's rules say. */
 const ROOT = 'root';

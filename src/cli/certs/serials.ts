@@ -1,6 +1,6 @@
 /**
  * `issued.txt` next to the CA records the serial number of each certificate that the CA has issued. A renewal
- * overwrites a certificate's file but leaves it valid, so only this record allows to revoke all certificates of a name.
+ * overwrites a certificate's file but leaves it valid, so only this record makes it possible to revoke all certificates of a name.
  */
 import type { X509Certificate } from 'node:crypto';
 import path from 'node:path';
@@ -14,10 +14,10 @@ const ISSUED_FILE = 'issued.txt';
 
 export async function recordIssuedCertificates(
   dir: string,
-  made: readonly { readonly name: string; readonly certificate: X509Certificate }[],
+  issued: readonly { readonly name: string; readonly certificate: X509Certificate }[],
 ): Promise<void> {
   const file = path.join(dir, ISSUED_FILE);
-  const lines = made.map(({ name, certificate }) => `${certificate.serialNumber} ${name}\n`);
+  const lines = issued.map(({ name, certificate }) => `${certificate.serialNumber} ${name}\n`);
   await writeAtomically(file, `${(await readTextIfExists(file)) ?? ''}${lines.join('')}`);
 }
 

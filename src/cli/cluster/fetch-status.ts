@@ -59,10 +59,10 @@ function describeError(error: QuorateError): string {
 
 /**
  * Requests the status from the given endpoints, and then from all members that those nodes list. `nodeIdsByAddress`
- * maps client addresses to node ids, so that the report can name a node that does not answer.
+ * maps client addresses to node ids, so that the report can name a node that does not respond.
  *
  * The report describes one cluster. Throws WRONG_CLUSTER if the given endpoints belong to several. A node of another
- * cluster at the address of a member counts as not answering, and so does one of a cluster that a recovery has replaced.
+ * cluster at the address of a member counts as not responding, and so does one of a cluster that a recovery has replaced.
  */
 export async function fetchClusterReport(
   connection: ConnectionSettings,
@@ -73,7 +73,7 @@ export async function fetchClusterReport(
   return reportOfOneCluster(connection, responses, nodeIdsByAddress);
 }
 
-/** Turns the responses of replaced clusters into failures. Their recovered clusters have answered too, or are `known`. */
+/** Turns the responses of replaced clusters into failures. Their recovered clusters have responded too, or are `known`. */
 export function withoutReplaced(
   responses: readonly StatusResult[],
   known: readonly Lineage[],
@@ -113,7 +113,7 @@ export function reportOfOneCluster(
 }
 
 /**
- * Like `fetchClusterReport`, but reports every node that answers, even if they belong to several clusters. Each node also
+ * Like `fetchClusterReport`, but reports every node that responds, even if they belong to several clusters. Each node also
  * checks its next start now.
  */
 export async function fetchReportOfAllNodes(
@@ -163,29 +163,34 @@ export async function fetchAllStatuses(
 }
 
 /**
- * Combines the responses into a report with one entry for each node. Throws if no node answered. If every member
- * answered at some address, the addresses that did not answer are left out of the report.
+ * Combines the responses into a report with one entry for each node. Throws if no node responded. If every member
+ * responded at some address, the addresses that did not respond are left out of the report.
  */
 export function buildReport(
   responses: readonly StatusResult[],
   nodeIdsByAddress: ReadonlyMap<string, string>,
 ): ClusterReport {
   const up = distinctNodes(responses);
-  const silent = responses.filter(({ status }) => status === null);
+  const unresponsive = responses.filter(({ status }) => status === null);
   if (up.length === 0) {
     const tried = describeFailures(
-      silent.map(({ client, error }) => [client, String(error)]),
+      unresponsive.map(({ client, error }) => [client, String(error)]),
       ' ',
     );
-    const code = silent.find(({ rejection = null }) => rejection !== null)?.rejection?.code;
+    const code = unresponsive.find(({ rejection = null }) => rejection !== null)?.rejection?.code;
     throw new QuorateError(code ?? 'UNAVAILABLE', `no node responded (tried ${tried})`);
   }
-  const absent = buildMissingMemberReports(up, currentMembers(clusterReportOf(up)), silent, nodeIdsByAddress);
+  const absent = buildMissingMemberReports(
+    up,
+    currentMembers(clusterReportOf(up)),
+    unresponsive,
+    nodeIdsByAddress,
+  );
   return clusterReportOf([...up, ...absent].toSorted((a, b) => a.id.localeCompare(b.id)));
 }
 
 /**
- * Returns the nodes that answered. A node that answered at two addresses is listed once, with the one that it
+ * Returns the nodes that responded. A node that responded at two addresses is listed once, with the one that it
  * advertises: the other may be that of a load balancer, which sends the next request to another node.
  */
 function distinctNodes(responses: readonly StatusResult[]): readonly NodeReport[] {
@@ -202,7 +207,7 @@ function distinctNodes(responses: readonly StatusResult[]): readonly NodeReport[
 }
 
 /**
- * Finds a second process that answers as `node`. Returns the one that has the peer address which the other nodes know,
+ * Finds a second process that responds as `node`. Returns the one that has the peer address which the other nodes know,
  * with the client address of the other one.
  */
 function withCopy(node: NodeReport, responses: readonly StatusResult[]): NodeReport {
@@ -224,13 +229,13 @@ function withCopy(node: NodeReport, responses: readonly StatusResult[]): NodeRep
 }
 
 /**
- * Returns a report for each member that did not answer. A report may lack the member's client address, because only the
+ * Returns a report for each member that did not respond. A report may lack the member's client address, because only the
  * nodes that are connected to a member know that address.
  */
 function buildMissingMemberReports(
   up: readonly NodeReport[],
   members: readonly MemberStatus[],
-  silent: readonly StatusResult[],
+  unresponsive: readonly StatusResult[],
   nodeIdsByAddress: ReadonlyMap<string, string>,
 ): readonly NodeReport[] {
   const present = new Set(up.map(({ id }) => id));
@@ -239,10 +244,10 @@ function buildMissingMemberReports(
     .flatMap(({ status }) => status?.members ?? [])
     .flatMap(({ id, client }) => (client === '' || present.has(id) ? [] : [[client, id] as const]));
   const known = new Map([...nodeIdsByAddress, ...named]);
-  const others = silent.filter(({ client }) => !known.has(client));
+  const others = unresponsive.filter(({ client }) => !known.has(client));
   return ids.map((id) => {
-    const home = silent.find(({ client }) => known.get(client) === id);
-    // If exactly one member did not answer, and exactly one unidentified address did not answer, assume that the
+    const home = unresponsive.find(({ client }) => known.get(client) === id);
+    // If exactly one member did not respond, and exactly one unidentified address did not respond, assume that the
     // address belongs to that member.
     const found = home ?? (ids.length === 1 && others.length === 1 ? others[0] : undefined);
     if (found !== undefined) return { ...found, id };

@@ -14,12 +14,12 @@ import type { ConnectionSettings } from './connection.ts';
 
 const MAX_KNOWN_CLUSTERS = 64;
 
-/** Makes the reports of a command that keeps running. It remembers the clusters and the members that it has seen. */
+/** Builds cluster reports for a long-running command. It remembers the clusters and the members that it has seen. */
 export class ClusterFollower {
   readonly connection: ConnectionSettings;
   /** The cluster of the latest report is the last. */
   #known: readonly Lineage[];
-  /** The client address of each member. Nodes forget that of a member that is cut off, where a recovered cluster may begin. */
+  /** The client address of each member. Nodes forget the address of a partitioned member, where a recovered cluster may begin. */
   #addresses: ReadonlyMap<string, string> = new Map();
 
   constructor(connection: ConnectionSettings, known: readonly Lineage[] = []) {
@@ -37,7 +37,7 @@ export class ClusterFollower {
     nodeIdsByAddress: ReadonlyMap<string, string> = new Map(),
   ): Promise<ClusterReport> {
     const all = await fetchAllStatuses(this.connection, timeoutMs, [...this.#addresses.values()]);
-    const responses = withoutReplaced(this.#withoutStrangers(all), this.#known);
+    const responses = withoutReplaced(this.#withoutUnrelatedClusters(all), this.#known);
     const report = reportOfOneCluster(this.connection, responses, nodeIdsByAddress);
     const [status] = report.nodes.flatMap((node) =>
       node.status?.clusterId === null ? [] : (node.status ?? []),
@@ -47,8 +47,8 @@ export class ClusterFollower {
     const others = this.#known.filter((each) => each.clusterId !== clusterId);
     this.#known = [...others, { clusterId, originalClusters }].slice(-MAX_KNOWN_CLUSTERS);
     this.#addresses = new Map(
-      report.nodes.flatMap(({ id, client, status: answer }) => {
-        const address = answer === null ? (this.#addresses.get(id) ?? client) : client;
+      report.nodes.flatMap(({ id, client, status: nodeStatus }) => {
+        const address = nodeStatus === null ? (this.#addresses.get(id) ?? client) : client;
         return address === '' ? [] : [[id, address]];
       }),
     );
@@ -56,7 +56,7 @@ export class ClusterFollower {
   }
 
   /** An unrelated cluster, such as a restored one, counts only if one of the given endpoints belongs to it. */
-  #withoutStrangers(responses: readonly StatusResult[]): readonly StatusResult[] {
+  #withoutUnrelatedClusters(responses: readonly StatusResult[]): readonly StatusResult[] {
     const endpoints = listEndpoints(this.connection);
     const given = responses.flatMap(({ client, status }) =>
       endpoints.includes(client) && status?.clusterId !== null ? (status ?? []) : [],
@@ -92,7 +92,7 @@ export async function followedEndpoints(
   const up = responses.filter(({ status }) => status !== null);
   if (up.length === 0) return endpoints;
   const { nodes } = reportOfOneCluster(connection, up, new Map());
-  // After a recovery, an endpoint that is silent now may be an old node.
+  // After a recovery, an endpoint that is unresponsive now may be an old node.
   const isRecovered = nodes.some(({ status }) => status !== null && status.originalClusters.length > 0);
   return isRecovered ? up.map(({ client }) => client) : endpoints;
 }

@@ -108,15 +108,15 @@ function chooseInitEndpoint(
   const open = responses.flatMap(({ client, status }) =>
     status === null || status.incarnation === '' ? [] : [{ client, status }],
   );
-  const silent = responses.filter(({ client }) => !open.some((each) => each.client === client));
+  const unresponsive = responses.filter(({ client }) => !open.some((each) => each.client === client));
   const tried = describeFailures(
-    silent.map(({ client, status, error }) => [client, String(error ?? status?.waitingFor)]),
+    unresponsive.map(({ client, status, error }) => [client, String(error ?? status?.waitingFor)]),
     ' ',
   );
   // Prefer a node that will reject: it has heard of a cluster, or it denies this principal. It then gives the reason.
   const rejecting =
     open.find(({ status }) => !status.awaitsInit) ??
-    silent.find(({ error }) => error === 'PERMISSION_DENIED');
+    unresponsive.find(({ error }) => error === 'PERMISSION_DENIED');
   if (rejecting !== undefined) return rejecting.client;
   const [first] = open;
   if (first === undefined) return new QuorateError('UNAVAILABLE', `no node responded (tried ${tried})`);
@@ -128,7 +128,7 @@ function chooseInitEndpoint(
   // More endpoints than peers suggest that the cluster has grown since `--peers` was written.
   if (
     endpoints !== DEFAULT_ENDPOINTS &&
-    silent.length > 0 &&
+    unresponsive.length > 0 &&
     responses.length > first.status.members.length
   ) {
     const message = `cannot bootstrap a cluster: ${first.status.id} lists only the peers ${formatMemberIds(first.status)}, and additional endpoints are not responding (${tried})`;

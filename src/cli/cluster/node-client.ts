@@ -16,7 +16,7 @@ export function nodeClient(connection: ConnectionSettings): AdminClient {
   return new AdminClient({ send: senderFor(connection), onChange: markChangeSent });
 }
 
-/** Without TLS, a password is sent only after the node has answered a probe without TLS. */
+/** Without TLS, a password is sent only after the node has responded a probe without TLS. */
 export function senderFor(connection: ConnectionSettings): SendRequest {
   const send = directSenderFor(connection);
   if (connection.user === undefined || isSecure(connection)) return send;
@@ -32,7 +32,7 @@ export function senderFor(connection: ConnectionSettings): SendRequest {
     const response = await sendAnonymously(probe).catch((error: unknown) => {
       throw QuorateError.is(error) ? withOutcome(error, 'not-applied') : error;
     });
-    // A success comes from a proxy that answers for `/` itself. The caller must not take it for that of its request.
+    // A success comes from a proxy that responds for `/` itself. The caller must not take it for that of its request.
     if (response.status >= 300 && response.status !== 401) return response;
     response.body.destroy();
     return await send(request);

@@ -1,17 +1,17 @@
-/** Finds the command in a command line, where options may stand before it and between its words. */
+/** Finds the command in a command line, where options may appear before it and between its words. */
 import type { Command, Option } from 'commander';
 
 export interface SplitLine {
   /** The command that the line names, as far as its words are known. */
   readonly command: Command;
   readonly path: readonly string[];
-  /** The options, with their values, that stand before the last word of `path`. */
+  /** The options, with their values, that precede the last word of `path`. */
   readonly early: readonly string[];
   readonly rest: readonly string[];
 }
 
 /** Options that act on the group of commands before them, and the end of all options. */
-const STAYING = new Set(['-h', '--help', '-V', '--version', '--']);
+const UNMOVED_OPTIONS = new Set(['-h', '--help', '-V', '--version', '--']);
 
 export function splitLine(program: Command, words: readonly string[]): SplitLine {
   const [path, early]: [string[], string[]] = [[], []];
@@ -19,7 +19,7 @@ export function splitLine(program: Command, words: readonly string[]): SplitLine
   let at = 0;
   while (command.commands.length > 0) {
     const word = words[at];
-    if (word === undefined || STAYING.has(word)) break;
+    if (word === undefined || UNMOVED_OPTIONS.has(word)) break;
     const next = findCommand(command, word);
     if (next !== undefined) {
       path.push(word);

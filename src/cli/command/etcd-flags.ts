@@ -1,7 +1,7 @@
-/** What takes the place of each flag of etcd 3.5 to 3.7. Flags with the same name in both programs are not listed. */
+/** Maps etcd 3.5 to 3.7 flags to their Quorate equivalents. Flags with the same name in both programs are not listed. */
 
 /** A pattern for the names of some flags, and the advice for them. The first match counts. */
-const COUNTERPARTS: readonly (readonly [pattern: string, advice: string])[] = [
+const EQUIVALENTS: readonly (readonly [pattern: string, advice: string])[] = [
   ['name', 'use --id'],
   ['data-dir|wal-dir', 'use --data with a new directory; quorate import etcd copies the keys'],
   ['config-file', 'use --config with a JSON file; quorate config print lists its keys'],
@@ -43,7 +43,7 @@ const COUNTERPARTS: readonly (readonly [pattern: string, advice: string])[] = [
   ],
 ];
 
-const WITHOUT_COUNTERPART = [
+const WITHOUT_EQUIVALENT = [
   '(experimental|backend|compaction|grpc-keepalive|raft|socket-reuse|distributed-tracing|warning)-.+',
   'auth-token|bcrypt-cost|cipher-suites|tls-(min|max)-version',
   '(client|peer)-cert-allowed-(cn|hostname)|peer-skip-client-san-verification',
@@ -52,10 +52,10 @@ const WITHOUT_COUNTERPART = [
   'enable-(v2|pprof|distributed-tracing)|v2-deprecation|feature-gates|proxy(-.+)?',
 ];
 
-/** Returns the hint for a flag of etcd, given without its dashes; null if etcd has no such flag. */
+/** Returns the hint for an etcd flag, given without its dashes; null if etcd has no such flag. */
 export function hintForEtcdFlag(name: string): string | null {
   const matches = (pattern: string): boolean => new RegExp(`^(experimental-)?(${pattern})$`, 'u').test(name);
-  const advice = COUNTERPARTS.find(([pattern]) => matches(pattern))?.[1];
+  const advice = EQUIVALENTS.find(([pattern]) => matches(pattern))?.[1];
   if (advice !== undefined) return `--${name} is an etcd flag; ${advice}`;
-  return WITHOUT_COUNTERPART.some(matches) ? `--${name} is an etcd flag with no equivalent; omit it` : null;
+  return WITHOUT_EQUIVALENT.some(matches) ? `--${name} is an etcd flag with no equivalent; omit it` : null;
 }

@@ -44,16 +44,16 @@ export async function prepareDataDirectory(
   kept: string | undefined,
   marker: MarkerFileContent,
 ): Promise<DemoDirectory> {
-  const dir = kept === undefined ? await createTemporaryDirectory() : path.resolve(kept);
+  const dir = persistentPath === undefined ? await createTemporaryDirectory() : path.resolve(persistentPath);
   try {
     await mkdir(dir, { recursive: true, mode: 0o700 });
     await writeMarkerFile(dir, marker);
   } catch (cause) {
     // Clean up the temporary directory. On a full disk, the directory may have been created even though the write failed.
-    if (kept === undefined) await rm(dir, { recursive: true, force: true });
+    if (persistentPath === undefined) await rm(dir, { recursive: true, force: true });
     throw unusableDirectoryError(dir, cause instanceof Error ? cause.message : String(cause), cause);
   }
-  return { path: dir, temporary: kept === undefined, isBootstrapped: marker.isBootstrapped };
+  return { path: dir, temporary: persistentPath === undefined, isBootstrapped: marker.isBootstrapped };
 }
 
 export async function writeMarkerFile(dir: string, marker: MarkerFileContent): Promise<void> {

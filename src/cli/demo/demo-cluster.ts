@@ -100,7 +100,7 @@ export class DemoCluster {
   }
 
   /**
-   * Cuts the links between these nodes and all others, and restores all other links. Resolves when the running nodes
+   * Drops the links between these nodes and all others, and restores all other links. Resolves when the running nodes
    * report that, or after `LINKS_TIMEOUT_MS`.
    */
   async partition(side: readonly NodeProcess[]): Promise<void> {
@@ -182,7 +182,7 @@ const MALLOC_TUNABLES = [
 
 /**
  * Returns the environment for the demo's nodes. It is a copy of `env` without the variables that would give all nodes
- * the same address or zone. It adds defaults that divide this machine's memory equally among the nodes, and allows
+ * the same address or zone. It adds defaults that divide this host's memory equally among the nodes, and allows
  * the faults of `drill` and `partition`.
  */
 function nodeEnvironment(env: NodeJS.ProcessEnv, nodes: number): NodeJS.ProcessEnv {

@@ -1,4 +1,4 @@
-/** `quorate demo`: a cluster that runs until this process ends. */
+/** `quorate demo`: a cluster that runs until this process exits. */
 import { fetchEndpointStatuses } from '../cluster/init-cluster.ts';
 import type { OutputFormat } from '../terminal/output.ts';
 import { DEFAULT_CLIENT_PORT } from '../../wire/defaults.ts';

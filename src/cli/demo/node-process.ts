@@ -13,7 +13,7 @@ import type { NodePorts } from './ports.ts';
 /** The path of this program. */
 const [, MAIN_SCRIPT = ''] = process.argv;
 /**
- * Limits each node of a demo to one V8 background thread instead of four. The nodes share one machine, so after startup
+ * Limits each node of a demo to one V8 background thread instead of four. The nodes share one host, so after startup
  * their compiler threads would otherwise take too much CPU time from their event loops.
  */
 const ONE_V8_THREAD = '--v8-pool-size=1';
@@ -109,7 +109,7 @@ export class NodeProcess {
       detached: true,
       env,
     });
-    // Writing to a process that has just ended fails. Its exit is reported below.
+    // Writing to a process that has just exited fails. Its exit is reported below.
     child.stdio[3]?.on('error', () => {});
     const logBefore = fstatSync(log).size;
     closeSync(log);
@@ -128,7 +128,7 @@ export class NodeProcess {
     return { child, ready, end, isExitExpected: false };
   }
 
-  /** Ends the process with SIGKILL, like a crash or a power failure. */
+  /** Kills the process with SIGKILL, like a crash or a power failure. */
   async kill(): Promise<void> {
     await this.#signalAndWait('SIGKILL');
   }

@@ -33,10 +33,12 @@ export async function pollUntilFindingsRepeat(
     const report = await poll();
     const { findings, leader, zones } = diagnose(report);
     if (describeSplitBrain(report.nodes) !== null) return { report, leader, zones, findings };
-    const isLasting = findings.every((finding) => !needsAction(finding) || before.has(findingKey(finding)));
-    const isSure = isLasting && (areVotersPastStartup(report) || !findings.some(mayComeFromStartup));
+    const isPersistent = findings.every(
+      (finding) => !needsAction(finding) || before.has(findingKey(finding)),
+    );
+    const isConfirmed = isPersistent && (areVotersPastStartup(report) || !findings.some(mayComeFromStartup));
     // A cluster that has had some problem at every poll is not healthy, even if the problem keeps changing.
-    if (isSure || !findings.some(needsAction) || polls === MAX_POLLS)
+    if (isConfirmed || !findings.some(needsAction) || polls === MAX_POLLS)
       return { report, leader, zones, findings };
     before = new Set(findings.map(findingKey));
     await pause(threshold('recheckMs'));
@@ -78,10 +80,10 @@ export async function printDiagnosis(out: Output, diagnosis: Diagnosis): Promise
 function formatSummary({ report, leader, findings }: Diagnosis): string {
   if (describeSplitBrain(report.nodes) !== null) return 'Nodes from multiple clusters responded: 1 problem.';
   const nodes = currentVoters(report);
-  const answered = nodes.filter(({ status }) => status !== null).length;
+  const responding = nodes.filter(({ status }) => status !== null).length;
   const alarms = findings.filter(needsAction).length;
   const verdict = alarms === 0 ? 'no problems' : `${alarms} ${alarms === 1 ? 'problem' : 'problems'}`;
   const where = report.leader === null ? ' (unreachable from this host)' : '';
   const leadership = leader === null ? 'no leader' : `leader ${leader}${where}`;
-  return `${answered} of ${nodes.length} ${votersNoun(report)} responding, ${leadership}: ${verdict}.`;
+  return `${responding} of ${nodes.length} ${votersNoun(report)} responding, ${leadership}: ${verdict}.`;
 }

@@ -14,11 +14,11 @@ export interface ClientImpact {
   readonly answered: number;
   /** The number of failed calls for each error code. */
   readonly failed: Readonly<Record<string, number>>;
-  /** The longest time without a successful answer. */
+  /** The longest time without a successful response. */
   readonly gapMs: number;
   /**
-   * The time from the fault until the first successful answer to a call that began after the fault; null if there was
-   * no such answer.
+   * The time from the fault until the first successful response to a call that began after the fault; null if there was
+   * no such response.
    */
   readonly firstMs: number | null;
   /** The longest duration of a successful call. */
@@ -26,10 +26,10 @@ export interface ClientImpact {
 }
 
 /**
- * Summarizes the calls that were in progress at the time `from` or began later. A gap between answers that spans `from`
+ * Summarizes the calls that were in progress at the time `from` or began later. A gap between responses that spans `from`
  * is measured in full, starting at the last response before `from`:
  *
- *   answers   │ │ │ │      │ │ │ │
+ *   responses │ │ │ │      │ │ │ │
  *                    ^ from
  *                   └──────┘ gap
  */
@@ -39,7 +39,7 @@ export function measureClientImpact(calls: readonly ProbeCall[], from: number): 
   const last = successTimes(calls)
     .filter((at) => at < from)
     .at(-1);
-  // Find when the last call ended. If the final calls failed, the gap without answers extends to that time.
+  // Find when the last call ended. If the final calls failed, the gap without responses extends to that time.
   const end = later.reduce((at, { endedAt }) => Math.max(at, endedAt), from);
   const [first] = successTimes(later.filter(({ begunAt }) => begunAt >= from));
   return {
@@ -51,7 +51,7 @@ export function measureClientImpact(calls: readonly ProbeCall[], from: number): 
   };
 }
 
-/** Returns the longest time between two answers before `until`. */
+/** Returns the longest time between two responses before `until`. */
 export function longestGapBefore(calls: readonly ProbeCall[], until: number): number {
   return Math.round(longestGap(successTimes(calls).filter((at) => at < until)));
 }

@@ -25,7 +25,7 @@ export function summarizeDrills(records: readonly DrillRecord[], now: number): D
     worstRtoMs: gaps.at(-1) ?? null,
     lostWrites: measured.reduce((sum, { lostWrites }) => sum + lostWrites, 0),
     failedCalls: measured.reduce((sum, each) => sum + countFailedCalls(each), 0),
-    // Never negative, even if this machine's clock is behind the clock of the node that recorded the drill.
+    // Never negative, even if this host's clock is behind the clock of the node that recorded the drill.
     lastAgoMs: last === undefined ? null : Math.max(0, now - Date.parse(last.at)),
   };
 }

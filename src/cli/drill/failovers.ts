@@ -49,7 +49,7 @@ export function computeReliability(records: readonly FailoverRecord[], now: numb
   const count = records.length;
   if (first === undefined) return { count, periodMs: null, mtbfMs: null, mttrMs: null, availability: null };
   const downMs = records.reduce((sum, { servedMs }) => sum + (servedMs ?? 0), 0);
-  // This machine's clock may be behind the nodes' clocks. Use at least `downMs`, so that the uptime is never negative.
+  // This host's clock may be behind the nodes' clocks. Use at least `downMs`, so that the uptime is never negative.
   const periodMs = Math.max(downMs, now - Date.parse(first.at));
   if (records.some((record) => outageMsOf(record) === null))
     return { count, periodMs, mtbfMs: null, mttrMs: null, availability: null };

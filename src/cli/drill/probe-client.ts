@@ -13,7 +13,7 @@ const PROBE_INTERVAL_MS = 25;
  */
 const MAX_IN_FLIGHT = 1_000;
 /**
- * Time to live of the lease that deletes the drill's test keys if this process dies. It must be longer than a failover.
+ * TTL of the lease that deletes the drill's test keys if this process dies. It must be longer than a failover.
  */
 const TTL_MS = 10_000;
 const PREFIX = '~drill-probe/';

@@ -160,8 +160,8 @@ async function collectMeasurements(
 
 // Checks whether the cluster can survive a drill, as far as its status shows. The leader makes its own check too.
 
-/** A node that is more entries behind than this prevents a drill. Normal replication lag is far smaller. */
-const MAX_ENTRIES_BEHIND = 1_000;
+/** A node that lags by more entries than this prevents a drill. Normal replication lag is far smaller. */
+const MAX_LAG_ENTRIES = 1_000;
 const MIN_VOTERS = 3;
 
 /** Returns why no drill may begin now, or null if it may. */
@@ -172,8 +172,8 @@ export function drillRejectionReason(report: ClusterReport): string | null {
   if (problem !== null) return problem;
   if (nodes.length < MIN_VOTERS) return `a ${nodes.length}-node cluster cannot tolerate a node failure`;
   const committed = nodes.find(({ id }) => id === leader)?.status?.commitIndex ?? 0;
-  const behind = nodes.filter(({ status }) => committed - (status?.appliedIndex ?? 0) > MAX_ENTRIES_BEHIND);
-  return behind.length === 0 ? null : `not caught up: ${behind.map(({ id }) => id).join(', ')}`;
+  const lagging = nodes.filter(({ status }) => committed - (status?.appliedIndex ?? 0) > MAX_LAG_ENTRIES);
+  return lagging.length === 0 ? null : `not caught up: ${lagging.map(({ id }) => id).join(', ')}`;
 }
 
 /** Returns the leader, on which the drill will cause the fault. Throws DRILL_REJECTED if the cluster is not fit. */

@@ -9,7 +9,7 @@ import {
 import { parseDuration, envFlag } from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';
 
-/** Longer than for other commands, because `runInit` often follows the start of the nodes at once. */
+/** Longer than for other commands, because `init` is often run while the nodes are still starting. */
 const TIMEOUT_MS = 30_000;
 
 export function addInitCommand(parent: Command, io: Io): Command {

@@ -1,4 +1,4 @@
-/** `runInit`: bootstraps a cluster, waits for its first leader, and prints the result. */
+/** `init`: bootstraps a cluster, waits for its first leader, and prints the result. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fetchEndpointStatuses, initCluster } from '../cluster/init-cluster.ts';
 import type { ConnectionSettings } from '../cluster/connection.ts';

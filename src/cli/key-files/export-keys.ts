@@ -64,7 +64,7 @@ export async function exportKeys(
 }
 
 /** Returns a function that gives the time that a key or its lease has left. It asks once for each lease. A node hides the
- * leases of other users, so these count as ended. */
+ * leases of other users, so these count as expired. */
 function lifetimeReader(db: Db): (entry: Entry) => Promise<number | undefined> {
   const leases = new Map<bigint, number>();
   return async ({ lease, remainingMs }) => {

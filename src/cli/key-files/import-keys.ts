@@ -66,9 +66,9 @@ export async function importKeys(
       printNotice(`the import stopped after ${imported} of ${total} keys; it is safe to run it again`);
       throw imported > 0 && isNotApplied(error) ? withOutcome(error, 'unknown') : error;
     }
-    const kept = total - imported;
-    const sentence = `imported ${imported} ${imported === 1 ? 'key' : 'keys'}${kept === 0 ? '' : `; ${kept} already existed`}`;
-    await out.printOne({ json: { imported, kept }, raw: String(imported), cells: [sentence] });
+    const skipped = total - imported;
+    const sentence = `imported ${imported} ${imported === 1 ? 'key' : 'keys'}${skipped === 0 ? '' : `; ${skipped} already existed`}`;
+    await out.printOne({ json: { imported, skipped }, raw: String(imported), cells: [sentence] });
   });
 }
 

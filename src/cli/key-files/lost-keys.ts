@@ -2,7 +2,7 @@
  * Compares the keys of a lost directory with those of the cluster. The conflict report uses this comparison when the lost
  * revisions cannot be reconstructed.
  *
- *   in the directory, since the two parted    in the cluster, since then    result
+ *   in the directory, since they forked    in the cluster, since then    result
  *   put                                    unchanged                     lost
  *   put                                    put or deleted                conflict
  *   deleted                                unchanged                     deleted

@@ -4,7 +4,7 @@ import type { CommandContext } from '../command/context.ts';
 
 /** The limit of the route `ages`. */
 const REVISIONS_IN_REQUEST = 100;
-/** Ages only add to a result, so a silent node must not delay it for long. */
+/** Ages only add to a result, so an unresponsive node must not delay it for long. */
 const MAX_WAIT_MS = 2_000;
 
 /**

@@ -31,7 +31,7 @@ export async function grantLease(
   });
 }
 
-/** Renews the lease once, prints the result, and returns the lease's time to live in milliseconds. */
+/** Renews the lease once, prints the result, and returns the lease's TTL in milliseconds. */
 export async function renewLease(db: Db, out: Output, id: bigint): Promise<number> {
   const ttlMs = await db.leases.renew(id);
   await out.printOne({
@@ -44,7 +44,7 @@ export async function renewLease(db: Db, out: Output, id: bigint): Promise<numbe
 
 /**
  * Renews the lease until the user interrupts or the cluster reports that the lease is gone. Unlike the SDK's `Lease`,
- * this function keeps retrying after the time to live has passed. The lease may still exist then, because leases do not
+ * this function keeps retrying after the TTL has elapsed. The lease may still exist then, because leases do not
  * expire while the cluster is unavailable.
  */
 export async function keepAlive(
@@ -55,7 +55,7 @@ export async function keepAlive(
   try {
     for (;;) {
       const ttlMs = await renewLease(db, out, id).catch((error: unknown) => {
-        // `clusterId` is null until a node has answered. In that case the address is probably wrong, so do not retry.
+        // `clusterId` is null until a node has responded. In that case the address is probably wrong, so do not retry.
         const isTransient = QuorateError.is(error) && error.retryable && db.status().clusterId !== null;
         if (!isTransient || interrupt.aborted) throw error;
         printNotice(`renewal failed, retrying: ${error.message}`);

@@ -1,4 +1,4 @@
-/** The command that runs while a lock is held, from its start until all of its processes have ended. */
+/** The command that runs while a lock is held, from its start until all of its processes have exited. */
 import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
@@ -72,12 +72,12 @@ export class ChildCommand implements Disposable {
   }
 
   /** Sends a signal to the command only, not to the processes that it started. */
-  signalChildOnly(signalChildOnly: NodeJS.Signals): void {
-    this.#child.kill(signalChildOnly);
+  signalChildOnly(signal: NodeJS.Signals): void {
+    this.#child.kill(signal);
   }
 
-  signalAll(signalChildOnly: NodeJS.Signals): void {
-    this.#group.signal(this.#child, signalChildOnly);
+  signalAll(signal: NodeJS.Signals): void {
+    this.#group.signal(this.#child, signal);
   }
 
   /**
@@ -102,7 +102,7 @@ export class ChildCommand implements Disposable {
     this.#watchdog.setKillDeadline(delayMs);
   }
 
-  /** Resolves with the command's exit code when all of its processes have ended. */
+  /** Resolves with the command's exit code when all of its processes have exited. */
   async waitForExit(): Promise<number> {
     await this.#exited;
     if (this.#isStopRequested) this.#killAfterGracePeriod();

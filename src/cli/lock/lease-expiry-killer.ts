@@ -1,15 +1,15 @@
 /**
- * Ends a command before its lease can end. The times count from when the last successful renewal was sent:
+ * Terminates a command before its lease can expire. The times count from when the last successful renewal was sent:
  *
- *   1/3 of the time to live    the SDK sends the next renewal
+ *   1/3 of the TTL             the SDK sends the next renewal
  *   2/3                        SIGTERM
  *   9/10                       SIGKILL, also from the watchdog, in case this process is paused
- *   1                          the cluster may give the lock to another program
+ *   1                          the cluster may give the lock to another client
  */
 import { type LockHandle, QuorateError } from '../../client/index.ts';
 import type { ChildCommand } from './child-command.ts';
 
-/** The shares of the time to live that remain at SIGTERM and at SIGKILL. */
+/** The fractions of the TTL that remain at SIGTERM and at SIGKILL. */
 const LEFT_AT_TERM = 1 / 3;
 const LEFT_AT_KILL = 1 / 10;
 /** The SDK does not announce renewals, and timers stand still while the machine sleeps, so the lease is polled. */
@@ -28,7 +28,7 @@ export class LeaseExpiryKiller implements Disposable {
   #timer: NodeJS.Timeout | undefined;
   /** The time of SIGKILL that the watchdog knows, on the clock of `performance.now`. */
   #killAtMs = Number.POSITIVE_INFINITY;
-  #isEnding = false;
+  #isTerminating = false;
   readonly #check = (): void => {
     clearTimeout(this.#timer);
     const { remainingMs, lost } = this.#hold;
@@ -36,14 +36,14 @@ export class LeaseExpiryKiller implements Disposable {
     if (isRevoked(lost)) return this.#terminateAfterRevocation();
     const killInMs = msUntilSigkill({ remainingMs }, this.#ttlMs);
     if (killInMs <= 0 || performance.now() >= this.#killAtMs) {
-      this.#isEnding = true;
+      this.#isTerminating = true;
       return this.#command.signalAll('SIGKILL');
     }
-    if (!this.#isEnding) {
+    if (!this.#isTerminating) {
       // Only a renewal moves the time by more than the noise of the clocks.
       if (Math.abs(performance.now() + killInMs - this.#killAtMs) > pollMs) this.#setKillDeadline(killInMs);
-      this.#isEnding = remainingMs <= this.#ttlMs * LEFT_AT_TERM;
-      if (this.#isEnding) this.#command.signalAll('SIGTERM');
+      this.#isTerminating = remainingMs <= this.#ttlMs * LEFT_AT_TERM;
+      if (this.#isTerminating) this.#command.signalAll('SIGTERM');
     }
     this.#timer = setTimeout(this.#check, Math.min(pollMs, killInMs));
   };
@@ -56,9 +56,9 @@ export class LeaseExpiryKiller implements Disposable {
     this.#check();
   }
 
-  /** Whether the command was ended by this deadline or by the watchdog. A later renewal does not undo that. */
+  /** Whether the command was terminated by this deadline or by the watchdog. A later renewal does not undo that. */
   get hasPassed(): boolean {
-    return this.#isEnding || performance.now() >= this.#killAtMs;
+    return this.#isTerminating || performance.now() >= this.#killAtMs;
   }
 
   #setKillDeadline(delayMs: number): void {
@@ -66,9 +66,9 @@ export class LeaseExpiryKiller implements Disposable {
     this.#command.setKillDeadline(delayMs);
   }
 
-  /** Another program may hold the lock already, so no deadline can prevent an overlap. */
+  /** Another client may hold the lock already, so no deadline can prevent an overlap. */
   #terminateAfterRevocation(): void {
-    this.#isEnding = true;
+    this.#isTerminating = true;
     this.#command.terminateThenKill();
   }
 

@@ -1,6 +1,6 @@
 /**
  * The action of `lock` and `elect`: waits for the lock, runs the command, and releases the lock when all processes of
- * the command have ended.
+ * the command have exited.
  */
 import type { Writable } from 'node:stream';
 import { setInterval } from 'node:timers/promises';

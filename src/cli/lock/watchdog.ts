@@ -1,6 +1,6 @@
 /**
  * A watchdog process that kills the command if this process cannot: when it dies without cleaning up, as on SIGKILL or
- * out of memory, or when it is paused until the lease may end.
+ * out of memory, or when it is paused until the lease may expire.
  */
 import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
@@ -92,7 +92,7 @@ export class Watchdog implements Disposable {
     this.#child.stdin?.write(`${JSON.stringify(facts)}\n`);
   }
 
-  /** Stops the watchdog. Called after the command has ended. */
+  /** Stops the watchdog. Called after the command has exited. */
   [Symbol.dispose](): void {
     // If it could not be started, `kill` would signal process 0, which means this whole process group.
     if (this.#child.pid !== undefined) this.#child.kill('SIGKILL');
