@@ -302,7 +302,7 @@ class KvStateMachine implements StateMachine {
       revision,
       clusterTimeMs,
       eventCount: events.next - events.front,
-      revisionKeeping: (keptBytes) => tables.history.revisionKeeping(keptBytes),
+      revisionKeeping: (retainedBytes) => tables.history.revisionKeeping(retainedBytes),
       revisionAt: (timeMs) => times.revisionAt(timeMs),
     };
   }

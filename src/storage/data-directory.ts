@@ -57,11 +57,11 @@ import {
   replacedByRecoveredCluster,
 } from './directory/data-loss.ts';
 import {
-  judgeLostDirectory,
+  classifyLostDirectory,
   lastSharedIndex,
-  type KeptDirectory,
+  type RetainedDirectory,
   type LostDirectory,
-  type LostVerdict,
+  type LostDirectoryStatus,
   readLostDirectories,
 } from './directory/lost-directories.ts';
 import { ACCESS_FILE, type AccessRecord, encodeAccessRecord } from './directory/access-file.ts';
@@ -75,7 +75,7 @@ import { SNAPSHOT_CHUNK_BYTES, type SnapshotManifest, type SnapshotStore } from 
 import { SnapshotFiles } from './snapshots/snapshot-files.ts';
 
 /** How often a node that keeps a lost directory looks whether an operator has removed it. */
-const KEPT_DIRECTORY_POLL_MS = 500;
+const RETAINED_DIRECTORY_POLL_MS = 500;
 
 export interface DataDirectoryOptions {
   readonly path: string;
@@ -239,7 +239,7 @@ export class DataDirectory {
     this.#warnings = [...parts.warnings];
     this.#snapshots = this.#createSnapshotStore(parts.hadSnapshots);
     this.#lostDirectories = parts.lostDirectories;
-    this.#watchKeptDirectories();
+    this.#watchRetainedDirectories();
   }
 
   #createSnapshotStore(hadSnapshots: boolean): SnapshotFiles {
@@ -312,9 +312,9 @@ export class DataDirectory {
   }
 
   /** The lost directories that only a person may delete. */
-  get retainedDirectories(): readonly KeptDirectory[] {
+  get retainedDirectories(): readonly RetainedDirectory[] {
     return this.#lostDirectories.flatMap((dir) => {
-      const verdict = judgeLostDirectory(dir, this.#identity);
+      const verdict = classifyLostDirectory(dir, this.#identity);
       if (verdict.kind !== 'kept') return [];
       const clusterId = dir.former?.genesis?.clusterId ?? null;
       return { path: `${this.#parts.handle.path}/${dir.name}`, clusterId, fromIndex: verdict.fromIndex };
@@ -323,7 +323,7 @@ export class DataDirectory {
 
   /** Whether `deleteLostData` has something to delete. */
   get hasRedundantData(): boolean {
-    return this.#lostDirectories.some((dir) => judgeLostDirectory(dir, this.#identity).kind !== 'kept');
+    return this.#lostDirectories.some((dir) => classifyLostDirectory(dir, this.#identity).kind !== 'kept');
   }
 
   /** Deletes the lost directories of which the cluster has every write. Call it when the node has the data of its cluster. */
@@ -331,9 +331,9 @@ export class DataDirectory {
     await this.#deleteLostDirectories(['superseded', 'taken over']);
   }
 
-  async #deleteLostDirectories(kinds: readonly LostVerdict['kind'][]): Promise<void> {
+  async #deleteLostDirectories(kinds: readonly LostDirectoryStatus['kind'][]): Promise<void> {
     const isDue = (dir: LostDirectory): boolean =>
-      kinds.includes(judgeLostDirectory(dir, this.#identity).kind);
+      kinds.includes(classifyLostDirectory(dir, this.#identity).kind);
     if (!this.#lostDirectories.some(isDue)) return;
     this.#lostDirectories = this.#lostDirectories.filter((dir) => !isDue(dir));
     await this.#enqueue(async () => {
@@ -349,9 +349,9 @@ export class DataDirectory {
     return await readLostDirectories(handle, await handle.list());
   }
 
-  #watchKeptDirectories(): void {
+  #watchRetainedDirectories(): void {
     if (this.#isClosed || this.#cancelPoll !== null || this.retainedDirectories.length === 0) return;
-    this.#cancelPoll = this.#parts.options.schedule(KEPT_DIRECTORY_POLL_MS, () => {
+    this.#cancelPoll = this.#parts.options.schedule(RETAINED_DIRECTORY_POLL_MS, () => {
       this.#polled = this.#pollLostDirectories();
     });
   }
@@ -362,7 +362,7 @@ export class DataDirectory {
     const found = await this.#readLostDirectories().catch(() => before);
     if (this.#lostDirectories === before) this.#lostDirectories = found;
     this.#cancelPoll = null;
-    this.#watchKeptDirectories();
+    this.#watchRetainedDirectories();
   }
 
   /** Closes the log, which must not be in use, and records that this node never runs it again. */
@@ -510,7 +510,7 @@ export class DataDirectory {
     this.#saving = saving.catch(() => {});
     await saving;
     // A new identity can change the verdict on a lost directory.
-    this.#watchKeptDirectories();
+    this.#watchRetainedDirectories();
   }
 
   async #wrapDiskErrors(work: () => Promise<void>): Promise<void> {

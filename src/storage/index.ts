@@ -34,7 +34,7 @@ export {
   snapshotLastIndex,
 } from './snapshots/manifest.ts';
 export { assertFeatureLevel } from './contract/errors.ts';
-export type { KeptDirectory } from './directory/lost-directories.ts';
+export type { RetainedDirectory } from './directory/lost-directories.ts';
 export { isDataLoss } from './directory/data-loss.ts';
 export { isOutOfDescriptors } from './disk/descriptor-retry.ts';
 export { beginRun, type Run } from './disk/runs-file.ts';

@@ -61,7 +61,7 @@ export const DEFAULT_HISTORY = {
   /** How many revisions of history are kept; 1 to 1,000,000,000. */
   retainedRevisions: 1_000_000,
   /** How many bytes of keys and replaced values the history holds; 1 MiB to 1 TiB. A small disk or memory lowers this. */
-  keptBytes: KIB * KIB * KIB,
+  retainedBytes: KIB * KIB * KIB,
 } as const;
 
 /** Bytes allowed in a frame for its overhead: the MessagePack tuples, headers and ids around the operations. */
@@ -126,7 +126,7 @@ export { MAX_TTL_MS } from '../ops/expiry.ts';
 export { HIGHEST_MAX_LEASES } from '../ops/leases.ts';
 
 /** A shortage of disk space begins below the reserve, and ends when this multiple of the reserve is free. */
-export const SHORTAGE_END_SHARE: number = 5 / 4;
+export const DISK_LOW_CLEAR_FACTOR: number = 5 / 4;
 
 /** A certificate or token counts as expiring soon from this long before its end. */
 export const EXPIRY_WARNING_MS = 30 * 24 * 3_600_000;

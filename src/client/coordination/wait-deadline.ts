@@ -74,15 +74,15 @@ export class WaitDeadline {
    * that waits for a lock would lose its position among the waiting programs.
    */
   async retry<T>(send: (limits: TimeoutAndSignal) => Promise<T>): Promise<T> {
-    return await this.#sendUntilAnswered(send, ({ outcome }) => outcome === 'not-applied');
+    return await this.#sendUntilResponse(send, ({ outcome }) => outcome === 'not-applied');
   }
 
   /** Like `retry`, for a request that is harmless to apply twice: it is also retried if its outcome is unknown. */
   async repeat<T>(send: (limits: TimeoutAndSignal) => Promise<T>): Promise<T> {
-    return await this.#sendUntilAnswered(send, () => true);
+    return await this.#sendUntilResponse(send, () => true);
   }
 
-  async #sendUntilAnswered<T>(
+  async #sendUntilResponse<T>(
     send: (limits: TimeoutAndSignal) => Promise<T>,
     isSafe: (error: QuorateError) => boolean,
   ): Promise<T> {

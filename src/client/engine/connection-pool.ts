@@ -17,13 +17,13 @@ import { ClusterView, hasTwoLeaders, reportedLeader, memberIdsByAddress } from '
 import { EndpointState, isPermanentRejection } from './state/endpoint.ts';
 import {
   protocolViolation,
-  twoClustersError,
+  splitBrainError,
   noNodeReachableError,
   pingTimeoutError,
   replacedError,
 } from './state/request-errors.ts';
 import { type ConnectionId, NodeConnection, type DialRequest } from './state/node-connection.ts';
-import { ReportedRevisions } from './state/nearness.ts';
+import { ReportedRevisions } from './state/proximity.ts';
 import type { FrameBatcher } from './state/frame-batcher.ts';
 import type { RandomFunction } from './rules/retry-policy.ts';
 import {
@@ -103,7 +103,7 @@ export class ConnectionPool {
    */
   conflict(): QuorateError | null {
     const isConflict = this.#hasTwoLeaders || (this.#options.clusterId === null && this.#hasOtherCluster());
-    return isConflict ? twoClustersError([...this.#endpoints.values()], this.view.clusterId) : null;
+    return isConflict ? splitBrainError([...this.#endpoints.values()], this.view.clusterId) : null;
   }
 
   #hasOtherCluster(): boolean {

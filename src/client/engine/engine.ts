@@ -383,7 +383,7 @@ export class Engine {
     this.#requests.endDelays(now);
     const { links } = this.#connections;
     const routes = computeRoutes(links, leader, now);
-    if (now >= this.#graceUntil) this.#requests.resendUnanswered(links, routes, now);
+    if (now >= this.#graceUntil) this.#requests.resendPending(links, routes, now);
     this.#requests.dispatch(routes, now);
     this.#requests.waiting.measureRate(now);
     this.watches.dispatch(links, routes, now);

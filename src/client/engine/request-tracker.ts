@@ -301,7 +301,7 @@ export class RequestTracker {
    * Resends requests to another node if their node is silent, is slow to answer, or has not heard of the newest leader.
    * Only requests that are safe to repeat are resent.
    */
-  resendUnanswered(links: Iterable<NodeConnection>, routes: UsableConnections, now: Millis): void {
+  resendPending(links: Iterable<NodeConnection>, routes: UsableConnections, now: Millis): void {
     if (!this.#retry) return;
     scheduleResends(links, routes.term, this.#open, now);
     for (const request of this.#open.dueBy(now)) {

@@ -185,10 +185,10 @@ class WatchMultiplexer implements WatchResponseStream {
     await this.#createsDone;
     if (this.#open.size === 0) return;
     if (this.#progressRequest !== 'none') this.#progressRequest = 'repeat';
-    else this.#answerProgressRequests().catch((error: unknown) => this.failure.fail(error));
+    else this.#respondToProgressRequests().catch((error: unknown) => this.failure.fail(error));
   }
 
-  async #answerProgressRequests(): Promise<void> {
+  async #respondToProgressRequests(): Promise<void> {
     do {
       this.#progressRequest = 'pending';
       // As in etcd, a request that cannot be answered now is dropped, and the watches continue.

@@ -26,7 +26,7 @@ export class LoginTable {
   }
 
   renew({ userId, ids, expiresAtMs, ttlMs }: OperationOf<'loginRenew'>, clusterTimeMs: number): void {
-    this.#removeEnded(2 * ids.length, clusterTimeMs);
+    this.#removeExpired(2 * ids.length, clusterTimeMs);
     for (const id of ids) {
       const known = this.#rows.get(id);
       if (known !== undefined) this.#remove(known);
@@ -57,7 +57,7 @@ export class LoginTable {
     return this.#countsByUser.get(userId) ?? 0;
   }
 
-  #removeEnded(maxRows: number, clusterTimeMs: number): void {
+  #removeExpired(maxRows: number, clusterTimeMs: number): void {
     const minSize = this.#rows.size - maxRows;
     for (const row of this.#rows.values()) {
       if (row.deadlineMs > clusterTimeMs || this.#rows.size === minSize) return;

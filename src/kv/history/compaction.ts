@@ -6,7 +6,7 @@ export interface HistoryRetention {
   readonly retentionMs: number;
   readonly retainedRevisions: number;
   /** It also leaves once the later changes hold this many bytes: their keys, and the values that they replaced. */
-  readonly keptBytes: number;
+  readonly retainedBytes: number;
 }
 
 /**
@@ -16,11 +16,11 @@ export interface HistoryRetention {
  */
 export function dueCompactRevision(
   history: HistoryInfo,
-  { retentionMs, retainedRevisions, keptBytes }: HistoryRetention,
+  { retentionMs, retainedRevisions, retainedBytes }: HistoryRetention,
 ): Revision | null {
   const reached = history.revisionAt(history.clusterTimeMs - retentionMs);
   const old = reached === history.revision ? reached + 1 : reached;
-  const due = Math.max(old, history.revision - retainedRevisions, history.revisionKeeping(keptBytes));
+  const due = Math.max(old, history.revision - retainedRevisions, history.revisionKeeping(retainedBytes));
   return due > history.compactRevision && due > 0 ? due : null;
 }
 
@@ -31,8 +31,8 @@ export interface HistoryInfo {
   readonly clusterTimeMs: number;
   /** Number of history events (key changes) in memory, including compacted events that are not freed yet. */
   readonly eventCount: number;
-  /** Returns the revision to compact to, so that history holds about `keptBytes`; 0 if it holds less. */
-  revisionKeeping(keptBytes: number): Revision;
+  /** Returns the revision to compact to, so that history holds about `retainedBytes`; 0 if it holds less. */
+  revisionKeeping(retainedBytes: number): Revision;
   /**
    * Returns the revision that the store had at the given time, accurate to ten seconds or a hundredth of its age; 0 if
    * unknown. The result differs between nodes, so use it only to decide what to propose, never to apply an entry.

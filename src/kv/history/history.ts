@@ -255,13 +255,13 @@ export class KeyHistory {
   }
 
   /**
-   * Returns the revision to compact to, so that history holds `keptBytes`; 0 if it holds less. The revision that crosses
+   * Returns the revision to compact to, so that history holds `retainedBytes`; 0 if it holds less. The revision that crosses
    * the limit and the state before it stay readable. Otherwise a large deletion would be compacted before its watches
    * have got it.
    */
-  revisionKeeping(keptBytes: number): Revision {
+  revisionKeeping(retainedBytes: number): Revision {
     const { events } = this;
-    const crossing = events.firstEventWhere((event) => events.bytesFrom(event) <= keptBytes) - 1;
+    const crossing = events.firstEventWhere((event) => events.bytesFrom(event) <= retainedBytes) - 1;
     return crossing < events.front ? 0 : events.revision(crossing) - 1;
   }
 

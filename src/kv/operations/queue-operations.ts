@@ -15,7 +15,7 @@ import type { JobEnd } from '../../ops/spec.ts';
 import type { Principal } from '../contract/principal.ts';
 import { findRenewableLease } from '../leases/lease-operations.ts';
 import type { StoredLease } from '../leases/lease-table.ts';
-import { encodeJson, encodeState, FOR_EVER, NO_VALUE, StoredQueue } from '../queues/stored-queue.ts';
+import { encodeJson, encodeState, NO_EXPIRY, NO_VALUE, StoredQueue } from '../queues/stored-queue.ts';
 import type { RowNumber } from '../rows/record-rows.ts';
 import type { KvState } from '../state/state.ts';
 import { keyToLatin1, latin1ToBytes, prefixTextRange } from '../tables/key-text.ts';
@@ -48,7 +48,7 @@ function* push(
     end: queue.key('item', storedJobId(revision + 1, 0)),
   });
   const id = storedJobId(revision, ordinal);
-  queue.put('item', id, value, FOR_EVER);
+  queue.put('item', id, value, NO_EXPIRY);
   queue.schedule(id, parseJobState(queue.decode(settings)), delayMs);
   const deadlineMs = state.clusterTimeMs + 1 + dedupMs;
   if (dedup !== '') queue.put('dedup', dedup, latin1ToBytes(id), { lease: NO_LEASE, deadlineMs });

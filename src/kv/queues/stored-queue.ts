@@ -23,7 +23,7 @@ import { prefixTextRange } from '../tables/key-text.ts';
 
 export type QueueTables = { readonly records: RecordTable; readonly history: KeyHistory };
 
-export const FOR_EVER: Lifetime = { lease: NO_LEASE };
+export const NO_EXPIRY: Lifetime = { lease: NO_LEASE };
 export const NO_VALUE: Bytes = new Uint8Array(0);
 
 /** The records of one queue (ops/queue-records.ts), while one operation changes them. */
@@ -117,7 +117,7 @@ export class StoredQueue {
   }
 
   enqueue(id: string, job: JobState): void {
-    this.create('waiting', id, encodeState(job), FOR_EVER);
+    this.create('waiting', id, encodeState(job), NO_EXPIRY);
     this.wakeCount += 1;
   }
 
@@ -132,7 +132,7 @@ export class StoredQueue {
     const runsAlone = (how === 'abandoned' && attemptsLeft === 1) || undefined;
     const job: JobState = { ...before, attempts, error, cause, stack, failedAtMs, runsAlone };
     if (attemptsLeft > 0) this.schedule(id, job, backoffMsOf(job, worker));
-    else this.create('dead', id, encodeState(job), FOR_EVER);
+    else this.create('dead', id, encodeState(job), NO_EXPIRY);
   }
 
   /** Call it after all other changes. */

@@ -49,7 +49,7 @@ export function memoryBudgetFor(memoryBytes: number): number {
  * reaches it in the end, and a history of small values is all in memory.
  */
 export function historyBytesFor(memoryBytes: number): number {
-  return Math.min(DEFAULT_HISTORY.keptBytes, Math.max(MIB, Math.floor((memoryBytes - IDLE_BYTES) / 4)));
+  return Math.min(DEFAULT_HISTORY.retainedBytes, Math.max(MIB, Math.floor((memoryBytes - IDLE_BYTES) / 4)));
 }
 
 export const CLIENT_MEMORY_BYTES: Setting<number> = {

@@ -71,7 +71,7 @@ export function resolveSettings(input: SettingsInput): ResolvedSettings {
     history: {
       retentionMs: given.get(table.HISTORY_RETENTION_MS) ?? DEFAULT_HISTORY.retentionMs,
       retainedRevisions: given.require(table.HISTORY_RETENTION_REVISIONS),
-      keptBytes: given.get(table.HISTORY_RETENTION_BYTES) ?? memory.historyBytesFor(memoryBytes),
+      retainedBytes: given.get(table.HISTORY_RETENTION_BYTES) ?? memory.historyBytesFor(memoryBytes),
     },
     snapshotLogBytes: given.require(table.SNAPSHOT_LOG_BYTES),
     allowedOrigins: given.require(table.ALLOWED_ORIGINS),

@@ -22,7 +22,7 @@ export interface LostDirectory {
 }
 
 /** A directory that may have acknowledged writes that the node's cluster lacks. */
-export interface KeptDirectory {
+export interface RetainedDirectory {
   readonly path: string;
   /** The cluster whose data it has; null if that is unknown. */
   readonly clusterId: string | null;
@@ -30,13 +30,13 @@ export interface KeptDirectory {
   readonly fromIndex: LogIndex | null;
 }
 
-export type LostVerdict =
+export type LostDirectoryStatus =
   | { readonly kind: 'awaits join' | 'superseded' | 'taken over' }
   | { readonly kind: 'kept'; readonly fromIndex: LogIndex | null };
 
-const CANNOT_TELL: LostVerdict = { kind: 'kept', fromIndex: null };
+const CANNOT_TELL: LostDirectoryStatus = { kind: 'kept', fromIndex: null };
 
-export function judgeLostDirectory({ former }: LostDirectory, own: IdentityRecord): LostVerdict {
+export function classifyLostDirectory({ former }: LostDirectory, own: IdentityRecord): LostDirectoryStatus {
   if (former === null) return CANNOT_TELL;
   const { genesis, forked, retired } = former;
   if (genesis === null) return { kind: own.genesis === null ? 'awaits join' : 'superseded' };

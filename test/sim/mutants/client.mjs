@@ -246,7 +246,7 @@ export const CLIENT = [
   {
     name: 'client-near-replication-lag',
     effect: 'Local reads and watches use a near node that has just returned and lacks the writes of hours.',
-    file: 'src/client/engine/state/nearness.ts',
+    file: 'src/client/engine/state/proximity.ts',
     find: 'return revision < this.#old;',
     replace: 'return false;',
     finder: { test: 'test/unit/client/engine-nearest.test.ts' },
@@ -254,7 +254,7 @@ export const CLIENT = [
   {
     name: 'client-handshake-trusted',
     effect: 'All clients on one network open their first watches on the node that happened to answer first.',
-    file: 'src/client/engine/state/nearness.ts',
+    file: 'src/client/engine/state/proximity.ts',
     find: 'this.atLeastMs = handshakeMs - HANDSHAKE_ERROR_MS;',
     replace: 'this.atLeastMs = handshakeMs;',
     finder: { test: 'test/unit/client/engine-nearest.test.ts' },

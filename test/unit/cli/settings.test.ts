@@ -80,7 +80,7 @@ test('a node with only the required settings has the documented defaults', () =>
     memoryBudgetBytes: 1_073_741_824,
     snapshotLogBytes: 67_108_864,
     watchProgressMs: 5_000,
-    history: { retentionMs: Infinity, retainedRevisions: 1_000_000, keptBytes: 1_024 ** 3 },
+    history: { retentionMs: Infinity, retainedRevisions: 1_000_000, retainedBytes: 1_024 ** 3 },
     loginTtlMs: 3_600_000,
     allowedOrigins: [],
     allowedHosts: [],
@@ -406,11 +406,11 @@ test('a configuration file that cannot be read or is not a JSON object is reject
 test('a small machine keeps less history by default, and its peers do not warn of that', () => {
   const small = { flags: ENOUGH, memoryBytes: 1 << 30 };
   const { settings } = resolveSettings(small);
-  expect(settings.history.keptBytes).toBe(232 << 20);
+  expect(settings.history.retainedBytes).toBe(232 << 20);
   expect(sharedSettings(settings)).toEqual(sharedSettings(resolveSettings({ flags: ENOUGH }).settings));
   const flags = { ...ENOUGH, historyRetentionBytes: 1 << 30, historyRetentionMs: 60_000 };
   expect(resolveSettings({ ...small, flags }).settings.history).toMatchObject({
-    keptBytes: 1 << 30,
+    retainedBytes: 1 << 30,
     retentionMs: 60_000,
   });
 });

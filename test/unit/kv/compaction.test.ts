@@ -16,19 +16,23 @@ function afterSeconds(seconds: number): Store {
 test.each([
   [
     'nothing, when neither bound is reached',
-    { retentionMs: 200_000, retainedRevisions: 200, keptBytes: Infinity },
+    { retentionMs: 200_000, retainedRevisions: 200, retainedBytes: Infinity },
     null,
   ],
   [
     'by age, to what was there before the mark at 60 s',
-    { retentionMs: 40_000, retainedRevisions: 200, keptBytes: Infinity },
+    { retentionMs: 40_000, retainedRevisions: 200, retainedBytes: Infinity },
     61,
   ],
-  ['by number', { retentionMs: 200_000, retainedRevisions: 20, keptBytes: Infinity }, 82],
-  ['whichever keeps less: by age', { retentionMs: 10_000, retainedRevisions: 50, keptBytes: Infinity }, 91],
+  ['by number', { retentionMs: 200_000, retainedRevisions: 20, retainedBytes: Infinity }, 82],
+  [
+    'whichever keeps less: by age',
+    { retentionMs: 10_000, retainedRevisions: 50, retainedBytes: Infinity },
+    91,
+  ],
   [
     'whichever keeps less: by number',
-    { retentionMs: 90_000, retainedRevisions: 50, keptBytes: Infinity },
+    { retentionMs: 90_000, retainedRevisions: 50, retainedBytes: Infinity },
     52,
   ],
 ])('the retention limits determine the revision to compact to: %s', (_what, kept, due) => {
@@ -38,7 +42,7 @@ test.each([
 
 test('no compaction is due after the due one was applied, or in an empty store', () => {
   const store = afterSeconds(100);
-  const kept = { retentionMs: 40_000, retainedRevisions: 200, keptBytes: Infinity };
+  const kept = { retentionMs: 40_000, retainedRevisions: 200, retainedBytes: Infinity };
   store.runAt(100_000, compact(dueCompactRevision(store.machine.history, kept) ?? 0));
   expect(dueCompactRevision(store.machine.history, kept)).toBe(null);
   expect(dueCompactRevision(new Store().machine.history, kept)).toBe(null);

@@ -249,7 +249,7 @@ describe('a state restored from a snapshot', () => {
 
   test('does not know the age of its history, so no compaction is due until the retention time has passed again', () => {
     const store = new Store();
-    const kept = { retentionMs: 60_000, retainedRevisions: 1_000_000, keptBytes: Infinity };
+    const kept = { retentionMs: 60_000, retainedRevisions: 1_000_000, retainedBytes: Infinity };
     for (let second = 0; second <= 100; second++) store.runAt(second * 1_000, put('k', String(second)));
     const back = new Store(restored(rowsOf(store.machine.capture())));
     expect(dueCompactRevision(store.machine.history, kept)).toBe(41);

@@ -10,17 +10,17 @@ const MAX_RECORDS = 128;
 
 export class QueueProgress {
   /** Both times increase from each record to the next. */
-  readonly #records: { readonly submittedAt: Millis; readonly answeredAt: Millis }[] = [];
+  readonly #records: { readonly submittedAt: Millis; readonly respondedAt: Millis }[] = [];
 
   answered(submittedAt: Millis, now: Millis): void {
     const records = this.#records;
     while ((records.at(-1)?.submittedAt ?? -Infinity) > submittedAt) records.pop();
-    if (now - (records.at(-1)?.answeredAt ?? -Infinity) < RESOLUTION_MS) return;
-    if (records.push({ submittedAt, answeredAt: now }) > MAX_RECORDS) records.shift();
+    if (now - (records.at(-1)?.respondedAt ?? -Infinity) < RESOLUTION_MS) return;
+    if (records.push({ submittedAt, respondedAt: now }) > MAX_RECORDS) records.shift();
   }
 
   /** Returns when a request that was submitted by this time was last answered; -Infinity if none was. */
   movedAt(submittedBy: Millis): Millis {
-    return this.#records.findLast(({ submittedAt }) => submittedAt <= submittedBy)?.answeredAt ?? -Infinity;
+    return this.#records.findLast(({ submittedAt }) => submittedAt <= submittedBy)?.respondedAt ?? -Infinity;
   }
 }

@@ -22,14 +22,14 @@ export const MAX_PING_INTERVAL_MS = 10_000;
 export const NEAR_MARGIN_MS = 1;
 export const NEAR_FACTOR = 1.5;
 /** The round trip of a connection is the lowest of this many measurements. On an idle connection they span 12 s. */
-export const ROUND_TRIPS_KEPT = 8;
+export const ROUND_TRIP_SAMPLES = 8;
 /**
  * By how much a handshake may overstate the round trip. A program that has just started compiles its code meanwhile.
  * Without this allowance, all clients on one network would open their first watches on the same node of their URL.
  */
 export const HANDSHAKE_ERROR_MS = 20;
 /** A node is behind if it lacks a revision that another node reported at least this long ago. */
-export const BEHIND_MS = 1_000;
+export const MAX_REPLICATION_LAG_MS = 1_000;
 /** Watches leave a node that has not been among the nearest for this long. Every idle node has been pinged meanwhile. */
 export const WATCH_MOVE_MS: number = PING_IDLE_MS + PING_BUSY_MS;
 /** A node that has rejected or lost a watch gets no watches for this long, unless all nodes have. */

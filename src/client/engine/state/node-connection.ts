@@ -2,7 +2,7 @@
  * A link is a connection whose handshake has completed. It tracks its requests, its watches and the node's liveness.
  */
 import type { ClientLimits, RequestId, Topology } from '../../../wire/messages/client-protocol.ts';
-import { RoundTrip } from './nearness.ts';
+import { RoundTrip } from './proximity.ts';
 import type { OpenWatch } from './open-watch.ts';
 import {
   DEAD_MS,

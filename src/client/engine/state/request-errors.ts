@@ -223,10 +223,7 @@ export function noNodeReachableError(tried: readonly FailedEndpoint[]): QuorateE
 }
 
 /** Returns the error for a client whose addresses lead to its own cluster and to another one. */
-export function twoClustersError(
-  endpoints: readonly EndpointState[],
-  clusterId: string | null,
-): QuorateError {
+export function splitBrainError(endpoints: readonly EndpointState[], clusterId: string | null): QuorateError {
   const met = endpoints.map(({ address, phase, failure }) => {
     return `${address}: ${phase.kind === 'open' ? `cluster ${clusterId}` : (failure?.message ?? 'no response yet')}`;
   });

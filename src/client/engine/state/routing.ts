@@ -1,5 +1,5 @@
 /** Chooses the connection for a request. */
-import { nearest, prefer } from './nearness.ts';
+import { nearest, prefer } from './proximity.ts';
 import type { NodeConnection } from './node-connection.ts';
 import type { OpenWatch } from './open-watch.ts';
 import { mayApplyTwice, type PendingRequest } from './request.ts';

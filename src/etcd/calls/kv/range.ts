@@ -110,17 +110,17 @@ interface ScanOutcome {
 async function scanInKeyOrder(scan: RangeScan): Promise<ScanOutcome> {
   const { source, keys, options, limit, convert, memory } = scan;
   const kvs: PartialMessage<KeyValue>[] = [];
-  let keptBytes = 0;
+  let retainedBytes = 0;
   let isComplete = true;
   for await (const page of source.pages(keys, options)) {
     isComplete = memory.tryKeep(page);
     if (!isComplete) break;
-    keptBytes += memoryOf(page);
+    retainedBytes += memoryOf(page);
     for (const record of page) kvs.push(convert(record));
   }
   if (isComplete) return { kvs: kvs.length > limit ? kvs.slice(0, limit) : kvs, found: kvs.length };
   kvs.length = 0;
-  memory.add(-keptBytes);
+  memory.add(-retainedBytes);
   let found = 0;
   for await (const page of source.pages(keys, { ...options, keysOnly: true })) found += page.length;
   return { kvs: memory.stream(() => source.pages(keys, { ...options, maxRecords: limit }), convert), found };

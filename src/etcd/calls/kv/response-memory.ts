@@ -8,9 +8,9 @@ import { RECORD_BYTES } from './key-ranges.ts';
 /** The records of a response up to this size are covered by the fixed cost of a call. */
 const UNCOUNTED_BYTES = 8 * 1024;
 /** What the calls of one client may keep to save a second read, at most. */
-const MAX_KEPT_BYTES = 16 * 1024 * 1024;
+const MAX_RETAINED_BYTES = 16 * 1024 * 1024;
 /** The share of `clientMemoryBytes` that they may keep, if that is less. */
-const KEPT_SHARE = 1 / 32;
+const RETAINED_SHARE = 1 / 32;
 /** The limit for records that a response must keep in order to sort them. It allows about 400,000 keys. */
 const MAX_SORTED_BYTES = 128 * 1024 * 1024;
 
@@ -32,7 +32,7 @@ export class ResponseMemory {
   tryKeep(records: readonly KvRecord[]): boolean {
     const { link, node } = this.call;
     const bytes = memoryOf(records);
-    const maxBytes = Math.min(MAX_KEPT_BYTES, KEPT_SHARE * node.limits.clientMemoryBytes);
+    const maxBytes = Math.min(MAX_RETAINED_BYTES, RETAINED_SHARE * node.limits.clientMemoryBytes);
     const isSmall = bytes === 0 || this.#bytes + bytes <= UNCOUNTED_BYTES;
     if (!isSmall && link.requestBytes + bytes > maxBytes) return false;
     this.add(bytes);

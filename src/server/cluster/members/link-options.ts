@@ -26,9 +26,9 @@ export function sharedSettings(settings: NodeSettings): Readonly<Record<string, 
     historyRetentionRevisions: history.retainedRevisions,
     // Machines with different memory have different defaults, which deserves no warning.
     historyRetentionBytes:
-      history.keptBytes === historyBytesFor(settings.memoryBytes)
-        ? DEFAULT_HISTORY.keptBytes
-        : history.keptBytes,
+      history.retainedBytes === historyBytesFor(settings.memoryBytes)
+        ? DEFAULT_HISTORY.retainedBytes
+        : history.retainedBytes,
     // The text of `auditWrites` may be long, so only its beginning is sent to other nodes for comparison.
     ...(auditWrites.length === 0 ? {} : { auditWrites: auditWrites.join(' ').slice(0, MAX_SHOWN_LENGTH) }),
     ...(auditReads.length === 0 ? {} : { auditReads: auditReads.join(' ').slice(0, MAX_SHOWN_LENGTH) }),

@@ -133,7 +133,7 @@ export class AutoCompactor {
     const kept = {
       retentionMs: isFull() ? Math.min(retentionMs, KEPT_WHEN_FULL_MS) : retentionMs,
       retainedRevisions,
-      keptBytes: this.#keptBytes,
+      retainedBytes: this.#retainedBytes,
     };
     const revision = dueCompactRevision(machine.history, kept);
     if (revision !== null) propose({ type: 'compact', revision });
@@ -141,18 +141,18 @@ export class AutoCompactor {
 
   #enforceByteLimit(): void {
     const { machine, propose } = this.#parts;
-    const keptBytes = this.#keptBytes;
-    if (machine.addedHistoryBytes - this.#checkedAtBytes < CHECKED_GROWTH * keptBytes) return;
+    const retainedBytes = this.#retainedBytes;
+    if (machine.addedHistoryBytes - this.#checkedAtBytes < CHECKED_GROWTH * retainedBytes) return;
     this.#checkedAtBytes = machine.addedHistoryBytes;
     const { history } = machine;
-    const revision = history.revisionKeeping(keptBytes);
+    const revision = history.revisionKeeping(retainedBytes);
     if (revision > history.compactRevision) propose({ type: 'compact', revision });
   }
 
-  get #keptBytes(): number {
-    const { keptBytes, usableDiskBytes, isFull } = this.#parts.policy;
+  get #retainedBytes(): number {
+    const { retainedBytes, usableDiskBytes, isFull } = this.#parts.policy;
     // The writes that a full store still accepts add history too.
-    if (isFull()) return Math.min(keptBytes, MIN_KEPT_BYTES);
-    return Math.min(keptBytes, Math.max(MIN_KEPT_BYTES, SHARE_OF_DISK * usableDiskBytes()));
+    if (isFull()) return Math.min(retainedBytes, MIN_KEPT_BYTES);
+    return Math.min(retainedBytes, Math.max(MIN_KEPT_BYTES, SHARE_OF_DISK * usableDiskBytes()));
   }
 }

@@ -14,7 +14,7 @@ import type { Raft } from '../../../raft/raft.ts';
 import {
   type IdentityRecord,
   isDataLoss,
-  type KeptDirectory,
+  type RetainedDirectory,
   type SurvivorRecord,
 } from '../../../storage/index.ts';
 import { shellQuote } from '../../../wire/bytes/printable.ts';
@@ -288,7 +288,7 @@ function describeWayOn(nodeId: string, retired: NonNullable<IdentityRecord['reti
 /** Returns why a node with this identity is retired and what the operator can do, or null if it is not retired. */
 export function describeRetirement(
   { nodeId, retired, replaces }: IdentityRecord,
-  retainedDirectories: readonly KeptDirectory[],
+  retainedDirectories: readonly RetainedDirectory[],
 ): string | null {
   if (retired !== null) return `quorate recover has retired ${nodeId}. ${describeWayOn(nodeId, retired)}`;
   const recoveryOrigin = replaces?.recoveredCluster?.recoveryOrigin;

@@ -8,7 +8,7 @@ import type { RunPlan } from './plan.ts';
 const CLIENT_PORT = 7400;
 const PEER_PORT = 7401;
 /** How long nodes keep old revisions. The revision limit is low, so that leaders compact several times in a run. */
-const HISTORY = { retentionMs: 3_600_000, retainedRevisions: 200, keptBytes: 64 * 1_024 };
+const HISTORY = { retentionMs: 3_600_000, retainedRevisions: 200, retainedBytes: 64 * 1_024 };
 /** The memory that a node may use for values. It is tiny, so that most values spill to the node's scratch file. */
 const MEMORY_BUDGET_BYTES = 512;
 

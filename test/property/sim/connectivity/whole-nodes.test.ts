@@ -10,7 +10,7 @@ import { E_MS, LinkedCluster } from './linked-cluster.ts';
 
 const WORKING_MS = 4 * E_MS;
 /** Too short for an election to begin, and long enough for clients to write. */
-const BEHIND_MS = E_MS / 4;
+const MAX_REPLICATION_LAG_MS = E_MS / 4;
 const SETTLED_MS = 4 * E_MS;
 const STABLE_MS = 6 * E_MS;
 
@@ -65,7 +65,7 @@ async function settle(
 ): Promise<string | undefined> {
   const [cluster, named] = await workingCluster(seed, names);
   const cutOff = behind.split('').map((name) => idOf(named, name));
-  await cluster.leaveBehind(cutOff, BEHIND_MS);
+  await cluster.leaveBehind(cutOff, MAX_REPLICATION_LAG_MS);
   cluster.plant(renamed(links, named));
   const what = `seed ${seed}, only ${[...links].join(' ')}, "${behind}" behind`;
   const leader = await expectOneStableLeader(cluster, what);

@@ -157,7 +157,7 @@ export class Fixture {
         meters: this.meters,
         limits: { ...DEFAULT_LIMITS, principalWeights },
         ...CORE_LIMITS,
-        history: { retentionMs: 3_600_000, retainedRevisions: 3, keptBytes: Infinity },
+        history: { retentionMs: 3_600_000, retainedRevisions: 3, retainedBytes: Infinity },
         clusterTimeMs: 0,
         restored: { index: 0, term: 0 },
         heartbeatMs: HEARTBEAT_MS,

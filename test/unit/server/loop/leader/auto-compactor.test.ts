@@ -34,7 +34,7 @@ function written(revisions: number): StateMachine {
   return machine;
 }
 
-const NO_BYTE_LIMIT = { keptBytes: Infinity, usableDiskBytes: () => Infinity };
+const NO_BYTE_LIMIT = { retainedBytes: Infinity, usableDiskBytes: () => Infinity };
 
 function viewOf(leads: boolean): LeaderView {
   const view = new LeaderView(N1, 0);
@@ -157,10 +157,10 @@ const WRITE_BYTES = 512 * 1_024;
 
 // Guarantees: DATA-4, ENV-23
 test.each([
-  ['its limit of bytes', true, { keptBytes: 80 * WRITE_BYTES }, [80, 89]],
+  ['its limit of bytes', true, { retainedBytes: 80 * WRITE_BYTES }, [80, 89]],
   ['an eighth of the room on the disk', true, { usableDiskBytes: () => 640 * WRITE_BYTES }, [80, 89]],
   ['16 MiB on a full disk', true, { usableDiskBytes: () => -1 }, [32, 35]],
-  ['everything, if the node does not lead', false, { keptBytes: 80 * WRITE_BYTES }, [101, 400]],
+  ['everything, if the node does not lead', false, { retainedBytes: 80 * WRITE_BYTES }, [101, 400]],
 ])('while large values are written, history spans %s', (_name, leads, limit, expected) => {
   const machine = written(0);
   const terms = {

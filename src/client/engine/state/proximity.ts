@@ -8,12 +8,12 @@
  */
 import type { Revision, Topology } from '../../../wire/messages/client-protocol.ts';
 import {
-  BEHIND_MS,
+  MAX_REPLICATION_LAG_MS,
   HANDSHAKE_ERROR_MS,
   type Millis,
   NEAR_FACTOR,
   NEAR_MARGIN_MS,
-  ROUND_TRIPS_KEPT,
+  ROUND_TRIP_SAMPLES,
 } from '../rules/timeouts-and-limits.ts';
 
 /** The round trip of one connection. It is the lowest recent measurement, because load only adds to a measurement. */
@@ -30,7 +30,7 @@ export class RoundTrip {
   }
 
   addPing(tookMs: Millis): void {
-    this.#recentMs = [...this.#recentMs, tookMs].slice(-ROUND_TRIPS_KEPT);
+    this.#recentMs = [...this.#recentMs, tookMs].slice(-ROUND_TRIP_SAMPLES);
     this.atMostMs = Math.min(...this.#recentMs);
     this.atLeastMs = this.atMostMs;
   }
@@ -38,7 +38,7 @@ export class RoundTrip {
 
 /** Compares the revisions that nodes report. Healthy nodes differ too, so a report is compared only with older ones. */
 export class ReportedRevisions {
-  /** A revision that a node reported at least `BEHIND_MS` ago. */
+  /** A revision that a node reported at least `MAX_REPLICATION_LAG_MS` ago. */
   #old: Revision = 0;
   /** Becomes `#old` when it is old enough. */
   #next = { revision: 0, at: Number.NEGATIVE_INFINITY };
@@ -47,7 +47,7 @@ export class ReportedRevisions {
   /** Records the report of a node, and returns whether that node is behind. */
   add(revision: Revision, now: Millis): boolean {
     this.#highest = Math.max(this.#highest, revision);
-    if (now - this.#next.at >= BEHIND_MS) {
+    if (now - this.#next.at >= MAX_REPLICATION_LAG_MS) {
       this.#old = this.#next.revision;
       this.#next = { revision: this.#highest, at: now };
     }
