@@ -76,7 +76,7 @@ export class BoltFile {
     if (!hash.digest().equals(this.#read(bytes, SHA256_BYTES))) throw this.corrupt('checksum mismatch');
   }
 
-  /** Whether a program has written to the file since it was opened. What was read may then be inconsistent. */
+  /** Whether another process has written to the file since it was opened. What was read may then be inconsistent. */
   get hasChanged(): boolean {
     return !this.#readMeta().equals(this.#meta);
   }

@@ -164,7 +164,7 @@ export class EtcdReader {
     }
   }
 
-  /** Whether a program has made the change. `leaseBefore` is the lease of the key. The end of a lease does not count. */
+  /** Whether a client made the change. `leaseBefore` is the lease of the key. Lease expiry does not count. */
   async isWrite({ isDeletion }: KeyChange, leaseBefore: bigint, ended: Set<bigint>): Promise<boolean> {
     if (!isDeletion || leaseBefore === NO_LEASE) return true;
     if (ended.has(leaseBefore)) return false;
@@ -174,12 +174,12 @@ export class EtcdReader {
   }
 
   async leaseIds(): Promise<readonly bigint[]> {
-    // A member answers from its own state, which this read brings up to date.
+    // A member responds from its own state, which this read brings up to date.
     await this.revision();
     return (await this.client.call(LEASES, {})).leases.map(({ ID }) => ID);
   }
 
-  /** Returns the time to live that the lease was granted, or null if it has ended. */
+  /** Returns the TTL that the lease was granted, or null if it expired or was revoked. */
   async grantedSeconds(id: bigint): Promise<number | null> {
     const { grantedTTL } = await this.client.call(TIME_TO_LIVE, { ID: id });
     return grantedTTL > 0 ? grantedTTL : null;

@@ -4,7 +4,7 @@
  *   bucket                 key                                                  value
  *   key                    8 revision, `_`, 8 position, and `t` for a deletion  the record
  *   meta                   finishedCompactRev, scheduledCompactRev              a revision, like those keys
- *   lease                  the id                                               id and time to live
+ *   lease                  the id                                               id and TTL
  *   auth                   authEnabled                                          the byte 0 or 1
  *   authUsers, authRoles   the name                                             the user or role
  */

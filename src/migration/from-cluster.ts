@@ -155,7 +155,7 @@ export class ClusterImport {
     return sent?.modRevision === modRevision && (lease === NO_LEASE || sent.lease === lease);
   }
 
-  /** Also reads the known leases again, because a program may have granted an id anew, with another time to live. */
+  /** Also reads the known leases again, because a client may have reused an ID with a different TTL. */
   async #copyLeases(): Promise<void> {
     const ids = await this.#source.leaseIds();
     await this.#addLeases(ids);

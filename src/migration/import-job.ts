@@ -16,7 +16,7 @@ export interface ImportJob {
   readonly signal: AbortSignal;
 }
 
-/** `seconds` is null for a lease that has ended in etcd while a record still names it. */
+/** `seconds` is null for a lease that no longer exists in etcd but is still referenced by a record. */
 export function toTtlMs(seconds: number | null): number {
   return Math.min(MAX_TTL_MS, 1_000 * Math.max(1, seconds ?? 1));
 }

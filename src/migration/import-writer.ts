@@ -14,7 +14,7 @@ import { QuorateError } from '../wire/errors.ts';
 import { showKey } from './reporter.ts';
 import { DEFAULT_LIMITS } from '../wire/defaults.ts';
 
-/** Sends an operation until the cluster has answered it. Rejects if the answer is a failure, or if it gives up. */
+/** Sends an operation until the cluster responds. Rejects if the response is a failure, or if it gives up. */
 export type SendOperation = (operation: ImportOperation) => Promise<void>;
 
 export interface AccessUpdate {

@@ -2,7 +2,7 @@
  * Copies the keys and leases of a cluster into an empty etcd, through the API of etcd on both sides. etcd gives each key
  * new revisions. Its own revision must be above the cluster's before the copy, so that none of them is lower than before.
  *
- * etcd has no keys that expire by themselves. Such a key gets a lease of its remaining time instead, which it shares
+ * etcd has no per-key TTL. An expiring key is attached to a lease with its remaining TTL instead, which it shares
  * with keys of a similar time.
  */
 import * as kv from '../etcd/schema/kv.ts';

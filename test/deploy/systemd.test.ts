@@ -108,7 +108,7 @@ test('the directory of another node, with another CA, or with invalid settings c
   const install = (dir: string): Promise<string> => site.type(`${dir}/install.sh root@${N1}`);
   await expect(install('certs/n2')).rejects.toThrow('has node n1 of prod, not node n2');
   await site.type(`quorate certs --dir other --cluster prod --peers n1=${N1}:7401`);
-  await expect(install('other/n1')).rejects.toThrow('trusts another CA');
+  await expect(install('other/n1')).rejects.toThrow('trusts a different CA');
   await site.type(`cp -r certs/n1 misspelled; sed -i s/drills/drils/ misspelled/node.json`);
   await expect(install('misspelled')).rejects.toThrow('CONFIG_INVALID');
   expect(await site.on(N1, 'cksum /etc/quorate/*')).toBe(before);
@@ -201,7 +201,7 @@ test('a job that may not save fails its installation; later, doctor reports it, 
 
 test.each([
   ['Environment=QUORATE_LOG_LEVEL=loud', 'logLevel is "loud"'],
-  ['Environment=NODE_OPTIONS=--max-old-space-size=8G', 'a number of MiB'],
+  ['Environment=NODE_OPTIONS=--max-old-space-size=8G', 'a size in MiB'],
   ['EnvironmentFile=/etc/default/quorate', 'needs the EnvironmentFile'],
   ['ExecStart=quorate start --config /etc/quorate/node.json', 'more than one ExecStart'],
   ['ExecStart=\nExecStart=quorate start --confg /etc/quorate/node.json', "unknown option '--confg'"],

@@ -158,7 +158,7 @@ test('an interrupted import rejects clients after a restart, and can be given up
   await node.start();
   for (const words of ['put a 3', `snapshot save ${path.join(cluster.backend.dir, 'half.snap')}`])
     expect((await run(cluster, words)).err).toContain('IMPORTING');
-  expect((await run(cluster, 'import abort')).out).toContain('given up');
+  expect((await run(cluster, 'import abort')).out).toContain('import aborted');
   expect(await contentOf(ctlOf(node.client))).toBe('"Revision" : 2\n"More" : false\n"Count" : 0\n');
 
   expect(await run(cluster, `${from} --from-user root:pw --when-quiet 1s`)).toMatchObject({ code: 0 });
@@ -331,10 +331,10 @@ test('a write to etcd just after the import makes the command fail and name the 
   await using cluster = await startCluster({ nodes: 1 });
   await ctlOf(etcd.client)('put a 1');
   expect((await run(cluster, `import etcd --from ${etcd.client}`)).err).toMatch(
-    /standard input has ended[^]*--when-quiet/u,
+    /standard input was closed[^]*--when-quiet/u,
   );
   await using command = new Running(argsOf(cluster, `import etcd --from ${etcd.client} --when-quiet 1s`));
-  await command.logs(/serves clients/u);
+  await command.logs(/is serving clients/u);
   await post(etcd, 'kv/put', { key: btoa('late') });
   expect(await command.ended).toMatchObject({
     code: 4,

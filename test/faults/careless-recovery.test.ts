@@ -58,8 +58,8 @@ test(
 
     // The node rejects by itself, even if a command has not seen the majority.
     const outlook = { isLossless: false, completeUntilMs: null, leaderLostAtMs: null, outageMs: null };
-    const found = send(n3, { step: 'found', clusterId, invited: [], bumpRevision: null, ...outlook });
-    await expect(found).rejects.toMatchObject({ code: 'RECOVERY_REJECTED' });
+    const bootstrap = send(n3, { step: 'bootstrap', clusterId, invited: [], bumpRevision: null, ...outlook });
+    await expect(bootstrap).rejects.toMatchObject({ code: 'RECOVERY_REJECTED' });
     expect(await run([n3], 'recover', '--accept-loss')).toMatchObject(NOT_NEEDED);
 
     await n3.ready();

@@ -124,7 +124,7 @@ testOverTrials(
       `writes resumed ${milliseconds(resumedMs)} after the command began, which took ${milliseconds(commandMs)}; ` +
         `complete until ${milliseconds(cutAtMs - completeUntilMs)} before the cut; a stopped ${milliseconds(stoppedMs)} after healing`,
     );
-    // Before `retire` and before `found`, first the command and then the node waits 2 s for the silent site.
+    // Before `retire` and before `bootstrap`, first the command and then the node waits 2 s for the silent site.
     bound(() => expect(resumedMs, 'until clients write again').toBeLessThan(10_000 + 4 * 2_000));
     bound(() => expect(stoppedMs, 'until a stops').toBeLessThan(10_000));
   },
@@ -187,7 +187,7 @@ test.for(['without a kill', 'with a kill at each step'])(
     if (variant === 'with a kill at each step') {
       for (const step of ['retire', 'choose'] as const)
         await relaunch(await killAt(step, sites.nodesIn('b')));
-      const initialMember = await killAt('found', sites.nodesIn('b'));
+      const initialMember = await killAt('bootstrap', sites.nodesIn('b'));
       expect(await sites.quorate('recover', '--accept-loss')).toMatchObject({ code: 4 });
       await relaunch(initialMember);
       const joiner = sites.nodesIn('b').find((node) => node !== initialMember) ?? initialMember;

@@ -91,7 +91,7 @@ async function fetchCommittedMembers(
   return await nodeClient(connection).call('members', {}, { node: node?.client ?? '', timeoutMs });
 }
 
-/** Returns the newest list of any voter. Throws if no voter answered: a removed node has only an outdated list. */
+/** Returns the newest list of any voter. Throws if no voter responded: a removed node has only an outdated list. */
 function newestKnownMembers(
   { nodes }: ClusterReport,
   error: unknown,
@@ -154,7 +154,7 @@ export async function changeMembers(
         return await printJoinInstructions(out, members, change.id);
       const admin = clusterClient({ connection: known, timeoutMs }, report);
       await admin.call('changeMembers', paramsOf(change), { retryForMs: timeoutMs, onRetry });
-      // A removed node cannot confirm its removal, so the response has to do if no other node answers.
+      // A removed node cannot confirm its removal, so the response must suffice if no other node responds.
       if (change.type === 'remove' && statusesOf(report.nodes).every(({ id }) => id === change.id))
         return await finish(
           report,
@@ -224,7 +224,7 @@ function faultToleranceWarning(voters: number): string {
 }
 
 /**
- * Returns a cluster URL that lists the user's endpoints and all nodes that have answered. The user's endpoints alone
+ * Returns a cluster URL that lists the user's endpoints and all nodes that have responded. The user's endpoints alone
  * are not enough, because they may name only the node that is being removed.
  */
 function urlWithReachableNodes({ endpoints }: ConnectionSettings, { nodes }: ClusterReport): string {

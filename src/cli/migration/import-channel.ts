@@ -1,4 +1,4 @@
-/** Carries the requests of an import to whichever node answers. */
+/** Carries the requests of an import to whichever node responds. */
 import type { AdminClient, CallOptions } from '../../admin/client.ts';
 import type { ResponseOf } from '../../admin/routes.ts';
 import { encodeOperation, type ImportOperation, NOT_RUNNING, PATIENCE_MS } from '../../migration/index.ts';

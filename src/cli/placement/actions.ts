@@ -91,7 +91,7 @@ async function awaitPlacement(context: PlacementContext, placement: Placement | 
   const timeout = AbortSignal.timeout(context.timeoutMs + STEADY_MS);
   let leaderTimeout: AbortSignal | null = null;
   for (;;) {
-    // The change is stored, so a moment in which no node answers must not look like its failure.
+    // The change is stored, so a moment in which no node responds must not look like its failure.
     const status = await fetchReport(context).then(leaderStatusOf, () => undefined);
     // A new leader may not know yet that the placement is committed, so another one does not end the wait.
     const lack = status === undefined ? 'no leader is reachable' : describeMismatch(status, placement);

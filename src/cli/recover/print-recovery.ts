@@ -12,10 +12,10 @@ import { bytesToPrintableText, toPrintableJson } from '../terminal/bytes-text.ts
 import type { Output } from '../terminal/output.ts';
 
 const ABSENCES: Readonly<Record<Absence, string>> = {
-  'left-out': 'running, but excluded by --without',
+  excluded: 'running, but excluded by --without',
   'peers-only': 'running, but reachable only by its peers: add its address to --endpoints',
-  'no-answer': 'no response',
-  'not-asked': 'not contacted: client address unknown; add it to --endpoints',
+  'no-response': 'no response',
+  'not-contacted': 'not contacted: client address unknown; add it to --endpoints',
 };
 
 export async function printAssessment(
@@ -124,7 +124,7 @@ export async function printResult(
 }
 
 function flagsFor({ isLossless, otherHalf, missingInitialMembers, absences }: Assessment): string {
-  const leftOut = absences.flatMap(({ id, why }) => (why === 'left-out' ? id : []));
+  const leftOut = absences.flatMap(({ id, why }) => (why === 'excluded' ? id : []));
   const without = [...new Set([...otherHalf, ...missingInitialMembers, ...leftOut])].join(',');
   return `${without === '' ? '' : ` --without ${without}`}${isLossless ? '' : ' --accept-loss'}`;
 }

@@ -45,7 +45,7 @@ export async function runRecover(
   await printResult({ out, repeatedFlags: `${bump}${connectionFlags}` }, result, before, Date.now());
 }
 
-/** Sends one step to a node. Resolves with null if no node answers there. */
+/** Sends one step to a node. Resolves with null if no node responds there. */
 export async function askNode(
   connection: ConnectionSettings,
   client: string,

@@ -142,7 +142,7 @@ class SeedRunner {
     const summary = {
       firstSeed: this.#firstSeed,
       seeds: this.#seeds,
-      broken: this.#failedSeeds,
+      failed: this.#failedSeeds,
       tally: this.#tally,
       cpuMs,
       elapsedMs: this.#progress.elapsedMs,

@@ -8,7 +8,7 @@ export interface SimSummary {
   readonly firstSeed: number;
   /** The number of seeds that were run, including those that failed. */
   readonly seeds: number;
-  readonly broken: number;
+  readonly failed: number;
   readonly tally: RunTotals;
   readonly cpuMs: number;
   readonly elapsedMs: number;
@@ -16,12 +16,12 @@ export interface SimSummary {
 }
 
 export function toSummaryJson(summary: SimSummary): Readonly<Record<string, unknown>> {
-  const { firstSeed, seeds, broken, tally, cpuMs, elapsedMs, cpuShares } = summary;
+  const { firstSeed, seeds, failed, tally, cpuMs, elapsedMs, cpuShares } = summary;
   return {
     type: 'summary',
     firstSeed,
     seeds,
-    broken,
+    failed,
     simulatedMs: tally.simulatedMs,
     operations: tally.operations,
     unknown: tally.unknown,
@@ -43,7 +43,7 @@ export function toSummaryJson(summary: SimSummary): Readonly<Record<string, unkn
 }
 
 export function formatSummary(summary: SimSummary): string {
-  const { firstSeed, seeds, broken, tally, cpuMs, elapsedMs, cpuShares } = summary;
+  const { firstSeed, seeds, failed, tally, cpuMs, elapsedMs, cpuShares } = summary;
   const perSecond = tally.simulatedMs === 0 ? 0 : tally.operations / (tally.simulatedMs / 1_000);
   const processorTime = `${(cpuMs / 1_000).toFixed(1)} s, in ${(elapsedMs / 1_000).toFixed(1)} s`;
   const held = [
@@ -60,7 +60,7 @@ export function formatSummary(summary: SimSummary): string {
   const rows = [
     [
       'seeds',
-      `${seeds}, starting at ${firstSeed}; ${broken === 0 ? 'all passed' : `${broken} violated an invariant`}`,
+      `${seeds}, starting at ${firstSeed}; ${failed === 0 ? 'all passed' : `${failed} violated an invariant`}`,
     ],
     ...(tally.runs === 0 ? [] : held),
     ['CPU time', processorTime],

@@ -30,7 +30,7 @@ export async function saveAtomically(
   }
 }
 
-/** Returns the path to write, with symbolic links resolved. Rejects to replace anything but a regular file. */
+/** Returns the path to write, with symbolic links resolved. Rejects anything but a regular file. */
 async function resolveTargetPath(file: string): Promise<string> {
   const found = await lstat(file).catch((cause: NodeJS.ErrnoException) => {
     if (cause.code === 'ENOENT') return null;

@@ -97,7 +97,7 @@ class ScheduledSnapshots {
   #saveFailure: QuorateError | null = null;
   /** Why the newest state cannot be restored; null if it can. */
   #loss: QuorateError | null = null;
-  /** The pause between a loss and the snapshot that mends it. It doubles until a snapshot lasts for a whole interval. */
+  /** The pause between a loss and the snapshot that repairs it. It doubles until a snapshot lasts for a whole interval. */
   #mendAfterMs = 0;
 
   constructor(parts: ScheduledSnapshotsParts, newest: SnapshotInfo | undefined) {

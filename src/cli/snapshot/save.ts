@@ -61,7 +61,7 @@ export async function saveToStandardOutput(output: SnapshotOutput, options: Down
 }
 
 /**
- * Returns the client addresses of the nodes that answer. Followers come first, to keep load off the leader. For a local
+ * Returns the client addresses of the reachable nodes. Followers come first, to keep load off the leader. For a local
  * snapshot, the node that has applied most comes first.
  */
 export async function findSources({

@@ -56,7 +56,7 @@ async function readPresentInvocation({ unit, args }: PresentStart): Promise<Invo
   return isDeepStrictEqual(invocation?.command.slice(-args.length), args) ? invocation : null;
 }
 
-/** Returns null if this process cannot judge the next start, as with another program or sandbox. */
+/** Returns null if this process cannot check the next start, as with a different executable or sandbox. */
 async function readUnitChanges(
   unit: Unit,
   first: Invocation,

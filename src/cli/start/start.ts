@@ -22,7 +22,7 @@ import { withRecoveryHint } from './recovery-hints.ts';
 /** How long a start is repeated while something that it needs is missing. Then the supervisor takes over. */
 const RETRY_FOR_MS = 60_000;
 const RETRY_EVERY_MS = 1_000;
-/** How long a node that has ended waits for its log to be written. */
+/** How long an exiting node waits for its log to be written. */
 const LOG_FLUSH_MS = 1_000;
 
 export interface StartCommandOptions {

@@ -14,7 +14,7 @@ export const isRunByNpm = FOREGROUND_SCRIPT.test(process.env['npm_lifecycle_scri
 
 let poll: NodeJS.Timeout | undefined;
 
-/** If npm runs this process, sends it SIGTERM when its parent has ended. */
+/** If npm runs this process, sends it SIGTERM when its parent exits. */
 export function watchNpmParent(): void {
   if (!isRunByNpm) return;
   // The programs that this process starts are not run by npm.

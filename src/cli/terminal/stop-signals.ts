@@ -24,7 +24,7 @@ export interface StopSignalsOptions {
 
 /**
  * Turns SIGTERM, SIGINT, SIGHUP and a closed standard output into a request to stop gracefully. A second SIGTERM or
- * SIGINT ends the process at once. A second SIGHUP does not, because closing a terminal may send two.
+ * SIGINT terminates the process immediately. A second SIGHUP does not, because closing a terminal may send two.
  */
 export class StopSignals implements Disposable {
   /** Resolves with the first signal, or with SIGPIPE if nothing reads the output any more. */

@@ -21,7 +21,7 @@ export interface ClusterSample {
 
 /**
  * Reads the status and metrics of all nodes. `nodeIdsByAddress` maps addresses to node ids, so that the result can name
- * a node that does not answer.
+ * a node that does not respond.
  */
 export async function pollCluster(
   follower: ClusterFollower,
@@ -61,7 +61,7 @@ export interface NodeStats {
   /** The node's role or phase, as in the STATE column of `quorate status`. */
   readonly state: string;
   readonly hasVote: boolean;
-  /** The number of committed entries that the node has not applied; null if it does not answer. */
+  /** The number of committed entries that the node has not applied; null if it does not respond. */
   readonly lag: number | null;
   /** The node's request rates and latencies; null until there are two readings of its metrics. */
   readonly rates: RequestRates | null;

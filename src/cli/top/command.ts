@@ -5,7 +5,7 @@ import { flagWithoutEnv, parseDuration, integerParser } from '../command/flags.t
 import type { Io } from '../terminal/io.ts';
 
 const REFRESH_MS = 1_000;
-/** A node that does not answer within this time is shown as down. Each refresh waits for the slowest node. */
+/** A node that does not respond within this time is shown as down. Each refresh waits for the slowest node. */
 const NODE_TIMEOUT_MS = 1_000;
 
 interface TopFlags {

@@ -85,7 +85,7 @@ test('a deletion is undone by a restore to the revision before it', async () => 
   const dir = await newDirectory(cluster);
   const db = await cluster.connect();
   await using job = new Running(jobArguments(dir, cluster));
-  await job.logs(/the log archive is current/u);
+  await job.logs(/the log archive is up to date/u);
   const { revision } = await db.put('app/config', 'precious');
   await db.delete('app/config');
   const statusOf = async (query: string, headers: Record<string, string> = { 'quorate-request': '1' }) =>
@@ -105,7 +105,7 @@ test('a restarted node still misses an archive that has ended, until a backup is
   const [dir, node] = [await newDirectory(cluster), cluster.node('n1')];
   {
     await using job = new Running(jobArguments(dir, cluster));
-    await job.logs(/the log archive is current/u);
+    await job.logs(/the log archive is up to date/u);
   }
   await node.stop();
   await node.start();
@@ -173,7 +173,7 @@ testOverTrials(
     await using _ = await db.lock('held');
     for (const role of ['leader', 'follower', 'leader'] as const) {
       await using job = new Running(jobArguments(dir, cluster, '5s'));
-      await job.logs(/the log archive is current/u);
+      await job.logs(/the log archive is up to date/u);
       const from = load.acknowledged.length;
       await load.advance(200);
       // The job reads from the first follower.
@@ -241,14 +241,18 @@ test('a second job is rejected, and the directory is free again after a kill', {
   await using cluster = await startCluster({ nodes: 1 });
   const args = jobArguments(await newDirectory(cluster), cluster);
   await using first = new Running(args);
-  await first.logs(/the log archive is current/u);
-  const rejected = { code: 1, out: '', err: expect.stringContaining('error[DATA_LOCKED]: another job') };
+  await first.logs(/the log archive is up to date/u);
+  const rejected = {
+    code: 1,
+    out: '',
+    err: expect.stringContaining('error[DATA_LOCKED]: another backup job'),
+  };
   expect(await quorate(args)).toMatchObject(rejected);
   expect(await quorate(args.filter((word) => word !== '--log'))).toMatchObject(rejected);
   first.signal('SIGKILL');
   await first.ended;
   await using second = new Running(args);
-  await second.logs(/the log archive is current/u);
+  await second.logs(/the log archive is up to date/u);
 });
 
 test('the job reports a gap after compaction and after a restore, and a target in a gap is rejected', {
@@ -259,7 +263,7 @@ test('the job reports a gap after compaction and after a restore, and a target i
   const db = await cluster.connect();
   const runJob = async (on: Cluster): Promise<string> => {
     await using job = new Running(jobArguments(dir, on));
-    await job.logs(/the log archive is current/u);
+    await job.logs(/the log archive is up to date/u);
     job.signal('SIGTERM');
     return (await job.ended).err;
   };
@@ -282,7 +286,7 @@ test('the job reports a gap after compaction and after a restore, and a target i
   await using fresh = planned.fresh;
   expect(await quorate([...restore, '--revision', String(inGap)])).toMatchObject({
     code: 2,
-    err: expect.stringContaining(`does not have revision ${inGap}`),
+    err: expect.stringContaining(`does not contain revision ${inGap}`),
   });
   expect(await quorate(restore)).toMatchObject({ code: 0 });
   await fresh.startAll();
@@ -300,7 +304,7 @@ test('the job follows a recovery, and both clusters can be restored', { tags: ['
   const dir = await newDirectory(cluster);
   const db = await cluster.connect();
   await using job = new Running(jobArguments(dir, cluster));
-  await job.logs(/the log archive is current/u);
+  await job.logs(/the log archive is up to date/u);
   const { revision } = await db.put('app/a', 'before');
   const before = await recordsOf(db);
   await archived(dir, revision);

@@ -69,7 +69,7 @@ test(
     await mkdir(dir);
     const endpoints = ['--endpoints', cluster.endpoints];
     await using job = new Running(['snapshot', 'save', dir, '--every', '1h', '--log', ...endpoints]);
-    await job.logs(/the log archive is current/u);
+    await job.logs(/the log archive is up to date/u);
     const db = await cluster.connect();
     await db.put('short', 'x', { ttlMs: TTL_MS });
     await db.queue('mails').push('hello', { delayMs: TTL_MS });

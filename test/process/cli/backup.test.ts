@@ -163,7 +163,7 @@ test('each flipped bit of a backup is rejected with the number of the chunk, and
     await writeFile(spoilt, bytes);
     const place = (bit >> 3) - data;
     const isInChunk = place >= 0 && place < backup.manifest.bytes;
-    return isInChunk ? `chunk ${Math.floor(place / SNAPSHOT_CHUNK_BYTES)} fails its check` : 'corrupt';
+    return isInChunk ? `chunk ${Math.floor(place / SNAPSHOT_CHUNK_BYTES)} failed verification` : 'corrupt';
   };
   // The first flips are in the part before the chunks, which is a small part of the file.
   const drawn = Array.from({ length: FLIPS }, (_, flip) =>

@@ -46,7 +46,7 @@ test('the data of a running node cannot be inspected, and that of a stopped one 
   const corrupt = await quorate(['inspect', 'snapshot', dataDir]);
   expect(corrupt).toMatchObject({
     code: 7,
-    err: expect.stringContaining(`snapshots/${newest}: chunk 0 fails its check (at byte 0)`),
+    err: expect.stringContaining(`snapshots/${newest}: chunk 0 failed verification (at byte 0)`),
   });
   // Operators should not delete data because of a snapshot that the log may be able to replace.
   expect(corrupt.err).toContain(

@@ -88,7 +88,7 @@ test('a directory that is in use, corrupt or invalid is rejected with a specific
     rejected(2, 'INVALID_ARGUMENT', 'path of a new file'),
   );
   const none = await quorate(['snapshot', 'save', file, '--data', path.join(dir, 'elsewhere')]);
-  expect(none).toMatchObject(rejected(1, 'DATA_DIR_UNUSABLE', 'Name the directory'));
+  expect(none).toMatchObject(rejected(1, 'DATA_DIR_UNUSABLE', 'Specify the data directory'));
   const both = await saveStopped(file, node, '--endpoints', cluster.endpoints);
   expect(both).toMatchObject(rejected(2, 'INVALID_ARGUMENT', 'quorate snapshot save --help'));
 

@@ -44,10 +44,10 @@ test('old nodes that are added before they boot keep the lost writes, which can 
   });
   await Promise.all([n1.kill9(), n2.kill9()]);
   await launchUntil(n3, 'serving');
-  expect((await run(n3, 'recover')).out).toContain('Switch them off');
+  expect((await run(n3, 'recover')).out).toContain('Shut them down');
   expect(await run(n3, 'recover', '--accept-loss')).toMatchObject({
     code: 0,
-    out: expect.not.stringContaining('Switch them off'),
+    out: expect.not.stringContaining('Shut them down'),
   });
   await db.put('both', 'newer', PATIENT);
   for (const node of [n1, n2]) {

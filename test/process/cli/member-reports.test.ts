@@ -104,7 +104,7 @@ test('member list warns if no leader confirms the list, and a removed node gives
 
   await (await cluster.leader()).kill9();
   const alone = await quorate(['member', 'list', '--endpoints', left.client]);
-  expect(alone).toMatchObject({ code: 0, err: expect.stringContaining('no leader has confirmed it') });
+  expect(alone).toMatchObject({ code: 0, err: expect.stringContaining('and may be stale') });
   expect(alone.out).toContain(`${left.id}\tvoter`);
 });
 

@@ -101,7 +101,7 @@ test('for every problem that prevents a node from joining, the printed command r
   expect(await shell.type(await printed(n4, /(quorate recover --dry-run)/u))).not.toBe('');
   const endpoints = `--endpoints ${cluster.nodes.map(({ client }) => client).join()}`;
   const dryRun = await shell.type(`quorate recover --dry-run --bump-revision 5000000 ${endpoints}`);
-  const [recover = ''] = /quorate recover .*(?= bootstraps a recovered cluster)/u.exec(dryRun) ?? [];
+  const [recover = ''] = /quorate recover .*(?= to bootstrap a recovered cluster)/u.exec(dryRun) ?? [];
   expect(recover).toContain(`--bump-revision 5000000 ${endpoints}`);
   await shell.type(recover);
   await Promise.all(cluster.nodes.map((node) => node.ready()));

@@ -119,7 +119,7 @@ test('two survivors of five: rejections, what clients see, the lost writes, and 
   const watched = batches.next().catch((error: unknown) => error);
   await db.put('cached/kept', '1');
   await caughtUp(cluster);
-  expect(await run(survivors, 'recover', '--accept-loss')).toMatchObject(rejected('leads it'));
+  expect(await run(survivors, 'recover', '--accept-loss')).toMatchObject(rejected('is the leader'));
 
   await killAll(survivors);
   await cache.waitFor((await db.put('cached/lost', '1', { timeoutMs: 30_000 })).revision);
@@ -130,7 +130,7 @@ test('two survivors of five: rejections, what clients see, the lost writes, and 
   expect(dryRun).toMatchObject({
     code: 0,
     out: expect.stringMatching(
-      /the staleness of their data is unknown.*ends all locks.*Nothing is subtracted/su,
+      /the staleness of their data is unknown.*terminates all locks.*Nothing is subtracted/su,
     ),
   });
   expect(await run(survivors, 'recover', '--without', 'n9')).toMatchObject({ code: 2 });
@@ -145,7 +145,7 @@ test('two survivors of five: rejections, what clients see, the lost writes, and 
   await expect(db.put('jobs/state', 'x', { fence: lock })).rejects.toMatchObject({ code: 'FENCED' });
   expect(await run(survivors, 'recover')).toMatchObject({
     code: 0,
-    out: expect.stringContaining('Recovered already'),
+    out: expect.stringContaining('Already recovered'),
   });
   expect((await run(survivors, 'report')).out).toMatch(/quorum-lost\s+-\s+n[45]\s+unknown\s+unknown/);
 
@@ -163,7 +163,7 @@ test('two survivors of five: rejections, what clients see, the lost writes, and 
   expect(statuses[0]?.clusterId).toBe(clusterId);
   expect((await run(survivors, 'export', '--lost', lost)).out).toContain('"cached/lost"');
   expect(survivors.filter(({ dataDir }) => existsSync(path.join(dataDir, 'lost')))).toEqual([]);
-  expect(await run(survivors, 'recover')).toMatchObject(rejected('leads it'));
+  expect(await run(survivors, 'recover')).toMatchObject(rejected('is the leader'));
 });
 
 test('with TLS and access rules, nodes that have lost their disks join the recovered cluster', {

@@ -122,5 +122,8 @@ test('a node does not start with the certificate of another one, or on a network
     err: expect.stringContaining('is the certificate of n2, not of n1'),
   });
   const open = await quorate([...args, '--client', '0.0.0.0:7400']);
-  expect(open).toMatchObject({ code: 2, err: expect.stringContaining('quorate certs makes') });
+  expect(open).toMatchObject({
+    code: 2,
+    err: expect.stringContaining('client certificate from quorate certs'),
+  });
 });

@@ -21,7 +21,7 @@ test('a seed without violations exits with 0; the JSON has a line per seed and a
     .map((line): unknown => JSON.parse(line));
   expect(lines).toMatchObject([
     { type: 'seed', seed: 4 },
-    { type: 'summary', firstSeed: 4, seeds: 1, broken: 0 },
+    { type: 'summary', firstSeed: 4, seeds: 1, failed: 0 },
   ]);
   expect(code).toBe(0);
 });
@@ -31,6 +31,6 @@ test('without faults, --trace prints the history on stderr, and the table has no
 }, async () => {
   const { out, err } = await sim('--seed 4 --minutes 0.1 --nodes 3 --only none --trace');
   expect(err).toContain('all faults have ended');
-  expect(out).toContain('1, from 4 on; all held');
+  expect(out).toContain('1, starting at 4; all passed');
   expect(out).not.toContain('faults injected');
 });

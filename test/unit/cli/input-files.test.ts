@@ -89,7 +89,7 @@ test('a token and a variable may end with a line break', async () => {
 
 test.each([
   ['access password me --print', 'pé\n', 'is not UTF-8'],
-  ['access password me --print', 'one\ntwo\n', 'several lines'],
+  ['access password me --print', 'one\ntwo\n', 'multiple lines'],
   ['access check -', 'user me read é\n', 'is not UTF-8'],
   ['config print --config -', '{"data":"é"}', 'UTF-8'],
 ])('%s rejects %j in Latin-1', async (line, text, problem) => {

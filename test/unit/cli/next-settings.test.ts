@@ -66,8 +66,8 @@ test.each([
   ['ExecStartPre=/missing', 'runs /missing'],
   ['EnvironmentFile=ROOT/missing', 'needs the EnvironmentFile'],
   ['Environment=QUORATE_LOG_LEVEL=loud', 'logLevel is "loud"'],
-  ['Environment=NODE_OPTIONS=--max-old-space-size=8G', 'a number of MiB'],
-  ['Environment=NODE_OPTIONS=--max-old-space-size=8', 'a number of MiB'],
+  ['Environment=NODE_OPTIONS=--max-old-space-size=8G', 'a size in MiB'],
+  ['Environment=NODE_OPTIONS=--max-old-space-size=8', 'a size in MiB'],
   [`ExecStart=\n${START} --token=secret`, "'--token=…'"],
   ['Environment=NODE_OPTIONS=--max-old-size=8192', 'which Node.js rejects'],
 ])('the drop-in %j is a problem until it is removed', async (lines, problem) => {

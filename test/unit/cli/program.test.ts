@@ -248,7 +248,7 @@ test.each(['get a', 'put a b', 'lock a --timeout 300ms -- true'])(
       /^error\[UNAVAILABLE\]: (?:lock "a": )?no endpoint could be reached \(127.0.0.1:1: connect ECONNREFUSED\)\n/u,
     );
     expect(err).toContain(
-      'hint: is the cluster running? --endpoints or QUORATE_ENDPOINTS names its client ports;',
+      'hint: is the cluster running? Set --endpoints or QUORATE_ENDPOINTS to its client addresses,',
     );
     expect(code).toBe(5);
   },

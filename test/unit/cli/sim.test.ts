@@ -22,7 +22,11 @@ describe('invalid arguments are a usage error that contains the valid ones', () 
     ['--seed 1 --seeds 2 --only 3', '--only requires exactly one seed', 'omit --seeds'],
     ['--seed 1 --only 3;4', 'it must be a list of numbers like 3,7,9, or none', 'quorate sim --help'],
     ['--seed 1 --minutes 0.2 --only 999', 'seed 1 has no fault 999', 'numbered from 0 to'],
-    ['--seed 7 --minutes 0.2 --extras never --only 999', 'seed 7 has no fault 999', 'it has none'],
+    [
+      '--seed 7 --minutes 0.2 --extras never --only 999',
+      'seed 7 has no fault 999',
+      'this seed injects no faults',
+    ],
   ])('quorate sim %s', async (line, sentence, hint) => {
     const { code, out, err } = await sim(line);
     expect(err).toContain(sentence);
@@ -45,7 +49,7 @@ test('a violated invariant determines the exit code, also if the simulation is i
   vi.mocked(runPlan).mockImplementationOnce(stoppedAndBroken).mockImplementationOnce(stoppedAndBroken);
   vi.mocked(minimize).mockResolvedValueOnce({ indexes: [], runs: 1 });
   const { code, out } = await sim('--seed 7 --seeds 2 --minutes 0.2');
-  expect(out).toContain('seed 7 broke: two leaders');
+  expect(out).toContain('seed 7 failed: two leaders');
   expect(code).toBe(1);
 });
 
@@ -73,10 +77,10 @@ test('a violation is printed with its invariant, a table of its faults, its hist
     replay: 'quorate sim --seed 1 --only 0,2',
     trace: ['[      1.0] n2 leads'],
   };
-  expect(formatViolation(violation)).toBe(`seed 1 broke: election safety
+  expect(formatViolation(violation)).toBe(`seed 1 failed: election safety
   election safety is broken by n2 at 1.0 ms: two leaders
 
-2 of 3 faults are enough (3 nodes; found in 4 runs)
+minimized to 2 of 3 faults (3 nodes; found in 4 runs)
   #  FROM     FOR      FAULT  TARGET  DETAILS
   0  1.500 s  0.020 s  sleep  n2
   2  1.500 s  0.020 s  sleep  leader

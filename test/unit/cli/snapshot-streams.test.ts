@@ -24,7 +24,9 @@ test('a snapshot on standard output can be verified and restored from standard i
   const output = await temporaryDirectory();
   const io = fakeIo({ input });
   expect(await runCli(['snapshot', 'restore', '-', '--dir', output, ...PEERS], io)).toBe(0);
-  expect(io.said.err()).toMatch(/the state of revision \d{1,4} \(keys: \d+\), and no later write/u);
+  expect(io.said.err()).toMatch(
+    /new cluster to revision \d{1,4} \(keys: \d+\)\. Later writes are not included/u,
+  );
   expect(await readdir(output)).toEqual(['n1']);
 });
 

@@ -55,7 +55,7 @@ test('txn exits with 4 if a comparison fails and there is no otherwise branch, a
   );
   expect(conflict.code).toBe(4);
   expect(JSON.parse(conflict.out)).toEqual({ succeeded: false, revision: 1, results: [] });
-  expect(conflict.err).toMatch(/^error\[CONFLICT\]: a condition in "when" does not hold/);
+  expect(conflict.err).toMatch(/^error\[CONFLICT\]: a condition in "when" failed/);
   for (const [input, code] of [
     ['{"do":[{"put":"a","value":"x"},{"put":"a","value":"y"}]}', 'DUPLICATE_KEY'],
     ['{"do":[{"put":"a","value":5}]}', 'INVALID_ARGUMENT'],

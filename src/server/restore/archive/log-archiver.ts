@@ -1,13 +1,13 @@
 /**
  * Copies the committed log of a cluster to an archive directory. Nodes keep no log for it, so it must keep up:
  *
- *   what the nodes answer                                      what the archiver does
+ *   response of the nodes                                      what the archiver does
  *   one of them: a page that continues the archive             appends it
- *   otherwise, one of them: the entries are compacted, or      saves a snapshot, continues behind it, and reports
+ *   otherwise, one of them: the entries are compacted, or      saves a snapshot, continues after it, and reports
  *   it has another cluster id or another history               the gap
  *   otherwise                                                  tries again
  *
- * It leaves a cluster that a recovery has replaced, even if that one still answers.
+ * It leaves a cluster that a recovery has replaced, even if that one still responds.
  */
 import type { LogIndex, Millis } from '../../../raft/contract/types.ts';
 import type { SnapshotManifest } from '../../../storage/index.ts';
@@ -28,7 +28,7 @@ import { type LogFileLimits, LogWriter } from './log-writer.ts';
 const POLL_MS = 250;
 /** A page without entries is stored only this often. It proves that nothing was written until then. */
 const IDLE_PAGE_MS = 1_000;
-/** How long a node may be silent at first. It doubles after each round of all nodes that fails. */
+/** How long a node may be unresponsive at first. It doubles after each round of all nodes that fails. */
 const FIRST_TIMEOUT_MS = 1_000;
 /** The pause after a failed disk operation, and the first pause between two snapshots that gaps make necessary. */
 const RETRY_MS = 1_000;
@@ -80,7 +80,7 @@ export class LogArchiver {
   #writer: LogWriter | null = null;
   /** The last entry in the archive; null if the archive must begin with a snapshot. */
   #last: ArchivePosition | null = null;
-  /** The node that has answered last is the first. */
+  /** The node that responded most recently comes first. */
   #nodes: readonly string[] = [];
   #failedRounds = 0;
   #needsNewFile = false;

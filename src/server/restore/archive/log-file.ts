@@ -1,6 +1,6 @@
 /**
  * The format of a log file. The footer lets a reader learn what a closed file contains without reading its pages, and
- * reveals a file that was cut short between two pages.
+ * reveals a file that was truncated between two pages.
  *
  *   pages            one or more, each continuing the one before (log-page.ts)
  *   summary          `LogSummary` as JSON with a checksum; only in a closed file

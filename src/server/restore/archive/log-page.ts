@@ -1,5 +1,5 @@
 /**
- * A page is a run of committed log entries. `GET /v1/log` answers with one, and a log file is a sequence of them.
+ * A page is a run of committed log entries. `GET /v1/log` returns one, and a log file is a sequence of them.
  * Numbers are big-endian.
  *
  *   offset 0   CRC-32 of the header, and version   5 bytes (storage/contract/checksum-header.ts)

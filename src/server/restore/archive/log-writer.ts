@@ -4,7 +4,7 @@ import { corruptFile } from './catalog.ts';
 import { closedName, encodeFooter, type LogSummary, readLogFile, summaryWithPage } from './log-file.ts';
 import { encodeLogPage, type LogPage } from './log-page.ts';
 
-/** A file is closed at this age or size. A program that uploads only closed files is behind by that much. */
+/** A file is closed at this age or size. A tool that uploads only closed files lags by that much. */
 export interface LogFileLimits {
   readonly maxAgeMs: number;
   readonly maxBytes: number;

@@ -70,7 +70,7 @@ export class StagingDirectory implements AsyncDisposable {
     if (this.#isDone) return;
     for (const target of this.#published) await rm(target, { recursive: true, force: true });
     for (const dir of this.#createdDirectories) {
-      // Ignore a failure: another program may have created a file in the directory meanwhile.
+      // Ignore a failure: another process may have created a file in the directory meanwhile.
       await rmdir(dir).catch(() => {});
     }
   }

@@ -1,4 +1,4 @@
-/** Judges the reports of the nodes: which cluster they belong to, whose log is the newest, and whether it is complete. */
+/** Evaluates the node reports: which cluster they belong to, whose log is the newest, and whether it is complete. */
 import type { LogPosition } from '../../../raft/contract/types.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import type { RecoveryOrigin } from '../../../wire/messages/peer-protocol.ts';
@@ -6,7 +6,7 @@ import { asMemberId, nodeNameOf } from '../../../wire/names/member-id.ts';
 import type { Outlook } from './steps.ts';
 import type { LogSummary, SurvivorReport, SurvivorState } from '../../../admin/survivor-report.ts';
 
-/** The report of a node, with the client address at which it answers. */
+/** The report of a node, with the client address at which it responds. */
 export interface Answer extends SurvivorReport {
   readonly client: string;
 }
@@ -23,8 +23,8 @@ export interface Bystanders {
   readonly asked: readonly string[];
 }
 
-/** Why a member takes no part. `peers-only`: it answers another node, but not the command. */
-export type Absence = 'left-out' | 'peers-only' | 'no-answer' | 'not-asked';
+/** Why a member takes no part. `peers-only`: it responds to another node, but not to the command. */
+export type Absence = 'excluded' | 'peers-only' | 'no-response' | 'not-contacted';
 
 export interface Assessment extends Outlook {
   /** The newest cluster that the nodes know of; null if they know of none. */
@@ -35,16 +35,16 @@ export interface Assessment extends Outlook {
   readonly survivors: readonly LogHolder[];
   /** The survivor with the newest log among those that have data and a trusted state; null if there is none. */
   readonly chosen: LogHolder | null;
-  /** The members that have no such log, but answer and can join a recovered cluster. */
+  /** The members that have no such log, but respond and can join a recovered cluster. */
   readonly empty: readonly Answer[];
-  /** The names of the members that do not answer. */
+  /** The names of the members that do not respond. */
   readonly missing: readonly string[];
   readonly absences: readonly { readonly id: string; readonly why: Absence }[];
   /** The missing voters if they are exactly half, and so could be recovered too without any warning of a loss. */
   readonly otherHalf: readonly string[];
   /** Why the cluster must not be replaced; null if no node has given a reason. */
   readonly blocker: string | null;
-  /** The names of nodes that an earlier attempt has chosen as initial member, and that do not answer with their log. */
+  /** The names of nodes that an earlier attempt has chosen as initial member, and that do not respond with their log. */
   readonly missingInitialMembers: readonly string[];
   readonly leader: string | null;
   /** True if the survivors that are not retired are a majority of the voters. */
@@ -96,7 +96,7 @@ export function assess(
   return { ...found, blocker: obstacleOf(found, bystanders) };
 }
 
-/** Nodes that are left out count too. Only if they have no majority, as the other half behind a cut link, may they run. */
+/** Excluded nodes count too. They may keep running only without a quorum, such as the other half of a partition. */
 function obstacleOf(
   { clusterId, answers, survivors, leader, hasMajority }: Omit<Assessment, 'blocker'>,
   { leftOut }: Bystanders,
@@ -121,9 +121,9 @@ function obstacleOf(
 }
 
 function absenceOf(name: string, answers: readonly Answer[], { leftOut, asked }: Bystanders): Absence {
-  if (leftOut.some(({ id }) => id === name)) return 'left-out';
+  if (leftOut.some(({ id }) => id === name)) return 'excluded';
   if (answers.some(({ peers }) => peers?.running.includes(name))) return 'peers-only';
-  return asked.includes(name) ? 'no-answer' : 'not-asked';
+  return asked.includes(name) ? 'no-response' : 'not-contacted';
 }
 
 function namesOfMembers(members: readonly string[]): readonly string[] {

@@ -37,7 +37,7 @@ const MAX_ORIGINAL_CLUSTERS = 16;
 const MAX_TAKEN_TERMS = 32;
 /** How many addresses of former members it lists. */
 const MAX_FORMER_PEERS = 4 * MAX_MEMBERS;
-/** How much of the log is applied between two reads. The node answers requests for its status in between. */
+/** How much of the log is applied between two reads. The node serves status requests in between. */
 const READ_BYTES = 1024 * 1024;
 
 export interface Bootstrapping {
@@ -194,7 +194,7 @@ function placeSurvivors({ leaderZones, replaceAfterMs }: Placement, zones: reado
   };
 }
 
-/** Applies one more entry, with the record for `quorate report`. So the first snapshot also ends behind the old log. */
+/** Applies one more entry, with the record for `quorate report`. So the first snapshot also ends after the old log. */
 function recordRecovery(machine: StateMachine, bootstrapping: Bootstrapping, term: number): void {
   const { isLossless, completeUntilMs, leaderLostAtMs, clusterId } = bootstrapping.step;
   const now = bootstrapping.timeOfDayMs();

@@ -1,14 +1,14 @@
 /**
  * The procedure of `quorate recover`. It keeps no state of its own: it asks all nodes, takes the first step that their
- * reports still call for, and asks again. So it can be repeated after an interruption at any point.
+ * reports still call for, and asks again. So it can be rerun after an interruption at any point.
  *
- *   retire   every survivor stops for good. Only from then on is its log final
+ *   retire   every survivor stops permanently. Only from then on is its log final
  *   choose   every survivor records the one with the newest log, so that no later attempt bootstraps a second recovered cluster
  *   found    that one bootstraps the recovered cluster, and invites the others
  *   join     the procedure waits until they vote
  *
- * The conditions are checked before every step. `retire` and `found` cannot be undone, so a search directly precedes
- * each: the command asks every member at its last known address, and every node that answers asks its peers.
+ * The conditions are checked before every step. `retire` and `bootstrap` cannot be undone, so a search directly precedes
+ * each: the command asks every member at its last known address, and every node that responds polls its peers.
  * The caller supplies network and clocks, so the simulator runs this code.
  */
 import { ChangeTracker } from '../../../admin/failures.ts';
@@ -21,7 +21,7 @@ import { search } from './search.ts';
 import { notNeededError, type Outlook, type RecoveryRequest, type RecoveryStep } from './steps.ts';
 import type { SurvivorReport } from '../../../admin/survivor-report.ts';
 
-/** How long a node may take to report. One that is silent for so long at the beginning counts as lost. */
+/** How long a node may take to report. One that misses this timeout in the first search counts as lost. */
 const ANSWER_MS: Millis = 2_000;
 /** The same for a request for which the node first asks its peers. */
 const PEER_POLL_MS: Millis = 3 * ANSWER_MS;
@@ -41,7 +41,7 @@ export interface RecoveryOptions {
 }
 
 export interface RecoveryDeps {
-  /** Sends a request to the node at a client address. Resolves with null if none answers; rejects with its error. */
+  /** Sends a request to the node at a client address. Resolves with null if none responds; rejects with its error. */
   ask(client: string, request: RecoveryRequest, timeoutMs: Millis): Promise<SurvivorReport | null>;
   sleep(ms: Millis): Promise<void>;
   /** Returns the time of a monotonic clock. */
@@ -77,7 +77,7 @@ class Recovery {
   readonly #options: RecoveryOptions;
   readonly #deps: RecoveryDeps;
   readonly #deadline: Millis;
-  /** The nodes that have answered a search. If one falls silent, the procedure waits, since its log may be the best. */
+  /** The nodes that responded to a search. If one becomes unresponsive, the procedure waits, since its log may be the best. */
   #participants: readonly Answer[] = [];
   #bootstrapping: { readonly originalCluster: string; readonly outlook: Outlook } | null = null;
   #isAssessed = false;
@@ -243,7 +243,7 @@ class Recovery {
     );
     const { bumpRevision } = this.#options;
     return await this.#askAll([chosen], () => ({
-      step: 'found',
+      step: 'bootstrap',
       clusterId,
       invited,
       bumpRevision,
@@ -256,13 +256,13 @@ class Recovery {
     return !reports.includes(null);
   }
 
-  /** Resolves with null if the node does not answer, or if its state has changed since its last report. */
+  /** Resolves with null if the node does not respond, or if its state has changed since its last report. */
   async #ask(client: string, step: RecoveryStep): Promise<SurvivorReport | null> {
     const isQuick = step.step === 'choose' || (step.step === 'survey' && step.asksPeers !== true);
     const answerMs = isQuick ? ANSWER_MS : PEER_POLL_MS;
     // Bootstrapping takes as long as the state is large, and only its response says why it has failed.
     const timeoutMs =
-      step.step === 'found' ? Math.max(answerMs, this.#deadline - this.#deps.now()) : answerMs;
+      step.step === 'bootstrap' ? Math.max(answerMs, this.#deadline - this.#deps.now()) : answerMs;
     try {
       return await this.#deps.ask(client, { ...step, timeOfDayMs: this.#deps.timeOfDayMs() }, timeoutMs);
     } catch (error) {

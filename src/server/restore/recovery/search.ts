@@ -51,7 +51,7 @@ export async function search(
   return { found: sorted, tried: [...tried], asked: [...asked] };
 }
 
-/** Asks at an address that `source` remembers. Another program or an unrelated cluster may have that address by now. */
+/** Asks at an address that `source` remembers. Another process or an unrelated cluster may have that address by now. */
 async function askFormerAddress(
   ask: Ask,
   client: string,

@@ -41,7 +41,7 @@ const outlookSchema = v.object({
 const stepSchema = v.variant('step', [
   // Changes nothing. With `asksPeers` the node first asks its peers, which takes up to 2 s.
   v.object({ step: v.literal('survey'), asksPeers: v.optional(v.boolean()) }),
-  // Stops the node for good, unless it finds a working majority. `clients` are the client addresses of all survivors.
+  // Stops the node permanently, unless it finds a working majority. `clients` are the client addresses of all survivors.
   v.object({ step: v.literal('retire'), clusterId, clients: shortList(address) }),
   // Records the initial member, if the one on record is still `replaces`. So two commands cannot choose different ones.
   v.object({
@@ -52,7 +52,7 @@ const stepSchema = v.variant('step', [
   }),
   // Bootstraps the recovered cluster on the node that was chosen, unless it finds a working majority.
   v.object({
-    step: v.literal('found'),
+    step: v.literal('bootstrap'),
     clusterId,
     ...outlookSchema.entries,
     /** The other survivors. */
@@ -67,10 +67,10 @@ const requestSchema = v.intersect([v.object({ timeOfDayMs: time }), stepSchema])
 export type InitialMember = v.InferOutput<typeof initialMemberSchema>;
 export type Outlook = v.InferOutput<typeof outlookSchema>;
 export type RecoveryStep = v.InferOutput<typeof stepSchema>;
-export type FoundStep = Extract<RecoveryStep, { step: 'found' }>;
+export type FoundStep = Extract<RecoveryStep, { step: 'bootstrap' }>;
 export type RecoveryRequest = v.InferOutput<typeof requestSchema>;
 
-/** Returns the error with which both the command and a node reject to replace a cluster that works. */
+/** Returns the error with which both the command and a node reject the recovery of a working cluster. */
 export function notNeededError(blocker: string): QuorateError {
   const hint =
     'run quorate doctor with all nodes in --endpoints. A retired node rejoins automatically once it ' +

@@ -1,9 +1,9 @@
 /**
  * A node's side of `quorate recover`. Every change is durable before the node reports it:
  *
- *   running ── retire ──► retired ── choose ──► retired, with an initial member ── found ──► running in the recovered cluster
+ *   running ── retire ──► retired ── choose ──► retired, with an initial member ── bootstrap ──► running in the recovered cluster
  *
- * Before `retire` and `found` the node asks its peers, and rejects if they show a working majority.
+ * Before `retire` and `bootstrap` the node asks its peers, and rejects if they show a working majority.
  *
  * The other survivors need no further step. Like every old node, they learn of the recovered cluster from the response to a
  * join request (cluster/peers.ts), and move their data to `lost/`. Unlike the others, they are invited.
@@ -55,7 +55,7 @@ export interface SurvivorNode {
   status(): NodeStatus;
   /** Asks the node's peers now. Resolves with null if the node restarts or stops meanwhile. */
   poll(): Promise<PeerPoll | null>;
-  /** Halts the node at once, runs `work`, and starts the node again from its directory. It fails if `work` rejects. */
+  /** Halts the node immediately, runs `work`, and starts the node again from its directory. It fails if `work` rejects. */
   restart(work: () => Promise<void>): Promise<void>;
 }
 
@@ -120,7 +120,7 @@ export class Survivor {
     const chosen = retired.initialMember?.id ?? null;
     if (chosen !== (request.step === 'choose' ? request.replaces : memberId(id, incarnation)))
       throw new QuorateError('CONFLICT', `${id} has recorded a different initial member`);
-    if (request.step === 'found') return await this.#found(directory, genesis, request, timeOfDayMs);
+    if (request.step === 'bootstrap') return await this.#bootstrap(directory, genesis, request, timeOfDayMs);
     const initialMember = {
       id: asMemberId(request.initialMember.id),
       address: request.initialMember.address,
@@ -167,7 +167,7 @@ export class Survivor {
     }
   }
 
-  async #found(
+  async #bootstrap(
     directory: NodeDirectory,
     originalCluster: Genesis,
     step: FoundStep,

@@ -121,7 +121,7 @@ export class RecoverCommand {
     const { kernel, invariants } = this.#world;
     const { listening, running } = node;
     const { step, ...fields } = request;
-    const order = request.step === 'found' ? this.#orderFor(node, request) : null;
+    const order = request.step === 'bootstrap' ? this.#orderFor(node, request) : null;
     return new Promise((resolve) => {
       if (listening === null || running === null) return;
       const { self } = listening;
@@ -147,7 +147,7 @@ export class RecoverCommand {
 
   #orderFor(
     initialMember: SimulatedNode,
-    { clusterId, invited }: Extract<RecoveryRequest, { step: 'found' }>,
+    { clusterId, invited }: Extract<RecoveryRequest, { step: 'bootstrap' }>,
   ): BootstrapOrder {
     const { host } = this.#line;
     const names = [initialMember.id, ...invited.map(({ id }) => id)];

@@ -36,7 +36,7 @@ test('corruption in the open file is reported, and the next job fetches those en
   await cluster.run();
   expect(cluster.events).toContainEqual({
     type: 'repaired',
-    message: expect.stringContaining('fails its check'),
+    message: expect.stringContaining('failed verification'),
   });
   expect(await cluster.restore({ type: 'end' })).toBe('a');
 });
@@ -74,7 +74,7 @@ test('entries that the nodes have compacted leave a gap, in which no revision ca
   await cluster.archiveInFile('d');
   expect(gapsOf(cluster)).toEqual(['COMPACTED']);
   expect(await cluster.verify()).toEqual({ ranges: ['1-2', '4-5'], corruption: [] });
-  await expect(cluster.restore(inGap)).rejects.toThrow('does not have revision 3');
+  await expect(cluster.restore(inGap)).rejects.toThrow('does not contain revision 3');
 });
 
 test.each([
@@ -116,9 +116,7 @@ test('beside the kept files of a lost history, only a file that is really missin
   await deleteOldFiles(cluster.dir, { newest, keep: 1, unfinishedBeforeMs: 0 });
   expect(await cluster.verify()).toEqual({ ranges: ['1-2', '4-6'], corruption: [] });
   await cluster.dir.remove(cluster.logFiles.slice(-2, -1));
-  expect((await cluster.verify()).corruption).toEqual([
-    expect.stringContaining('follows a file that is missing'),
-  ]);
+  expect((await cluster.verify()).corruption).toEqual([expect.stringContaining('follows a missing file')]);
 });
 
 test('a job that cannot keep up saves ever fewer snapshots', async () => {

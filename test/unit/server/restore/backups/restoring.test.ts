@@ -150,8 +150,8 @@ test('a restore can use existing empty directories, such as new volumes', async 
 });
 
 test.each([
-  ['a flipped bit in chunk 1', (): Buffer => flipped(-300_000), 'chunk 1 fails its check'],
-  ['a cut end', (): Buffer => sound.subarray(0, -100_000), 'chunk 2 is cut short'],
+  ['a flipped bit in chunk 1', (): Buffer => flipped(-300_000), 'chunk 1 failed verification'],
+  ['a cut end', (): Buffer => sound.subarray(0, -100_000), 'chunk 2 is truncated'],
   ['a missing checksum', (): Buffer => sound.subarray(0, -1), 'the file checksum does not match'],
   ['something behind it', (): Buffer => Buffer.concat([sound, Buffer.of(0)]), 'unexpected trailing data'],
   ['another file', (): Buffer => Buffer.from('{}'), 'is not a snapshot'],

@@ -103,7 +103,7 @@ async function stepsOf(
       ask: (client, request) => {
         const node = nodes.get(client) ?? expect.unreachable();
         if (request.step !== 'survey') steps.push(`${request.step} ${client}`);
-        if (request.step === 'found') return Promise.reject(new Error('bootstrapped'));
+        if (request.step === 'bootstrap') return Promise.reject(new Error('bootstrapped'));
         if (request.step === 'retire') nodes.set(client, retired(onRetire(node)));
         if (request.step === 'choose') nodes.set(client, retired(node, request.initialMember.id));
         return Promise.resolve(nodes.get(client) ?? null);
@@ -145,21 +145,16 @@ test('if a log has more voters after retiring, the command stops and asks for --
 
 test.for([
   ['a dry run', HALF, { isDryRun: true }, 'possible'],
-  ['a majority', [...HALF, survivor('c', 'abcd')], { acceptsLoss: true }, 'a majority of its voters runs'],
+  ['a majority', [...HALF, survivor('c', 'abcd')], { acceptsLoss: true }, 'a quorum of voters is running'],
   ['a possible loss', HALF.slice(1), {}, 'may be lost'],
-  [
-    'a clock before the revision',
-    [survivor('a', 'ab', '9@1', { revision: 7e15 })],
-    {},
-    "this machine's clock",
-  ],
+  ['a clock before the revision', [survivor('a', 'ab', '9@1', { revision: 7e15 })], {}, 'the system time is'],
   [
     'a missing half that is not confirmed as off',
     HALF,
     { acceptsLoss: true, without: ['c'] },
     'could be recovered too',
   ],
-  ['an unknown name', HALF, { without: ['x'] }, 'no node knows'],
+  ['an unknown name', HALF, { without: ['x'] }, 'unknown member'],
   [
     'two clusters',
     [survivor('a', 'ab'), { ...survivor('b', 'ab'), clusterId: 'other' }],
@@ -188,23 +183,23 @@ test.for([[[]], [['a', 'b']]] as const)(
       { ...retired(survivor('c', 'abc')), lastClients },
     ];
     expect(await stepsOf(answers, { ...CARELESS, without })).toEqual([
-      expect.stringContaining('a majority of its voters runs'),
+      expect.stringContaining('a quorum of voters is running'),
     ]);
   },
 );
 
 test('a majority that returns after the survivors have retired ends the command', async () => {
-  const peers = { running: ['a', 'b'], blocker: 'a leads it' };
+  const peers = { running: ['a', 'b'], blocker: 'a is the leader' };
   expect(await stepsOf([survivor('c', 'abc')], CARELESS, (node) => ({ ...node, peers }))).toEqual([
     'retire c',
-    expect.stringContaining('a leads it'),
+    expect.stringContaining('a is the leader'),
   ]);
 });
 
 test('the assessment says why each member takes no part', () => {
   const answers = [{ ...survivor('a', 'abcde'), peers: { running: ['c'], blocker: null } }];
   const { absences } = assess(answers, { leftOut: [survivor('b', 'abcde')], asked: ['b', 'c', 'd'] });
-  expect(absences.map(({ why }) => why)).toEqual(['left-out', 'peers-only', 'no-answer', 'not-asked']);
+  expect(absences.map(({ why }) => why)).toEqual(['excluded', 'peers-only', 'no-response', 'not-contacted']);
 });
 
 const RECOVERY_ORIGIN = {
@@ -230,14 +225,14 @@ test('the command names a survivor that is lost while it joins, and does not wai
   const answers = [
     { ...initialMember, recoveryOrigin: RECOVERY_ORIGIN, state: { ...state, leader: 'a', isSettled: false } },
   ];
-  expect(await stepsOf(answers)).toEqual([expect.stringContaining('No answer from b')]);
-  expect(await stepsOf(answers, { without: ['b'] })).toEqual([expect.stringContaining('waits for b')]);
+  expect(await stepsOf(answers)).toEqual([expect.stringContaining('No response from b')]);
+  expect(await stepsOf(answers, { without: ['b'] })).toEqual([expect.stringContaining('is waiting for b')]);
 });
 
 test('a missing initial member can be given up, which counts as a loss', async () => {
   const answers = HALF.map((each) => retired(each, 'c'));
   expect(await stepsOf(answers, { without: ['c'] })).toEqual([expect.stringContaining('may be lost')]);
-  expect(await stepsOf(answers, { ...CONFIRMED, acceptsLoss: true })).toContain('found a');
+  expect(await stepsOf(answers, { ...CONFIRMED, acceptsLoss: true })).toContain('bootstrap a');
 });
 
 test('if a newer log turns up, the earlier initial member withdraws before the others forget it', async () => {
@@ -249,7 +244,7 @@ test('if a newer log turns up, the earlier initial member withdraws before the o
     'choose c',
     'choose a',
     'choose b',
-    'found a',
+    'bootstrap a',
     'bootstrapped',
   ]);
 });
@@ -263,9 +258,9 @@ test.for([
     'choose',
     `{"timeOfDayMs":1,"clusterId":"${CLUSTER}","initialMember":{"id":"n1","address":"a:1"},"replaces":null}`,
   ],
-  ['found', `{"timeOfDayMs":1,"clusterId":"${CLUSTER}","invited":[{"id":"","zone":null}]}`],
+  ['bootstrap', `{"timeOfDayMs":1,"clusterId":"${CLUSTER}","invited":[{"id":"","zone":null}]}`],
 ] as const)('a node rejects the step %s with %s', ([step, json]) => {
-  expect(() => parseRecoveryRequest(step, json)).toThrow('not a valid step');
+  expect(() => parseRecoveryRequest(step, json)).toThrow('invalid recovery step');
 });
 
 test.for([
