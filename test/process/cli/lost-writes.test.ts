@@ -61,7 +61,7 @@ test('old nodes that are added before they boot keep the lost writes, which can 
   expect(existsSync(lost)).toBe(true);
   expect(doctor.code).not.toBe(0);
   expect(doctor.out).toContain(
-    `quorate export lost-n1.jsonl --lost ${lost} --endpoints ${endpointsOf([n3])}   # on`,
+    `quorate export lost-n1.jsonl --lost ${lost} --endpoints ${endpointsOf([n3])}   # run on`,
   );
   const file = path.join(cluster.backend.dir, 'lost.jsonl');
   const exported = await run(n3, 'export', file, '--lost', lost, '-o', 'json');
