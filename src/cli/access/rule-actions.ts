@@ -87,8 +87,8 @@ export async function checkPermission(
       : new AccessState(rulesOfFile(await readRulesFile(file, context.io), NO_RULES));
   const denial = describeDenial(sender, state.permissionsOf(sender)?.check(required) ?? null);
   const reason = denial?.message ?? (state.rules.isEnabled ? 'allowed by the access rules' : 'auth is off');
-  const answer = denial === null ? 'yes' : 'no';
-  await context.out.printOne({ json: { answer, reason }, raw: answer, cells: [`${answer}: ${reason}`] });
+  const result = denial === null ? 'yes' : 'no';
+  await context.out.printOne({ json: { result, reason }, raw: result, cells: [`${result}: ${reason}`] });
   return denial === null ? EXIT.ok : EXIT.failed;
 }
 

@@ -68,8 +68,8 @@ export function addCertsCommand(parent: Command, io: Io): void {
     const flags = certs.opts<CertsFlags>();
     const out = createOutput(io, certs.opts<ClientFlags>().output);
     if (flags.serials === undefined) {
-      const { makeCertificates } = await import('./issue.ts');
-      return await makeCertificates(out, flags);
+      const { issueCertificates } = await import('./issue.ts');
+      return await issueCertificates(out, flags);
     }
     const { printSerials } = await import('./serials.ts');
     await printSerials(out, flags.dir, flags.serials);

@@ -14,7 +14,7 @@ import { writeServiceFiles } from './service-files.ts';
 const DAY_MS = 24 * 60 * 60 * 1_000;
 
 /** Issues a certificate for each node and client. An existing CA is reused, so a second run renews the certificates. */
-export async function makeCertificates(out: Output, flags: CertsFlags): Promise<void> {
+export async function issueCertificates(out: Output, flags: CertsFlags): Promise<void> {
   const { dir: output } = flags;
   // A renewal reads no settings, so a mistake in them cannot delay it.
   const nodes = flags.renew === undefined ? await planNodes(flags) : [];

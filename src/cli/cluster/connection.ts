@@ -21,7 +21,7 @@ export interface RequestContext {
 }
 
 /** Returns settings whose requests reuse their connections. An idle connection does not keep the process alive. */
-export function keptAlive(connection: ConnectionSettings): ConnectionSettings {
+export function withKeepAlive(connection: ConnectionSettings): ConnectionSettings {
   return { ...connection, agent: new (isSecure(connection) ? SecureAgent : Agent)({ keepAlive: true }) };
 }
 

@@ -69,12 +69,12 @@ export async function fetchClusterReport(
   timeoutMs: number,
   nodeIdsByAddress: ReadonlyMap<string, string> = new Map(),
 ): Promise<ClusterReport> {
-  const responses = withoutReplaced(await fetchAllStatuses(connection, timeoutMs), []);
+  const responses = withoutSuperseded(await fetchAllStatuses(connection, timeoutMs), []);
   return reportOfOneCluster(connection, responses, nodeIdsByAddress);
 }
 
 /** Turns the responses of replaced clusters into failures. Their recovered clusters have responded too, or are `known`. */
-export function withoutReplaced(
+export function withoutSuperseded(
   responses: readonly StatusResult[],
   known: readonly Lineage[],
 ): readonly StatusResult[] {

@@ -8,7 +8,7 @@ import {
   listEndpoints,
   reportOfOneCluster,
   type StatusResult,
-  withoutReplaced,
+  withoutSuperseded,
 } from './fetch-status.ts';
 import type { ConnectionSettings } from './connection.ts';
 
@@ -37,7 +37,7 @@ export class ClusterFollower {
     nodeIdsByAddress: ReadonlyMap<string, string> = new Map(),
   ): Promise<ClusterReport> {
     const all = await fetchAllStatuses(this.connection, timeoutMs, [...this.#addresses.values()]);
-    const responses = withoutReplaced(this.#withoutUnrelatedClusters(all), this.#known);
+    const responses = withoutSuperseded(this.#withoutUnrelatedClusters(all), this.#known);
     const report = reportOfOneCluster(this.connection, responses, nodeIdsByAddress);
     const [status] = report.nodes.flatMap((node) =>
       node.status?.clusterId === null ? [] : (node.status ?? []),
@@ -71,7 +71,7 @@ export class ClusterFollower {
 
 /**
  * Returns the endpoints to which a request may go. Like the SDK, it waits only briefly for the others once a node has
- * answered. Throws WRONG_CLUSTER if they lead to unrelated clusters.
+ * responded. Throws WRONG_CLUSTER if they lead to unrelated clusters.
  */
 export async function followedEndpoints(
   connection: ConnectionSettings,
@@ -87,7 +87,7 @@ export async function followedEndpoints(
       timer ??= setTimeout(() => settled.abort(), SEED_WAIT_MS);
     return response;
   };
-  const responses = withoutReplaced(await Promise.all(endpoints.map(ask)), []);
+  const responses = withoutSuperseded(await Promise.all(endpoints.map(ask)), []);
   clearTimeout(timer);
   const up = responses.filter(({ status }) => status !== null);
   if (up.length === 0) return endpoints;

@@ -41,7 +41,7 @@ export async function readMarkerFile(dir: string): Promise<MarkerFileContent | n
 }
 
 export async function prepareDataDirectory(
-  kept: string | undefined,
+  persistentPath: string | undefined,
   marker: MarkerFileContent,
 ): Promise<DemoDirectory> {
   const dir = persistentPath === undefined ? await createTemporaryDirectory() : path.resolve(persistentPath);

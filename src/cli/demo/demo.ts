@@ -179,7 +179,7 @@ function consoleUrl({ endpoints }: DemoCluster): string {
 function formatBanner(cluster: DemoCluster, dir: DemoDirectory, color: boolean): string {
   const bold = (text: string): string => colorize(color, 'bold', text);
   const dim = (text: string): string => colorize(color, 'dim', text);
-  const kept = dir.temporary ? 'temporary; use --data DIR to persist it' : 'persistent';
+  const lifetime = dir.temporary ? 'temporary; use --data DIR to persist it' : 'persistent';
   const fault = cluster.hasZones ? 'partition a' : 'kill leader';
   return [
     '',
@@ -191,7 +191,7 @@ function formatBanner(cluster: DemoCluster, dir: DemoDirectory, color: boolean):
     ),
     '',
     `  console    ${consoleUrl(cluster)} ${dim(`(to watch a failover: ${fault})`)}`,
-    `  data, logs ${dir.path} ${dim(`(${kept})`)}`,
+    `  data, logs ${dir.path} ${dim(`(${lifetime})`)}`,
     '',
     `  Try: ${dim(`put greeting hello · get greeting · status · ${fault} · get greeting`)}`,
     '',

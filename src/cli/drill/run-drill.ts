@@ -181,7 +181,7 @@ export function requireLeaderForDrill(report: ClusterReport): NodeReport {
   const why = drillRejectionReason(report);
   const leader = report.nodes.find(({ id }) => id === report.leader);
   if (why === null && leader !== undefined) return leader;
-  throw new QuorateError('DRILL_REJECTED', `cannot run a drill: ${why ?? 'there is no leader'}`, {
+  throw new QuorateError('DRILL_REJECTED', `cannot start a drill: ${why ?? 'there is no leader'}`, {
     details: { hint: 'check the nodes with quorate status' },
   });
 }

@@ -72,7 +72,7 @@ function toStartCheckJson(verdict: StartCheck): object {
 }
 
 function describeWhetherNodeCanStart(verdict: Exclude<StartCheck, { verdict: 'rejected' }>): string {
-  return verdict.verdict === 'sound'
+  return verdict.verdict === 'intact'
     ? 'intact: a node can start from this directory'
     : `a node can start from this directory: ${verdict.how.join('; ')}`;
 }
@@ -169,8 +169,8 @@ export async function inspectSnapshot(out: Output, path: string): Promise<void> 
 }
 
 function toSnapshotRow({ id, manifest, corruption }: SnapshotSummary): OutputRow {
-  const isSound = manifest !== null && corruption.length === 0;
-  const state = isSound ? 'sound' : corruption.length === 0 ? 'unfinished' : corruption.join('; ');
+  const isIntact = manifest !== null && corruption.length === 0;
+  const state = isIntact ? 'intact' : corruption.length === 0 ? 'unfinished' : corruption.join('; ');
   const facts = manifest === null ? {} : manifestFields(manifest);
   const shown = ['index', 'term', 'revision', 'compactRevision', 'bytes', 'chunks'].map((name) =>
     String(facts[name] ?? '-'),
@@ -180,7 +180,7 @@ function toSnapshotRow({ id, manifest, corruption }: SnapshotSummary): OutputRow
     json: {
       id,
       ...facts,
-      state: isSound ? 'sound' : corruption.length === 0 ? 'unfinished' : 'corrupt',
+      state: isIntact ? 'intact' : corruption.length === 0 ? 'unfinished' : 'corrupt',
       corruption,
     },
     raw: cells.join('\t'),

@@ -2,7 +2,7 @@
  * Lists the keys that have a TTL, for an export. It uses the HTTP API, because etcd's does not show that time.
  */
 import { clusterClient } from '../cluster/cluster-client.ts';
-import { keptAlive } from '../cluster/connection.ts';
+import { withKeepAlive } from '../cluster/connection.ts';
 import type { MigrationContext } from './context.ts';
 
 /** Returns the remaining milliseconds of the keys at `revision` that expire, by their Latin-1 text. */
@@ -10,7 +10,7 @@ export async function listExpiringKeys(
   context: MigrationContext,
   revision: number,
 ): Promise<ReadonlyMap<string, number>> {
-  const admin = clusterClient({ ...context, connection: keptAlive(context.connection) });
+  const admin = clusterClient({ ...context, connection: withKeepAlive(context.connection) });
   const found = new Map<string, number>();
   for (let after: Uint8Array = Buffer.alloc(0); ; ) {
     const params = { keysOnly: true, atRevision: revision, after };

@@ -6,7 +6,7 @@ import type { AccessState } from '../../kv/access/access-state.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { fetchAccess } from '../access/access-client.ts';
 import { clusterClient } from '../cluster/cluster-client.ts';
-import { keptAlive } from '../cluster/connection.ts';
+import { withKeepAlive } from '../cluster/connection.ts';
 import { withHint } from '../terminal/format-error.ts';
 import type { MigrationContext } from './context.ts';
 
@@ -22,7 +22,7 @@ export class ImportChannel {
 
   constructor(context: MigrationContext) {
     this.#context = context;
-    this.#admin = clusterClient({ ...context, connection: keptAlive(context.connection) });
+    this.#admin = clusterClient({ ...context, connection: withKeepAlive(context.connection) });
   }
 
   async readAccess(): Promise<AccessState> {

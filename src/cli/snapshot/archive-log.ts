@@ -7,7 +7,7 @@ import {
   type LogArchiverOptions,
 } from '../../server/restore/archive/log-archiver.ts';
 import { LOG_FILE_LIMITS } from '../../server/restore/archive/log-writer.ts';
-import { keptAlive } from '../cluster/connection.ts';
+import { withKeepAlive } from '../cluster/connection.ts';
 import { nodeClient } from '../cluster/node-client.ts';
 import { type FailureReporter, sleepUnlessAborted, toJobError } from './background-job.ts';
 import { type DownloadOptions } from './download.ts';
@@ -21,7 +21,7 @@ export function createLogArchiver(
   options: DownloadOptions,
   job: Pick<LogArchiverOptions, 'dir' | 'maxSnapshotPauseMs' | 'saveSnapshot'>,
 ): LogArchiver {
-  const admin = nodeClient(keptAlive(options.connection));
+  const admin = nodeClient(withKeepAlive(options.connection));
   const interrupt = delayed(options.interrupt, LAST_STEP_MS);
   return new LogArchiver({
     ...job,

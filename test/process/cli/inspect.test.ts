@@ -34,7 +34,7 @@ test('the data of a running node cannot be inspected, and that of a stopped one 
   const identity = await quorate(['inspect', 'identity', dataDir, '-o', 'json']);
   expect(JSON.parse(identity.out)).toMatchObject({ id: 'n1', clusterId: said?.clusterId });
   const log = await quorate(['inspect', 'log', dataDir, '-o', 'json']);
-  expect(log.out.trimEnd().split('\n').at(-1)).toBe('{"verdict":"sound"}');
+  expect(log.out.trimEnd().split('\n').at(-1)).toBe('{"verdict":"intact"}');
 
   // Corrupts a chunk of the newest snapshot, and the database of the log.
   const snapshots = await quorate(['inspect', 'snapshot', dataDir, '-o', 'json']);

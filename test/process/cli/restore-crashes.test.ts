@@ -42,7 +42,7 @@ test('a restore that is killed at any sync leaves complete directories or none, 
       const there = (await readdir(output).catch(() => [])).filter((name) => MEMBERS.includes(name));
       for (const id of there) {
         await using place = await openOfflineDirectory(path.join(output, id));
-        expect(await checkNodeCanStart(place), `${id}, killed at sync ${nth}`).toEqual({ verdict: 'sound' });
+        expect(await checkNodeCanStart(place), `${id}, killed at sync ${nth}`).toEqual({ verdict: 'intact' });
       }
       if (signal === null) {
         expect([code, there]).toEqual([0, MEMBERS]);

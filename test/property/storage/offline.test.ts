@@ -16,7 +16,7 @@ async function started(dir: string): Promise<string> {
     const { directory } = await openLogIn(dir);
     const { warnings } = directory;
     await directory.close();
-    return warnings.length === 0 ? 'sound' : 'repaired';
+    return warnings.length === 0 ? 'intact' : 'repaired';
   } catch (error) {
     if (QuorateError.is(error)) return error.code;
     throw error;

@@ -31,7 +31,7 @@ export type { IdentityRecord };
 
 /** Whether a node could start from the directory, as decided by the checks in recovery-checks.ts and log-opening.ts. */
 export type StartCheck =
-  | { readonly verdict: 'sound' }
+  | { readonly verdict: 'intact' }
   /** The node would start, after repairing the corruption that `how` describes, such as a corrupt snapshot. */
   | { readonly verdict: 'repaired'; readonly how: readonly string[] }
   | { readonly verdict: 'rejected'; readonly error: QuorateError };
@@ -144,7 +144,7 @@ export async function checkNodeCanStart(offline: OfflineDirectory): Promise<Star
       await directory.close();
     }
     const how = directory.warnings;
-    return how.length === 0 ? { verdict: 'sound' } : { verdict: 'repaired', how };
+    return how.length === 0 ? { verdict: 'intact' } : { verdict: 'repaired', how };
   } catch (error) {
     if (QuorateError.is(error)) return { verdict: 'rejected', error };
     throw error;
