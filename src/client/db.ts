@@ -19,9 +19,9 @@ import { KeyspaceView } from './arguments/keyspace-view.ts';
 
 /** The cluster as the nodes last described it, and this client's connections to it. */
 export interface ClientStatus extends EngineStatus {
-  /** Whether a node that knows a leader answers this client. */
+  /** Whether a node that knows a leader responds to this client. */
   readonly available: boolean;
-  /** The size limits of the nodes; null until one has answered. */
+  /** The size limits of the nodes; null until one has responded. */
   readonly limits: ClientLimits | null;
 }
 
@@ -44,7 +44,7 @@ export class Db extends Namespace implements AsyncDisposable {
     });
   }
 
-  /** Internal: programs call `connect` instead. */
+  /** Internal: applications call `connect` instead. */
   constructor(driver: EngineDriver, timeoutMs: number | undefined, who: string) {
     const calls = new RequestSender(driver, timeoutMs);
     const view = new KeyspaceView(() => driver.limits ?? NO_OPTIONS, IDENTITY_CODEC);
@@ -87,7 +87,7 @@ export class Db extends Namespace implements AsyncDisposable {
 
   /**
    * Calls `listener` when this client loses service, and when it regains it. It has service while a node that knows a
-   * leader answers. If it has none now, the listener is told at once. The returned function removes the listener.
+   * leader responds. If it has none now, the listener is told at once. The returned function removes the listener.
    */
   onServiceChange(listener: (change: ServiceChange) => void): () => void {
     checkFunction('the listener', listener);

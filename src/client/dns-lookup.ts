@@ -4,7 +4,7 @@ import { performance } from 'node:perf_hooks';
 import { DnsLookupQueue } from '../wire/names/dns-lookup-queue.ts';
 
 export const { lookup } = new DnsLookupQueue({
-  // Read `dns.lookup` at each call, as `net.connect` does: programs replace it for caching and tracing.
+  // Read `dns.lookup` at each call, as `net.connect` does: applications replace it for caching and tracing.
   lookup: (host, options, response) => dns.lookup(host, options, response),
   now: () => performance.now(),
   queueMicrotask: (task) => queueMicrotask(task),

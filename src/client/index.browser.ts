@@ -10,9 +10,9 @@ import type { OpenSocket, Platform } from './requests/platform.ts';
 export * from './exports.ts';
 
 /**
- * Connects to a cluster: `await connect('quorate://a:7400,b:7400,c:7400')`. Resolves when all addresses have answered
+ * Connects to a cluster: `await connect('quorate://a:7400,b:7400,c:7400')`. Resolves when all addresses have responded
  * or failed, and at most 250 ms after the first response. Rejects with WRONG_CLUSTER if they lead to two clusters, and
- * with UNAVAILABLE if no node answers within `timeoutMs`. Rejects with UNAUTHENTICATED, WRONG_CLUSTER or
+ * with UNAVAILABLE if no node responds within `timeoutMs`. Rejects with UNAUTHENTICATED, WRONG_CLUSTER or
  * PROTOCOL_MISMATCH as soon as all nodes have rejected.
  *
  * The nodes must allow the origin of the page. A page that was loaded over HTTPS needs `quorates://` and a browser that

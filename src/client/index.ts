@@ -29,8 +29,8 @@ export * from './exports.ts';
 export function connect(options: ConnectOptions): Promise<Db>;
 /**
  * Connects to a cluster: `await connect('quorate://a:7400,b:7400,c:7400')`. A `quorates://` URL enables TLS. Resolves
- * when all addresses have answered or failed, and at most 250 ms after the first response. Rejects with WRONG_CLUSTER
- * if they lead to two clusters, and with UNAVAILABLE if no node answers within `timeoutMs`. Rejects with
+ * when all addresses have responded or failed, and at most 250 ms after the first response. Rejects with WRONG_CLUSTER
+ * if they lead to two clusters, and with UNAVAILABLE if no node responds within `timeoutMs`. Rejects with
  * UNAUTHENTICATED, WRONG_CLUSTER or PROTOCOL_MISMATCH as soon as all nodes have rejected.
  *
  * Without a URL, the addresses come from QUORATE_ENDPOINTS, and the credentials from QUORATE_TLS, QUORATE_ACCESS_TOKEN and
@@ -68,7 +68,7 @@ const openSocket: OpenSocket = (url, subprotocol, events, credentials = null) =>
       request.once('socket', enforceConnectTimeout);
       request.end();
     },
-    // WebSocket masking protects proxies from bytes chosen by untrusted web pages (RFC 6455 §10.3). A Node.js program
+    // WebSocket masking protects proxies from bytes chosen by untrusted web pages (RFC 6455 §10.3). A Node.js application
     // is not such a page, so it uses a mask of zeros, which saves the masking work.
     generateMask: (mask) => mask.fill(0),
   });
@@ -140,7 +140,7 @@ function enforceConnectTimeout(socket: TcpSocket): void {
   setTimeout(check, CONNECT_MS).unref();
 }
 
-/** Timeout for the WebSocket closing handshake, which a hung node never answers. The socket is then destroyed. */
+/** Timeout for the WebSocket closing handshake, which a hung node never responds. The socket is then destroyed. */
 const CLOSE_TIMEOUT_MS = 500;
 
 class NodeSocket implements ClientSocket {
@@ -176,7 +176,7 @@ const calls = tracingChannel<unknown, object>('quorate.call');
 
 const node: Platform = {
   ...createBasePlatform({ performance, setTimeout, clearTimeout }),
-  // The `Date` of a new context is real even if a program's test has faked the global one before it loads the SDK.
+  // The `Date` of a new context is real even if an application's test has faked the global one before it loads the SDK.
   wallNow: runInNewContext('Date.now'),
   openSocket,
   // The end of a turn serves all calls and listeners, whichever call has asked for it.

@@ -45,7 +45,7 @@ export class Namespace<In = Value, Out = Decoded<In>> extends Keyspace<In, Out> 
     printAs(this, (it) => ({ prefix: it.#view.prefixText }));
   }
 
-  /** Internal: programs call `connect`, `namespace` or `withCodec` instead. */
+  /** Internal: applications call `connect`, `namespace` or `withCodec` instead. */
   constructor(context: CoordinationContext, view: KeyspaceView<In, Out>) {
     super(context.calls, view);
     this.#context = context;
@@ -82,7 +82,7 @@ export class Namespace<In = Value, Out = Decoded<In>> extends Keyspace<In, Out> 
   }
 
   /**
-   * Waits for a lock and returns its handle. Waiting programs get the lock in the order in which they asked. The lock is
+   * Waits for a lock and returns its handle. Waiting applications get the lock in the order in which they asked. The lock is
    * held until `release` is called, or until `ttlMs` after the holder has crashed:
    *
    *   await using lock = await db.lock('jobs/nightly');
@@ -93,7 +93,7 @@ export class Namespace<In = Value, Out = Decoded<In>> extends Keyspace<In, Out> 
   }
 
   /**
-   * Takes a lock if it is free, and returns undefined if it is held. The call waits only for the cluster's answer, so
+   * Takes a lock if it is free, and returns undefined if it is held. The call waits only for the cluster's response, so
    * `timeoutMs` has the default of the connection.
    */
   async tryLock(name: string, options: LockOptions = NO_OPTIONS): Promise<LockHandle | undefined> {
@@ -112,7 +112,7 @@ export class Namespace<In = Value, Out = Decoded<In>> extends Keyspace<In, Out> 
     return await withLock(this.#context, this.#view.fullName('lock', name), work, options);
   }
 
-  /** Returns the holder of a lock and the programs that wait for it. */
+  /** Returns the holder of a lock and the applications that wait for it. */
   async lockStatus(name: string, options: CallOptions = NO_OPTIONS): Promise<LockStatus> {
     return await lockStatus(this.#context, this.#view.fullName('lock', name), options);
   }
@@ -145,7 +145,7 @@ export class Namespace<In = Value, Out = Decoded<In>> extends Keyspace<In, Out> 
     return new Election(this.#context, this.#view.fullName('election', name), this.#view.codec);
   }
 
-  /** Returns a lock that up to `permits` programs can hold at once. All programs must pass the same `permits`. */
+  /** Returns a lock that up to `permits` applications can hold at once. All applications must pass the same `permits`. */
   semaphore(name: string, permits: number): Semaphore {
     checkNoOptions('semaphore(name, permits)', arguments[2]);
     return new Semaphore(this.#context, this.#view.fullName('semaphore', name), permits);

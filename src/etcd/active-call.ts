@@ -16,7 +16,7 @@ interface ActiveCallOptions {
   readonly link: NodeLink;
   readonly sender: CallSender;
   readonly headers: IncomingHttpHeaders;
-  /** The stream to which the response is written. It closes when the call is complete, cancelled or disconnected. */
+  /** The stream to which the response is written. It closes when the call is complete, canceled or disconnected. */
   readonly response: Writable;
 }
 

@@ -158,7 +158,7 @@ export class EtcdAdapter {
     this.#server.emit('connection', paced);
   }
 
-  /** Answers a request to the JSON gateway. */
+  /** Handles a request to the JSON gateway. */
   serveGateway(request: IncomingMessage, response: ServerResponse, sender: CallSender): void {
     const [path = ''] = (request.url ?? '').split('?');
     const name = path.replace(/^\/v3(?:beta)?/u, '');

@@ -1,5 +1,5 @@
 /**
- * Answers a stream of watches that has no valid login. As in etcd, each watch is created and cancelled in one response:
+ * Handles a stream of watches that has no valid login. As in etcd, each watch is created and canceled in one response:
  * after an error of the stream alone, the npm package `etcd3` would reconnect for ever and report nothing. Python's
  * `etcd3` ignores that response, so the stream then fails too. No request reaches the node.
  */

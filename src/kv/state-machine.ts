@@ -131,7 +131,7 @@ export interface StateMachine {
    */
   restrictTake(take: OperationOf<'queueTake'>, principal: Principal): OperationOf<'queueTake'> | null;
 
-  /** Whether the key exists. During a partly executed entry, which it does not finish, the answer is provisional. */
+  /** Whether the key exists. During a partly executed entry, which it does not finish, the result is provisional. */
   hasKey(key: Uint8Array): boolean;
 
   /**
@@ -161,7 +161,7 @@ export interface StateMachine {
   /** Counts the jobs of the queues. During a partly executed entry, which it does not finish, they are provisional. */
   queueDepths(clusterTimeMs: number): QueueDepths;
 
-  /** Returns when a revision was created; null if this node does not know. The answer is not replicated state. */
+  /** Returns when a revision was created; null if this node does not know. The result is not replicated state. */
   periodOf(revision: number): RevisionPeriod | null;
 
   /**
@@ -171,7 +171,7 @@ export interface StateMachine {
    */
   sessionsDue(clusterTimeMs: number, max: number): bigint[];
 
-  /** Answers a query. `maxPageBytes` and `maxPageRecords` limit the page of a scan. */
+  /** Handles a query. `maxPageBytes` and `maxPageRecords` limit the page of a scan. */
   query(query: Query, limits: PageLimits): QueryResult;
   query(query: LeaseQuery, limits: PageLimits): LeaseResult;
   query(query: FenceQuery, limits: PageLimits): FenceResult;

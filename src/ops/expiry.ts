@@ -5,7 +5,7 @@
 import type { KvRecord } from './records.ts';
 import { defineOp } from './spec.ts';
 
-/** The longest time to live in milliseconds, about 34 years. With this limit every deadline is a safe integer. */
+/** The longest TTL in milliseconds, about 34 years. With this limit every deadline is a safe integer. */
 export const MAX_TTL_MS: number = 2 ** 40;
 
 /**

@@ -89,7 +89,7 @@ export type SessionFailure =
   | { readonly code: 'SESSION_EXPIRED' }
   /** The client has already acknowledged the response to this request, so the session no longer stores the response. */
   | { readonly code: 'SEQUENCE_ACKNOWLEDGED'; readonly acknowledgedThrough: number }
-  /** The client has cancelled this request with a `resolve` operation, so the request is never executed. */
+  /** The client has canceled this request with a `resolve` operation, so the request is never executed. */
   | { readonly code: 'WRITE_CANCELED' }
   /** The session stores too many or too large responses. The client must acknowledge some and then retry. */
   | { readonly code: 'TOO_MANY_UNACKNOWLEDGED'; readonly acknowledgedThrough: number };

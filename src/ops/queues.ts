@@ -103,7 +103,7 @@ export const queueTake = defineOp({
   uses: movesJobs,
 });
 
-/** Gives a dead job all its attempts again. */
+/** Requeues a dead-letter job and resets its attempt count. */
 export const queueRetry = defineOp({
   tag: 27,
   since: 3,

@@ -28,12 +28,12 @@ export interface BasicRequestFieldTypes {
   sequential: true;
   shared: true;
   compares: readonly Compare[];
-  /** A time to live, from 100 to 2^40 milliseconds. */
+  /** A TTL, from 100 to 2^40 milliseconds. */
   ttlMs: number;
-  /** The time to live of a key, from 1 to 2^40 milliseconds. */
+  /** The TTL of a key, from 1 to 2^40 milliseconds. */
   keyTtlMs: number;
   keyTtlMsOrKeep: number | 'keep';
-  /** A time to live of at most `MAX_SESSION_TTL_MS`. */
+  /** A TTL of at most `MAX_SESSION_TTL_MS`. */
   sessionTtlMs: number;
   /** An integer of 63 bits. */
   secret: bigint;

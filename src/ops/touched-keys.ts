@@ -1,4 +1,4 @@
-/** Answers which keys a request reads and changes. */
+/** Determines which keys a request reads and changes. */
 import {
   isRead,
   isWrite,

@@ -95,7 +95,7 @@ export const MAX_SERVER_FRAME_BYTES: number = 64 * MIB;
 
 /** Default timeout of a client call, in milliseconds, including all retries. A call's `timeoutMs` overrides it. */
 export const DEFAULT_TIMEOUT_MS = 5_000;
-/** How long a command waits for one node's status. A running node answers at once, and a hung one must not delay it. */
+/** How long a command waits for one node's status. A running node responds at once, and a hung one must not delay it. */
 export const STATUS_TIMEOUT_MS: number = 2_000;
 
 /** The file names in a TLS certificate directory. They follow cert-manager in Kubernetes. */
@@ -125,7 +125,7 @@ export const INIT_MIN_UPTIME_MS = 3_000;
 export { MAX_TTL_MS } from '../ops/expiry.ts';
 export { HIGHEST_MAX_LEASES } from '../ops/leases.ts';
 
-/** A shortage of disk space begins below the reserve, and ends when this multiple of the reserve is free. */
+/** The low disk space condition is raised below the reserve, and clears when this multiple of the reserve is free. */
 export const DISK_LOW_CLEAR_FACTOR: number = 5 / 4;
 
 /** A certificate or token counts as expiring soon from this long before its end. */

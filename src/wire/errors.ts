@@ -170,7 +170,7 @@ export interface ErrorDetails {
   readonly leader?: string;
   /**
    * For ACCESS_CHANGE_REJECTED: the cause, without the name of the user or role. Also a `MemberRejection`, the cause of
-   * IMPORT_REJECTED, or why an `AdminClient` has no answer.
+   * IMPORT_REJECTED, or why an `AdminClient` has no response.
    */
   readonly reason?: string;
   readonly retryAfterMs?: number;

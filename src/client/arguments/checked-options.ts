@@ -137,7 +137,7 @@ export function checkNoUnknownFields(what: string, given: object, fields: readon
   }
 }
 
-/** `connectionTimeoutMs` is the timeout that the program has given to `connect`, if any. */
+/** `connectionTimeoutMs` is the timeout that the application has given to `connect`, if any. */
 export function toTimeoutAndSignal(
   options: CallOptions,
   connectionTimeoutMs: number | undefined,
@@ -151,7 +151,7 @@ export function toTimeoutAndSignal(
   return IS_DEFAULT_TIMEOUT in options ? { ...limits, [IS_DEFAULT_TIMEOUT]: true } : limits;
 }
 
-/** Recognizes an AbortSignal by its properties and not with `instanceof`, since some programs use a polyfill. */
+/** Recognizes an AbortSignal by its properties and not with `instanceof`, since some applications use a polyfill. */
 function isSignal(value: unknown): boolean {
   return typeof value === 'object' && value !== null && 'aborted' in value && 'addEventListener' in value;
 }
@@ -342,7 +342,7 @@ function toLeaseField(options: LeaseOptions): { readonly lease?: bigint | 'keep'
   return { lease: checkLeaseId('lease', typeof lease === 'object' && lease !== null ? lease.id : lease) };
 }
 
-/** Converts the options that say when the key of a put ends, by a lease or by a time to live, to the put's fields. */
+/** Converts the options that say when the key of a put expires, by a lease or by a TTL, to the put's fields. */
 export function toLifetimeFields(options: LeaseOptions & TtlOptions): {
   readonly lease?: bigint | 'keep';
   readonly ttlMs?: number | 'keep';
@@ -418,7 +418,7 @@ function invalidArgument(message: string): QuorateError {
 }
 
 /**
- * Marks a timeout that the program has not given, and which therefore leaves out the time in a moving queue. It is a
+ * Marks a timeout that the application has not given, and which therefore leaves out the time in a moving queue. It is a
  * symbol so that one SDK method can pass it to another among the options, whose names are checked.
  */
 export const IS_DEFAULT_TIMEOUT: unique symbol = Symbol('isDefaultTimeout');

@@ -1,4 +1,4 @@
-/** Codecs, which convert a program's values to the bytes that are stored, and back. */
+/** Codecs, which convert an application's values to the bytes that are stored, and back. */
 import { QuorateError } from '../../wire/errors.ts';
 import { type StandardSchema, validatorOf } from './schema.ts';
 import { type Value, valueBytes } from './values.ts';

@@ -52,7 +52,7 @@ export class Entry<Out = Uint8Array> {
   /** The id of the lease that the key is attached to; 0n if there is none. */
   readonly lease: bigint;
   /**
-   * The milliseconds that the key had left when the node sent this entry; undefined if it has no time to live. 0 means
+   * The milliseconds that the key had left when the node sent this entry; undefined if it has no TTL. 0 means
    * that the key is about to be deleted.
    */
   readonly remainingMs: number | undefined;

@@ -1,6 +1,6 @@
 /**
- * Converts the `fence` option to its wire form. A fence names a lock and a fencing token. A program sends it with a
- * write to prove that the program still holds the lock.
+ * Converts the `fence` option to its wire form. A fence names a lock and a fencing token. A client sends it with a
+ * write to prove that the client still holds the lock.
  */
 import type { Fence } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
@@ -12,7 +12,7 @@ import type { FenceOptions, LockToken, LockIdentifier } from './options.ts';
 
 /**
  * If `write` fails with FENCED (a stale fencing token), adds the lock's name and the token to the error message. A
- * program that holds several locks can then tell which lock it has lost.
+ * client that holds several locks can then tell which lock it has lost.
  */
 export function withFenceInError<T>(fence: Fence | undefined, write: Promise<T>): Promise<T> {
   if (fence === undefined) return write;

@@ -1,5 +1,5 @@
 /**
- * Leaves the keys of locks, elections, semaphores and queues out of wide ranges. They lie between a program's own keys,
+ * Leaves the keys of locks, elections, semaphores and queues out of wide ranges. They lie between an application's own keys,
  * which may begin with `~` or with a letter that is not ASCII, so a range falls into up to five parts.
  */
 import { encoder } from '../../wire/bytes/text-coders.ts';

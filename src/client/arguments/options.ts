@@ -41,7 +41,7 @@ export interface ReadOptions extends CallOptions {
   readonly maxStalenessMs?: number | undefined;
 
   /**
-   * Makes the node wait until it has applied this revision before it answers. Pass the `revision` of a write to make
+   * Makes the node wait until it has applied this revision before it responds. Pass the `revision` of a write to make
    * sure that a `local` read sees that write.
    *
    * @default 0
@@ -99,12 +99,12 @@ export interface TtlOptions {
 }
 
 export interface TouchOptions extends CallOptions, FenceOptions {
-  /** The key's new time to live, counted from now. */
+  /** The key's new TTL, counted from now. */
   readonly ttlMs: number;
 }
 
 export interface GrantOptions extends CallOptions {
-  /** The lease's time to live in whole milliseconds, at least 100. The lease expires unless it is renewed in time. */
+  /** The lease's TTL in whole milliseconds, at least 100. The lease expires unless it is renewed in time. */
   readonly ttlMs: number;
 
   /**
@@ -117,7 +117,7 @@ export interface GrantOptions extends CallOptions {
 
 /**
  * Identifies a lock or an election, either by its name or by its key prefix, such as `{ waitQueue:
- * '~lock/jobs/nightly#' }`. The holder of the lock and each waiting program have one key under that prefix.
+ * '~lock/jobs/nightly#' }`. The holder of the lock and each waiting client have one key under that prefix.
  */
 export type LockIdentifier =
   | { readonly lock: string }
@@ -125,7 +125,7 @@ export type LockIdentifier =
   | { readonly waitQueue: Key };
 
 /**
- * Proof that a program holds a lock or leads an election. It identifies the lock or election, and adds a fencing token.
+ * Proof that a client holds a lock or leads an election. It identifies the lock or election, and adds a fencing token.
  * The handles that `db.lock` and `campaign` return have this type. To pass the proof to another process, send it the
  * handle's `waitQueue` (the lock's key prefix) and `token`.
  */
@@ -263,7 +263,7 @@ export interface TlsOptions {
    * @default the CAs that Node trusts
    */
   readonly ca?: string | undefined;
-  /** The client certificate of this program. `key` is its private key. */
+  /** The client certificate of this application. `key` is its private key. */
   readonly cert?: string | undefined;
   readonly key?: string | undefined;
 }
@@ -278,7 +278,7 @@ export interface ConnectOptions {
   readonly tls?: string | TlsOptions | undefined;
 
   /**
-   * A token that authenticates this program instead of a client certificate. `quorate access token add` creates it.
+   * A token that authenticates this application instead of a client certificate. `quorate access token add` creates it.
    * Setting a token enables TLS.
    *
    * @default none
@@ -286,7 +286,7 @@ export interface ConnectOptions {
   readonly accessToken?: string | undefined;
 
   /**
-   * The user and password with which this program logs in, instead of a certificate or a token. Without `tls` or a
+   * The user and password with which this application logs in, instead of a certificate or a token. Without `tls` or a
    * `quorates://` URL, they are sent unencrypted, and only to nodes that have no TLS.
    *
    * @default those of the URL: `quorate://NAME:PASSWORD@HOST`
@@ -296,9 +296,9 @@ export interface ConnectOptions {
 
   /**
    * The timeout of `connect`, and the default timeout of later calls, in milliseconds. It does not apply to calls that
-   * wait for other programs, such as `lock`.
+   * wait for other clients, such as `lock`.
    *
-   * @default 5_000, not counting the time for which a call waits behind earlier calls that the cluster answers
+   * @default 5_000, not counting the time for which a call waits behind earlier calls that the cluster is serving
    */
   readonly timeoutMs?: number | undefined;
 
@@ -349,7 +349,7 @@ export interface ConnectOptions {
   readonly clusterId?: string | undefined;
 
   /**
-   * The name of this program in the logs of the nodes, up to 256 characters.
+   * The name of this application in the logs of the nodes, up to 256 characters.
    *
    * @default 'quorate-js'
    */

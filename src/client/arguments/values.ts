@@ -10,7 +10,7 @@ export type Decoded<In> = [In, Value] extends [Value, In] ? Uint8Array : In;
 
 /**
  * Returns the bytes of a value, and throws if there are more than `maxBytes`. A Uint8Array is not copied, because the
- * request is encoded before the program can modify the array.
+ * request is encoded before the application can modify the array.
  */
 export function valueBytes(value: Value, maxBytes: number | undefined): Uint8Array {
   const bytes = typeof value === 'string' ? encoder.encode(value) : checkValueBytes(value);

@@ -27,7 +27,7 @@ export type CampaignOptions = Omit<LockOptions, 'who'>;
 const CAMPAIGN_AGAIN_MS = 500;
 
 /**
- * A leader election among client programs:
+ * A leader election among clients:
  * `await using leadership = await db.election('primary').campaign('10.0.0.1')`. `leader` and `observe` return the
  * leader as an Entry. The Entry's value is what the leader has published, and its `createRevision` is the leader's
  * fencing token.
@@ -43,7 +43,7 @@ export class Election<In = Value, Out = Decoded<In>> {
     printAs(this, (it) => ({ name: parseWaitQueue(it.#waitQueue)?.name }));
   }
 
-  /** Internal: programs call `db.election` instead. */
+  /** Internal: applications call `db.election` instead. */
   constructor(context: CoordinationContext, name: string, codec: Codec<In, Out>) {
     this.#context = context;
     this.#waitQueue = waitQueuePrefixText('election', name);
@@ -52,7 +52,7 @@ export class Election<In = Value, Out = Decoded<In>> {
   }
 
   /**
-   * Waits until this program is the leader, and publishes `value` to observers. Candidates become leader in the order
+   * Waits until this client is the leader, and publishes `value` to observers. Candidates become leader in the order
    * in which they called `campaign`.
    */
   async campaign(value: In, options: CampaignOptions = {}): Promise<Leadership<In>> {
@@ -195,17 +195,17 @@ export class Election<In = Value, Out = Decoded<In>> {
   }
 }
 
-/** The handle of the program that has won an election. It is valid until the program resigns or loses its lease. */
+/** The handle of the client that has won an election. It is valid until the client resigns or loses its lease. */
 export class Leadership<In = Value> extends LockHandle {
   readonly #values: Pick<Keyspace<In, unknown>, 'put'>;
 
-  /** Internal: programs call `campaign` instead. */
+  /** Internal: applications call `campaign` instead. */
   constructor(context: CoordinationContext, held: AcquiredLock, values: Pick<Keyspace<In, unknown>, 'put'>) {
     super(context, held);
     this.#values = values;
   }
 
-  /** Changes the leader's value that observers see. Rejects with FENCED if this program no longer leads. */
+  /** Changes the leader's value that observers see. Rejects with FENCED if this client no longer leads. */
   async proclaim(value: In, options: CallOptions = {}): Promise<void> {
     const sequentialKey = sequentialKeyText(this.waitQueue, this.token);
     const written = this.#values.put(sequentialKey, value, { ...options, keepLease: true, fence: this });

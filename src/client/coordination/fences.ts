@@ -18,9 +18,9 @@ export interface FencedPrefixInfo {
 }
 
 export interface VerifyResult {
-  /** Whether the fencing token belonged to the lock's current holder when the cluster answered. */
+  /** Whether the fencing token belonged to the lock's current holder when the cluster responded. */
   readonly holds: boolean;
-  /** The fencing token of the lock's holder when the cluster answered; undefined if the lock was free. */
+  /** The fencing token of the lock's holder when the cluster responded; undefined if the lock was free. */
   readonly current: number | undefined;
 }
 
@@ -30,7 +30,7 @@ export class Fences {
   readonly #calls: RequestSender;
   readonly #view: KeyspaceView<never, unknown>;
 
-  /** Internal: programs use `db.fences` instead. */
+  /** Internal: applications use `db.fences` instead. */
   constructor(calls: RequestSender, view: KeyspaceView<never, unknown>) {
     this.#calls = calls;
     this.#view = view;

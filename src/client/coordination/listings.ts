@@ -63,7 +63,7 @@ export interface LockSummary {
   /** One holder for a lock or election. For a semaphore, the first 20. */
   readonly holders: readonly LockHolder[];
   readonly holderCount: number;
-  /** The first 20 waiting programs, in order. */
+  /** The first 20 waiting clients, in order. */
   readonly waiting: readonly LockContender[];
   readonly waitingCount: number;
 }

@@ -1,4 +1,4 @@
-/** The handle for anything that a program can acquire: a lock, a leadership or a semaphore permit. */
+/** The handle for anything that a client can acquire: a lock, a leadership or a semaphore permit. */
 import { QuorateError } from '../../wire/errors.ts';
 import { parseWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
 import { printAs } from '../arguments/print.ts';
@@ -20,21 +20,21 @@ export interface CoordinationContext {
   readonly calls: RequestSender;
   readonly leases: Leases;
   readonly monitor: LockKeyMonitor;
-  /** The default for the `who` option: the text that identifies this program as a lock holder or waiter. */
+  /** The default for the `who` option: the text that identifies this client as a lock holder or waiter. */
   readonly who: string;
 }
 
 export interface LockOptions extends WaitOptions {
   /**
-   * The time to live of the holder's lease, in whole milliseconds; at least 100. If the program crashes or is
-   * disconnected, its lock is released after this time. The SDK renews the lease three times per time to live.
+   * The TTL of the holder's lease, in whole milliseconds; at least 100. If the client crashes or is
+   * disconnected, its lock is released after this time. The SDK renews the lease three times per TTL.
    *
    * @default 10_000
    */
   readonly ttlMs?: number | undefined;
 
   /**
-   * A text that identifies this program while it holds or waits for the lock, such as the URL of a job. Other programs
+   * A text that identifies this client while it holds or waits for the lock, such as the URL of a job. Other clients
    * see the text in `db.lockStatus`.
    *
    * @default the host name and process id in Node.js, such as 'db1 pid 4711'; empty in browsers
@@ -76,7 +76,7 @@ export class LockHandle implements AsyncDisposable {
   }
 
   /**
-   * Internal: programs call `db.lock` or a similar method instead. `sequentialKey` is the key that represents this
+   * Internal: applications call `db.lock` or a similar method instead. `sequentialKey` is the key that represents this
    * holder.
    */
   constructor({ monitor }: CoordinationContext, { waitQueue, token, sequentialKey, lease }: AcquiredLock) {
@@ -88,8 +88,8 @@ export class LockHandle implements AsyncDisposable {
   }
 
   /**
-   * A signal that aborts, with a QuorateError as its reason, when this program may have lost the lock. That happens
-   * when the holder's key is deleted, or when the lease was not renewed within its time to live. The time to live is
+   * A signal that aborts, with a QuorateError as its reason, when this client may have lost the lock. That happens
+   * when the holder's key is deleted, or when the lease was not renewed within its TTL. The TTL is
    * counted on both clocks of this machine, from when the last successful renewal was sent. The signal does not abort
    * after `release`.
    */
@@ -105,7 +105,7 @@ export class LockHandle implements AsyncDisposable {
   }
 
   /**
-   * Releases the lock, so that the next waiting program can acquire it. If the cluster is unreachable, the lock is
+   * Releases the lock, so that the next waiting client can acquire it. If the cluster is unreachable, the lock is
    * released when its lease expires.
    */
   async release(): Promise<void> {
@@ -123,7 +123,7 @@ export class LockHandle implements AsyncDisposable {
 
 /**
  * The context of one attempt to acquire a lock or similar resource: the lease for its keys, the caller's deadline and
- * abort signal (`deadline`), and a text that identifies this program (`who`).
+ * abort signal (`deadline`), and a text that identifies this client (`who`).
  */
 export interface AcquireAttempt {
   readonly lease: Lease;

@@ -1,6 +1,6 @@
 /**
  * Detects when a lock holder's sequential key (the key that represents its hold on the lock) is deleted, for example by
- * another client. The holder must be notified, because another program can then acquire the lock.
+ * another client. The holder must be notified, because another client can then acquire the lock.
  */
 import { QuorateError } from '../../wire/errors.ts';
 import { describeWaitQueue } from '../../wire/keys/wait-queue-keys.ts';

@@ -8,11 +8,11 @@ import { withNameInError } from './named-errors.ts';
 import { waitQueuePrefixText } from './wait-queue.ts';
 
 export interface LockContender {
-  /** The `who` option that the program passed to `db.lock`; may be empty. */
+  /** The `who` option that the client passed to `db.lock`; may be empty. */
   readonly who: string;
-  /** The program's fencing token: the revision at which it joined the lock's wait queue. */
+  /** The client's fencing token: the revision at which it joined the lock's wait queue. */
   readonly token: number;
-  /** The id of the lease that keeps the program in the lock's wait queue; 0n if there is none. */
+  /** The id of the lease that keeps the client in the lock's wait queue; 0n if there is none. */
   readonly lease: bigint;
 }
 
@@ -21,7 +21,7 @@ export interface LockStatus {
   readonly holder: LockContender | undefined;
   /** Time until the holder's lease expires unless it is renewed; undefined if there is no holder or no lease. */
   readonly remainingMs: number | undefined;
-  /** The waiting programs, in the order in which they will get the lock. */
+  /** The waiting clients, in the order in which they will get the lock. */
   readonly waiting: readonly LockContender[];
 }
 

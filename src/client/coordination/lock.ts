@@ -15,7 +15,7 @@ export async function lock(
   });
 }
 
-/** Joins the wait queue only if it is empty, so a failed try neither passes nor delays a waiting program. */
+/** Joins the wait queue only if it is empty, so a failed try neither passes nor delays a waiting client. */
 export async function tryLock(
   context: CoordinationContext,
   name: string,

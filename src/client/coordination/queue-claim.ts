@@ -36,7 +36,7 @@ export class Claim<Out> {
   /** Null once the claim has settled. */
   #resolve: ((error: QuorateError | null) => void) | null = null;
   #loss: QuorateError | undefined;
-  /** Exists only if the program has asked for the signal. */
+  /** Exists only if the application has asked for the signal. */
   #lost: AbortController | undefined;
 
   constructor(job: ClaimedJob<Out>, lease: Lease, send: (end: JobEnd) => void) {
@@ -61,7 +61,7 @@ export class Claim<Out> {
     return this.#lost.signal;
   }
 
-  /** The reason of `lost`, if the program may have seen it. */
+  /** The reason of `lost`, if the application may have seen it. */
   get seenLoss(): QuorateError | undefined {
     return this.#lost && this.#loss;
   }

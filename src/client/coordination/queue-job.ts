@@ -1,4 +1,4 @@
-/** The jobs of a queue as programs see them. */
+/** The jobs of a queue as applications see them. */
 import { QuorateError } from '../../wire/errors.ts';
 import type { JobState, JobStatus } from '../../wire/keys/queue-keys.ts';
 import { checkBoolean, checkOptionNames } from '../arguments/checked-options.ts';
@@ -48,7 +48,7 @@ export class JobInfo<Out = Uint8Array> extends JobData<Out> {
   readonly attempts: number;
   /** The time until a delayed job may start. */
   readonly startsInMs: number | undefined;
-  /** The message of the last failure, the messages of its causes, and its stack. Long ones are cut off. */
+  /** The message of the last failure, the messages of its causes, and its stack. Long ones are truncated. */
   readonly error: string | undefined;
   readonly cause: string | undefined;
   readonly stack: string | undefined;
@@ -75,7 +75,7 @@ export class JobInfo<Out = Uint8Array> extends JobData<Out> {
  * One attempt at a job. Pass it as the `fence` option to make a write conditional on still holding the job.
  *
  * The first call of `done`, `fail` or `giveBack` decides how it ends; their `timeoutMs` and `signal` end only the wait
- * for the cluster's answer. They reject with FENCED if this worker no longer holds the job.
+ * for the cluster's response. They reject with FENCED if this worker no longer holds the job.
  */
 export class Job<Out = Uint8Array> extends JobData<Out> implements AsyncDisposable {
   /** The number of this attempt; the first is 1. */
@@ -97,7 +97,7 @@ export class Job<Out = Uint8Array> extends JobData<Out> implements AsyncDisposab
     });
   }
 
-  /** Internal: programs call `work` or `take` instead. */
+  /** Internal: applications call `work` or `take` instead. */
   constructor(calls: RequestSender, claim: Claim<Out>) {
     const { entry, state, maxAttempts, waitQueue, token } = claim.job;
     super(entry, state);

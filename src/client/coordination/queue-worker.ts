@@ -1,4 +1,4 @@
-/** Implements `queue.work`: claims jobs while it has room for them, and calls the program's handler for each. */
+/** Implements `queue.work`: claims jobs while it has room for them, and calls the application's handler for each. */
 import { QuorateError } from '../../wire/errors.ts';
 import { MAX_CLAIMS, MAX_TEXT_LENGTHS } from '../../wire/keys/queue-keys.ts';
 import { checkFunction, checkInteger, checkOptionNames } from '../arguments/checked-options.ts';

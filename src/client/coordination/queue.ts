@@ -42,7 +42,7 @@ export class Queue<In = Value, Out = Decoded<In>> {
   readonly #store: QueueStore<Out>;
   readonly #target: PushTarget<In>;
 
-  /** Internal: programs call `db.queue` instead. */
+  /** Internal: applications call `db.queue` instead. */
   constructor(
     context: CoordinationContext,
     name: string,
@@ -76,7 +76,7 @@ export class Queue<In = Value, Out = Decoded<In>> {
   /**
    * Calls `handler` for one job after another. The job is done if the handler returns, and the attempt has failed if it
    * throws. Resolves when `signal` has aborted or the client is closed, and the running handlers have ended. Outlasts
-   * outages, and rejects only with an error that trying again cannot mend, such as PERMISSION_DENIED.
+   * outages, and rejects only with an error that a retry cannot fix, such as PERMISSION_DENIED.
    */
   async work(handler: JobHandler<Out>, options: WorkOptions<Out> = {}): Promise<void> {
     checkFunction('the job handler', handler);
@@ -125,7 +125,7 @@ export class Queue<In = Value, Out = Decoded<In>> {
     return await this.#named(this.#store.counts(this.#limits(options)));
   }
 
-  /** Returns the job with this id; undefined if it is done, cancelled or removed. */
+  /** Returns the job with this id; undefined if it is done, canceled or removed. */
   async get(id: string, options: CallOptions = {}): Promise<JobInfo<Out> | undefined> {
     return await this.#named(this.#store.get(toStoredJobId(id), this.#limits(options)));
   }
@@ -154,14 +154,14 @@ export class Queue<In = Value, Out = Decoded<In>> {
     return await this.#named(this.#store.delete(toStoredJobId(id), ['waiting', 'delayed'], limits));
   }
 
-  /** Gives a dead job all its attempts again. Returns false if no dead job has this id. */
+  /** Requeues a dead-letter job and resets its attempt count. Returns false if no dead-letter job has this id. */
   async retry(id: string, options: CallOptions = {}): Promise<boolean> {
     const job = encoder.encode(toStoredJobId(id));
     const sent = this.#calls.write(this.#limits(options), { type: 'queueRetry', key: this.#target.key, job });
     return await this.#named(sent.then((message) => writeResponseOf('queueRetry', message).wasDead));
   }
 
-  /** Deletes a dead job. Returns false if no dead job has this id. */
+  /** Deletes a dead-letter job. Returns false if no dead-letter job has this id. */
   async remove(id: string, options: CallOptions = {}): Promise<boolean> {
     return await this.#named(this.#store.delete(toStoredJobId(id), ['dead'], this.#limits(options)));
   }

@@ -11,8 +11,8 @@ import {
 import { waitQueuePrefixText, sequentialKeyText, enqueueAndWaitUntilFirst } from './wait-queue.ts';
 
 /**
- * A lock that several programs can hold at once: `await using permit = await db.semaphore('exports', 3).acquire()`.
- * Waiting programs form a queue. The first waits for a free permit, and each of the others waits for its predecessor:
+ * A lock that several clients can hold at once: `await using permit = await db.semaphore('exports', 3).acquire()`.
+ * Waiting clients form a queue. The first waits for a free permit, and each of the others waits for its predecessor:
  *
  *   ~semaphore/exports#held/0000000000000042   has a permit
  *   ~semaphore/exports#next/0000000000000057   waits for a permit
@@ -29,7 +29,7 @@ export class Semaphore {
     printAs(this, (it) => ({ name: parseWaitQueue(it.#waitQueue)?.name, permits: it.#permits }));
   }
 
-  /** Internal: programs call `db.semaphore` instead. */
+  /** Internal: applications call `db.semaphore` instead. */
   constructor(context: CoordinationContext, name: string, permits: number) {
     this.#context = context;
     this.#waitQueue = waitQueuePrefixText('semaphore', name);
@@ -38,7 +38,7 @@ export class Semaphore {
     this.#next = `${this.#waitQueue}next/`;
   }
 
-  /** Waits for a permit. Programs get permits in the order in which they called `acquire`. */
+  /** Waits for a permit. Clients get permits in the order in which they called `acquire`. */
   async acquire(options: LockOptions = {}): Promise<LockHandle> {
     return await acquireWithLease(this.#context, this.#waitQueue, options, async (attempt) => {
       const { lease, deadline, who } = attempt;
@@ -52,7 +52,7 @@ export class Semaphore {
     });
   }
 
-  /** Only the first waiting program takes a permit, so the number of holders can only fall meanwhile. */
+  /** Only the first waiting client takes a permit, so the number of holders can only fall meanwhile. */
   async #waitForPermit({ lease, deadline }: AcquireAttempt): Promise<void> {
     const held = { prefix: this.#held };
     for (;;) {

@@ -1,4 +1,4 @@
-/** The deadline and abort signal of a call that waits for other programs, such as `db.lock`. */
+/** The deadline and abort signal of a call that waits for other clients, such as `db.lock`. */
 import { QuorateError } from '../../wire/errors.ts';
 import { describeWaitQueue, parseWaitQueue, type WaitQueueKind } from '../../wire/keys/wait-queue-keys.ts';
 import type { Lease } from '../leases/lease.ts';
@@ -70,8 +70,8 @@ export class WaitDeadline {
   }
 
   /**
-   * Runs a request, and retries it after each transient failure that has changed nothing. Without the retries, a program
-   * that waits for a lock would lose its position among the waiting programs.
+   * Runs a request, and retries it after each transient failure that has changed nothing. Without the retries, a client
+   * that waits for a lock would lose its position among the waiting clients.
    */
   async retry<T>(send: (limits: TimeoutAndSignal) => Promise<T>): Promise<T> {
     return await this.#sendUntilResponse(send, ({ outcome }) => outcome === 'not-applied');

@@ -1,14 +1,14 @@
 /**
- * The wait queue of a lock. Each program creates a sequential key: a key that ends with its creation revision
- * (wire/keys/wait-queue-keys.ts). The program with the oldest sequential key holds the lock:
+ * The wait queue of a lock. Each client creates a sequential key: a key that ends with its creation revision
+ * (wire/keys/wait-queue-keys.ts). The client with the oldest sequential key holds the lock:
  *
  *   ~lock/nightly#0000000000000042   holds the lock
  *   ~lock/nightly#0000000000000057   watches 42 to 57
  *   ~lock/nightly#0000000000000061   watches 42 to 61
  *
- * No key can appear before an existing one. So a program that knows all keys before its own holds the lock as soon as it
- * has seen their deletions, without another request. A program further back watches only the nearest keys, and reads
- * again when one is deleted. So a release wakes at most `WATCHED_AHEAD` programs, however many wait.
+ * No key can appear before an existing one. So a client that knows all keys before its own holds the lock as soon as it
+ * has seen their deletions, without another request. A client further back watches only the nearest keys, and reads
+ * again when one is deleted. So a release wakes at most `WATCHED_AHEAD` clients, however many wait.
  */
 import { QuorateError } from '../../wire/errors.ts';
 import { waitQueuePrefix, toSequentialKey, type WaitQueueKind } from '../../wire/keys/wait-queue-keys.ts';
@@ -16,7 +16,7 @@ import { keyBytes, keyText } from '../arguments/keys.ts';
 import type { Value } from '../arguments/values.ts';
 import type { AcquireAttempt, AcquiredLock, CoordinationContext } from './lock-handle.ts';
 
-/** How many keys before its own a program watches. With three, it has two holders' time for its last read. */
+/** How many keys before its own a client watches. With three, it has two holders' time for its last read. */
 const WATCHED_AHEAD = 3;
 const LAST_KEYS = { reverse: true, limit: WATCHED_AHEAD + 1, keysOnly: true } as const;
 

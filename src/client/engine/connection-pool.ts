@@ -4,7 +4,7 @@
  *
  *   idle ──► dialing ──► open ──► idle, with a backoff that grows with each consecutive failure
  *
- * Unless the options name a cluster id, the client settles on a cluster only when every address of its URL has answered
+ * Unless the options name a cluster id, the client settles on a cluster only when every address of its URL has responded
  * or failed once, or `SEED_WAIT_MS` after the first handshake. If it has met two clusters by then, it uses neither.
  * A recovered cluster, which `quorate recover` has bootstrapped, is no second cluster: the client switches to it for good.
  */
@@ -38,7 +38,7 @@ import type { ConnectionPoolOptions } from './options.ts';
 export interface ConnectionEvents {
   /** Called when a connection is established while the client has no other. */
   connected(): void;
-  /** Called when an established connection is closed. Its requests in flight will never be answered. */
+  /** Called when an established connection is closed. Its requests in flight will never be served. */
   linkLost(link: NodeConnection, failure: QuorateError, now: Millis): void;
 }
 
@@ -99,7 +99,7 @@ export class ConnectionPool {
   }
 
   /**
-   * Returns an error if the addresses lead to two clusters, unless the program has named one by its id; otherwise null.
+   * Returns an error if the addresses lead to two clusters, unless the application has named one by its id; otherwise null.
    */
   conflict(): QuorateError | null {
     const isConflict = this.#hasTwoLeaders || (this.#options.clusterId === null && this.#hasOtherCluster());

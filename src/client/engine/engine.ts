@@ -37,7 +37,7 @@ import type { ConnectionPoolOptions, RequestTrackerOptions } from './options.ts'
 
 export interface EngineOptions extends ConnectionPoolOptions, RequestTrackerOptions {}
 
-/** What the engine has for the program: the results of requests, and the updates of watches. */
+/** What the engine has for the application: the results of requests, and the updates of watches. */
 export interface EngineResults {
   readonly settled: readonly RequestResult[];
   readonly news: readonly WatchUpdate[];
@@ -83,7 +83,7 @@ export class Engine {
   #wakeAt: Millis = Infinity;
   /**
    * Until this time, requests in flight neither time out nor are resent to another node. It is set when the engine's
-   * timer fires late. A late timer means that this process was busy or paused, so answers may be waiting unread in the
+   * timer fires late. A late timer means that this process was busy or paused, so responses may be waiting unread in the
    * sockets.
    */
   #graceUntil: Millis = 0;
@@ -273,8 +273,8 @@ export class Engine {
   }
 
   /**
-   * Whether a node that knows a leader answers. The result is `unknown` while the client makes its first connections,
-   * just after this process was paused, and after the program has closed the client.
+   * Whether a node that knows a leader responds. The result is `unknown` while the client makes its first connections,
+   * just after this process was paused, and after the application has closed the client.
    */
   service(now: Millis): 'available' | 'lost' | 'unknown' {
     if (this.#phase !== 'running') return this.failure === null ? 'unknown' : 'lost';
@@ -394,11 +394,11 @@ export class Engine {
 
   /**
    * Extends the timeouts if the timer fired so late that this process must have been paused. The nodes may have
-   * answered during the pause, and their messages have not been read yet.
+   * responded during the pause, and their messages have not been read yet.
    */
   #handleProcessPause(now: Millis): void {
     const pausedMs = now - this.#wakeAt;
-    // If the timer fired late, answers may be waiting unread in the sockets, so suspend timeouts for
+    // If the timer fired late, responds may be waiting unread in the sockets, so suspend timeouts for
     // `LATE_TIMER_GRACE_MS`. Skip this if the late timer is the one that ends such a suspension. Otherwise nothing
     // would ever time out in a process whose timers are always late.
     if (pausedMs > LATE_TIMER_GRACE_MS && this.#wakeAt !== this.#graceUntil)
@@ -411,7 +411,7 @@ export class Engine {
 
   #expireRequestsAndWatches(now: Millis): void {
     const isInGrace = now < this.#graceUntil;
-    // If the client's own cluster has no leader and another cluster answers, it was probably replaced by that one.
+    // If the client's own cluster has no leader and another cluster responds, it was probably replaced by that one.
     const cause = (): QuorateError | null => (this.#leader === null ? this.#connections.conflict() : null);
     this.#requests.expire(now, isInGrace, (request) => this.#queuedTimeoutError(request, now), cause);
     if (!isInGrace)

@@ -1,6 +1,6 @@
 /**
  * Tracks all pending requests. Each request succeeds or fails exactly once, no later than its deadline. A write without
- * a session is retried only if a node has answered that the write was not applied.
+ * a session is retried only if a node has responded that the write was not applied.
  */
 import { type QuorateError, withoutStackTrace } from '../../wire/errors.ts';
 import { errorFromFailedMessage } from '../../wire/failure-to-error.ts';
@@ -298,7 +298,7 @@ export class RequestTracker {
   }
 
   /**
-   * Resends requests to another node if their node is silent, is slow to answer, or has not heard of the newest leader.
+   * Resends requests to another node if their node is silent, is slow to respond, or has not heard of the newest leader.
    * Only requests that are safe to repeat are resent.
    */
   resendPending(links: Iterable<NodeConnection>, routes: UsableConnections, now: Millis): void {

@@ -1,4 +1,4 @@
-/** Finds requests that should move to another node, because their node will probably not answer. */
+/** Finds requests that should move to another node, because their node will probably not respond. */
 import type { NodeConnection } from './state/node-connection.ts';
 import type { PendingRequests } from './state/pending-requests.ts';
 import type { Millis } from './rules/timeouts-and-limits.ts';

@@ -81,7 +81,7 @@ export class Keyspace<In = Value, Out = Decoded<In>> {
   readonly #firstEntry = (response: ResponseMessage): Entry<Out> | undefined =>
     this.#view.entryOrNone(recordsOf(response)[0]);
 
-  /** Internal: programs call `connect`, `namespace` or `withCodec` instead. */
+  /** Internal: applications call `connect`, `namespace` or `withCodec` instead. */
   constructor(calls: RequestSender, view: KeyspaceView<In, Out>) {
     this.#calls = calls;
     this.#view = view;
@@ -100,7 +100,7 @@ export class Keyspace<In = Value, Out = Decoded<In>> {
    * Writes a value: text or bytes. To write objects, use `db.withCodec(json())`. Rejects with CONFLICT if a condition in
    * `options` does not hold.
    *
-   * Writes to the same key take effect in the order of the calls, even if the program does not await each one. To keep
+   * Writes to the same key take effect in the order of the calls, even if the application does not await each one. To keep
    * that order, a rejected write is not retried once a later write to its key may have been applied. The rejected write
    * then fails with outcome `not-applied`.
    */
@@ -117,7 +117,7 @@ export class Keyspace<In = Value, Out = Decoded<In>> {
   }
 
   /**
-   * Gives a key a new time to live, counted from now, in place of its old one or its lease. Resolves to false if the
+   * Gives a key a new TTL, counted from now, in place of its old one or its lease. Resolves to false if the
    * key does not exist. It counts as a put of the same value, but does not send the value.
    */
   async touch(key: Key, options: TouchOptions): Promise<boolean> {
@@ -262,7 +262,7 @@ export class Keyspace<In = Value, Out = Decoded<In>> {
    * revision was compacted. In that case, start a new watch with `from: 'snapshot'`.
    */
   watch(target: Key | Range, options: WatchOptions = NO_OPTIONS): Watch<Out> {
-    // Other errors are thrown in the loop, but a program that passes a listener has no loop.
+    // Other errors are thrown in the loop, but an application that passes a listener has no loop.
     if (typeof options === 'function' || typeof arguments[2] === 'function')
       throw new QuorateError(
         'INVALID_ARGUMENT',
@@ -272,7 +272,7 @@ export class Keyspace<In = Value, Out = Decoded<In>> {
   }
 
   /**
-   * Loads a range into memory and keeps that copy up to date with a watch. `cache.get(key)` answers synchronously, and
+   * Loads a range into memory and keeps that copy up to date with a watch. `cache.get(key)` responds synchronously, and
    * `cache.ageMs` says how stale the copy may be. Resolves when the initial load is complete. `timeoutMs` and `signal`
    * apply only to the initial load.
    */
@@ -323,7 +323,7 @@ export class Keyspace<In = Value, Out = Decoded<In>> {
     const checked = toFenceField(options, this.#view);
     let deadline = this.#calls.deadline(options);
     const limits = (): TimeoutAndSignal => deadline();
-    // The default timeout detects a cluster that does not answer, so it starts again while earlier calls commit.
+    // The default timeout detects a cluster that does not respond, so it starts again while earlier calls commit.
     const turn = new Turn(this.#calls, () => {
       if (options.timeoutMs === undefined) deadline = this.#calls.deadline(options);
     });

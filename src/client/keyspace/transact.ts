@@ -135,7 +135,7 @@ export class Transaction<In = Value, Out = Decoded<In>> {
   readonly #view: KeyspaceView<In, Out>;
   readonly #attempt: Attempt;
 
-  /** Internal: programs call `transact` instead. */
+  /** Internal: applications call `transact` instead. */
   constructor(view: KeyspaceView<In, Out>, attempt: Attempt) {
     this.#view = view;
     this.#attempt = attempt;
@@ -183,7 +183,7 @@ export class Transaction<In = Value, Out = Decoded<In>> {
     });
   }
 
-  /** Buffers a put. Like every put, it leaves the key without a lease or a time to live, unless `options` give one. */
+  /** Buffers a put. Like every put, it leaves the key without a lease or a TTL, unless `options` give one. */
   put(key: Key, value: In, options: LeaseOptions & TtlOptions = {}): void {
     checkNoUnknownFields('a put in a transaction', options, ['lease', 'keepLease', 'ttlMs', 'keepTtl']);
     toLifetimeFields(options);

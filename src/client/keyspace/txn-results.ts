@@ -18,7 +18,7 @@ type UntypedSteps = readonly AnyStep[];
 type UntypedTxn = Txn<UntypedSteps, UntypedSteps, unknown>;
 
 /**
- * Copies a transaction's steps for decoding the response later, because the program may modify the original steps while
+ * Copies a transaction's steps for decoding the response later, because the application may modify the original steps while
  * the request is in flight.
  */
 export function copySteps(txn: UntypedTxn): UntypedTxn {

@@ -23,11 +23,11 @@ export interface LeaseGrantInfo {
   readonly sentAt: ClockReading;
 }
 
-/** A failed renewal is retried after the time to live divided by this number. */
+/** A failed renewal is retried after the TTL divided by this number. */
 const RETRIES_PER_TTL = 10;
 
 /**
- * A lease that the SDK renews three times per time to live, until the lease is revoked or lost.
+ * A lease that the SDK renews three times per TTL, until the lease is revoked or lost.
  *
  * The cluster keeps the lease for at least `ttlMs` after the last successful renewal was sent. When that time has
  * passed on either clock of this machine, the `lost` signal aborts, although the cluster may keep the lease a little
@@ -52,7 +52,7 @@ export class Lease implements AsyncDisposable {
     printAs(this, ({ id, ttlMs, remainingMs }) => ({ id, ttlMs, remainingMs: Math.round(remainingMs) }));
   }
 
-  /** Internal: programs call `db.lease` instead. */
+  /** Internal: applications call `db.lease` instead. */
   constructor({ id, ttlMs, sentAt }: LeaseGrantInfo, context: LeaseContext) {
     this.id = id;
     this.ttlMs = ttlMs;
@@ -75,7 +75,7 @@ export class Lease implements AsyncDisposable {
    * client. It does not abort after this handle's own `revoke`.
    */
   get lost(): AbortSignal {
-    // Check for expiry now instead of relying on the timer. After a pause of the process, the program may read this
+    // Check for expiry now instead of relying on the timer. After a pause of the process, the application may read this
     // signal before the overdue timer fires.
     if (this.remainingMs === 0) this.abandon(notRenewedError(this.id, this.#failure));
     return this.#lost.signal;
@@ -95,7 +95,7 @@ export class Lease implements AsyncDisposable {
     return await this.#context.revoke(this.id, options);
   }
 
-  /** Revokes the lease. If that fails, the lease expires after its time to live. */
+  /** Revokes the lease. If that fails, the lease expires after its TTL. */
   async [Symbol.asyncDispose](): Promise<void> {
     if (!this.#ended) await this.end();
   }
@@ -131,7 +131,7 @@ export class Lease implements AsyncDisposable {
 
   /**
    * The time until the next renewal is due. The interval starts when the previous grant or renewal request was sent, so
-   * that a slow answer does not postpone the renewal.
+   * that a slow respond does not postpone the renewal.
    */
   get #untilRenewalMs(): number {
     return this.remainingMs - this.ttlMs + this.ttlMs / RENEWALS_PER_TTL;

@@ -18,7 +18,7 @@ export interface GrantedLease {
   readonly ttlMs: number;
 }
 
-/** The state of a lease when the cluster answered. */
+/** The state of a lease when the cluster responded. */
 export interface LeaseState {
   readonly id: bigint;
   /** The identity of the client that the lease was granted to, such as `user:ci`. */
@@ -62,7 +62,7 @@ export class Leases {
    */
   readonly #pending = new Set<Promise<unknown>>();
 
-  /** Internal: programs use `db.leases` instead. */
+  /** Internal: applications use `db.leases` instead. */
   constructor(calls: RequestSender) {
     this.#calls = calls;
     calls.driver.onLeasesLost = (failure) => {
@@ -92,7 +92,7 @@ export class Leases {
   }
 
   /**
-   * Grants a lease that the SDK renews. If the request takes longer than the lease's time to live, for example during
+   * Grants a lease that the SDK renews. If the request takes longer than the lease's TTL, for example during
    * an election, the new lease may already have expired. This method then revokes it and requests another.
    */
   async #grantRetryingIfExpired(options: GrantOptions): Promise<Lease> {
@@ -186,7 +186,7 @@ export class Leases {
   }
 
   /**
-   * Renews the lease and returns its time to live in milliseconds. Rejects with LEASE_NOT_FOUND if the lease has
+   * Renews the lease and returns its TTL in milliseconds. Rejects with LEASE_NOT_FOUND if the lease has
    * expired or was revoked.
    */
   async renew(lease: bigint, options: CallOptions = NO_OPTIONS): Promise<number> {

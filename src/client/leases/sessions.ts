@@ -7,7 +7,7 @@ import { withBigintJson } from '../arguments/bigint-json.ts';
 import type { CallOptions } from '../arguments/options.ts';
 import { readResponseOf, writeResponseOf } from '../requests/responses.ts';
 
-/** The state of a session when the cluster answered. */
+/** The state of a session when the cluster responded. */
 export interface SessionState {
   readonly id: bigint;
   /** The identity of the client that opened the session, such as `user:ci`. */
@@ -25,7 +25,7 @@ const NO_OPTIONS = {};
 export class Sessions {
   readonly #calls: RequestSender;
 
-  /** Internal: programs use `db.sessions` instead. */
+  /** Internal: applications use `db.sessions` instead. */
   constructor(calls: RequestSender) {
     this.#calls = calls;
   }

@@ -1,4 +1,4 @@
-/** `quorate/msgpack`: a MessagePack codec for values. It is a separate entry point because few programs need it. */
+/** `quorate/msgpack`: a MessagePack codec for values. It is a separate entry point because few applications need it. */
 import { Packr } from 'msgpackr/pack';
 import { Unpackr } from 'msgpackr/unpack-no-eval';
 import { QuorateError } from '../../wire/errors.ts';

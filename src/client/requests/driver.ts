@@ -36,7 +36,7 @@ import { throwIfRejected } from './responses.ts';
 const MAX_TIMER_MS = 2 ** 31 - 1;
 
 /**
- * So many reads are sent without waiting for the end of the turn, so that the node answers them while the client makes
+ * So many reads are sent without waiting for the end of the turn, so that the node responds to them while the client makes
  * the next ones. Writes do not count, because those of one frame share a sync of the log.
  */
 const READS_PER_SEND = 64;
@@ -51,7 +51,7 @@ export interface CancellableCall {
 
 /** An open watch. */
 export interface WatchStream {
-  /** Reports that the program has read this many bytes of changes, so that flow control lets the node send more. */
+  /** Reports that the application has read this many bytes of changes, so that flow control lets the node send more. */
   consumed(bytes: number): void;
   /** Ends the watch. */
   close(): void;
@@ -138,7 +138,7 @@ export class EngineDriver {
     };
   }
 
-  /** Tells the program of a problem that fails none of its calls. */
+  /** Notifies the application of a problem that fails none of its calls. */
   warn(warning: QuorateError): void {
     this.#platform.warn?.(warning);
   }

@@ -19,9 +19,9 @@ export interface Platform {
   readonly schedule: (delayMs: number, run: () => void) => () => void;
   /** Returns a uniformly distributed random number in [0, 1). */
   readonly random: () => number;
-  /** Returns the default text that identifies this program as the holder of a lock; may be empty. */
+  /** Returns the default text that identifies this application as the holder of a lock; may be empty. */
   readonly who: () => string;
-  /** Tells the program of a problem that fails none of its calls. */
+  /** Notifies the application of a problem that fails none of its calls. */
   readonly warn?: (warning: QuorateError) => void;
   /** Reports SDK calls to tracing subscribers. Not available in browsers. */
   readonly trace?: CallTrace;
@@ -99,7 +99,7 @@ export interface SocketEvents {
   closed(reason: string, code?: ErrorCode): void;
 }
 
-/** Opens a socket. Without TLS, a password is sent only after the node has answered a probe without TLS. */
+/** Opens a socket. Without TLS, a password is sent only after the node has responded to a probe without TLS. */
 export function dial(
   platform: Platform,
   credentials: ClientCredentials | null,
@@ -164,7 +164,7 @@ export interface PlatformTimers<Timer> {
 
 /**
  * Builds the clock, timer and random functions of a platform. The timers are captured when the SDK is loaded, so that
- * fake timers in a program's tests do not stall its connections.
+ * fake timers in an application's tests do not stall its connections.
  */
 export function createBasePlatform<Timer>({
   performance,

@@ -83,7 +83,7 @@ export class RequestSender {
 
   /**
    * Returns the store's current revision, and delays this client's new writes until the response arrives. These writes
-   * therefore get higher revisions than the result. Otherwise a program could start a watch, write a key, and never see
+   * therefore get higher revisions than the result. Otherwise an application could start a watch, write a key, and never see
    * that write in the watch.
    */
   async readRevisionBeforeWrites(key: Uint8Array, limits: TimeoutAndSignal): Promise<number> {

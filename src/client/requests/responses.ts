@@ -28,7 +28,7 @@ export interface IncrementResult {
   /** The counter after this increment. */
   readonly value: bigint;
   readonly revision: number;
-  /** The milliseconds until the counter expires; undefined if it has no time to live. */
+  /** The milliseconds until the counter expires; undefined if it has no TTL. */
   readonly remainingMs: number | undefined;
 }
 
@@ -49,7 +49,7 @@ export interface CompactResult {
 export interface ReadMetadata {
   /** The revision that was read. It equals the `atRevision` option if that was set. */
   readonly revision: number;
-  /** The term of the node that answered. */
+  /** The term of the node that responded. */
   readonly term: number;
   /** The consistency level at which the read was served. */
   readonly level: ReadLevel;

@@ -1,5 +1,5 @@
 /**
- * Implements a scan as an async iterable. The next page is fetched while the program reads the current page. All pages
+ * Implements a scan as an async iterable. The next page is fetched while the application reads the current page. All pages
  * are read at the revision of the first page, so the scan sees a consistent snapshot.
  */
 import type { Bytes, KeyRange, Query, ScanQuery } from '../../wire/messages/client-protocol.ts';

@@ -1,10 +1,10 @@
-/** Tells a program when its client loses and regains service. */
+/** Notifies an application when its client loses and regains service. */
 import type { QuorateError } from '../../wire/errors.ts';
 import type { Engine } from '../engine/engine.ts';
 import type { Platform } from './platform.ts';
 
 export type ServiceChange =
-  /** No node answers, or those that answer know no leader. `error` says which. */
+  /** No node responds, or those that respond know no leader. `error` says which. */
   | { readonly available: false; readonly error: QuorateError }
   /** `outageMs` is the time since the listener was told of the loss. */
   | { readonly available: true; readonly error?: undefined; readonly outageMs: number };

@@ -1,5 +1,5 @@
 /**
- * Computes an upper bound of a cache's age, using only this program's clocks. It repeats these steps:
+ * Computes an upper bound of a cache's age, using only this application's clocks. It repeats these steps:
  *
  * 1. Note the time T, and get the store's current revision R with a linearizable read.
  * 2. Wait until the cache has reached R. It then contains every write that was acknowledged before T.
@@ -65,7 +65,7 @@ export class CacheAgeTracker {
       this.#open = { sentAt, revision };
       this.reached(this.#revision);
     } catch {
-      // Ignore the error and try again later. Meanwhile `ageMs` keeps growing, which shows the problem to the program.
+      // Ignore the error and try again later. Meanwhile `ageMs` keeps growing, which shows the problem to the application.
       this.#scheduleProbe();
     }
   }

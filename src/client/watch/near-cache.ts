@@ -81,7 +81,7 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
     }));
   }
 
-  /** Internal: programs call `db.cache` instead. */
+  /** Internal: applications call `db.cache` instead. */
   constructor(calls: RequestSender, view: KeyspaceView<never, Out>, range: Range, options: CacheOptions) {
     checkOptionNames('cache', options);
     this.#calls = calls;
@@ -134,7 +134,7 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
 
   /**
    * An upper bound of the cache's age in milliseconds: the cache contains every write that was acknowledged more than
-   * `ageMs` ago. The age grows while the cluster is unreachable, and the program must decide how much it tolerates.
+   * `ageMs` ago. The age grows while the cluster is unreachable, and the application must decide how much it tolerates.
    */
   get ageMs(): number {
     return this.#age.ageMs;

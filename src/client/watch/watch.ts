@@ -42,7 +42,7 @@ interface StartedWatch {
 
 interface QueuedBatch<Out> {
   readonly batch: WatchBatch<Out>;
-  /** The batch's encoded size. Once the program has read the batch, the node may send this many more bytes. */
+  /** The batch's encoded size. Once the application has read the batch, the node may send this many more bytes. */
   readonly bytes: number;
 }
 
@@ -51,7 +51,7 @@ interface QueuedBatch<Out> {
  * `db.watch` is called, not when the loop starts. If its node fails, the watch continues on another node without gaps
  * or duplicates. A slow loop delays only its own watch.
  *
- * Leaving the loop closes the watch. A program that never starts the loop must call `close`. The loop ends without an
+ * Leaving the loop closes the watch. An application that never starts the loop must call `close`. The loop ends without an
  * error when the client is closed or the watch's signal aborts. It throws COMPACTED if the next revision was compacted.
  */
 export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, AsyncDisposable {
@@ -71,7 +71,7 @@ export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, 
     printAs(this, (it) => ({ ...it.status(), closed: it.#closed.signal.aborted }));
   }
 
-  /** Internal: programs call `db.watch` instead. */
+  /** Internal: applications call `db.watch` instead. */
   constructor(
     calls: RequestSender,
     view: KeyspaceView<never, Out>,
@@ -171,7 +171,7 @@ export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, 
   }
 
   /**
-   * Queues changes, progress or an error for the program's `for await` loop. Events are copied at once, so that they do
+   * Queues changes, progress or an error for the application's `for await` loop. Events are copied at once, so that they do
    * not keep the received network frame in memory.
    */
   #enqueue(news: WatchUpdate, plan: ResolvedWatchParams): void {
@@ -232,7 +232,7 @@ export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, 
         yield queued.batch;
       }
     } catch (error) {
-      // Swallow the error if the program has closed the watch, or has closed the client while the watch was open.
+      // Swallow the error if the application has closed the watch, or has closed the client while the watch was open.
       const isClosed = QuorateError.is(error) && error.code === 'CLOSED' && !this.#wasClientClosed;
       if (!this.#closed.signal.aborted && !isClosed) throw error;
     } finally {

@@ -34,7 +34,7 @@ export interface WatchResponseStream {
   send(revision: number, response: PartialMessage<WatchResponse>): Promise<void>;
   /** Fails the whole stream. The client then creates its watches again on another node. */
   readonly failure: StreamFailure;
-  /** Removes a watch from the stream. Called when the node has cancelled the watch with an error. */
+  /** Removes a watch from the stream. Called when the node has canceled the watch with an error. */
   removeWatch(watch: ActiveWatch): void;
 }
 
@@ -166,7 +166,7 @@ export class ActiveWatch {
     this.#revision = revision;
     if (this.#onCreated !== null) {
       this.#sendCreateResponse(Math.min(revision, this.#requestedAt), { watch_id: this.id, created: true });
-      // The node answers this when the watch has caught up, which ends the last batch.
+      // The node responds to this when the watch has caught up, which ends the last batch.
       if (this.#batchedRevisions !== null) this.#stream.call.link.requestProgress(this.#nodeWatchId);
       return;
     }
@@ -249,7 +249,7 @@ export class ActiveWatch {
     this.#releaseParts();
     this.#resolveProgressWaiters();
     const { code, message: text } = toEtcdError(error);
-    // A login belongs to the stream. The clients for Go and Python would not report why a running watch was cancelled.
+    // A login belongs to the stream. The clients for Go and Python would not report why a running watch was canceled.
     if (code === GRPC.UNAVAILABLE || code === GRPC.UNAUTHENTICATED) return this.#stream.failure.fail(error);
     this.#stream.removeWatch(this);
     // Format a permission error as Go's gRPC library does, because clients match on that exact text.

@@ -120,7 +120,7 @@ async function renewLease(
 const MAX_RENEWAL_ATTEMPTS = 5;
 
 /**
- * Repeats a renewal that has found no leader or has lost it, until the call's timeout. etcd does so too, and programs
+ * Repeats a renewal that has found no leader or has lost it, until the call's timeout. etcd does so too, and applications
  * therefore take one failed renewal for the loss of their lock. A renewal that is applied twice does no harm.
  */
 async function repeatAtNextLeader<T>(
@@ -178,7 +178,7 @@ function requireReadable(keys: readonly Bytes[] | null): readonly Bytes[] {
 }
 
 /**
- * Returns the keys of a lease that has more than one page of them; null if the lease has ended meanwhile. A key that is
+ * Returns the keys of a lease that has more than one page of them; null if the lease has expired or was revoked meanwhile. A key that is
  * attached or deleted during the call may or may not be listed.
  */
 async function readAllKeys(

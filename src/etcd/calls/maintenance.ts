@@ -15,7 +15,7 @@ const ALL_RECORDS = { maxRecords: Infinity, reverse: false, keysOnly: false, fil
 /** Timeout for creating a snapshot. It is long enough for a large store. */
 const SNAPSHOT_TIMEOUT_MS = 60_000;
 
-/** Needs a login but no permission, as in etcd from 3.5.32 on. Programs call it to learn the version. */
+/** Needs a login but no permission, as in etcd from 3.5.32 on. Applications call it to learn the version. */
 export async function status(
   _: unknown,
   call: CallContext,

@@ -81,11 +81,11 @@ class WatchMultiplexer implements WatchResponseStream {
   readonly #open = new Map<string, ActiveWatch>();
   #nextId = 0n;
   #isClosed = false;
-  /** Resolves when all create requests so far have been answered. */
+  /** Resolves when all create requests so far have been served. */
   #createsDone: Promise<unknown> = Promise.resolve();
   /** Fails the whole stream when this node can no longer serve it. */
   readonly failure = new StreamFailure();
-  /** `repeat` means that a further progress request has arrived while one is being answered. */
+  /** `repeat` means that a further progress request has arrived while one is being served. */
   #progressRequest: 'none' | 'pending' | 'repeat' = 'none';
   /** The highest revision that the stream has sent in an event or in the response to a progress request. */
   #progress = 0;
@@ -163,7 +163,7 @@ class WatchMultiplexer implements WatchResponseStream {
 
   /**
    * Creates a watch without waiting for the node's response. etcd clients expect the `created` responses in the order
-   * of their requests. The responses keep that order, because the node answers watch requests in the order of arrival.
+   * of their requests. The responses keep that order, because the node responds to watch requests in the order of arrival.
    */
   async #createWatch(request: WatchCreateRequest, now: number): Promise<void> {
     const { range_end: end, start_revision: start, watch_id: wantedId } = request;
@@ -191,7 +191,7 @@ class WatchMultiplexer implements WatchResponseStream {
   async #respondToProgressRequests(): Promise<void> {
     do {
       this.#progressRequest = 'pending';
-      // As in etcd, a request that cannot be answered now is dropped, and the watches continue.
+      // As in etcd, a request that cannot be served now is dropped, and the watches continue.
       const current = await currentRevision(this.call).catch(() => null);
       if (current !== null) await this.#sendProgress(current);
     } while (this.#progressRequest !== 'pending');

@@ -17,7 +17,7 @@ export interface CallContext {
   readonly writes: CallWrites;
   /** The timeout, in milliseconds, of each request that this call sends to the node. */
   readonly timeoutMs: number;
-  /** Aborts when the call is over: it has completed, or the client has cancelled it or disconnected. */
+  /** Aborts when the call is over: it has completed, or the client has canceled it or disconnected. */
   readonly signal: AbortSignal;
 }
 

@@ -28,7 +28,7 @@ const HEADERS = {
   'x-content-type-options': 'nosniff',
 } as const;
 
-/** Answers one call, and resolves with its gRPC status code. Never throws. */
+/** Handles one call, and resolves with its gRPC status code. Never throws. */
 export async function serveJson(
   request: IncomingMessage,
   response: ServerResponse,

@@ -68,7 +68,7 @@ export class GrpcConnection {
     this.#socket = socket;
     this.#account = host.openAccount(null, () => socket.destroy());
     this.#cancelEnd = host.schedule(ANONYMOUS_CONNECTION_MS, () => {
-      // Send GOAWAY first, so that a health check in progress is still answered.
+      // Send GOAWAY first, so that a health check in progress is still served.
       session.close();
       this.#cancelEnd = host.schedule(ANONYMOUS_CALL_MS, () => socket.destroy());
     });

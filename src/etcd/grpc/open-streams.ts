@@ -11,19 +11,19 @@ const STREAMS_PER_STEP = 64;
 /** The open streams of an HTTP/2 connection. `ThrottledSocket` explains why Node.js does not cancel them itself. */
 export class OpenStreams {
   readonly #streams = new Map<number, ServerHttp2Stream>();
-  /** The ids of the streams that the client cancelled before the HTTP/2 server reported them. */
+  /** The ids of the streams that the client canceled before the HTTP/2 server reported them. */
   readonly #cancelledEarly = new Set<number>();
   #lastId = 0;
 
-  /** The number of streams that the client has not cancelled. */
+  /** The number of streams that the client has not canceled. */
   get size(): number {
     return this.#streams.size;
   }
 
-  /** Registers a new stream. Returns false, and closes the stream, if the client has already cancelled it. */
+  /** Registers a new stream. Returns false, and closes the stream, if the client has already canceled it. */
   add(stream: ServerHttp2Stream): boolean {
     const { id = 0 } = stream;
-    // Ignore stream errors: they mean that the client has disconnected or cancelled the call.
+    // Ignore stream errors: they mean that the client has disconnected or canceled the call.
     stream.on('error', () => {});
     if (stream.destroyed) return false;
     this.#lastId = id;

@@ -41,7 +41,7 @@ function encodePrefix(length: number): Uint8Array {
 }
 
 /**
- * The delay of an answer that makes the client repeat a call. etcd's Go client tries 100 times, about 25 ms apart. With
+ * The delay of a response that makes the client repeat a call. etcd's Go client tries 100 times, about 25 ms apart. With
  * this delay it outlasts 7 s without a leader, which is how long a call waits in etcd.
  */
 const RETRY_DELAY_MS = 60;
@@ -52,7 +52,7 @@ interface GrpcCallOptions {
   readonly schedule: Clock['schedule'];
 }
 
-/** Answers one call. Never throws. */
+/** Handles one call. Never throws. */
 export async function serveGrpc(
   stream: ServerHttp2Stream,
   method: EtcdMethod | undefined,
@@ -101,7 +101,7 @@ export function abortCall(stream: ServerHttp2Stream, error: EtcdError): void {
   finishCall(stream, error);
 }
 
-/** Answers a request that is not a POST, and so is no gRPC call. */
+/** Handles a request that is not a POST, and so is no gRPC call. */
 export function rejectNonPostRequest(stream: ServerHttp2Stream): void {
   if (!stream.destroyed) stream.respond({ ':status': 405, allow: 'POST' }, { endStream: true });
   drainAndCloseStream(stream);

@@ -60,7 +60,7 @@ interface ThrottledSocketHost {
   readonly turn: () => Promise<void>;
   /** Returns the time that this connection may still use in the current event-loop turn. */
   readonly remainingUs: () => number;
-  /** Called when the client has cancelled a stream. The HTTP/2 server may not have seen that stream yet. */
+  /** Called when the client has canceled a stream. The HTTP/2 server may not have seen that stream yet. */
   readonly onReset: (streamId: number) => void;
   readonly isClosed: (streamId: number) => boolean;
 }

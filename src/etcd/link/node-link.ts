@@ -57,7 +57,7 @@ export class NodeLink extends LocalClient {
 
   /**
    * Awaits `writing`, a task that encodes a large response, and returns its result. Meanwhile this link holds back
-   * further responses of the node. The node sees them as unread and stops answering this client, so large responses
+   * further responses of the node. The node sees them as unread and stops responding to this client, so large responses
    * cannot pile up in memory.
    */
   async pauseWhileEncoding<T>(writing: Promise<T>): Promise<T> {
@@ -88,7 +88,7 @@ export class NodeLink extends LocalClient {
    */
   async writeResponseInOrder(stream: Writable, parts: readonly EncodedPart[]): Promise<void> {
     const hold = (data: Uint8Array): (() => void) => this.reserveUnsent(data.length + PENDING_BYTES);
-    // The parts behind a streamed one must not count as unsent, or the node would not answer the reads for that part.
+    // The parts behind a streamed one must not count as unsent, or the node would not respond to the reads for that part.
     const held = parts.every(isInMemory) ? parts.map(hold) : [];
     const previous = this.#written.get(stream);
     let flushed = Promise.resolve();

@@ -23,7 +23,7 @@ export type { Txn } from '../../ops/txn.ts';
 export type * from './metadata-queries.ts';
 
 export type Query = Read | ReadTxn;
-/** Every query that a node answers. */
+/** Every query that a node serves. */
 export type AnyQuery = Query | MetadataQuery;
 export type AnyQueryResult = QueryResult | MetadataResult;
 /** Queries about leases, fences, sessions and the history of a key. Their results contain no record. */

@@ -100,7 +100,7 @@ interface SessionRow {
 
 /**
  * A snapshot row for one response that a session stores. It comes after the row of its session. `response` is null if
- * the request was cancelled by a `resolve` operation.
+ * the request was canceled by a `resolve` operation.
  */
 interface StoredResponseRow {
   readonly type: 'storedResponse';

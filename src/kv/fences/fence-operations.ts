@@ -64,7 +64,7 @@ function isTokenCurrent(state: FenceState, { waitQueue, token }: Fence): boolean
 
 /**
  * Returns the fencing token of the lock's current holder. Returns null if the lock is free, or if its first sequential
- * key comes from a backup: the old cluster may have given the lock to another program after the backup.
+ * key comes from a backup: the old cluster may have given the lock to another client after the backup.
  */
 function currentTokenOf(state: FenceState, waitQueue: string): Revision | null {
   const { records } = state.tables;

@@ -121,7 +121,7 @@ export class LeaseTable {
     this.#deadlines.set(id, deadlineMs);
   }
 
-  /** Marks a lease as coming from a backup, and gives it its full time to live from `clusterTimeMs` on. */
+  /** Marks a lease as coming from a backup, and gives it its full TTL from `clusterTimeMs` on. */
   markRestoredFromBackup(id: bigint, clusterTimeMs: number): void {
     const row = this.#requireRow(id);
     this.captured.copyBeforeChange(row);

@@ -122,7 +122,7 @@ export function* executeEntryRequests(
   }
 }
 
-/** Whether the operation may need the order of keys. A wrong answer costs time, but changes no result. */
+/** Whether the operation may need the order of keys. A wrong guess costs time, but changes no result. */
 function mayReadRange({ tables }: KvState, operation: Operation): boolean {
   if (tables.fences.size > 0 || operation.type in IMPORT_HANDLERS || operation.type in QUEUE_HANDLERS)
     return true;

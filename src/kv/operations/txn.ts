@@ -75,7 +75,7 @@ export function* performTxn(
   return { type: 'failure', revision: state.revision, failure: outcome };
 }
 
-/** Answers a transaction that only reads, outside of the log. */
+/** Handles a transaction that only reads, outside of the log. */
 export function* runReadTxn(state: ReadView, txn: ReadTxn): Generator<unknown, QueryResult> {
   const outcome = yield* runTxn(state, txn, {
     revision: () => state.revision,

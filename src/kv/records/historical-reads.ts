@@ -59,7 +59,7 @@ export interface ReadView {
 }
 
 /**
- * Answers a read at an earlier revision. The read can be slow, so it runs in small steps: a scan examines many keys,
+ * Handles a read at an earlier revision. The read can be slow, so it runs in small steps: a scan examines many keys,
  * and finding the old record of one frequently changed key can take a few hundred hops through history.
  */
 export function runHistoricalQuery(

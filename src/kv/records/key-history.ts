@@ -27,7 +27,7 @@ function* revisionsOf(
   const text = keyToLatin1(key);
   const newest = maxRevision === 0 ? revision : maxRevision;
   let event = records.lastEventBefore(events.firstEventAfterRevision(newest), text);
-  // Events below the compact revision are skipped even if this node has not freed them, so that all nodes answer alike.
+  // Events below the compact revision are skipped even if this node has not freed them, so that all nodes return the same result.
   for (; event >= events.front && events.revision(event) >= compactRevision; event = events.previous(event))
     yield events.revision(event);
   const oldest = Math.min(compactRevision, revision);

@@ -1,5 +1,5 @@
 /**
- * Answers gets and scans. A read of the current state runs in one go, and the size limits bound its duration. A read of
+ * Handles gets and scans. A read of the current state runs in one go, and the size limits bound its duration. A read of
  * a past revision can take longer, so it runs in small steps.
  */
 import { withRemainingMs } from '../../ops/expiry.ts';
@@ -19,7 +19,7 @@ import type { PageLimits } from '../contract/request.ts';
 import type { Resumable } from '../entry/unfinished-entry.ts';
 import { ResponseBudget } from '../cost/response-budget.ts';
 
-/** Answers a get or a scan, of the current state or a past revision. Reads within transactions use it too. */
+/** Handles a get or a scan, of the current state or a past revision. Reads within transactions use it too. */
 export function runRead(
   state: ReadView,
   query: Read,

@@ -104,7 +104,7 @@ function openSession(
     candidate === secret;
   const number = state.generateLeaseOrSessionId(isTaken);
   const id = number ^ secret;
-  // Cap the time to live. This is only a safeguard: the leader rejects a longer one before it enters the log.
+  // Cap the TTL. This is only a safeguard: the leader rejects a longer one before it enters the log.
   const ttlMs = Math.min(requestedMs, MAX_SESSION_TTL_MS);
   sessions.open({ id, number, ttlMs, deadlineMs: state.clusterTimeMs + ttlMs, principal: state.principal });
   return { type: 'sessionOpen', revision: state.revision, session: id };
@@ -129,7 +129,7 @@ function closeSession(state: SessionTableState, idOrNumber: bigint): HandlerResu
 }
 
 /**
- * Renews a session and returns its time to live in milliseconds; 0 if this client has no such session. Renewal works
+ * Renews a session and returns its TTL in milliseconds; 0 if this client has no such session. Renewal works
  * even after the deadline, as long as no `sessionExpire` has removed the session.
  */
 function renewSession(state: SessionTableState, id: bigint): number {

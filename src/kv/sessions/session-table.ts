@@ -30,7 +30,7 @@ import { COST_US, type Meter } from '../cost/meter.ts';
 import { responseBytes } from '../../ops/response-size.ts';
 
 /**
- * Upper limit for a session's time to live, in milliseconds; ten times what the SDK uses. It is long enough for a
+ * Upper limit for a session's TTL, in milliseconds; ten times what the SDK uses. It is long enough for a
  * session to survive a failover or a paused client. A higher limit would let abandoned sessions fill the table for
  * longer.
  */
@@ -54,7 +54,7 @@ interface NewSession extends Pick<StoredSession, 'id' | 'number' | 'ttlMs' | 'de
   readonly principal: Principal;
 }
 
-/** The stored outcome of a request. `response` is null if the request was cancelled by a `resolve` operation. */
+/** The stored outcome of a request. `response` is null if the request was canceled by a `resolve` operation. */
 export interface StoredResponse {
   readonly response: OperationResponse | null;
   readonly bytes: number;

@@ -6,7 +6,7 @@
  *               with correct clocks this is above every revision issued before. Records keep their revisions.
  *   tokens      are rejected up to that revision (fence.ts): the old cluster may have replaced any of them.
  *   ids         of leases and sessions get an offset that is derived from the new cluster id.
- *   leases      get their full time to live once more, and cannot be renewed. So an old lock key keeps the next holder
+ *   leases      get their full TTL once more, and cannot be renewed. So an old lock key keeps the next holder
  *               waiting until its owner must have noticed the loss, and then disappears.
  *   time        advances by the age of the backup, or by the outage in a recovery. Expired keys are deleted at once.
  *   history     is compacted, because the changes made after the backup are missing.

@@ -22,7 +22,7 @@ export interface IdentityRecord {
   readonly incarnation: string;
   /** The record with which the cluster was bootstrapped: its id and initial voters. Null until the node has joined. */
   readonly genesis: Genesis | null;
-  /** The log index of the committed membership with which this node joined the cluster; 0 for a initial member. */
+  /** The log index of the committed membership with which this node joined the cluster; 0 for an initial member. */
   readonly memberSince: LogIndex;
   /**
    * Describes this node's previous data directory, if that was discarded as unusable. Reset to null when the node has

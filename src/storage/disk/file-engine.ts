@@ -175,7 +175,7 @@ export function isUnsupported(error: unknown): boolean {
   return ['EPERM', 'EACCES', 'ENOTSUP', 'ENOSYS'].some((code) => hasCode(error, code));
 }
 
-/** Makes a rename or a new file survive a power cut. */
+/** Makes a rename or a new file survive a power failure. */
 export async function syncDirectory(dir: string): Promise<void> {
   const handle = await openFile(dir, 'r');
   try {

@@ -27,7 +27,7 @@ const PAGES_PER_SLOT = SLOT_BYTES / PAGE_BYTES;
 const PRIVATE_FILE_MODE = 0o600;
 /** The file keeps this many free slots (1 MiB), so that it is not truncated after every freed block. */
 const SPARE_SLOTS = 16;
-/** One call of `shrink` cuts off at most this many slots, and moves the data of at most this many. */
+/** One call of `shrink` truncates at most this many slots, and moves the data of at most this many. */
 const MAX_SLOTS_CUT = 64;
 const MAX_SLOTS_MOVED = 4;
 
@@ -186,7 +186,7 @@ export class ScratchFile implements ColdBlockStore {
     try {
       ftruncateSync(this.#descriptor ?? -1, this.#slots.length * SLOT_BYTES);
     } catch (error) {
-      // A copy-on-write file system needs space even to truncate. The next call cuts off these slots too.
+      // A copy-on-write file system needs space even to truncate. The next call truncates these slots too.
       if (!isDiskFull(error)) throw this.#ioError(error);
     }
   }

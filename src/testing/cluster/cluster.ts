@@ -107,7 +107,7 @@ export class Cluster<M extends Member> {
     return this.#members.filter((member) => member.state === state);
   }
 
-  /** Waits until all nodes of a majority are ready and follow one of them. A leader that is cut off does not count. */
+  /** Waits until all nodes of a majority are ready and follow one of them. An isolated leader does not count. */
   async #leader(): Promise<M> {
     this.#throwIfFailed();
     const candidates = this.#candidates;
@@ -177,7 +177,7 @@ export class Cluster<M extends Member> {
     return side.map((member) => this.#nodeOf(member));
   }
 
-  /** Only for a back end that can cut one direction of a link. */
+  /** Only for a back end that can block one direction of a link. */
   async cutLink(from: M, to: M): Promise<void> {
     if (from === to) {
       const hint = "specify the sender and the receiver: cutLink('n1', 'n2')";

@@ -43,7 +43,7 @@ export interface TestCluster extends AsyncDisposable {
   readonly nodes: readonly TestNode[];
   /**
    * Waits until the majority has a leader, and returns it. Rejects with NO_QUORUM at once if too many nodes are dead or
-   * cut off to elect one.
+   * isolated to elect one.
    */
   leader(): Promise<TestNode>;
   /** Kills the leader, and returns it without waiting for the next one. */
@@ -53,7 +53,7 @@ export interface TestCluster extends AsyncDisposable {
   /** Starts a node again with its data, after killing it if it runs. If there is a majority, waits until that serves. */
   restart(node: TestNode | string): Promise<void>;
   /**
-   * Cuts these nodes off from the other nodes, by default the leader, and returns them. Clients still reach every node.
+   * Isolates these nodes from the other nodes, by default the leader, and returns them. Clients still reach every node.
    * It replaces an earlier partition.
    */
   partition(nodes?: TestNode | string | readonly (TestNode | string)[]): Promise<readonly TestNode[]>;
@@ -77,7 +77,7 @@ export interface ContainerCluster extends TestCluster {
   /** Drops the packets that `from` sends to `to`. Packets in the other direction still arrive. */
   cutLink(from: TestNode | string, to: TestNode | string): Promise<void>;
   /**
-   * Drops the packets between your program and these nodes, by default all nodes. The nodes still reach each other. It
+   * Drops the packets between your application and these nodes, by default all nodes. The nodes still reach each other. It
    * replaces an earlier call, so an empty list ends the fault.
    */
   isolateClients(nodes?: TestNode | string | readonly (TestNode | string)[]): Promise<void>;

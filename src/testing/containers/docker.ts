@@ -16,7 +16,7 @@ export interface DockerConnection {
 
 /** Rejects with RESOURCE_UNAVAILABLE, and says what to install. */
 export async function connectToDocker(): Promise<DockerConnection> {
-  // An optional peer dependency: programs that use only `startTestCluster` do not have it.
+  // An optional peer dependency: applications that use only `startTestCluster` do not have it.
   const library = await import('testcontainers').catch((cause: unknown) => {
     const problem = `failed to load the testcontainers package (${messageOf(cause)})`;
     throw unavailableError(problem, 'run npm install --save-dev testcontainers@11', cause);

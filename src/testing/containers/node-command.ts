@@ -1,7 +1,7 @@
 /** The ports, paths and arguments of a node in its container. */
 export const CLIENT_PORT = 7400;
 export const PEER_PORT = 7401;
-/** Forwards to the client port from inside the host, so it still works when clients are cut off. */
+/** Forwards to the client port from inside the host, so it still works when clients are isolated. */
 export const CONTROL_PORT = 7402;
 /** The user of cluster/Dockerfile. */
 export const NODE_UID = 10_001;

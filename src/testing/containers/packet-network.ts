@@ -115,7 +115,7 @@ export class PacketNetwork {
     await this.#apply([host]);
   }
 
-  /** Cuts clients off from exactly these nodes. */
+  /** Isolates clients from exactly these nodes. */
   async isolateClients(nodes: readonly NodeName[]): Promise<void> {
     for (const host of this.#hosts.values())
       host.clientLoss = nodes.some(({ id }) => id === host.id) ? 'everything' : 'nothing';

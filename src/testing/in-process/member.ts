@@ -77,7 +77,7 @@ export class LocalMember implements Member {
     this.#node?.isolated(peers);
   }
 
-  /** Cuts all connections before the node closes, so that no client or peer hears a goodbye. */
+  /** Drops all connections before the node closes, so that no client or peer hears a goodbye. */
   async kill(): Promise<void> {
     const node = this.#node;
     this.#node = null;

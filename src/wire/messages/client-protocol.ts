@@ -82,11 +82,11 @@ export type ClientMessage =
       readonly id: RequestId;
       readonly timeoutMs: number;
       readonly level: RequestedReadLevel;
-      /** The node must have reached at least this revision to answer the read; 0 for no minimum. */
+      /** The node must have reached at least this revision to respond to the read; 0 for no minimum. */
       readonly minRevision: Revision;
       readonly query: AnyQuery;
     }
-  /** Cancels a pending request or a watch. The node may drop a cancelled write that is not in the log yet. */
+  /** Cancels a pending request or a watch. The node may drop a canceled write that is not in the log yet. */
   | { readonly type: 'cancel'; readonly id: RequestId }
   /**
    * Starts a watch on a range of keys from revision `from` on, which may be in the future. For flow control, the node
@@ -152,7 +152,7 @@ export type ServerMessage =
       readonly id: RequestId;
       readonly term: number;
       readonly revision: Revision;
-      /** The consistency level at which the read was answered. */
+      /** The consistency level at which the read was served. */
       readonly level: ReadLevel;
       /**
        * Upper bound on the result's staleness, in milliseconds; 0 for a linearizable read, -1 if unknown (local read).
@@ -192,7 +192,7 @@ export type ServerMessage =
     }
   /** Sent whenever the leader or the members change. */
   | { readonly type: 'topology'; readonly topology: Topology }
-  /** The node is shutting down. It still answers pending requests, but new requests must go to another node. */
+  /** The node is shutting down. It still responds to pending requests, but new requests must go to another node. */
   | { readonly type: 'goodbye' }
   /** The response to `ping`, with the revision that the node has applied. */
   | { readonly type: 'pong'; readonly nonce: number; readonly revision: Revision };

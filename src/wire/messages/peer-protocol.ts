@@ -29,7 +29,7 @@ export type PeerMessage =
   | { readonly type: 'reject'; readonly code: ErrorCode; readonly message: string }
   /**
    * A request to join the cluster. A node sends it instead of `hello` in three cases: the node is not a member yet, it
-   * has had no leader for a long time, or the receiver is a member that is not connected. The receiver answers
+   * has had no leader for a long time, or the receiver is a member that is not connected. The receiver responds
    * `admitted` if the sender is a member, or `reject` if not. The connection is then closed. Members forward a new
    * node's request to each other, so that it reaches the leader.
    */
@@ -43,7 +43,7 @@ export type PeerMessage =
       /** The last client addresses that the sender knows. A new node cannot ask a member that is down for its own. */
       readonly clients: readonly NamedAddress[];
     }
-  /** Answers a `joinRequest` from an original cluster of the cluster that `genesis` has bootstrapped. The receiver must retire. */
+  /** Handles a `joinRequest` from an original cluster of the cluster that `genesis` has bootstrapped. The receiver must retire. */
   | { readonly type: 'recoveredCluster'; readonly genesis: Genesis }
   | PeerStatus
   | ClusterInitMessage
@@ -57,7 +57,7 @@ export type PeerMessage =
   /** A follower forwards its clients' writes to the leader. All writes of one event-loop turn share one message. */
   | { readonly type: 'forward'; readonly batch: number; readonly requests: readonly EncodedRequest[] }
   /**
-   * Answers `forward` with one result per request, in order: the request's position in the leader's log, or why it was
+   * Responds to `forward` with one result per request, in order: the request's position in the leader's log, or why it was
    * rejected.
    */
   | { readonly type: 'forwarded'; readonly batch: number; readonly results: readonly ForwardResult[] }
@@ -90,13 +90,13 @@ export type PeerMessage =
    */
   | { readonly type: 'snapshotRequest'; readonly partialIds: readonly string[]; readonly minIndex: LogIndex }
   /**
-   * Answers `snapshotRequest` with a snapshot's manifest; null if the sender has no snapshot. The sender prefers a
+   * Responds to `snapshotRequest` with a snapshot's manifest; null if the sender has no snapshot. The sender prefers a
    * snapshot that the requester has partly downloaded, and otherwise offers its newest snapshot.
    */
   | { readonly type: 'snapshot'; readonly manifest: SnapshotManifest | null }
   /**
    * Requests one part of a snapshot. A snapshot consists of checksummed chunks, and each chunk is sent in four parts,
-   * because larger messages would delay heartbeats. The requests are answered in order.
+   * because larger messages would delay heartbeats. The requests are served in order.
    */
   | { readonly type: 'partRequest'; readonly id: string; readonly part: number }
   /** A part of a snapshot, in response to `partRequest`. `bytes` is null if the sender no longer has the snapshot. */
@@ -127,7 +127,7 @@ export type PeerMessage =
       readonly at: LogPosition;
       readonly digest: string;
     }
-  /** Reports whether the sender is short of disk space or memory. Repeated for as long as the shortage lasts. */
+  /** Reports whether the sender is low on disk space or memory. Repeated for as long as the condition lasts. */
   | { readonly type: 'space'; readonly of: StorageResourceKind; readonly isShort: boolean }
   /** A keepalive, sent when the connection is otherwise idle. */
   | { readonly type: 'ping' }
@@ -136,7 +136,7 @@ export type PeerMessage =
    */
   | { readonly type: 'piece'; readonly bytes: Bytes; readonly isLast: boolean }
   /**
-   * A keepalive that a node sends while it is receiving a large, fragmented frame. The node cannot answer Raft
+   * A keepalive that a node sends while it is receiving a large, fragmented frame. The node cannot respond to Raft
    * heartbeats that are queued behind that frame, so this message shows the peer that the node is still reachable.
    */
   | { readonly type: 'arriving' };
@@ -165,7 +165,7 @@ export interface ClusterInitObjection {
   readonly nodes: readonly string[];
 }
 
-/** What a member tells about its history (server/cluster/divergence/fork-detector.ts). Both messages also answer `joinRequest`. */
+/** What a member tells about its history (server/cluster/divergence/fork-detector.ts). Both messages also respond to `joinRequest`. */
 export type LogHistoryMessage =
   /** Precedes the first message of the sender's Raft core, and the first one after each change of its log's terms. */
   | { readonly type: 'outline'; readonly outline: LogOutline }
@@ -199,7 +199,7 @@ export interface JoinRequest {
 
 /**
  * What a node says about itself to a node of any cluster (server/cluster/members/peer-poller.ts). It is sent instead of `hello`.
- * The receiver answers with its own peer status, and closes the connection.
+ * The receiver responds with its own peer status, and closes the connection.
  */
 export interface PeerStatus {
   readonly type: 'peerStatus';

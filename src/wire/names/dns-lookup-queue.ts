@@ -5,7 +5,7 @@
  *
  * - Each name has one look-up at a time. Further dials wait for its result.
  * - Names whose last look-up timed out are looked up one after the other, which leaves one thread for all other names.
- * - While a name gets no response, dials use its last known addresses. The handshake checks which node answers there.
+ * - While a name gets no response, dials use its last known addresses. The handshake checks which node responds there.
  */
 
 export interface HostAddress {
@@ -67,7 +67,7 @@ export class DnsLookupQueue {
     name.running ??= { since: this.#service.now(), waiting: [] };
     const { addresses, running } = name;
     const isUnanswered = name.hasTimedOut || this.#service.now() - running.since >= SLOW_MS;
-    // Answer asynchronously, as `dns.lookup` does.
+    // Respond asynchronously, as `dns.lookup` does.
     if (isUnanswered && addresses.length > 0) this.#service.queueMicrotask(() => callback(null, addresses));
     else running.waiting.push(callback);
     if (!isRunning) this.#startOrQueueLookup(host, options, name);

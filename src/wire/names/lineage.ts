@@ -1,6 +1,6 @@
 /**
  * The rule by which the SDK, the commands, the backup job and the console follow a cluster through recoveries: switch
- * to a recovered cluster as soon as one of its nodes answers, and never use a replaced cluster again.
+ * to a recovered cluster as soon as one of its nodes responds, and never use a replaced cluster again.
  */
 
 export interface Lineage {

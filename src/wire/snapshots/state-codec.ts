@@ -4,8 +4,8 @@
  *
  *   1 scalars    applied index, cluster time, revision, oldest readable revision, the cluster's first revision, the
  *                offset of generated ids; always and only the first row
- *   2 lease      id, time to live, deadline, flags (1 comes from a backup, 2 shared), owner
- *   3 session    secret id, public number, time to live, deadline, last acknowledged sequence number, owner
+ *   2 lease      id, TTL, deadline, flags (1 comes from a backup, 2 shared), owner
+ *   3 session    secret id, public number, TTL, deadline, last acknowledged sequence number, owner
  *   4 response   session id, sequence number, and as a value a frame (frame.ts) with the stored response or nil
  *   5 record     create revision, modification revision, version, lease, key, value
  *   6 put        revision, lease, key, value

@@ -1,5 +1,5 @@
 /**
- * Makes a program's writes to the same key take effect in the order of the calls, even if the program does not await
+ * Makes an application's writes to the same key take effect in the order of the calls, even if the application does not await
  * each write.
  *
  * Normally all writes use one connection, which keeps them in order. A write could lose its place in that order if it
@@ -53,7 +53,7 @@ export class KeyWriteOrder {
     this.#writeRoute = writeLink;
     const before = open.all(({ payload, phase }) => payload.kind === 'write' && phase.at === 'inFlight');
     // Hold back later writes to a key only if the write in flight has a session (`slot` is set). Without a session,
-    // that write cannot be resent if its node stops answering, and the later writes would wait until they time out.
+    // that write cannot be resent if its node stops responding, and the later writes would wait until they time out.
     for (const request of before) if (request.slot !== null) this.block(request);
     return before;
   }

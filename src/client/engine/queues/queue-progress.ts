@@ -19,7 +19,7 @@ export class QueueProgress {
     if (records.push({ submittedAt, respondedAt: now }) > MAX_RECORDS) records.shift();
   }
 
-  /** Returns when a request that was submitted by this time was last answered; -Infinity if none was. */
+  /** Returns when a request that was submitted by this time was last served; -Infinity if none was. */
   movedAt(submittedBy: Millis): Millis {
     return this.#records.findLast(({ submittedAt }) => submittedAt <= submittedBy)?.respondedAt ?? -Infinity;
   }

@@ -112,7 +112,7 @@ export class SendQueues {
     if (this.#queued > 0 || this.needsRetryToken) this.#progress.answered(submittedAt, now);
   }
 
-  /** Returns when a request that was submitted by this time was last answered while others waited for their turn. */
+  /** Returns when a request that was submitted by this time was last served while others waited for their turn. */
   movedAt(submittedBy: Millis): Millis {
     return this.#progress.movedAt(submittedBy);
   }

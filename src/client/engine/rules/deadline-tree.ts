@@ -1,7 +1,7 @@
 import type { Millis } from './timeouts-and-limits.ts';
 
 /**
- * Stores a due time for each slot (`slot`) of a table, and finds the slots that are due. It is a binary tree in which
+ * Stores a due time for each slot of a table, and finds the slots that are due. It is a binary tree in which
  * each inner node holds the minimum of its children. An update takes O(log n), and a search visits only subtrees that
  * contain a due slot.
  */

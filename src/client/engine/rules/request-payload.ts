@@ -73,14 +73,14 @@ function bytesOfQuery(query: AnyQuery): number {
   return query.keys.reduce((bytes, key) => bytes + KEY_OVERHEAD_BYTES + key.length, 0);
 }
 
-/** Writes and linearizable reads need the leader. Any node can answer other reads. */
+/** Writes and linearizable reads need the leader. Any node can respond other reads. */
 export function needsLeader(payload: RequestPayload): boolean {
   return payload.kind === 'read' ? isLinearizable(payload.level) : payload.kind !== 'connect';
 }
 
 /**
  * Whether the request is exempt from the normal overload check, as deletions and lease operations are. Without the
- * exemption, a busy program could not renew or release its locks.
+ * exemption, a busy application could not renew or release its locks.
  */
 export function bypassesOverloadCheck(payload: RequestPayload): boolean {
   return payload.kind === 'connect' || (payload.kind !== 'read' && !isSheddable(payload.operation));

@@ -24,7 +24,7 @@ export const NEAR_FACTOR = 1.5;
 /** The round trip of a connection is the lowest of this many measurements. On an idle connection they span 12 s. */
 export const ROUND_TRIP_SAMPLES = 8;
 /**
- * By how much a handshake may overstate the round trip. A program that has just started compiles its code meanwhile.
+ * By how much a handshake may overstate the round trip. An application that has just started compiles its code meanwhile.
  * Without this allowance, all clients on one network would open their first watches on the same node of their URL.
  */
 export const HANDSHAKE_ERROR_MS = 20;
@@ -43,7 +43,7 @@ export const DIAL_TIMEOUT_MS = 10_000;
 
 /**
  * Delay before connecting to a newly discovered member. Connecting starts a DNS lookup, and an unanswered lookup keeps
- * Node.js from exiting for ten seconds. With the delay, a short-lived program exits before the lookup starts.
+ * Node.js from exiting for ten seconds. With the delay, a short-lived application exits before the lookup starts.
  */
 export const DISCOVERY_DELAY_MS = 250;
 
@@ -133,7 +133,7 @@ export function serverTimeoutMs(leftMs: number): number {
 
 /** The cluster removes a session that is not renewed for this long. The time is long enough to survive a failover. */
 export const SESSION_TTL_MS = 60_000;
-/** Number of renewals of a session or lease per time to live. Renewing early leaves time to retry a failed renewal. */
+/** Number of renewals of a session or lease per TTL. Renewing early leaves time to retry a failed renewal. */
 export const RENEWALS_PER_TTL = 3;
 export const RENEW_RETRY_MS = 1_000;
 export const SESSION_REQUEST_MS = 5_000;
@@ -179,7 +179,7 @@ export const MAX_LINK_BYTES: number = 8 * 1024 * 1024;
 export const OVERLOADED_RETRY_MS = 50;
 
 /**
- * The flow-control window of a watch: the maximum bytes of events that a node has sent and the program has not read
+ * The flow-control window of a watch: the maximum bytes of events that a node has sent and the application has not read
  * yet. At a round-trip time of 100 ms, it allows 10 MiB/s. The events of a single revision may exceed the window. To
  * save messages, the client grants the node more bytes only in steps of at least `WATCH_CREDIT_STEP_BYTES`.
  */
@@ -200,9 +200,9 @@ export const MIN_WATCH_IDLE_TIMEOUT_MS = DEAD_MS;
 export const MAX_ENDPOINTS = 32;
 
 /**
- * If the engine's timer fires more than this many milliseconds late, answers may be waiting unread in the sockets. The
+ * If the engine's timer fires more than this many milliseconds late, responds may be waiting unread in the sockets. The
  * engine then suspends the timeouts of requests in flight for the same duration, so that it can read the responses
- * first. The value is small because timers are often late in a busy program.
+ * first. The value is small because timers are often late in a busy application.
  */
 export const LATE_TIMER_GRACE_MS = 20;
 /** If a timer fires this late, the engine assumes that this process was paused, and extends its timeouts. */

@@ -34,7 +34,7 @@ export class EndpointState {
   /** True if the address comes from the connection URL. Unlike a discovered address, it is never removed. */
   readonly seed: boolean;
   phase: EndpointPhase = { kind: 'idle', dialAt: Number.NEGATIVE_INFINITY };
-  /** The id of the node that last answered at this address, or that the membership lists for it; null if unknown. */
+  /** The id of the node that last responded at this address, or that the membership lists for it; null if unknown. */
   nodeId: string | null;
   /** Why the last connection or attempt to connect failed. Reset to null by a successful handshake. */
   failure: QuorateError | null = null;

@@ -41,7 +41,7 @@ export class FrameBatcher {
     filling.bytes += bytes;
   }
 
-  /** Sends a cancel message if the request is in flight, so that the node need not answer it. */
+  /** Sends a cancel message if the request is in flight, so that the node need not respond to it. */
   cancel({ id, phase }: PendingRequest): void {
     if (phase.at === 'inFlight') this.add(phase.link.connection, { type: 'cancel', id });
   }

@@ -87,7 +87,7 @@ export class NodeConnection {
   /** True while a frame is partly received. The frame's messages cannot be read until it is complete. */
   isArriving = false;
   #bytes = 0;
-  /** The node's report of term and leader (`view`) that was current when it last answered a write; null before that. */
+  /** The node's report of term and leader (`view`) that was current when it last responded to a write; null before that. */
   #viewAtLastWrite: LeaderReport | null = null;
   /** Upload speed in bytes per millisecond, measured on the last large upload; null before the first measurement. */
   #measuredBytesPerMs: number | null = null;
@@ -121,7 +121,7 @@ export class NodeConnection {
   }
 
   /**
-   * Whether this node is known to forward writes to the leader. That is true if it has answered a write since its
+   * Whether this node is known to forward writes to the leader. That is true if it has responded to a write since its
    * latest report of who leads. Naming a leader is not enough, because a node keeps naming a dead leader for a while.
    */
   get forwardsWrites(): boolean {
@@ -157,7 +157,7 @@ export class NodeConnection {
   }
 
   /**
-   * Records that the request was answered, and updates the measured upload speed. The response proves that the node has
+   * Records that the request was served, and updates the measured upload speed. The response proves that the node has
    * received the request and all bytes that were sent before it.
    */
   onResponse(request: ConnectionRequest, now: Millis): void {

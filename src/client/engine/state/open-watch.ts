@@ -1,10 +1,10 @@
 /**
- * The client's state of one watch. The program sees a single stream of changes, even if the watch moves between nodes.
+ * The client's state of one watch. The application sees a single stream of changes, even if the watch moves between nodes.
  *
  *   waiting  ──► attached   the watch was sent to a node
  *   attached ──► waiting    the connection broke, or the node is silent, is shutting down or cannot serve it now
  *   attached ──► waiting    another node is nearer
- *   attached ──► ended      the program closed the watch, or a node rejected it permanently
+ *   attached ──► ended      the application closed the watch, or a node rejected it permanently
  *
  * Each node is asked for the changes from revision `next` on, so a move causes no gaps and no duplicates.
  */
@@ -44,7 +44,7 @@ export type WatchUpdate = { readonly watch: WatchId } & (
       readonly type: 'changes';
       readonly revision: Revision;
       readonly events: readonly WireWatchEvent[];
-      /** The encoded size of the events. Once the program has read them, the node may send this many bytes more. */
+      /** The encoded size of the events. Once the application has read them, the node may send this many bytes more. */
       readonly bytes: number;
     }
   | { readonly type: 'progress'; readonly revision: Revision }
@@ -172,7 +172,7 @@ export class OpenWatch {
    * Returns how many more bytes the node may send for this watch (flow-control credit), and records them as granted.
    * Returns null if the amount is below `WATCH_CREDIT_STEP_BYTES`.
    *
-   * The program can read a revision only once it is complete. So if the program has read everything else, the buffered
+   * The application can read a revision only once it is complete. So if the application has read everything else, the buffered
    * part of a revision is not counted as unread. Otherwise a revision larger than the flow-control window would never
    * arrive completely.
    */

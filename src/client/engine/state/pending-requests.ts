@@ -73,7 +73,7 @@ export class PendingRequests {
 
   /**
    * Returns the request with this id if it is in flight on the connection `link`. Returns undefined if the request has
-   * completed, was cancelled, or was resent to another node.
+   * completed, was canceled, or was resent to another node.
    */
   inFlight(link: NodeConnection, id: number): PendingRequest | undefined {
     const request = this.get(id);

@@ -9,7 +9,7 @@ import { isWrite } from '../rules/request-payload.ts';
 
 /**
  * Ranks error codes by how well they explain why a request timed out; higher is better. A problem of the whole cluster
- * ranks above a problem of one node, and both rank above a missing answer.
+ * ranks above a problem of one node, and both rank above a missing respond.
  */
 const RANKS: Partial<Record<ErrorCode, number>> = {
   NO_QUORUM: 4,
@@ -214,7 +214,7 @@ export function noNodeReachableError(tried: readonly FailedEndpoint[]): QuorateE
   const message = `no endpoint could be reached (${attempts})`;
   const cause = tried.find(({ failure }) => failure !== null)?.failure ?? undefined;
   // If every address in the URL has rejected permanently, report the rejection's code instead of UNAVAILABLE. Discovered
-  // addresses do not count, because they may belong to a former cluster and never answer again.
+  // addresses do not count, because they may belong to a former cluster and never respond again.
   if (cause !== undefined && tried.every(({ seed, failure }) => !seed || isPermanentRejection(failure))) {
     return new QuorateError(cause.code, message, { details: cause.details, cause });
   }

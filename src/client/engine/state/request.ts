@@ -4,11 +4,11 @@
  *            ┌────────── delayed ◄───────┐ rejected or disconnected, and safe to repeat
  *            ▼                           │
  *   submitted ──► queued ──► in flight ──┤
- *                   ▲            │       └─► settled: answered, rejected finally, timed out, aborted or closed
- *                   └────────────┘ its node no longer answers, and it is safe to repeat
+ *                   ▲            │       └─► settled: responded, rejected finally, timed out, aborted or closed
+ *                   └────────────┘ its node no longer responds, and it is safe to repeat
  *
  * A failed write has outcome `unknown` if it was in flight when it failed, or if an earlier attempt got no definite
- * answer (`outcomeUnknown`).
+ * respond (`outcomeUnknown`).
  */
 import { prependSessionAck } from '../../../wire/operations/acknowledged-operation.ts';
 import { peekKey } from '../../../wire/operations/header.ts';
@@ -49,7 +49,7 @@ interface RequestList {
   remove(request: PendingRequest): void;
 }
 
-/** A timeout that the program has given always holds. The default leaves out the time in a queue that moves. */
+/** A timeout that the application has given always holds. The default leaves out the time in a queue that moves. */
 export type TimeoutKind = 'given' | 'default';
 
 export interface PendingRequest {
@@ -78,7 +78,7 @@ export interface PendingRequest {
    * already has its token, or if the retry is not caused by overload, as after a change of leader.
    */
   skipsBudget: boolean;
-  /** True if an earlier attempt of this write got no definite answer, and so may have been applied. */
+  /** True if an earlier attempt of this write got no definite respond, and so may have been applied. */
   outcomeUnknown: boolean;
   /** The write's session and sequence number, assigned when it is sent. Null before that, or if it has no session. */
   slot: WriteSequence | null;
@@ -223,7 +223,7 @@ export function matchesRequest(request: PendingRequest, message: NodeResponse): 
   const { payload } = request;
   if (payload.kind !== 'read') return payload.kind !== 'connect' && message.type === 'writeResponse';
   if (message.type !== 'readResponse') return false;
-  // Only the query types in `MAY_FAIL` can be answered with a failure, such as a compacted revision or a size limit.
+  // Only the query types in `MAY_FAIL` can be served with a failure, such as a compacted revision or a size limit.
   if (message.result.type === 'failure') return MAY_FAIL.has(payload.query.type);
   if (message.result.type !== payload.query.type) return false;
   if (message.result.type !== 'get' || payload.query.type !== 'get') return true;

@@ -9,7 +9,7 @@
  *   trusted    ──► unverified   the client connects again, after it had no connection
  *   unverified ──► verifying    the client has submitted `REVISION_READ`
  *   verifying  ──► unverified   the read has timed out
- *   verifying  ──► trusted      the read was answered, or has failed for good
+ *   verifying  ──► trusted      the read was served, or has failed for good
  */
 import type { Revision } from '../../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../../wire/errors.ts';

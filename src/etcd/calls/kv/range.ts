@@ -36,7 +36,7 @@ export function validateRange({
   return order === UNKNOWN_VALUE || target === UNKNOWN_VALUE ? etcdError('invalidSort') : null;
 }
 
-/** Answers a range request by reading from `source`. `request.revision` is ignored. */
+/** Handles a range request by reading from `source`. `request.revision` is ignored. */
 export async function readRangeFrom(
   source: RecordSource,
   request: RangeRequest,

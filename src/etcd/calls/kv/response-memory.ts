@@ -66,7 +66,7 @@ export class ResponseMemory {
 
   /**
    * Returns records that are read while the response is sent. A page counts as unsent until the next one is needed, so
-   * the node answers the client's reads only as fast as the client takes the responses.
+   * the node responds to the client's reads only as fast as the client takes the responses.
    */
   stream<Item>(
     pages: () => AsyncIterable<readonly KvRecord[]>,

@@ -81,7 +81,7 @@ function isCausedByNegativeRevision(error: unknown, request: schema.TxnRequest):
   return (op?.request_range?.revision ?? 0) < 0;
 }
 
-/** Whether all operations are serializable reads. As in etcd, the node may then answer from its local state. */
+/** Whether all operations are serializable reads. As in etcd, the node may then respond from its local state. */
 function isSerializable({ success, failure }: schema.TxnRequest): boolean {
   return [...success, ...failure].every((op) => op.request_range?.serializable === true);
 }
