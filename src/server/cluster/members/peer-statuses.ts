@@ -12,7 +12,7 @@ export interface PeerPoll {
 }
 
 /** Returns why the cluster of the asking node must not be replaced; null if no node has given a reason. */
-export function obstacleToRecovery(poll: PeerPoll): string | null {
+export function recoveryBlocker(poll: PeerPoll): string | null {
   const { own, heard } = poll;
   const recoveredCluster = heard.find((each) => each.state === 'running' && succeeds(each, own));
   if (recoveredCluster !== undefined)

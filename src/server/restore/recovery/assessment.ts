@@ -93,11 +93,11 @@ export function assess(
     // A missing initial member may have acknowledged writes as the leader of a recovered cluster.
     isLossless: outlook.isLossless && missingInitialMembers.length === 0,
   };
-  return { ...found, blocker: obstacleOf(found, bystanders) };
+  return { ...found, blocker: blockerOf(found, bystanders) };
 }
 
 /** Excluded nodes count too. They may keep running only without a quorum, such as the other half of a partition. */
-function obstacleOf(
+function blockerOf(
   { clusterId, answers, survivors, leader, hasMajority }: Omit<Assessment, 'blocker'>,
   { leftOut }: Bystanders,
 ): string | null {

@@ -24,7 +24,7 @@ import { asMemberId, memberId, nodeNameOf } from '../../../wire/names/member-id.
 import { clusterIdOf, genesisMembership, newestGenesisOf } from '../../cluster/members/genesis-members.ts';
 import { ownPeerAddress } from '../../cluster/members/link-options.ts';
 import { nodeNamesOf } from '../../cluster/members/membership-plans.ts';
-import { type PeerPoll, obstacleToRecovery } from '../../cluster/members/peer-statuses.ts';
+import { type PeerPoll, recoveryBlocker } from '../../cluster/members/peer-statuses.ts';
 import type { NodeSettings } from '../../config/settings.ts';
 import type { Logger } from '../../runtime/host/logger.ts';
 import type { NodeDirectory, NodeHost } from '../../runtime/host/node-host.ts';
@@ -111,7 +111,7 @@ export class Survivor {
     const { genesis, retired, incarnation } = directory.identity;
     if (genesis?.clusterId !== request.clusterId)
       throw new QuorateError('CONFLICT', `${id} does not belong to cluster ${request.clusterId}`);
-    if (request.step !== 'choose') requireNoObstacle(id, poll);
+    if (request.step !== 'choose') requireNoBlocker(id, poll);
     if (request.step === 'retire') {
       if (retired === null) await this.#retire(directory, genesis, request.clients, timeOfDayMs());
       return;
@@ -262,15 +262,15 @@ export class Survivor {
   }
 }
 
-function requireNoObstacle(id: string, poll: PeerPoll | null): void {
+function requireNoBlocker(id: string, poll: PeerPoll | null): void {
   if (poll === null) throw new QuorateError('UNAVAILABLE', `${id} restarted while polling its peers`);
-  const blocker = obstacleToRecovery(poll);
+  const blocker = recoveryBlocker(poll);
   if (blocker !== null) throw notNeededError(blocker);
 }
 
 function findingsOf(poll: PeerPoll): PeerFindings {
   const running = [...poll.heard.map(({ member }) => nodeNameOf(member)), ...poll.busy];
-  return { running, blocker: obstacleToRecovery(poll) };
+  return { running, blocker: recoveryBlocker(poll) };
 }
 
 function describeWayOn(nodeId: string, retired: NonNullable<IdentityRecord['retired']>): string {

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { PeerPoller } from '../../../../../src/server/cluster/members/peer-poller.ts';
 import {
   mayReturn,
-  obstacleToRecovery,
+  recoveryBlocker,
   rivalryOf,
 } from '../../../../../src/server/cluster/members/peer-statuses.ts';
 import { newIdentity } from '../../../../../src/storage/directory/identity.ts';
@@ -47,7 +47,7 @@ test.for([
   ['the leader of an unrelated cluster', [node('a', { ...LED, lineage: ['X'] })], [], null],
   ['a recovered cluster', [node('a', { lineage: ['S', 'O'] })], [], 'a runs in its recovered cluster S'],
 ] as const)('a retired node that hears %s judges the recovery', ([, heard, busy, blocker]) => {
-  expect(obstacleToRecovery({ own: RETIRED, heard, busy })).toBe(blocker);
+  expect(recoveryBlocker({ own: RETIRED, heard, busy })).toBe(blocker);
 });
 
 const SERVING = node('a', { ...LED, linked: ids('bc') });
