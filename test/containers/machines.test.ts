@@ -33,7 +33,9 @@ test('a node with a full disk ends and restarts when there is space, and a wiped
     return proof.state === 'down' ? proof : undefined;
   });
   expect(exitCode).toBe(EXIT_UNHEALTHY);
-  expect((await cluster.said(victim)).join('\n')).toMatch(/No space left on device|stops before it is full/u);
+  expect((await cluster.said(victim)).join('\n')).toMatch(
+    /No space left on device|stopping this node before the disk fills up/u,
+  );
   await waitFor('the others go on', async () => await db.put('during', 'two'));
   await cluster.heal();
   await cluster.restart(victim);

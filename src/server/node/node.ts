@@ -505,7 +505,7 @@ export class RunningNode {
   }
 
   #requirePeers(): Peers {
-    if (this.#peers === null) throw new QuorateError('NO_QUORUM', 'the node is not ready');
+    if (this.#peers === null) throw new QuorateError('NO_QUORUM', 'the node is not serving yet');
     return this.#peers;
   }
 

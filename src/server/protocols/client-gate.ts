@@ -117,7 +117,7 @@ export class ClientGate {
     return {
       status: 503,
       code: 'UNAVAILABLE',
-      message: `this node is not ready; ${rejection.message}`,
+      message: `this node is not serving yet; ${rejection.message}`,
     };
   };
 

@@ -267,7 +267,7 @@ function checkPeerIsMember(own: HandshakeContext, other: PeerHello): HandshakeRe
 }
 
 function notMemberRejection(nodeId: string, clusterName: string): HandshakeRejected {
-  const message = `${nodeId} is not a member of cluster "${clusterName}" with its current data directory and must request to join`;
+  const message = `${nodeId} (with its current data directory) is not a member of cluster "${clusterName}" and must request to join`;
   // The message gives the operator no advice, because the rejected node asks to join automatically.
   return { accept: false, code: 'MEMBER_UNKNOWN', message };
 }

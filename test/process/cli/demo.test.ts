@@ -293,7 +293,7 @@ test('bootstraps no second cluster in a directory whose nodes have lost their da
     expect(await quorate(args, { input: 'put kept value' })).toMatchObject({ code: 0 });
     await rm(path.join(dir, 'n1'), { recursive: true });
     await using demo = new Running([...args, '--no-shell']);
-    await demo.logs(/n1: this node is empty/);
+    await demo.logs(/n1: this node has no data/);
     demo.signal('SIGTERM');
     expect(await demo.ended).toMatchObject({ code: 0, out: '' });
   } finally {

@@ -119,7 +119,7 @@ test('a joining node advises a recovery only once the majority has lost its data
   await Promise.all([n2.kill9(), n3.kill9()]);
   await rm(n2.dataDir, { recursive: true });
   n2.launch();
-  await logged(n2, 'has no leader at the moment');
+  await logged(n2, 'currently has no leader');
   expect(n2.log.join('\n')).not.toContain('quorate recover');
 
   await rm(n3.dataDir, { recursive: true });

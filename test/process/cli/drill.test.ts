@@ -74,7 +74,7 @@ test('a cluster of one node has no drill, because it cannot lose a node', async 
   expect(code).toBe(1);
   expect(err).toContain('a 1-node cluster cannot tolerate a node failure');
   const [node] = cluster.nodes;
-  expect((await order(node?.client ?? '')).body).toContain('does not survive');
+  expect((await order(node?.client ?? '')).body).toContain('cannot tolerate a failure');
 });
 
 test('a lost acknowledged write is detected, and the command ends with 7', async () => {

@@ -36,7 +36,7 @@ test.each([{ tls: false }, { tls: true }])(
     );
     n3.launch(args);
     await waitFor('the advice', () =>
-      n3.log.find((line) => line.includes(`no waiting member has ${n3.peer}`)),
+      n3.log.find((line) => line.includes(`no pending member matches its --peers address ${n3.peer}`)),
     );
     expect(await run(`member update ${id} --peer ${n3.peer}`)).toMatchObject({ code: 0 });
     await n3.ready();

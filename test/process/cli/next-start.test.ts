@@ -67,20 +67,20 @@ test('each fault is named at once, and no longer when it is undone', { timeout: 
   const foreign = new TestAuthority().keys(id);
 
   const faults: readonly (readonly [Fault, string])[] = [
-    [overwritten(`${tls}/tls.crt`, foreign.cert), 'tls.key is not the key of'],
+    [overwritten(`${tls}/tls.crt`, foreign.cert), 'tls.key does not match the certificate'],
     [overwritten(`${tls}/ca.crt`, foreign.ca), 'is not signed by the CA'],
-    [moved(`${tls}/tls.key`), 'a TLS file cannot be read'],
-    [worldWritable(`${tls}/tls.key`), 'can be written by every user'],
-    [moved(audit), 'the audit trail cannot be written'],
-    [moved(config), 'the configuration file cannot be read'],
-    [overwritten(config, '{,}'), 'is not JSON'],
+    [moved(`${tls}/tls.key`), 'failed to read a TLS file'],
+    [worldWritable(`${tls}/tls.key`), 'is world-writable'],
+    [moved(audit), 'failed to write the audit log'],
+    [moved(config), 'failed to read the configuration file'],
+    [overwritten(config, '{,}'), 'is not valid JSON'],
     [edited({ hartbeatMs: 50 }), 'hartbeatMs'],
-    [edited({ heartbeatMs: 60 }), 'which the other nodes reject'],
+    [edited({ heartbeatMs: 60 }), 'heartbeatMs would be 60, which conflicts with'],
     [edited({ diskReserveBytes: 2 * Number((await node.status()).freeBytes) }), 'diskReserveBytes'],
-    [edited({ id: 'n2' }), 'it has the settings of another node'],
+    [edited({ id: 'n2' }), 'fix its settings'],
     [edited({ cluster: 'other' }), 'belongs to cluster'],
     [edited({ tls: undefined }), 'this cluster uses TLS'],
-    [edited({ client: cluster.node('n1').client }), 'another process listens on'],
+    [edited({ client: cluster.node('n1').client }), 'is already in use'],
     [edited({ client: '192.0.2.1:7400' }), 'cannot listen on'],
     [edited({ data: `${data}2` }), 'is not the directory in use'],
     [moved(`${data}/quorate.identity`), 'quorate.identity was deleted'],
@@ -119,7 +119,7 @@ test('a node whose files are moved or deleted says so, while it is idle and when
   await fetch(`http://${node.client}/v1/kv/a`, { method: 'PUT', body: 'b' }).catch(() => {});
   await waitFor('its end', () => !node.alive || undefined);
   expect(node.log.join('\n')).toContain('was deleted, moved or replaced while the node was running');
-  expect(node.log.join('\n')).not.toContain('another process');
+  expect(node.log.join('\n')).not.toContain('already in use');
 });
 
 test('the doctor names a connected client whose certificate ends tomorrow, until it is renewed', async () => {

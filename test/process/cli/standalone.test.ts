@@ -17,7 +17,7 @@ import { freeAddresses, freePorts, isFree } from '../../support/harness/free-por
 import { waitFor } from '../../support/harness/wait-for.mjs';
 import { type Ended, quorate, Running } from './cli-process.ts';
 
-const NEW_CLUSTER = /bootstraps a new cluster with a new id.*fencing tokens are unrelated/u;
+const NEW_CLUSTER = /bootstrapping a new standalone cluster with a new ID.*fencing tokens are unrelated/u;
 const EMBEDDED = { cluster: 'standalone', port: 0, logLevel: 'silent' } as const;
 
 let dir: string;
@@ -103,7 +103,7 @@ test.each(['before', 'after'])(
 // Guarantees: MEMBER-2
 test('a standalone node opens no peer port, and takes no member through any protocol', async () => {
   expect(await failedStart('--peers', 'n1=127.0.0.1:1')).toMatchObject(
-    rejection('standalone and peers exclude each other'),
+    rejection('standalone and peers are mutually exclusive'),
   );
   const [port = 0] = await freePorts(1);
   // The image sets this address for every node.
@@ -117,7 +117,7 @@ test('a standalone node opens no peer port, and takes no member through any prot
     ['n2', '--endpoints', client],
     ['--peer', '127.0.0.1:1', '--replica', '--endpoints', second.url],
   ])
-    expect(await quorate(['member', 'add', ...args])).toMatchObject(rejection('in place of --standalone'));
+    expect(await quorate(['member', 'add', ...args])).toMatchObject(rejection('instead of --standalone'));
   const etcd = new Etcd3({ hosts: client });
   onTestFinished(() => etcd.close());
   await expect(etcd.cluster.memberAdd({ peerURLs: ['http://127.0.0.1:1'] })).rejects.toThrow(

@@ -209,7 +209,7 @@ describe('invalid input ends with a code, an error message and a hint, and chang
         ['--client', '0.0.0.0:7400'],
         /^error\[CONFIG_INVALID\]: client is 0\.0\.0\.0:7400.*\nhint: .*--insecure/m,
       ],
-      [['--peers', 'n2=127.0.0.1:7401'], /^error\[CONFIG_INVALID\]: peers does not name this node/m],
+      [['--peers', 'n2=127.0.0.1:7401'], /^error\[CONFIG_INVALID\]: peers does not include this node/m],
       [['--hartbeat-ms', '50'], /^error\[INVALID_ARGUMENT\]: unknown option '--hartbeat-ms'/m],
     ];
     for (const [more, sentence] of cases) {

@@ -79,11 +79,11 @@ test('two commands create all certificates for a cluster and its clients, and wi
     const lacksCa = await quorate([...command, ...endpoints], { env: { QUORATE_ACCESS_TOKEN: token } });
     expect(lacksCa.err).toMatch(/signed by an unknown CA.*\n.*--tls DIR or QUORATE_TLS/u);
     const asNode = await quorate([...command, ...endpoints, '--tls', path.join(certs, 'n1')]);
-    expect(asNode.err).toContain('the certificate of node n1 is only for connections between nodes');
+    expect(asNode.err).toContain('the certificate of node n1 is for peer connections only');
   }
   const plain = await quorate(['get', 'a', ...endpoints]);
   expect(plain.err).toContain('error[PROTOCOL_MISMATCH]');
-  expect(plain.err).toContain('this port speaks TLS');
+  expect(plain.err).toContain('this port requires TLS');
   expect(node.err).not.toContain(token);
 });
 
@@ -119,7 +119,7 @@ test('a node does not start with the certificate of another one, or on a network
   const other = await quorate([...args, '--client', there.client, '--tls', path.join(certs, 'n2')]);
   expect(other).toMatchObject({
     code: 2,
-    err: expect.stringContaining('is the certificate of n2, not of n1'),
+    err: expect.stringContaining('was issued to n2, not to n1'),
   });
   const open = await quorate([...args, '--client', '0.0.0.0:7400']);
   expect(open).toMatchObject({

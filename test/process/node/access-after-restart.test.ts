@@ -159,6 +159,6 @@ test('init rejects the certificate of an ordinary client, and accepts that of a 
   node.launch();
   const init = (name: string) =>
     quorate(['init', '--endpoints', node.client, '--tls', path.join(cluster.backend.dir, 'certs', name)]);
-  expect((await init('client')).err).toMatch(/PERMISSION_DENIED.*init needs the certificate root/u);
+  expect((await init('client')).err).toMatch(/PERMISSION_DENIED.*init requires the root user's certificate/u);
   expect(await init('n1')).toMatchObject({ code: 0, err: '', out: expect.stringContaining('bootstrapped') });
 });

@@ -38,7 +38,7 @@ test('a line that a full disk has truncated is written again, and no record is m
     const cut = (await readFile(file, 'utf8')).split('\n').at(-1) ?? '';
     expect(cut).not.toBe('');
     await disk.free();
-    await waitFor('it is written again', () => (logs.join().includes('has resumed') ? true : undefined));
+    await waitFor('it is written again', () => (logs.join().includes('writes resumed') ? true : undefined));
     await trail.stop();
     const lines = (await readFile(file, 'utf8')).trimEnd().split('\n');
     const whole = lines.filter((line) => line !== cut).map((line): unknown => JSON.parse(line));

@@ -195,7 +195,7 @@ test('a node stops before its disk is full, waits when it is started again, and 
   await disks.diskOf(node).leave(NEARLY_FULL);
   expect(await node.exit).toEqual({ code: EXIT_UNHEALTHY, signal: null });
   expect(node.tail(5)).toMatch(
-    /error\[IO_FAILED\]: the disk has only \d+ MiB left: this node stops before it is full/u,
+    /error\[IO_FAILED\]: only \d+ MiB of disk space left: stopping this node before the disk fills up/u,
   );
 
   // Restarts the node at once, as a supervisor does.

@@ -47,7 +47,7 @@ test.each<readonly [object, string, string]>([
   [{ maxValueBytes: 1n }, 'maxValueBytes is 1n in the options of startNode; allowed: a whole number', ''],
   [{ port: '80' }, "port is '80'", ''],
   [{ client: '127.0.0.1:0' }, 'port and client are mutually exclusive', ''],
-  [{ port: undefined, client: '0.0.0.0:0' }, 'which other machines can reach', ''],
+  [{ port: undefined, client: '0.0.0.0:0' }, 'which is reachable from other hosts', ''],
   [{ peers: { a: '127.0.0.1:1' } }, 'cluster is not set', ''],
   [{ log: true }, 'log must have the methods', ''],
   [{ log: console, logLevel: 'info' }, 'log and logLevel are mutually exclusive', ''],

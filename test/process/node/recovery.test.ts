@@ -143,7 +143,7 @@ test.each(COPIES)(
 
 async function waits(corrupt: LocalNode): Promise<true | undefined> {
   const status = await corrupt.status().catch(() => null);
-  return status?.phase === 'repairing' && status.waitingFor.includes('to let it join again')
+  return status?.phase === 'repairing' && status.waitingFor.includes('requesting to rejoin')
     ? true
     : undefined;
 }

@@ -82,5 +82,5 @@ test.for(LOADS)('with less memory, `start` rejects and says how much it needs', 
   const [node] = running.cluster.nodes;
   node?.launch();
   expect(await node?.exit).toEqual({ code: EXIT_USAGE, signal: null });
-  expect(node?.tail()).toContain(`a node needs ${neededBytes / MIB} MiB`);
+  expect(node?.tail()).toContain(`a node requires ${neededBytes / MIB} MiB`);
 });

@@ -34,7 +34,7 @@ test('a follower whose syncs do not return is unhealthy, closes its clients, and
   );
   expect((await fetch(`http://${stalled.client}/readyz`)).status).toBe(503);
   const check = await quorate(['status', '--check', '--endpoints', cluster.endpoints]);
-  expect(check.out + check.err).toContain(`${stalled.id} is stalled: a write to the disk`);
+  expect(check.out + check.err).toContain(`${stalled.id} is stalled: a disk write`);
   expect(check.code).not.toBe(0);
   expect((await stalled.status()).connections).toBe(0);
 

@@ -113,8 +113,8 @@ test('connections of every kind leave descriptors for files, and metrics and the
     expect(await descriptorsOf(node), kind).toBeLessThan(idle + 128 + 8);
   }
   await takesWrite(there.client);
-  await node.logs(/the limit of 256 open files allows only 96 connections/u);
-  await node.logs(/the client port is full/u);
+  await node.logs(/the limit of 256 open files allows only 96 client connections/u);
+  await node.logs(/client connection limit reached/u);
   const metrics = await (await fetch(`http://${there.client}/metrics`)).text();
   expect(metrics).toMatch(/^process_max_fds 256$/mu);
   expect(metrics).toMatch(/^quorate_max_connections 96$/mu);
@@ -305,9 +305,9 @@ test('a node waits for its certificates and the directory of its audit file', {
   const files = ['--audit-file', at('logs/audit')];
   await using node = new Running([...there.args, '--tls', at('tls'), ...files]);
   const authority = new TestAuthority();
-  await node.logs(/RESOURCE_UNAVAILABLE.*waiting to start: the audit trail cannot be written/u);
+  await node.logs(/RESOURCE_UNAVAILABLE.*waiting to start: failed to write the audit log/u);
   await mkdir(at('logs'));
-  await node.logs(/quorate certs --dir.*waiting to start: a TLS file cannot be read/u);
+  await node.logs(/quorate certs --dir.*waiting to start: failed to read a TLS file/u);
   // A certificate from the future, as on a machine whose clock is not set yet.
   await writeKeys(at('tls'), authority.keys('n1', 'node', -2));
   await node.logs(/waiting to start: .*is not valid before/u);

@@ -124,8 +124,8 @@ test('usual certificates work for clients and nodes, and each CA gives only what
   expect((await as('spiffe', 'put', 'app/1', 'y')).err).toMatch(
     /PERMISSION_DENIED.*spiffe:\/\/example.org\/app/u,
   );
-  expect((await as('nameless', 'get', 'app/1')).err).toContain('neither a common name nor a URI name');
-  expect((await as('n2', 'get', 'app/1')).err).toContain('only for connections between nodes');
+  expect((await as('nameless', 'get', 'app/1')).err).toContain('no common name or URI SAN');
+  expect((await as('n2', 'get', 'app/1')).err).toContain('for peer connections only');
   expect((await as('false-n1', 'get', 'app/1')).err).toContain('PERMISSION_DENIED');
   expect(await rejectionOf(n2.peer, dir('false-n1'))).toContain('a client certificate was sent');
   expect(await rejectionOf(n2.peer, dir('foreign-n1'))).toContain('not signed by the trusted CA');

@@ -97,7 +97,7 @@ test.each([
   ['cert:app read a', '1:1: a line cannot begin with "cert:app"'],
   ['user app read', '1:10: unexpected end of line, expected a key'],
   ['user app role raeder\nrole reader read *', '1:15: role "raeder" is not defined'],
-  ['user ops observe\nrole ops all', '1:10: a role is named ops too'],
+  ['user ops observe\nrole ops all', '1:10: a role named ops also exists'],
   ['user * read a', '1:6: expected a name, not *'],
   ['user app read "c".."a"', '1:15: expected a key'],
   ['auth on off', '1:9: expected the end of the line'],

@@ -76,7 +76,7 @@ function holds(value: unknown, bytes: Uint8Array): boolean {
 }
 
 function saysSo({ running }: SimulatedNode): boolean {
-  return /have different states at index \d+/.test(running?.status().integrity.undecided ?? '');
+  return /node states diverge at index \d+/.test(running?.status().integrity.undecided ?? '');
 }
 
 describe.each([1, 2].slice(0, runs(2)))('seed %i', (seed) => {

@@ -66,7 +66,11 @@ export const spoiltSnapshot: Scenario = {
   load,
   async play(stage) {
     const follower = await snapshotting(stage);
-    await corruptAndRestart(stage, { follower, corruption: flipInSnapshot, says: 'an older one is used' });
+    await corruptAndRestart(stage, {
+      follower,
+      corruption: flipInSnapshot,
+      says: 'falling back to an older snapshot',
+    });
   },
 };
 

@@ -16,7 +16,7 @@ import type { Stage } from './stage.ts';
 
 const MAIN = fileURLToPath(new URL('../../../dist/bin/quorate.js', import.meta.url));
 const KEYS = 50;
-const NOTICED = 'this node answers no requests until it has fetched the right state';
+const NOTICED = 'this node is unavailable until it has fetched the correct state';
 
 export const wrongState: Scenario = {
   row: 39,

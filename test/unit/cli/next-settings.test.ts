@@ -60,7 +60,7 @@ test.each([
   ['ExecStart=', 'has no ExecStart'],
   [`ExecStart=\n${START} --zon a`, "unknown option '--zon'"],
   [`ExecStart=\n${START} --zone "a`, 'a quote that is not closed'],
-  [`ExecStart=\n${START} --config ROOT/missing`, 'the configuration file cannot be read'],
+  [`ExecStart=\n${START} --config ROOT/missing`, 'failed to read the configuration file'],
   ['ExecStart=\nExecStart=env quorate strat', "unknown command 'strat'"],
   ['ExecStart=\nExecStart=quorrate start', 'runs quorrate, which does not exist'],
   ['ExecStartPre=/missing', 'runs /missing'],

@@ -139,14 +139,14 @@ describe('settings of a node', () => {
   // Guarantees: ENV-9
   test('a missing configuration file ends the start with 1, after which a supervisor tries again', async () => {
     const { code, out, err } = await quorate('start --config /nowhere.json');
-    expect(err).toMatch(/^error\[RESOURCE_UNAVAILABLE\]: the configuration file cannot be read/);
+    expect(err).toMatch(/^error\[RESOURCE_UNAVAILABLE\]: failed to read the configuration file/);
     expect({ code, out }).toEqual({ code: 1, out: '' });
   });
 
   test.each([
     ['start', 'id is not set'],
-    ['start --id n1 --data d --cluster c --peers n2=127.0.0.1:7401', 'peers does not name this node'],
-    ['start --id n1 --data d --cluster c --peers n1=0.0.0.0:7401', 'other machines can reach'],
+    ['start --id n1 --data d --cluster c --peers n2=127.0.0.1:7401', 'peers does not include this node'],
+    ['start --id n1 --data d --cluster c --peers n1=0.0.0.0:7401', 'reachable from other hosts'],
     ['config print --heartbeat-ms 5', 'heartbeatMs is "5" (from --heartbeat-ms)'],
   ])('quorate %s exits with 2 and CONFIG_INVALID', async (line, sentence) => {
     const { code, out, err } = await quorate(line);
@@ -233,7 +233,7 @@ describe('settings of a node', () => {
     expect(out.replaceAll(/\s+/g, ' ')).toContain('[QUORATE_MIN_ELECTION_TIMEOUT_MS]');
     expect(out).not.toContain('die-with-parent');
     expect(out.replaceAll(/\s+/g, ' ')).toContain(
-      'Keep it when the node moves to another machine or has lost its data',
+      'Keep it when the node moves to another host or loses its data',
     );
   });
 });

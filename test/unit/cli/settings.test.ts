@@ -188,7 +188,7 @@ describe('a misspelled setting', () => {
 
   test('that resembles no known key is rejected, and the hint names the command that lists all settings', () => {
     const file = { path: 'n1.json', content: { ...ENOUGH, color: 'blue' } };
-    expect(rejection({ file }).details.hint).toBe('quorate config print lists every setting');
+    expect(rejection({ file }).details.hint).toBe('run quorate config print to list all settings');
   });
 
   test('such as __proto__ or constructor is rejected like any other unknown key', () => {
@@ -241,17 +241,17 @@ describe('an invalid value is reported with its key, its source and the allowed 
       { principalWeights: 'fleet=10' },
       'principalWeights is "fleet=10" (from --principal-weights); allowed: principals as',
     ],
-    [{ principalWeights: 'user:fleet=1.5' }, 'each with a number from 1 to 1000'],
-    [{ principalWeights: 'user:fleet' }, 'each with a number from 1 to 1000'],
+    [{ principalWeights: 'user:fleet=1.5' }, 'each with a weight from 1 to 1000'],
+    [{ principalWeights: 'user:fleet' }, 'each with a weight from 1 to 1000'],
     [{ principalWeights: 'address:10.0.0.0/8=2' }, 'allowed: principals as'],
     [{ logLevel: 'loud' }, 'allowed: one of silent, error, warn, info, debug, trace'],
     [{ client: '127.0.0.1' }, 'allowed: HOST:PORT'],
     [{ client: '127.0.0.300:7400' }, 'allowed: HOST:PORT'],
     [{ advertise: '127.0.0.1:0' }, 'allowed: HOST:PORT with a port from 1'],
     [{ peer: '127.0.0.1:0' }, 'the other nodes need a fixed port'],
-    [{ client: '::1:7400' }, 'an IPv6 address in brackets'],
+    [{ client: '::1:7400' }, 'IPv6 in brackets'],
     [{ insecure: 'perhaps' }, 'allowed: true or false'],
-    [{ allowedOrigins: 'https://a.example/path' }, 'an origin as browsers send it'],
+    [{ allowedOrigins: 'https://a.example/path' }, 'a browser origin'],
     [{ data: '' }, 'allowed: a directory path'],
   ])('%j', (flags, sentence) => {
     expect(rejected(flags)).toContain(sentence);
@@ -274,14 +274,14 @@ describe('an invalid value is reported with its key, its source and the allowed 
       'allowed: every member as ID=HOST:PORT, separated by commas; the address of n1 is "127.0.0.1"',
     ],
     ['n1=127.0.0.1:7401,', '"" has no address'],
-    ['n1=127.0.0.1:7401,n1=127.0.0.1:7411', 'n1 is in the list twice'],
+    ['n1=127.0.0.1:7401,n1=127.0.0.1:7411', 'n1 is listed twice'],
     ['n1=127.0.0.1:7401,n2=127.0.0.1:7401', 'n1 and n2 have the same address 127.0.0.1:7401'],
     ['n1=127.0.0.1:7401;n2=127.0.0.1:7411', 'the address of n1 is'],
     ['n1=127.0.0.1:70000', 'a port from 1 to 65535'],
-    ['n 1=127.0.0.1:7401', '"n 1" is not a valid node id'],
+    ['n 1=127.0.0.1:7401', '"n 1" is not a valid node ID'],
     [
       'n2=127.0.0.1:7411',
-      'peers does not name this node: id is "n1", peers has n2 | add n1=HOST:7401 to peers',
+      'peers does not include this node: id is "n1", peers has n2 | add n1=HOST:7401 to peers',
     ],
   ])('peers %j', (peers, sentence) => {
     expect(rejected({ peers })).toContain(sentence);
@@ -349,7 +349,7 @@ describe('without TLS, only loopback addresses are allowed, unless insecure is s
     'clients on %s are rejected with a hint',
     (client) => {
       expect(rejected({ client })).toMatch(
-        /^client is .*, which other machines can reach, and there is no TLS \| .*--insecure/,
+        /^client is .*, which is reachable from other hosts, but TLS is disabled \| .*--insecure/,
       );
     },
   );
@@ -386,12 +386,12 @@ test('a configuration file that cannot be read or is not a JSON object is reject
     await expect(readSettingsFile(file)).rejects.toMatchObject({ code: 'RESOURCE_UNAVAILABLE' });
     await writeFile(file, '{\n  "id": "n1",\n}\n');
     await expect(readSettingsFile(file)).rejects.toMatchObject({
-      message: expect.stringContaining(`${file}:3 is not JSON: `),
+      message: expect.stringContaining(`${file}:3 is not valid JSON: `),
       details: { hint: expect.stringContaining('except the last') },
     });
     await writeFile(file, '');
     await expect(readSettingsFile(file)).rejects.toMatchObject({
-      message: expect.stringContaining(`${file} is not JSON: `),
+      message: expect.stringContaining(`${file} is not valid JSON: `),
     });
     await writeFile(file, '["n1"]');
     expect(rejection({ file: await readSettingsFile(file) }).message).toContain(

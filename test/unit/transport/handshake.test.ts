@@ -123,7 +123,7 @@ test('a peer with a known name but a different data directory is rejected with M
   expect(verdict).toEqual({
     accept: false,
     code: 'MEMBER_UNKNOWN',
-    message: expect.stringContaining('n1 with its data directory is not a member of cluster'),
+    message: expect.stringContaining('n1 (with its current data directory) is not a member of cluster'),
   });
 });
 

@@ -191,7 +191,7 @@ test('the SDK reports at once that the host name in its URL is rejected', async 
   const { port }: AddressInfo = Object(server.address());
   await expect(connectToCluster(`quorate://127.0.0.1:${port}`, { timeoutMs: 60_000 })).rejects.toMatchObject({
     code: 'INVALID_ARGUMENT',
-    message: expect.stringContaining('"quorate.internal" is neither an address nor an allowed host'),
+    message: expect.stringContaining('"quorate.internal" is neither an IP address nor an allowed host'),
   });
   server.close();
 });

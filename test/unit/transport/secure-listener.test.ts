@@ -193,7 +193,7 @@ test('a client without TLS gets an error message and is disconnected, even if it
   const socket = connectPlain({ host, port: number, allowHalfOpen: true });
   const response = once(socket, 'data');
   socket.write('GET / HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n');
-  expect(String(await response)).toMatch(/^HTTP\/1.1 426 this port speaks TLS/u);
+  expect(String(await response)).toMatch(/^HTTP\/1.1 426 this port requires TLS/u);
   await until('his place is free', () => port.listener.stats().silent === 0);
   socket.destroy();
 });

@@ -21,7 +21,7 @@ export interface InitFailureReason {
 
 const EMPTY_NODE_ADVICE =
   'this node has no data. For a new cluster, run quorate init once. ' +
-  'If this node lost its data, do not run init: the node rejoins when it reaches the other members';
+  'If this node has lost its data, do not run it: the node rejoins when it reaches the other members';
 
 export interface BootstrapEffects {
   /** Returns why the connection to a peer has failed; null if the peer has not answered at all. */

@@ -159,7 +159,7 @@ test('connections close if the CA of their certificate is replaced', async () =>
   const closed = once(socket, 'close');
   await writeKeys(node.tls, theirs.keys('n1'));
   await afterNextLook('it ends', () => socket.readyState !== WebSocket.OPEN);
-  expect(String((await closed)[1])).toContain('is no longer valid');
+  expect(String((await closed)[1])).toContain('are no longer valid');
 });
 
 test("after its token is revoked, a client's messages are ignored, also if it never closes", async () => {
@@ -287,9 +287,7 @@ test('a world-writable CA file is rejected, and a world-readable private key cau
   expect(said).toEqual([]);
   await chmod(path.join(tls, 'tls.key'), 0o644);
   await open();
-  expect(said).toEqual([
-    expect.stringContaining('every user of this machine can read the private key of this node'),
-  ]);
+  expect(said).toEqual([expect.stringContaining("this node's private key is world-readable")]);
   await chmod(path.join(tls, 'ca.crt'), 0o646);
   await expect(open()).rejects.toMatchObject({ message: expect.stringContaining('ca.crt can be written') });
 });

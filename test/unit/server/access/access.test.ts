@@ -156,7 +156,7 @@ test('without credentials, only health checks and the console files are served, 
 
 test('a browser WebSocket without credentials gets the reason for its rejection as a close code', async () => {
   const said = await dialClient({ headers: { origin: 'https://a.test' } });
-  expect(said).toMatch(/^3000 UNAUTHENTICATED: this cluster needs/);
+  expect(said).toMatch(/^3000 UNAUTHENTICATED: this cluster requires/);
 });
 
 test('a client can connect with a token, in a header or as a subprotocol, until the token is removed', async () => {
@@ -180,7 +180,7 @@ test('a client without TLS gets a response that the port requires TLS', async ()
   for (const { address } of [ports.client, ports.peer]) {
     const [response] = await once(get({ ...address, agent: false }), 'response');
     expect(response.statusCode).toBe(426);
-    expect(await text(response)).toContain('this port speaks TLS');
+    expect(await text(response)).toContain('this port requires TLS');
   }
 });
 
@@ -193,7 +193,7 @@ test('an outgoing connection that reaches the wrong node is closed before anythi
   const error = await new Promise((resolve) => socket.on('error', resolve));
   expect(error).toMatchObject({
     code: 'WRONG_NODE',
-    message: expect.stringContaining('that of n1, not of n3'),
+    message: expect.stringContaining('issued to n1, not to n3'),
   });
 });
 
@@ -216,7 +216,7 @@ test('the SDK reports at once why a node rejects it, and stops trying', async ()
   });
   await expect(connect(`quorate://${at}`, options)).rejects.toMatchObject({
     code: 'PROTOCOL_MISMATCH',
-    message: expect.stringContaining('this port speaks TLS'),
+    message: expect.stringContaining('this port requires TLS'),
   });
   await using plain = await ScriptedNode.start({});
   await expect(connect(`quorates://${plain.address}`, options)).rejects.toMatchObject({
@@ -228,7 +228,7 @@ test('the SDK reports at once why a node rejects it, and stops trying', async ()
 test('the certificate of a node is not valid for a client', async () => {
   const node = ours.keys('n2');
   expect(await dialClient(node)).toMatch(
-    /^401 .*the certificate of node n2 is only for connections between nodes.*quorate certs --clients NAME/u,
+    /^401 .*the certificate of node n2 is for peer connections only.*quorate certs --clients NAME/u,
   );
   expect(await asked('/v1/kv/a', node)).toMatch(/^401 /u);
   expect(await asked('/readyz', node)).toBe('200 served');
@@ -291,9 +291,9 @@ test('a renewed certificate is used without a restart, and an invalid one is not
     });
   }
   expect(warned).toMatchObject([
-    { reason: expect.stringContaining('is the certificate of n2, not of n1') },
+    { reason: expect.stringContaining('was issued to n2, not to n1') },
     { reason: expect.stringContaining('is not signed by the CA') },
-    { reason: expect.stringContaining('has expired') },
+    { reason: expect.stringContaining('expired at') },
     { reason: expect.stringContaining('contains no certificate') },
   ]);
   expect([access.keysOf('peer').cert, told.length]).toEqual([next.cert, 1]);

@@ -74,7 +74,7 @@ test('a named pipe in place of a file is rejected without blocking', async () =>
   execFileSync('mkfifo', ['-m', '600', at('ca.crt')]);
   await expect(readAll()).rejects.toThrow('is not a regular file');
   const audit = openAuditTrail({ id: 'n1', auditFile: at('pipe') }, machineHost, LOG);
-  await expect(audit).rejects.toThrow('the audit trail cannot be written');
+  await expect(audit).rejects.toThrow('failed to write the audit log');
 });
 
 // Guarantees: ENV-11

@@ -43,13 +43,13 @@ describe('a fault drill', () => {
       'is rejected in a cluster of two nodes',
       { members: LEADER.members.slice(1) },
       [follower('n2')],
-      /a cluster of 2 does not survive/,
+      /a 2-voter cluster cannot tolerate a failure/,
     ],
     [
       'is rejected in a cluster of two voters and a learner',
       { members: [...LEADER.members.slice(0, 2), { id: 'n3', role: 'learner', linked: true }] },
       others,
-      /a cluster of 2 does not survive/,
+      /a 2-voter cluster cannot tolerate a failure/,
     ],
     [
       'is rejected while a link is down',
@@ -71,7 +71,12 @@ describe('a fault drill', () => {
       /up: n3$/,
     ],
     ['is rejected while a disk is full', { lowDiskMembers: ['n3'] }, others, /disk space: n3$/],
-    ['is rejected if two processes share an id', { duplicateIds: ['n2'] }, others, /processes run as n2$/],
+    [
+      'is rejected if two processes share an id',
+      { duplicateIds: ['n2'] },
+      others,
+      /processes are running as n2$/,
+    ],
   ])('%s', (_when, but, followers, words) => {
     const why = checkDrillPreconditions({ ...LEADER, ...but }, followers, NOW, SILENT_MS);
     if (words === null) expect(why).toBeNull();

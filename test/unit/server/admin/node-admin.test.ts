@@ -136,6 +136,6 @@ test.for(['init', 'recover', 'status', 'snapshot', 'reportBackup', 'constructor'
       { type: 'route', name, query: '' },
       { principal: 'user:root' },
     );
-    await expect(handled).rejects.toThrow('does not take the request');
+    await expect(handled).rejects.toThrow('does not accept forwarded');
   },
 );

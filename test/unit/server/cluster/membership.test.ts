@@ -73,7 +73,7 @@ describe('a requested membership change', () => {
   });
 
   test('is rejected if it adds a node with an invalid id', () => {
-    expect(() => planMemberChange(add(''), situation())).toThrow('an invalid node id');
+    expect(() => planMemberChange(add(''), situation())).toThrow('invalid node ID');
   });
 
   test('removes a node whether or not it is running, and it can be added again', () => {
@@ -114,7 +114,13 @@ describe('a node that asks to be admitted', () => {
   test.each([
     ['its name is new', 'n4', {}, null, /quorate member add n4/u],
     ['its id is in use with another directory', "n3'", {}, 'n3', /is already running with another/u],
-    ['its original cluster may be restarting', "n3'", { up: 'n1 n2', awayMs: 4_999 }, null, /may come back/u],
+    [
+      'its original cluster may be restarting',
+      "n3'",
+      { up: 'n1 n2', awayMs: 4_999 },
+      null,
+      /may still return/u,
+    ],
     [
       'members are changing',
       "n3'",
@@ -209,7 +215,7 @@ describe('a member that is added by its peer address', () => {
   const placement = { voters: [{ zone: 'a', count: 3 }], leaderZones: [], replaceAfterMs: 30_000 };
 
   test('gets the name of the node that joins with that address, and of no other', () => {
-    expect(ask('n5', unclaimed)).toContain('no waiting member has n5:7401');
+    expect(ask('n5', unclaimed)).toContain('no pending member matches its --peers address n5:7401');
     expect(ask('n4', unclaimed)).toMatchObject({ learners: ids('n4'), ...claimed });
     const second = { id: idOf('n5'), address: 'n4:7401', replaces: null };
     expect(planJoin(second, situation({ ...joined, up: 'n1 n2 n3' }))).toContain('n5 is not a member');

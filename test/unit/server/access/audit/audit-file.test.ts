@@ -72,7 +72,7 @@ test('while the file cannot be written, a limited number of records is kept and 
   for (let count = 0; count < fit + 10; count += 1) trail.write(record);
   expect(trail.dropped).toBe(10);
   await waitFor('the failure is logged', () => (logs.length === 2 ? true : undefined));
-  expect(logs[1]).toContain('cannot be written now: ENOENT');
+  expect(logs[1]).toContain('write failed: ENOENT');
   await mkdir(place);
   clock.advance(1_000);
   const records = await written(file, fit + 1);

@@ -147,7 +147,7 @@ test('fast local reads and reads with a timeout of zero do not hide an overload 
       admission.recordLatency(request);
     }
   }
-  expect(admission.checkRead(from(GREEDY), 0)).toContain('more open reads than it can answer');
+  expect(admission.checkRead(from(GREEDY), 0)).toContain('too many pending reads');
 });
 
 test('very short timeouts of one client do not cause rejections for others', () => {
@@ -187,7 +187,7 @@ test('at a limit of four open reads, the client that has all four is rejected an
     expect(admission.checkRead(from(GREEDY), 0)).toBeNull();
     table.add(toReadRequest(from(GREEDY), { ...ask, id, query: { type: 'get', keys: [] } }, 0));
   }
-  expect(admission.checkRead(from(GREEDY), 0)).toContain('more open reads than it can answer');
+  expect(admission.checkRead(from(GREEDY), 0)).toContain('too many pending reads');
   expect(admission.checkRead(from(MODEST), 0)).toBeNull();
 });
 

@@ -150,7 +150,7 @@ test('the comparison does not wait indefinitely for a connected node that report
   }
   expect(fixture.comparison.undecided).toBeNull();
   fixture.own(6, RIGHT);
-  expect(fixture.comparison.undecided).toContain('different states at index 1 (n1, n2)');
+  expect(fixture.comparison.undecided).toContain('states diverge at index 1 (n1, n2)');
 });
 
 test('another node with a wrong state is reported once', () => {

@@ -126,8 +126,8 @@ describe('a node whose disk is nearly full', () => {
     expect(one.failures).toEqual([]);
     one.lookAt(nearly);
     expect(one.failures).toMatchObject([{ code: 'IO_FAILED', outcome: 'not-applied' }]);
-    expect(one.failures[0]?.message).toContain('the disk has only 7 MiB left');
-    expect(one.failures[0]?.details.hint).toContain('waits for 16 MiB');
+    expect(one.failures[0]?.message).toContain('only 7 MiB of disk space left');
+    expect(one.failures[0]?.details.hint).toContain('resumes once it has 16 MiB');
   });
 
   test('keeps running if the other nodes cannot continue without it', async () => {
