@@ -239,7 +239,7 @@ describe('the shell, from a pipe', () => {
     const args = ['demo', '--sites', '--port', String(await freeBase(5)), '--output', 'table'];
     const { out, err } = await quorate(args, { input: script });
     expect(err).toContain('n1, n2 partitioned from n3, n4, n5');
-    expect(out).toMatch(/^warning +zone a is cut off/mu);
+    expect(out).toMatch(/^warning +zone a is isolated/mu);
     expect(out).toMatch(/^a +isolated +0 of 2 .*the cluster stays available; no data loss$/mu);
     expect(out).toMatch(/^a +- +n1, n2 /mu);
     expect(out).toContain('again');
