@@ -118,9 +118,9 @@ async function keyCount(client: string): Promise<number> {
 }
 
 test.for([
-  ['transfer', 'quorate status'],
-  ['member remove n2', 'quorate member list'],
-  ['placement clear', 'quorate placement'],
+  ['transfer', 'run quorate status'],
+  ['member remove n2', 'run quorate member list'],
+  ['placement clear', 'run quorate placement'],
 ] as const)('Ctrl-C after %s has sent its change says that the outcome is unknown', async ([line, hint]) => {
   const [port = 0] = await freePorts(1);
   const status = knownStatus('n1', { leader: 'n1', role: 'leader', members: [] });
