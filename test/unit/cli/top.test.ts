@@ -93,7 +93,7 @@ const FIGURES = computeClusterStats(
 describe('a frame', () => {
   test('has a line for each node, one for the total, the findings, and the recent leaders', () => {
     expect(renderFrame(FIGURES, { color: false, width: 120 })).toEqual([
-      'prod  2 of 3 nodes up, n1 leads term 4, revision 50000, 3 keys',
+      'prod  2 of 3 nodes up, leader n1, term 4, revision 50000, 3 keys',
       '',
       'NODE  STATE     LAG  READS/S  WRITES/S  P50 MS  P99 MS  SYNC MS  BUSY  MEMORY  CLIENT',
       'n1    leader    0    2        2         ≤1      ≤100    2        0 %   90 MiB  10.0.0.1:7400',
@@ -105,8 +105,8 @@ describe('a frame', () => {
       '          nc -vz 10.0.0.3 7400',
       '',
       'LEADERS',
-      'n1 took over 5 s ago, term 4, after 31 ms without a leader',
-      'n2 took over 90 s ago, term 1',
+      'n1 elected 5 s ago, term 4, after 31 ms without a leader',
+      'n2 elected 90 s ago, term 1',
     ]);
   });
 

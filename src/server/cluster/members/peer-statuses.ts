@@ -16,11 +16,11 @@ export function recoveryBlocker(poll: PeerPoll): string | null {
   const { own, heard } = poll;
   const recoveredCluster = heard.find((each) => each.state === 'running' && succeeds(each, own));
   if (recoveredCluster !== undefined)
-    return `${nodeNameOf(recoveredCluster.member)} runs in its recovered cluster ${recoveredCluster.lineage[0]}`;
+    return `${nodeNameOf(recoveredCluster.member)} is running in recovered cluster ${recoveredCluster.lineage[0]}`;
   const leader = runningIn(poll).find((each) => each.leader !== null)?.leader ?? null;
-  if (leader !== null) return `${nodeNameOf(leader)} leads it`;
+  if (leader !== null) return `${nodeNameOf(leader)} is the leader`;
   const majority = runningMajority(poll);
-  return majority === null ? null : `a majority of its voters runs (${majority.join(', ')})`;
+  return majority === null ? null : `a quorum of voters is running (${majority.join(', ')})`;
 }
 
 /**

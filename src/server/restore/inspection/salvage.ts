@@ -148,7 +148,7 @@ async function salvageLog(
   const engine = await directory.openCorruptLog();
   const found = await readState(engine);
   if (found.kind === 'unsupported')
-    throw unsupportedFormatError('the hard state', found.version, STATE_VERSION);
+    throw unsupportedFormatError('the hard state record', found.version, STATE_VERSION);
   const state = found.kind === 'valid' ? found.state : null;
   if (
     state !== null &&

@@ -2,10 +2,10 @@
  * The procedure of `quorate recover`. It keeps no state of its own: it asks all nodes, takes the first step that their
  * reports still call for, and asks again. So it can be rerun after an interruption at any point.
  *
- *   retire   every survivor stops permanently. Only from then on is its log final
- *   choose   every survivor records the one with the newest log, so that no later attempt bootstraps a second recovered cluster
- *   found    that one bootstraps the recovered cluster, and invites the others
- *   join     the procedure waits until they vote
+ *   retire     every survivor stops permanently. Only from then on is its log final
+ *   choose     every survivor records the one with the newest log, so that a retry cannot bootstrap a second cluster
+ *   bootstrap  the chosen node bootstraps the recovered cluster, and invites the others
+ *   join       the procedure waits until they vote
  *
  * The conditions are checked before every step. `retire` and `bootstrap` cannot be undone, so a search directly precedes
  * each: the command asks every member at its last known address, and every node that responds polls its peers.
@@ -77,7 +77,7 @@ class Recovery {
   readonly #options: RecoveryOptions;
   readonly #deps: RecoveryDeps;
   readonly #deadline: Millis;
-  /** The nodes that responded to a search. If one becomes unresponsive, the procedure waits, since its log may be the best. */
+  /** The nodes that responded to a search. If one becomes unresponsive, the procedure waits: its log may be the newest. */
   #participants: readonly Answer[] = [];
   #bootstrapping: { readonly originalCluster: string; readonly outlook: Outlook } | null = null;
   #isAssessed = false;

@@ -1,7 +1,7 @@
 /**
  * A node's side of `quorate recover`. Every change is durable before the node reports it:
  *
- *   running ── retire ──► retired ── choose ──► retired, with an initial member ── bootstrap ──► running in the recovered cluster
+ *   running ── retire ──► retired ── choose ──► initial member chosen ── bootstrap ──► recovered
  *
  * Before `retire` and `bootstrap` the node asks its peers, and rejects if they show a working majority.
  *

@@ -111,7 +111,7 @@ test('a missing log file is reported, and the state before it is not taken for t
   cluster.dir.files.delete(cluster.logFiles[1] ?? '');
   expect(await cluster.verify()).toEqual({
     ranges: ['1-2'],
-    corruption: [expect.stringContaining('is missing')],
+    corruption: [expect.stringContaining('follows a missing file')],
   });
   for (const target of [4, END]) await expect(cluster.restore(target)).rejects.toMatchObject(CORRUPT);
 });

@@ -29,11 +29,11 @@ function node(name: string, changes: Partial<PeerStatus> = {}): PeerStatus {
 
 const RETIRED = node('e', { state: 'idle' });
 const LED = { leader: asMemberId('a') };
-const MAJORITY = 'a majority of its voters runs (a, b, c)';
+const MAJORITY = 'a quorum of voters is running (a, b, c)';
 
 test.for([
   ['a minority', [node('a'), node('b')], [], null],
-  ['a follower', [node('b', LED)], [], 'a leads it'],
+  ['a follower', [node('b', LED)], [], 'a is the leader'],
   ['a majority that is electing', [node('a'), node('b'), node('c')], [], MAJORITY],
   ['a majority that is starting', [], ['a', 'b', 'c'], MAJORITY],
   ['one node with links to a majority', [node('a', { linked: ids('bc') })], [], MAJORITY],
@@ -42,10 +42,10 @@ test.for([
     'a majority of newer voters',
     [node('a', { voterLists: [ids('abc')], membershipIndex: 5, linked: ids('b') })],
     [],
-    'a majority of its voters runs (a, b)',
+    'a quorum of voters is running (a, b)',
   ],
   ['the leader of an unrelated cluster', [node('a', { ...LED, lineage: ['X'] })], [], null],
-  ['a recovered cluster', [node('a', { lineage: ['S', 'O'] })], [], 'a runs in its recovered cluster S'],
+  ['a recovered cluster', [node('a', { lineage: ['S', 'O'] })], [], 'a is running in recovered cluster S'],
 ] as const)('a retired node that hears %s judges the recovery', ([, heard, busy, blocker]) => {
   expect(recoveryBlocker({ own: RETIRED, heard, busy })).toBe(blocker);
 });
