@@ -140,7 +140,7 @@ function enforceConnectTimeout(socket: TcpSocket): void {
   setTimeout(check, CONNECT_MS).unref();
 }
 
-/** Timeout for the WebSocket closing handshake, which a hung node never responds. The socket is then destroyed. */
+/** Timeout for the WebSocket closing handshake, which a hung node never completes. The socket is then destroyed. */
 const CLOSE_TIMEOUT_MS = 500;
 
 class NodeSocket implements ClientSocket {

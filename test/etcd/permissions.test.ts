@@ -100,7 +100,7 @@ async function isAllowed(send: () => Promise<unknown>): Promise<boolean> {
     return true;
   } catch (error) {
     if (/do not allow|permission denied|HTTP 403/u.test(String(error))) return false;
-    if (String(error).includes('the condition does not hold')) return true;
+    if (String(error).includes('condition failed')) return true;
     throw error;
   }
 }

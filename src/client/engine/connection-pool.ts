@@ -38,7 +38,7 @@ import type { ConnectionPoolOptions } from './options.ts';
 export interface ConnectionEvents {
   /** Called when a connection is established while the client has no other. */
   connected(): void;
-  /** Called when an established connection is closed. Its requests in flight will never be served. */
+  /** Called when an established connection is closed. Its requests in flight will never get a response. */
   linkLost(link: NodeConnection, failure: QuorateError, now: Millis): void;
 }
 

@@ -398,7 +398,7 @@ export class Engine {
    */
   #handleProcessPause(now: Millis): void {
     const pausedMs = now - this.#wakeAt;
-    // If the timer fired late, responds may be waiting unread in the sockets, so suspend timeouts for
+    // If the timer fired late, responses may be waiting unread in the sockets, so suspend timeouts for
     // `LATE_TIMER_GRACE_MS`. Skip this if the late timer is the one that ends such a suspension. Otherwise nothing
     // would ever time out in a process whose timers are always late.
     if (pausedMs > LATE_TIMER_GRACE_MS && this.#wakeAt !== this.#graceUntil)

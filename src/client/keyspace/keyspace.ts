@@ -272,7 +272,7 @@ export class Keyspace<In = Value, Out = Decoded<In>> {
   }
 
   /**
-   * Loads a range into memory and keeps that copy up to date with a watch. `cache.get(key)` responds synchronously, and
+   * Loads a range into memory and keeps that copy up to date with a watch. `cache.get(key)` returns synchronously, and
    * `cache.ageMs` says how stale the copy may be. Resolves when the initial load is complete. `timeoutMs` and `signal`
    * apply only to the initial load.
    */

@@ -131,7 +131,7 @@ export class Lease implements AsyncDisposable {
 
   /**
    * The time until the next renewal is due. The interval starts when the previous grant or renewal request was sent, so
-   * that a slow respond does not postpone the renewal.
+   * that a slow response does not postpone the renewal.
    */
   get #untilRenewalMs(): number {
     return this.remainingMs - this.ttlMs + this.ttlMs / RENEWALS_PER_TTL;

@@ -108,7 +108,7 @@ function buildMembersResponse(call: CallContext): MembersResponseDraft {
   };
 }
 
-/** Checks the client's right first. Then catches up, because the member may just have been added through another node. */
+/** Checks the client's permission first. Then catches up, because the member may just have been added through another node. */
 async function requireMember(call: CallContext, id: bigint): Promise<EtcdMember> {
   call.actions().requireAdminPermission('members');
   await currentRevision(call);

@@ -51,7 +51,9 @@ describe('keys from the command line', () => {
     expect(JSON.parse(await ok('increment', 'brief-count', '--ttl', '1ms', '-o', 'json'))).toMatchObject({
       remainingMs: 1,
     });
-    expect(await fails(2, 'put', 'brief', 'x', '--ttl', '1h', '--lease', '7')).toContain('not both');
+    expect(await fails(2, 'put', 'brief', 'x', '--ttl', '1h', '--lease', '7')).toContain(
+      'both a lease and a TTL',
+    );
     await ok('touch', 'brief', '1ms');
     await waitFor('the expiry', async () => (await ok('scan', 'brief', '--count')).trim() === '0');
     await fails(3, 'touch', 'brief', '1h');

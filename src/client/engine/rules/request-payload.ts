@@ -73,7 +73,7 @@ function bytesOfQuery(query: AnyQuery): number {
   return query.keys.reduce((bytes, key) => bytes + KEY_OVERHEAD_BYTES + key.length, 0);
 }
 
-/** Writes and linearizable reads need the leader. Any node can respond other reads. */
+/** Writes and linearizable reads need the leader. Any node can serve other reads. */
 export function needsLeader(payload: RequestPayload): boolean {
   return payload.kind === 'read' ? isLinearizable(payload.level) : payload.kind !== 'connect';
 }

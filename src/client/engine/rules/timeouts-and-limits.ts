@@ -200,7 +200,7 @@ export const MIN_WATCH_IDLE_TIMEOUT_MS = DEAD_MS;
 export const MAX_ENDPOINTS = 32;
 
 /**
- * If the engine's timer fires more than this many milliseconds late, responds may be waiting unread in the sockets. The
+ * If the engine's timer fires more than this many milliseconds late, responses may be waiting unread in the sockets. The
  * engine then suspends the timeouts of requests in flight for the same duration, so that it can read the responses
  * first. The value is small because timers are often late in a busy application.
  */

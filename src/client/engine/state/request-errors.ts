@@ -9,7 +9,7 @@ import { isWrite } from '../rules/request-payload.ts';
 
 /**
  * Ranks error codes by how well they explain why a request timed out; higher is better. A problem of the whole cluster
- * ranks above a problem of one node, and both rank above a missing respond.
+ * ranks above a problem of one node, and both rank above a missing response.
  */
 const RANKS: Partial<Record<ErrorCode, number>> = {
   NO_QUORUM: 4,

@@ -4,11 +4,11 @@
  *            ┌────────── delayed ◄───────┐ rejected or disconnected, and safe to repeat
  *            ▼                           │
  *   submitted ──► queued ──► in flight ──┤
- *                   ▲            │       └─► settled: responded, rejected finally, timed out, aborted or closed
+ *                   ▲            │       └─► settled: completed, rejected finally, timed out, aborted or closed
  *                   └────────────┘ its node no longer responds, and it is safe to repeat
  *
  * A failed write has outcome `unknown` if it was in flight when it failed, or if an earlier attempt got no definite
- * respond (`outcomeUnknown`).
+ * response (`outcomeUnknown`).
  */
 import { prependSessionAck } from '../../../wire/operations/acknowledged-operation.ts';
 import { peekKey } from '../../../wire/operations/header.ts';
@@ -78,7 +78,7 @@ export interface PendingRequest {
    * already has its token, or if the retry is not caused by overload, as after a change of leader.
    */
   skipsBudget: boolean;
-  /** True if an earlier attempt of this write got no definite respond, and so may have been applied. */
+  /** True if an earlier attempt of this write got no definite response, and so may have been applied. */
   outcomeUnknown: boolean;
   /** The write's session and sequence number, assigned when it is sent. Null before that, or if it has no session. */
   slot: WriteSequence | null;
@@ -223,7 +223,7 @@ export function matchesRequest(request: PendingRequest, message: NodeResponse): 
   const { payload } = request;
   if (payload.kind !== 'read') return payload.kind !== 'connect' && message.type === 'writeResponse';
   if (message.type !== 'readResponse') return false;
-  // Only the query types in `MAY_FAIL` can be served with a failure, such as a compacted revision or a size limit.
+  // Only the query types in `MAY_FAIL` can return a failure, such as a compacted revision or a size limit.
   if (message.result.type === 'failure') return MAY_FAIL.has(payload.query.type);
   if (message.result.type !== payload.query.type) return false;
   if (message.result.type !== 'get' || payload.query.type !== 'get') return true;
