@@ -1,5 +1,5 @@
 /** Finds problems with the disks, processors, memory and clocks of the nodes. */
-import { DISK_LOW_CLEAR_FACTOR } from '../wire/defaults.ts';
+import { LOW_SPACE_CLEAR_FACTOR } from '../wire/defaults.ts';
 import type { Finding } from './finding-causes.ts';
 import { withHostComment } from './suggested-commands.ts';
 import { formatDuration, formatFreeSpace, formatSize } from './format.ts';
@@ -98,7 +98,7 @@ export function checkSnapshots({ responding }: ClusterFacts): readonly Finding[]
 }
 
 function formatNeededSpace({ reserveBytes }: NodeStatus): string {
-  return formatSize(DISK_LOW_CLEAR_FACTOR * reserveBytes);
+  return formatSize(LOW_SPACE_CLEAR_FACTOR * reserveBytes);
 }
 
 /** Returns the voters that are low on space or memory, if the leader rejects writes that grow the store. */

@@ -126,7 +126,7 @@ export { MAX_TTL_MS } from '../ops/expiry.ts';
 export { HIGHEST_MAX_LEASES } from '../ops/leases.ts';
 
 /** The low disk space condition is raised below the reserve, and clears when this multiple of the reserve is free. */
-export const DISK_LOW_CLEAR_FACTOR: number = 5 / 4;
+export const LOW_SPACE_CLEAR_FACTOR: number = 5 / 4;
 
 /** A certificate or token counts as expiring soon from this long before its end. */
 export const EXPIRY_WARNING_MS = 30 * 24 * 3_600_000;

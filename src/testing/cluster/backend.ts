@@ -4,7 +4,7 @@ import type { QuorateError } from '../../wire/errors.ts';
 export type NodeState = 'running' | 'paused' | 'down';
 
 /** Returns true if the node `to` receives what the node `from` sends. */
-export type Hears = (to: string, from: string) => boolean;
+export type Reachability = (to: string, from: string) => boolean;
 
 /** One node, through its kills and restarts. */
 export interface Member {
@@ -29,7 +29,7 @@ export interface Backend<M extends Member> {
   /** Bootstraps the cluster. Returns false if the nodes are still starting, so that the call must be repeated. */
   found(): Promise<boolean>;
   /** Sets all links between the nodes. They stay so through restarts. */
-  setLinks(hears: Hears): Promise<void>;
+  setLinks(hears: Reachability): Promise<void>;
   /** Ends the faults that only this back end has. */
   heal?(): Promise<void>;
   /** Removes everything that the back end has created. */

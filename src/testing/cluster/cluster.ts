@@ -2,7 +2,7 @@
 import { inspect } from 'node:util';
 import { systemClock } from '../../transport/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import type { Backend, Hears, Member, NodeState } from './backend.ts';
+import type { Backend, Reachability, Member, NodeState } from './backend.ts';
 import type { TestCluster, TestNode } from './contract.ts';
 import { settleAll } from './settle-all.ts';
 import { sleep } from './sleep.ts';
@@ -85,7 +85,7 @@ export class Cluster<M extends Member> {
     }
   }
 
-  readonly #hears: Hears = (to, from) => {
+  readonly #hears: Reachability = (to, from) => {
     const isCutOff = (id: string): boolean => this.#isolated.some((member) => member.id === id);
     return (
       isCutOff(to) === isCutOff(from) && !this.#cutLinks.some((cut) => cut.from === from && cut.to === to)

@@ -1,6 +1,6 @@
 /** All packet filters of a cluster, with the condition and the counters of each link. */
 import { systemClock } from '../../transport/index.ts';
-import type { Hears } from '../cluster/backend.ts';
+import type { Reachability } from '../cluster/backend.ts';
 import { DROP, NOTHING_COUNTED, PacketFilter, PASS, RESPONSES } from './packet-filter.ts';
 import type { ClientLoss, Condition, Counted } from './packet-filter.ts';
 import type { Pod } from './pod.ts';
@@ -51,7 +51,7 @@ export class PacketNetwork {
   }
 
   /** Sets every link between nodes: open if `hears` returns true, otherwise closed. */
-  async shape(hears: Hears): Promise<void> {
+  async shape(hears: Reachability): Promise<void> {
     for (const host of this.#hosts.values())
       for (const from of this.#peersOf(host))
         host.conditions.set(from.id, hears(host.id, from.id) ? PASS : DROP);

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { resolveForHost } from '../../server/config/host-memory.ts';
 import type { NodeSettings } from '../../server/config/settings.ts';
-import type { Backend, Hears } from '../cluster/backend.ts';
+import type { Backend, Reachability } from '../cluster/backend.ts';
 import { Cluster } from '../cluster/cluster.ts';
 import type { TestCluster, TestClusterOptions, TestSettings } from '../cluster/contract.ts';
 import { checkOptions, type CheckedOptions } from '../cluster/options.ts';
@@ -45,7 +45,7 @@ class LocalBackend implements Backend<LocalMember> {
     return true;
   }
 
-  async setLinks(hears: Hears): Promise<void> {
+  async setLinks(hears: Reachability): Promise<void> {
     const ids = this.members.map(({ id }) => id);
     for (const member of this.members) member.isolated(ids.filter((id) => !hears(member.id, id)));
   }

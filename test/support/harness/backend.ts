@@ -1,7 +1,7 @@
 /** What a `Cluster` needs from its back end. This file has only types, so Node never loads it. */
 import type { Machine } from '../faults/machine.ts';
 import type { Capabilities, FaultNode, FlapTimes, Link, LinkProof, NodeProof } from '../faults/vocabulary.ts';
-import type { Hears } from './shapes.mjs';
+import type { Reachability } from './shapes.mjs';
 import type { Status } from './status.mjs';
 
 export type { FaultNode, Link, Machine };
@@ -28,7 +28,7 @@ export interface Faults {
 
 /** The links between the nodes: proxies or packet filters. */
 export interface Network {
-  shape(hears: Hears): Done;
+  shape(hears: Reachability): Done;
   isolate(node: FaultNode): Done;
   deafen(listener: FaultNode, to: FaultNode): Done;
   flap(link: Link, times: FlapTimes): Done;

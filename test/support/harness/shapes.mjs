@@ -4,11 +4,11 @@
  */
 
 /**
- * @typedef {(to: string, from: string) => boolean} Hears
+ * @typedef {(to: string, from: string) => boolean} Reachability
  * @typedef {readonly string[]} Ids
  */
 
-/** Groups may overlap. Nodes that share a group are connected. @param {readonly Ids[]} groups @returns {Hears} */
+/** Groups may overlap. Nodes that share a group are connected. @param {readonly Ids[]} groups @returns {Reachability} */
 export function partitioned(groups) {
   return (to, from) => groups.some((group) => group.includes(to) && group.includes(from));
 }
@@ -23,7 +23,7 @@ export function bridged(ids, bridge) {
   ]);
 }
 
-/** @param {Ids} ids @returns {Hears} */
+/** @param {Ids} ids @returns {Reachability} */
 export function inRing(ids) {
   if (ids.length < 4) throw new Error(`a ring of ${ids.length} is no fault: everybody hears everybody`);
   return (to, from) => {

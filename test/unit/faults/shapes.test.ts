@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
 
 import { bridged, inChain, inRing, partitioned } from '../../support/harness/shapes.mjs';
-import type { Hears } from '../../support/harness/shapes.mjs';
+import type { Reachability } from '../../support/harness/shapes.mjs';
 
 const FIVE = ['a', 'b', 'c', 'd', 'e'];
 
 /** One word per node: `a:bc` receives messages from b and c. */
-function drawn(hears: Hears, ids: readonly string[] = FIVE): string {
+function drawn(hears: Reachability, ids: readonly string[] = FIVE): string {
   return ids.map((to) => `${to}:${ids.filter((from) => from !== to && hears(to, from)).join('')}`).join(' ');
 }
 

@@ -9,7 +9,7 @@
  *
  * The thresholds for entering and leaving a state differ (hysteresis), so that the state does not flip every second.
  */
-import { DISK_LOW_CLEAR_FACTOR } from '../../../wire/defaults.ts';
+import { LOW_SPACE_CLEAR_FACTOR } from '../../../wire/defaults.ts';
 
 const START_SHARE = 1 / 4;
 const STOP_SHARE = 1 / 8;
@@ -17,7 +17,7 @@ const SNAPSHOT_HEADROOM_SHARE = 1 / 2;
 
 /** Whether free disk space is low: below the reserve, or below 5/4 of the reserve if it was low before. */
 export function isDiskLow(leftBytes: number, reserveBytes: number, wasShort: boolean): boolean {
-  return leftBytes < reserveBytes * (wasShort ? DISK_LOW_CLEAR_FACTOR : 1);
+  return leftBytes < reserveBytes * (wasShort ? LOW_SPACE_CLEAR_FACTOR : 1);
 }
 
 /**

@@ -27,7 +27,7 @@ const FAST_POLL_INTERVAL_MS = 25;
 const POLLS_BETWEEN_COLLECTIONS = 40;
 const POLLS_PER_REPORT = 4;
 export const SHORTAGE_START_SHARE = 0.75;
-const DISK_LOW_CLEAR_FACTOR = 0.65;
+const LOW_SPACE_CLEAR_FACTOR = 0.65;
 
 export interface HeapStatus {
   readonly liveBytes: number;
@@ -67,7 +67,8 @@ export class HeapMonitor {
   }
 
   start(): void {
-    const isClose = !this.#isShort && this.#heap.usedBytes() >= DISK_LOW_CLEAR_FACTOR * this.#heap.limitBytes;
+    const isClose =
+      !this.#isShort && this.#heap.usedBytes() >= LOW_SPACE_CLEAR_FACTOR * this.#heap.limitBytes;
     this.#cancelPoll = this.#clock.schedule(isClose ? FAST_POLL_INTERVAL_MS : POLL_INTERVAL_MS, this.#poll);
   }
 
@@ -97,7 +98,7 @@ export class HeapMonitor {
   #updateShortage(bytes: number): void {
     const { limitBytes } = this.#heap;
     const wasShort = this.#isShort;
-    this.#isShort = bytes >= limitBytes * (wasShort ? DISK_LOW_CLEAR_FACTOR : SHORTAGE_START_SHARE);
+    this.#isShort = bytes >= limitBytes * (wasShort ? LOW_SPACE_CLEAR_FACTOR : SHORTAGE_START_SHARE);
     if (this.#isShort && !wasShort) {
       this.#log.warn({ heapBytes: bytes, limitBytes }, 'memory pressure: little heap left for new keys');
     } else if (wasShort && !this.#isShort) {
