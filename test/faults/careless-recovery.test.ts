@@ -57,8 +57,14 @@ test(
     await waitFor('n3 runs', async () => (await send(n3, { step: 'survey' }))?.clusterId ?? undefined);
 
     // The node rejects by itself, even if a command has not seen the majority.
-    const outlook = { isLossless: false, completeUntilMs: null, leaderLostAtMs: null, outageMs: null };
-    const bootstrap = send(n3, { step: 'bootstrap', clusterId, invited: [], bumpRevision: null, ...outlook });
+    const lossEstimate = { isLossless: false, completeUntilMs: null, leaderLostAtMs: null, outageMs: null };
+    const bootstrap = send(n3, {
+      step: 'bootstrap',
+      clusterId,
+      invited: [],
+      bumpRevision: null,
+      ...lossEstimate,
+    });
     await expect(bootstrap).rejects.toMatchObject({ code: 'RECOVERY_REJECTED' });
     expect(await run([n3], 'recover', '--accept-loss')).toMatchObject(NOT_NEEDED);
 

@@ -7,7 +7,7 @@ import {
   hasData,
 } from '../../server/restore/recovery/assessment.ts';
 import type { RecoveryOptions, RecoveryResult } from '../../server/restore/recovery/procedure.ts';
-import type { Outlook } from '../../server/restore/recovery/steps.ts';
+import type { LossEstimate } from '../../server/restore/recovery/steps.ts';
 import { bytesToPrintableText, toPrintableJson } from '../terminal/bytes-text.ts';
 import type { Output } from '../terminal/output.ts';
 
@@ -77,7 +77,7 @@ function describeState({ member, clusterId, state }: Answer, assessment: Assessm
 }
 
 function describeLoss(
-  { isLossless, completeUntilMs, leaderLostAtMs }: Outlook,
+  { isLossless, completeUntilMs, leaderLostAtMs }: LossEstimate,
   nowMs: number,
 ): readonly string[] {
   if (isLossless)
@@ -111,13 +111,13 @@ export async function printResult(
       `Nothing was changed. Run quorate recover${flag}${repeatedFlags} to bootstrap a recovered cluster on ${before?.chosen?.id}.`,
     ]);
   }
-  const { clusterId, members, recoveryOrigin, outlook } = result;
+  const { clusterId, members, recoveryOrigin, lossEstimate } = result;
   await printLines(out, [
-    `${outlook === null ? 'Already recovered' : 'Recovered'}: cluster ${clusterId} has members ${members.join(', ')}. ` +
+    `${lossEstimate === null ? 'Already recovered' : 'Recovered'}: cluster ${clusterId} has members ${members.join(', ')}. ` +
       `It continues from index ${recoveryOrigin.lastIndex} and revision ${recoveryOrigin.revision} of its original cluster.`,
-    ...(outlook === null
+    ...(lossEstimate === null
       ? ['Run quorate report to see whether writes may be lost.']
-      : [...describeLoss(outlook, nowMs).slice(0, 1), describeOutage(outlook.outageMs)]),
+      : [...describeLoss(lossEstimate, nowMs).slice(0, 1), describeOutage(lossEstimate.outageMs)]),
     'An old node that returns with additional writes preserves them in lost/, and quorate doctor shows how to import them.',
     `${members.length < 3 ? 'It is not fault tolerant yet. ' : ''}Add old or new nodes with quorate member add ID.`,
   ]);
@@ -130,17 +130,17 @@ function flagsFor({ isLossless, otherHalf, missingInitialMembers, absences }: As
 }
 
 function toJson(result: RecoveryResult, before: Assessment | null): object {
-  const outlook = result.kind === 'possible' ? before : result.outlook;
+  const lossEstimate = result.kind === 'possible' ? before : result.lossEstimate;
   const loss = {
-    isLossless: outlook?.isLossless ?? null,
-    completeUntilMs: outlook?.completeUntilMs ?? null,
-    outageMs: outlook?.outageMs ?? null,
+    isLossless: lossEstimate?.isLossless ?? null,
+    completeUntilMs: lossEstimate?.completeUntilMs ?? null,
+    outageMs: lossEstimate?.outageMs ?? null,
   };
   if (result.kind === 'recovered') {
     const { clusterId, members, recoveryOrigin } = result;
     const { originalClusters, lastIndex, revision } = recoveryOrigin;
     const takenOver = { originalCluster: originalClusters[0], lastIndex, revision };
-    return { clusterId, isNew: outlook !== null, members, ...takenOver, ...loss };
+    return { clusterId, isNew: lossEstimate !== null, members, ...takenOver, ...loss };
   }
   const survivors = before?.survivors.map(({ id, zone, state }) => ({ id, zone, ...state.log.last }));
   return {

@@ -3,7 +3,7 @@ import type { LogPosition } from '../../../raft/contract/types.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import type { RecoveryOrigin } from '../../../wire/messages/peer-protocol.ts';
 import { asMemberId, nodeNameOf } from '../../../wire/names/member-id.ts';
-import type { Outlook } from './steps.ts';
+import type { LossEstimate } from './steps.ts';
 import type { LogSummary, SurvivorReport, SurvivorState } from '../../../admin/survivor-report.ts';
 
 /** The report of a node, with the client address at which it responds. */
@@ -26,7 +26,7 @@ export interface Bystanders {
 /** Why a member takes no part. `peers-only`: it responds to another node, but not to the command. */
 export type Absence = 'excluded' | 'peers-only' | 'no-response' | 'not-contacted';
 
-export interface Assessment extends Outlook {
+export interface Assessment extends LossEstimate {
   /** The newest cluster that the nodes know of; null if they know of none. */
   readonly clusterId: string | null;
   readonly recoveryOrigin: RecoveryOrigin | null;
@@ -69,7 +69,7 @@ export function assess(
   const missingInitialMembers = [...initialMembers].filter(
     (initialMember) => !survivors.some(({ member }) => member === initialMember),
   );
-  const outlook = outlookOf(chosen, survivors);
+  const lossEstimate = estimateLoss(chosen, survivors);
   const missing = names.filter((name) => !answers.some(({ id }) => id === name)).toSorted();
   const halves = voterLists
     .flat()
@@ -89,9 +89,9 @@ export function assess(
       survivors.flatMap(({ state }) => (state.kind === 'running' ? (state.leader ?? []) : []))[0] ?? null,
     hasMajority: voterLists.at(-1)?.every((voters) => 2 * countIn(voters, running) > voters.length) ?? false,
     missingInitialMembers: namesOfMembers(missingInitialMembers),
-    ...outlook,
+    ...lossEstimate,
     // A missing initial member may have acknowledged writes as the leader of a recovered cluster.
-    isLossless: outlook.isLossless && missingInitialMembers.length === 0,
+    isLossless: lossEstimate.isLossless && missingInitialMembers.length === 0,
   };
   return { ...found, blocker: blockerOf(found, bystanders) };
 }
@@ -164,7 +164,7 @@ function newestClusterOf(answers: readonly Answer[]): string | null {
  *   A B C D     A B          yes
  *   A B C D E   A B          no
  */
-function outlookOf(chosen: LogHolder | null, survivors: readonly LogHolder[]): Outlook {
+function estimateLoss(chosen: LogHolder | null, survivors: readonly LogHolder[]): LossEstimate {
   const leaderLostAtMs = latest(survivors.map(({ state }) => state.log.leaderLostAtMs));
   if (chosen === null) return { isLossless: false, completeUntilMs: null, leaderLostAtMs, outageMs: null };
   const { last, voterLists } = chosen.state.log;

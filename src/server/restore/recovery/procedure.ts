@@ -18,7 +18,7 @@ import type { RecoveryOrigin } from '../../../wire/messages/peer-protocol.ts';
 import { firstRevision } from '../backups/restored-directories.ts';
 import { type Answer, assess, type Assessment, initialMemberOf, type LogHolder } from './assessment.ts';
 import { search } from './search.ts';
-import { notNeededError, type Outlook, type RecoveryRequest, type RecoveryStep } from './steps.ts';
+import { notNeededError, type LossEstimate, type RecoveryRequest, type RecoveryStep } from './steps.ts';
 import type { SurvivorReport } from '../../../admin/survivor-report.ts';
 
 /** How long a node may take to report. One that misses this timeout in the first search counts as lost. */
@@ -61,7 +61,7 @@ export type RecoveryResult =
       readonly recoveryOrigin: RecoveryOrigin;
       readonly members: readonly string[];
       /** What the initial member was told; null if an earlier command has bootstrapped the recovered cluster. */
-      readonly outlook: Outlook | null;
+      readonly lossEstimate: LossEstimate | null;
     };
 
 /** Rejects with RECOVERY_REJECTED, WRONG_CLUSTER, UNAVAILABLE, TIMEOUT, or the error of a node. */
@@ -79,7 +79,7 @@ class Recovery {
   readonly #deadline: Millis;
   /** The nodes that responded to a search. If one becomes unresponsive, the procedure waits: its log may be the newest. */
   #participants: readonly Answer[] = [];
-  #bootstrapping: { readonly originalCluster: string; readonly outlook: Outlook } | null = null;
+  #bootstrapping: { readonly originalCluster: string; readonly lossEstimate: LossEstimate } | null = null;
   #isAssessed = false;
   /** Whether the current answers come from a search, or the next ones must. */
   #searchState: 'fresh' | 'stale' | 'due' = 'due';
@@ -195,7 +195,7 @@ class Recovery {
         clusterId,
         recoveryOrigin,
         members,
-        outlook: this.#bootstrapping?.outlook ?? null,
+        lossEstimate: this.#bootstrapping?.lossEstimate ?? null,
       };
     const lost = missing.find((name) => this.#options.without.includes(name));
     if (lost !== undefined) throw lostSurvivorError(clusterId, lost);
@@ -231,13 +231,13 @@ class Recovery {
       return await this.#askAll(earlier.length > 0 ? earlier : undecided, choose);
     }
     this.#report(`bootstrapping the recovered cluster on ${chosen.id}`);
-    const outlook = {
+    const lossEstimate = {
       isLossless: isLossless && !this.#hasDroppedInitialMember,
       completeUntilMs,
       leaderLostAtMs,
       outageMs,
     };
-    this.#bootstrapping = { originalCluster: clusterId, outlook };
+    this.#bootstrapping = { originalCluster: clusterId, lossEstimate };
     const invited = [...survivors, ...empty].flatMap(({ id, zone }) =>
       id === chosen.id ? [] : { id, zone },
     );
@@ -247,7 +247,7 @@ class Recovery {
       clusterId,
       invited,
       bumpRevision,
-      ...outlook,
+      ...lossEstimate,
     }));
   }
 

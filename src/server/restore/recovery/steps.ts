@@ -26,7 +26,7 @@ function shortList<Item>(item: v.GenericSchema<Item>): v.GenericSchema<readonly 
 const initialMemberSchema = v.object({ id: memberId, address });
 
 /** What the survivors together know about the loss. */
-const outlookSchema = v.object({
+const lossEstimateSchema = v.object({
   /** True if the chosen log has every committed entry, and the old cluster can commit no further one. */
   isLossless: v.boolean(),
   /** The log has every write that was acknowledged before this time; null if no such time is known. */
@@ -54,7 +54,7 @@ const stepSchema = v.variant('step', [
   v.object({
     step: v.literal('bootstrap'),
     clusterId,
-    ...outlookSchema.entries,
+    ...lossEstimateSchema.entries,
     /** The other survivors. */
     invited: shortList(v.object({ id: name, zone: v.nullable(name) })),
     bumpRevision: v.nullable(v.pipe(v.number(), v.safeInteger(), v.minValue(1))),
@@ -65,7 +65,7 @@ const stepSchema = v.variant('step', [
 const requestSchema = v.intersect([v.object({ timeOfDayMs: time }), stepSchema]);
 
 export type InitialMember = v.InferOutput<typeof initialMemberSchema>;
-export type Outlook = v.InferOutput<typeof outlookSchema>;
+export type LossEstimate = v.InferOutput<typeof lossEstimateSchema>;
 export type RecoveryStep = v.InferOutput<typeof stepSchema>;
 export type FoundStep = Extract<RecoveryStep, { step: 'bootstrap' }>;
 export type RecoveryRequest = v.InferOutput<typeof requestSchema>;
