@@ -52,7 +52,7 @@ export const PEER_SUBPROTOCOL = 'quorate.peer.v2';
 export const TOKEN_SUBPROTOCOL = 'quorate.token.';
 
 /**
- * What a client without TLS asks for, without credentials, before it sends a password. A node without TLS responds
+ * What a client without TLS asks for, without credentials, before it sends a password. A node without TLS returns
  * 401, and one with TLS 426.
  */
 export const TLS_PROBE_TARGET = '/?probe';

@@ -29,7 +29,7 @@ export type PeerMessage =
   | { readonly type: 'reject'; readonly code: ErrorCode; readonly message: string }
   /**
    * A request to join the cluster. A node sends it instead of `hello` in three cases: the node is not a member yet, it
-   * has had no leader for a long time, or the receiver is a member that is not connected. The receiver responds
+   * has had no leader for a long time, or the receiver is a member that is not connected. The receiver responds with
    * `admitted` if the sender is a member, or `reject` if not. The connection is then closed. Members forward a new
    * node's request to each other, so that it reaches the leader.
    */

@@ -301,7 +301,7 @@ export const RAFT = [
       'Stepping down deletes the vote even if the term stays the same. The node votes twice in one term, and there are two leaders.',
     file: 'src/raft/elections/role-transitions.ts',
     find: 'if (term > core.term) core.votedFor = null;',
-    replace: 'runtime.votedFor = null;',
+    replace: 'core.votedFor = null;',
     finder: { simulator: { snapshots: 'never', load: 'light' } },
   },
   {
@@ -407,8 +407,8 @@ export const RAFT = [
     effect:
       'An acknowledgement of the disk counts for the whole current log instead of for the entries of that write. Later entries count as durable before they are.',
     file: 'src/raft/raft.ts',
-    find: 'runtime.writes.acknowledge(through);',
-    replace: 'runtime.writes.acknowledge(through, core.log.lastIndex);',
+    find: 'core.writes.acknowledge(through);',
+    replace: 'core.writes.acknowledge(through, core.log.lastIndex);',
     also: [
       {
         file: 'src/raft/log/write-queue.ts',

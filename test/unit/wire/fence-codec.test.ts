@@ -27,7 +27,7 @@ test.each<[string, PutOperation, string]>([
   [
     'without room for its number',
     { ...SEQUENTIAL_PUT, key: bytes('ab') },
-    'KEY_TOO_LARGE: key of 18 bytes exceeds the limit of 17',
+    'KEY_TOO_LARGE: key is too large: 18 bytes; the limit is 17',
   ],
   ['with a condition', { ...SEQUENTIAL_PUT, conditions: [{ type: 'absent' }] }, NOT_TAKEN],
   ['that returns what was before it', { ...SEQUENTIAL_PUT, returnPrevious: true }, NOT_TAKEN],

@@ -23,7 +23,7 @@ function increment(by: bigint): Operation {
 describe('an operation', () => {
   it.each<[string, Operation, string]>([
     ['a key at the limit', put(8, 0), 'ok'],
-    ['a key beyond the limit', put(9, 0), 'KEY_TOO_LARGE: key of 9 bytes exceeds the limit of 8'],
+    ['a key beyond the limit', put(9, 0), 'KEY_TOO_LARGE: key is too large: 9 bytes; the limit is 8'],
     ['no key', put(0, 0), 'INVALID_ARGUMENT: a key cannot be empty'],
     ['a value at the limit', put(1, 16), 'ok'],
     [
@@ -34,19 +34,19 @@ describe('an operation', () => {
     [
       'a key to delete beyond the limit',
       remove(9, null),
-      'KEY_TOO_LARGE: key of 9 bytes exceeds the limit of 8',
+      'KEY_TOO_LARGE: key is too large: 9 bytes; the limit is 8',
     ],
     ['no key to delete', remove(0, null), 'INVALID_ARGUMENT: a key cannot be empty'],
     ['a range over everything', remove(0, 0), 'ok'],
     [
       'a start of a range beyond the limit',
       remove(9, 0),
-      'KEY_TOO_LARGE: key of 9 bytes exceeds the limit of 8',
+      'KEY_TOO_LARGE: key is too large: 9 bytes; the limit is 8',
     ],
     [
       'an end of a range beyond the limit',
       remove(0, 9),
-      'KEY_TOO_LARGE: key of 9 bytes exceeds the limit of 8',
+      'KEY_TOO_LARGE: key is too large: 9 bytes; the limit is 8',
     ],
     ['the largest amount', increment(2n ** 63n - 1n), 'ok'],
     ['a revision to compact to', { type: 'compact', revision: 1 }, 'ok'],
