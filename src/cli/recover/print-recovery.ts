@@ -2,7 +2,7 @@
 import { formatDuration } from '../../health/format.ts';
 import {
   type Absence,
-  type Answer,
+  type NodeResponse,
   type Assessment,
   hasData,
 } from '../../server/restore/recovery/assessment.ts';
@@ -26,7 +26,7 @@ export async function printAssessment(
 ): Promise<void> {
   if (out.format === 'json') return;
   const rows = [
-    ...assessment.answers.map((answer) => cellsOf(answer, assessment)),
+    ...assessment.responses.map((response) => cellsOf(response, assessment)),
     ...assessment.absences.map(({ id, why }) => [id, '-', '-', '-', ABSENCES[why]]),
   ];
   await out.printMany(
@@ -55,19 +55,19 @@ function describeOutage(outageMs: number | null): string {
     : `The outage lasted at least ${formatDuration(outageMs)}. This time is subtracted from TTLs and job delays, but not from leases.`;
 }
 
-function cellsOf(answer: Answer, assessment: Assessment): readonly string[] {
-  const { id, zone, state } = answer;
+function cellsOf(response: NodeResponse, assessment: Assessment): readonly string[] {
+  const { id, zone, state } = response;
   const last = 'log' in state ? state.log.last : null;
   return [
     id,
     zone ?? '-',
     String(last?.term ?? '-'),
     String(last?.index ?? '-'),
-    describeState(answer, assessment),
+    describeState(response, assessment),
   ];
 }
 
-function describeState({ member, clusterId, state }: Answer, assessment: Assessment): string {
+function describeState({ member, clusterId, state }: NodeResponse, assessment: Assessment): string {
   if (clusterId !== null && clusterId !== assessment.clusterId) return 'still in the superseded cluster';
   if (state.kind === 'empty') return 'no data';
   if (!('log' in state)) return `${state.kind}: ${state.reason}`;
@@ -124,8 +124,8 @@ export async function printResult(
 }
 
 function flagsFor({ isLossless, otherHalf, missingInitialMembers, absences }: Assessment): string {
-  const leftOut = absences.flatMap(({ id, why }) => (why === 'excluded' ? id : []));
-  const without = [...new Set([...otherHalf, ...missingInitialMembers, ...leftOut])].join(',');
+  const excluded = absences.flatMap(({ id, why }) => (why === 'excluded' ? id : []));
+  const without = [...new Set([...otherHalf, ...missingInitialMembers, ...excluded])].join(',');
   return `${without === '' ? '' : ` --without ${without}`}${isLossless ? '' : ' --accept-loss'}`;
 }
 

@@ -7,18 +7,18 @@ import type { LossEstimate } from './steps.ts';
 import type { LogSummary, SurvivorReport, SurvivorState } from '../../../admin/survivor-report.ts';
 
 /** The report of a node, with the client address at which it responds. */
-export interface Answer extends SurvivorReport {
+export interface NodeResponse extends SurvivorReport {
   readonly client: string;
 }
 
-export interface LogHolder extends Answer {
+export interface LogHolder extends NodeResponse {
   readonly state: Extract<SurvivorState, { log: LogSummary }>;
 }
 
 /** What the command knows of the nodes that take no part in the recovery. */
-export interface Bystanders {
-  /** The answers of the nodes that `--without` names. */
-  readonly leftOut: readonly Answer[];
+export interface NonParticipants {
+  /** The responses of the nodes that `--without` names. */
+  readonly excluded: readonly NodeResponse[];
   /** The names of the members at whose last known client address the command has asked. */
   readonly asked: readonly string[];
 }
@@ -30,13 +30,13 @@ export interface Assessment extends LossEstimate {
   /** The newest cluster that the nodes know of; null if they know of none. */
   readonly clusterId: string | null;
   readonly recoveryOrigin: RecoveryOrigin | null;
-  readonly answers: readonly Answer[];
+  readonly responses: readonly NodeResponse[];
   /** The nodes with a log of that cluster, the newest log first. */
   readonly survivors: readonly LogHolder[];
   /** The survivor with the newest log among those that have data and a trusted state; null if there is none. */
   readonly chosen: LogHolder | null;
   /** The members that have no such log, but respond and can join a recovered cluster. */
-  readonly empty: readonly Answer[];
+  readonly empty: readonly NodeResponse[];
   /** The names of the members that do not respond. */
   readonly missing: readonly string[];
   readonly absences: readonly { readonly id: string; readonly why: Absence }[];
@@ -53,24 +53,25 @@ export interface Assessment extends LossEstimate {
 
 /** Throws WRONG_CLUSTER if the nodes belong to clusters of which none has replaced the other. */
 export function assess(
-  answers: readonly Answer[],
-  bystanders: Bystanders = { leftOut: [], asked: [] },
+  responses: readonly NodeResponse[],
+  nonParticipants: NonParticipants = { excluded: [], asked: [] },
 ): Assessment {
-  const clusterId = newestClusterOf(answers);
-  const own = answers.filter((each) => each.clusterId === clusterId);
+  const clusterId = newestClusterOf(responses);
+  const own = responses.filter((each) => each.clusterId === clusterId);
   const survivors = own
     .filter((each): each is LogHolder => 'log' in each.state)
     .toSorted((a, b) => compareLogs(b.state.log.last, a.state.log.last) || (a.id < b.id ? -1 : 1));
   const chosen = survivors.find(({ state }) => state.log.isTrusted && hasData(state.log)) ?? null;
   const { names = [], voterLists = [] } = survivors[0]?.state.log ?? {};
   const running = survivors.flatMap(({ member, state }) => (state.kind === 'running' ? member : []));
-  const canJoin = (each: Answer): boolean => each.state.kind === 'empty' || each.clusterId !== clusterId;
+  const canJoin = (each: NodeResponse): boolean =>
+    each.state.kind === 'empty' || each.clusterId !== clusterId;
   const initialMembers = new Set(survivors.flatMap((each) => initialMemberOf(each) ?? []));
   const missingInitialMembers = [...initialMembers].filter(
     (initialMember) => !survivors.some(({ member }) => member === initialMember),
   );
   const lossEstimate = estimateLoss(chosen, survivors);
-  const missing = names.filter((name) => !answers.some(({ id }) => id === name)).toSorted();
+  const missing = names.filter((name) => !responses.some(({ id }) => id === name)).toSorted();
   const halves = voterLists
     .flat()
     .map(namesOfMembers)
@@ -78,12 +79,12 @@ export function assess(
   const found = {
     clusterId,
     recoveryOrigin: own[0]?.recoveryOrigin ?? null,
-    answers,
+    responses,
     survivors,
     chosen,
-    empty: answers.filter((each) => canJoin(each) && names.includes(each.id)),
+    empty: responses.filter((each) => canJoin(each) && names.includes(each.id)),
     missing,
-    absences: missing.map((id) => ({ id, why: absenceOf(id, answers, bystanders) })),
+    absences: missing.map((id) => ({ id, why: absenceOf(id, responses, nonParticipants) })),
     otherHalf: missing.filter((name) => halves.flat().includes(name)),
     leader:
       survivors.flatMap(({ state }) => (state.kind === 'running' ? (state.leader ?? []) : []))[0] ?? null,
@@ -93,21 +94,21 @@ export function assess(
     // A missing initial member may have acknowledged writes as the leader of a recovered cluster.
     isLossless: lossEstimate.isLossless && missingInitialMembers.length === 0,
   };
-  return { ...found, blocker: blockerOf(found, bystanders) };
+  return { ...found, blocker: blockerOf(found, nonParticipants) };
 }
 
 /** Excluded nodes count too. They may keep running only without a quorum, such as the other half of a partition. */
 function blockerOf(
-  { clusterId, answers, survivors, leader, hasMajority }: Omit<Assessment, 'blocker'>,
-  { leftOut }: Bystanders,
+  { clusterId, responses, survivors, leader, hasMajority }: Omit<Assessment, 'blocker'>,
+  { excluded }: NonParticipants,
 ): string | null {
   if (leader !== null) return `${leader} is the leader`;
   if (hasMajority) return 'a quorum of voters is running';
-  const [reported] = [...answers, ...leftOut].flatMap((each) =>
+  const [reported] = [...responses, ...excluded].flatMap((each) =>
     each.clusterId === clusterId ? (each.peers?.blocker ?? []) : [],
   );
   if (reported !== undefined) return reported;
-  const running = leftOut.filter(({ state }) => state.kind === 'running' || state.kind === 'busy');
+  const running = excluded.filter(({ state }) => state.kind === 'running' || state.kind === 'busy');
   const recoveredCluster = running.find(({ recoveryOrigin }) =>
     recoveryOrigin?.originalClusters.some((id) => id === clusterId),
   );
@@ -120,9 +121,13 @@ function blockerOf(
   return isMajority ? `a quorum of voters is running (${names.join(', ')})` : null;
 }
 
-function absenceOf(name: string, answers: readonly Answer[], { leftOut, asked }: Bystanders): Absence {
-  if (leftOut.some(({ id }) => id === name)) return 'excluded';
-  if (answers.some(({ peers }) => peers?.running.includes(name))) return 'peers-only';
+function absenceOf(
+  name: string,
+  responses: readonly NodeResponse[],
+  { excluded, asked }: NonParticipants,
+): Absence {
+  if (excluded.some(({ id }) => id === name)) return 'excluded';
+  if (responses.some(({ peers }) => peers?.running.includes(name))) return 'peers-only';
   return asked.includes(name) ? 'no-response' : 'not-contacted';
 }
 
@@ -143,9 +148,9 @@ export function initialMemberOf({ state }: LogHolder): string | null {
   return state.kind === 'retired' ? state.initialMember : null;
 }
 
-function newestClusterOf(answers: readonly Answer[]): string | null {
-  const replaced = new Set(answers.flatMap(({ recoveryOrigin }) => recoveryOrigin?.originalClusters ?? []));
-  const current = answers.filter(({ clusterId }) => clusterId !== null && !replaced.has(clusterId));
+function newestClusterOf(responses: readonly NodeResponse[]): string | null {
+  const replaced = new Set(responses.flatMap(({ recoveryOrigin }) => recoveryOrigin?.originalClusters ?? []));
+  const current = responses.filter(({ clusterId }) => clusterId !== null && !replaced.has(clusterId));
   const [first] = current;
   const other = current.find(({ clusterId }) => clusterId !== first?.clusterId);
   if (first === undefined || other === undefined) return first?.clusterId ?? null;

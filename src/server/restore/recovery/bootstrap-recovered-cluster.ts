@@ -29,7 +29,7 @@ import type { NodeDirectory, NodeHost } from '../../runtime/host/node-host.ts';
 import { eventLogWriteOf } from '../../runtime/events/event-log.ts';
 import type { FailoverRecord } from '../../runtime/events/failover-recorder.ts';
 import { applyEntry, restoreState, stateOptions } from '../../maintenance/snapshots/restore.ts';
-import type { FoundStep } from './steps.ts';
+import type { BootstrapStep } from './steps.ts';
 
 /** How many original clusters a genesis record lists. Nodes and clients of an even older cluster see an unrelated one. */
 const MAX_ORIGINAL_CLUSTERS = 16;
@@ -46,7 +46,7 @@ export interface Bootstrapping {
   readonly log: Logger;
   readonly directory: NodeDirectory;
   readonly originalCluster: Genesis;
-  readonly step: FoundStep;
+  readonly step: BootstrapStep;
   /** Returns the time of day by the clock of the command. */
   readonly timeOfDayMs: () => number;
   readonly interrupt: AbortSignal;

@@ -16,15 +16,15 @@ import type { Millis } from '../../../raft/contract/types.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import type { RecoveryOrigin } from '../../../wire/messages/peer-protocol.ts';
 import { firstRevision } from '../backups/restored-directories.ts';
-import { type Answer, assess, type Assessment, initialMemberOf, type LogHolder } from './assessment.ts';
+import { type NodeResponse, assess, type Assessment, initialMemberOf, type LogHolder } from './assessment.ts';
 import { search } from './search.ts';
 import { notNeededError, type LossEstimate, type RecoveryRequest, type RecoveryStep } from './steps.ts';
 import type { SurvivorReport } from '../../../admin/survivor-report.ts';
 
 /** How long a node may take to report. One that misses this timeout in the first search counts as lost. */
-const ANSWER_MS: Millis = 2_000;
+const RESPONSE_TIMEOUT_MS: Millis = 2_000;
 /** The same for a request for which the node first asks its peers. */
-const PEER_POLL_MS: Millis = 3 * ANSWER_MS;
+const PEER_POLL_MS: Millis = 3 * RESPONSE_TIMEOUT_MS;
 const POLL_MS: Millis = 100;
 /** How long the survivors may still name a leader that has lost its majority, or a link to a node that is gone. */
 const STALE_LEADER_MS: Millis = 3_000;
@@ -78,10 +78,10 @@ class Recovery {
   readonly #deps: RecoveryDeps;
   readonly #deadline: Millis;
   /** The nodes that responded to a search. If one becomes unresponsive, the procedure waits: its log may be the newest. */
-  #participants: readonly Answer[] = [];
+  #participants: readonly NodeResponse[] = [];
   #bootstrapping: { readonly originalCluster: string; readonly lossEstimate: LossEstimate } | null = null;
   #isAssessed = false;
-  /** Whether the current answers come from a search, or the next ones must. */
+  /** Whether the current responses come from a search, or the next ones must. */
   #searchState: 'fresh' | 'stale' | 'due' = 'due';
   #hasDroppedInitialMember = false;
   #activity = '';
@@ -94,9 +94,9 @@ class Recovery {
 
   async run(): Promise<RecoveryResult> {
     let assessment = await this.#search();
-    const patientUntil = this.#deps.now() + STALE_LEADER_MS;
+    const staleLeaderDeadline = this.#deps.now() + STALE_LEADER_MS;
     for (;;) {
-      const result = await this.#advance(assessment, patientUntil);
+      const result = await this.#advance(assessment, staleLeaderDeadline);
       if (result !== null) return result;
       if (this.#deps.now() >= this.#deadline) {
         const details = { hint: 'rerun quorate recover to resume the recovery' };
@@ -112,41 +112,44 @@ class Recovery {
     const { endpoints, without } = this.#options;
     const known = this.#participants;
     const { found, tried, asked } = await search(endpoints, known, (client, step) => this.#ask(client, step));
-    const answers = found.filter(({ id }) => !without.includes(id));
+    const responses = found.filter(({ id }) => !without.includes(id));
     if (known.length === 0) {
       requireKnownNames(without, found);
-      if (answers.length === 0)
+      if (responses.length === 0)
         throw new QuorateError('UNAVAILABLE', `no survivor is reachable (tried ${tried.join(', ')})`);
     }
-    const silent = known.filter(
-      ({ id, client }) => !answers.some((each) => each.id === id || each.client === client),
+    const unresponsive = known.filter(
+      ({ id, client }) => !responses.some((each) => each.id === id || each.client === client),
     );
-    this.#participants = [...answers, ...silent];
+    this.#participants = [...responses, ...unresponsive];
     this.#searchState = 'fresh';
-    return assess(answers, { leftOut: found.filter(({ id }) => without.includes(id)), asked });
+    return assess(responses, { excluded: found.filter(({ id }) => without.includes(id)), asked });
   }
 
   async #survey(): Promise<Assessment> {
     this.#searchState = 'stale';
-    const answers = await Promise.all(
+    const responses = await Promise.all(
       this.#participants.map(async ({ client }) => {
         const report = await this.#ask(client, { step: 'survey' });
         return report === null ? [] : [{ ...report, client }];
       }),
     );
-    return assess(answers.flat());
+    return assess(responses.flat());
   }
 
   /** Takes the next step, or waits a moment. Returns null if the procedure must go on. */
-  async #advance(assessment: Assessment, patientUntil: Millis): Promise<RecoveryResult | null> {
-    const { clusterId, recoveryOrigin, answers, blocker, hasMajority } = assessment;
+  async #advance(assessment: Assessment, staleLeaderDeadline: Millis): Promise<RecoveryResult | null> {
+    const { clusterId, recoveryOrigin, responses, blocker, hasMajority } = assessment;
     if (clusterId !== null && recoveryOrigin !== null && this.#isRecovered(assessment, recoveryOrigin))
       return await this.#awaitSurvivors(assessment, clusterId, recoveryOrigin);
-    const silent = this.#participants.find(({ client }) => !answers.some((each) => each.client === client));
-    if (silent !== undefined) return await this.#wait(`waiting for ${silent.id}, which stopped responding`);
-    for (const { id, state } of answers)
+    const unresponsive = this.#participants.find(
+      ({ client }) => !responses.some((each) => each.client === client),
+    );
+    if (unresponsive !== undefined)
+      return await this.#wait(`waiting for ${unresponsive.id}, which stopped responding`);
+    for (const { id, state } of responses)
       if (state.kind === 'busy') return await this.#wait(`waiting for ${id}: ${state.reason}`);
-    if (blocker !== null && !hasMajority && this.#deps.now() < patientUntil)
+    if (blocker !== null && !hasMajority && this.#deps.now() < staleLeaderDeadline)
       return await this.#wait(`checking whether the cluster is still available: ${blocker}`);
     if (this.#searchState === 'fresh' || (this.#isAssessed && isChoosing(assessment)))
       return await this.#decide(assessment);
@@ -199,9 +202,9 @@ class Recovery {
       };
     const lost = missing.find((name) => this.#options.without.includes(name));
     if (lost !== undefined) throw lostSurvivorError(clusterId, lost);
-    const silent = missing.length === 0 ? '' : `. No response from ${missing.join(', ')}`;
+    const unresponsive = missing.length === 0 ? '' : `. No response from ${missing.join(', ')}`;
     return await this.#wait(
-      `cluster ${clusterId} is serving; waiting for ${members.join(', ')} to become voters. Until then a write may be on one disk only${silent}`,
+      `cluster ${clusterId} is serving; waiting for ${members.join(', ')} to become voters. Until then a write may be on one disk only${unresponsive}`,
     );
   }
 
@@ -259,10 +262,12 @@ class Recovery {
   /** Resolves with null if the node does not respond, or if its state has changed since its last report. */
   async #ask(client: string, step: RecoveryStep): Promise<SurvivorReport | null> {
     const isQuick = step.step === 'choose' || (step.step === 'survey' && step.asksPeers !== true);
-    const answerMs = isQuick ? ANSWER_MS : PEER_POLL_MS;
+    const responseTimeoutMs = isQuick ? RESPONSE_TIMEOUT_MS : PEER_POLL_MS;
     // Bootstrapping takes as long as the state is large, and only its response says why it has failed.
     const timeoutMs =
-      step.step === 'bootstrap' ? Math.max(answerMs, this.#deadline - this.#deps.now()) : answerMs;
+      step.step === 'bootstrap'
+        ? Math.max(responseTimeoutMs, this.#deadline - this.#deps.now())
+        : responseTimeoutMs;
     try {
       return await this.#deps.ask(client, { ...step, timeOfDayMs: this.#deps.timeOfDayMs() }, timeoutMs);
     } catch (error) {
@@ -314,7 +319,7 @@ function isChoosing({ survivors, chosen }: Assessment): boolean {
   );
 }
 
-function requireKnownNames(without: readonly string[], found: readonly Answer[]): void {
+function requireKnownNames(without: readonly string[], found: readonly NodeResponse[]): void {
   const names = found.flatMap(({ id, state }) => [id, ...('log' in state ? state.log.names : [])]);
   const unknown = without.find((name) => !names.includes(name));
   // A node that is starting knows no names yet. A recovered cluster no longer has those of a command that is repeated.
@@ -363,7 +368,7 @@ function rejection(message: string, hint: string): QuorateError {
   return new QuorateError('RECOVERY_REJECTED', message, { details: { hint } });
 }
 
-function namesOf(nodes: readonly Answer[]): string {
+function namesOf(nodes: readonly NodeResponse[]): string {
   return nodes
     .map(({ id }) => id)
     .toSorted()

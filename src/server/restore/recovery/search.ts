@@ -1,12 +1,12 @@
 /** Finds the nodes for a recovery: asks at every address that the operator or a node knows, and lets each ask its peers. */
 import { QuorateError } from '../../../wire/errors.ts';
-import type { Answer } from './assessment.ts';
+import type { NodeResponse } from './assessment.ts';
 import type { RecoveryStep } from './steps.ts';
 import type { SurvivorReport } from '../../../admin/survivor-report.ts';
 
 export interface SearchResult {
-  /** One answer for each node, sorted by name. */
-  readonly found: readonly Answer[];
+  /** One response for each node, sorted by name. */
+  readonly found: readonly NodeResponse[];
   /** The client addresses that were tried, and the names of the members that were expected there. */
   readonly tried: readonly string[];
   readonly asked: readonly string[];
@@ -14,15 +14,15 @@ export interface SearchResult {
 
 type Ask = (client: string, step: RecoveryStep) => Promise<SurvivorReport | null>;
 
-/** `known` has the answers of an earlier search. Rejects with the error of a node. */
+/** `known` has the responses of an earlier search. Rejects with the error of a node. */
 export async function search(
   endpoints: readonly string[],
-  known: readonly Answer[],
+  known: readonly NodeResponse[],
   ask: Ask,
 ): Promise<SearchResult> {
   const tried = new Set<string>();
   const asked = new Set<string>();
-  const found = new Map<string, Answer>();
+  const found = new Map<string, NodeResponse>();
   const follow = async (report: SurvivorReport): Promise<void> => {
     for (const { id } of report.lastClients) asked.add(id);
     const clients = [...report.clients, ...report.lastClients.map(({ address }) => address)];

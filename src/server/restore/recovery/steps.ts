@@ -1,4 +1,4 @@
-/** The requests that `quorate recover` sends to a node. admin/survivor-report.ts has its answer. */
+/** The requests that `quorate recover` sends to a node. admin/survivor-report.ts has its response. */
 import * as v from 'valibot';
 import { MAX_TTL_MS } from '../../../wire/defaults.ts';
 import { QuorateError } from '../../../wire/errors.ts';
@@ -67,7 +67,7 @@ const requestSchema = v.intersect([v.object({ timeOfDayMs: time }), stepSchema])
 export type InitialMember = v.InferOutput<typeof initialMemberSchema>;
 export type LossEstimate = v.InferOutput<typeof lossEstimateSchema>;
 export type RecoveryStep = v.InferOutput<typeof stepSchema>;
-export type FoundStep = Extract<RecoveryStep, { step: 'bootstrap' }>;
+export type BootstrapStep = Extract<RecoveryStep, { step: 'bootstrap' }>;
 export type RecoveryRequest = v.InferOutput<typeof requestSchema>;
 
 /** Returns the error with which both the command and a node reject the recovery of a working cluster. */

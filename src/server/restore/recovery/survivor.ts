@@ -31,7 +31,7 @@ import type { NodeDirectory, NodeHost } from '../../runtime/host/node-host.ts';
 import type { LeaderView } from '../../runtime/contract/leader-view.ts';
 import type { NodeStatus } from '../../../admin/status.ts';
 import { bootstrapRecoveredCluster } from './bootstrap-recovered-cluster.ts';
-import { type FoundStep, notNeededError, type RecoveryRequest } from './steps.ts';
+import { type BootstrapStep, notNeededError, type RecoveryRequest } from './steps.ts';
 import type {
   LogSummary,
   PeerFindings,
@@ -170,7 +170,7 @@ export class Survivor {
   async #bootstrap(
     directory: NodeDirectory,
     originalCluster: Genesis,
-    step: FoundStep,
+    step: BootstrapStep,
     timeOfDayMs: () => number,
   ): Promise<void> {
     const { host, log } = this.#node;
@@ -273,7 +273,7 @@ function findingsOf(poll: PeerPoll): PeerFindings {
   return { running, blocker: recoveryBlocker(poll) };
 }
 
-function describeWayOn(nodeId: string, retired: NonNullable<IdentityRecord['retired']>): string {
+function describeNextSteps(nodeId: string, retired: NonNullable<IdentityRecord['retired']>): string {
   const initialMember =
     retired.kind === 'survivor' && retired.initialMember !== null
       ? nodeNameOf(retired.initialMember.id)
@@ -290,7 +290,7 @@ export function describeRetirement(
   { nodeId, retired, replaces }: IdentityRecord,
   retainedDirectories: readonly RetainedDirectory[],
 ): string | null {
-  if (retired !== null) return `quorate recover has retired ${nodeId}. ${describeWayOn(nodeId, retired)}`;
+  if (retired !== null) return `quorate recover has retired ${nodeId}. ${describeNextSteps(nodeId, retired)}`;
   const recoveryOrigin = replaces?.recoveredCluster?.recoveryOrigin;
   if (replaces === null || recoveryOrigin === undefined) return null;
   const kept = retainedDirectories.map(

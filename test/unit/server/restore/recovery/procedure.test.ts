@@ -1,7 +1,7 @@
 /** The decisions of `quorate recover`, with scripted reports. The simulator runs the procedure against real nodes. */
 import { expect, test } from 'vitest';
 
-import { type Answer, assess } from '../../../../../src/server/restore/recovery/assessment.ts';
+import { type NodeResponse, assess } from '../../../../../src/server/restore/recovery/assessment.ts';
 import { recover, type RecoveryOptions } from '../../../../../src/server/restore/recovery/procedure.ts';
 import { parseRecoveryRequest } from '../../../../../src/server/restore/recovery/steps.ts';
 import type { LogSummary } from '../../../../../src/admin/survivor-report.ts';
@@ -11,7 +11,7 @@ const CLUSTER = 'c'.repeat(32);
 const NOW_MS = Date.UTC(2026, 6, 1);
 
 /** `voters` has the memberships of the log, such as `abc abc+cde`. `last` is `index@term`. */
-function survivor(id: string, voters: string, last = '9@1', changes: Partial<LogSummary> = {}): Answer {
+function survivor(id: string, voters: string, last = '9@1', changes: Partial<LogSummary> = {}): NodeResponse {
   const [index = 0, term = 0] = last.split('@').map(Number);
   const voterLists = voters.split(' ').map((each) => each.split('+').map((half) => half.split('')));
   const names = [...new Set(voterLists.flat(2))];
@@ -42,9 +42,9 @@ function survivor(id: string, voters: string, last = '9@1', changes: Partial<Log
   };
 }
 
-function retired({ state, ...answer }: Answer, initialMember: string | null = null): Answer {
+function retired({ state, ...response }: NodeResponse, initialMember: string | null = null): NodeResponse {
   return 'log' in state
-    ? { ...answer, state: { kind: 'retired', log: state.log, initialMember } }
+    ? { ...response, state: { kind: 'retired', log: state.log, initialMember } }
     : expect.unreachable();
 }
 
@@ -89,11 +89,11 @@ test('a survivor with a wrong state is not chosen, and counts only if its log is
 
 /** Runs the procedure until it would bootstrap. `onRetire` returns the log with which a node retires. */
 async function stepsOf(
-  answers: readonly Answer[],
+  responses: readonly NodeResponse[],
   options: Partial<RecoveryOptions> = {},
-  onRetire: (node: Answer) => Answer = (node) => node,
+  onRetire: (node: NodeResponse) => NodeResponse = (node) => node,
 ): Promise<readonly string[]> {
-  const nodes = new Map(answers.map((each) => [each.client, each]));
+  const nodes = new Map(responses.map((each) => [each.client, each]));
   const steps: string[] = [];
   let nowMs = 0;
   const defaults = { isDryRun: false, acceptsLoss: false, without: [], bumpRevision: null, timeoutMs: 5_000 };
@@ -125,7 +125,7 @@ const HALF = [survivor('a', 'abcd'), survivor('b', 'abcd')];
 
 const CONFIRMED = { without: ['c', 'd'] };
 
-const grown = (node: Answer): Answer => (node.id === 'b' ? survivor('b', 'abcd', '10@1') : node);
+const grown = (node: NodeResponse): NodeResponse => (node.id === 'b' ? survivor('b', 'abcd', '10@1') : node);
 
 test('the log is chosen after the survivors have retired, because it can grow until then', async () => {
   expect(await stepsOf(HALF, CONFIRMED, grown)).toEqual([
@@ -167,8 +167,8 @@ test.for([
     { acceptsLoss: true },
     '--without|chose c',
   ],
-] as const)('%s changes nothing', async ([, answers, options, message]) => {
-  expect(await stepsOf(answers, options)).toEqual([expect.stringMatching(message)]);
+] as const)('%s changes nothing', async ([, responses, options, message]) => {
+  expect(await stepsOf(responses, options)).toEqual([expect.stringMatching(message)]);
 });
 
 const CARELESS = { endpoints: ['c'], acceptsLoss: true };
@@ -177,12 +177,12 @@ test.for([[[]], [['a', 'b']]] as const)(
   'the command finds a majority at its last known addresses, with --without %j',
   async ([without]) => {
     const lastClients = ['a', 'b'].map((id) => ({ id, address: id }));
-    const answers = [
+    const responses = [
       survivor('a', 'abc'),
       survivor('b', 'abc'),
       { ...retired(survivor('c', 'abc')), lastClients },
     ];
-    expect(await stepsOf(answers, { ...CARELESS, without })).toEqual([
+    expect(await stepsOf(responses, { ...CARELESS, without })).toEqual([
       expect.stringContaining('a quorum of voters is running'),
     ]);
   },
@@ -197,8 +197,8 @@ test('a majority that returns after the survivors have retired ends the command'
 });
 
 test('the assessment says why each member takes no part', () => {
-  const answers = [{ ...survivor('a', 'abcde'), peers: { running: ['c'], blocker: null } }];
-  const { absences } = assess(answers, { leftOut: [survivor('b', 'abcde')], asked: ['b', 'c', 'd'] });
+  const responses = [{ ...survivor('a', 'abcde'), peers: { running: ['c'], blocker: null } }];
+  const { absences } = assess(responses, { excluded: [survivor('b', 'abcde')], asked: ['b', 'c', 'd'] });
   expect(absences.map(({ why }) => why)).toEqual(['excluded', 'peers-only', 'no-response', 'not-contacted']);
 });
 
@@ -222,25 +222,25 @@ test('a node that has joined a recovered cluster, but has not fetched its data, 
 test('the command names a survivor that is lost while it joins, and does not wait for it with --without', async () => {
   const { state, ...initialMember } = survivor('a', 'a', '11@2', { names: ['a', 'b'] });
   if (state.kind !== 'running') expect.unreachable();
-  const answers = [
+  const responses = [
     { ...initialMember, recoveryOrigin: RECOVERY_ORIGIN, state: { ...state, leader: 'a', isSettled: false } },
   ];
-  expect(await stepsOf(answers)).toEqual([expect.stringContaining('No response from b')]);
-  expect(await stepsOf(answers, { without: ['b'] })).toEqual([expect.stringContaining('is waiting for b')]);
+  expect(await stepsOf(responses)).toEqual([expect.stringContaining('No response from b')]);
+  expect(await stepsOf(responses, { without: ['b'] })).toEqual([expect.stringContaining('is waiting for b')]);
 });
 
 test('a missing initial member can be given up, which counts as a loss', async () => {
-  const answers = HALF.map((each) => retired(each, 'c'));
-  expect(await stepsOf(answers, { without: ['c'] })).toEqual([expect.stringContaining('may be lost')]);
-  expect(await stepsOf(answers, { ...CONFIRMED, acceptsLoss: true })).toContain('bootstrap a');
+  const responses = HALF.map((each) => retired(each, 'c'));
+  expect(await stepsOf(responses, { without: ['c'] })).toEqual([expect.stringContaining('may be lost')]);
+  expect(await stepsOf(responses, { ...CONFIRMED, acceptsLoss: true })).toContain('bootstrap a');
 });
 
 test('if a newer log turns up, the earlier initial member withdraws before the others forget it', async () => {
-  const answers = [
+  const responses = [
     retired(survivor('a', 'abcdef', '10@1')),
     ...['b', 'c'].map((id) => retired(survivor(id, 'abcdef'), 'c')),
   ];
-  expect(await stepsOf(answers, { without: ['d', 'e', 'f'] })).toEqual([
+  expect(await stepsOf(responses, { without: ['d', 'e', 'f'] })).toEqual([
     'choose c',
     'choose a',
     'choose b',
