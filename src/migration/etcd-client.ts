@@ -26,7 +26,7 @@ export function isEtcdError(error: unknown, name: keyof typeof ETCD_ERRORS): boo
 
 export class EtcdClient implements Disposable {
   /** How long a call is repeated. Each endpoint is tried at least once. */
-  patienceMs = 0;
+  retryTimeoutMs = 0;
   readonly #address: EtcdAddress;
   readonly #signal: AbortSignal;
   #connection: GrpcConnection | null = null;
@@ -50,7 +50,7 @@ export class EtcdClient implements Disposable {
 
   /** Repeats `attempt` while it fails for a reason that may pass. Other errors of etcd are thrown as `EtcdError`. */
   async retry<T>(attempt: () => Promise<T>): Promise<T> {
-    const giveUpAt = performance.now() + this.patienceMs;
+    const giveUpAt = performance.now() + this.retryTimeoutMs;
     for (let count = 1; ; count += 1) {
       try {
         return await attempt();

@@ -17,7 +17,7 @@ import { QuorateError } from '../wire/errors.ts';
 import { type EtcdClient, isEtcdError } from './etcd-client.ts';
 import { EtcdReader, type KeyChange, mapConcurrently, NEWEST } from './etcd-reader.ts';
 import { type EtcdRules, NO_ETCD_RULES } from './etcd-rules.ts';
-import { beginImport, finishImport, type ImportJob, rehearseFinish, toTtlMs } from './import-job.ts';
+import { beginImport, finishImport, type ImportJob, dryRunFinish, toTtlMs } from './import-job.ts';
 import { failOnLateWrites } from './late-writes.ts';
 import { type MigrationResult, showKey } from './reporter.ts';
 import { RunningRules } from './running-rules.ts';
@@ -34,7 +34,7 @@ const POLL_MS = 200;
 /** Each question about the rules is an entry in the log of etcd. */
 const RULES_POLL_MS = 3_000;
 /** A failover or a restart of etcd fits into this time. */
-export const PATIENCE_MS = 60_000;
+export const RETRY_TIMEOUT_MS = 60_000;
 /** How long etcd is observed after the import has finished. */
 const AFTERWARDS_MS = 1_000;
 const MAX_COMPARISONS = 3;
@@ -60,7 +60,7 @@ export class ClusterImport {
     const { client } = this.#source;
     await this.#source.keyCount();
     await this.#source.checkWatch();
-    client.patienceMs = PATIENCE_MS;
+    client.retryTimeoutMs = RETRY_TIMEOUT_MS;
     const rules = await this.#readRules();
     // If the import could never be allowed to finish, this throws before it begins.
     cutover.isAllowed();
@@ -69,14 +69,14 @@ export class ClusterImport {
     // A compaction does not repeat the comparison here, because it may recur for as long as the writers work.
     do await this.#catchUp();
     while ((await this.#compare()) === 'repaired');
-    await rehearseFinish(this.#job, this.#revision, rules);
-    await this.#rehearseChangedRules();
+    await dryRunFinish(this.#job, this.#revision, rules);
+    await this.#dryRunChangedRules();
     await this.#catchUp();
     cutover.onCaughtUp();
     const result = await this.#follow(cutover);
     reporter.notice('The cluster is serving clients. Checking for late writes to etcd.');
     await sleep(AFTERWARDS_MS, null, { signal });
-    client.patienceMs = 0;
+    client.retryTimeoutMs = 0;
     const leaseOf = (text: string): bigint => writer.records.get(text)?.lease ?? NO_LEASE;
     await failOnLateWrites(this.#source, { revision: result.revision, leaseOf, reporter });
     return result;
@@ -86,9 +86,9 @@ export class ClusterImport {
     return this.#job.skipsUsers ? NO_ETCD_RULES : await this.#rules.read();
   }
 
-  async #rehearseChangedRules(): Promise<void> {
+  async #dryRunChangedRules(): Promise<void> {
     if (this.#job.skipsUsers || !(await this.#rules.showsChange())) return;
-    await rehearseFinish(this.#job, this.#revision, await this.#rules.read());
+    await dryRunFinish(this.#job, this.#revision, await this.#rules.read());
   }
 
   async #follow(cutover: Cutover): Promise<MigrationResult> {
@@ -105,7 +105,7 @@ export class ClusterImport {
       if (askedAtMs - rulesCheckedAtMs >= RULES_POLL_MS) {
         // A failed comparison has copied records that may be newer than the revision.
         await this.#catchUp();
-        await this.#rehearseChangedRules();
+        await this.#dryRunChangedRules();
         rulesCheckedAtMs = performance.now();
       }
       const seconds = Math.floor((performance.now() - atMs) / 1_000);

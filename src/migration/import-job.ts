@@ -28,11 +28,9 @@ export async function beginImport(job: ImportJob, rules: EtcdRules): Promise<voi
 }
 
 /** Throws if `finishImport` would fail now. */
-export async function rehearseFinish(job: ImportJob, revision: Revision, rules: EtcdRules): Promise<void> {
+export async function dryRunFinish(job: ImportJob, revision: Revision, rules: EtcdRules): Promise<void> {
   await job.writer.flush();
-  await job.writer
-    .rehearseFinish(revision, mergeRules(await job.readAccess(), rules))
-    .catch(throwFinishError);
+  await job.writer.dryRunFinish(revision, mergeRules(await job.readAccess(), rules)).catch(throwFinishError);
 }
 
 /** The rules are the only part of the last operation that can be too large. */

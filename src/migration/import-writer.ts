@@ -141,7 +141,7 @@ export class ImportWriter {
    * Throws what `finish` would throw, and leaves the import running. The cluster checks the revision of the rules after
    * the sizes, the permissions and the records, so this sends one that the rules never have.
    */
-  async rehearseFinish(revision: Revision, { changes }: AccessUpdate): Promise<void> {
+  async dryRunFinish(revision: Revision, { changes }: AccessUpdate): Promise<void> {
     try {
       await this.finish(revision, { ifRevision: Number.MAX_SAFE_INTEGER, changes });
     } catch (error) {

@@ -1,5 +1,5 @@
 export { type EtcdAddress, EtcdClient, toMigrationError } from './etcd-client.ts';
-export { ClusterImport, type Cutover, PATIENCE_MS } from './from-cluster.ts';
+export { ClusterImport, type Cutover, RETRY_TIMEOUT_MS } from './from-cluster.ts';
 export { importSnapshot } from './from-snapshot.ts';
 export type { ImportJob } from './import-job.ts';
 export { ImportWriter } from './import-writer.ts';

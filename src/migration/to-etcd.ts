@@ -16,7 +16,7 @@ import { type KvRecord, NO_LEASE, type Revision } from '../ops/records.ts';
 import { QuorateError } from '../wire/errors.ts';
 import { type EtcdClient, isEtcdError } from './etcd-client.ts';
 import { EtcdReader, mapConcurrently, NEWEST } from './etcd-reader.ts';
-import { PATIENCE_MS } from './from-cluster.ts';
+import { RETRY_TIMEOUT_MS } from './from-cluster.ts';
 import { failOnLateWrites } from './late-writes.ts';
 import type { MigrationResult, Reporter } from './reporter.ts';
 
@@ -73,8 +73,8 @@ export class EtcdExport {
     revision: Revision,
     listExpiringKeys: ListExpiringKeys,
   ): Promise<MigrationResult> {
-    this.#source.client.patienceMs = PATIENCE_MS;
-    this.#target.client.patienceMs = PATIENCE_MS;
+    this.#source.client.retryTimeoutMs = RETRY_TIMEOUT_MS;
+    this.#target.client.retryTimeoutMs = RETRY_TIMEOUT_MS;
     const expiring = await listExpiringKeys(revision);
     await this.#copyLeases();
     const leaseOfSeconds = await this.#grantLeasesFor(expiring.values());

@@ -1,7 +1,12 @@
 /** Carries the requests of an import to whichever node responds. */
 import type { AdminClient, CallOptions } from '../../admin/client.ts';
 import type { ResponseOf } from '../../admin/routes.ts';
-import { encodeOperation, type ImportOperation, NOT_RUNNING, PATIENCE_MS } from '../../migration/index.ts';
+import {
+  encodeOperation,
+  type ImportOperation,
+  NOT_RUNNING,
+  RETRY_TIMEOUT_MS,
+} from '../../migration/index.ts';
 import type { AccessState } from '../../kv/access/access-state.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { fetchAccess } from '../access/access-client.ts';
@@ -51,6 +56,6 @@ export class ImportChannel {
 
   get #retries(): CallOptions {
     const { timeoutMs, signal } = this.#context;
-    return { signal, retryForMs: Math.max(timeoutMs, this.isOpen ? PATIENCE_MS : 0) };
+    return { signal, retryForMs: Math.max(timeoutMs, this.isOpen ? RETRY_TIMEOUT_MS : 0) };
   }
 }

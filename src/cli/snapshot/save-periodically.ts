@@ -98,7 +98,7 @@ class ScheduledSnapshots {
   /** Why the newest state cannot be restored; null if it can. */
   #loss: QuorateError | null = null;
   /** The pause between a loss and the snapshot that repairs it. It doubles until a snapshot lasts for a whole interval. */
-  #mendAfterMs = 0;
+  #repairDelayMs = 0;
 
   constructor(parts: ScheduledSnapshotsParts, newest: SnapshotInfo | undefined) {
     const { everyMs } = parts.schedule;
@@ -126,7 +126,7 @@ class ScheduledSnapshots {
     ) {
       await this.#checkNewest();
       if (performance.now() < this.#dueAt) continue;
-      if (this.#loss === null) this.#mendAfterMs = 0;
+      if (this.#loss === null) this.#repairDelayMs = 0;
       else onLoss();
       try {
         await this.saveNow();
@@ -156,8 +156,8 @@ class ScheduledSnapshots {
     this.#newest = null;
     this.#loss =
       loss ?? new QuorateError('WRONG_CLUSTER', `a recovery superseded cluster ${newest.clusterId}`);
-    this.#dueAt = Math.min(this.#dueAt, performance.now() + this.#mendAfterMs);
-    this.#mendAfterMs = Math.max(CHECK_EVERY_MS, 2 * this.#mendAfterMs);
+    this.#dueAt = Math.min(this.#dueAt, performance.now() + this.#repairDelayMs);
+    this.#repairDelayMs = Math.max(CHECK_EVERY_MS, 2 * this.#repairDelayMs);
     failures.report(
       this.#loss,
       'saving a new snapshot; list the restorable ranges with quorate snapshot verify',

@@ -124,7 +124,7 @@ export class LogArchiver {
       this.#needsNewFile = false;
       await (needsNewFile ? writer.closeFile() : writer.closeFileIfDue(begunAt));
       const page = this.#last === null ? null : await this.#fetchFromAnyNode(this.#last);
-      if (page === null) await this.#beginBehindSnapshot(writer, null);
+      if (page === null) await this.#beginAfterSnapshot(writer, null);
       else if (QuorateError.is(page)) await this.#onFailedRound(writer, page);
       else {
         await this.#store(writer, page);
@@ -186,7 +186,7 @@ export class LogArchiver {
   /** The first failed round has no effect: an election causes one, and the next round asks the present members. */
   async #onFailedRound(writer: LogWriter, error: QuorateError): Promise<void> {
     if (this.#failedRounds === 1) return;
-    if (GAP_CODES.has(error.code)) await this.#beginBehindSnapshot(writer, error);
+    if (GAP_CODES.has(error.code)) await this.#beginAfterSnapshot(writer, error);
     else this.#reportFailure(error);
   }
 
@@ -208,7 +208,7 @@ export class LogArchiver {
    * Saves a snapshot, from which the archive continues. Each one displaces an older one, so the pause between them
    * doubles until the archive is current.
    */
-  async #beginBehindSnapshot(writer: LogWriter, gap: QuorateError | null): Promise<void> {
+  async #beginAfterSnapshot(writer: LogWriter, gap: QuorateError | null): Promise<void> {
     if (this.#options.now() < this.#nextSnapshotAt) return;
     const snapshot = await this.#options.saveSnapshot().catch((error: unknown) => {
       this.#snapshotPauseMs = Math.min(this.#snapshotPauseMs, MAX_RETRY_MS);
