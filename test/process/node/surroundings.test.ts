@@ -133,7 +133,7 @@ test('a node follows a limit of open files that is lowered below its connections
   await node.logs(/the limit of 256 open files/u);
   await takesWrite(there.client);
   await run('prlimit', ['--pid', String(node.pid), '--nofile=1000:1024']);
-  await node.logs(/the limit of 1000 open files allows only 558 connections/u);
+  await node.logs(/the limit of 1000 open files allows only 558 client connections/u);
 });
 
 // Guarantees: ENV-3

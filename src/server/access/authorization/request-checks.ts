@@ -193,5 +193,5 @@ function checkKeys(keys: readonly Bytes[], limits: NodeLimits): RequestRejection
 function checkKey({ length }: Bytes, { maxKeyBytes }: NodeLimits): RequestRejection | null {
   if (length === 0) return invalidArgument('a key cannot be empty');
   if (length <= maxKeyBytes) return null;
-  return { code: 'KEY_TOO_LARGE', message: `key of ${length} bytes exceeds the limit of ${maxKeyBytes}` };
+  return { code: 'KEY_TOO_LARGE', message: `key is too large: ${length} bytes; the limit is ${maxKeyBytes}` };
 }

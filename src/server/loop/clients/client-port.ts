@@ -305,7 +305,7 @@ function validateLocalRequest(request: ReceivedMessage, maxOperationBytes: numbe
   });
   // A larger write would not fit into a frame between nodes.
   if (request.type === 'write' && request.operation.length > maxOperationBytes) {
-    const message = `write of ${request.operation.length} bytes exceeds the limit of ${maxOperationBytes}`;
+    const message = `write is too large: ${request.operation.length} bytes; the limit is ${maxOperationBytes}`;
     return invalid('REQUEST_TOO_LARGE', message);
   }
   if (request.type === 'watch' && request.from < 1)
