@@ -8,7 +8,7 @@ import { isDataLoss } from '../../storage/index.ts';
 import { checkListenAddress, SETTINGS_MUST_BE_EQUAL } from '../../transport/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { messageOf } from '../../wire/thrown.ts';
-import { openAuditTrail } from '../access/audit/trail.ts';
+import { openAuditLog } from '../access/audit/audit-log.ts';
 import { NodeCertificates } from '../access/certificates/node-certificates.ts';
 import { CERTS_HINT } from '../access/certificates/tls-files.ts';
 import { sharedSettings } from '../cluster/members/link-options.ts';
@@ -24,7 +24,7 @@ const SILENT: Logger = { error: () => {}, warn: () => {}, info: () => {}, debug:
 
 /** Each step throws or rejects with the error that it finds. */
 const STEPS: readonly ((next: NodeSettings, run: PresentRun) => Promise<unknown> | void)[] = [
-  (next) => openAuditTrail(next, machineHost, SILENT).then((trail) => trail.stop()),
+  (next) => openAuditLog(next, machineHost, SILENT).then((trail) => trail.stop()),
   checkTls,
   checkAddresses,
   checkFreeSpace,

@@ -2,7 +2,7 @@ import { beginRun } from '../../storage/index.ts';
 import { findBrokenHooks, systemClock } from '../../transport/index.ts';
 import { messageOf } from '../../wire/thrown.ts';
 import { NodeCertificates } from '../access/certificates/node-certificates.ts';
-import { openAuditTrail } from '../access/audit/trail.ts';
+import { openAuditLog } from '../access/audit/audit-log.ts';
 import { withFaults } from '../admin/faults.ts';
 import { type NodeHost } from '../runtime/host/node-host.ts';
 import type { Logger } from '../runtime/host/logger.ts';
@@ -33,7 +33,7 @@ export interface OpenOptions {
  */
 export async function openNode(settings: NodeSettings, options: OpenOptions): Promise<RunningNode> {
   const { log } = options;
-  const audit = await openAuditTrail(settings, options.host ?? machineHost, log);
+  const audit = await openAuditLog(settings, options.host ?? machineHost, log);
   const machine = options.host ?? (await openMachineHost(settings, options));
   const host = { ...machine, audit };
   const node = new RunningNode(

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { NodeCertificates } from '../../../../src/server/access/certificates/node-certificates.ts';
-import { openAuditTrail } from '../../../../src/server/access/audit/trail.ts';
+import { openAuditLog } from '../../../../src/server/access/audit/audit-log.ts';
 import { readSettingsFile, resolveSettings } from '../../../../src/server/config/resolve.ts';
 import { machineHost } from '../../../../src/server/node/machine-host.ts';
 import { TestAuthority } from '../../../support/test-authority.ts';
@@ -73,7 +73,7 @@ test('a named pipe in place of a file is rejected without blocking', async () =>
   await rm(at('ca.crt'));
   execFileSync('mkfifo', ['-m', '600', at('ca.crt')]);
   await expect(readAll()).rejects.toThrow('is not a regular file');
-  const audit = openAuditTrail({ id: 'n1', auditFile: at('pipe') }, machineHost, LOG);
+  const audit = openAuditLog({ id: 'n1', auditFile: at('pipe') }, machineHost, LOG);
   await expect(audit).rejects.toThrow('failed to write the audit log');
 });
 

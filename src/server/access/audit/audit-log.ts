@@ -10,17 +10,17 @@ import { RejectionRateLimiter } from './rejection-rate-limiter.ts';
  * Opens the audit trail. Records go to `auditFile`, or to `log` if no file is set. Write errors of the file are also
  * reported to `log`. Rejects with RESOURCE_UNAVAILABLE if the file cannot be written.
  */
-export async function openAuditTrail(
+export async function openAuditLog(
   { id, auditFile = null }: Pick<NodeSettings, 'id' | 'auditFile'>,
   { clock, wallNow = () => 0 }: Pick<NodeHost, 'clock' | 'wallNow'>,
   log: Logger,
 ): Promise<AuditSink> {
-  if (auditFile === null) return new AuditTrail(clock, (record) => log.info(record, 'audit'), null);
+  if (auditFile === null) return new AuditLog(clock, (record) => log.info(record, 'audit'), null);
   const file = await AuditFile.open(auditFile, { clock, wallNow, log, node: id });
-  return new AuditTrail(clock, (record) => file.write(record), file);
+  return new AuditLog(clock, (record) => file.write(record), file);
 }
 
-class AuditTrail implements AuditSink {
+class AuditLog implements AuditSink {
   readonly #write: (record: AuditRecord) => void;
   readonly #file: AuditFile | null;
   readonly #rejections: RejectionRateLimiter;

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { MAX_RECORDED } from '../../../../../src/server/access/audit/rejection-rate-limiter.ts';
-import { openAuditTrail } from '../../../../../src/server/access/audit/trail.ts';
+import { openAuditLog } from '../../../../../src/server/access/audit/audit-log.ts';
 import type { AuditRecord } from '../../../../../src/server/runtime/host/audit.ts';
 import { ManualClock } from '../../../transport/manual-clock.ts';
 
@@ -21,7 +21,7 @@ test('without an audit file, the node log gets every write record and a limited 
   const logged: object[] = [];
   const log = { error: unused, warn: unused, info: (data: object) => void logged.push(data), debug: unused };
   const clock = Object.assign(new ManualClock(), { endOfTurn: () => unused });
-  const trail = await openAuditTrail({ id: 'n1' }, { clock }, log);
+  const trail = await openAuditLog({ id: 'n1' }, { clock }, log);
   for (let count = 0; count < 100; count += 1) {
     trail.record(REJECTED);
     trail.record(WRITE);
