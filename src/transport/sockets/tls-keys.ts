@@ -91,7 +91,7 @@ export type CertificateCheckResult =
       /** Set if `quorate certs` has made it for a node. */
       readonly isMarkedAsNode?: boolean;
       /** When the certificate expires, in milliseconds since 1970. */
-      readonly endsAt: number;
+      readonly expiresAt: number;
       /** The serial numbers of the certificate and of its intermediate CAs. */
       readonly serials: readonly string[];
       /** Whether the CA for peers has issued it. */
@@ -113,7 +113,7 @@ export function certificateOf({ socket }: Pick<IncomingMessage, 'socket'>): Cert
     name: nameOfCertificate(certificate),
     node: nodeIdOfCertificate(certificate),
     isMarkedAsNode: isMarkedAsNode(certificate),
-    endsAt: Date.parse(certificate.valid_to),
+    expiresAt: Date.parse(certificate.valid_to),
     serials: [certificate.serialNumber],
     isFromPeerCa: false,
   };

@@ -19,7 +19,7 @@ import { addressPrincipal, percentEncode, userPrincipal } from '../../../wire/na
 import { describeCertificateError } from '../../../wire/tls-failures.ts';
 import type { Authentication, Identity, LoginClient, Presented } from '../../runtime/host/listening.ts';
 import type { NodeHost } from '../../runtime/host/node-host.ts';
-import { EndingCredentials } from './ending-credentials.ts';
+import { ExpiringCredentials } from './expiring-credentials.ts';
 import { type LoginLifetimeParts, LoginLifetimes } from './login-lifetimes.ts';
 import { createLoginToken, LoginTokens } from './login-tokens.ts';
 import { PasswordChecks } from './password-checks.ts';
@@ -54,7 +54,7 @@ export class Authenticator implements Authentication {
   readonly #parts: AuthenticatorParts;
   readonly #passwords: PasswordChecks;
   readonly #logins = new LoginTokens();
-  readonly #ending = new EndingCredentials();
+  readonly #expiring = new ExpiringCredentials();
   readonly #lifetimes: LoginLifetimes;
   /** For each cached result of a password check, the addresses whose login is in the audit trail already. */
   readonly #audited = new WeakMap<PasswordKey, Set<string>>();
@@ -87,19 +87,19 @@ export class Authenticator implements Authentication {
   }
 
   /** Whether a connection or stream that began with this identity may stay open. */
-  isStillValid({ principal, credential, endsAtMs }: Identity): boolean {
+  isStillValid({ principal, credential, validUntilMs }: Identity): boolean {
     if (!this.access.needsLogin) return true;
-    return this.#nowMs < endsAtMs && !isRevoked(this.#rules, userNameOf(principal) ?? '', credential);
+    return this.#nowMs < validUntilMs && !isRevoked(this.#rules, userNameOf(principal) ?? '', credential);
   }
 
   get expiringCredentials(): NodeStatus['expiringCredentials'] {
-    return this.#ending.list(this.#rules, this.#nowMs);
+    return this.#expiring.list(this.#rules, this.#nowMs);
   }
 
   keepOpen(identity: Identity): number {
     const { login } = identity;
     const nowMs = this.#nowMs;
-    if (login === undefined) return this.#ending.recordUse(identity, nowMs);
+    if (login === undefined) return this.#expiring.recordUse(identity, nowMs);
     this.#lifetimes.recordUse(login, nowMs);
     return nowMs + this.#lifetimes.renewEveryMs;
   }
@@ -118,13 +118,18 @@ export class Authenticator implements Authentication {
     }
     const found = findToken(rules, token, nowMs);
     if (found === null) return null;
-    const endsAtMs = found.expiresAtMs ?? Infinity;
-    return { principal: `user:${found.user}`, credential: tokenCredential(found.hash), address, endsAtMs };
+    const validUntilMs = found.expiresAtMs ?? Infinity;
+    return {
+      principal: `user:${found.user}`,
+      credential: tokenCredential(found.hash),
+      address,
+      validUntilMs,
+    };
   }
 
   #identifyCertificate({ certificate, address, isBootstrapping = false }: Presented): Identity | string {
     if (certificate.kind !== 'valid') return describeCertificateProblem(certificate);
-    const { name, node, serials, isFromPeerCa, endsAt } = certificate;
+    const { name, node, serials, isFromPeerCa, expiresAt } = certificate;
     if (name === null) return 'the certificate identifies no user: it has no common name or URI SAN';
     const isNode =
       node !== null && (certificate.isMarkedAsNode === true || this.#parts.isNodeName?.(node) === true);
@@ -132,8 +137,8 @@ export class Authenticator implements Authentication {
       return `the certificate of node ${name} is for peer connections only: create a client certificate with quorate certs --clients NAME`;
     const isRoot = (name === ROOT || isNode) && isFromPeerCa;
     const credential = certificateCredential(isRoot ? 'root' : 'certificate', serials);
-    const identity = { principal: userPrincipal(name), credential, address, endsAtMs: endsAt };
-    if (endsAt <= this.#nowMs)
+    const identity = { principal: userPrincipal(name), credential, address, validUntilMs: expiresAt };
+    if (expiresAt <= this.#nowMs)
       return describeCertificateProblem({ kind: 'rejected', fault: 'CERT_HAS_EXPIRED' });
     if (!isRevoked(this.#rules, name, credential)) return identity;
     return describeCertificateProblem({ kind: 'rejected', fault: 'CERT_REVOKED' });
@@ -223,7 +228,7 @@ export class Authenticator implements Authentication {
 }
 
 export function anonymous(address: string): Identity {
-  return { principal: addressPrincipal(address), credential: '', address, endsAtMs: Infinity };
+  return { principal: addressPrincipal(address), credential: '', address, validUntilMs: Infinity };
 }
 
 function identityOfPassword(user: string, passwordHash: string, address: string): Identity {
@@ -231,7 +236,7 @@ function identityOfPassword(user: string, passwordHash: string, address: string)
     principal: `user:${user}`,
     credential: passwordCredential(passwordHash),
     address,
-    endsAtMs: Infinity,
+    validUntilMs: Infinity,
   };
 }
 

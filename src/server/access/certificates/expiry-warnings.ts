@@ -17,14 +17,14 @@ export class ExpiryWarnings {
 
   /**
    * Logs a warning if a certificate expires soon, or an error if it has expired. `owner` is the certificate's owner,
-   * for the log message. `endsAt` is the expiry time; it and `now` are in milliseconds since 1970.
+   * for the log message. `expiresAt` is the expiry time; it and `now` are in milliseconds since 1970.
    */
-  warnIfExpiring(owner: string, endsAt: number, now: number): void {
-    const days = Math.ceil((endsAt - now) / DAY_MS);
+  warnIfExpiring(owner: string, expiresAt: number, now: number): void {
+    const days = Math.ceil((expiresAt - now) / DAY_MS);
     if (days > WARNING_DAYS || days === this.#warnedDays.get(owner)) return;
     if (this.#warnedDays.size >= MAX_REMEMBERED) this.#warnedDays.clear();
     this.#warnedDays.set(owner, days);
-    const validUntil = new Date(endsAt).toISOString();
+    const validUntil = new Date(expiresAt).toISOString();
     const renew = 'renew it, for example with quorate certs --dir DIR --renew';
     if (days > 0) this.#log.warn({ validUntil }, `the certificate of ${owner} expires soon; ${renew}`);
     else this.#log.error({ validUntil }, `the certificate of ${owner} has expired; ${renew}`);

@@ -86,7 +86,7 @@ export class NodeCertificates {
   }
 
   /** Returns the milliseconds until the node's certificate or its CA expires. */
-  readonly validMs = (): number => Math.max(0, this.#keys.endsAt - Date.now());
+  readonly validMs = (): number => Math.max(0, this.#keys.expiresAt - Date.now());
 
   /** Returns true if `host` is one of the host names in this node's certificate. */
   isOwnHost(host: string): boolean {
@@ -138,7 +138,11 @@ export class NodeCertificates {
   clientCertificateOf(request: TlsRequest): CertificateCheckResult {
     const certificate = this.#keys.trust.certificateOf(request);
     if (certificate.kind === 'valid' && certificate.name !== null && certificate.isMarkedAsNode !== true)
-      this.#expiryWarnings.warnIfExpiring(`the client ${certificate.name}`, certificate.endsAt, Date.now());
+      this.#expiryWarnings.warnIfExpiring(
+        `the client ${certificate.name}`,
+        certificate.expiresAt,
+        Date.now(),
+      );
     return certificate;
   }
 
@@ -149,7 +153,7 @@ export class NodeCertificates {
       if (changed.size > 0) {
         this.#dials.recheckCertificates();
         this.#warnIfKeyIsWorldReadable();
-        this.#log.info({ validUntil: new Date(this.#keys.endsAt).toISOString() }, 'certificates reloaded');
+        this.#log.info({ validUntil: new Date(this.#keys.expiresAt).toISOString() }, 'certificates reloaded');
         renewed();
       }
       this.#warnIfExpiring();
@@ -161,7 +165,7 @@ export class NodeCertificates {
   }
 
   #warnIfExpiring(): void {
-    this.#expiryWarnings.warnIfExpiring('this node or its CA', this.#keys.endsAt, Date.now());
+    this.#expiryWarnings.warnIfExpiring('this node or its CA', this.#keys.expiresAt, Date.now());
   }
 
   /**

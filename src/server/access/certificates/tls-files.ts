@@ -25,7 +25,7 @@ export interface NodeKeys extends TlsFileContents {
   /** For each of the two CA files, a digest of its certificates that does not depend on their order, or `none`. */
   readonly fingerprints: Readonly<Record<string, string>>;
   /** When the node's certificate or its CA expires, whichever is first, in milliseconds since 1970. */
-  readonly endsAt: number;
+  readonly expiresAt: number;
 }
 
 const PEM = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/gu;
@@ -95,9 +95,9 @@ export function parseNodeKeys(texts: TlsFileContents, dir: string, id: string, n
   const trust = new TrustStore(authorities, clientAuthorities);
   const chain = buildChain(own, intermediates, authorities);
   if (chain === null) throw unusableFileError(files.cert, `is not signed by the CA in ${files.ca}`);
-  const endsAt = earliestExpiryOf(chain);
-  if (endsAt <= now)
-    throw unusableFileError(files.cert, `or its CA expired at ${new Date(endsAt).toISOString()}`);
+  const expiresAt = earliestExpiryOf(chain);
+  if (expiresAt <= now)
+    throw unusableFileError(files.cert, `or its CA expired at ${new Date(expiresAt).toISOString()}`);
   if (Date.parse(own.validFrom) > now)
     throw unusableFileError(files.cert, `is not valid before ${own.validFrom}`);
   const checked = trust.verifyChain([own, ...intermediates]);
@@ -108,7 +108,7 @@ export function parseNodeKeys(texts: TlsFileContents, dir: string, id: string, n
     [TLS_FILES.ca]: fingerprintOf(authorities),
     [TLS_FILES.clientCa]: fingerprintOf(clientAuthorities),
   };
-  return { ...texts, own, trust, fingerprints, endsAt };
+  return { ...texts, own, trust, fingerprints, expiresAt };
 }
 
 /** A node that lacked the file would take such a CA for a CA for peers. */

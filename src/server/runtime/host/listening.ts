@@ -36,7 +36,7 @@ export interface Login {
 
 export interface Identity extends Caller {
   /** When open connections and streams end, in milliseconds since 1970. */
-  readonly endsAtMs: number;
+  readonly validUntilMs: number;
   /** The login token, which an open connection or stream keeps valid. */
   readonly login?: Login;
 }

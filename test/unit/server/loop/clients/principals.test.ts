@@ -51,7 +51,7 @@ function principalBehindProxy(headers: Record<string, string>, proxies = PROXIES
     node: null,
     serials: ['1F'],
     isFromPeerCa: true,
-    endsAt: Infinity,
+    expiresAt: Infinity,
   } as const;
   const gate = new ClientGate(
     authenticatorWith(tokenLines('ci', 'secret')),

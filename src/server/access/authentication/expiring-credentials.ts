@@ -13,34 +13,34 @@ const USE_EVERY_MS = INCIDENT_WINDOW_MS / 3;
 const MAX_REMEMBERED = 1_000;
 const MAX_LISTED = 20;
 
-export class EndingCredentials {
+export class ExpiringCredentials {
   /** The last use by each user from each address, so a client that has renewed its credential is no longer listed. */
   readonly #uses = new Map<string, { readonly identity: Identity; readonly atMs: number }>();
 
   /** Returns when the caller must call again if the connection is still open. Times are milliseconds since 1970. */
   recordUse(identity: Identity, nowMs: number): number {
-    const { principal, address, credential, endsAtMs } = identity;
-    const endingFromMs = endsAtMs - EXPIRY_WARNING_MS;
-    if (nowMs < endingFromMs && this.#uses.size === 0) return endingFromMs;
+    const { principal, address, credential, validUntilMs } = identity;
+    const warnFromMs = validUntilMs - EXPIRY_WARNING_MS;
+    if (nowMs < warnFromMs && this.#uses.size === 0) return warnFromMs;
     const key = `${principal} ${address} ${isCertificate(credential)}`;
     this.#uses.delete(key);
-    if (nowMs < endingFromMs) return endingFromMs;
+    if (nowMs < warnFromMs) return warnFromMs;
     this.#uses.set(key, { identity, atMs: nowMs });
     const [oldest = ''] = this.#uses.keys();
     if (this.#uses.size > MAX_REMEMBERED) this.#uses.delete(oldest);
-    return Math.min(endsAtMs, nowMs + USE_EVERY_MS);
+    return Math.min(validUntilMs, nowMs + USE_EVERY_MS);
   }
 
   list(rules: AccessRules, nowMs: number): NodeStatus['expiringCredentials'] {
-    const ending = [...this.#uses.values()].flatMap(({ identity, atMs }) => {
-      const { principal, address, credential, endsAtMs } = identity;
+    const expiring = [...this.#uses.values()].flatMap(({ identity, atMs }) => {
+      const { principal, address, credential, validUntilMs } = identity;
       const user = userNameOf(principal) ?? '';
       if (nowMs - atMs >= INCIDENT_WINDOW_MS || isRevoked(rules, user, credential)) return [];
       const kind = isCertificate(credential) ? 'certificate' : 'token';
-      return { kind, user, address, validMs: Math.max(0, endsAtMs - nowMs) } as const;
+      return { kind, user, address, validMs: Math.max(0, validUntilMs - nowMs) } as const;
     });
     // Tokens are often short-lived on purpose, and must not crowd out the certificates.
-    return ending
+    return expiring
       .toSorted((a, b) => a.kind.localeCompare(b.kind) || a.validMs - b.validMs)
       .slice(0, MAX_LISTED);
   }
