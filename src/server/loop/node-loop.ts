@@ -28,7 +28,7 @@ import { Applier } from './writes/applier.ts';
 import { TransferRequests } from './leader/transfer-requests.ts';
 import { ClientConnections } from './clients/connections.ts';
 import { ClusterClock } from './leader/cluster-clock.ts';
-import { AccessKeeper } from './leader/access-keeper.ts';
+import { AccessReconciler } from './leader/access-reconciler.ts';
 import { Expirer } from './leader/expirer.ts';
 import { AutoCompactor } from './leader/auto-compactor.ts';
 import type { LoopObserver } from '../runtime/host/node-host.ts';
@@ -41,7 +41,7 @@ import { describeMembers } from './debug-log.ts';
 import { type PeerMessageHandlers, receivePeerMessages } from './peer-messages.ts';
 import { createReadResponses } from './clients/read-responses.ts';
 import { ReadPath } from './reads/read-path.ts';
-import { PlacementKeeper } from './leader/placement-keeper.ts';
+import { PlacementReconciler } from './leader/placement-reconciler.ts';
 import { Steadiness } from '../cluster/placement/steadiness.ts';
 import type { NodeMetrics } from '../runtime/metrics/node-metrics.ts';
 import { ShortageTracker } from '../maintenance/space/shortage-tracker.ts';
@@ -78,12 +78,12 @@ export class NodeLoop {
   readonly #transfers: TransferRequests;
   readonly #compactor: AutoCompactor;
   readonly #expirer: Expirer;
-  readonly #accessKeeper: AccessKeeper;
+  readonly #accessReconciler: AccessReconciler;
   /** What this node knew to be committed when the loop began. */
   readonly #committedAtStart: LogIndex;
   #hasState = false;
   readonly #steadiness: Steadiness;
-  readonly #placement: PlacementKeeper;
+  readonly #placement: PlacementReconciler;
   readonly leaderless: NoLeaderTimeout;
   readonly #outages: OutageTracker;
   readonly #tap: LoopObserver | undefined;
@@ -192,7 +192,7 @@ export class NodeLoop {
     this.#steadiness = new Steadiness(raft.membership, now);
     const peers = { raft, view: this.#view, space: this.space, steadiness: this.#steadiness };
     this.#transfers = new TransferRequests({ ...peers, maxSilentMs: options.maxElectionTimeoutMs });
-    this.#placement = new PlacementKeeper({
+    this.#placement = new PlacementReconciler({
       ...peers,
       transfers: this.#transfers,
       timers,
@@ -221,7 +221,7 @@ export class NodeLoop {
       propose: (...own) => this.#writes.proposeInternal(...own),
       hasPeers: () => membersOf(raft.membership).length > 1,
     });
-    this.#accessKeeper = new AccessKeeper(
+    this.#accessReconciler = new AccessReconciler(
       { hasTls: options.hasTls ?? false, propose: (...own) => this.#writes.proposeInternal(...own) },
       machine.access,
     );
@@ -496,7 +496,7 @@ export class NodeLoop {
     this.#reads.applied(now);
     this.#expirer.onApplied(now, appliedIndex);
     const { isLeader, term } = this.#view;
-    this.#accessKeeper.onApplied(
+    this.#accessReconciler.onApplied(
       this.#machine.access,
       isLeader && this.#applier.applied.term === term ? term : null,
     );

@@ -80,7 +80,7 @@ export const PLACEMENT = [
     name: 'placement-transfer-to-lagging-voter',
     effect:
       'A new leader transfers to a preferred voter that has not answered it, and writes wait until that has failed.',
-    file: 'src/server/loop/leader/placement-keeper.ts',
+    file: 'src/server/loop/leader/placement-reconciler.ts',
     find: '(id) => conditionOf(id).isCaughtUp',
     replace: '() => true',
     finder: SCRIPTED,

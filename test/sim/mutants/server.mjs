@@ -126,7 +126,7 @@ export const SERVER = [
     name: 'server-learner-promoted-behind',
     effect:
       'A learner gets a vote as soon as it is connected. A majority that needs it has to wait until it has caught up.',
-    file: 'src/server/loop/leader/placement-keeper.ts',
+    file: 'src/server/loop/leader/placement-reconciler.ts',
     find: 'return linkUp && match > 0 && match >= through;',
     replace: 'return linkUp && match >= 0 && through >= 0;',
     finder: {

@@ -10,19 +10,19 @@ import { encodeChanges } from '../../../kv/access/change-codec.ts';
 import type { Operation } from '../../../kv/contract/operation-and-query-types.ts';
 import type { Term } from '../../../raft/contract/types.ts';
 
-interface AccessKeeperParts {
+interface AccessReconcilerParts {
   readonly hasTls: boolean;
   readonly propose: (operation: Operation, onAppended: (index: number | null) => void) => void;
 }
 
-export class AccessKeeper {
-  readonly #parts: AccessKeeperParts;
+export class AccessReconciler {
+  readonly #parts: AccessReconcilerParts;
   /** The state that the last proposal has followed. */
   #handled: AccessState;
   /** The term in which `requireTls` was last proposed. */
   #tlsTerm: Term | null = null;
 
-  constructor(parts: AccessKeeperParts, access: AccessState) {
+  constructor(parts: AccessReconcilerParts, access: AccessState) {
     this.#parts = parts;
     this.#handled = access;
   }

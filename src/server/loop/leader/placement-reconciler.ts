@@ -22,7 +22,7 @@ const CHECK_INTERVAL_MS: Millis = 500;
 
 const UNKNOWN: MemberCondition = { isConnected: false, isCaughtUp: false, isAbsent: false, isFit: false };
 
-interface PlacementKeeperParts {
+interface PlacementReconcilerParts {
   readonly raft: Raft;
   readonly view: LeaderView;
   readonly space: ShortageTracker;
@@ -32,13 +32,13 @@ interface PlacementKeeperParts {
   readonly explain: DecisionLogger | undefined;
 }
 
-export class PlacementKeeper {
-  readonly #parts: PlacementKeeperParts;
+export class PlacementReconciler {
+  readonly #parts: PlacementReconcilerParts;
   readonly #timer: Timer;
   /** The commit index at the previous check. */
   #committed: LogIndex = Number.POSITIVE_INFINITY;
 
-  constructor(parts: PlacementKeeperParts) {
+  constructor(parts: PlacementReconcilerParts) {
     this.#parts = parts;
     this.#timer = parts.timers.add((now, pausedMs) => this.#check(now, pausedMs));
   }
