@@ -17,7 +17,7 @@ export interface TopOptions {
   readonly connection: ConnectionSettings;
   /** The timeout for each node's response. One unresponsive node delays each refresh by this much. */
   readonly timeoutMs: number;
-  /** If no node responds the first poll within `timeoutMs`, the poll is retried with this longer timeout. */
+  /** If no node responds to the first poll within `timeoutMs`, the poll is retried with this longer timeout. */
   readonly firstPollTimeoutMs: number;
   readonly everyMs: number;
   readonly maxPolls: number;

@@ -179,6 +179,6 @@ test('member add says that its change is committed if the cluster stops answerin
   };
   await expect(change('add', 'n2', n1, 1_000)).rejects.toMatchObject({
     outcome: 'applied',
-    message: expect.stringContaining('the change is committed, but no node answers'),
+    message: expect.stringContaining('the change is committed, but no node responded'),
   });
 });
