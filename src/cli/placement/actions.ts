@@ -29,8 +29,8 @@ export interface PlacementFlags {
 }
 
 const POLL_INTERVAL_MS = 100;
-/** A replica that has just reconnected gets a vote only after this time (server/cluster/placement/steadiness.ts). */
-const STEADY_MS = 10_000;
+/** A replica that has just reconnected gets a vote only after this time (server/cluster/placement/peer-stability.ts). */
+const STABLE_MS = 10_000;
 /** A leader hands over to a steady voter in a more preferred zone within about a second. */
 const LEADER_WAIT_MS = 3_000;
 
@@ -88,7 +88,7 @@ async function requestPlacement(
 
 /** Waits until the voters match the committed placement and the leader has had time to move, and prints the result. */
 async function awaitPlacement(context: PlacementContext, placement: Placement | null): Promise<void> {
-  const timeout = AbortSignal.timeout(context.timeoutMs + STEADY_MS);
+  const timeout = AbortSignal.timeout(context.timeoutMs + STABLE_MS);
   let leaderTimeout: AbortSignal | null = null;
   for (;;) {
     // The change is stored, so a moment in which no node responds must not look like its failure.

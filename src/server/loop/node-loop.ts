@@ -42,7 +42,7 @@ import { type PeerMessageHandlers, receivePeerMessages } from './peer-messages.t
 import { createReadResponses } from './clients/read-responses.ts';
 import { ReadPath } from './reads/read-path.ts';
 import { PlacementReconciler } from './leader/placement-reconciler.ts';
-import { Steadiness } from '../cluster/placement/steadiness.ts';
+import { PeerStability } from '../cluster/placement/peer-stability.ts';
 import type { NodeMetrics } from '../runtime/metrics/node-metrics.ts';
 import { ShortageTracker } from '../maintenance/space/shortage-tracker.ts';
 import { GracefulShutdown } from './graceful-shutdown.ts';
@@ -82,7 +82,7 @@ export class NodeLoop {
   /** What this node knew to be committed when the loop began. */
   readonly #committedAtStart: LogIndex;
   #hasState = false;
-  readonly #steadiness: Steadiness;
+  readonly #stability: PeerStability;
   readonly #placement: PlacementReconciler;
   readonly leaderless: NoLeaderTimeout;
   readonly #outages: OutageTracker;
@@ -189,8 +189,8 @@ export class NodeLoop {
       },
       now,
     );
-    this.#steadiness = new Steadiness(raft.membership, now);
-    const peers = { raft, view: this.#view, space: this.space, steadiness: this.#steadiness };
+    this.#stability = new PeerStability(raft.membership, now);
+    const peers = { raft, view: this.#view, space: this.space, stability: this.#stability };
     this.#transfers = new TransferRequests({ ...peers, maxSilentMs: options.maxElectionTimeoutMs });
     this.#placement = new PlacementReconciler({
       ...peers,
@@ -319,13 +319,13 @@ export class NodeLoop {
         return this.#deps.scheduler.memoryFreed();
       case 'peerUp':
         this.#view.linkUp(event.peer);
-        this.#steadiness.linkUp(event.peer, now);
+        this.#stability.linkUp(event.peer, now);
         if (this.clients.members.setAddress(event.peer, event.client)) this.clients.publishTopology();
         this.#raft.step({ type: 'link', peer: event.peer, up: true }, now);
         return this.#writes.routeWaiting();
       case 'peerDown':
         this.#view.linkDown(event.peer);
-        this.#steadiness.linkDown(event.peer);
+        this.#stability.linkDown(event.peer);
         this.#writes.peerDown(event.peer);
         this.#reads.peerDown(event.peer);
         if (event.closed) this.#raft.step({ type: 'link', peer: event.peer, up: false }, now);
@@ -430,7 +430,7 @@ export class NodeLoop {
   #membersChanged(members: EffectiveMembership, now: Millis): void {
     this.#deps.explain?.({ about: 'members' }, describeMembers(members));
     this.#deps.peers.membersChanged(members);
-    this.#steadiness.onMembersChanged(members.membership, now);
+    this.#stability.onMembersChanged(members.membership, now);
     this.#placement.onMembersChanged(now);
     this.#reads.bounded.measureAge({ isOn: mayHaveReplicas(members.membership) });
     if (this.clients.members.applyMembership(members)) this.clients.publishTopology();
@@ -449,7 +449,7 @@ export class NodeLoop {
     this.leaderless.onLeadershipChanged(now);
     this.#expirer.onLeadershipChanged(now);
     this.#compactor.onLeadershipChanged();
-    this.#steadiness.onLeadershipChanged(leadership, now);
+    this.#stability.onLeadershipChanged(leadership, now);
     this.#placement.onLeadershipChanged(now);
     this.#reads.requeuePendingReads();
     this.#writes.routeWaiting();

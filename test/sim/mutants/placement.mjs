@@ -36,9 +36,9 @@ export const PLACEMENT = [
     name: 'placement-no-doubling',
     effect:
       'A preferred node that keeps failing gets the leadership back every time, and each failure stops the writes.',
-    file: 'src/server/cluster/placement/steadiness.ts',
-    find: 'STEADY_MS * 2 ** Math.max(0, failures - 1)',
-    replace: 'STEADY_MS + 0 * failures',
+    file: 'src/server/cluster/placement/peer-stability.ts',
+    find: 'STABLE_MS * 2 ** Math.max(0, failures - 1)',
+    replace: 'STABLE_MS + 0 * failures',
     finder: SCRIPTED,
   },
   {

@@ -61,7 +61,7 @@ export class Expirer {
   #term: Term | null = null;
   #nextCheckAt: Millis = 0;
   /**
-   * The cluster time of the last check. Only keys that were due then lead to an entry. Otherwise a steady stream of
+   * The cluster time of the last check. Only keys that were due then lead to an entry. Otherwise a stable stream of
    * deadlines would make the leader write one small entry after the other.
    */
   #checkedTimeMs: Millis = 0;

@@ -9,7 +9,7 @@ import type { PeerStatus, RaftStatus } from '../../../raft/status.ts';
 import type { LogIndex, MemberId, Millis } from '../../../raft/contract/types.ts';
 import type { LeaderView } from '../../runtime/contract/leader-view.ts';
 import { type MemberCondition, nextMembership } from '../../cluster/placement/choose-voters.ts';
-import type { Steadiness } from '../../cluster/placement/steadiness.ts';
+import type { PeerStability } from '../../cluster/placement/peer-stability.ts';
 import { NEVER, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';
 import type { ShortageTracker } from '../../maintenance/space/shortage-tracker.ts';
 import type { TransferRequests } from './transfer-requests.ts';
@@ -26,7 +26,7 @@ interface PlacementReconcilerParts {
   readonly raft: Raft;
   readonly view: LeaderView;
   readonly space: ShortageTracker;
-  readonly steadiness: Steadiness;
+  readonly stability: PeerStability;
   readonly transfers: TransferRequests;
   readonly timers: TimerQueue;
   readonly explain: DecisionLogger | undefined;
@@ -56,7 +56,7 @@ export class PlacementReconciler {
     const { raft, view, transfers } = this.#parts;
     const { peers, committed } = raft.status();
     const peer = peers.find((each) => each.id === id);
-    if (peer === undefined || view.linkIdOf(id) === null || transfers.isSilent(peer, now)) return false;
+    if (peer === undefined || view.linkIdOf(id) === null || transfers.isUnresponsive(peer, now)) return false;
     return hasEntries(peer, Math.min(this.#committed, committed));
   }
 
@@ -68,7 +68,7 @@ export class PlacementReconciler {
   }
 
   #check(now: Millis, pausedMs: Millis): void {
-    const { raft, steadiness, transfers, explain } = this.#parts;
+    const { raft, stability, transfers, explain } = this.#parts;
     this.#timer.runBy(now + CHECK_INTERVAL_MS);
     const status = raft.status();
     const conditions = new Map(status.peers.map((peer) => [peer.id, this.#conditionOf(peer, status, now)]));
@@ -77,7 +77,7 @@ export class PlacementReconciler {
     // After a pause of this process, every peer seems to have been silent.
     if (pausedMs === 0)
       for (const peer of status.peers)
-        if (transfers.isSilent(peer, now)) steadiness.recordSilence(peer.id, now);
+        if (transfers.isUnresponsive(peer, now)) stability.recordSilence(peer.id, now);
     if (!status.mayReconfigure) return;
     const next = nextMembership(status.membership, status.id, conditionOf);
     if (next === null) return transfers.transferToPreferredZone((id) => conditionOf(id).isCaughtUp, now);
@@ -86,16 +86,16 @@ export class PlacementReconciler {
   }
 
   #conditionOf(peer: PeerStatus, { membership }: RaftStatus, now: Millis): MemberCondition {
-    const { view, space, steadiness, transfers } = this.#parts;
+    const { view, space, stability, transfers } = this.#parts;
     const { id, contactAt, progressAt } = peer;
     return {
       isConnected: view.linkIdOf(id) !== null,
       isCaughtUp: hasEntries(peer, this.#committed),
       isAbsent: now - Math.min(contactAt, progressAt) >= (membership.placement?.replaceAfterMs ?? Infinity),
       isFit:
-        !transfers.isSilent(peer, now) &&
+        !transfers.isUnresponsive(peer, now) &&
         !space.shortMembers.includes(id) &&
-        steadiness.isLongConnected(id, now),
+        stability.isLongConnected(id, now),
     };
   }
 }

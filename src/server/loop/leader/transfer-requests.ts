@@ -9,7 +9,7 @@ import type { PeerStatus, RaftStatus } from '../../../raft/status.ts';
 import type { MemberId, Millis, RequestRef } from '../../../raft/contract/types.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
 import { leaderRankOf } from '../../../wire/names/zones.ts';
-import type { Steadiness } from '../../cluster/placement/steadiness.ts';
+import type { PeerStability } from '../../cluster/placement/peer-stability.ts';
 import type { LeaderView } from '../../runtime/contract/leader-view.ts';
 import type { ShortageTracker } from '../../maintenance/space/shortage-tracker.ts';
 import type { TransferRequest } from '../../runtime/contract/loop-types.ts';
@@ -36,7 +36,7 @@ interface TransferRequestsParts {
   readonly raft: Raft;
   readonly view: LeaderView;
   readonly space: ShortageTracker;
-  readonly steadiness: Steadiness;
+  readonly stability: PeerStability;
   readonly maxSilentMs: Millis;
 }
 
@@ -44,7 +44,7 @@ export class TransferRequests {
   readonly #raft: Raft;
   readonly #view: LeaderView;
   readonly #space: ShortageTracker;
-  readonly #steadiness: Steadiness;
+  readonly #stability: PeerStability;
   readonly #maxSilentMs: Millis;
   /** The target of the transfer in progress. The Raft core runs one at a time. */
   #target: MemberId | null = null;
@@ -57,11 +57,11 @@ export class TransferRequests {
   #nextRef = FIRST_REF;
 
   /** A follower that has sent nothing for longer than `maxSilentMs` cannot take over. */
-  constructor({ raft, view, space, steadiness, maxSilentMs }: TransferRequestsParts) {
+  constructor({ raft, view, space, stability, maxSilentMs }: TransferRequestsParts) {
     this.#raft = raft;
     this.#view = view;
     this.#space = space;
-    this.#steadiness = steadiness;
+    this.#stability = stability;
     this.#maxSilentMs = maxSilentMs;
   }
 
@@ -92,14 +92,14 @@ export class TransferRequests {
     if (this.#view.isLeader) this.transferTo(this.successor(now), TRANSFER_TO_ANY_REF, now);
   }
 
-  /** Transfers leadership if the placement prefers the zone of a steady voter that has caught up. */
+  /** Transfers leadership if the placement prefers the zone of a stable voter that has caught up. */
   transferToPreferredZone(isCaughtUp: (id: MemberId) => boolean, now: Millis): void {
     const { membership } = this.#raft;
     const ownRank = leaderRankOf(membership, this.#view.self);
     if (ownRank === 0) return;
     const target = this.#successors(now).find(
       ({ id }) =>
-        leaderRankOf(membership, id) < ownRank && this.#steadiness.isSteady(id, now) && isCaughtUp(id),
+        leaderRankOf(membership, id) < ownRank && this.#stability.isStable(id, now) && isCaughtUp(id),
     );
     if (target !== undefined) this.transferTo(target.id, PREFERRED_ZONE_REF, now);
   }
@@ -117,15 +117,15 @@ export class TransferRequests {
 
   /**
    * Returns the voters that can take over at once, the best first. Those that have answered lately come first. If the
-   * placement has zones for the leader, steadiness and then the zone decide next. The longest log decides the rest.
+   * placement has zones for the leader, stability and then the zone decide next. The longest log decides the rest.
    */
   #successors(now: Millis): readonly PeerStatus[] {
     const status = this.#raft.status();
     const { membership } = status;
     const hasPreference = (membership.placement?.leaderZones.length ?? 0) > 0;
     const isLate = ({ contactAt }: PeerStatus): number => Number(now - contactAt >= this.#maxSilentMs / 2);
-    const isUnsteady = ({ id }: PeerStatus): number =>
-      Number(hasPreference && !this.#steadiness.isSteady(id, now));
+    const isUnstable = ({ id }: PeerStatus): number =>
+      Number(hasPreference && !this.#stability.isStable(id, now));
     return status.peers
       .filter(
         (peer) => membership.voters.includes(peer.id) && this.#whyCannotTakeOver(peer, status, now) === null,
@@ -133,14 +133,14 @@ export class TransferRequests {
       .toSorted(
         (a, b) =>
           isLate(a) - isLate(b) ||
-          isUnsteady(a) - isUnsteady(b) ||
+          isUnstable(a) - isUnstable(b) ||
           leaderRankOf(membership, a.id) - leaderRankOf(membership, b.id) ||
           b.match - a.match,
       );
   }
 
   /** Whether the peer has not answered for an election timeout, which is extended while packets are being lost. */
-  isSilent({ contactAt }: PeerStatus, now: Millis): boolean {
+  isUnresponsive({ contactAt }: PeerStatus, now: Millis): boolean {
     return now - contactAt >= this.#maxSilentMs * this.#raft.timeoutMultiplier(now);
   }
 
@@ -170,7 +170,7 @@ export class TransferRequests {
     const name = nodeNameOf(id);
     if (!linkUp || this.#view.linkIdOf(id) === null)
       return `${name} is not reachable from ${nodeNameOf(this.#view.self)}`;
-    if (this.isSilent(peer, now)) return `${name} has not responded for ${now - contactAt} ms`;
+    if (this.isUnresponsive(peer, now)) return `${name} has not responded for ${now - contactAt} ms`;
     if (state === 'snapshot') return `${name} is lagging and is fetching a snapshot`;
     if (committed - match > MAX_LAG_ENTRIES) return `${name} is ${committed - match} entries behind`;
     if (this.#space.shortMembers.includes(id)) return `${name} is low on disk space or memory`;
@@ -180,7 +180,7 @@ export class TransferRequests {
   onTransferEnded({ ref, ok }: Extract<RaftResult, { type: 'transferred' }>, now: Millis): void {
     // A transfer that a newer one has replaced ends while the newer one is in progress.
     if (this.#target !== null && this.#raft.status().transferTarget === null) {
-      if (!ok) this.#steadiness.recordFailure(this.#target, now);
+      if (!ok) this.#stability.recordFailure(this.#target, now);
       this.#target = null;
     }
     const pending = this.#pending.get(ref);

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { Membership } from '../../../../../src/raft/contract/membership.ts';
 import type { MemberId } from '../../../../../src/raft/contract/types.ts';
-import { Steadiness } from '../../../../../src/server/cluster/placement/steadiness.ts';
+import { PeerStability } from '../../../../../src/server/cluster/placement/peer-stability.ts';
 import { asMemberId } from '../../../../../src/wire/names/member-id.ts';
 
 const A = asMemberId('a');
@@ -17,45 +17,45 @@ const MEMBERSHIP: Membership = {
 
 /** What c has seen. It has been connected to a and b since its start at time 0. */
 class Observer {
-  readonly steadiness = new Steadiness(MEMBERSHIP, 0);
+  readonly stability = new PeerStability(MEMBERSHIP, 0);
   #term = 0;
 
   constructor() {
-    for (const id of [A, B]) this.steadiness.linkUp(id, 0);
+    for (const id of [A, B]) this.stability.linkUp(id, 0);
   }
 
   seesLeader(leader: MemberId, after: 'loss' | 'transfer', now: number): void {
     this.#term += 1;
     const status = { role: 'follower', term: this.#term } as const;
-    this.steadiness.onLeadershipChanged({ ...status, leader: null, isTransfer: after === 'transfer' }, now);
-    this.steadiness.onLeadershipChanged({ ...status, leader, isTransfer: false }, now);
+    this.stability.onLeadershipChanged({ ...status, leader: null, isTransfer: after === 'transfer' }, now);
+    this.stability.onLeadershipChanged({ ...status, leader, isTransfer: false }, now);
   }
 
-  /** Returns in how many seconds the peer will be steady. */
+  /** Returns in how many seconds the peer will be stable. */
   waitOf(id: MemberId, now: number): number {
     let seconds = 0;
-    while (!this.steadiness.isSteady(id, now + seconds * 1_000)) seconds += 1;
+    while (!this.stability.isStable(id, now + seconds * 1_000)) seconds += 1;
     return seconds;
   }
 }
 
-test('a peer is steady at once in a new cluster, and ten seconds after it has reconnected or been silent', () => {
+test('a peer is stable at once in a new cluster, and ten seconds after it has reconnected or been silent', () => {
   const observer = new Observer();
   expect(observer.waitOf(A, 1)).toBe(0);
-  observer.steadiness.linkDown(A);
-  observer.steadiness.linkUp(A, 2_000);
-  observer.steadiness.recordSilence(B, 2_000);
+  observer.stability.linkDown(A);
+  observer.stability.linkUp(A, 2_000);
+  observer.stability.recordSilence(B, 2_000);
   expect([observer.waitOf(A, 2_000), observer.waitOf(B, 2_000)]).toEqual([10, 10]);
 });
 
 test('a node that has just joined may get a vote at once, but not after a later reconnection', () => {
-  const { steadiness } = new Observer();
+  const { stability } = new Observer();
   const joiner = asMemberId('d');
-  steadiness.onMembersChanged({ ...MEMBERSHIP, learners: [joiner] }, 60_000);
+  stability.onMembersChanged({ ...MEMBERSHIP, learners: [joiner] }, 60_000);
   const afterReconnecting = [60_100, 61_000, 71_000].map((now) => {
-    steadiness.linkDown(joiner);
-    steadiness.linkUp(joiner, now);
-    return steadiness.isLongConnected(joiner, now);
+    stability.linkDown(joiner);
+    stability.linkUp(joiner, now);
+    return stability.isLongConnected(joiner, now);
   });
   expect(afterReconnecting).toEqual([true, true, false]);
 });
@@ -83,7 +83,7 @@ test.each([
   expect(seen).toEqual(waits);
 });
 
-test('a leader that transfers to a more preferred zone stays steady', () => {
+test('a leader that transfers to a more preferred zone stays stable', () => {
   const observer = new Observer();
   observer.seesLeader(B, 'loss', 1_000);
   observer.seesLeader(A, 'transfer', 2_000);

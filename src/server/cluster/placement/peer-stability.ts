@@ -1,6 +1,6 @@
 /**
  * Records the trouble that this node has seen each peer have, so that votes and leadership move only to peers that are
- * likely to keep them. A voter is steady if, for its waiting time, it was connected, answered, did not lead and failed no
+ * likely to keep them. A voter is stable if, for its waiting time, it was connected, answered, did not lead and failed no
  * transfer. The waiting time doubles with each further failure within an hour, as leader or as the target of a transfer:
  *
  *   failures        0 or 1    2       3       4       5        6        7 or more
@@ -14,8 +14,8 @@ import type { MemberId, Millis, Term } from '../../../raft/contract/types.ts';
 import { membersOf } from '../../../raft/members/quorum.ts';
 import { leaderRankOf } from '../../../wire/names/zones.ts';
 
-export const STEADY_MS: Millis = 10_000;
-const MAX_STEADY_MS: Millis = 600_000;
+export const STABLE_MS: Millis = 10_000;
+const MAX_STABLE_MS: Millis = 600_000;
 const FAILURES_KEPT_MS: Millis = 3_600_000;
 /** More failures do not lengthen the waiting time. */
 const MAX_FAILURES = 7;
@@ -41,7 +41,7 @@ interface KnownLeader {
   readonly end: 'lost' | 'transfer' | null;
 }
 
-export class Steadiness {
+export class PeerStability {
   readonly #peers = new Map<MemberId, PeerRecord>();
   #membership: Membership;
   #leader: KnownLeader | null = null;
@@ -99,21 +99,21 @@ export class Steadiness {
     this.#leader = { id: leader, term, since: isSame ? former.since : now, end: null };
     if (former === null || isSame) return;
     const descent = leaderRankOf(this.#membership, leader) - leaderRankOf(this.#membership, former.id);
-    if (former.end === 'lost' || (descent > 0 && now - former.since < STEADY_MS))
+    if (former.end === 'lost' || (descent > 0 && now - former.since < STABLE_MS))
       this.recordFailure(former.id, now);
     else if (descent >= 0) this.#recordOf(former.id, now).troubleAt = now;
   }
 
   /** Whether the peer has been connected for long enough to get a vote. */
   isLongConnected(id: MemberId, now: Millis): boolean {
-    return now - (this.#peers.get(id)?.connectedAt ?? now) >= STEADY_MS;
+    return now - (this.#peers.get(id)?.connectedAt ?? now) >= STABLE_MS;
   }
 
-  isSteady(id: MemberId, now: Millis): boolean {
+  isStable(id: MemberId, now: Millis): boolean {
     const peer = this.#peers.get(id);
     if (peer === undefined || peer.connectedAt === null) return false;
     const failures = peer.failedAt.filter((at) => now - at < FAILURES_KEPT_MS).length;
-    const waitMs = Math.min(MAX_STEADY_MS, STEADY_MS * 2 ** Math.max(0, failures - 1));
+    const waitMs = Math.min(MAX_STABLE_MS, STABLE_MS * 2 ** Math.max(0, failures - 1));
     return now - Math.max(peer.connectedAt, peer.troubleAt) >= waitMs;
   }
 
@@ -125,5 +125,5 @@ export class Steadiness {
 }
 
 function newRecord(now: Millis, { isJoining }: Pick<PeerRecord, 'isJoining'>): PeerRecord {
-  return { connectedAt: null, graceUntil: now + STEADY_MS, isJoining, troubleAt: ALWAYS, failedAt: [] };
+  return { connectedAt: null, graceUntil: now + STABLE_MS, isJoining, troubleAt: ALWAYS, failedAt: [] };
 }
