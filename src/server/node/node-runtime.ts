@@ -26,7 +26,7 @@ import type { LoopEvent, LoopDeps } from '../runtime/contract/loop-types.ts';
 import { SCRUB_SCHEDULE, Scrubber } from '../maintenance/integrity/scrubber.ts';
 import { NodeMetrics } from '../runtime/metrics/node-metrics.ts';
 import { RecentLoad } from '../runtime/metrics/recent-load.ts';
-import type { AppliedLogState } from '../maintenance/snapshots/maker.ts';
+import type { AppliedLogState } from '../maintenance/snapshots/builder.ts';
 import type { PinnedSnapshot } from '../maintenance/snapshots/on-demand.ts';
 import { Snapshots } from '../maintenance/snapshots/snapshots.ts';
 import { isDiskLow, maxSnapshotBytes } from '../maintenance/space/disk-thresholds.ts';

@@ -11,7 +11,7 @@ import type { TransferPacer } from '../../scheduling/transfer-pacer.ts';
 import type { HostClock } from '../../runtime/host/node-host.ts';
 import type { StageTimer } from '../../runtime/metrics/stage-timer.ts';
 import { type FetcherOptions, SnapshotFetcher } from './fetcher.ts';
-import { type AppliedLogState, type AppliedLogTotals, SnapshotMaker } from './maker.ts';
+import { type AppliedLogState, type AppliedLogTotals, SnapshotBuilder } from './builder.ts';
 import { type PinnedSnapshot, SnapshotsOnDemand } from './on-demand.ts';
 import { SnapshotRetention } from './retention.ts';
 import { SnapshotSource } from './source.ts';
@@ -67,7 +67,7 @@ export interface SnapshotsEffects {
 export class Snapshots {
   readonly #options: SnapshotsOptions;
   readonly #send: SnapshotsEffects['send'];
-  readonly #maker: SnapshotMaker;
+  readonly #builder: SnapshotBuilder;
   readonly #source: SnapshotSource;
   readonly #newFetcher: (machine: FetcherOptions['machine']) => SnapshotFetcher;
   #fetcher: SnapshotFetcher;
@@ -100,13 +100,13 @@ export class Snapshots {
     });
     const onNoSpace = (): void => this.#retention.onNoSpace();
     // A fetched snapshot replaces this node's log and last snapshot, so their size counts as space that it frees.
-    const availableBytes = (): number => options.spaceFor(this.#maker.reclaimableBytes);
+    const availableBytes = (): number => options.spaceFor(this.#builder.reclaimableBytes);
     this.#newFetcher = (machine) =>
       new SnapshotFetcher({ ...options, ...effects, availableBytes, onNoSpace, machine });
     this.#fetcher = this.#newFetcher(options.machine);
     const made = (manifest: SnapshotManifest): void => {
       this.#onDemand.made(manifest);
-      this.#source.onSnapshotMade();
+      this.#source.onSnapshotCreated();
       this.#retention.prune();
       if (this.#replacesLog) this.#retention.discardCorruptLog();
       this.#replacesLog = false;
@@ -114,7 +114,7 @@ export class Snapshots {
     };
     const isAwaited = (appliedIndex: LogIndex): boolean =>
       this.#replacesLog || this.#onDemand.isAwaited || this.#source.isAwaited(appliedIndex);
-    this.#maker = new SnapshotMaker({
+    this.#builder = new SnapshotBuilder({
       ...options,
       ...effects,
       notMade: (error) => {
@@ -131,7 +131,7 @@ export class Snapshots {
 
   /** Called after each applied entry, so that all nodes make their regular snapshots at the same entries. */
   onEntryApplied(log: AppliedLogTotals): void {
-    if (this.#maker.recordLogAndCheckDue(log) || this.#isActive) this.beginOrPruneIfDue();
+    if (this.#builder.recordLogAndCheckDue(log) || this.#isActive) this.beginOrPruneIfDue();
   }
 
   /** Begins a snapshot if one is due, and deletes those that are no longer needed. */
@@ -142,10 +142,10 @@ export class Snapshots {
     const isShort = isShortOfDisk();
     if (isShort) this.#retention.freeSpace();
     this.#fetcher.discardObsolete();
-    this.#maker.beginIfDue(appliedState);
+    this.#builder.beginIfDue(appliedState);
     const isWanted =
       store.hasLostSnapshot || this.#replacesLog || this.#onDemand.isAwaited || this.#source.hasWaitingPeers;
-    this.#isActive = isShort || isWanted || this.#maker.isRunning || this.#fetcher.isCatchingUp;
+    this.#isActive = isShort || isWanted || this.#builder.isRunning || this.#fetcher.isCatchingUp;
     this.#timer.at = clock.now() + (this.#isActive ? ACTIVE_REVIEW_MS : IDLE_REVIEW_MS);
   }
 
@@ -165,7 +165,7 @@ export class Snapshots {
   }
 
   get failure(): string | null {
-    return this.#maker.failure;
+    return this.#builder.failure;
   }
 
   get isCatchingUp(): boolean {
@@ -226,7 +226,7 @@ export class Snapshots {
   /** Stops making, sending and fetching snapshots. Messages from peers are ignored after this call. */
   halt(): void {
     this.#halted = true;
-    this.#maker.halt();
+    this.#builder.halt();
     this.#source.halt();
     this.#fetcher.halt();
     this.#retention.halt();

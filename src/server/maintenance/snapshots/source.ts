@@ -82,7 +82,7 @@ export class SnapshotSource {
   }
 
   /** Offers a newly completed snapshot to the peers that wait for one. */
-  onSnapshotMade(): void {
+  onSnapshotCreated(): void {
     const waiting = [...this.#waiting];
     this.#waiting.clear();
     for (const [peer, least] of waiting) this.onSnapshotRequest(peer, [], least);

@@ -66,7 +66,7 @@ const EMPTY_LOG: AppliedLogTotals = { bytes: 0, replayMs: 0 };
 /** A value below every revision. `#compactRevisionKnown` has this value until the size of a snapshot is first known. */
 const NEVER = -1;
 
-export interface MakerOptions {
+export interface BuilderOptions {
   readonly store: SnapshotStore;
   readonly machine: StateMachine;
   readonly clock: HostClock;
@@ -115,7 +115,7 @@ export interface AppliedLogTotals {
   readonly replayMs: Millis;
 }
 
-/** What the maker needs to know about the log when it captures the state. */
+/** What the builder needs to know about the log when it captures the state. */
 export interface AppliedLogState {
   /** The last applied entry. */
   readonly last: LogPosition;
@@ -146,8 +146,8 @@ interface SnapshotInProgress {
   hasAllRows: boolean;
 }
 
-export class SnapshotMaker {
-  readonly #options: MakerOptions;
+export class SnapshotBuilder {
+  readonly #options: BuilderOptions;
   readonly #backoff: SnapshotBackoff;
   #current: SnapshotInProgress | null = null;
   /** The current totals of the applied log. `#logBefore` holds the totals at the last complete snapshot. */
@@ -170,7 +170,7 @@ export class SnapshotMaker {
   #cancel: Cancel = () => {};
   #halted = false;
 
-  constructor(options: MakerOptions) {
+  constructor(options: BuilderOptions) {
     this.#options = options;
     this.#backoff = new SnapshotBackoff(options.clock);
     const [newest] = options.store.manifests;
