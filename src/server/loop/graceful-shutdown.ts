@@ -27,7 +27,7 @@ type ShutdownPhase = 'transferring' | 'draining' | 'stopped';
 
 /**
  * The request id (`ref`) of the leadership transfers that a stopping node starts. It must differ from the ids in
- * space/shortage-tracker.ts and leader/transfer-requests.ts.
+ * space/pressure-tracker.ts and leader/transfer-requests.ts.
  */
 const TRANSFER_REF = 0;
 

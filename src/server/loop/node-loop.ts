@@ -44,7 +44,7 @@ import { ReadPath } from './reads/read-path.ts';
 import { PlacementReconciler } from './leader/placement-reconciler.ts';
 import { PeerStability } from '../cluster/placement/peer-stability.ts';
 import type { NodeMetrics } from '../runtime/metrics/node-metrics.ts';
-import { ShortageTracker } from '../maintenance/space/shortage-tracker.ts';
+import { PressureTracker } from '../maintenance/space/pressure-tracker.ts';
 import { GracefulShutdown } from './graceful-shutdown.ts';
 import { WritePath } from './writes/write-path.ts';
 import { AT_ONCE, type Timer, TimerQueue } from '../scheduling/timer-queue.ts';
@@ -64,7 +64,7 @@ interface NodeLoopParts {
 
 export class NodeLoop {
   readonly timers = new TimerQueue();
-  readonly space: ShortageTracker;
+  readonly space: PressureTracker;
   readonly #raft: Raft;
   readonly #raftTimer: Timer;
   readonly #machine: StateMachine;
@@ -119,7 +119,7 @@ export class NodeLoop {
       respond: (request, term, response) => this.clients.respondToWrite(request, term, response),
       failed: (...failure) => this.clients.fail(...failure),
     };
-    this.space = new ShortageTracker({
+    this.space = new PressureTracker({
       raft,
       machine,
       view: this.#view,
@@ -338,7 +338,7 @@ export class NodeLoop {
       case 'reconfigure':
         return this.#raft.step(event, now);
       case 'space':
-        return this.space.reportOwnShortage(event.of, event.isShort);
+        return this.space.reportOwnPressure(event.of, event.isLow);
       case 'stop':
         this.#shutdown ??= new GracefulShutdown(
           {

@@ -7,7 +7,7 @@ import type { LoopDeps } from '../runtime/contract/loop-types.ts';
 import { checkWriteRequest } from '../access/authorization/request-checks.ts';
 import type { ReadPath } from './reads/read-path.ts';
 import type { NodeLimits } from '../config/settings.ts';
-import type { ShortageTracker } from '../maintenance/space/shortage-tracker.ts';
+import type { PressureTracker } from '../maintenance/space/pressure-tracker.ts';
 import { notLeaderResult } from './writes/write-batches.ts';
 import type { WritePath } from './writes/write-path.ts';
 
@@ -18,7 +18,7 @@ export interface PeerMessageHandlers {
   readonly limits: NodeLimits;
   readonly writes: WritePath;
   readonly reads: ReadPath;
-  readonly space: ShortageTracker;
+  readonly space: PressureTracker;
   /** Returns the access rules if this node knows that there are no newer ones; otherwise null. */
   readonly newestAccess: () => AccessState | null;
 }
@@ -52,7 +52,7 @@ export function receivePeerMessages(
         reads.onReadIndexResponse(peer, message.batch, message.index, now);
         break;
       case 'space':
-        space.onPeerReport(peer, message.of, message.isShort);
+        space.onPeerReport(peer, message.of, message.isLow);
         break;
       case 'arriving':
         raft.step({ type: 'arriving', peer }, now);

@@ -306,8 +306,8 @@ export class NodeRuntime implements ActiveRuntime {
         // A disk shortage begins below one threshold of free space and ends above a higher one. Passing `true` compares
         // with the higher one, so that the node keeps deleting old snapshots and log entries until the shortage has
         // ended.
-        isShortOfDisk: () => isDiskLow(this.#node.freeBytes() ?? Infinity, diskReserveBytes, true),
-        isShortOfMemory: () => this.loop.space.isShortOfMemory,
+        isLowOnDisk: () => isDiskLow(this.#node.freeBytes() ?? Infinity, diskReserveBytes, true),
+        isLowOnMemory: () => this.loop.space.isLowOnMemory,
         durableTerm: () => this.raft.durableTerm,
         isUnconfirmed: () => this.#owner.isStateDisputed(),
         agreedIndex: () => this.#owner.agreedIndex(),

@@ -377,7 +377,7 @@ const peerMessage: Shape<PeerMessage> = unionByTypeShape<PeerMessage>({
   snapshot: { tag: 20, fields: { manifest: nullable(snapshotManifest) } },
   partRequest: { tag: 21, fields: { id: snapshotId, part: count } },
   part: { tag: 22, fields: { id: snapshotId, part: count, bytes: nullable(bytes) } },
-  space: { tag: 23, fields: { of: enumShape(...RESOURCES), isShort: bool } },
+  space: { tag: 23, fields: { of: enumShape(...RESOURCES), isLow: bool } },
   logRegression: { tag: 27, fields: {} },
   durableWrites: { tag: 28, fields: { writes: count } },
   rememberedWrites: { tag: 29, fields: { writes: count } },

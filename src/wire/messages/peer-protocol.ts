@@ -128,7 +128,7 @@ export type PeerMessage =
       readonly digest: string;
     }
   /** Reports whether the sender is low on disk space or memory. Repeated for as long as the condition lasts. */
-  | { readonly type: 'space'; readonly of: StorageResourceKind; readonly isShort: boolean }
+  | { readonly type: 'space'; readonly of: StorageResourceKind; readonly isLow: boolean }
   /** A keepalive, sent when the connection is otherwise idle. */
   | { readonly type: 'ping' }
   /**

@@ -4,7 +4,7 @@
  */
 import { describe, expect, test } from 'vitest';
 import { FORECAST_WINDOW_MS } from '../../../src/server/maintenance/space/disk-forecast.ts';
-import { mayGrowStore } from '../../../src/server/maintenance/space/shortage-tracker.ts';
+import { mayGrowStore } from '../../../src/server/maintenance/space/pressure-tracker.ts';
 import type { ClientOperation } from '../../../src/sim/linearizability/index.ts';
 import type { SimulatedNode } from '../../../src/sim/node/simulated-node.ts';
 import { DISK_RESERVE_BYTES } from '../../../src/sim/swarm/plan/heavy-load.ts';

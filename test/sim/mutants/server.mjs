@@ -108,7 +108,7 @@ export const SERVER = [
     name: 'server-full-disks-stay-full',
     effect:
       'After disks were full, writes that grow the store are rejected forever, although there is space again.',
-    file: 'src/server/maintenance/space/shortage-tracker.ts',
+    file: 'src/server/maintenance/space/pressure-tracker.ts',
     find: 'this.#setRejection(null);',
     replace: '',
     finder: { firstSeed: 3, simulator: { load: 'heavy', kinds: ['short-disk'], extras: 'never' } },

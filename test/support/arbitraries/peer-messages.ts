@@ -246,6 +246,6 @@ export const peerMessage: Arbitrary<PeerMessage> = fc.oneof(
   fc.record({
     type: fc.constant('space' as const),
     of: fc.constantFrom(...RESOURCES),
-    isShort: fc.boolean(),
+    isLow: fc.boolean(),
   }),
 );

@@ -373,7 +373,7 @@ export const PEER_MESSAGES: OneOfEach<PeerMessage> = {
   },
   partRequest: { type: 'partRequest', id: '12-54f642f3', part: 1 },
   part: { type: 'part', id: '12-54f642f3', part: 1, bytes: Uint8Array.of(1, 2, 3) },
-  space: { type: 'space', of: 'disk', isShort: true },
+  space: { type: 'space', of: 'disk', isLow: true },
   initPoll: { type: 'initPoll', round: 7, minUptimeMs: 3_000 },
   initResponse: { type: 'initResponse', round: 7, objection: { reason: 'unlinked', nodes: ['n3'] } },
   initAgreed: { type: 'initAgreed', firstRules: 'kA==', voters: [{ id: 'n1', incarnation: 'a'.repeat(32) }] },

@@ -11,7 +11,7 @@ import type { LeaderView } from '../../runtime/contract/leader-view.ts';
 import { type MemberCondition, nextMembership } from '../../cluster/placement/choose-voters.ts';
 import type { PeerStability } from '../../cluster/placement/peer-stability.ts';
 import { NEVER, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';
-import type { ShortageTracker } from '../../maintenance/space/shortage-tracker.ts';
+import type { PressureTracker } from '../../maintenance/space/pressure-tracker.ts';
 import type { TransferRequests } from './transfer-requests.ts';
 
 /**
@@ -25,7 +25,7 @@ const UNKNOWN: MemberCondition = { isConnected: false, isCaughtUp: false, isAbse
 interface PlacementReconcilerParts {
   readonly raft: Raft;
   readonly view: LeaderView;
-  readonly space: ShortageTracker;
+  readonly space: PressureTracker;
   readonly stability: PeerStability;
   readonly transfers: TransferRequests;
   readonly timers: TimerQueue;
@@ -94,7 +94,7 @@ export class PlacementReconciler {
       isAbsent: now - Math.min(contactAt, progressAt) >= (membership.placement?.replaceAfterMs ?? Infinity),
       isFit:
         !transfers.isUnresponsive(peer, now) &&
-        !space.shortMembers.includes(id) &&
+        !space.membersUnderPressure.includes(id) &&
         stability.isLongConnected(id, now),
     };
   }

@@ -11,7 +11,7 @@ import { nodeNameOf } from '../../../wire/names/member-id.ts';
 import { leaderRankOf } from '../../../wire/names/zones.ts';
 import type { PeerStability } from '../../cluster/placement/peer-stability.ts';
 import type { LeaderView } from '../../runtime/contract/leader-view.ts';
-import type { ShortageTracker } from '../../maintenance/space/shortage-tracker.ts';
+import type { PressureTracker } from '../../maintenance/space/pressure-tracker.ts';
 import type { TransferRequest } from '../../runtime/contract/loop-types.ts';
 
 /**
@@ -21,7 +21,7 @@ import type { TransferRequest } from '../../runtime/contract/loop-types.ts';
 const MAX_LAG_ENTRIES = 1_000;
 /**
  * The request id (`ref`) of the leadership transfers that `transferToAny` starts. This id and the next
- * must differ from those in loop/graceful-shutdown.ts and space/shortage-tracker.ts.
+ * must differ from those in loop/graceful-shutdown.ts and space/pressure-tracker.ts.
  */
 const TRANSFER_TO_ANY_REF: RequestRef = 2;
 const PREFERRED_ZONE_REF: RequestRef = 3;
@@ -35,7 +35,7 @@ interface PendingTransfer extends TransferRequest {
 interface TransferRequestsParts {
   readonly raft: Raft;
   readonly view: LeaderView;
-  readonly space: ShortageTracker;
+  readonly space: PressureTracker;
   readonly stability: PeerStability;
   readonly maxSilentMs: Millis;
 }
@@ -43,7 +43,7 @@ interface TransferRequestsParts {
 export class TransferRequests {
   readonly #raft: Raft;
   readonly #view: LeaderView;
-  readonly #space: ShortageTracker;
+  readonly #space: PressureTracker;
   readonly #stability: PeerStability;
   readonly #maxSilentMs: Millis;
   /** The target of the transfer in progress. The Raft core runs one at a time. */
@@ -173,7 +173,7 @@ export class TransferRequests {
     if (this.isUnresponsive(peer, now)) return `${name} has not responded for ${now - contactAt} ms`;
     if (state === 'snapshot') return `${name} is lagging and is fetching a snapshot`;
     if (committed - match > MAX_LAG_ENTRIES) return `${name} is ${committed - match} entries behind`;
-    if (this.#space.shortMembers.includes(id)) return `${name} is low on disk space or memory`;
+    if (this.#space.membersUnderPressure.includes(id)) return `${name} is low on disk space or memory`;
     return null;
   }
 

@@ -85,9 +85,9 @@ export interface BuilderOptions {
   /** Returns how many bytes of disk a new snapshot may use, given that the node can delete `freesBytes` afterwards. */
   readonly spaceFor: (freesBytes: number) => number;
   /** Returns true while free disk space is low. */
-  readonly isShortOfDisk: () => boolean;
+  readonly isLowOnDisk: () => boolean;
   /** Returns true while keys nearly fill this node's heap. */
-  readonly isShortOfMemory: () => boolean;
+  readonly isLowOnMemory: () => boolean;
   /** Returns the term that is stored on this node's disk. */
   readonly durableTerm: () => Term;
   /** Called when a snapshot could not be made. */
@@ -231,16 +231,15 @@ export class SnapshotBuilder {
   }
 
   #pinsTooMuchMemory({ log, facts, hasAllRows }: SnapshotInProgress): boolean {
-    const { machine, isShortOfMemory } = this.#options;
+    const { machine, isLowOnMemory } = this.#options;
     if (hasAllRows || this.#restarts === MAX_RESTARTS || this.#log.bytes - log.bytes < RESTART_AFTER_BYTES)
       return false;
-    return isShortOfMemory() && machine.history.compactRevision > facts.compactRevision;
+    return isLowOnMemory() && machine.history.compactRevision > facts.compactRevision;
   }
 
   #onlyDelaysBackup({ facts, bytes, hasAllRows }: SnapshotInProgress): boolean {
-    const { store, isSuperseded, isShortOfDisk } = this.#options;
-    if (hasAllRows || !isSuperseded(facts.last.index) || store.hasLostSnapshot || isShortOfDisk())
-      return false;
+    const { store, isSuperseded, isLowOnDisk } = this.#options;
+    if (hasAllRows || !isSuperseded(facts.last.index) || store.hasLostSnapshot || isLowOnDisk()) return false;
     // The free space is measured only once a second, so the next snapshot must fit beside the abandoned one.
     return LOG_TO_STATE_RATIO * Math.max(bytes, this.#expectedBytes) <= this.#availableBytes;
   }
@@ -260,11 +259,11 @@ export class SnapshotBuilder {
   }
 
   get #snapshotReason(): string {
-    const { store, machine, isAwaited, isShortOfDisk } = this.#options;
+    const { store, machine, isAwaited, isLowOnDisk } = this.#options;
     if (store.hasLostSnapshot) return 'a previous snapshot is corrupt';
     if (isAwaited(machine.appliedIndex)) return 'requested by a peer or client';
     if (this.#failure !== null) return 'the last attempt failed';
-    if (isShortOfDisk() && !this.#isDueByLogGrowth) return 'it may free disk space';
+    if (isLowOnDisk() && !this.#isDueByLogGrowth) return 'it may free disk space';
     const { bytes, replayMs } = this.#log;
     const [moreBytes, moreMs] = [bytes - this.#logBefore.bytes, replayMs - this.#logBefore.replayMs];
     return `${moreBytes} bytes applied since the last snapshot; estimated replay time ${Math.round(moreMs)} ms`;
@@ -309,9 +308,9 @@ export class SnapshotBuilder {
    * Returns 'perhaps' if history has been compacted: the state may have shrunk, so its size must be measured first.
    */
   #wouldFreeSpace(): 'no' | 'perhaps' | 'yes' {
-    const { machine, isShortOfDisk, clock } = this.#options;
+    const { machine, isLowOnDisk, clock } = this.#options;
     const { reclaimableBytes } = this;
-    if (reclaimableBytes < WORTHWHILE_BYTES || !isShortOfDisk()) return 'no';
+    if (reclaimableBytes < WORTHWHILE_BYTES || !isLowOnDisk()) return 'no';
     // Skip the pause between two size measurements if the state has lost at least half of its rows.
     const isTimeToMeasure = clock.now() >= this.#measureAt || this.#stateRowCount <= this.#rowsKnown / 2;
     if (this.#compactRevisionKnown < machine.history.compactRevision && isTimeToMeasure) return 'perhaps';
@@ -399,10 +398,10 @@ export class SnapshotBuilder {
    * for the snapshot; an earlier snapshot is corrupt, so a restart might fail; disk space is running low.
    */
   #isUrgent({ bytes }: SnapshotInProgress): boolean {
-    const { store, machine, isAwaited, isShortOfDisk } = this.#options;
+    const { store, machine, isAwaited, isLowOnDisk } = this.#options;
     const leftBytes = Math.max(0, this.#expectedBytes - bytes);
     const isWanted = store.hasLostSnapshot || isAwaited(machine.appliedIndex);
-    return isWanted || isShortOfDisk() || LOG_TO_STATE_RATIO * leftBytes > this.#availableBytes;
+    return isWanted || isLowOnDisk() || LOG_TO_STATE_RATIO * leftBytes > this.#availableBytes;
   }
 
   /** Encodes the next part of the state. Returns null if the scratch file is corrupt: only a restart repairs that. */

@@ -40,9 +40,9 @@ export interface SnapshotsOptions {
   /** Returns how many bytes of disk a new snapshot may use, given that the node can delete `freesBytes` afterwards. */
   readonly spaceFor: (freesBytes: number) => number;
   /** Returns true while disk space is low. The node then deletes the snapshots and the log that it can do without. */
-  readonly isShortOfDisk: () => boolean;
+  readonly isLowOnDisk: () => boolean;
   /** Returns true while keys nearly fill this node's heap. */
-  readonly isShortOfMemory: () => boolean;
+  readonly isLowOnMemory: () => boolean;
   /** Returns the term that is stored on this node's disk. */
   readonly durableTerm: () => Term;
   /** Returns true if another node's state differs from this node's, and no majority shows which state is right. */
@@ -136,16 +136,16 @@ export class Snapshots {
 
   /** Begins a snapshot if one is due, and deletes those that are no longer needed. */
   beginOrPruneIfDue(): void {
-    const { machine, store, clock, isShortOfDisk, appliedState } = this.#options;
+    const { machine, store, clock, isLowOnDisk, appliedState } = this.#options;
     // The next applied entry repeats the review.
     if (machine.isUnfinished) return void (this.#isActive = true);
-    const isShort = isShortOfDisk();
-    if (isShort) this.#retention.freeSpace();
+    const isLow = isLowOnDisk();
+    if (isLow) this.#retention.freeSpace();
     this.#fetcher.discardObsolete();
     this.#builder.beginIfDue(appliedState);
     const isWanted =
       store.hasLostSnapshot || this.#replacesLog || this.#onDemand.isAwaited || this.#source.hasWaitingPeers;
-    this.#isActive = isShort || isWanted || this.#builder.isRunning || this.#fetcher.isCatchingUp;
+    this.#isActive = isLow || isWanted || this.#builder.isRunning || this.#fetcher.isCatchingUp;
     this.#timer.at = clock.now() + (this.#isActive ? ACTIVE_REVIEW_MS : IDLE_REVIEW_MS);
   }
 

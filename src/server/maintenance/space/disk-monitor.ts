@@ -2,7 +2,7 @@
  * Checks the free disk space of a node once a second:
  *
  *   too little to start   the node waits, and starts as soon as there is enough
- *   below the reserve     the node logs a warning and notifies all other nodes (shortage-tracker.ts)
+ *   below the reserve     the node logs a warning and notifies all other nodes (pressure-tracker.ts)
  *   nearly full           the node stops if the other nodes form a majority without it; after a restart it waits for
  *                         space. If they do not form a majority, writes that grow the store are rejected
  *
@@ -16,7 +16,7 @@ import type { LoopEvent } from '../../runtime/contract/loop-types.ts';
 import type { NodeSettings } from '../../config/settings.ts';
 import { DiskForecast } from './disk-forecast.ts';
 import { isNearlyFull, isDiskLow, minFreeBytesToStart } from './disk-thresholds.ts';
-import type { ShortageTracker } from './shortage-tracker.ts';
+import type { PressureTracker } from './pressure-tracker.ts';
 
 export const POLL_INTERVAL_MS = 1_000;
 /**
@@ -33,7 +33,7 @@ type MonitoredHost = Pick<NodeHost, 'freeBytes'> & { readonly clock: Pick<HostCl
 export interface MonitoredNode {
   post(event: LoopEvent): void;
   /** Returns the object that tracks which nodes are short of space; null until this node has joined its cluster. */
-  shortages(): Pick<ShortageTracker, 'rejection' | 'hasQuorumWithoutSelf'> | null;
+  shortages(): Pick<PressureTracker, 'rejection' | 'hasQuorumWithoutSelf'> | null;
   fail(error: QuorateError): void;
 }
 
@@ -51,7 +51,7 @@ export class DiskMonitor {
   readonly #node: MonitoredNode;
   readonly #forecast = new DiskForecast();
   #freeBytes: number | null = null;
-  #isShort = false;
+  #isLow = false;
   #nearlyFullPolls = 0;
   /** The last logged reason for rejecting writes that grow the store; null while they are accepted. */
   #rejection: string | null = null;
@@ -120,10 +120,10 @@ export class DiskMonitor {
     if (freeBytes === null) return;
     this.#freeBytes = freeBytes;
     this.#forecast.observe(freeBytes, this.#machine.clock.now());
-    this.#updateShortage(freeBytes);
+    this.#updatePressure(freeBytes);
   }
 
-  #updateShortage(freeBytes: number): void {
+  #updatePressure(freeBytes: number): void {
     const { diskReserveBytes } = this.#settings;
     if (this.#onEnoughSpace !== null) {
       if (freeBytes < minFreeBytesToStart(diskReserveBytes)) return;
@@ -131,17 +131,17 @@ export class DiskMonitor {
       this.#onEnoughSpace = null;
       return goOn();
     }
-    const wasShort = this.#isShort;
-    this.#isShort = isDiskLow(freeBytes, diskReserveBytes, wasShort);
-    if (this.#isShort !== wasShort) this.#logShortage(freeBytes);
-    if (this.#isShort || wasShort) this.#node.post({ type: 'space', of: 'disk', isShort: this.#isShort });
+    const wasLow = this.#isLow;
+    this.#isLow = isDiskLow(freeBytes, diskReserveBytes, wasLow);
+    if (this.#isLow !== wasLow) this.#logPressure(freeBytes);
+    if (this.#isLow || wasLow) this.#node.post({ type: 'space', of: 'disk', isLow: this.#isLow });
     this.#logWriteRejection();
     this.#stopIfNearlyFull(freeBytes);
   }
 
-  #logShortage(freeBytes: number): void {
+  #logPressure(freeBytes: number): void {
     const facts = { freeBytes, diskReserveBytes: this.#settings.diskReserveBytes };
-    if (this.#isShort) this.#log.warn(facts, 'free disk space is below diskReserveBytes');
+    if (this.#isLow) this.#log.warn(facts, 'free disk space is below diskReserveBytes');
     else this.#log.info(facts, 'low disk space cleared');
   }
 

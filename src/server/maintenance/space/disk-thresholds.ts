@@ -16,8 +16,8 @@ const STOP_SHARE = 1 / 8;
 const SNAPSHOT_HEADROOM_SHARE = 1 / 2;
 
 /** Whether free disk space is low: below the reserve, or below 5/4 of the reserve if it was low before. */
-export function isDiskLow(leftBytes: number, reserveBytes: number, wasShort: boolean): boolean {
-  return leftBytes < reserveBytes * (wasShort ? LOW_SPACE_CLEAR_FACTOR : 1);
+export function isDiskLow(leftBytes: number, reserveBytes: number, wasLow: boolean): boolean {
+  return leftBytes < reserveBytes * (wasLow ? LOW_SPACE_CLEAR_FACTOR : 1);
 }
 
 /**

@@ -1,7 +1,7 @@
 /**
  * Watches the heap of a node. A node whose memory is nearly full of keys reports a shortage, like a node whose disk is
  * full. The leader then rejects writes that increase the amount of data, before a node runs out of memory
- * (shortage-tracker.ts).
+ * (pressure-tracker.ts).
  *
  *   used after a collection   0 ────────────── 65 % ────── 75 % ────────── heap limit
  *                                              no longer   short            V8 ends the process
@@ -26,7 +26,7 @@ const FAST_POLL_INTERVAL_MS = 25;
  */
 const POLLS_BETWEEN_COLLECTIONS = 40;
 const POLLS_PER_REPORT = 4;
-export const SHORTAGE_START_SHARE = 0.75;
+export const PRESSURE_START_SHARE = 0.75;
 const LOW_SPACE_CLEAR_FACTOR = 0.65;
 
 export interface HeapStatus {
@@ -46,7 +46,7 @@ export class HeapMonitor {
   readonly #clock: Pick<HostClock, 'schedule'>;
   readonly #log: Logger;
   readonly #post: (event: LoopEvent) => void;
-  #isShort = false;
+  #isLow = false;
   /**
    * While a requested full garbage collection is pending: the number of full collections that had run before the
    * request. Otherwise null.
@@ -67,8 +67,7 @@ export class HeapMonitor {
   }
 
   start(): void {
-    const isClose =
-      !this.#isShort && this.#heap.usedBytes() >= LOW_SPACE_CLEAR_FACTOR * this.#heap.limitBytes;
+    const isClose = !this.#isLow && this.#heap.usedBytes() >= LOW_SPACE_CLEAR_FACTOR * this.#heap.limitBytes;
     this.#cancelPoll = this.#clock.schedule(isClose ? FAST_POLL_INTERVAL_MS : POLL_INTERVAL_MS, this.#poll);
   }
 
@@ -81,33 +80,33 @@ export class HeapMonitor {
     this.start();
     this.#pollsSinceCollection += 1;
     // Skip the garbage collection if heap usage, garbage included, is below the shortage threshold.
-    if (!this.#isShort && this.#heap.usedBytes() < SHORTAGE_START_SHARE * this.#heap.limitBytes) return;
+    if (!this.#isLow && this.#heap.usedBytes() < PRESSURE_START_SHARE * this.#heap.limitBytes) return;
     const { bytes, collections } = this.#heap.lastFullGc();
     if (this.#awaitedSince === null) {
-      if (this.#isShort && this.#pollsSinceCollection % POLLS_PER_REPORT === 0) this.#postShortageEvent();
-      if (this.#isShort && this.#pollsSinceCollection < POLLS_BETWEEN_COLLECTIONS) return;
+      if (this.#isLow && this.#pollsSinceCollection % POLLS_PER_REPORT === 0) this.#postPressureEvent();
+      if (this.#isLow && this.#pollsSinceCollection < POLLS_BETWEEN_COLLECTIONS) return;
       this.#awaitedSince = collections;
       this.#heap.collect();
     } else if (collections > this.#awaitedSince) {
       this.#awaitedSince = null;
       this.#pollsSinceCollection = 0;
-      this.#updateShortage(bytes);
+      this.#updatePressure(bytes);
     }
   };
 
-  #updateShortage(bytes: number): void {
+  #updatePressure(bytes: number): void {
     const { limitBytes } = this.#heap;
-    const wasShort = this.#isShort;
-    this.#isShort = bytes >= limitBytes * (wasShort ? LOW_SPACE_CLEAR_FACTOR : SHORTAGE_START_SHARE);
-    if (this.#isShort && !wasShort) {
+    const wasLow = this.#isLow;
+    this.#isLow = bytes >= limitBytes * (wasLow ? LOW_SPACE_CLEAR_FACTOR : PRESSURE_START_SHARE);
+    if (this.#isLow && !wasLow) {
       this.#log.warn({ heapBytes: bytes, limitBytes }, 'memory pressure: little heap left for new keys');
-    } else if (wasShort && !this.#isShort) {
+    } else if (wasLow && !this.#isLow) {
       this.#log.info({ heapBytes: bytes, limitBytes }, 'memory pressure cleared');
     }
-    if (this.#isShort || wasShort) this.#postShortageEvent();
+    if (this.#isLow || wasLow) this.#postPressureEvent();
   }
 
-  #postShortageEvent(): void {
-    this.#post({ type: 'space', of: 'memory', isShort: this.#isShort });
+  #postPressureEvent(): void {
+    this.#post({ type: 'space', of: 'memory', isLow: this.#isLow });
   }
 }

@@ -62,7 +62,7 @@ export type LoopEvent =
   /** The log was compacted up to this index. */
   | { readonly type: 'compacted'; readonly base: LogIndex }
   /** This node is short of disk space or memory, or has enough again. A shortage is reported repeatedly. */
-  | { readonly type: 'space'; readonly of: StorageResourceKind; readonly isShort: boolean }
+  | { readonly type: 'space'; readonly of: StorageResourceKind; readonly isLow: boolean }
   /** Proposes a new membership (members/membership-plans.ts). Ignored if this node no longer leads. */
   | { readonly type: 'reconfigure'; readonly membership: Membership }
   /** Shuts the loop down: it transfers leadership, answers open requests, and then calls `stopped`. */

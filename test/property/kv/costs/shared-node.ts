@@ -34,7 +34,7 @@ export class SharedNode {
   }
 
   reportFullHeap(): void {
-    this.#fixture.loop.step({ type: 'space', of: 'memory', isShort: true }, this.#nowMs);
+    this.#fixture.loop.step({ type: 'space', of: 'memory', isLow: true }, this.#nowMs);
     this.#fixture.settle(this.#nowMs);
   }
 

@@ -95,7 +95,7 @@ describe('a transfer is rejected, and writes continue,', () => {
 
   test('while the successor is low on disk space or memory', () => {
     const fixture = leader();
-    fixture.hear({ type: 'space', of: 'disk', isShort: true }, 610, N3);
+    fixture.hear({ type: 'space', of: 'disk', isLow: true }, 610, N3);
     expect(rejection(fixture, 'n3', 610)).toBe('n3 is low on disk space or memory');
   });
 
@@ -117,7 +117,7 @@ describe('a transfer is rejected, and writes continue,', () => {
 
   test('while no node can take over, with a reason for each node', () => {
     const fixture = leader();
-    fixture.hear({ type: 'space', of: 'disk', isShort: true }, 610, N3);
+    fixture.hear({ type: 'space', of: 'disk', isLow: true }, 610, N3);
     fixture.loop.step({ type: 'peerDown', peer: N2, closed: true }, 610);
     expect(rejection(fixture, null, 610)).toBe(
       'no node can take over: n2 is not reachable from n1, n3 is low on disk space or memory',

@@ -143,7 +143,7 @@ describe('a node that is short of disk space', () => {
   test('keeps only the newest snapshot and the log after it', async () => {
     const { nodes, node } = await withTwo();
     expect(node.compacted).toEqual([10]);
-    node.isShort = true;
+    node.isLow = true;
     node.turn();
     await nodes.until(() => node.compacted.length === 2);
     await nodes.run(10);
@@ -160,7 +160,7 @@ describe('a node that is short of disk space', () => {
     const held = await node.snapshots.take(10, 'node');
     node.write(10);
     await nodes.until(() => node.made.length === 2);
-    node.isShort = true;
+    node.isLow = true;
     node.turn();
     await nodes.until(() => node.said.length > 0);
     node.disk.fileEngine.readPart = () => expect.unreachable('it is whole');
@@ -179,7 +179,7 @@ describe('a node that is short of disk space', () => {
     node.write(10);
     await nodes.until(() => node.made.length === 1);
     expect(node.compacted).toEqual([]);
-    node.isShort = true;
+    node.isLow = true;
     for (let turns = 0; turns < 3; turns += 1) {
       node.turn();
       await nodes.run(10);
@@ -193,7 +193,7 @@ describe('a node that is short of disk space', () => {
     const node = nodes.node('n1', instantDisk(), Number.POSITIVE_INFINITY);
     node.data.run(put('large', 'v'.repeat(2_000)));
     node.logBytes = 1024 * 1024 + 3_000;
-    node.isShort = true;
+    node.isLow = true;
     node.turn();
     await nodes.run(1_000);
     expect([...node.disk.files.keys()], 'it would save nothing').toEqual([]);
@@ -212,7 +212,7 @@ describe('a node that is short of disk space', () => {
     const node = nodes.node('n1');
     node.data.run(put('large', 'v'.repeat(2_000)));
     node.logBytes = 1024 * 1024 + 3_000;
-    node.isShort = true;
+    node.isLow = true;
     node.roomBytes = 1_500;
     const seconds = async (count: number): Promise<void> => {
       for (let second = 0; second < count && node.made.length === 0; second += 1) {
@@ -233,7 +233,7 @@ describe('a node that is short of disk space', () => {
     const node = nodes.node('n1', instantDisk(), Number.POSITIVE_INFINITY);
     for (let key = 0; key < 2_000; key += 1) node.data.run(put(`key ${key}`, 'value'));
     node.logBytes = 1024 * 1024 + 3_000;
-    node.isShort = true;
+    node.isLow = true;
     node.roomBytes = 50_000;
     node.data.run(compact(2));
     const begunAt = nodes.clock.now();
@@ -255,14 +255,14 @@ describe('a node that is short of disk space', () => {
     const { nodes, node } = await withTwo();
     const [older, newest] = node.made;
     node.disk.overwriteNow(`snapshots/${newest?.id}`, 9, Uint8Array.of(0xff));
-    node.isShort = true;
+    node.isLow = true;
     node.roomBytes = 0;
     node.turn();
     await nodes.until(() => node.said.length > 0);
     await nodes.run(10);
     expect(node.store.manifests).toEqual([older]);
     expect(node.compacted).toEqual([10]);
-    node.isShort = false;
+    node.isLow = false;
     node.roomBytes = Number.POSITIVE_INFINITY;
     for (let second = 0; node.made.length === 2 && second < 10; second += 1) {
       node.turn();

@@ -26,20 +26,20 @@ test('a snapshot is due each time the log since the last one would take long to 
 
 // Guarantees: MEMBER-6
 test.each([
-  { what: 'is begun again', isShortOfMemory: true, compacts: true, rounds: 1, indexes: [22] },
+  { what: 'is begun again', isLowOnMemory: true, compacts: true, rounds: 1, indexes: [22] },
   {
     what: 'is begun again only three times',
-    isShortOfMemory: true,
+    isLowOnMemory: true,
     compacts: true,
     rounds: 5,
     indexes: [26],
   },
-  { what: 'goes on if memory is ample', isShortOfMemory: false, compacts: true, rounds: 1, indexes: [20] },
-  { what: 'goes on without a compaction', isShortOfMemory: true, compacts: false, rounds: 1, indexes: [20] },
+  { what: 'goes on if memory is ample', isLowOnMemory: false, compacts: true, rounds: 1, indexes: [20] },
+  { what: 'goes on without a compaction', isLowOnMemory: true, compacts: false, rounds: 1, indexes: [20] },
 ])('a snapshot that keeps compacted keys in a full heap while writes continue $what', async (given) => {
   const nodes = new SnapshotNodes();
   const node = nodes.node('n1');
-  node.isShortOfMemory = given.isShortOfMemory;
+  node.isLowOnMemory = given.isLowOnMemory;
   node.write(20);
   for (let round = 0; round < given.rounds; round += 1) {
     if (given.compacts) node.data.run({ type: 'compact', revision: node.machine.revision });

@@ -75,7 +75,7 @@ test('the last snapshot is not deleted to free space after a read error, which m
   await nodes.until(() => node.made.length === 1);
   const files = [...node.disk.files.keys()];
   vi.spyOn(node.disk.fileEngine, 'readPart').mockRejectedValueOnce(FAULT);
-  node.isShort = true;
+  node.isLow = true;
   node.roomBytes = 0;
   for (let second = 0; second < 3; second += 1) {
     node.turn();

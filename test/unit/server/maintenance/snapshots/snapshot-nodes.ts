@@ -82,8 +82,8 @@ export class SnapshotNode {
   readonly memories = new Set<MemoryOptions>();
   /** The free disk space for a snapshot. */
   roomBytes = Number.POSITIVE_INFINITY;
-  isShort = false;
-  isShortOfMemory = false;
+  isLow = false;
+  isLowOnMemory = false;
   isInDoubt = false;
   agreedIndex = Number.POSITIVE_INFINITY;
   /** The term of the node. `durableTerm` is the one on its disk. */
@@ -150,8 +150,8 @@ export class SnapshotNode {
           everyLogBytes,
           installer,
           spaceFor: () => this.roomBytes,
-          isShortOfDisk: () => this.isShort,
-          isShortOfMemory: () => this.isShortOfMemory,
+          isLowOnDisk: () => this.isLow,
+          isLowOnMemory: () => this.isLowOnMemory,
           durableTerm: () => this.durableTerm,
           isUnconfirmed: () => this.isInDoubt,
           agreedIndex: () => this.agreedIndex,

@@ -6,15 +6,15 @@ const MUCH_BYTES = 80 * 1024 * 1024;
 const LONG_MS = 5_000;
 
 test.each([
-  { isAwaited: false, isShort: false, isLongWrite: true },
-  { isAwaited: true, isShort: false, isLongWrite: false },
-  { isAwaited: false, isShort: true, isLongWrite: false },
+  { isAwaited: false, isLow: false, isLongWrite: true },
+  { isAwaited: true, isLow: false, isLongWrite: false },
+  { isAwaited: false, isLow: true, isLongWrite: false },
 ])(
-  'after much background work, a snapshot is delayed: $isLongWrite (requested: $isAwaited, disk short: $isShort)',
+  'after much background work, a snapshot is delayed: $isLongWrite (requested: $isAwaited, disk short: $isLow)',
   async (given) => {
     const nodes = new SnapshotNodes();
     const node = nodes.node('n1');
-    node.isShort = given.isShort;
+    node.isLow = given.isLow;
     node.makingPace.waitMs();
     node.makingPace.consume(MUCH_BYTES);
     const held = given.isAwaited ? node.snapshots.take(node.machine.appliedIndex, 'node') : null;

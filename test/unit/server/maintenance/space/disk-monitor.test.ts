@@ -62,8 +62,8 @@ async function watched(freeBytes: number): Promise<Watched> {
   return one;
 }
 
-const SHORT = { type: 'space', of: 'disk', isShort: true };
-const AMPLE = { type: 'space', of: 'disk', isShort: false };
+const SHORT = { type: 'space', of: 'disk', isLow: true };
+const AMPLE = { type: 'space', of: 'disk', isLow: false };
 
 describe('the check of free disk space', () => {
   test('runs once a second and reports nothing while there is enough space', async () => {

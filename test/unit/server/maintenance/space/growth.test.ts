@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { Operation, TxnStep } from '../../../../../src/kv/contract/operation-and-query-types.ts';
-import { mayGrowStore } from '../../../../../src/server/maintenance/space/shortage-tracker.ts';
+import { mayGrowStore } from '../../../../../src/server/maintenance/space/pressure-tracker.ts';
 import { OPERATIONS } from '../../../wire/samples.ts';
 
 const THERE = Uint8Array.of(1);

@@ -5,8 +5,8 @@ import { ManualClock } from '../../../transport/manual-clock.ts';
 import type { HeapMeter, FullGcStats } from '../../../../../src/server/runtime/host/node-host.ts';
 
 const LIMIT = 1_000;
-const SHORT = { type: 'space', of: 'memory', isShort: true };
-const AMPLE = { type: 'space', of: 'memory', isShort: false };
+const SHORT = { type: 'space', of: 'memory', isLow: true };
+const AMPLE = { type: 'space', of: 'memory', isLow: false };
 
 /** A heap with this amount in use, part of which is garbage. */
 class Heap implements HeapMeter {
@@ -87,7 +87,7 @@ test('a node is short of memory while its live heap is nearly full, and recovers
   node.poll(3);
   expect(node.posted).toEqual([SHORT]);
   node.poll(100);
-  expect(node.posted.every((event) => event.type === 'space' && event.isShort)).toBe(true);
+  expect(node.posted.every((event) => event.type === 'space' && event.isLow)).toBe(true);
   const before = node.posted.length;
   node.heap.liveBytes = 700;
   node.poll(100);

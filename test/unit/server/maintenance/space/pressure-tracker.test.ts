@@ -6,7 +6,7 @@ import { asMemberId } from '../../../../../src/wire/names/member-id.ts';
 import {
   GONE_AFTER_MS,
   TRANSFER_RETRY_MS,
-} from '../../../../../src/server/maintenance/space/shortage-tracker.ts';
+} from '../../../../../src/server/maintenance/space/pressure-tracker.ts';
 import type { ClientMessage } from '../../../../../src/wire/messages/client-protocol.ts';
 import { encodeOperation } from '../../../../../src/wire/operations/operation-codec.ts';
 import { OPERATIONS } from '../../../wire/samples.ts';
@@ -21,13 +21,13 @@ function write(id: number, operation: Operation): ClientMessage {
   return { type: 'write', id, timeoutMs: 5_000, session: 0n, sequence: 0, operation: encoded };
 }
 
-function says(fixture: Fixture, peer: MemberId, isShort: boolean, now: number): void {
-  fixture.hear({ type: 'space', of: 'disk', isShort }, now, peer);
+function says(fixture: Fixture, peer: MemberId, isLow: boolean, now: number): void {
+  fixture.hear({ type: 'space', of: 'disk', isLow }, now, peer);
   fixture.settle(now);
 }
 
-function looks(fixture: Fixture, isShort: boolean, now: number): void {
-  fixture.loop.step({ type: 'space', of: 'disk', isShort }, now);
+function looks(fixture: Fixture, isLow: boolean, now: number): void {
+  fixture.loop.step({ type: 'space', of: 'disk', isLow }, now);
   fixture.settle(now);
 }
 
@@ -177,7 +177,7 @@ describe('while no majority has disk space, a leader', () => {
     fixture.say(increment(1), 620);
     fixture.settle(620);
     expect(rejectedIds(fixture)).toEqual([]);
-    expect(fixture.loop.space.shortMembers).toEqual(['n2']);
+    expect(fixture.loop.space.membersUnderPressure).toEqual(['n2']);
   });
 
   test('counts its own disk among those that are short of space', () => {
@@ -204,24 +204,17 @@ describe('a shortage of disk space', () => {
     looks(fixture, true, 610);
     looks(fixture, true, 1_610);
     looks(fixture, false, 2_610);
-    expect(fixture.sent('space').map(({ isShort }) => isShort)).toEqual([
-      true,
-      true,
-      true,
-      true,
-      false,
-      false,
-    ]);
+    expect(fixture.sent('space').map(({ isLow }) => isLow)).toEqual([true, true, true, true, false, false]);
   });
 
   test('is remembered for a disconnected node until it returns and no longer reports it', () => {
     const fixture = fullLeader();
     fixture.loop.step({ type: 'peerDown', peer: N3, closed: true }, 620);
     fixture.settle(620);
-    expect(fixture.loop.space.shortMembers).toEqual(['n2', 'n3']);
+    expect(fixture.loop.space.membersUnderPressure).toEqual(['n2', 'n3']);
     fixture.loop.step({ type: 'peerUp', peer: N3, client: '' }, 700);
     says(fixture, N2, true, 1_700);
-    expect(fixture.loop.space.shortMembers).toEqual(['n2']);
+    expect(fixture.loop.space.membersUnderPressure).toEqual(['n2']);
     expect(fixture.loop.space.rejection).toBeNull();
   });
 
@@ -234,7 +227,7 @@ describe('a shortage of disk space', () => {
     fixture.acknowledge(3, 640);
     fixture.settle(1_700);
     expect(fixture.raft.status().membership).toEqual(membership);
-    expect(fixture.loop.space.shortMembers).toEqual(['n2']);
+    expect(fixture.loop.space.membersUnderPressure).toEqual(['n2']);
   });
 
   test('is assumed for a long disconnected node if another node is short, so that writes are rejected', () => {
@@ -312,19 +305,19 @@ test('the cluster can do without a node only if the other connected nodes with e
 describe('a shortage of memory', () => {
   test('makes the leader reject writes as a disk shortage does, and the rejection mentions memory', () => {
     const fixture = leader();
-    fixture.hear({ type: 'space', of: 'memory', isShort: true }, 611, N2);
-    fixture.hear({ type: 'space', of: 'disk', isShort: true }, 611, N2);
-    fixture.hear({ type: 'space', of: 'memory', isShort: true }, 611, N3);
+    fixture.hear({ type: 'space', of: 'memory', isLow: true }, 611, N2);
+    fixture.hear({ type: 'space', of: 'disk', isLow: true }, 611, N2);
+    fixture.hear({ type: 'space', of: 'memory', isLow: true }, 611, N3);
     fixture.loop.turn(611);
     expect(fixture.loop.space.rejection).toBe('too few nodes have enough disk space or memory (low: n2, n3)');
-    expect([fixture.loop.space.membersShortOf('disk'), fixture.loop.space.membersShortOf('memory')]).toEqual([
+    expect([fixture.loop.space.membersLowOn('disk'), fixture.loop.space.membersLowOn('memory')]).toEqual([
       [N2],
       [N2, N3],
     ]);
-    fixture.hear({ type: 'space', of: 'disk', isShort: false }, 612, N2);
+    fixture.hear({ type: 'space', of: 'disk', isLow: false }, 612, N2);
     fixture.loop.turn(1_612);
     expect(fixture.loop.space.rejection).toContain('have enough memory');
-    fixture.hear({ type: 'space', of: 'memory', isShort: false }, 1_613, N2);
+    fixture.hear({ type: 'space', of: 'memory', isLow: false }, 1_613, N2);
     fixture.loop.turn(2_613);
     expect(fixture.loop.space.rejection).toBeNull();
   });

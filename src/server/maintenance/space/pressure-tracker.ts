@@ -56,7 +56,7 @@ const TRANSFER_REF = 1;
  */
 const CLIENT_MEMORY_BYTES_PER_LEASE = 5 * 1_024;
 
-interface PeerShortage {
+interface PeerPressure {
   readonly of: ReadonlySet<StorageResourceKind>;
   readonly link: number | null;
 }
@@ -67,7 +67,7 @@ interface Transfers {
   transferTo(to: MemberId, ref: RequestRef, now: Millis): void;
 }
 
-interface ShortageTrackerParts {
+interface PressureTrackerParts {
   readonly transfers: () => Transfers;
   readonly raft: Raft;
   readonly machine: StateMachine;
@@ -77,7 +77,7 @@ interface ShortageTrackerParts {
   readonly timers: TimerQueue;
 }
 
-export class ShortageTracker {
+export class PressureTracker {
   readonly #raft: Raft;
   readonly #machine: StateMachine;
   readonly #view: LeaderView;
@@ -89,7 +89,7 @@ export class ShortageTracker {
   /**
    * The peers that have reported a shortage of disk space or memory, each with the connection that carried its report.
    */
-  readonly #shortPeers = new Map<MemberId, PeerShortage>();
+  readonly #peersUnderPressure = new Map<MemberId, PeerPressure>();
   /** The disconnected voters, each with the time at which it was first found disconnected. */
   readonly #goneSince = new Map<MemberId, Millis>();
   #rejection: string | null = null;
@@ -99,8 +99,8 @@ export class ShortageTracker {
   readonly #reviewTimer: Timer;
   #nextTransferAt: Millis = 0;
 
-  constructor({ raft, machine, view, limits, deps, timers, transfers }: ShortageTrackerParts) {
-    this.#reviewTimer = timers.add((now) => this.#reactToShortages(now));
+  constructor({ raft, machine, view, limits, deps, timers, transfers }: PressureTrackerParts) {
+    this.#reviewTimer = timers.add((now) => this.#reactToPressure(now));
     this.#raft = raft;
     this.#machine = machine;
     this.#view = view;
@@ -110,18 +110,18 @@ export class ShortageTracker {
   }
 
   /** The members that are known to be short of disk space or memory, including this node; sorted. */
-  get shortMembers(): readonly MemberId[] {
-    return [...this.#shortPeers.keys(), ...(this.#own.size > 0 ? [this.#view.self] : [])].toSorted();
+  get membersUnderPressure(): readonly MemberId[] {
+    return [...this.#peersUnderPressure.keys(), ...(this.#own.size > 0 ? [this.#view.self] : [])].toSorted();
   }
 
   /** Whether this node itself is short of memory for keys. */
-  get isShortOfMemory(): boolean {
+  get isLowOnMemory(): boolean {
     return this.#own.has('memory');
   }
 
   /** Returns the members that are known to be short of `resource`, including this node; sorted. */
-  membersShortOf(resource: StorageResourceKind): readonly MemberId[] {
-    const peers = [...this.#shortPeers].filter(([, { of }]) => of.has(resource)).map(([id]) => id);
+  membersLowOn(resource: StorageResourceKind): readonly MemberId[] {
+    const peers = [...this.#peersUnderPressure].filter(([, { of }]) => of.has(resource)).map(([id]) => id);
     return [...peers, ...(this.#own.has(resource) ? [this.#view.self] : [])].toSorted();
   }
 
@@ -147,25 +147,25 @@ export class ShortageTracker {
   }
 
   #isConnectedWithSpace(id: MemberId): boolean {
-    return this.#isConnected(id) && !this.#shortPeers.has(id);
+    return this.#isConnected(id) && !this.#peersUnderPressure.has(id);
   }
 
   /** Records the result of this node's own disk or memory check, and sends it to all other members. */
-  reportOwnShortage(of: StorageResourceKind, isShort: boolean): void {
-    if (isShort) this.#own.add(of);
+  reportOwnPressure(of: StorageResourceKind, isLow: boolean): void {
+    if (isLow) this.#own.add(of);
     else this.#own.delete(of);
     for (const peer of membersOf(this.#raft.membership)) {
-      if (peer !== this.#view.self) this.#deps.peers.send(peer, { type: 'space', of, isShort });
+      if (peer !== this.#view.self) this.#deps.peers.send(peer, { type: 'space', of, isLow });
     }
     this.#reviewTimer.runBy(AT_ONCE);
   }
 
-  onPeerReport(peer: MemberId, of: StorageResourceKind, isShort: boolean): void {
-    const resources = new Set(this.#shortPeers.get(peer)?.of);
-    if (isShort) resources.add(of);
+  onPeerReport(peer: MemberId, of: StorageResourceKind, isLow: boolean): void {
+    const resources = new Set(this.#peersUnderPressure.get(peer)?.of);
+    if (isLow) resources.add(of);
     else resources.delete(of);
-    if (resources.size === 0) this.#shortPeers.delete(peer);
-    else this.#shortPeers.set(peer, { of: resources, link: this.#view.linkIdOf(peer) });
+    if (resources.size === 0) this.#peersUnderPressure.delete(peer);
+    else this.#peersUnderPressure.set(peer, { of: resources, link: this.#view.linkIdOf(peer) });
     this.#reviewTimer.runBy(AT_ONCE);
   }
 
@@ -193,9 +193,9 @@ export class ShortageTracker {
     this.#machine.hasKey(key) && parseQueueKey(keyToLatin1(key)) === null;
 
   /** Decides whether to reject writes that grow the store, and whether to transfer leadership. */
-  #reactToShortages(now: Millis): void {
+  #reactToPressure(now: Millis): void {
     this.#dropStaleReports();
-    if (this.shortMembers.length === 0) {
+    if (this.membersUnderPressure.length === 0) {
       this.#goneSince.clear();
       this.#setRejection(null);
       return;
@@ -203,9 +203,9 @@ export class ShortageTracker {
     this.#reviewTimer.runBy(now + REVIEW_EVERY_MS);
     const { membership } = this.#raft;
     const gone = this.#longDisconnected(votersOf(membership), now);
-    const unable = new Set([...this.shortMembers, ...gone]);
+    const unable = new Set([...this.membersUnderPressure, ...gone]);
     const isFull = highestValueReachedByQuorum(membership, (id) => (unable.has(id) ? 0 : 1)) === 0;
-    this.#setRejection(isFull ? this.#shortageMessage(gone) : null);
+    this.#setRejection(isFull ? this.#pressureMessage(gone) : null);
     if (this.#own.size > 0 && !isFull && this.#view.isLeader) this.#transferLeadership(now);
   }
 
@@ -223,10 +223,10 @@ export class ShortageTracker {
    */
   #dropStaleReports(): void {
     const members = membersOf(this.#raft.membership);
-    for (const [peer, { link }] of this.#shortPeers) {
+    for (const [peer, { link }] of this.#peersUnderPressure) {
       const present = this.#view.linkIdOf(peer);
       const isAnother = present !== null && present !== link;
-      if (isAnother || !members.includes(peer)) this.#shortPeers.delete(peer);
+      if (isAnother || !members.includes(peer)) this.#peersUnderPressure.delete(peer);
     }
   }
 
@@ -247,12 +247,12 @@ export class ShortageTracker {
     this.#transfers().transferTo(successor, TRANSFER_REF, now);
   }
 
-  #shortageMessage(gone: readonly MemberId[]): string {
+  #pressureMessage(gone: readonly MemberId[]): string {
     const names = { disk: 'disk space', memory: 'memory' } as const;
-    const what = RESOURCES.filter((resource) => this.membersShortOf(resource).length > 0);
+    const what = RESOURCES.filter((resource) => this.membersLowOn(resource).length > 0);
     const others = gone.length === 0 ? '' : `, not connected: ${gone.map(nodeNameOf).join(', ')}`;
     const lack = what.map((resource) => names[resource]).join(' or ');
-    return `too few nodes have enough ${lack} (low: ${this.shortMembers.map(nodeNameOf).join(', ')}${others})`;
+    return `too few nodes have enough ${lack} (low: ${this.membersUnderPressure.map(nodeNameOf).join(', ')}${others})`;
   }
 }
 
