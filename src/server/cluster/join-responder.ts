@@ -44,8 +44,8 @@ export class JoinResponder {
 
   /** Returns the response to a request. `Peers.accept` says what each kind of sender can do. */
   respond(request: JoinRequest, sender: ExpectedPeerIds): PeerMessage {
-    return sender.isStranger === true
-      ? this.#respondToStranger(request)
+    return sender.isUnverified === true
+      ? this.#respondToUnverified(request)
       : this.#respondToNode(request, sender);
   }
 
@@ -96,7 +96,7 @@ export class JoinResponder {
   }
 
   /** A removed node must give up its data, so a stranger that has this cluster's id and history is told so. */
-  #respondToStranger(request: JoinRequest): PeerMessage {
+  #respondToUnverified(request: JoinRequest): PeerMessage {
     const { directory, members, forks, links } = this.#parts;
     const { nodeId: name, clusterId, memberSince, outline } = request;
     const { nodeId: self, genesis } = directory.identity;

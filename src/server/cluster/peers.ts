@@ -299,7 +299,7 @@ export class Peers {
   accept(socket: FrameSocket, certified?: CertifiedPeer): void {
     if (certified === undefined || certified.isMarkedAsNode || this.members.hasHeardOf(certified.name))
       this.#links.accept(socket, certified?.name);
-    else this.#links.acceptStranger(socket, certified.name);
+    else this.#links.acceptUnverified(socket, certified.name);
   }
 
   /**

@@ -60,7 +60,7 @@ export interface HandshakeContext {
    */
   readonly certified?: string | null;
   /** True if nothing shows that the peer's certificate is a node's. The rejection then reveals nothing. */
-  readonly isStranger?: true;
+  readonly isUnverified?: true;
 }
 
 /**
@@ -95,7 +95,7 @@ export interface HandshakeRejected {
 export const SETTINGS_MUST_BE_EQUAL: readonly string[] = ['heartbeatMs', 'maxRequestBytes'];
 
 /** A member gets this from a node that has missed its joining. The code makes both ask for the membership. */
-const STRANGER_REJECTION: HandshakeRejected = {
+const UNVERIFIED_PEER_REJECTION: HandshakeRejected = {
   accept: false,
   code: 'MEMBER_UNKNOWN',
   message: 'the certificate name does not match a known member',
@@ -126,7 +126,7 @@ function membersOf({ genesis, members }: HandshakeContext): MemberIncarnations |
 
 export function checkHello(own: HandshakeContext, other: PeerHello): HandshakeResult {
   const { self } = own;
-  if (own.isStranger === true) return STRANGER_REJECTION;
+  if (own.isUnverified === true) return UNVERIFIED_PEER_REJECTION;
   const rejected =
     checkCommonFeatureLevel(self, other.nodeId, featureLevelRangeOf(other)) ??
     checkSameCluster(own, other) ??

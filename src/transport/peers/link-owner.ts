@@ -45,7 +45,7 @@ export interface ExpectedPeerIds {
    */
   readonly certified: string | null;
   /** True if nothing shows that the certificate is a node's. Such a connection never becomes a link. */
-  readonly isStranger?: true;
+  readonly isUnverified?: true;
 }
 
 /** The limits and callbacks that `PeerLinks` gives to each connection. `Link` is the type of the connection. */

@@ -66,7 +66,7 @@ const MAX_REPLACEMENTS = 2;
 const REPLACEMENT_WINDOW_HEARTBEATS = 40;
 const MAX_PROCESS_IDS = 8;
 /** Leaves most connections of the peer port to the members. */
-const MAX_STRANGER_CONNECTIONS = 8;
+const MAX_UNVERIFIED_CONNECTIONS = 8;
 const CLOSE_TIMEOUT_MS = 1_000;
 const REMOVAL_DELAY_HEARTBEATS = 20;
 /** How long a rejected handshake is reported. A peer that still runs is rejected again several times a second. */
@@ -127,10 +127,10 @@ export class PeerLinks {
   };
 
   /** Takes over an incoming connection whose certificate may be a client's. It can only send one join request. */
-  acceptStranger(socket: FrameSocket, certified: string): void {
-    const open = [...this.#connections.values()].filter(({ remote }) => remote.isStranger === true);
-    const remote = { dialed: null, certified, isStranger: true } as const;
-    if (this.#state === 'closed' || open.length >= MAX_STRANGER_CONNECTIONS) socket.terminate();
+  acceptUnverified(socket: FrameSocket, certified: string): void {
+    const open = [...this.#connections.values()].filter(({ remote }) => remote.isUnverified === true);
+    const remote = { dialed: null, certified, isUnverified: true } as const;
+    if (this.#state === 'closed' || open.length >= MAX_UNVERIFIED_CONNECTIONS) socket.terminate();
     else this.#createLink(socket, remote, this.#tuning.maxHelloWaitHeartbeats);
   }
 
@@ -331,7 +331,7 @@ export class PeerLinks {
           hello,
         ),
       checkLevels: ({ remote }, levels) =>
-        remote.isStranger === true
+        remote.isUnverified === true
           ? null
           : checkCommonFeatureLevel(self, remote.dialed ?? remote.certified ?? 'its peer', levels),
       createHello: (peer) => createHello({ self, genesis: this.#genesis }, peer),
@@ -353,7 +353,7 @@ export class PeerLinks {
       },
       handlePeerStatus: ({ remote }, peerStatus) => {
         const impostor = checkCertifiedNodeId(remote.certified, nodeNameOf(peerStatus.member));
-        if (impostor === null && remote.isStranger !== true) return this.#handlers.onPeerStatus(peerStatus);
+        if (impostor === null && remote.isUnverified !== true) return this.#handlers.onPeerStatus(peerStatus);
         return {
           type: 'reject',
           code: 'WRONG_NODE',
@@ -364,7 +364,7 @@ export class PeerLinks {
         this.#rejected += 1;
         // A stranger must not be able to make the status blame the member that its hello names.
         const peer =
-          remote.isStranger === true
+          remote.isUnverified === true
             ? remote.certified
             : (hello?.nodeId ?? remote.dialed ?? remote.certified);
         this.warn({ kind: 'rejected', peer, code, message });

@@ -60,7 +60,7 @@ const ROWS: readonly Row[] = [
   { other: 'has the certificate of n3', own: { certified: 'n3' }, decision: 'WRONG_NODE' },
   {
     other: "has a certificate that may be a client's, and learns nothing else",
-    own: { certified: 'n1', isStranger: true },
+    own: { certified: 'n1', isUnverified: true },
     says: { clusterName: 'other' },
     decision: 'MEMBER_UNKNOWN',
   },
