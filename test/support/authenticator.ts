@@ -5,7 +5,7 @@ import { NodeAccess } from '../../src/server/access/authentication/node-access.t
 import { hashToken } from '../../src/server/access/authentication/tokens.ts';
 import type { AuditSink } from '../../src/server/runtime/host/audit.ts';
 import type { Logger } from '../../src/server/runtime/host/logger.ts';
-import { machineHost } from '../../src/server/node/machine-host.ts';
+import { systemHost } from '../../src/server/node/system-host.ts';
 import { accessStateOf } from './access-rules.ts';
 
 const SILENT: Logger = { error: () => {}, warn: () => {}, info: () => {}, debug: () => {} };
@@ -25,7 +25,7 @@ export function authenticatorWith(
   access.update(accessStateOf(rules));
   return new Authenticator({
     access,
-    clock: machineHost.clock,
+    clock: systemHost.clock,
     wallNow: () => Date.now(),
     failures: new AuthFailureLog(log, audit),
     logins: { ttlMs: 3_600_000, expiryOf: () => null, isReady: () => true, write: () => Promise.resolve() },

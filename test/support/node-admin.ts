@@ -1,6 +1,6 @@
 import { NodeAccess } from '../../src/server/access/authentication/node-access.ts';
 import { NodeAdmin, type NodeAdminDeps } from '../../src/server/admin/node-admin.ts';
-import { machineHost } from '../../src/server/node/machine-host.ts';
+import { systemHost } from '../../src/server/node/system-host.ts';
 import { RecentEvents } from '../../src/server/runtime/events/recent-events.ts';
 import { DEFAULT_LIMITS } from '../../src/wire/defaults.ts';
 import { QuorateError } from '../../src/wire/errors.ts';
@@ -18,7 +18,7 @@ function unavailable(): never {
 export function nodeAdmin(parts: Partial<NodeAdminDeps> = {}, rules = 'auth off'): NodeAdmin {
   const access = new NodeAccess({ hasTls: false });
   access.update(accessStateOf(rules));
-  const { clock } = machineHost;
+  const { clock } = systemHost;
   const status = knownStatus('n1');
   const node: NodeAdminDeps = {
     access,

@@ -3,12 +3,12 @@ import { expect } from 'vitest';
 import { Cluster } from './harness/cluster.mjs';
 import { waitFor } from './harness/wait-for.mjs';
 import { resolveSettings } from '../../src/server/config/resolve.ts';
-import { machineHost } from '../../src/server/node/machine-host.ts';
+import { systemHost } from '../../src/server/node/system-host.ts';
 import type { RunningNode } from '../../src/server/node/node.ts';
 import { openNode } from '../../src/server/node/open-node.ts';
 
 const HOST = {
-  ...machineHost,
+  ...systemHost,
   runtimeTuning: { checkInvariants: 'cheap' } as const,
   scrubPace: { bytesPerSecond: 64 * 1024 * 1024, initialDelayMs: 200, intervalMs: 200, retryIntervalMs: 200 },
 };

@@ -22,7 +22,7 @@ export interface RuntimeTuning {
 
 type AllTuning = RuntimeTuning & { readonly maxWritesInFlight: number };
 
-export const CORE_LIMITS: AllTuning = {
+export const RUNTIME_LIMITS: AllTuning = {
   /**
    * The number of concurrent writes to the log on disk. While one write is in progress, new entries are collected for
    * the next (group commit). A second concurrent write would only make the batches smaller.
@@ -64,7 +64,7 @@ export const CORE_LIMITS: AllTuning = {
    * are read from disk, which is slower.
    */
   maxTailBytes: 16 * 1024 * 1024,
-  /** Tests and the simulator check Raft's whole state after every step. `machineHost` turns that off. */
+  /** Tests and the simulator check Raft's whole state after every step. `systemHost` turns that off. */
   checkInvariants: 'cheap',
   /**
    * The lower bound for the node's limits of open (unanswered) reads and open writes, which adapt to the load. Any
@@ -89,7 +89,7 @@ export const CORE_LIMITS: AllTuning = {
 export function runtimeTuning(memoryBytes: number, changes: Partial<RuntimeTuning> = {}): AllTuning {
   const { requests, logTail } = divideMemory(memoryBytes);
   const shares = { maxOpenRequestBytes: requests, maxTailBytes: logTail };
-  return { ...CORE_LIMITS, ...shares, ...changes };
+  return { ...RUNTIME_LIMITS, ...shares, ...changes };
 }
 
 /**

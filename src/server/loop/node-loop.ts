@@ -47,7 +47,7 @@ import type { NodeMetrics } from '../runtime/metrics/node-metrics.ts';
 import { PressureTracker } from '../maintenance/space/pressure-tracker.ts';
 import { GracefulShutdown } from './graceful-shutdown.ts';
 import { WritePath } from './writes/write-path.ts';
-import { AT_ONCE, type Timer, TimerQueue } from '../scheduling/timer-queue.ts';
+import { IMMEDIATELY, type Timer, TimerQueue } from '../scheduling/timer-queue.ts';
 import type { WriteResponses } from './writes/write-batches.ts';
 import { mayHaveReplicas } from '../../wire/names/registrations.ts';
 
@@ -100,7 +100,7 @@ export class NodeLoop {
     const { timers } = this;
     this.#raft = raft;
     this.#raftTimer = timers.add((at) => raft.step({ type: 'wake' }, at));
-    this.#raftTimer.runBy(AT_ONCE);
+    this.#raftTimer.runBy(IMMEDIATELY);
     this.#machine = machine;
     this.#deps = deps;
     // An earlier loop of this node may have queued tasks in the turn in which it halted.
@@ -403,7 +403,7 @@ export class NodeLoop {
       this.#reads.flush(now);
       if (!this.#raft.needsDrain) return;
       if (round === MAX_ROUNDS || (round > 0 && this.#applier.isBehind))
-        return this.#raftTimer.runBy(AT_ONCE);
+        return this.#raftTimer.runBy(IMMEDIATELY);
       const output = this.#raft.drain(now);
       this.#raftTimer.at = output.wakeAt;
       this.#handleRaftOutput(output, now);

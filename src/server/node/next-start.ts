@@ -16,15 +16,15 @@ import { checkSettingsFitDirectory } from '../cluster/node-directory.ts';
 import type { HostPort, NodeSettings } from '../config/settings.ts';
 import { isDiskLow } from '../maintenance/space/disk-thresholds.ts';
 import type { Logger } from '../runtime/host/logger.ts';
-import type { PresentRun } from '../runtime/host/node-host.ts';
-import { machineHost } from './machine-host.ts';
+import type { CurrentRun } from '../runtime/host/node-host.ts';
+import { systemHost } from './system-host.ts';
 import { missingTlsError } from './node-errors.ts';
 
 const SILENT: Logger = { error: () => {}, warn: () => {}, info: () => {}, debug: () => {} };
 
 /** Each step throws or rejects with the error that it finds. */
-const STEPS: readonly ((next: NodeSettings, run: PresentRun) => Promise<unknown> | void)[] = [
-  (next) => openAuditLog(next, machineHost, SILENT).then((trail) => trail.stop()),
+const STEPS: readonly ((next: NodeSettings, run: CurrentRun) => Promise<unknown> | void)[] = [
+  (next) => openAuditLog(next, systemHost, SILENT).then((trail) => trail.stop()),
   checkTls,
   checkAddresses,
   checkFreeSpace,
@@ -35,7 +35,7 @@ const STEPS: readonly ((next: NodeSettings, run: PresentRun) => Promise<unknown>
 /** Never rejects. The steps run one after the other, so a disk that hangs blocks few threads. */
 export async function findStartProblems(
   readSettings: () => Promise<NodeSettings>,
-  run: PresentRun,
+  run: CurrentRun,
 ): Promise<readonly StartProblem[]> {
   const errors: unknown[] = [];
   const next = await readSettings().catch((error: unknown) => {
@@ -57,7 +57,7 @@ export async function findStartProblems(
 }
 
 /** Replaces the hints that assume a node that is new, or that has stopped. */
-function hintOf(error: unknown, run: PresentRun): string | null {
+function hintOf(error: unknown, run: CurrentRun): string | null {
   const hint = QuorateError.is(error) ? (error.details.hint ?? null) : null;
   if (hint === CERTS_HINT)
     return 'Install a matching set of files, or restore the previous ones; no restart is required.';
@@ -69,13 +69,13 @@ function hintOf(error: unknown, run: PresentRun): string | null {
 
 async function checkTls(
   { id, tls = null, insecure }: NodeSettings,
-  { clusterUsesTls }: PresentRun,
+  { clusterUsesTls }: CurrentRun,
 ): Promise<void> {
   if (tls !== null) await NodeCertificates.open({ id, tls }, SILENT);
   else if (clusterUsesTls && !insecure) throw missingTlsError();
 }
 
-async function checkAddresses(next: NodeSettings, { settings }: PresentRun): Promise<void> {
+async function checkAddresses(next: NodeSettings, { settings }: CurrentRun): Promise<void> {
   const ownPorts = listenAddressesOf(settings).map(({ port }) => port);
   for (const address of listenAddressesOf(next)) await checkListenAddress(address, ownPorts);
 }
@@ -87,11 +87,11 @@ function listenAddressesOf({ standalone, clientListen, peerListen }: NodeSetting
 /** The running node reports a shortage by itself, so only a reserve that was raised matters here. */
 async function checkFreeSpace(
   { dataDir, diskReserveBytes }: NodeSettings,
-  { settings }: PresentRun,
+  { settings }: CurrentRun,
 ): Promise<void> {
   if (diskReserveBytes <= settings.diskReserveBytes) return;
   const freeBytes = await new Promise<number | null>((resolve) => {
-    machineHost.freeBytes(dataDir, resolve);
+    systemHost.freeBytes(dataDir, resolve);
   });
   if (freeBytes === null || !isDiskLow(freeBytes, diskReserveBytes, false)) return;
   throw new QuorateError(
@@ -100,7 +100,7 @@ async function checkFreeSpace(
   );
 }
 
-async function checkDirectory(next: NodeSettings, run: PresentRun): Promise<void> {
+async function checkDirectory(next: NodeSettings, run: CurrentRun): Promise<void> {
   const check = async (): Promise<void> =>
     await run.directory()?.checkReopening({ path: next.dataDir, nodeId: next.id });
   // A compaction can replace a file between two reads. It does not replace the same file twice.
@@ -115,7 +115,7 @@ async function checkDirectory(next: NodeSettings, run: PresentRun): Promise<void
 }
 
 /** The connected peers have the present values, or they would have rejected this node. */
-function checkHandshake(next: NodeSettings, { settings, hasLinks }: PresentRun): void {
+function checkHandshake(next: NodeSettings, { settings, hasLinks }: CurrentRun): void {
   const [before, after] = [settings, next].map(
     (each): Readonly<Record<string, string>> => ({
       ...sharedSettings(each),

@@ -26,7 +26,7 @@ import type { NodeSettings } from '../config/settings.ts';
 import { Deferred } from '../runtime/host/deferred.ts';
 import { AsyncWorkMeter } from '../scheduling/async-work-meter.ts';
 import { asQuorateError, interruptionError, missingTlsError } from './node-errors.ts';
-import type { NodeDirectory, NodeHost, PresentRun } from '../runtime/host/node-host.ts';
+import type { NodeDirectory, NodeHost, CurrentRun } from '../runtime/host/node-host.ts';
 import type { BoundListeners, NodeHandlers, PortLimits } from '../runtime/host/listening.ts';
 import type { Logger } from '../runtime/host/logger.ts';
 import type { LoopEvent } from '../runtime/contract/loop-types.ts';
@@ -126,7 +126,7 @@ export class RunningNode {
     });
     const { findStartProblems } = host;
     this.#nextStart =
-      findStartProblems && new StartChecker(host.clock, () => findStartProblems(this.#presentRun));
+      findStartProblems && new StartChecker(host.clock, () => findStartProblems(this.#currentRun));
     this.#admin = new NodeAdmin(
       {
         runtime: () => this.runtime,
@@ -216,7 +216,7 @@ export class RunningNode {
     return lifecycleOf(this.#state);
   }
 
-  get #presentRun(): PresentRun {
+  get #currentRun(): CurrentRun {
     return {
       settings: this.#settings,
       clusterUsesTls: this.#access.state?.rules.usesTls === true,

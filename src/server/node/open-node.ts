@@ -8,7 +8,7 @@ import { type NodeHost } from '../runtime/host/node-host.ts';
 import type { Logger } from '../runtime/host/logger.ts';
 import { RunningNode } from './node.ts';
 import type { NodeSettings } from '../config/settings.ts';
-import { createTlsHost, machineHost } from './machine-host.ts';
+import { createTlsHost, systemHost } from './system-host.ts';
 import { findStartProblems } from './next-start.ts';
 
 export interface OpenOptions {
@@ -33,7 +33,7 @@ export interface OpenOptions {
  */
 export async function openNode(settings: NodeSettings, options: OpenOptions): Promise<RunningNode> {
   const { log } = options;
-  const audit = await openAuditLog(settings, options.host ?? machineHost, log);
+  const audit = await openAuditLog(settings, options.host ?? systemHost, log);
   const machine = options.host ?? (await openMachineHost(settings, options));
   const host = { ...machine, audit };
   const node = new RunningNode(
@@ -50,7 +50,7 @@ async function openMachineHost(
   { log, readNextSettings = () => Promise.resolve(settings) }: OpenOptions,
 ): Promise<NodeHost> {
   const { id, tls = null } = settings;
-  const host = tls === null ? machineHost : createTlsHost(await NodeCertificates.open({ id, tls }, log));
+  const host = tls === null ? systemHost : createTlsHost(await NodeCertificates.open({ id, tls }, log));
   return {
     ...host,
     brokenHooks: await checkHooks(log),

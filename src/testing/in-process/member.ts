@@ -5,7 +5,7 @@ import { openStderrLog } from '../../server/node/embedded-log.ts';
 import type { NodeHost } from '../../server/runtime/host/node-host.ts';
 import { isRuntimeReady } from '../../server/node/describe-node.ts';
 import { bootstrapAndAwaitReady } from '../../server/node/bootstrap.ts';
-import { machineHost } from '../../server/node/machine-host.ts';
+import { systemHost } from '../../server/node/system-host.ts';
 import type { RunningNode } from '../../server/node/node.ts';
 import { openNode } from '../../server/node/open-node.ts';
 import type { QuorateError } from '../../wire/errors.ts';
@@ -14,7 +14,7 @@ import type { Member, NodeState } from '../cluster/backend.ts';
 import { Relay } from './relay.ts';
 
 /** The heap belongs to the test, so the nodes do not watch it. The heap meter would also set flags of V8. */
-const { openHeap: _openHeap, ...HOST }: NodeHost = machineHost;
+const { openHeap: _openHeap, ...HOST }: NodeHost = systemHost;
 
 export class LocalMember implements Member {
   readonly id: string;

@@ -21,7 +21,7 @@ export interface LinkTuning extends OutboxLimits {
    * `HEALTHY_TICK_HEARTBEATS` later. Under packet loss the limit is up to three times as high
    * (src/raft/state/heartbeat-gaps.ts).
    */
-  readonly maxSilentHeartbeats: number;
+  readonly maxMissedHeartbeats: number;
   /**
    * How many heartbeat intervals the peer of an incoming connection has to send its hello message. The limit is fixed,
    * because the round-trip time to that peer is not known yet.
@@ -54,7 +54,7 @@ export const LINK_TUNING: LinkTuning = {
   maxConcurrentDials: 8,
   minBackoffMs: 20,
   maxBackoffMs: 100,
-  maxSilentHeartbeats: 10,
+  maxMissedHeartbeats: 10,
   /** 100 heartbeat intervals are 5 s by default, which equals the listener's timeout for a first frame. */
   maxHelloWaitHeartbeats: 100,
   maxResponseRoundTrips: 3,

@@ -79,7 +79,7 @@ export class PeerLink {
    */
   #maxResponseHeartbeats: number;
   /** 0 if a frame has arrived since the last tick. The interval in which it arrived then counts as one heartbeat. */
-  #silentHeartbeats = 0;
+  #missedHeartbeats = 0;
   #stalledHeartbeats = 0;
   #framesSinceTick = 0;
 
@@ -112,7 +112,7 @@ export class PeerLink {
 
   /** Whether the connection is up and has received a frame within about the last two ticks. */
   get isRecentlyActive(): boolean {
-    return this.isUp && this.#silentHeartbeats <= 1 + HEALTHY_TICK_HEARTBEATS;
+    return this.isUp && this.#missedHeartbeats <= 1 + HEALTHY_TICK_HEARTBEATS;
   }
 
   /** Whether no timeout is near and no large frame is arriving, so that the next tick may come later. */
@@ -150,9 +150,9 @@ export class PeerLink {
   tick(heartbeats: number): void {
     if (this.#hasEnded()) return;
     const { maxStalledHeartbeats, bufferedBytesHard } = this.#owner.tuning;
-    this.#silentHeartbeats += this.#silentHeartbeats === 0 ? 1 : heartbeats;
+    this.#missedHeartbeats += this.#missedHeartbeats === 0 ? 1 : heartbeats;
     // `>` and not `>=`: the first tick may come right after the last frame, so it does not count as a full interval.
-    if (this.#silentHeartbeats > this.#maxSilentHeartbeats()) return this.terminate('silent');
+    if (this.#missedHeartbeats > this.#maxMissedHeartbeats()) return this.terminate('silent');
     this.#stalledHeartbeats = this.bufferedBytes > bufferedBytesHard ? this.#stalledHeartbeats + 1 : 0;
     if (this.#stalledHeartbeats > maxStalledHeartbeats) return this.terminate('stalled');
     if (this.#partial.hasGrownSinceLastCall()) {
@@ -169,8 +169,8 @@ export class PeerLink {
     this.#framesSinceTick = 0;
   }
 
-  #maxSilentHeartbeats(): number {
-    const usual = this.#owner.tuning.maxSilentHeartbeats * this.#owner.timeoutMultiplier();
+  #maxMissedHeartbeats(): number {
+    const usual = this.#owner.tuning.maxMissedHeartbeats * this.#owner.timeoutMultiplier();
     return this.isUp ? usual : Math.max(usual, this.#maxResponseHeartbeats);
   }
 
@@ -204,9 +204,9 @@ export class PeerLink {
     if (this.#phase.name === 'ended') return;
     if (!isBinary || !isBytes(data)) return this.#closeAsInvalid('a text frame');
     if (this.#phase.name === 'greeting') {
-      this.#maxResponseHeartbeats = handshakeTimeoutHeartbeats(this.#owner.tuning, this.#silentHeartbeats);
+      this.#maxResponseHeartbeats = handshakeTimeoutHeartbeats(this.#owner.tuning, this.#missedHeartbeats);
     }
-    this.#silentHeartbeats = 0;
+    this.#missedHeartbeats = 0;
     this.counters.framesReceived += 1;
     this.counters.bytesReceived += data.length;
     this.#decodeAndHandleFrame(data, 'whole');
@@ -244,9 +244,9 @@ export class PeerLink {
     const isUnidentified = this.#phase.name === 'greeting' && this.remote.dialed === null;
     if (message.type === 'reject' && !isUnidentified) this.#onRejectedByPeer(message);
     else if (isUnidentified && message.type === 'joinRequest')
-      this.#answerAndClose(this.#owner.handleJoinRequest(this, message));
+      this.#respondAndClose(this.#owner.handleJoinRequest(this, message));
     else if (isUnidentified && message.type === 'peerStatus')
-      this.#answerAndClose(this.#owner.handlePeerStatus(this, message));
+      this.#respondAndClose(this.#owner.handlePeerStatus(this, message));
     else if (this.#phase.name === 'greeting' && message.type === 'hello') this.#onHello(message);
     else if (this.#phase.name === 'confirming' && message.type !== 'hello') this.#becomeUp(this.#phase.hello);
     else this.#closeAsInvalid(`${message.type} while ${this.#phase.name}`);
@@ -257,7 +257,7 @@ export class PeerLink {
    * Answers a join request or a peer status, and closes the connection. These arrive instead of a hello, because their
    * sender may not be a member.
    */
-  #answerAndClose(response: PeerMessage): void {
+  #respondAndClose(response: PeerMessage): void {
     this.#sendFrame([response]);
     closeWith(this.#socket, CLOSE_GOING_AWAY, 'request completed');
     this.#markClosed('closed');

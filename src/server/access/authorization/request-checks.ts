@@ -46,25 +46,25 @@ const MIN_FENCED_BYTES = 2;
 
 /**
  * Returns why the request is rejected, or null if it is valid. Every request is checked here before it enters the log.
- * `level` is the feature level of the cluster. With `judge`, a write is also rejected if its sender lacks a permission. That
+ * `level` is the feature level of the cluster. With `auth`, a write is also rejected if its sender lacks a permission. That
  * only keeps it out of the log: the state machine judges every write.
  */
 export function checkWriteRequest(
   request: UncheckedWrite,
   limits: NodeLimits,
   level: number,
-  judge: { readonly access: AccessState; readonly sender: Sender } | null = null,
+  auth: { readonly access: AccessState; readonly sender: Sender } | null = null,
 ): RequestRejection | null {
   const decoded = decodeOperationWithAck(request.operation, limits);
   if (!decoded.ok) return decoded;
   if (request.session !== 0n && request.sequence < 1)
     return invalidArgument('session sequence numbers start at 1');
   const { operation } = decoded.value;
-  const permissions = judge?.access.permissionsOf(judge.sender) ?? null;
+  const permissions = auth?.access.permissionsOf(auth.sender) ?? null;
   const denial = permissions === null ? null : permissions.check(requiredPermissions(operation));
-  return judge === null || denial === null
+  return auth === null || denial === null
     ? checkOperation(operation, limits, level)
-    : describeDenial(judge.sender, denial);
+    : describeDenial(auth.sender, denial);
 }
 
 function checkOperation(operation: Operation, limits: NodeLimits, level: number): RequestRejection | null {

@@ -18,7 +18,7 @@ export interface NodeCopy {
   readonly address: string;
 }
 
-export interface CopySighting {
+export interface CopyObservation {
   readonly member: MemberId;
   /** The peer address in the join request. */
   readonly address: string;
@@ -30,7 +30,7 @@ export class CopyDetector {
   readonly #suspects = new Map<MemberId, { linkId: number; address: string; since: Millis; until: Millis }>();
 
   /** Records the join request of a connected member that names another address. Returns true if a copy has sent it. */
-  record({ member, address, linkId }: CopySighting, now: Millis): boolean {
+  record({ member, address, linkId }: CopyObservation, now: Millis): boolean {
     for (const [id, { until }] of this.#suspects) if (now - until >= FORGET_MS) this.#suspects.delete(id);
     const known = this.#suspects.get(member);
     const since = known?.linkId === linkId ? known.since : now;

@@ -265,7 +265,7 @@ function nounOf(task: LeaderTask): string {
   return task.type === 'route' ? `the request "${task.name}"` : 'the membership change';
 }
 
-function describeDoubt(task: LeaderTask): string {
+function describeUnknownOutcome(task: LeaderTask): string {
   return task.type === 'route'
     ? 'it may have taken effect'
     : 'it may still be committed, so check quorate member list';
@@ -273,12 +273,13 @@ function describeDoubt(task: LeaderTask): string {
 
 function leadershipLost(task: LeaderTask, { hasBegun }: { readonly hasBegun: boolean }): LeaderResult {
   if (!hasBegun) return { type: 'notLeader' };
-  const message = `the leader was lost during ${nounOf(task)}; ${describeDoubt(task)}`;
+  const message = `the leader was lost during ${nounOf(task)}; ${describeUnknownOutcome(task)}`;
   return failureOf(new QuorateError('UNAVAILABLE', message, { outcome: 'unknown' }));
 }
 
 function timeoutError(task: LeaderTask, { hasBegun }: { readonly hasBegun: boolean }): QuorateError {
-  if (hasBegun) return new QuorateError('TIMEOUT', `${nounOf(task)} timed out; ${describeDoubt(task)}`);
+  if (hasBegun)
+    return new QuorateError('TIMEOUT', `${nounOf(task)} timed out; ${describeUnknownOutcome(task)}`);
   const message = 'timed out waiting for another membership or leader change; try again';
   return new QuorateError('TIMEOUT', message, { outcome: 'not-applied' });
 }

@@ -14,7 +14,7 @@ import { formatEndpoint } from '../../../wire/names/endpoints.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
 import { MAX_MEMBERS } from '../../config/setting-kinds.ts';
 import type { Fork } from '../divergence/fork-detector.ts';
-import { type PeerPoll, leaderIn, mayReturn, rivalryOf } from './peer-statuses.ts';
+import { type PeerPoll, leaderIn, mayReturn, splitBrainKindOf } from './peer-statuses.ts';
 
 /** The pause between two periodic rounds. */
 const PAUSE_MS: Millis = 2_000;
@@ -42,7 +42,7 @@ export interface PeerPollerOptions {
   readonly returns: (reason: string, leaderLog: LogTail | null) => void;
 }
 
-interface Rival {
+interface ConflictingPeer {
   /** The times of the first and the latest contact. */
   readonly since: Millis;
   readonly lastContactAt: Millis;
@@ -52,7 +52,7 @@ interface Rival {
 
 export class PeerPoller {
   readonly #options: PeerPollerOptions;
-  readonly #rivals = new Map<string, Rival>();
+  readonly #rivals = new Map<string, ConflictingPeer>();
   /** The function that aborts each open round. */
   readonly #rounds = new Set<Cancel>();
   #cancelPause: Cancel | null = null;
@@ -65,7 +65,7 @@ export class PeerPoller {
 
   /** One alarm for each node that runs in another cluster of the same origin. */
   get alarms(): readonly Fork[] {
-    this.#forgetSilentRivals();
+    this.#dropStaleConflicts();
     return [...this.#rivals.values()].flatMap(({ fork }) => fork ?? []);
   }
 
@@ -150,27 +150,27 @@ export class PeerPoller {
 
   #compareWith(other: PeerStatus): void {
     const [own, now, peer] = [this.#options.own(), this.#options.clock.now(), nodeNameOf(other.member)];
-    const rivalry = rivalryOf(own, other);
-    this.#forgetSilentRivals();
-    if (rivalry === null) return void this.#rivals.delete(peer);
+    const splitBrainKind = splitBrainKindOf(own, other);
+    this.#dropStaleConflicts();
+    if (splitBrainKind === null) return void this.#rivals.delete(peer);
     const known = this.#rivals.get(peer);
     // Without TLS a sender can claim any name, so their number is limited.
     if (known === undefined && this.#rivals.size >= MAX_MEMBERS) return;
     const since = known?.since ?? now;
     const index = (this.#options.identity.genesis?.recoveryOrigin?.lastIndex ?? 0) + 1;
-    const isDue = rivalry === 'siblings' || now - since >= OUTLIVED_MS;
-    const fork = isDue ? { peer, index, stopped: null, message: describeRivals(own, other) } : null;
+    const isDue = splitBrainKind === 'siblings' || now - since >= OUTLIVED_MS;
+    const fork = isDue ? { peer, index, stopped: null, message: describeSplitBrain(own, other) } : null;
     this.#rivals.set(peer, { since, lastContactAt: now, fork });
     if (fork !== null && fork.message !== known?.fork?.message) this.#options.alarm(fork);
   }
 
-  #forgetSilentRivals(): void {
+  #dropStaleConflicts(): void {
     for (const [peer, { lastContactAt }] of this.#rivals)
       if (this.#options.clock.now() - lastContactAt > ALARM_MS) this.#rivals.delete(peer);
   }
 }
 
-function describeRivals(...rivals: readonly PeerStatus[]): string {
+function describeSplitBrain(...rivals: readonly PeerStatus[]): string {
   const sides = rivals.map(
     ({ member, client, lineage }) => `${nodeNameOf(member)} at ${client} is running in ${lineage[0]}`,
   );

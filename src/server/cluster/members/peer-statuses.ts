@@ -44,7 +44,7 @@ export function mayReturn(poll: PeerPoll, initialMember: MemberId | null): boole
  *   siblings    neither cluster has replaced the other
  *   outlived    one has replaced the other, which still has a leader
  */
-export function rivalryOf(one: PeerStatus, other: PeerStatus): 'siblings' | 'outlived' | null {
+export function splitBrainKindOf(one: PeerStatus, other: PeerStatus): 'siblings' | 'outlived' | null {
   if (one.state !== 'running' || other.state !== 'running' || one.lineage[0] === other.lineage[0])
     return null;
   if (succeeds(one, other)) return other.leader === null ? null : 'outlived';

@@ -16,7 +16,7 @@ import { leaderRankOf } from '../../../wire/names/zones.ts';
 
 export const STABLE_MS: Millis = 10_000;
 const MAX_STABLE_MS: Millis = 600_000;
-const FAILURES_KEPT_MS: Millis = 3_600_000;
+const FAILURE_RETENTION_MS: Millis = 3_600_000;
 /** More failures do not lengthen the waiting time. */
 const MAX_FAILURES = 7;
 
@@ -112,7 +112,7 @@ export class PeerStability {
   isStable(id: MemberId, now: Millis): boolean {
     const peer = this.#peers.get(id);
     if (peer === undefined || peer.connectedAt === null) return false;
-    const failures = peer.failedAt.filter((at) => now - at < FAILURES_KEPT_MS).length;
+    const failures = peer.failedAt.filter((at) => now - at < FAILURE_RETENTION_MS).length;
     const waitMs = Math.min(MAX_STABLE_MS, STABLE_MS * 2 ** Math.max(0, failures - 1));
     return now - Math.max(peer.connectedAt, peer.troubleAt) >= waitMs;
   }

@@ -363,8 +363,9 @@ export class ClientConnections {
     if (full !== null) return this.#sendFailure(connection, message.id, 'OVERLOADED', full, 'not-applied');
     // Rules that may be outdated could reject a permission that was just granted, so the leader judges most writes. This node
     // must judge an administrative write, because its record takes room in the audit trail.
-    const isJudgedHere = leaderless !== null || peekOperationSpec(message.operation)?.permission === 'admin';
-    const access = isJudgedHere ? this.#machine.access : this.#newestAccess();
+    const isCheckedLocally =
+      leaderless !== null || peekOperationSpec(message.operation)?.permission === 'admin';
+    const access = isCheckedLocally ? this.#machine.access : this.#newestAccess();
     const rejection = this.#runCheckCatchingBugs(() =>
       checkWriteRequest(message, this.#limits, this.#deps.peers.featureLevel(), access && { access, sender }),
     );
@@ -522,7 +523,7 @@ export class ClientConnections {
    * permanently.
    */
   onHalted(): void {
-    this.#audit?.recordUnanswered();
+    this.#audit?.recordUnresponsive();
   }
 
   publishTopology(): void {

@@ -208,7 +208,7 @@ export class RequestAuditor {
   /**
    * Records all audited writes that are still unanswered. Called when the node's event loop has stopped permanently.
    */
-  recordUnanswered(): void {
+  recordUnresponsive(): void {
     for (const request of this.#open.keys())
       this.#writeAuditRecord(request, { outcome: outcomeWithoutResponse(request) });
   }

@@ -14,7 +14,7 @@ import type { Operation } from '../../../kv/contract/operation-and-query-types.t
 import type { StateMachine } from '../../../kv/state-machine.ts';
 import type { Millis } from '../../../raft/contract/types.ts';
 import type { LeaderView } from '../../runtime/contract/leader-view.ts';
-import { AT_ONCE, NEVER, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';
+import { IMMEDIATELY, NEVER, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';
 
 /**
  * The number of compacted key changes (history events) that an idle node frees in one turn. Freeing one takes
@@ -42,7 +42,7 @@ const COMPACTION_CHECK_INTERVAL_MS = 10_000;
  * How long history is kept while the cluster rejects writes for lack of space. The time is short, because deleted keys
  * take up space until their history is compacted.
  */
-const KEPT_WHEN_FULL_MS = 30_000;
+const RETENTION_WHEN_FULL_MS = 30_000;
 /** The leader checks the size of history whenever it has grown by this share of its limit. */
 const CHECKED_GROWTH = 1 / 8;
 /**
@@ -51,7 +51,7 @@ const CHECKED_GROWTH = 1 / 8;
  */
 const SHARE_OF_DISK = 1 / 8;
 /** A full disk or heap leaves this much history, so that a watch that is a moment behind does not fail. */
-const MIN_KEPT_BYTES = 16 * 1_024 * 1_024;
+const MIN_RETAINED_BYTES = 16 * 1_024 * 1_024;
 
 export interface CompactionPolicy extends HistoryRetention {
   /** Returns true while the cluster is short of space and rejects writes that increase the amount of data. */
@@ -92,7 +92,7 @@ export class AutoCompactor {
 
   /** Called when requests have arrived, because reads can fragment the storage of values. */
   scheduleCleanUpIfFragmented(): void {
-    if (this.#parts.machine.isFragmented) this.#cleanUpTimer.runBy(AT_ONCE);
+    if (this.#parts.machine.isFragmented) this.#cleanUpTimer.runBy(IMMEDIATELY);
   }
 
   /**
@@ -131,7 +131,7 @@ export class AutoCompactor {
     this.#retentionTimer.at = this.#nextCheckAt;
     const { retentionMs, retainedRevisions, isFull } = policy;
     const kept = {
-      retentionMs: isFull() ? Math.min(retentionMs, KEPT_WHEN_FULL_MS) : retentionMs,
+      retentionMs: isFull() ? Math.min(retentionMs, RETENTION_WHEN_FULL_MS) : retentionMs,
       retainedRevisions,
       retainedBytes: this.#retainedBytes,
     };
@@ -152,7 +152,7 @@ export class AutoCompactor {
   get #retainedBytes(): number {
     const { retainedBytes, usableDiskBytes, isFull } = this.#parts.policy;
     // The writes that a full store still accepts add history too.
-    if (isFull()) return Math.min(retainedBytes, MIN_KEPT_BYTES);
-    return Math.min(retainedBytes, Math.max(MIN_KEPT_BYTES, SHARE_OF_DISK * usableDiskBytes()));
+    if (isFull()) return Math.min(retainedBytes, MIN_RETAINED_BYTES);
+    return Math.min(retainedBytes, Math.max(MIN_RETAINED_BYTES, SHARE_OF_DISK * usableDiskBytes()));
   }
 }

@@ -14,7 +14,7 @@
  */
 import type { LogIndex, Millis } from '../../../raft/contract/types.ts';
 import type { ReadRequest } from '../requests/request-table.ts';
-import { AT_ONCE, NEVER, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';
+import { IMMEDIATELY, NEVER, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';
 
 /** How often a node that measures the age of its state asks for a proof. */
 const MEASURE_EVERY_MS: Millis = 250;
@@ -71,7 +71,7 @@ export class BoundedReads {
 
   /** Begins or ends the regular requests for proofs. */
   measureAge({ isOn }: { readonly isOn: boolean }): void {
-    if (isOn !== this.#isMeasuring) this.#measureTimer.at = isOn ? AT_ONCE : NEVER;
+    if (isOn !== this.#isMeasuring) this.#measureTimer.at = isOn ? IMMEDIATELY : NEVER;
     this.#isMeasuring = isOn;
   }
 
@@ -96,12 +96,12 @@ export class BoundedReads {
     const ageMs = this.#stalenessMs(now);
     if (ageMs !== null && ageMs <= boundMs) return this.#deps.respond(request, ageMs);
     this.#waiting.push({ request, boundMs, until: Math.min(now + boundMs, request.deadline) });
-    this.#timer.runBy(AT_ONCE);
+    this.#timer.runBy(IMMEDIATELY);
   }
 
   /** Called when the leader has changed or disconnected, which can make `leaderTimeoutAt` earlier. */
   onLeaderChanged(): void {
-    if (this.#waiting.length > 0) this.#timer.runBy(AT_ONCE);
+    if (this.#waiting.length > 0) this.#timer.runBy(IMMEDIATELY);
   }
 
   /**

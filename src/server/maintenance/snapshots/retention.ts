@@ -36,7 +36,7 @@ export class SnapshotRetention {
    * When disk space is low or the log is corrupt, the node verifies its newest snapshot and deletes the older ones.
    * This is the id of the snapshot that it last kept in that way; null if there is none.
    */
-  #soleKeptId: string | null = null;
+  #soleRetainedId: string | null = null;
   #halted = false;
 
   constructor(options: RetentionOptions) {
@@ -66,7 +66,7 @@ export class SnapshotRetention {
   freeSpace(): void {
     const { store, idsBeingSent, idsBeingSaved } = this.#options;
     const [newest, ...older] = store.manifests;
-    if (newest?.id !== this.#soleKeptId) return this.#beginPruneToNewest('low disk space');
+    if (newest?.id !== this.#soleRetainedId) return this.#beginPruneToNewest('low disk space');
     if (newest === undefined || older.length === 0 || this.#halted) return;
     // Delete older snapshots that were kept for a peer or a client, once those have finished reading them.
     const inUse = new Set([...idsBeingSent(), ...idsBeingSaved()]);
@@ -105,7 +105,7 @@ export class SnapshotRetention {
       warn(`snapshot ${newest.id} is corrupt`);
       return store.markCorrupt(newest);
     }
-    this.#soleKeptId = newest.id;
+    this.#soleRetainedId = newest.id;
     warn(`${why}: retaining only the newest snapshot, ${newest.id}`);
     this.#deleteAllExcept([newest], true);
   }

@@ -15,7 +15,7 @@ import { type AppliedLogState, type AppliedLogTotals, SnapshotBuilder } from './
 import { type PinnedSnapshot, SnapshotsOnDemand } from './on-demand.ts';
 import { SnapshotRetention } from './retention.ts';
 import { SnapshotSource } from './source.ts';
-import { AT_ONCE, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';
+import { IMMEDIATELY, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';
 
 /** How often snapshots are reviewed while one is wanted, made or fetched, or while disk space is low. */
 const ACTIVE_REVIEW_MS = 50;
@@ -85,7 +85,7 @@ export class Snapshots {
     this.#options = options;
     this.#send = effects.send.bind(effects);
     this.#timer = options.timers.add(() => this.beginOrPruneIfDue());
-    this.#timer.runBy(AT_ONCE);
+    this.#timer.runBy(IMMEDIATELY);
     // While the nodes' states differ and this node's may be the wrong one, send only snapshots that a majority has
     // confirmed. Otherwise a wrong state could spread to a majority.
     const isTrusted = ({ last }: SnapshotManifest): boolean =>
@@ -183,7 +183,7 @@ export class Snapshots {
     const exists = (store.manifests[0]?.last.index ?? 0) >= machine.appliedIndex;
     if (exists) this.#retention.discardCorruptLog();
     else this.#replacesLog = true;
-    this.#timer.runBy(AT_ONCE);
+    this.#timer.runBy(IMMEDIATELY);
   }
 
   /** Stops making and sending snapshots, because this node's state is wrong. Existing snapshots stay on disk. */
@@ -216,7 +216,7 @@ export class Snapshots {
         this.#send(peer, { type: 'snapshot', manifest: null });
       else if (message.type === 'snapshotRequest') {
         this.#source.onSnapshotRequest(peer, message.partialIds, message.minIndex);
-        this.#timer.runBy(AT_ONCE);
+        this.#timer.runBy(IMMEDIATELY);
       } else if (message.type === 'partRequest') this.#source.onPartRequest(peer, message.id, message.part);
       else if (message.type === 'snapshot') this.#fetcher.onManifest(peer, message.manifest);
       else if (message.type === 'part') this.#fetcher.onPart(peer, message.id, message.part, message.bytes);

@@ -28,7 +28,7 @@ import { RESOURCES, type StorageResourceKind } from '../../../wire/messages/peer
 import type { LeaderView } from '../../runtime/contract/leader-view.ts';
 import type { LoopDeps } from '../../runtime/contract/loop-types.ts';
 import type { NodeLimits } from '../../config/settings.ts';
-import { AT_ONCE, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';
+import { IMMEDIATELY, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';
 
 /**
  * How often the decision to reject writes or transfer leadership is reviewed while a node is short of space. It matches
@@ -157,7 +157,7 @@ export class PressureTracker {
     for (const peer of membersOf(this.#raft.membership)) {
       if (peer !== this.#view.self) this.#deps.peers.send(peer, { type: 'space', of, isLow });
     }
-    this.#reviewTimer.runBy(AT_ONCE);
+    this.#reviewTimer.runBy(IMMEDIATELY);
   }
 
   onPeerReport(peer: MemberId, of: StorageResourceKind, isLow: boolean): void {
@@ -166,7 +166,7 @@ export class PressureTracker {
     else resources.delete(of);
     if (resources.size === 0) this.#peersUnderPressure.delete(peer);
     else this.#peersUnderPressure.set(peer, { of: resources, link: this.#view.linkIdOf(peer) });
-    this.#reviewTimer.runBy(AT_ONCE);
+    this.#reviewTimer.runBy(IMMEDIATELY);
   }
 
   /** Returns the request as it may enter the log now, or why it must not. */

@@ -1,7 +1,7 @@
 /** What this node has heard from backup jobs. It is kept in memory, because a job repeats it. Times are uptimes. */
 
 /** A job repeats its failure every few seconds. That of a job that has ended is forgotten after this time. */
-const FAILURE_KEPT_MS = 60_000;
+const FAILURE_RETENTION_MS = 60_000;
 
 export class BackupJobs {
   #archived: { readonly index: number; readonly atMs: number } | null = null;
@@ -32,7 +32,7 @@ export class BackupJobs {
     const failure = this.#failure;
     const unaskedMs = archiveKnownMs === null ? null : Math.min(nowMs, archiveKnownMs);
     return {
-      backupFailure: failure !== null && nowMs - failure.atMs < FAILURE_KEPT_MS ? failure.code : null,
+      backupFailure: failure !== null && nowMs - failure.atMs < FAILURE_RETENTION_MS ? failure.code : null,
       archiveMsAgo: this.#archived === null ? unaskedMs : nowMs - this.#archived.atMs,
     };
   }

@@ -76,7 +76,7 @@ export interface FailoverRecorderDeps {
 }
 
 /** A moment at which this node knew a leader. */
-interface Sighting {
+interface Observation {
   readonly leader: NonNullable<LeaderView['leader']>;
   readonly term: Term;
   readonly at: Millis;
@@ -94,7 +94,7 @@ interface UnstoredOutage {
 export class FailoverRecorder {
   readonly #node: FailoverRecorderDeps;
   /** The last sign of a working leader; null until this process has seen one. */
-  #served: Sighting | null = null;
+  #served: Observation | null = null;
   /** When this node first missed a leader after `#served`. */
   #lostAt: Millis | null = null;
   readonly #unstored: UnstoredOutage[] = [];
@@ -108,7 +108,7 @@ export class FailoverRecorder {
   /** Called after every turn of the node's event loop. */
   turn(runtime: ObservedRuntime): void {
     const now = this.#node.clock.now();
-    const seen = sightingOf(runtime, now);
+    const seen = observationOf(runtime, now);
     if (seen === null) {
       if (!runtime.loop.view.isTransfer) this.#lostAt ??= now;
       return;
@@ -121,7 +121,7 @@ export class FailoverRecorder {
   }
 
   /** Updates the last sign of service. Returns false instead if an outage may lie between it and `seen`. */
-  #followService({ raft, loop: { view } }: ObservedRuntime, seen: Sighting): boolean {
+  #followService({ raft, loop: { view } }: ObservedRuntime, seen: Observation): boolean {
     const served = this.#served;
     if (served === null) {
       if (view.isLeader) return false;
@@ -152,12 +152,12 @@ export class FailoverRecorder {
   }
 
   /** Waits until a leader serves, and measures the outage. If that fails, the outage goes on. */
-  async #measure(elected: Sighting): Promise<Millis> {
+  async #measure(elected: Observation): Promise<Millis> {
     const { clock, client, wallNow } = this.#node;
     const query = { type: 'get', keys: [] } as const;
     await client.read({ timeoutMs: TIMEOUT_MS, level: 'linearizable', minRevision: 0, query });
     const runtime = this.#node.runtime();
-    const seen = runtime === null ? null : sightingOf(runtime, clock.now());
+    const seen = runtime === null ? null : observationOf(runtime, clock.now());
     if (runtime === null || seen === null) return 0;
     const { isLeader } = runtime.loop.view;
     const served = this.#served;
@@ -193,21 +193,21 @@ export class FailoverRecorder {
   }
 }
 
-function sightingOf({ raft, machine, loop }: ObservedRuntime, at: Millis): Sighting | null {
+function observationOf({ raft, machine, loop }: ObservedRuntime, at: Millis): Observation | null {
   const { leader, term } = loop.view;
   if (leader === null) return null;
   return { leader, term, at, clusterTimeMs: Math.max(raft.clusterTimeMs, machine.clusterTimeMs) };
 }
 
 /** Returns for how long no leader worked. Cluster time goes back if a majority was restarted, which counts as no advance. */
-function outageBetween(earlier: Sighting, later: Sighting): Millis {
+function outageBetween(earlier: Observation, later: Observation): Millis {
   return Math.max(0, later.at - earlier.at - Math.max(0, later.clusterTimeMs - earlier.clusterTimeMs));
 }
 
 interface OutageTimes {
-  readonly served: Sighting;
+  readonly served: Observation;
   readonly lostAt: Millis | null;
-  readonly elected: Sighting;
+  readonly elected: Observation;
   readonly servedAt: Millis;
 }
 
@@ -226,7 +226,7 @@ function describeOutage({ served, lostAt, elected, servedAt }: OutageTimes): Fai
 }
 
 /** Describes the outage that was ended by the first leader that this process knows; null if the cluster is new. */
-function describeRestart({ raft }: ObservedRuntime, { leader, term }: Sighting): FailoverRecord | null {
+function describeRestart({ raft }: ObservedRuntime, { leader, term }: Observation): FailoverRecord | null {
   const earlier = raft.termsThrough(raft.committed).findLast((run) => run.term < term);
   // The log of a restored cluster begins with this term.
   const fromTerm = earlier?.term ?? raft.status().base.term;

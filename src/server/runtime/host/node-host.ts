@@ -1,6 +1,6 @@
 /**
  * The node's interface to its machine: time, randomness, disk and network. The node accesses these only through this
- * interface. `machineHost` implements it for a real machine, and the simulator has its own implementation.
+ * interface. `systemHost` implements it for a real machine, and the simulator has its own implementation.
  */
 import type { StartProblem } from '../../../admin/status.ts';
 import type { ApiResponse } from '../../../api/connection.ts';
@@ -43,7 +43,7 @@ export interface NodeHost {
   /** Records a start in the open data directory. If this is missing, the node does not know of its restarts. */
   readonly beginRun?: (dataDir: string) => Promise<Run>;
   /** Finds what would stop the next start, and never rejects. If this is missing, the next start is not checked. */
-  readonly findStartProblems?: (run: PresentRun) => Promise<readonly StartProblem[]>;
+  readonly findStartProblems?: (run: CurrentRun) => Promise<readonly StartProblem[]>;
   /** Reads the stored access rules without opening or changing the data directory; null if there are none. */
   readAccessFile(dataDir: string): Promise<Uint8Array | null>;
   /** Reports the free space for the data directory, or null if it is unknown. */
@@ -91,7 +91,7 @@ export interface NodeHost {
 }
 
 /** What the checks of the next start need to know of the running node. */
-export interface PresentRun {
+export interface CurrentRun {
   readonly settings: NodeSettings;
   readonly clusterUsesTls: boolean;
   readonly hasLinks: boolean;

@@ -7,7 +7,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { NodeCertificates } from '../../../../src/server/access/certificates/node-certificates.ts';
 import { openAuditLog } from '../../../../src/server/access/audit/audit-log.ts';
 import { readSettingsFile, resolveSettings } from '../../../../src/server/config/resolve.ts';
-import { machineHost } from '../../../../src/server/node/machine-host.ts';
+import { systemHost } from '../../../../src/server/node/system-host.ts';
 import { TestAuthority } from '../../../support/test-authority.ts';
 
 const say = (): void => {};
@@ -73,7 +73,7 @@ test('a named pipe in place of a file is rejected without blocking', async () =>
   await rm(at('ca.crt'));
   execFileSync('mkfifo', ['-m', '600', at('ca.crt')]);
   await expect(readAll()).rejects.toThrow('is not a regular file');
-  const audit = openAuditLog({ id: 'n1', auditFile: at('pipe') }, machineHost, LOG);
+  const audit = openAuditLog({ id: 'n1', auditFile: at('pipe') }, systemHost, LOG);
   await expect(audit).rejects.toThrow('failed to write the audit log');
 });
 

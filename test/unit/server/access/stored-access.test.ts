@@ -7,7 +7,7 @@ import {
   type AppliedRules,
   StoredAccess,
 } from '../../../../src/server/access/authentication/stored-access.ts';
-import { machineHost } from '../../../../src/server/node/machine-host.ts';
+import { systemHost } from '../../../../src/server/node/system-host.ts';
 import { encodeAccessRecord } from '../../../../src/storage/directory/access-file.ts';
 import { accessStateOf } from '../../../support/access-rules.ts';
 
@@ -22,7 +22,7 @@ function start(file: Uint8Array | null = null, { hasTls } = { hasTls: true }) {
     clock: {
       endOfTurn: (task) => {
         counts.turns += 1;
-        return machineHost.clock.endOfTurn(task);
+        return systemHost.clock.endOfTurn(task);
       },
     },
     save: (record) => Promise.resolve(void files.push(encodeAccessRecord(record))),

@@ -9,7 +9,7 @@ import type { Message } from '../../../../src/raft/contract/message.ts';
 import type { MemberId } from '../../../../src/raft/contract/types.ts';
 import type { KeyRangeSet } from '../../../../src/kv/access/key-ranges.ts';
 import type { AuditRecord } from '../../../../src/server/runtime/host/audit.ts';
-import { CORE_LIMITS } from '../../../../src/server/config/runtime-tuning.ts';
+import { RUNTIME_LIMITS } from '../../../../src/server/config/runtime-tuning.ts';
 import type { ConnectionId, LoopDeps } from '../../../../src/server/runtime/contract/loop-types.ts';
 import { asMemberId } from '../../../../src/wire/names/member-id.ts';
 import { NodeMetrics } from '../../../../src/server/runtime/metrics/node-metrics.ts';
@@ -156,7 +156,7 @@ export class Fixture {
         identity: { self: N1, clusterId: 'c', client: '' },
         meters: this.meters,
         limits: { ...DEFAULT_LIMITS, principalWeights },
-        ...CORE_LIMITS,
+        ...RUNTIME_LIMITS,
         history: { retentionMs: 3_600_000, retainedRevisions: 3, retainedBytes: Infinity },
         clusterTimeMs: 0,
         restored: { index: 0, term: 0 },

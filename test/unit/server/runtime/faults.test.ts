@@ -3,7 +3,7 @@ import { withFaults } from '../../../../src/server/admin/faults.ts';
 import { resolveSettings } from '../../../../src/server/config/resolve.ts';
 import type { FrameSocket } from '../../../../src/transport/index.ts';
 import type { ListenerHandlers } from '../../../../src/server/runtime/host/listening.ts';
-import { machineHost } from '../../../../src/server/node/machine-host.ts';
+import { systemHost } from '../../../../src/server/node/system-host.ts';
 import { authenticatorWith } from '../../../support/authenticator.ts';
 
 const { settings } = resolveSettings({
@@ -28,7 +28,7 @@ test('a node with fault injection still knows the certificate of each peer', asy
     return Promise.resolve({ client: port, peer: port });
   };
   const shown: (string | undefined)[] = [];
-  await withFaults({ ...machineHost, bind }, settings, SILENT).bind(
+  await withFaults({ ...systemHost, bind }, settings, SILENT).bind(
     settings,
     {
       onClient: () => {},

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 
-import { AT_ONCE, NEVER, TimerQueue } from '../../../../src/server/scheduling/timer-queue.ts';
+import { IMMEDIATELY, NEVER, TimerQueue } from '../../../../src/server/scheduling/timer-queue.ts';
 import { Fixture } from '../loop/loop-fixture.ts';
 
 test('timers that are due run once each, in the order of their creation', () => {
@@ -25,11 +25,11 @@ test('a timer that sets itself again runs in the next turn, so that it cannot ho
   let runs = 0;
   const timer = timers.add(() => {
     runs += 1;
-    timer.runBy(AT_ONCE);
+    timer.runBy(IMMEDIATELY);
   });
-  timer.runBy(AT_ONCE);
+  timer.runBy(IMMEDIATELY);
   timers.runDue(5);
-  expect([runs, timers.nextAt]).toEqual([1, AT_ONCE]);
+  expect([runs, timers.nextAt]).toEqual([1, IMMEDIATELY]);
 });
 
 test('a turn without an event or a due timer does not drain the Raft core', () => {

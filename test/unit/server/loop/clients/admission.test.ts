@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { AdmissionControl } from '../../../../../src/server/loop/clients/admission.ts';
-import { CORE_LIMITS } from '../../../../../src/server/config/runtime-tuning.ts';
+import { RUNTIME_LIMITS } from '../../../../../src/server/config/runtime-tuning.ts';
 import { toReadRequest, RequestTable } from '../../../../../src/server/loop/requests/request-table.ts';
 import { DEFAULT_MAX_LEASES } from '../../../../../src/ops/leases.ts';
 import type { ReadTxn } from '../../../../../src/kv/contract/operation-and-query-types.ts';
@@ -43,7 +43,7 @@ class BusyNode {
   #id = 0;
 
   constructor(maxInFlight = Number.POSITIVE_INFINITY) {
-    this.admission = new AdmissionControl(this.table, maxInFlight, CORE_LIMITS);
+    this.admission = new AdmissionControl(this.table, maxInFlight, RUNTIME_LIMITS);
     for (const connection of [GREEDY, MODEST]) this.table.openConnection(connection);
   }
 
@@ -124,7 +124,7 @@ test('the waiting time of renewals does not affect the admission limit of an ove
 
 test('fast local reads and reads with a timeout of zero do not hide an overload from admission control', () => {
   const table = new RequestTable();
-  const admission = new AdmissionControl(table, Number.POSITIVE_INFINITY, CORE_LIMITS);
+  const admission = new AdmissionControl(table, Number.POSITIVE_INFINITY, RUNTIME_LIMITS);
   for (const connection of [GREEDY, MODEST]) table.openConnection(connection);
   let id = 0;
   const begin = (level: 'linearizable' | 'local', timeoutMs: number, now: number): ReadRequest => {
@@ -152,7 +152,7 @@ test('fast local reads and reads with a timeout of zero do not hide an overload 
 
 test('very short timeouts of one client do not cause rejections for others', () => {
   const table = new RequestTable();
-  const admission = new AdmissionControl(table, Number.POSITIVE_INFINITY, CORE_LIMITS);
+  const admission = new AdmissionControl(table, Number.POSITIVE_INFINITY, RUNTIME_LIMITS);
   for (const connection of [GREEDY, MODEST]) table.openConnection(connection);
   let id = 0;
   const begin = (connection: number, timeoutMs: number, now: number): ReadRequest => {
@@ -245,7 +245,7 @@ test('a client that fills the memory for requests leaves a part of it to others'
 test('the first request of a client may use the whole memory for requests', () => {
   const table = new RequestTable();
   table.openConnection(GREEDY);
-  const limits = { ...CORE_LIMITS, maxOpenRequestBytes: 1024 * 1024 };
+  const limits = { ...RUNTIME_LIMITS, maxOpenRequestBytes: 1024 * 1024 };
   const admission = new AdmissionControl(table, Number.POSITIVE_INFINITY, limits);
   expect(admission.checkRead(from(GREEDY), 1024 * 1024)).toBeNull();
 });

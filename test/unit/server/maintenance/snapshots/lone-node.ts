@@ -1,5 +1,5 @@
 /** One node without ports, with a disk in memory and a manual clock. */
-import { machineHost } from '../../../../../src/server/node/machine-host.ts';
+import { systemHost } from '../../../../../src/server/node/system-host.ts';
 import { memberId } from '../../../../../src/wire/names/member-id.ts';
 import type { MemberId } from '../../../../../src/raft/contract/types.ts';
 import { RuntimeLifecycle } from '../../../../../src/server/node/runtime-lifecycle.ts';
@@ -70,7 +70,7 @@ export class LoneNode {
     });
     const say = (_data: object, message: string): void => void this.said.push(message);
     const host: NodeHost = {
-      ...machineHost,
+      ...systemHost,
       clock: hostClock(clock),
       runtimeTuning: { checkInvariants: 'cheap' },
     };

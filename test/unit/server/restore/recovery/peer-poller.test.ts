@@ -5,7 +5,7 @@ import { PeerPoller } from '../../../../../src/server/cluster/members/peer-polle
 import {
   mayReturn,
   recoveryBlocker,
-  rivalryOf,
+  splitBrainKindOf,
 } from '../../../../../src/server/cluster/members/peer-statuses.ts';
 import { newIdentity } from '../../../../../src/storage/directory/identity.ts';
 import type { PeerStatus } from '../../../../../src/wire/messages/peer-protocol.ts';
@@ -76,10 +76,10 @@ test.for([
   ['AO', 'AO', null],
   ['AO', 'BX', null],
 ] as const)('the lineages %s and %s are rivals for both: %s', ([one, other, rivalry]) => {
-  expect([rivalryOf(leading(one), leading(other)), rivalryOf(leading(other), leading(one))]).toEqual([
-    rivalry,
-    rivalry,
-  ]);
+  expect([
+    splitBrainKindOf(leading(one), leading(other)),
+    splitBrainKindOf(leading(other), leading(one)),
+  ]).toEqual([rivalry, rivalry]);
 });
 
 test('a node that is only asked raises the alarm too, logs it once, and ends it when the rival is gone', () => {

@@ -49,7 +49,7 @@ function createRandomBytePool(): (count: number) => Uint8Array {
   };
 }
 
-export const machineHost: NodeHost = {
+export const systemHost: NodeHost = {
   clock: machineClock,
   preciseNow: () => performance.now(),
   wallNow: () => Date.now(),
@@ -85,7 +85,7 @@ export const machineHost: NodeHost = {
 /** Returns a `NodeHost` for this machine whose connections use TLS and authenticate every peer. */
 export function createTlsHost(certificates: NodeCertificates): NodeHost {
   return {
-    ...machineHost,
+    ...systemHost,
     bind: (...ports) => bindPorts(...ports, certificates),
     dialPeer: certificates.dialPeer,
     caFingerprints: certificates.fingerprints,
