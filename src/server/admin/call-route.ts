@@ -79,7 +79,7 @@ export function leaderTasksOf(admin: NodeAdmin): LeaderTasks {
   };
 }
 
-/** Answers a request that another node relays. It checks the permission again, because that node's rules may be old. */
+/** Responds to a request that another node relays. It checks the permission again, because that node's rules may be old. */
 export async function reportToPeer(
   admin: NodeAdmin,
   { name, query }: RouteCall,

@@ -133,7 +133,7 @@ export class NodeAdmin {
     });
   }
 
-  /** Adds an administrative action to the audit trail. */
+  /** Adds an administrative action to the audit log. */
   audit(
     { principal, address }: AdminCaller,
     action: Pick<AuditRecord, 'operation' | 'target' | 'outcome' | 'code'>,
@@ -141,7 +141,7 @@ export class NodeAdmin {
     this.node.audit?.record({ audit: 'admin', principal, address, ...action });
   }
 
-  /** Performs an administrative action, and adds it to the audit trail with its outcome. */
+  /** Performs an administrative action, and adds it to the audit log with its outcome. */
   async runAudited<T>(
     caller: AdminCaller,
     operation: string,
@@ -175,7 +175,7 @@ export class NodeAdmin {
     return state.permissionsOf(sender)?.granted ?? [{ permission: 'all' }];
   }
 
-  /** Throws PERMISSION_DENIED if the sender lacks the permission. `operation` names the request in the audit trail. */
+  /** Throws PERMISSION_DENIED if the sender lacks the permission. `operation` names the request in the audit log. */
   require(sender: AdminCaller, permission: AccessPermission, operation: string): void {
     const denial = this.node.access.check(sender, permission, operation);
     if (denial === null) return;
@@ -197,7 +197,7 @@ export class NodeAdmin {
   }
 
   /**
-   * Returns the status by which a probe judges readiness. A busy node often has committed entries that it has not applied
+   * Returns the status by which a probe checks readiness. A busy node often has committed entries that it has not applied
    * yet. If it applies them soon, it is ready, and the status does not show those that were committed meanwhile.
    */
   async statusForProbe(): Promise<NodeStatus> {

@@ -1,4 +1,4 @@
-/** Answers the join requests of other nodes. members/join-scheduler.ts sends those of this node. */
+/** Responds to the join requests of other nodes. members/join-scheduler.ts sends those of this node. */
 import type { IdentityRecord } from '../../storage/index.ts';
 import type { ExpectedPeerIds, PeerLinks } from '../../transport/index.ts';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
@@ -50,7 +50,7 @@ export class JoinResponder {
   }
 
   /**
-   * Answers a join request. A new node's request is also forwarded to all connected peers, because only the leader adds
+   * Responds to a join request. A new node's request is also forwarded to all connected peers, because only the leader adds
    * members and the new node may not know the leader's address. An existing member sends a join request to announce its
    * new address. That request is forwarded later by `Peers`, once this node has connected to the new
    * address.
@@ -77,7 +77,7 @@ export class JoinResponder {
   }
 
   /**
-   * Returns a rejection if a copy of a member has sent the request. Only the leader judges a follower, and a follower
+   * Returns a rejection if a copy of a member has sent the request. Only the leader checks a follower, and a follower
    * its leader, because a member without a leader asks all nodes.
    */
   #rejectCopy({ nodeId: name, incarnation, address }: JoinRequest): PeerMessage | null {
@@ -95,7 +95,7 @@ export class JoinResponder {
     return { type: 'reject', code: 'WRONG_NODE', message };
   }
 
-  /** A removed node must give up its data, so a stranger that has this cluster's id and history is told so. */
+  /** A removed node must give up its data, so an unverified peer that has this cluster's id and history is told so. */
   #respondToUnverified(request: JoinRequest): PeerMessage {
     const { directory, members, forks, links } = this.#parts;
     const { nodeId: name, clusterId, memberSince, outline } = request;

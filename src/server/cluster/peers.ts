@@ -64,7 +64,7 @@ export interface PeersOwner {
   forked(forked: ForkPoint): void;
   /** Called when a recovered cluster has replaced this node's cluster. `roster` has the members that this node knows. */
   superseded(recoveredCluster: Genesis, roster: readonly MemberRecord[]): void;
-  /** Returns the factor by which timeouts for silent peers are currently extended (1 to 3). */
+  /** Returns the factor by which timeouts for unresponsive peers are currently extended (1 to 3). */
   timeoutMultiplier(): number;
   readonly leaderTasks: LeaderTasks;
   readonly report: RelayNode['report'];
@@ -293,7 +293,7 @@ export class Peers {
    *   a former node, or marked as a node's      its join requests are answered, but cannot stop this node and are not
    *                                             forwarded, except to claim a registration. An empty node follows its
    *                                             greeting
-   *   any other: a stranger                     changes nothing, and is only told that it is not a member. It claims
+   *   any other: an unverified peer             changes nothing, and is only told that it is not a member. It claims
    *                                             no registration, since a client could state any address
    */
   accept(socket: FrameSocket, certified?: CertifiedPeer): void {

@@ -15,7 +15,7 @@ const MIN_PAUSE_MS = 10;
  *   cluster time       an election timeout     leave out the pause, so that leases do not age
  */
 export class PauseDetector {
-  /** When the loop should have run: at the time that it requested, or at once after an event. */
+  /** When the loop should have run: at the time that it requested, or immediately after an event. */
   #dueAt: Millis = Number.POSITIVE_INFINITY;
 
   /** Records the time for which the loop has requested its next turn. */

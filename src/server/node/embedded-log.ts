@@ -1,4 +1,4 @@
-/** Chooses the log of a node that runs inside another program. */
+/** Chooses the log of a node that runs inside another application. */
 import { Writable } from 'node:stream';
 import { QuorateError } from '../../wire/errors.ts';
 import type { NodeSettings } from '../config/settings.ts';

@@ -43,7 +43,7 @@ export async function bindPorts(
   certificates: NodeCertificates | null = null,
   clock: Clock = systemClock,
 ): Promise<BoundListeners> {
-  // Check again that no port is exposed without protection. A program that embeds the node may have changed the
+  // Check again that no port is exposed without protection. An application that embeds the node may have changed the
   // settings since they were validated.
   if (certificates === null) rejectExposedPorts(settings);
   certificates?.setRevokedSerials(authentication.access.state?.rules.revokedSerials ?? new Set());

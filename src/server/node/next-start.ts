@@ -24,7 +24,7 @@ const SILENT: Logger = { error: () => {}, warn: () => {}, info: () => {}, debug:
 
 /** Each step throws or rejects with the error that it finds. */
 const STEPS: readonly ((next: NodeSettings, run: CurrentRun) => Promise<unknown> | void)[] = [
-  (next) => openAuditLog(next, systemHost, SILENT).then((trail) => trail.stop()),
+  (next) => openAuditLog(next, systemHost, SILENT).then((auditLog) => auditLog.stop()),
   checkTls,
   checkAddresses,
   checkFreeSpace,

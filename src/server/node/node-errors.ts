@@ -1,4 +1,4 @@
-/** Builds the error that a node reports to the program that started it, when the node stops because of a failure. */
+/** Builds the error that a node reports to the application that started it, when the node stops because of a failure. */
 import { QuorateError } from '../../wire/errors.ts';
 import { messageOf } from '../../wire/thrown.ts';
 import type { Logger } from '../runtime/host/logger.ts';

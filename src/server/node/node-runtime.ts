@@ -82,7 +82,7 @@ export class NodeRuntime implements ActiveRuntime {
   #isStalled = false;
   /** The commit index in the last write to the log. */
   #commitHint: LogIndex;
-  /** The leader's count of ReadIndex rounds. It tells a follower that reads depend on its answers. */
+  /** The leader's count of ReadIndex rounds. It tells a follower that reads depend on its responses. */
   #leaderReadSeq = 0;
 
   constructor({ settings, genesis, stores, node, owner, host, logger }: NodeRuntimeParts) {

@@ -550,7 +550,7 @@ export class RunningNode {
     await this.close();
   }
 
-  /** Closes everything at once, without a leadership transfer. Open requests fail. */
+  /** Closes everything immediately, without a leadership transfer. Open requests fail. */
   close(): Promise<void> {
     if (this.#state.type === 'closing') return this.#state.done;
     const closed = new Deferred<void>();

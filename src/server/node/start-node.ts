@@ -1,4 +1,4 @@
-/** Starts a node inside another program, from plain options. */
+/** Starts a node inside another application, from plain options. */
 import { inspect } from 'node:util';
 import { QuorateError } from '../../wire/errors.ts';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
@@ -93,7 +93,7 @@ function toEmbeddedNode(node: RunningNode, { clientAdvertise, tls = null }: Node
     () => ready.resolve(),
     (error: unknown) => ready.reject(error),
   );
-  // Avoid an unhandled rejection if the program does not await `ready`.
+  // Avoid an unhandled rejection if the application does not await `ready`.
   ready.promise.catch(() => {});
   const stop = (): Promise<void> => {
     ready.reject(new QuorateError('SHUTTING_DOWN', `${node.id} was stopped before it was ready`));

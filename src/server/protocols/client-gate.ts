@@ -228,7 +228,7 @@ function isOpen({ method, url = '/' }: AnyRequest, wants: Wants): boolean {
   return wants === 'response' && (method === 'OPTIONS' || OPEN_PATHS.has(new HttpTarget(url).path));
 }
 
-/** Such a request may end its own credential, and must still get its answer. It is judged at its place in the log. */
+/** Such a request may revoke its own credential, and must still get its response. It is checked at its place in the log. */
 function changesAccess({ method, url = '/' }: AnyRequest, wants: Wants): boolean {
   return wants === 'response' && method === 'POST' && ACCESS_CHANGE_PATH.test(new HttpTarget(url).path);
 }

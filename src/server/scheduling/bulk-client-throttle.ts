@@ -80,7 +80,7 @@ export class BulkClientThrottle {
     this.#closeWindowIfDue(this.#windowEndsAt);
   }
 
-  /** Ends a pause at once, so that paused work can finish when the node closes its connections. */
+  /** Ends a pause immediately, so that paused work can finish when the node closes its connections. */
   end(): void {
     this.#usage.clear();
     this.#windowEndsAt = null;

@@ -1,6 +1,6 @@
 /**
  * Queues writes until the log, or the connection to the leader, has capacity for them. Capacity is counted in bytes,
- * and not in time. Nearly always, all writes can proceed at once. Under overload, principals are served by
+ * and not in time. Nearly always, all writes can proceed immediately. Under overload, principals are served by
  * `RoundRobin`: each round-robin turn grants a principal 64 KiB, and the principal's connections share its turns. So a
  * principal with many requests or connections delays only itself. The size of a write is known, so a queue saves up for
  * it and never gets into debt.

@@ -1,5 +1,5 @@
 /**
- * One kind of work, with its part of the budget of an event-loop turn. Work that fits into the budget runs at once.
+ * One kind of work, with its part of the budget of an event-loop turn. Work that fits into the budget runs immediately.
  * Other work waits as a task, and `runTasks` runs the tasks round-robin by principal:
  *
  *   if (lane.mayRun(principal)) lane.charge(principal, work());
@@ -79,7 +79,7 @@ export class Lane {
     return this.#tasks.size === 0;
   }
 
-  /** True if a task could run, so that the next turn should follow at once. */
+  /** True if a task could run, so that the next turn should follow immediately. */
   get hasWork(): boolean {
     return this.#tasks.size > 0 && !this.#isIdle;
   }
@@ -106,7 +106,7 @@ export class Lane {
     return Math.max(0, Math.min(ownUs, maxUs - this.#spentUs));
   }
 
-  /** Whether work may run at once. It may not overtake waiting tasks of its principal, unless one of them asks. */
+  /** Whether work may run immediately. It may not overtake waiting tasks of its principal, unless one of them asks. */
   mayRun(principal: Principal): boolean {
     if (this.#tasks.size > 0 && this.#running !== principal && this.#tasks.hasFlows(principal)) return false;
     return this.remainingUs(principal) > 0 && this.#options.isBlocked?.(principal) !== true;

@@ -27,7 +27,7 @@ export const TURN: Readonly<Record<LaneName, LaneBudget>> = {
   /** Sends new changes to the watches that are up to date. */
   notify: { maxUs: 1_600 },
   /**
-   * Answers reads. A principal's part is 1 MiB of responses. It must be small, because a slow connection shows its
+   * Serves reads. A principal's part is 1 MiB of responses. It must be small, because a slow connection shows its
    * backpressure only after the turn.
    */
   reads: { maxUs: 8_192, maxPrincipalUs: 4_096 },
@@ -90,7 +90,7 @@ export class Scheduler {
     return this.#now;
   }
 
-  /** True if a task of `NodeLoop` could run, so that the loop should run again at once. */
+  /** True if a task of `NodeLoop` could run, so that the loop should run again immediately. */
   get hasWork(): boolean {
     return this.#mayHaveTasks && this.#queuing.some(({ hasWork }) => hasWork);
   }

@@ -9,7 +9,7 @@
  */
 import type { Millis } from '../../raft/contract/types.ts';
 
-/** A time that has always passed. A timer with this time runs in the next turn, which follows at once. */
+/** A time that has always passed. A timer with this time runs in the next turn, which follows immediately. */
 export const IMMEDIATELY: Millis = Number.NEGATIVE_INFINITY;
 /** The time of a timer that is not set. */
 export const NEVER: Millis = Number.POSITIVE_INFINITY;

@@ -36,7 +36,7 @@ export interface ListenerOptions extends HeaderRules {
   /** Like `reject`, for a request or WebSocket that is still open at `recheckCredentials`. @default `reject` */
   readonly recheck?: (request: AnyRequest, wants: 'response' | 'webSocket') => HttpRejection | null;
   /**
-   * Returns a promise if `reject` cannot judge the request at once, such as one with a password. The promise must not
+   * Returns a promise if `reject` cannot check the request immediately, such as one with a password. The promise must not
    * be rejected. Not called for HTTP/2.
    */
   readonly prepare?: (request: AnyRequest) => Promise<void> | null;

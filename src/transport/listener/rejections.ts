@@ -48,7 +48,7 @@ const PARSER_STATUS: Readonly<Record<string, number>> = {
   ERR_HTTP_REQUEST_TIMEOUT: 408,
 };
 
-/** Returns the answer to a request that the HTTP parser of Node.js has rejected. */
+/** Returns the response to a request that the HTTP parser of Node.js has rejected. */
 export function parserRejection(error: Error): HttpRejection {
   const status = 'code' in error ? (PARSER_STATUS[String(error.code)] ?? 400) : 400;
   const message = STATUS_CODES[status] ?? 'Bad Request';

@@ -4,7 +4,7 @@
  * attempt may just be slow. Instead another attempt starts in parallel, and the first to succeed is used. This handles
  * both causes of a slow attempt:
  *
- *   a lost SYN packet   the new attempt sends another SYN at once, while TCP would wait a second to retransmit
+ *   a lost SYN packet   the new attempt sends another SYN immediately, while TCP would wait a second to retransmit
  *   a long round trip   the first attempt keeps running and succeeds, and the later attempts are aborted
  */
 import type { Endpoint } from '../../wire/names/endpoints.ts';

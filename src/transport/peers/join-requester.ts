@@ -31,7 +31,7 @@ import { CLOSE_GOING_AWAY } from '../sockets/websocket-options.ts';
 const PAUSE_MS = 1_000;
 
 export interface JoinRequesterHandlers {
-  /** Called when a peer answers that this node is a member of its cluster. */
+  /** Called when a peer reports that this node is a member of its cluster. */
   onAdmitted(
     genesis: Genesis,
     membership: Membership,
@@ -40,9 +40,9 @@ export interface JoinRequesterHandlers {
   ): void;
   /** Called when a peer has rejected the request or cannot decide it yet. */
   onRejected(peer: string, reason: string, code: ErrorCode): void;
-  /** Called when a peer answers that it has another history than this node. */
+  /** Called when a peer reports that it has another history than this node. */
   onHistoryReport(peer: string, report: LogHistoryMessage): void;
-  /** Called when the node at `address` answers that a recovered cluster has replaced this node's cluster. */
+  /** Called when the node at `address` reports that a recovered cluster has replaced this node's cluster. */
   onRecoveredCluster(address: Endpoint, genesis: Genesis): void;
   /** Called when the server at a peer's address responds, but is not that node's peer port. */
   onWrongServer(peer: string, reason: string, code: ErrorCode): void;

@@ -52,10 +52,10 @@ export interface ExpectedPeerIds {
 export interface LinkOwner<Link> {
   readonly tuning: LinkTuning;
   readonly maxFrameBytes: number;
-  /** Returns the factor, from 1 to 3, by which the timeout for a silent peer is extended under packet loss. */
+  /** Returns the factor, from 1 to 3, by which the timeout for an unresponsive peer is extended under packet loss. */
   timeoutMultiplier(): number;
   checkHello(link: Link, hello: PeerHello): HandshakeResult;
-  /** Judges a peer of whose first message only the feature levels can be read. Returns null if they are no obstacle. */
+  /** Checks a peer of whose first message only the feature levels can be read. Returns null if they are compatible. */
   checkLevels(link: Link, levels: VersionRange): HandshakeRejected | null;
   createHello(peer: string): PeerHello;
   /** Called on an incoming connection after this node has accepted the peer's hello, and before it sends its own. */

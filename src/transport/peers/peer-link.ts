@@ -254,7 +254,7 @@ export class PeerLink {
   }
 
   /**
-   * Answers a join request or a peer status, and closes the connection. These arrive instead of a hello, because their
+   * Responds to a join request or a peer status, and closes the connection. These arrive instead of a hello, because their
    * sender may not be a member.
    */
   #respondAndClose(response: PeerMessage): void {

@@ -70,7 +70,7 @@ export interface PeerLinksHandlers {
   onDown(peer: string, reason: LinkCloseReason): void;
   /** Delivers a peer's messages in the order in which they were sent. Hello, reject and ping are not delivered. */
   onMessages(peer: string, messages: readonly PeerMessage[]): void;
-  /** Answers a node that asks to join, with `admitted` or `reject`. */
+  /** Responds to a node that asks to join, with `admitted` or `reject`. */
   onJoinRequest(request: JoinRequest, sender: ExpectedPeerIds): PeerMessage;
   /** Returns this node's peer status, in response to that of another node. */
   onPeerStatus(peerStatus: PeerStatus): PeerStatus;
@@ -85,7 +85,7 @@ export interface LinkWarning {
     | 'rejectedByPeer'
     /** A setting differs between the two nodes, but does not prevent the connection. */
     | 'settings'
-    /** A peer or an unknown program has sent an invalid frame. */
+    /** A peer or an unknown client has sent an invalid frame. */
     | 'invalidFrame'
     /** The server at a peer's address responds, but is not that node's peer port. */
     | 'wrongServer'

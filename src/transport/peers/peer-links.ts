@@ -362,7 +362,7 @@ export class PeerLinks {
       },
       onPeerRejected: ({ remote }, hello, { code, message }) => {
         this.#rejected += 1;
-        // A stranger must not be able to make the status blame the member that its hello names.
+        // An unverified peer must not be able to make the status blame the member that its hello names.
         const peer =
           remote.isUnverified === true
             ? remote.certified

@@ -16,7 +16,7 @@ const TICK_MS = 400;
 /** After this many refused connections the exchange ends early. */
 const MAX_REJECTIONS = 3;
 
-/** `busy`: a peer port is open there, but gives no answer, as while its node opens the data directory. */
+/** `busy`: a peer port is open there, but does not respond, as while its node opens the data directory. */
 export type PeerStatusOutcome = PeerStatus | 'busy' | 'silent';
 
 /** Calls `done` once and never synchronously, unless the exchange is cancelled before. */

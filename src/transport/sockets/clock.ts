@@ -10,7 +10,7 @@ export interface Clock {
   schedule(this: void, delayMs: number, task: () => void): Cancel;
 }
 
-/** Uses imported timers, because the test of a program that embeds a node may replace the global ones. */
+/** Uses imported timers, because the test of an application that embeds a node may replace the global ones. */
 export const systemClock: Clock = {
   now: () => performance.now(),
   schedule: (delayMs, task) => {

@@ -11,7 +11,7 @@ export interface FrameSocket {
   /** Sends a binary frame. The callback `sent` is called when the bytes were sent or the connection has failed. */
   send(frame: Uint8Array, sent?: () => void): void;
   close(code: number, reason?: string): void;
-  /** Destroys the connection at once, without a close frame. The `close` event is still emitted. */
+  /** Destroys the connection immediately, without a close frame. The `close` event is still emitted. */
   terminate(): void;
   /** Stops reading until `resume`. */
   pause(): void;

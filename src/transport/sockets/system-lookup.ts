@@ -49,7 +49,7 @@ function lookupWithGetent(...[host, options, callback]: Parameters<Lookup>): voi
       callback(addresses.length > 0 ? null : noAddressError(host), addresses);
     });
   } catch {
-    // Some failures to start a program are thrown, such as a lack of memory or of the permission.
+    // Some failures to start a program are thrown, such as a lack of memory or permission.
     lookupInThread(host, options, callback);
   }
 }

@@ -99,7 +99,7 @@ export type CertificateCheckResult =
     };
 
 /**
- * Returns the certificate of the request's sender, as OpenSSL has judged it. OpenSSL does not tell which of the trusted
+ * Returns the certificate of the request's sender, as OpenSSL has checked it. OpenSSL does not tell which of the trusted
  * CAs has issued it; server/access/certificates/trust-store.ts finds that out.
  */
 export function certificateOf({ socket }: Pick<IncomingMessage, 'socket'>): CertificateCheckResult {

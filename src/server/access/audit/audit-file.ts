@@ -1,8 +1,8 @@
 /**
- * Writes the audit trail to a dedicated file. The file is opened for each batch of lines, so it may be renamed,
+ * Writes the audit log to a dedicated file. The file is opened for each batch of lines, so it may be renamed,
  * replaced or deleted at any time (logrotate with `create`). While the disk is slow or full, lines are buffered up to a
  * limit. Further lines are dropped and counted for each principal, and the node keeps running. The limit depends on the
- * line, so that a principal that floods the trail loses only its own writes and rejections:
+ * line, so that a principal that floods the audit log loses only its own writes and rejections:
  *
  *   a line                                          is dropped when this much waits
  *   of a principal with more than 64 KiB waiting    4 MiB
@@ -134,7 +134,7 @@ export class AuditFile {
     const name = counterKeyFor(principal, this.#unreportedDrops);
     const before = this.#unreportedDrops.get(name) ?? 0;
     this.#unreportedDrops.set(name, before + 1);
-    // Name the principal in the log at once, because the node may end before the file can be written again.
+    // Name the principal in the log immediately, because the node may exit before the file can be written again.
     if (before > 0) return;
     const reason = this.#writeError ?? 'the disk is too slow';
     this.#options.log.error({ file: this.#path, principal: name }, `dropping audit log records: ${reason}`);
@@ -162,7 +162,7 @@ export class AuditFile {
   async #append(): Promise<void> {
     await using file = await open(this.#path, APPEND, OWNER_ONLY);
     const found = await file.stat();
-    // Reject devices such as /dev/null: the chmod below would change their permissions for all programs.
+    // Reject devices such as /dev/null: the chmod below would change their permissions for all processes.
     if (!found.isFile()) throw new Error(`${this.#path} is not a regular file`);
     const { mode, size } = found;
     // Only the owner can change the mode. A file of another user keeps the mode that its owner has chosen.

@@ -1,4 +1,4 @@
-/** The audit trail of a node. It is written to a dedicated file, or else to the node's logger. */
+/** The audit log of a node. It is written to a dedicated file, or else to the node's logger. */
 import type { NodeSettings } from '../../config/settings.ts';
 import type { AuditSink, AuditRecord } from '../../runtime/host/audit.ts';
 import type { NodeHost } from '../../runtime/host/node-host.ts';
@@ -7,7 +7,7 @@ import { AuditFile } from './audit-file.ts';
 import { RejectionRateLimiter } from './rejection-rate-limiter.ts';
 
 /**
- * Opens the audit trail. Records go to `auditFile`, or to `log` if no file is set. Write errors of the file are also
+ * Opens the audit log. Records go to `auditFile`, or to `log` if no file is set. Write errors of the file are also
  * reported to `log`. Rejects with RESOURCE_UNAVAILABLE if the file cannot be written.
  */
 export async function openAuditLog(

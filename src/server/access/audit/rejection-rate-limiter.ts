@@ -1,5 +1,5 @@
 /**
- * Limits how many rejections of a principal are written to the audit trail. A program that lacks a permission may repeat its
+ * Limits how many rejections of a principal are written to the audit log. An application that lacks a permission may repeat its
  * request thousands of times a second. Rejections above the limit are counted, and written as one record at the end of
  * each one-minute interval.
  */

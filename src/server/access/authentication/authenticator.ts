@@ -56,7 +56,7 @@ export class Authenticator implements Authentication {
   readonly #logins = new LoginTokens();
   readonly #expiring = new ExpiringCredentials();
   readonly #lifetimes: LoginLifetimes;
-  /** For each cached result of a password check, the addresses whose login is in the audit trail already. */
+  /** For each cached result of a password check, the addresses whose login is in the audit log already. */
   readonly #audited = new WeakMap<PasswordKey, Set<string>>();
 
   constructor(parts: AuthenticatorParts) {

@@ -73,7 +73,7 @@ export class NodeAccess {
     return () => void this.#listeners.delete(listener);
   }
 
-  /** Judges a request that does not pass through the event loop. Returns null if it is allowed. */
+  /** Checks a request that does not pass through the event loop. Returns null if it is allowed. */
   check(sender: Sender, permission: AccessPermission, operation: string): RequestRejection | null {
     const { source, state } = this.#known;
     // Without TLS there is no certificate root, and anyone who reaches the node can also act as its peer.

@@ -1,7 +1,7 @@
 /**
  * Limits the guesses of passwords. Results are cached, because HTTP clients send their password with every request, and
  * etcd's client for Go logs in for every stream. The cache answers however many hashes wait. A client that gets no quick
- * answer learns that its guess is wrong, so each miss costs an attempt, also if it is never hashed:
+ * response learns that its guess is wrong, so each miss costs an attempt, also if it is never hashed:
  *
  *   the user has logged in   a miss costs                              when that is used up
  *   on this connection       the connection's login                    the next rows apply
@@ -10,7 +10,7 @@
  *   elsewhere, or never      that too, and an attempt that all such    without a shared attempt, even the right
  *                            addresses share for the user              password waits in the queue of hashes
  *
- * Repeating the same wrong password is free, so a program with an old password does not lock out the others on its machine.
+ * Repeating the same wrong password is free, so an application with an old password does not lock out the others on its machine.
  */
 import { createHash, randomBytes } from 'node:crypto';
 import type { Millis } from '../../../raft/contract/types.ts';

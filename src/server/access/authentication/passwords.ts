@@ -65,9 +65,9 @@ export function publicKeyOf(hash: string): KeyObject | null {
 
 async function matchesBcrypt(password: string, hash: string): Promise<boolean> {
   const file = new URL('../dist/server/access/authentication/bcrypt-worker.js', CODE_DIRECTORY);
-  const answer: readonly unknown[] = await once(
+  const result: readonly unknown[] = await once(
     new Worker(file, { workerData: [password, hash], execArgv: [] }),
     'message',
   );
-  return answer[0] === true;
+  return result[0] === true;
 }

@@ -4,7 +4,7 @@ import { tokenIdOf } from '../../../kv/access/credentials.ts';
 import type { Grant } from '../../../kv/access/rules.ts';
 import { formatGrants } from './grant-syntax.ts';
 
-/** Returns lines such as `+ role app  use app/*`, for people and the audit trail. They contain no hash. */
+/** Returns lines such as `+ role app  use app/*`, for people and the audit log. They contain no hash. */
 export function describeChanges(changes: readonly AccessChange[]): readonly string[] {
   const lines: string[] = [];
   let grants: Grant[] = [];

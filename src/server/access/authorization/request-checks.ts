@@ -47,7 +47,7 @@ const MIN_FENCED_BYTES = 2;
 /**
  * Returns why the request is rejected, or null if it is valid. Every request is checked here before it enters the log.
  * `level` is the feature level of the cluster. With `auth`, a write is also rejected if its sender lacks a permission. That
- * only keeps it out of the log: the state machine judges every write.
+ * only keeps it out of the log: the state machine checks every write.
  */
 export function checkWriteRequest(
   request: UncheckedWrite,

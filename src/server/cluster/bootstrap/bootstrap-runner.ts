@@ -24,7 +24,7 @@ const EMPTY_NODE_ADVICE =
   'If this node has lost its data, do not run it: the node rejoins when it reaches the other members';
 
 export interface BootstrapEffects {
-  /** Returns why the connection to a peer has failed; null if the peer has not answered at all. */
+  /** Returns why the connection to a peer has failed; null if the peer has not responded at all. */
   linkFailureOf(peer: string): string | null;
   /** Writes the genesis record to the data directory. Rejects if the record could not be made durable. */
   store(genesis: Genesis): Promise<void>;

@@ -56,7 +56,7 @@ interface FreshState extends ConnectedPeers {
   readonly phase: 'fresh';
   /** A node that is, or was, a member of an existing cluster; null if this node has heard of none. */
   readonly knownMember: string | null;
-  /** The number of this node's latest poll. Answers to earlier polls are ignored. */
+  /** The number of this node's latest poll. Responses to earlier polls are ignored. */
   readonly round: number;
   /** The nodes that have not answered that poll yet. Empty if no poll is running. */
   readonly awaited: readonly string[];

@@ -143,7 +143,7 @@ export class ForkDetector {
   }
 
   /**
-   * Answers a join request that concerns this node's cluster. The ordinary answer tells a member to adopt a membership
+   * Responds to a join request that concerns this node's cluster. The ordinary response tells a member to adopt a membership
    * or to give up its data, so it is given only after the histories have been compared. Only the request of
    * a `member` can stop this node.
    */
@@ -175,7 +175,7 @@ export class ForkDetector {
     return findForkPoint(report.outline, other) === null;
   }
 
-  /** Judges the report with which a peer has answered this node's join request. */
+  /** Checks the report with which a peer has answered this node's join request. */
   onJoinResponse(name: string, report: LogHistoryMessage): void {
     this.#detectFork(name, report, true);
   }

@@ -321,7 +321,7 @@ export class ClusterMembers {
   }
 
   /**
-   * Answers a join request. `runtime` is null while this node's runtime is not running. Only the leader adds nodes.
+   * Responds to a join request. `runtime` is null while this node's runtime is not running. Only the leader adds nodes.
    */
   respondToJoin(request: JoinRequest, runtime: MembershipRuntime | null, links: MemberLinks): PeerMessage {
     const response = this.#decideJoin(request, runtime);

@@ -51,9 +51,9 @@ export interface JoinSchedulerEffects {
   onWaiting(reason: string): void;
   /** Called when a response shows that `peer` is a member of a cluster with this node's cluster name. */
   onMemberFound(peer: string): void;
-  /** Called when a peer answers that it has another history than this node. */
+  /** Called when a peer reports that it has another history than this node. */
   reported(peer: string, report: LogHistoryMessage): void;
-  /** Called when the node at `address` answers that a recovered cluster has replaced this node's cluster. */
+  /** Called when the node at `address` reports that a recovered cluster has replaced this node's cluster. */
   superseded(address: string, recoveredCluster: Genesis): void;
   failed(error: QuorateError): void;
 }
@@ -81,7 +81,7 @@ export class JoinScheduler {
    * means only that the peer is unable to decide on the request.
    */
   readonly #rejections = new Map<string, string>();
-  /** The latest answer of each peer that is empty, too. */
+  /** The latest response of each peer that is empty, too. */
   readonly #empty = new Map<string, string>();
   /** When and why this node has last rejected the certificate of each peer. */
   readonly #certificateRejections = new Map<string, { readonly at: Millis; readonly message: string }>();
@@ -129,7 +129,7 @@ export class JoinScheduler {
   }
 
   /**
-   * Asks the other nodes for the current membership at once. Called when a handshake fails because one of the two nodes
+   * Asks the other nodes for the current membership immediately. Called when a handshake fails because one of the two nodes
    * does not recognize the other as a member. Such a failure suggests that the membership has changed. Also called
    * when this node has learned the address of a member.
    */

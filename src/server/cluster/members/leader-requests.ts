@@ -4,7 +4,7 @@
  * committed. A follower forwards the request over its peer connection, so a client cannot name another sender:
  *
  *   the leader                          the follower
- *   has committed it, or rejects it     passes the answer on, once its own list of members shows the change
+ *   has committed it, or rejects it     passes the response on, once its own list of members shows the change
  *   no longer leads, and has not begun  asks the next leader
  *   disconnects, or does not answer     reports the outcome `unknown`, and never sends the request again
  *
@@ -48,9 +48,9 @@ export interface LeaderRequestNode extends LeaderTasks {
   runtime(): LeaderRequestRuntime | null;
   /** Begins the change. Returns false if the log has it already. Throws the errors of `planMemberChange`. */
   begin(change: MemberChange): boolean;
-  /** Sends the message at once, or drops it if the peer is not connected. */
+  /** Sends the message immediately, or drops it if the peer is not connected. */
   send(peer: MemberId, message: PeerMessage): void;
-  /** Returns 32 random hex digits. An answer for an earlier process of this node then matches no request. */
+  /** Returns 32 random hex digits. A response for an earlier process of this node then matches no request. */
   newRequestId(): string;
 }
 

@@ -24,7 +24,7 @@ import { isAddress } from './peer-address.ts';
 
 type ChangeOfType<T extends MemberChange['type']> = Extract<MemberChange, { type: T }>;
 
-/** Describes a change for the audit trail and for traces. It leaves out the parts of a URL that may hold a password. */
+/** Describes a change for the audit log and for traces. It leaves out the parts of a URL that may hold a password. */
 export function describeMemberChange(change: MemberChange): string {
   if (change.type === 'place')
     return change.placement === null ? 'clear the placement' : `place ${formatPlacement(change.placement)}`;

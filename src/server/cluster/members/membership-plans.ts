@@ -26,7 +26,7 @@ export interface MembershipContext {
   readonly isUp: (id: MemberId) => boolean;
   /** How long the member has not been connected to this node. */
   readonly disconnectedMs: (id: MemberId) => Millis;
-  /** Whether the member answers, and has the entries that were committed a moment ago. */
+  /** Whether the member responds, and has the entries that were committed a moment ago. */
   readonly isCaughtUp: (id: MemberId) => boolean;
   /** Returns the number of a node that has no registration (member-numbers.ts). */
   readonly numberOf: (name: string) => string;

@@ -52,7 +52,7 @@ interface ConflictingPeer {
 
 export class PeerPoller {
   readonly #options: PeerPollerOptions;
-  readonly #rivals = new Map<string, ConflictingPeer>();
+  readonly #conflicts = new Map<string, ConflictingPeer>();
   /** The function that aborts each open round. */
   readonly #rounds = new Set<Cancel>();
   #cancelPause: Cancel | null = null;
@@ -66,7 +66,7 @@ export class PeerPoller {
   /** One alarm for each node that runs in another cluster of the same origin. */
   get alarms(): readonly Fork[] {
     this.#dropStaleConflicts();
-    return [...this.#rivals.values()].flatMap(({ fork }) => fork ?? []);
+    return [...this.#conflicts.values()].flatMap(({ fork }) => fork ?? []);
   }
 
   /** The old nodes that have not joined again, and keep writes that may be lost, with their client addresses. */
@@ -152,26 +152,26 @@ export class PeerPoller {
     const [own, now, peer] = [this.#options.own(), this.#options.clock.now(), nodeNameOf(other.member)];
     const splitBrainKind = splitBrainKindOf(own, other);
     this.#dropStaleConflicts();
-    if (splitBrainKind === null) return void this.#rivals.delete(peer);
-    const known = this.#rivals.get(peer);
+    if (splitBrainKind === null) return void this.#conflicts.delete(peer);
+    const known = this.#conflicts.get(peer);
     // Without TLS a sender can claim any name, so their number is limited.
-    if (known === undefined && this.#rivals.size >= MAX_MEMBERS) return;
+    if (known === undefined && this.#conflicts.size >= MAX_MEMBERS) return;
     const since = known?.since ?? now;
     const index = (this.#options.identity.genesis?.recoveryOrigin?.lastIndex ?? 0) + 1;
     const isDue = splitBrainKind === 'siblings' || now - since >= OUTLIVED_MS;
     const fork = isDue ? { peer, index, stopped: null, message: describeSplitBrain(own, other) } : null;
-    this.#rivals.set(peer, { since, lastContactAt: now, fork });
+    this.#conflicts.set(peer, { since, lastContactAt: now, fork });
     if (fork !== null && fork.message !== known?.fork?.message) this.#options.alarm(fork);
   }
 
   #dropStaleConflicts(): void {
-    for (const [peer, { lastContactAt }] of this.#rivals)
-      if (this.#options.clock.now() - lastContactAt > ALARM_MS) this.#rivals.delete(peer);
+    for (const [peer, { lastContactAt }] of this.#conflicts)
+      if (this.#options.clock.now() - lastContactAt > ALARM_MS) this.#conflicts.delete(peer);
   }
 }
 
-function describeSplitBrain(...rivals: readonly PeerStatus[]): string {
-  const sides = rivals.map(
+function describeSplitBrain(...conflicts: readonly PeerStatus[]): string {
+  const sides = conflicts.map(
     ({ member, client, lineage }) => `${nodeNameOf(member)} at ${client} is running in ${lineage[0]}`,
   );
   return (

@@ -1,4 +1,4 @@
-/** Judges the peer statuses of nodes: whether a cluster works, whether a retired node may return, and which are rivals. */
+/** Checks the peer statuses of nodes: whether a cluster works, whether a retired node may return, and which form a split brain. */
 import type { MemberId } from '../../../raft/contract/types.ts';
 import type { PeerStatus } from '../../../wire/messages/peer-protocol.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
@@ -7,7 +7,7 @@ import { nodeNameOf } from '../../../wire/names/member-id.ts';
 export interface PeerPoll {
   readonly own: PeerStatus;
   readonly heard: readonly PeerStatus[];
-  /** The names of the nodes that run, but have given no answer. */
+  /** The names of the nodes that run, but have not responded. */
   readonly busy: readonly string[];
 }
 
@@ -65,7 +65,7 @@ function runningIn({ own, heard }: PeerPoll): readonly PeerStatus[] {
   return [own, ...heard].filter(({ state, lineage }) => state === 'running' && lineage[0] === own.lineage[0]);
 }
 
-/** Returns the names of the running voters if they are a majority. A node's own answer overrides a link to it. */
+/** Returns the names of the running voters if they are a majority. A node's own response overrides a link to it. */
 function runningMajority(poll: PeerPoll): readonly string[] | null {
   const { own, heard, busy } = poll;
   const running = runningIn(poll);

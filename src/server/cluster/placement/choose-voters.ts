@@ -19,9 +19,9 @@ export interface MemberCondition {
   readonly isConnected: boolean;
   /** It has every entry that was committed a moment ago. */
   readonly isCaughtUp: boolean;
-  /** It has been silent, or has stored nothing that it was sent, for the placement's `replaceAfterMs`. */
+  /** It has been unresponsive, or has stored nothing that it was sent, for the placement's `replaceAfterMs`. */
   readonly isAbsent: boolean;
-  /** It answers, has enough space, and has been connected for some time or has just joined. */
+  /** It responds, has enough space, and has been connected for some time or has just joined. */
   readonly isFit: boolean;
 }
 

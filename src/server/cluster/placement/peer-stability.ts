@@ -85,7 +85,7 @@ export class PeerStability {
   }
 
   /**
-   * Judges the former leader when the next one is known. It has failed if it was lost, or if it soon gave the leadership
+   * Checks the former leader when the next one is known. It has failed if it was lost, or if it soon gave the leadership
    * to a less preferred zone, as a leader with a stalled disk does. A transfer to a more preferred zone is no trouble.
    */
   onLeadershipChanged({ leader, term, isTransfer }: LeadershipStatus, now: Millis): void {

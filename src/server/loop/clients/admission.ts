@@ -1,6 +1,6 @@
 /**
  * Admission control: decides which requests a node accepts. A node that accepted more than it can answer in time would
- * work on requests whose clients have already timed out. So the node rejects the excess at once, and serves the other
+ * work on requests whose clients have already timed out. So the node rejects the excess immediately, and serves the other
  * requests at full speed.
  *
  * The limit of open (unanswered) requests adapts to latency. If most requests of the last 100 ms used too much of their

@@ -1,8 +1,8 @@
 /**
- * Limits the memory that clients use in the node, over WebSocket and HTTP: answers that they have not read yet,
+ * Limits the memory that clients use in the node, over WebSocket and HTTP: responses that they have not read yet,
  * messages that are queued for them, and their requests and open calls. A slow connection is normal, so each
  * client may hold some mebibytes for minutes. Ten thousand such clients would use up all memory, so there is also a
- * total limit. Answers to reads may fill half of the total limit (the read budget):
+ * total limit. Responses to reads may fill half of the total limit (the read budget):
  *
  *   condition                                     effect
  *   less than half of the read budget is used     no read waits
@@ -28,7 +28,7 @@ import { type BudgetAccount, MemoryBudget } from '../../scheduling/memory-budget
  */
 const LOW_WATER_FRACTION = 7 / 8;
 /**
- * The fraction of the client memory limit that answers to reads may use. The rest is for data that cannot be delayed:
+ * The fraction of the client memory limit that read responses may use. The rest is for data that cannot be delayed:
  * results of writes, and incoming requests.
  */
 const SHARE_FOR_READS = 1 / 2;
@@ -40,7 +40,7 @@ const SHARE_FOR_REQUESTS = 1 / 2;
 const STALLED_MS = 30_000;
 const STALL_CHECK_INTERVAL_MS = 1_000;
 
-/** What a client's memory is used for: answers that it has not read yet, or its requests and open calls. */
+/** What a client's memory is used for: responses that it has not read yet, or its requests and open calls. */
 type MemoryUse = 'responses' | 'requests';
 
 /** The memory that one client holds, either for its responses or for its requests. */
@@ -51,7 +51,7 @@ export class Reservation {
   sentBytes = 0;
   waitingBytes = 0;
   /**
-   * When the client last made progress. If this object counts answers, progress means that the socket's send buffer
+   * When the client last made progress. If this object counts responses, progress means that the socket's send buffer
    * shrank or was empty. If it counts requests, progress means that a whole request arrived; single bytes do not count.
    */
   lastProgressAt: Millis;
@@ -121,7 +121,7 @@ export class ClientMemory implements ResponseMemory {
   /** Sets the memory that a client holds now: `sentBytes` in its socket's send buffer, and `waitingBytes` elsewhere. */
   setUsage(reservation: Reservation, sentBytes: number, waitingBytes = reservation.waitingBytes): void {
     const before = reservation.bytes;
-    // Usually the kernel takes each frame at once, so that the client holds nothing before and after.
+    // Usually the kernel takes each frame immediately, so that the client holds nothing before and after.
     if (!reservation.isOpen || before + sentBytes + waitingBytes === 0) return;
     const change = sentBytes + waitingBytes - before;
     const hasProgressed =

@@ -31,7 +31,7 @@ const MAX_UNSENT_BYTES = 64 * 1024 * 1024;
 
 /**
  * The maximum number of clients that get low-priority messages in one flush. A new leader, for example, is announced to
- * all clients. Sending that to ten thousand at once would delay votes, heartbeats and answers by 0.1 s.
+ * all clients. Sending that to ten thousand at once would delay votes, heartbeats and responses by 0.1 s.
  */
 const MAX_NOTIFIED_PER_FLUSH = 100;
 
@@ -61,7 +61,7 @@ export class ClientPort {
   readonly #post: (event: LoopEvent) => void;
   readonly #clients = new Map<ConnectionId, PortClient>();
   /**
-   * The connections that have answers or watch events to send. Those with low-priority messages are in
+   * The connections that have responses or watch events to send. Those with low-priority messages are in
    * `#withNotifications`.
    */
   #withResponses = new Set<ConnectionId>();
@@ -149,7 +149,7 @@ export class ClientPort {
     (isNotification(message) ? this.#withNotifications : this.#withResponses).add(connection);
   }
 
-  /** Closes the connection after all queued messages are sent, or at once if the client has stopped reading. */
+  /** Closes the connection after all queued messages are sent, or immediately if the client has stopped reading. */
   close(connection: ConnectionId): void {
     const client = this.#clients.get(connection);
     if (client === undefined) return;
@@ -283,7 +283,7 @@ function totalBytes(messages: readonly ApiResponse[]): number {
 }
 
 /**
- * Returns true for low-priority messages, which are sent after answers and watch events. They are small notifications
+ * Returns true for low-priority messages, which are sent after responses and watch events. They are small notifications
  * that may go to thousands of clients at once.
  */
 function isNotification({ type }: ApiResponse): boolean {

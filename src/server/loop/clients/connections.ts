@@ -1,5 +1,5 @@
 /**
- * Handles client connections inside the node's event loop: admission, limits and answers. A connection is only a
+ * Handles client connections inside the node's event loop: admission, limits and responses. A connection is only a
  * numeric id here, and may stand for a WebSocket, an etcd client or a single HTTP request.
  */
 import type { AccessState } from '../../../kv/access/access-state.ts';
@@ -128,7 +128,7 @@ export class ClientConnections {
   readonly #idleTimer: Timer;
   #isDraining = false;
   readonly #newestAccess: () => AccessState | null;
-  /** The rules by which the open watches were last judged. */
+  /** The rules by which the open watches were last checked. */
   #watchAccess: AccessState;
 
   constructor({
@@ -361,8 +361,8 @@ export class ClientConnections {
     if (!this.#closeUnlessIdUnused(connection, message.id)) return;
     const full = this.#admission.checkWrite(sender, message.operation);
     if (full !== null) return this.#sendFailure(connection, message.id, 'OVERLOADED', full, 'not-applied');
-    // Rules that may be outdated could reject a permission that was just granted, so the leader judges most writes. This node
-    // must judge an administrative write, because its record takes room in the audit trail.
+    // Rules that may be outdated could reject a permission that was just granted, so the leader checks most writes. This node
+    // must check an administrative write, because its record takes room in the audit log.
     const isCheckedLocally =
       leaderless !== null || peekOperationSpec(message.operation)?.permission === 'admin';
     const access = isCheckedLocally ? this.#machine.access : this.#newestAccess();
@@ -444,7 +444,7 @@ export class ClientConnections {
     return this.#reads.throttle.charge(request.principal, responseBytes(result));
   }
 
-  /** Judges a read by the rules of the state that it is about to read. Fails it and returns false if they forbid it. */
+  /** Checks a read by the rules of the state that it is about to read. Fails it and returns false if they forbid it. */
   authorizeRead(request: ReadRequest): boolean {
     const importing = checkImportForQuery(request.query, this.#machine.lastImport);
     const permissions = this.#machine.access.permissionsOf(request);

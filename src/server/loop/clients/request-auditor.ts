@@ -1,5 +1,5 @@
 /**
- * Selects the client requests that belong in the audit trail, and records them. A write is recorded when it is
+ * Selects the client requests that belong in the audit log, and records them. A write is recorded when it is
  * answered, because only then is its outcome known. If the setting `auditWrites` selects no keys, ordinary writes are
  * skipped by their operation kind, without being decoded. The writes of the console are always recorded.
  */
@@ -72,7 +72,7 @@ const MAX_ADMIN_BACKLOG_BYTES = 2 * 1_024 * 1_024;
 const LINE_BYTES = 256;
 
 export class RequestAuditor {
-  readonly #trail: LoopAudit;
+  readonly #auditLog: LoopAudit;
   readonly #machine: Pick<StateMachine, 'leaseOwner' | 'access'>;
   readonly #writes: KeyRangeSet | null;
   readonly #reads: KeyRangeSet | null;
@@ -82,12 +82,12 @@ export class RequestAuditor {
 
   /** `writes` and `reads` are the keys whose writes and reads are audited, or null if no keys are selected. */
   constructor(
-    trail: LoopAudit,
+    auditLog: LoopAudit,
     machine: Pick<StateMachine, 'leaseOwner' | 'access'>,
     writes: KeyRangeSet | null,
     reads: KeyRangeSet | null = null,
   ) {
-    this.#trail = trail;
+    this.#auditLog = auditLog;
     this.#machine = machine;
     this.#writes = writes;
     this.#reads = reads;
@@ -122,7 +122,7 @@ export class RequestAuditor {
     keys: readonly TextRange[],
   ): void {
     if (keys.length === 0 || principal === 'node') return;
-    this.#trail.record({
+    this.#auditLog.record({
       audit: 'read',
       principal,
       address,
@@ -143,7 +143,7 @@ export class RequestAuditor {
   ): void {
     if (!isDenial(code) && code !== 'SESSION_NOT_OWNED') return;
     const keys = missing !== null && 'keys' in missing ? { keys: [formatKeyRange(missing.keys)] } : {};
-    this.#trail.record({
+    this.#auditLog.record({
       audit: 'rejected',
       principal,
       address,
@@ -156,7 +156,7 @@ export class RequestAuditor {
 
   /**
    * Starts to track a write if it must be audited. Call it before the write can enter the log. Returns false if the
-   * write must be rejected, because it is administrative and the trail cannot buffer its record.
+   * write must be rejected, because it is administrative and the audit log cannot buffer its record.
    */
   trackWrite(request: WriteRequest, { address, name }: AuditedSender): boolean {
     const writes = name === CONSOLE_CLIENT_NAME ? ALL_KEYS : this.#writes;
@@ -164,7 +164,7 @@ export class RequestAuditor {
     const operation = decodeWrite(request);
     const subject = this.#subjectOf(operation, request, writes);
     if (subject === null) return true;
-    const { adminWaitingBytes } = this.#trail;
+    const { adminWaitingBytes } = this.#auditLog;
     if (subject.audit === 'admin' && adminWaitingBytes !== null) {
       if (adminWaitingBytes + this.#openAdminBytes > MAX_ADMIN_BACKLOG_BYTES) return false;
     }
@@ -223,7 +223,7 @@ export class RequestAuditor {
     if (isLeaseUnknown && result.outcome === 'not-applied') return;
     // Only the outcome tells whether a restricted principal was allowed to revoke the lease of another.
     const audit = known.audit === 'rejected' && result.outcome !== 'not-applied' ? 'write' : known.audit;
-    this.#trail.record({ ...known, ...result, audit });
+    this.#auditLog.record({ ...known, ...result, audit });
   }
 
   #close(request: ClientRequest): PendingAuditRecord | undefined {
@@ -263,7 +263,7 @@ export class RequestAuditor {
   }
 
   /**
-   * Classifies the revocation of a lease for the audit trail:
+   * Classifies the revocation of a lease for the audit log:
    *
    *   the principal's own lease     `write`, because the keys of the lease are deleted; only if `auditWrites` is set
    *   another principal's lease     `admin`. If access rules restrict the principal: `rejected`, or `write` if it succeeds

@@ -54,7 +54,7 @@ const SHARE_OF_DISK = 1 / 8;
 const MIN_RETAINED_BYTES = 16 * 1_024 * 1_024;
 
 export interface CompactionPolicy extends HistoryRetention {
-  /** Returns true while the cluster is short of space and rejects writes that increase the amount of data. */
+  /** Returns true while the cluster is low on space and rejects writes that increase the amount of data. */
   isFull(this: void): boolean;
   /** Returns the free disk space above the reserve; Infinity if it is unknown. */
   usableDiskBytes(this: void): number;

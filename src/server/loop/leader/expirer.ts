@@ -6,7 +6,7 @@
  *
  *   check ─► nothing due: check again 50 ms before the earliest deadline, and from then on every 50 ms
  *         ├► the process was paused: check again in 50 ms
- *         └► propose an entry ─► it is in the log ─► it is applied: check again at once
+ *         └► propose an entry ─► it is in the log ─► it is applied: check again immediately
  *
  * A lease may be renewed before its expiry is applied, so the state machine checks the deadline again. An expiry takes
  * effect only in the term in which it was proposed, so the leader forgets its pending expiries when it steps down.

@@ -51,7 +51,7 @@ export class PlacementReconciler {
     this.#restartCheckTimer(now);
   }
 
-  /** Whether the peer answers, and has every entry that was committed at the last check, or else now. */
+  /** Whether the peer responds, and has every entry that was committed at the last check, or else now. */
   isCaughtUp(id: MemberId, now: Millis): boolean {
     const { raft, view, transfers } = this.#parts;
     const { peers, committed } = raft.status();
@@ -74,7 +74,7 @@ export class PlacementReconciler {
     const conditions = new Map(status.peers.map((peer) => [peer.id, this.#conditionOf(peer, status, now)]));
     const conditionOf = (id: MemberId): MemberCondition => conditions.get(id) ?? UNKNOWN;
     this.#committed = status.committed;
-    // After a pause of this process, every peer seems to have been silent.
+    // After a pause of this process, every peer seems to have been unresponsive.
     if (pausedMs === 0)
       for (const peer of status.peers)
         if (transfers.isUnresponsive(peer, now)) stability.recordSilence(peer.id, now);

@@ -1,6 +1,6 @@
 /**
  * Chooses successors and transfers leadership, on request (`POST /v1/transfer`) or for a reason of this node. Writes wait until the next leader is known, so a transfer
- * begins only if the target can take over at once. If it fails anyway, this node continues to lead after at most one
+ * begins only if the target can take over immediately. If it fails anyway, this node continues to lead after at most one
  * election timeout (raft/elections/leadership-transfer.ts).
  */
 import type { RaftResult } from '../../../raft/contract/io.ts';
@@ -110,13 +110,13 @@ export class TransferRequests {
     this.#target = this.#raft.status().transferTarget;
   }
 
-  /** Returns the best voter that can take over at once; null if there is none. */
+  /** Returns the best voter that can take over immediately; null if there is none. */
   successor(now: Millis): MemberId | null {
     return this.#successors(now)[0]?.id ?? null;
   }
 
   /**
-   * Returns the voters that can take over at once, the best first. Those that have answered lately come first. If the
+   * Returns the voters that can take over immediately, the best first. Those that have answered lately come first. If the
    * placement has zones for the leader, stability and then the zone decide next. The longest log decides the rest.
    */
   #successors(now: Millis): readonly PeerStatus[] {
@@ -139,7 +139,7 @@ export class TransferRequests {
       );
   }
 
-  /** Whether the peer has not answered for an election timeout, which is extended while packets are being lost. */
+  /** Whether the peer has not responded for an election timeout, which is extended while packets are being lost. */
   isUnresponsive({ contactAt }: PeerStatus, now: Millis): boolean {
     return now - contactAt >= this.#maxSilentMs * this.#raft.timeoutMultiplier(now);
   }

@@ -1,12 +1,12 @@
 /**
- * Answers bounded-staleness reads, which accept a state up to a maximum age. Any node answers them if it can prove how
+ * Serves bounded-staleness reads, which accept a state up to a maximum age. Any node answers them if it can prove how
  * old its state is:
  *
  *   ask the leader ──────► it answers: read index i ────► applied ≥ i ────► answer the read
  *   └─────────────────── age ───────────────────────────────────────────────┘
  *
  * Index i covers every write that was acknowledged before the node asked the leader. So the age counts from the
- * request, not from the leader's response, which may have been delayed. This file calls that answer a proof.
+ * request, not from the leader's response, which may have been delayed. This file calls that response a proof.
  *
  * Every linearizable read on this node also provides a proof. The node asks for an extra proof only if a bounded read
  * arrives and the last request is older than half of that read's maximum age, or if a waiting read needs a newer proof.

@@ -26,7 +26,7 @@ const MAX_ENTRIES_BYTES = 16 * 1024 * 1024;
  * seconds, and writes time out after five by default.
  */
 const MAX_APPLY_BLOCK_MS: Millis = 4_000;
-/** A read that finishes within this time is answered at once. Most read-only transactions are that short. */
+/** A read that finishes within this time is answered immediately. Most read-only transactions are that short. */
 const MAX_SHORT_READ_US: Micros = 128;
 
 /** The entries that wait to be applied. */
@@ -91,7 +91,7 @@ export class LongReads {
   }
 
   /**
-   * Answers a short read at once, even while a long read is in progress. Queues any other read. When `runWithinBudget`
+   * Serves a short read immediately, even while a long read is in progress. Queues any other read. When `runWithinBudget`
    * later
    * resubmits a queued read through this method, that read becomes the current long read.
    */

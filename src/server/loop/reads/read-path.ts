@@ -1,5 +1,5 @@
 /**
- * The path of a linearizable read from admission to answer (ReadIndex, Raft dissertation, section 6.4):
+ * The path of a linearizable read from admission to response (ReadIndex, Raft dissertation, section 6.4):
  *
  *   admitted ─► a majority confirms the leader after the read began ─► read index ─► applied ≥ index: answered
  *
@@ -40,7 +40,7 @@ interface PendingReadIndex {
   readonly requests: readonly ReadRequest[];
 }
 
-/** Bounded-staleness reads stop waiting for a read index if the leader is silent for this many heartbeat intervals. */
+/** Bounded-staleness reads stop waiting for a read index if the leader is unresponsive for this many heartbeat intervals. */
 const LEADER_TIMEOUT_HEARTBEATS = 2;
 
 interface ReadPathParts {
@@ -251,7 +251,7 @@ export class ReadPath {
     else this.bounded.onLeaderChanged();
   }
 
-  /** Answers the reads that were waiting for the entries that have just been applied. */
+  /** Serves the reads that were waiting for the entries that have just been applied. */
   applied(now: Millis): void {
     const { appliedIndex: applied } = this.#machine;
     this.bounded.applied(applied, now);
@@ -264,7 +264,7 @@ export class ReadPath {
   }
 
   /**
-   * Answers a read that was queued. A bounded-staleness read goes through `admit` again, because this node's state may
+   * Serves a read that was queued. A bounded-staleness read goes through `admit` again, because this node's state may
    * meanwhile have become older than the read allows.
    */
   #resubmitQueuedRead(request: ReadRequest, now: Millis): void {

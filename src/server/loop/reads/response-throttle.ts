@@ -1,15 +1,15 @@
 /**
  * Decides when a read is answered. A thousand reads of 1 MiB each would block the loop until a gigabyte was read and
- * sent. So answers are charged to the scheduler's lane `reads`, and the reads beyond its budget wait here.
+ * sent. So responses are charged to the scheduler's lane `reads`, and the reads beyond its budget wait here.
  *
  * - A client that consumes its responses gets a limited amount in each turn, round-robin with other clients.
  * - If a client does not consume its responses, its reads wait until it does, or until they time out.
- * - If the unconsumed answers of one principal use too much memory, the reads of all its connections
+ * - If the unconsumed responses of one principal use too much memory, the reads of all its connections
  *   wait (clients/client-memory.ts).
  *
  * Reads that need no leader are answered as they arrive, between two turns, and count toward the same limits.
  *
- * Only requests are queued, never answers. A response is computed from the state once the limits allow sending it.
+ * Only requests are queued, never responses. A response is computed from the state once the limits allow sending it.
  */
 import type { Principal } from '../../../kv/contract/principal.ts';
 import type { ResponseMemory } from '../../runtime/contract/loop-types.ts';
@@ -19,7 +19,7 @@ import { RESPONSE_BYTES_PER_US } from '../../scheduling/scheduler.ts';
 import { ReadQueues } from './read-queues.ts';
 
 /**
- * Answers that cost less than this (1 KiB) are not charged. This is safe because each client has a limited number of
+ * Responses that cost less than this (1 KiB) are not charged. This is safe because each client has a limited number of
  * open requests, so its small responses total at most 1 MiB.
  */
 const MIN_CHARGED_US: Micros = 4;

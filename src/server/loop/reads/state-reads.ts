@@ -1,6 +1,6 @@
 /**
- * Answers reads from the current state machine, once the scheduler and memory allow it (response-throttle.ts). A short
- * read is answered at once, and a long read is computed in steps (long-reads.ts).
+ * Serves reads from the current state machine, once the scheduler and memory allow it (response-throttle.ts). A short
+ * read is answered immediately, and a long read is computed in steps (long-reads.ts).
  */
 import type { AnyQueryResult } from '../../../kv/contract/operation-and-query-types.ts';
 import type { StateMachine } from '../../../kv/state-machine.ts';

@@ -93,7 +93,7 @@ export class Applier {
     return this.#applied;
   }
 
-  /** Whether entries are waiting or partly applied, so that the event loop must run again at once. */
+  /** Whether entries are waiting or partly applied, so that the event loop must run again immediately. */
   get isBehind(): boolean {
     return this.#isEntryOpen || this.#waiting.length > 0;
   }

@@ -52,7 +52,7 @@ export class WriteForwarder {
 
   /**
    * `firstBatch` is the number of the first forwarded batch. It must exceed all numbers that this process has used
-   * before, because answers to earlier batches may still arrive (`LeaderView.firstBatch`).
+   * before, because responses to earlier batches may still arrive (`LeaderView.firstBatch`).
    */
   constructor(deps: Pick<LoopDeps, 'peers' | 'explain'>, options: WriteForwarderOptions, firstBatch: number) {
     this.#nextBatch = firstBatch;

@@ -1,5 +1,5 @@
 /**
- * The path of a write from admission to answer:
+ * The path of a write from admission to response:
  *
  *   admitted ─┬─ this node leads ────────► proposed ──► appended (term, index, ordinal) ──► applied: answered
  *             ├─ another node leads ─────► forwarded ─► appended                            overwritten: routed again

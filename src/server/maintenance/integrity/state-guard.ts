@@ -1,5 +1,5 @@
 /**
- * Repairs a node whose state machine differs from the majority's (state-comparison.ts). The node stops serving at once,
+ * Repairs a node whose state machine differs from the majority's (state-comparison.ts). The node stops serving immediately,
  * and fetches the state from a node of the majority:
  *
  *   1  disconnect clients, and transfer leadership

@@ -34,7 +34,7 @@ export class BatchingWriter {
     this.#writeIfIdle();
   }
 
-  /** Calls `resume` when there is room for another chunk, or when all chunks are durable. That may be at once. */
+  /** Calls `resume` when there is room for another chunk, or when all chunks are durable. That may be immediately. */
   wait(until: 'room' | 'durable', resume: () => void): void {
     if (this.#phase === 'ended') return;
     const hasRoom = this.#filledBytes + this.#chunkBytes <= this.#filling.length;

@@ -56,7 +56,7 @@ const WORTHWHILE_SHARE = 1 / 4;
 const DRY_RUN_PAUSE_FACTOR = 10;
 /**
  * A snapshot in progress keeps the keys that were deleted and compacted after it began. A node that catches up from the
- * log can add their successors before the snapshot is done, and has no room for both. So a node that is short of memory
+ * log can add their replacements before the snapshot is done, and has no room for both. So a node that is low on memory
  * begins such a snapshot again once it has applied this much log, but only a few times in a row, so that one is
  * finished.
  */
@@ -383,7 +383,7 @@ export class SnapshotBuilder {
         ? this.#onDryRunFinished(current)
         : this.#continueAfter(current, rest);
     }
-    // Other programs may fill the disk meanwhile.
+    // Other processes may fill the disk meanwhile.
     current.maxBytes = Math.min(current.maxBytes, current.bytes - next.value.length + this.#availableBytes);
     if (current.bytes > current.maxBytes) return this.#abortForNoSpace(current);
     const { batches } = current.output;

@@ -53,7 +53,7 @@ export interface SnapshotsOptions {
 }
 
 export interface SnapshotsEffects {
-  /** Sends the message at once. */
+  /** Sends the message immediately. */
   send(peer: MemberId, message: PeerMessage): void;
   made(manifest: SnapshotManifest): void;
   compact(through: LogIndex): void;

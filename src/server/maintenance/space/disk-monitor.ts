@@ -32,7 +32,7 @@ type MonitoredHost = Pick<NodeHost, 'freeBytes'> & { readonly clock: Pick<HostCl
 
 export interface MonitoredNode {
   post(event: LoopEvent): void;
-  /** Returns the object that tracks which nodes are short of space; null until this node has joined its cluster. */
+  /** Returns the object that tracks which nodes are low on space; null until this node has joined its cluster. */
   shortages(): Pick<PressureTracker, 'rejection' | 'hasQuorumWithoutSelf'> | null;
   fail(error: QuorateError): void;
 }

@@ -43,7 +43,7 @@ export function maxSnapshotBytes(freesBytes: number, leftBytes: number | null, r
 }
 
 /**
- * Whether so little disk space is free that the node should stop. Stopping leaves the remaining space to other programs
+ * Whether so little disk space is free that the node should stop. Stopping leaves the remaining space to other processes
  * and to the node's next start.
  */
 export function isNearlyFull(leftBytes: number, reserveBytes: number): boolean {

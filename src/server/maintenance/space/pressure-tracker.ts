@@ -1,9 +1,9 @@
 /**
- * Tracks which nodes are short of disk space or memory. A node that is short notifies all other nodes repeatedly, and
+ * Tracks which nodes are low on disk space or memory. A node under pressure notifies all other nodes repeatedly, and
  * once more when the shortage ends. So a new leader knows of all shortages without asking.
  *
  *   no majority has enough space   the leader rejects writes that grow the store, before they enter the log
- *   only the leader is short       the leader transfers leadership to a voter that has enough
+ *   only the leader is low         the leader transfers leadership to a voter that has enough
  *
  * A disconnected voter's last report stays valid for `GONE_AFTER_MS`. After that, the voter counts as unable to store
  * anything. Otherwise writes could fill the disk of a node that the remaining majority needs, and then not even a
@@ -31,7 +31,7 @@ import type { NodeLimits } from '../../config/settings.ts';
 import { IMMEDIATELY, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';
 
 /**
- * How often the decision to reject writes or transfer leadership is reviewed while a node is short of space. It matches
+ * How often the decision to reject writes or transfer leadership is reviewed while a node is low on space. It matches
  * the interval of the disk checks.
  */
 const REVIEW_EVERY_MS = 1_000;
@@ -84,7 +84,7 @@ export class PressureTracker {
   readonly #limits: NodeLimits;
   readonly #transfers: () => Transfers;
   readonly #deps: Pick<LoopDeps, 'peers'>;
-  /** The resources (disk, memory) that this node is short of. */
+  /** The resources (disk, memory) that this node is low on. */
   readonly #own = new Set<StorageResourceKind>();
   /**
    * The peers that have reported a shortage of disk space or memory, each with the connection that carried its report.
@@ -95,7 +95,7 @@ export class PressureTracker {
   #rejection: string | null = null;
   /** The number of leases at which grants are rejected; infinite unless the store is full. */
   #maxLeases = Infinity;
-  /** Set while a node is short of space. */
+  /** Set while a node is low on space. */
   readonly #reviewTimer: Timer;
   #nextTransferAt: Millis = 0;
 
@@ -109,17 +109,17 @@ export class PressureTracker {
     this.#deps = deps;
   }
 
-  /** The members that are known to be short of disk space or memory, including this node; sorted. */
+  /** The members that are known to be low on disk space or memory, including this node; sorted. */
   get membersUnderPressure(): readonly MemberId[] {
     return [...this.#peersUnderPressure.keys(), ...(this.#own.size > 0 ? [this.#view.self] : [])].toSorted();
   }
 
-  /** Whether this node itself is short of memory for keys. */
+  /** Whether this node itself is low on memory for keys. */
   get isLowOnMemory(): boolean {
     return this.#own.has('memory');
   }
 
-  /** Returns the members that are known to be short of `resource`, including this node; sorted. */
+  /** Returns the members that are known to be low on `resource`, including this node; sorted. */
   membersLowOn(resource: StorageResourceKind): readonly MemberId[] {
     const peers = [...this.#peersUnderPressure].filter(([, { of }]) => of.has(resource)).map(([id]) => id);
     return [...peers, ...(this.#own.has(resource) ? [this.#view.self] : [])].toSorted();

@@ -118,7 +118,7 @@ export class EtcdPort implements EtcdNode {
     else this.#waiting.add(socket, serve);
   }
 
-  /** Answers an HTTP request to etcd's JSON gateway. */
+  /** Responds to an HTTP request to etcd's JSON gateway. */
   handleRequest(request: IncomingMessage, response: ServerResponse, caller: Caller): void {
     if (this.#phase === 'closed') return void response.destroy();
     // HTTP/1.1 has no GOAWAY. The node stops when its clients have closed their connections.

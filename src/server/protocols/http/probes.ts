@@ -11,7 +11,7 @@ import { sendJson, sendText } from './responses.ts';
 
 type CheckResult = readonly [name: ReadyCheck, failure: string | null];
 
-/** Passes while the process answers, whatever the phase of the node: a restart would not help it. */
+/** Passes while the process responds, whatever the phase of the node: a restart would not help it. */
 export function serveLive({ response, url }: HttpExchange): void {
   sendChecks(response, url, [['serializable_read', null]]);
 }

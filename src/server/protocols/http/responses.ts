@@ -33,7 +33,7 @@ export function sendError(response: ServerResponse, error: QuorateError): void {
   sendJson(response, HTTP_STATUS[code] ?? 500, error);
 }
 
-/** Sends a small body at once, and a large one in pieces. */
+/** Sends a small body immediately, and a large one in pieces. */
 export function sendBody(
   response: ServerResponse,
   type: string,
@@ -47,7 +47,7 @@ export function sendBody(
   else bodies.send(response, body, principal);
 }
 
-/** Answers a browser's CORS preflight request. Allows the page to send GET requests with an `authorization` header. */
+/** Responds to a browser's CORS preflight request. Allows the page to send GET requests with an `authorization` header. */
 export function sendPreflightResponse(response: ServerResponse, page: 'console' | 'other'): void {
   response.writeHead(204, {
     'access-control-allow-methods': 'GET',

@@ -125,7 +125,7 @@ function sendHeaderMissing(response: ServerResponse): void {
   sendJson(response, 403, new QuorateError('INVALID_ARGUMENT', message));
 }
 
-/** Returns the answer to `GET /` for a client that is not a browser. */
+/** Returns the response to `GET /` for a client that is not a browser. */
 function routeIndex(): string {
   const lines = ROUTE_GROUPS.flatMap((group) => [
     `\n${group}:`,

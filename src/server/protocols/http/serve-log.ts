@@ -1,7 +1,7 @@
 /**
  * `GET /v1/log?after=INDEX`: sends the committed entries after an index as one page (archive/log-page.ts). The node
  * first confirms with the leader that it has every acknowledged write. So an empty page proves that nothing was
- * written, and a node that is cut off fails instead of sending old news.
+ * written, and a node that is partitioned fails instead of sending stale data.
  */
 import { ROUTES } from '../../../admin/routes.ts';
 import type { Principal } from '../../../kv/contract/principal.ts';

@@ -19,7 +19,7 @@ export class LeaderView {
 
   /**
    * The first sequence number for the batches of requests that this node forwards to the leader. The runtime can
-   * restart within one process and then receive answers to older batches, so numbers must never be reused. Starting at
+   * restart within one process and then receive responses to older batches, so numbers must never be reused. Starting at
    * 1000 times the clock's milliseconds ensures that, because a node sends fewer than 1000 batches per millisecond.
    */
   readonly firstBatch: number;

@@ -31,7 +31,7 @@ export type LoopEvent =
       readonly connection: ConnectionId;
       readonly principal: Principal;
       readonly credential?: string | undefined;
-      /** The client's IP address, for the audit trail. Missing for requests of the node itself. */
+      /** The client's IP address, for the audit log. Missing for requests of the node itself. */
       readonly address?: string | undefined;
       /**
        * True if the adapter of HTTP or etcd has opened the connection. It needs no `hello`, and no idle timeout
@@ -61,13 +61,13 @@ export type LoopEvent =
   | { readonly type: 'fetched'; readonly fetch: number; readonly entries: readonly Entry[] }
   /** The log was compacted up to this index. */
   | { readonly type: 'compacted'; readonly base: LogIndex }
-  /** This node is short of disk space or memory, or has enough again. A shortage is reported repeatedly. */
+  /** This node is low on disk space or memory, or has enough again. A shortage is reported repeatedly. */
   | { readonly type: 'space'; readonly of: StorageResourceKind; readonly isLow: boolean }
   /** Proposes a new membership (members/membership-plans.ts). Ignored if this node no longer leads. */
   | { readonly type: 'reconfigure'; readonly membership: Membership }
   /** Shuts the loop down: it transfers leadership, answers open requests, and then calls `stopped`. */
   | { readonly type: 'stop' }
-  /** Transfers leadership to another node. Fails if that node cannot take over at once. */
+  /** Transfers leadership to another node. Fails if that node cannot take over immediately. */
   | ({ readonly type: 'transfer' } & TransferRequest)
   /** The node has disconnected all clients. */
   | { readonly type: 'allClientsClosed' }
@@ -125,7 +125,7 @@ export interface LoopDeps {
   applied(): void;
   /** Called with the digest of the state after each log entry at which the nodes compare their digests. */
   readonly reportDigest: (at: LogPosition, digest: string) => void;
-  /** The audit trail. Missing if the node has none. */
+  /** The audit log. Missing if the node has none. */
   readonly audit?: LoopAudit | undefined;
   /** Logs an exception that has failed one request, and has not stopped the node. */
   readonly logRequestBug?: ((error: unknown) => void) | undefined;
@@ -163,12 +163,12 @@ export interface NodeLoopOptions {
   /** Whether this node uses TLS. @default false */
   readonly hasTls?: boolean;
   /**
-   * The keys whose writes are in the audit trail.
+   * The keys whose writes are in the audit log.
    * @default null: none
    */
   readonly auditedWrites?: KeyRangeSet | null;
   /**
-   * The keys whose reads are in the audit trail.
+   * The keys whose reads are in the audit log.
    * @default null: none
    */
   readonly auditedReads?: KeyRangeSet | null;

@@ -2,7 +2,7 @@
  * Records each outage in the event log: from the last sign of a working leader until a leader serves again. A leadership
  * transfer is no outage.
  *
- * A node that hears no leader cannot tell whether the cluster is down or the node is cut off. Cluster time tells it
+ * A node that hears no leader cannot tell whether the cluster is down or the node is partitioned. Cluster time tells it
  * afterwards, because it advances only while a leader has a majority (cluster-clock.ts):
  *
  *   outage = time on this node's clock − advance of cluster time

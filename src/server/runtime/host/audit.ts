@@ -1,4 +1,4 @@
-/** The records of the audit trail. docs/operate/access.md#audit-log describes the fields. */
+/** The records of the audit log. docs/operate/access.md#audit-log describes the fields. */
 import type { Principal } from '../../../kv/contract/principal.ts';
 import type { Revision } from '../../../kv/contract/operation-and-query-types.ts';
 import type { ErrorCode, Outcome } from '../../../wire/errors.ts';
@@ -34,11 +34,11 @@ export interface AuditSink {
   record(record: AuditRecord): void;
   /** The number of records that were lost, because their file could not be written fast enough. */
   readonly dropped: number;
-  /** The size of the administrative records that wait for their file; null if the records go to the log at once. */
+  /** The size of the administrative records that wait for their file; null if the records go to the log immediately. */
   readonly adminWaitingBytes: number | null;
   /** Flushes the buffered records. Resolves when they are written, or after a second at the latest. */
   stop(): Promise<void>;
 }
 
-/** What the node's event loop needs of the audit trail. */
+/** What the node's event loop needs of the audit log. */
 export type LoopAudit = Pick<AuditSink, 'record' | 'adminWaitingBytes'>;

@@ -3,7 +3,7 @@ import type { FaultName } from '../../../admin/faults.ts';
 import type { Millis } from '../../../raft/contract/types.ts';
 
 export interface FaultInjector {
-  /** Injects the fault. For leader-pause this blocks until the fault is over; for leader-isolate it returns at once. */
+  /** Injects the fault. For leader-pause this blocks until the fault is over; for leader-isolate it returns immediately. */
   inject(this: void, fault: FaultName, forMs: Millis): void;
   /** Closes the connections that this node has dialed to these peers, and dials them in vain until the next call. */
   cutOff(this: void, peers: readonly string[]): void;

@@ -7,7 +7,7 @@ import type { NodeSettings } from '../../config/settings.ts';
 /** Most bytes of log lines that are buffered while standard error cannot be written. Further lines are dropped. */
 const MAX_UNWRITTEN_BYTES = 4 * 1024 * 1024;
 
-/** Creates the logger, which passes each line to `stream` at once. */
+/** Creates the logger, which passes each line to `stream` immediately. */
 export function createLogger(
   { id, logLevel }: Pick<NodeSettings, 'id' | 'logLevel'>,
   stream: Writable,

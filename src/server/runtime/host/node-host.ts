@@ -69,7 +69,7 @@ export interface NodeHost {
   readonly certificateValidMs?: () => Millis;
   /** Returns a digest for the name of each CA file. Missing without TLS. */
   readonly caFingerprints?: () => Readonly<Record<string, string>>;
-  /** The audit trail. If it is missing, no audit records are written. */
+  /** The audit log. If it is missing, no audit records are written. */
   readonly audit?: AuditSink;
   /** Injects the faults of drills. Present only if drills are allowed. */
   readonly faults?: FaultInjector;
