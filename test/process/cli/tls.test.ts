@@ -124,6 +124,6 @@ test('a node does not start with the certificate of another one, or on a network
   const open = await quorate([...args, '--client', '0.0.0.0:7400']);
   expect(open).toMatchObject({
     code: 2,
-    err: expect.stringContaining('client certificate from quorate certs'),
+    err: expect.stringContaining('enable TLS (quorate certs'),
   });
 });

@@ -289,7 +289,9 @@ test('a world-writable CA file is rejected, and a world-readable private key cau
   await open();
   expect(said).toEqual([expect.stringContaining("this node's private key is world-readable")]);
   await chmod(path.join(tls, 'ca.crt'), 0o646);
-  await expect(open()).rejects.toMatchObject({ message: expect.stringContaining('ca.crt can be written') });
+  await expect(open()).rejects.toMatchObject({
+    message: expect.stringContaining('ca.crt is world-writable'),
+  });
 });
 
 test('host names in the certificate of a node are accepted as its own, and other host names are not', async () => {

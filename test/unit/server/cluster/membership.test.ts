@@ -115,7 +115,7 @@ describe('a node that asks to be admitted', () => {
     ['its name is new', 'n4', {}, null, /quorate member add n4/u],
     ['its id is in use with another directory', "n3'", {}, 'n3', /is already running with another/u],
     [
-      'its original cluster may be restarting',
+      'its previous incarnation may be restarting',
       "n3'",
       { up: 'n1 n2', awayMs: 4_999 },
       null,
