@@ -106,12 +106,12 @@ describe('a node that is short of disk space', () => {
 
   test('logs when the cluster begins to reject writes, and when that ends', async () => {
     const one = await watched(RESERVE);
-    one.rejection = 'no space (short: n1, n2)';
+    one.rejection = 'no space (low: n1, n2)';
     one.lookAt(RESERVE, RESERVE);
     one.rejection = null;
     one.lookAt(RESERVE, RESERVE);
     expect(one.said).toEqual([
-      'rejecting writes that grow the store: no space (short: n1, n2)',
+      'rejecting writes that grow the store: no space (low: n1, n2)',
       'accepting writes that grow the store again',
     ]);
   });

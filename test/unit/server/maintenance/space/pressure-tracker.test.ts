@@ -82,7 +82,7 @@ describe('while no majority has disk space, a leader', () => {
       details: { leader: 'n1', retryAfterMs: 1_000 },
     };
     expect(fixture.responses()).toMatchObject([1, 2, 3].map((id) => ({ type: 'failed', id, ...rejection })));
-    expect(fixture.responses()[0]).toMatchObject({ message: expect.stringContaining('(short: n2, n3)') });
+    expect(fixture.responses()[0]).toMatchObject({ message: expect.stringContaining('(low: n2, n3)') });
     expect(fixture.writes).toHaveLength(writes);
   });
 
@@ -185,7 +185,7 @@ describe('while no majority has disk space, a leader', () => {
     looks(fixture, true, 610);
     expect(fixture.loop.space.rejection).toBeNull();
     says(fixture, N3, true, 610);
-    expect(fixture.loop.space.rejection).toContain('(short: n1, n3)');
+    expect(fixture.loop.space.rejection).toContain('(low: n1, n3)');
   });
 });
 
@@ -238,7 +238,7 @@ describe('a shortage of disk space', () => {
       says(fixture, N2, true, 700 + afterMs);
       return fixture.loop.space.rejection;
     });
-    expect(rejections).toEqual([null, null, expect.stringContaining('(short: n2, not connected: n3)')]);
+    expect(rejections).toEqual([null, null, expect.stringContaining('(low: n2, not connected: n3)')]);
   });
 
   test('is not assumed for a disconnected node while no other node is short of space', () => {
