@@ -1,0 +1,19 @@
+/** `npm run build`: compiles and bundles `src` into `dist`, unless `dist` is up to date. Delete `dist` to force a build. */
+import { spawnSync } from 'node:child_process';
+import path from 'node:path';
+
+import { buildIfStale } from './build-cache.mjs';
+
+const ROOT = path.resolve(import.meta.dirname, '../..');
+const STEPS = [
+  ['node_modules/typescript/bin/tsc', '-p', 'tsconfig.build.json'],
+  ['scripts/build/bundle.mjs'],
+];
+
+buildIfStale(ROOT, () => {
+  process.stderr.write('Building Quorate (dist is missing or out of date)...\n');
+  for (const args of STEPS) {
+    const { status } = spawnSync(process.execPath, args, { cwd: ROOT, stdio: 'inherit' });
+    if (status !== 0) process.exit(status ?? 1);
+  }
+});
