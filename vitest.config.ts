@@ -2,7 +2,7 @@
  * One project for each tier (`vitest --project unit`). `scripts/test.mjs` sets the variables below; without them
  * vitest runs the long tests too, and assumes that the machine lacks nothing.
  */
-import { readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { defineConfig } from 'vitest/config';
 import { Reporter } from './test/support/suite/reporter.mjs';
@@ -10,7 +10,7 @@ import { directoryOf, TIERS, type Tier } from './test/support/suite/tiers.mjs';
 import { plainExports } from './test/support/plain-exports.ts';
 
 const SHORT = process.env['QUORATE_TESTS'] === 'short';
-const LACKS = process.env['QUORATE_LACKS']?.split(',') ?? [];
+const LACKS = process.env['QUORATE_LACKS']?.split(',') ?? (process.platform === 'linux' ? [] : ['linux']);
 const OUTCOMES_FILE = process.env['QUORATE_OUTCOMES'];
 /** Without this cache, each project would transform the sources again. It is deleted with the outcomes. */
 const MODULE_CACHE =
@@ -64,7 +64,7 @@ function projectsOf(tier: Tier) {
     experimental: MODULE_CACHE,
     sequence: { groupOrder: joined ?? tier.group },
     env: WITHOUT_EXTRA_CAS.includes(name) ? { NODE_EXTRA_CA_CERTS: '' } : {},
-    ...(tier.setup === undefined ? {} : { globalSetup: tier.setup }),
+    globalSetup: tier.setup ?? (tier.group === 0 ? [] : './test/support/suite/build-setup.ts'),
   };
   if (tier.shared === undefined) return [{ test }];
   const isolated = filesOf(tier, ISOLATED);
@@ -81,13 +81,21 @@ function skipIf(condition: boolean) {
   return condition ? { skip: true } : {};
 }
 
+// Vitest ignores a path that matches nothing if another one matches.
+const missing = process.argv.find(
+  (argument) => /^(?:\.\/)?test\/[^*]*\.ts$/u.test(argument) && !existsSync(argument),
+);
+if (missing !== undefined) throw new Error(`test file not found: ${missing}`);
+
 export default defineConfig({
   test: {
     pool: 'forks',
     // A worker often waits for timers, disks and processes. A third one uses that time, where no times are judged.
     maxWorkers: SHORT ? 3 : 2,
     experimental: MODULE_CACHE,
-    passWithNoTests: true,
+    // `vitest --watch` still watches. Without this, so would `npm run test:unit` on a terminal.
+    watch: false,
+    coverage: { provider: 'v8', include: ['src/**/*.{ts,tsx}'], reporter: ['json-summary', 'html'] },
     ...(OUTCOMES_FILE === undefined
       ? {}
       : { reporters: [new Reporter({ outcomesFile: OUTCOMES_FILE, short: SHORT })] }),

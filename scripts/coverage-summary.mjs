@@ -1,0 +1,40 @@
+/** The last step of `npm run coverage`: sums vitest's per-file report by top-level directory of `src`. */
+import { readFileSync } from 'node:fs';
+import path from 'node:path';
+
+const ROOT = path.resolve(import.meta.dirname, '..');
+const METRICS = /** @type {const} */ (['lines', 'branches', 'functions']);
+
+/** @type {Record<string, Record<(typeof METRICS)[number], { total: number, covered: number }>>} */
+const { total: _, ...files } = JSON.parse(
+  readFileSync(path.join(ROOT, 'coverage/coverage-summary.json'), 'utf8'),
+);
+
+/** @param {string} file */
+function directoryOf(file) {
+  return path.relative(path.join(ROOT, 'src'), file).split(path.sep)[0] ?? '';
+}
+
+/** @param {string} directory @param {(typeof METRICS)[number]} metric */
+function percentOf(directory, metric) {
+  let [covered, total] = [0, 0];
+  for (const [file, counts] of Object.entries(files)) {
+    if (directory !== 'all' && directoryOf(file) !== directory) continue;
+    covered += counts[metric].covered;
+    total += counts[metric].total;
+  }
+  return total === 0 ? '-' : `${((100 * covered) / total).toFixed(1)}%`;
+}
+
+/** @param {string} label @param {readonly string[]} cells */
+function printRow(label, cells) {
+  process.stdout.write(`${label.padEnd(10)}${cells.map((cell) => cell.padStart(11)).join('')}\n`);
+}
+
+printRow('directory', METRICS);
+for (const directory of [...new Set(Object.keys(files).map(directoryOf).toSorted()), 'all'])
+  printRow(
+    directory,
+    METRICS.map((metric) => percentOf(directory, metric)),
+  );
+process.stdout.write('Unit tests only; child processes are not measured. Details: coverage/index.html\n');

@@ -1,0 +1,15 @@
+/** The global setup of the tiers that run `dist`. Vitest calls it only if a file of such a tier is selected. */
+import { execFileSync } from 'node:child_process';
+import path from 'node:path';
+import type { TestProject } from 'vitest/node';
+
+function build(): void {
+  execFileSync(process.execPath, [path.join(import.meta.dirname, '../../../scripts/build/build.mjs')], {
+    stdio: 'inherit',
+  });
+}
+
+export function setup(project: TestProject): void {
+  build();
+  project.onTestsRerun(build);
+}
