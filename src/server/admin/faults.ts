@@ -20,7 +20,7 @@ export function withFaults(host: NodeHost, settings: NodeSettings, log: Logger):
       blockEventLoop(forMs);
       log.warn({ fault }, 'drill finished');
     },
-    cutOff: (peers) => gate.cutOff(peers),
+    isolateFrom: (peers) => gate.isolateFrom(peers),
     now: host.clock.now,
     wallNow: () => Date.now(),
     maxSilentMs: settings.maxElectionTimeoutMs,
@@ -53,7 +53,7 @@ class PeerGate {
   readonly #clock: Clock;
   /** The open connections, each with the peer that this node dialed; null if the peer has dialed. */
   readonly #open = new Map<FrameSocket, string | null>();
-  #cutOff: readonly string[] = [];
+  #isolateFrom: readonly string[] = [];
   #isClosed = false;
 
   constructor(clock: Clock) {
@@ -69,8 +69,8 @@ class PeerGate {
     });
   }
 
-  cutOff(peers: readonly string[]): void {
-    this.#cutOff = peers;
+  isolateFrom(peers: readonly string[]): void {
+    this.#isolateFrom = peers;
     for (const [socket, peer] of this.#open) if (this.#rejects(peer)) socket.terminate();
   }
 
@@ -95,6 +95,6 @@ class PeerGate {
   }
 
   #rejects(peer: string | null): boolean {
-    return this.#isClosed || (peer !== null && this.#cutOff.includes(peer));
+    return this.#isClosed || (peer !== null && this.#isolateFrom.includes(peer));
   }
 }

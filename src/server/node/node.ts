@@ -291,8 +291,8 @@ export class RunningNode {
    * Makes a partition for a demo or a test, if it is called on the nodes of both sides: this node keeps no connection
    * that it has dialed to these peers, until the next call. Does nothing unless the setting `drills` is on.
    */
-  cutOff(peers: readonly string[]): void {
-    this.#host.faults?.cutOff(peers);
+  isolateFrom(peers: readonly string[]): void {
+    this.#host.faults?.isolateFrom(peers);
   }
 
   /** Opens a connection for the adapter of any protocol. Throws if the node has lost its data or is still starting. */

@@ -6,7 +6,7 @@ export interface FaultInjector {
   /** Injects the fault. For leader-pause this blocks until the fault is over; for leader-isolate it returns immediately. */
   inject(this: void, fault: FaultName, forMs: Millis): void;
   /** Closes the connections that this node has dialed to these peers, and dials them in vain until the next call. */
-  cutOff(this: void, peers: readonly string[]): void;
+  isolateFrom(this: void, peers: readonly string[]): void;
   readonly now: () => Millis;
   /** Returns the time of day for the record of a drill, in milliseconds since 1970. */
   readonly wallNow: () => number;
