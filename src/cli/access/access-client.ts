@@ -58,7 +58,7 @@ export async function updateAccess(
       return changes;
     } catch (error) {
       const isConflict =
-        QuorateError.is(error) && error.details.reason === 'the rules have changed meanwhile';
+        QuorateError.is(error) && error.details.reason === 'the access rules were modified concurrently';
       if (!isConflict || attempt === MAX_ATTEMPTS) throw error;
     }
   }

@@ -11,7 +11,7 @@ import { type Lineage, relationTo } from '../../wire/names/lineage.ts';
 export type PollFailure = 'unreachable' | 'late' | 'rejecting' | 'locked';
 
 const ERRORS: Readonly<Record<PollFailure, string>> = {
-  silent: 'the browser cannot connect',
+  unreachable: 'the browser cannot connect',
   late: NO_RESPONSE,
   rejecting: 'the console request was rejected',
   locked: 'the access token was rejected',

@@ -40,7 +40,7 @@ export class AccessTable {
     const changes = decodeChanges(bytes);
     if (changes === null) return { reason: 'the changes are malformed', subject: '' };
     if (ifRevision !== 0 && ifRevision !== revision)
-      return { reason: 'the rules have changed meanwhile', subject: '' };
+      return { reason: 'the access rules were modified concurrently', subject: '' };
     if (changes.length === 0) return null;
     const totals = new ItemTotals(this.#totals);
     const changed = applyChanges(rules, changes, totals.onItem);

@@ -32,7 +32,7 @@ export type ChangeRejectionReason =
   | 'root is needed while the rules are enforced'
   | 'without TLS, a user with all permissions needs a password'
   | 'the rules would be too large'
-  | 'the rules have changed meanwhile'
+  | 'the access rules were modified concurrently'
   | 'the changes are malformed';
 
 export interface ChangeRejection {

@@ -53,7 +53,7 @@ class PeerGate {
   readonly #clock: Clock;
   /** The open connections, each with the peer that this node dialed; null if the peer has dialed. */
   readonly #open = new Map<FrameSocket, string | null>();
-  #isolateFrom: readonly string[] = [];
+  #isolatedFrom: readonly string[] = [];
   #isClosed = false;
 
   constructor(clock: Clock) {
@@ -70,7 +70,7 @@ class PeerGate {
   }
 
   isolateFrom(peers: readonly string[]): void {
-    this.#isolateFrom = peers;
+    this.#isolatedFrom = peers;
     for (const [socket, peer] of this.#open) if (this.#rejects(peer)) socket.terminate();
   }
 
@@ -95,6 +95,6 @@ class PeerGate {
   }
 
   #rejects(peer: string | null): boolean {
-    return this.#isClosed || (peer !== null && this.#isolateFrom.includes(peer));
+    return this.#isClosed || (peer !== null && this.#isolatedFrom.includes(peer));
   }
 }

@@ -62,7 +62,7 @@ export class LocalMember implements Member {
     this.#node = node;
     this.#peerIds = settings.peers.map(({ id }) => id);
     void node.failed.then((error) => (this.#failure ??= error));
-    node.isolated(this.#isolatedFrom);
+    node.isolateFrom(this.#isolatedFrom);
     this.clientPort.forwardTo(node.clientAddress);
     this.peerPort.forwardTo(node.peerAddress);
   }
@@ -72,9 +72,9 @@ export class LocalMember implements Member {
   }
 
   /** Keeps this node from dialing these peers, also after a restart. */
-  isolated(peers: readonly string[]): void {
+  isolateFrom(peers: readonly string[]): void {
     this.#isolatedFrom = peers;
-    this.#node?.isolated(peers);
+    this.#node?.isolateFrom(peers);
   }
 
   /** Drops all connections before the node closes, so that no client or peer hears a goodbye. */
@@ -83,7 +83,7 @@ export class LocalMember implements Member {
     this.#node = null;
     this.clientPort.disconnect();
     this.peerPort.disconnect();
-    node?.isolated(this.#peerIds);
+    node?.isolateFrom(this.#peerIds);
     await node?.close();
   }
 

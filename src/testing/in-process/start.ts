@@ -47,7 +47,7 @@ class LocalBackend implements Backend<LocalMember> {
 
   async setLinks(hears: Reachability): Promise<void> {
     const ids = this.members.map(({ id }) => id);
-    for (const member of this.members) member.isolated(ids.filter((id) => !hears(member.id, id)));
+    for (const member of this.members) member.isolateFrom(ids.filter((id) => !hears(member.id, id)));
   }
 
   async close(): Promise<void> {

@@ -3,7 +3,7 @@ import { SETTINGS } from '../../../src/server/config/setting-definitions.ts';
 import type { SettingRow } from '../../../src/server/config/setting-types.ts';
 
 const HEADINGS: Readonly<Record<SettingRow['group'], string>> = {
-  node: 'The node',
+  node: 'Node',
   listening: 'Addresses',
   security: 'Access',
   timing: 'Timing',

@@ -65,7 +65,7 @@ test('every critical finding has a critical alert, except split-brain, and every
 
 test.each([
   ['ReplicationLag', `quorate_applied_index > ${threshold('replicationLagEntries')}\n`],
-  ['StateStale', `age_seconds > ${threshold('stalenessMs') / 1_000}\n`],
+  ['StateStale', `staleness_seconds > ${threshold('stalenessMs') / 1_000}\n`],
   ['EventLoopLag', `delay_seconds > ${threshold('eventLoopLagMs') / 1_000}\n`],
   ['CapacityLow', `> ${threshold('utilization')}\n`],
   ['DiskFilling', `< ${threshold('fillingReserves')} * quorate_disk_reserve_bytes`],

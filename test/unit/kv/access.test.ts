@@ -119,7 +119,10 @@ test.each<[Operation, string]>([
   ],
   [change({ type: 'addUser', user: 'bob', passwordHash: 'runner2' }), 'the changes are malformed'],
   [{ type: 'accessChange', ifRevision: 0, changes: bytes('[null]') }, 'the changes are malformed'],
-  [{ type: 'accessChange', ifRevision: 1, changes: bytes('[]') }, 'the rules have changed meanwhile'],
+  [
+    { type: 'accessChange', ifRevision: 1, changes: bytes('[]') },
+    'the access rules were modified concurrently',
+  ],
   [
     change({
       type: 'grant',
