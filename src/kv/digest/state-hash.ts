@@ -13,7 +13,7 @@ import type { ClusterOrigin, ImportProgress, TableRows } from '../contract/state
  * The version of the state digest's format. Increase it with every change to what is hashed. Nodes compare their
  * digests only if they have the same version.
  */
-export const STATE_DIGEST_FORMAT = 4;
+export const STATE_DIGEST_FORMAT = 5;
 
 const SEEDS = {
   scalars: 0,

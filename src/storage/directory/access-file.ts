@@ -12,7 +12,7 @@ import { encodeChecksummedJson, parseChecksummedJson } from '../contract/checksu
 import type { IdentityRecord } from './identity.ts';
 
 export const ACCESS_FILE = 'quorate.access';
-export const ACCESS_FILE_VERSION = 1;
+export const ACCESS_FILE_VERSION = 2;
 const NEWLINE = 0x0a;
 const versionSchema = v.object({ logId: v.string(), term: v.number(), revision: v.number() });
 

@@ -10,7 +10,7 @@ import { verifyChecksumHeader } from '../contract/checksum-header.ts';
 import { count, membershipSchema, termRunSchema } from '../contract/schemas.ts';
 import type { SnapshotManifest } from './interfaces.ts';
 
-export const SNAPSHOT_VERSION = 2;
+export const SNAPSHOT_VERSION = 3;
 export const SNAPSHOT_DIRECTORY = 'snapshots';
 const ID = /^(\d{1,16})-[0-9a-f]{8}$/u;
 /**

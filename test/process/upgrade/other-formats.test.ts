@@ -89,22 +89,21 @@ describe.each(OLDER)('the data of %s is rejected and stays as it is', (version) 
   });
 });
 
-test.each(['0.2-early', '0.2-last'])('a backup of %s is rejected and left unchanged', async (version) => {
-  const dir = path.join(RECORDINGS, 'unsupported', version);
+test.each(OLDER)('a backup of %s is rejected and left unchanged', async (version) => {
+  const dir = path.join(RECORDINGS, version);
   await expectRejection(dir, await restorersOf(path.join(dir, 'backup.snapshot')));
 });
 
-test('a backup of 0.3-early still loads, because it contains no log', LONG, async () => {
-  for (const args of await restorersOf(path.join(RECORDINGS, 'unsupported/0.3-early/backup.snapshot')))
-    expect(await quorate(args)).toMatchObject({ code: 0 });
-});
-
-test.each(['0.2-last', '0.3-early'])('an archive of %s is rejected, and not repaired', LONG, async (name) => {
-  const archive = await unpacked(`unsupported/${name}`, 'archive');
-  const log = await fileEndingIn(archive, '.log');
-  await rename(log, `${log}.open`);
-  await expectRejection(archive, [...(await restorersOf(archive)), jobIn(archive)]);
-});
+test.each(['0.2-last', '0.3-early', '0.3-old-names'])(
+  'an archive of %s is rejected, and not repaired',
+  LONG,
+  async (name) => {
+    const archive = await unpacked(`unsupported/${name}`, 'archive');
+    const log = await fileEndingIn(archive, '.log');
+    await rename(log, `${log}.open`);
+    await expectRejection(archive, [...(await restorersOf(archive)), jobIn(archive)]);
+  },
+);
 
 test.each([
   ['.identity', undefined],
