@@ -32,7 +32,7 @@ export const MAX_DELAY_MS: number = 2 ** 39;
 /** The longest texts in a state, in characters. */
 export const MAX_TEXT_LENGTHS = { type: 100, who: 500, error: 500, cause: 500, stack: 2_000 } as const;
 export const DEFAULT_RETRY = { maxAttempts: 5, backoffMs: 1_000, maxBackoffMs: 3_600_000 } as const;
-export const ABANDONED_ERROR = 'the worker stopped, or lost its connection, before it had finished the job';
+export const ABANDONED_ERROR = 'the worker stopped or disconnected before finishing the job';
 
 const MAX_DATE_MS = 8.64e15;
 const QUEUE_PREFIX = /^~queue\/[^#]{1,4096}#/u;

@@ -107,7 +107,7 @@ export class DemoCluster {
     const ids = side.map(({ id }) => id);
     const isAcross = (one: string, other: string): boolean => ids.includes(one) !== ids.includes(other);
     for (const node of this.nodes)
-      node.cutOff(this.nodes.flatMap(({ id }) => (isAcross(node.id, id) ? id : [])));
+      node.isolateFrom(this.nodes.flatMap(({ id }) => (isAcross(node.id, id) ? id : [])));
     const until = performance.now() + LINKS_TIMEOUT_MS;
     while (performance.now() < until) {
       const statuses = statusesOf((await this.fetchReport()).nodes);

@@ -50,7 +50,7 @@ export class NodeProcess {
   readonly #args: readonly string[];
   readonly #onExit: (node: NodeProcess, exitStatus: ExitStatus) => void;
   #spawned: SpawnedProcess | null = null;
-  #cutOff: readonly string[] = [];
+  #isolatedFrom: readonly string[] = [];
 
   constructor({ plan, zone, dir, args, onExit }: NodeProcessOptions) {
     this.id = plan.id;
@@ -83,13 +83,13 @@ export class NodeProcess {
     const spawned = this.#spawn(env);
     this.#spawned = spawned;
     void this.#watchExit(spawned);
-    this.cutOff(this.#cutOff);
+    this.isolateFrom(this.#isolatedFrom);
     await spawned.ready;
   }
 
   /** Makes the node drop its connections to these peers, also after a restart, until the next call. */
-  cutOff(peers: readonly string[]): void {
-    this.#cutOff = peers;
+  isolateFrom(peers: readonly string[]): void {
+    this.#isolatedFrom = peers;
     const pipe = this.#spawned?.child.stdio[3];
     if (pipe instanceof Writable) pipe.write(`${peers.join(',')}\n`);
   }

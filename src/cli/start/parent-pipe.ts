@@ -5,7 +5,7 @@ import { EXIT } from '../terminal/exit-codes.ts';
 
 export class ParentPipe {
   readonly #pipe = new Socket({ fd: 3, readable: true, writable: false });
-  #cutOff: readonly string[] = [];
+  #isolatedFrom: readonly string[] = [];
   #listener: ((peers: readonly string[]) => void) | null = null;
 
   /**
@@ -16,8 +16,8 @@ export class ParentPipe {
     this.#pipe.on('error', () => process.exit(EXIT.failed));
     this.#pipe.on('close', () => process.exit(EXIT.failed));
     createInterface({ input: this.#pipe }).on('line', (line) => {
-      this.#cutOff = line.split(',').filter((id) => id !== '');
-      this.#listener?.(this.#cutOff);
+      this.#isolatedFrom = line.split(',').filter((id) => id !== '');
+      this.#listener?.(this.#isolatedFrom);
     });
     this.#pipe.unref();
   }
@@ -25,6 +25,6 @@ export class ParentPipe {
   /** Calls `listener` for each `partition` and `heal` of the demo, with the peers that this node must not reach. */
   onPartition(listener: (peers: readonly string[]) => void): void {
     this.#listener = listener;
-    if (this.#cutOff.length > 0) listener(this.#cutOff);
+    if (this.#isolatedFrom.length > 0) listener(this.#isolatedFrom);
   }
 }

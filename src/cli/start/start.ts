@@ -66,7 +66,7 @@ async function runNode(
   const retryForMs = io.stderr.isTTY === true ? 0 : RETRY_FOR_MS;
   const node = await startNodeWithRetries(settings, log, { ...options, stopping, retryForMs });
   if (node === null) return EXIT.ok;
-  parent?.onPartition((peers) => node.cutOff(peers));
+  parent?.onPartition((peers) => node.isolateFrom(peers));
   log.info({ ...addressesOf(node, settings), waitingFor: node.status().waitingFor }, 'listening');
   const readying = node.ready.then(() => printReadyLine(node, settings, io));
   // Avoid an unhandled rejection: if the node fails before it is ready, `node.failed` reports the error.

@@ -36,7 +36,7 @@ const ERRORS_BY_REASON: ReadonlyMap<unknown, ErrorName> = new Map<ChangeRejectio
   ['the role does not have the permission', 'permissionNotGranted'],
   ['the user root does not exist', 'noRootUser'],
   ['the user root does not have the role root', 'noRootRole'],
-  ['root is needed while the rules are enforced', 'invalidAuthManagement'],
+  ['root is required while authentication is enabled', 'invalidAuthManagement'],
 ]);
 
 export async function authenticate(

@@ -29,7 +29,7 @@ export type ChangeRejectionReason =
   | 'no such token'
   | 'the user root does not exist'
   | 'the user root does not have the role root'
-  | 'root is needed while the rules are enforced'
+  | 'root is required while authentication is enabled'
   | 'without TLS, a user with all permissions needs a password'
   | 'the rules would be too large'
   | 'the access rules were modified concurrently'

@@ -55,7 +55,7 @@ function rejected(reason: ChangeRejectionReason, subject: string): ChangeRejecti
 /** Each change of a user copies its list of roles. */
 const MAX_ROLES_PER_USER = 256;
 
-const ROOT_IS_NEEDED = rejected('root is needed while the rules are enforced', '');
+const ROOT_IS_NEEDED = rejected('root is required while authentication is enabled', '');
 const NO_GRANTS = new RoleGrants();
 const NO_NAMES = new SortedSet();
 

@@ -33,7 +33,7 @@ type Steps<N extends ImportName> = Extract<HandlerResult<N>, Generator>;
 const NO_DEADLINE_MS = Number.MAX_SAFE_INTEGER;
 /** The revision of an empty store after an import. */
 const EMPTY_IMPORT_REVISION = EMPTY_STORE_REVISION + 1;
-export const NOT_RUNNING = 'this import was given up, or another one has replaced it';
+export const NOT_RUNNING = 'the import was aborted or replaced by another import';
 
 export const IMPORT_HANDLERS: OperationHandlers<ImportState, ImportName> = {
   importBegin: beginImport,
@@ -52,7 +52,7 @@ function* beginImport(state: ImportState, { id }: OperationOf<'importBegin'>): S
   if (imports.last?.id === id)
     return imports.isRunning ? { type: 'importBegin', revision } : rejection(state, NOT_RUNNING);
   if (revision > (imports.last === null ? EMPTY_STORE_REVISION : EMPTY_IMPORT_REVISION))
-    return rejection(state, `the cluster has had writes: its revision is ${revision}`);
+    return rejection(state, `the cluster is not empty: its revision is ${revision}`);
   if (!imports.isRunning && leases.size > 0) return rejection(state, 'the cluster has leases');
   imports.set({ phase: 'running', id, batchCount: 0, revision: EMPTY_STORE_REVISION });
   yield* discardData(state);
@@ -72,7 +72,7 @@ function* applyBatch(state: ImportState, batch: OperationOf<'importBatch'>): Ste
   if (leases.size + added.size > maxRows)
     return rejection(
       state,
-      `the cluster can have at most ${maxRows} leases; quorate lease limit raises that`,
+      `the cluster can have at most ${maxRows} leases; raise the limit with quorate lease limit`,
     );
   const orphan = batch.records.find(
     ({ lease }) => lease !== NO_LEASE && !added.has(lease) && leases.find(lease) === null,

@@ -112,7 +112,7 @@ test('with TLS a write needs a login, unless the rules allow anonymous clients',
 
 test.each<[Operation, string]>([
   [change({ type: 'addRole', role: 'new' }, { type: 'addRole', role: 'writer' }), 'the role exists'],
-  [change({ type: 'deleteUser', user: 'root' }), 'root is needed while the rules are enforced'],
+  [change({ type: 'deleteUser', user: 'root' }), 'root is required while authentication is enabled'],
   [
     change({ type: 'setPassword', user: 'root', passwordHash: null }),
     'without TLS, a user with all permissions needs a password',

@@ -93,7 +93,7 @@ class Leader {
 
   drills(isAllowed = true): Drills {
     const faults: FaultInjector = {
-      cutOff: () => {},
+      isolateFrom: () => {},
       inject: (...blow) => this.struck.push(blow),
       now: () => this.now,
       wallNow: () => this.date,
