@@ -29,9 +29,9 @@ const { values } = parseArgs({
 });
 
 const edits = values.mutant === undefined ? [] : editsOf(mutantNamed(values.mutant));
-const sound = await Build.sound();
-const build = await Build.edited(edits, sound.entry);
-await sound.dispose();
+const baseline = await Build.baseline();
+const build = await Build.edited(edits, baseline.entry);
+await baseline.dispose();
 try {
   /** @type {typeof import('../../src/sim/index.ts')} */
   const { auditSessions } = await import(build.entry);

@@ -1,12 +1,12 @@
 /**
- * Plants the mutants of test/sim/mutants one at a time, and prints what finds each: `npm run test:mutation -- [NAME...]`
+ * Applies the mutants of test/sim/mutants one at a time, and prints what finds each: `npm run test:mutation -- [NAME...]`
  *
  *   NAME            only the mutants whose names begin with this; default: all
  *   --budget N      the most seeds for one mutant; default: 200 of the simulator, 20 of a file of property tests
- *   --finder JSON   tries this finder instead of the one in the table, for example '{"simulator":{"load":"heavy"}}'
- *   --jobs N        number of parallel hunts; default 2
+ *   --detector JSON   tries this detector instead of the one in the table, for example '{"simulator":{"load":"heavy"}}'
+ *   --jobs N        number of mutants tested in parallel; default 2
  *
- * QUORATE_SEED sets the first seed; default: the mutant's `firstSeed`, or 1. Exits with 1 if a finder misses its mutant.
+ * QUORATE_SEED sets the first seed; default: the mutant's `firstSeed`, or 1. Exits with 1 if a detector misses its mutant.
  */
 import { parseArgs } from 'node:util';
 
@@ -19,7 +19,11 @@ import { numberOf } from '../../test/support/number-of.mjs';
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
-  options: { budget: { type: 'string' }, finder: { type: 'string' }, jobs: { type: 'string', default: '2' } },
+  options: {
+    budget: { type: 'string' },
+    detector: { type: 'string' },
+    jobs: { type: 'string', default: '2' },
+  },
 });
 const budget = values.budget === undefined ? undefined : numberOf('--budget', values.budget);
 const unknown = positionals.find((start) => !MUTANTS.some(({ name }) => name.startsWith(start)));
@@ -28,8 +32,8 @@ const mutants = MUTANTS.filter(
   ({ name }) => positionals.length === 0 || positionals.some((start) => name.startsWith(start)),
 );
 
-const sound = await Build.sound();
-const runner = new MutationRunner(sound.entry);
+const baseline = await Build.baseline();
+const runner = new MutationRunner(baseline.entry);
 const waiting = [...mutants];
 /** @type {Result[]} */
 const results = [];
@@ -37,17 +41,17 @@ try {
   await Promise.all(Array.from({ length: numberOf('--jobs', values.jobs) }, work));
 } finally {
   await runner.close();
-  await sound.dispose();
+  await baseline.dispose();
 }
 process.stdout.write(`${summaryOf(results, mutants.length)}\n`);
 process.exitCode = results.some(({ type }) => type === 'missed') ? 1 : 0;
 
 async function work() {
   for (let mutant = waiting.shift(); mutant !== undefined; mutant = waiting.shift()) {
-    const finder = values.finder === undefined ? mutant.finder : JSON.parse(values.finder);
+    const detector = values.detector === undefined ? mutant.detector : JSON.parse(values.detector);
     /** @type {Result} */
     const result = await runner
-      .hunt({ ...mutant, finder }, budget)
+      .testMutant({ ...mutant, detector }, budget)
       .catch((/** @type {Error} */ error) => ({ type: 'missed', why: error.message }));
     results.push(result);
     process.stdout.write(`${lineOf(mutant.name, result)}\n`);

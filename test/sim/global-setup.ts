@@ -5,12 +5,12 @@ import { Build } from '../support/mutation/build.mjs';
 declare module 'vitest' {
   interface ProvidedContext {
     /** The path of `sim/index.js` in that build. */
-    readonly soundEntry: string;
+    readonly baselineEntry: string;
   }
 }
 
 export async function setup(project: TestProject): Promise<() => Promise<void>> {
-  const build = await Build.sound();
-  project.provide('soundEntry', build.entry);
+  const build = await Build.baseline();
+  project.provide('baselineEntry', build.entry);
   return async () => await build.dispose();
 }

@@ -3,32 +3,32 @@ import { MutationRunner, lineOf, type Result, summaryOf } from '../support/mutat
 import type { Mutant } from './mutants/mutant.mjs';
 import { mutantNamed, MUTANTS } from './mutants/mutants.mjs';
 
-/** `npm test` hunts these. Nearly every seed finds them. */
+/** `npm test` runs these. Nearly every seed finds them. */
 const QUICK = ['kv-conflict-takes-revision', 'raft-ack-before-fsync'].map(mutantNamed);
 
-const runner = new MutationRunner(inject('soundEntry'));
+const runner = new MutationRunner(inject('baselineEntry'));
 const results: Result[] = [];
 const lines: string[] = [];
-let hunts = 0;
+let testedCount = 0;
 
 afterAll(async () => {
   await runner.close();
-  process.stdout.write(`${[...lines.toSorted(), summaryOf(results, hunts)].join('\n')}\n`);
+  process.stdout.write(`${[...lines.toSorted(), summaryOf(results, testedCount)].join('\n')}\n`);
 });
 
-async function hunt(mutant: Mutant): Promise<void> {
-  hunts += 1;
-  const result = await runner.hunt(mutant);
+async function testMutant(mutant: Mutant): Promise<void> {
+  testedCount += 1;
+  const result = await runner.testMutant(mutant);
   const line = lineOf(mutant.name, result);
   results.push(result);
   lines.push(line);
   expect(result.type, line).not.toBe('missed');
 }
 
-test.concurrent.for(QUICK)('mutant $name is found', hunt);
+test.concurrent.for(QUICK)('mutant $name is found', testMutant);
 
 test.concurrent.for(MUTANTS.filter((mutant) => !QUICK.includes(mutant)))(
-  'mutant $name is found, unless it is listed without a finder',
+  'mutant $name is found, unless it is listed without a detector',
   { tags: ['long'] },
-  hunt,
+  testMutant,
 );

@@ -61,7 +61,7 @@ function jobs(firstSeed: number, count: number, options: Options): readonly Job[
 }
 
 /** The processes that run no seed at the moment. Vitest runs two tests at a time. */
-const idle = [new SeedProcess(inject('soundEntry')), new SeedProcess(inject('soundEntry'))];
+const idle = [new SeedProcess(inject('baselineEntry')), new SeedProcess(inject('baselineEntry'))];
 /** The outcomes of `HEAVY`, `FULL`, `BRIEF`, `LIGHT`, `EVERY_LEVEL` and `EDGES`. */
 const passed: Held[] = [];
 
@@ -71,7 +71,7 @@ afterAll(async () => {
 
 /** Runs the seeds in one process. Throws, with the command that repeats it, if one violates an invariant or hangs. */
 async function pass(...seeds: readonly Job[]): Promise<readonly Held[]> {
-  const runner = idle.pop() ?? new SeedProcess(inject('soundEntry'));
+  const runner = idle.pop() ?? new SeedProcess(inject('baselineEntry'));
   const outcomes: Held[] = [];
   for (const job of seeds) {
     const outcome = await runner.run(job);

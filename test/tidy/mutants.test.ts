@@ -41,9 +41,9 @@ test('each mutant has its own name', () => {
   expect(names.filter((name, index) => names.indexOf(name) !== index)).toEqual([]);
 });
 
-test('a test that is named as the finder of a mutant is a file of unit or property tests', () => {
+test('a test that is named as the detector of a mutant is a file of unit or property tests', () => {
   const files = new Set([...paths('test/unit'), ...paths('test/property')]);
   expect(
-    MUTANTS.filter(({ finder }) => 'test' in finder && !files.has(finder.test)).map(({ name }) => name),
+    MUTANTS.filter(({ detector }) => 'test' in detector && !files.has(detector.test)).map(({ name }) => name),
   ).toEqual([]);
 });

@@ -1,4 +1,4 @@
-/** @type {import('./mutant.mjs').Finder} */
+/** @type {import('./mutant.mjs').Detector} */
 const SIMULATED = { simulator: { load: 'light', kinds: ['other-rules'] } };
 
 /** Mutants in the server's access rules. @type {readonly import('./mutant.mjs').Mutant[]} */
@@ -10,7 +10,7 @@ export const ACCESS_RULES = [
     file: 'src/server/admin/node-admin.ts',
     find: 'const denial = this.node.access.check(sender, permission, operation);',
     replace: "const denial = this.node.access.check({ principal: 'node' }, permission, operation);",
-    finder: { test: 'test/unit/server/admin/node-admin.test.ts' },
+    detector: { test: 'test/unit/server/admin/node-admin.test.ts' },
   },
   {
     name: 'server-rules-compare-is-no-read',
@@ -19,7 +19,7 @@ export const ACCESS_RULES = [
     file: 'src/ops/touched-keys.ts',
     find: '...step.when.map(({ target }) => toReadAccess(target)),',
     replace: '',
-    finder: { test: 'test/property/server/authorization.property.test.ts' },
+    detector: { test: 'test/property/server/authorization.property.test.ts' },
   },
   {
     name: 'server-rules-conflict-shows-record',
@@ -35,7 +35,7 @@ export const ACCESS_RULES = [
         replace: 'row === undefined ?',
       },
     ],
-    finder: { test: 'test/property/server/authorization.property.test.ts' },
+    detector: { test: 'test/property/server/authorization.property.test.ts' },
   },
   {
     name: 'server-rules-fence-of-any-lock',
@@ -44,7 +44,7 @@ export const ACCESS_RULES = [
     file: 'src/ops/touched-keys.ts',
     find: "if (write.fence !== undefined) touches.push({ does: 'read', key: write.fence.waitQueue, isPrefix: true });",
     replace: '',
-    finder: { test: 'test/property/server/authorization.property.test.ts' },
+    detector: { test: 'test/property/server/authorization.property.test.ts' },
   },
   {
     name: 'server-rules-lease-shows-keys',
@@ -52,7 +52,7 @@ export const ACCESS_RULES = [
     file: 'src/server/loop/clients/read-responses.ts',
     find: 'raft.clusterTimeMs, request)',
     replace: 'raft.clusterTimeMs)',
-    finder: { test: 'test/property/server/authorization-in-loop.property.test.ts' },
+    detector: { test: 'test/property/server/authorization-in-loop.property.test.ts' },
   },
   {
     name: 'server-rules-previous-is-no-read',
@@ -61,7 +61,7 @@ export const ACCESS_RULES = [
     file: 'src/ops/touched-keys.ts',
     find: "if ('returnPrevious' in write && write.returnPrevious) return true;",
     replace: '',
-    finder: { test: 'test/property/server/authorization.property.test.ts' },
+    detector: { test: 'test/property/server/authorization.property.test.ts' },
   },
   {
     name: 'server-rules-reads-unchecked',
@@ -69,7 +69,7 @@ export const ACCESS_RULES = [
     file: 'src/server/loop/clients/connections.ts',
     find: 'permissions?.check(requiredPermissionsForQuery(request.query))',
     replace: 'permissions?.check([])',
-    finder: SIMULATED,
+    detector: SIMULATED,
   },
   {
     name: 'server-rules-second-branch-free',
@@ -78,7 +78,7 @@ export const ACCESS_RULES = [
     file: 'src/ops/touched-keys.ts',
     find: '...step.otherwise.flatMap(touchedKeysOf),',
     replace: '',
-    finder: { test: 'test/property/server/authorization.property.test.ts' },
+    detector: { test: 'test/property/server/authorization.property.test.ts' },
   },
   {
     name: 'server-rules-sequential-put-checks-one-key',
@@ -86,7 +86,7 @@ export const ACCESS_RULES = [
     file: 'src/ops/put.ts',
     find: "({ key, sequential }) => [{ does: 'write', key, isPrefix: sequential }]",
     replace: "({ key }) => [{ does: 'write', key }]",
-    finder: { test: 'test/property/server/authorization.property.test.ts' },
+    detector: { test: 'test/property/server/authorization.property.test.ts' },
   },
   {
     name: 'server-rules-token-of-any-lock',
@@ -95,7 +95,7 @@ export const ACCESS_RULES = [
     file: 'src/kv/access/required-permissions.ts',
     find: 'return [readPermission(rangeOfPrefix(query.waitQueue))];',
     replace: 'return NOTHING;',
-    finder: { test: 'test/property/server/authorization-in-loop.property.test.ts' },
+    detector: { test: 'test/property/server/authorization-in-loop.property.test.ts' },
   },
   {
     name: 'server-rules-credential-not-logged',
@@ -103,7 +103,7 @@ export const ACCESS_RULES = [
     file: 'src/wire/log/envelope.ts',
     find: 'credential: sender.credential,',
     replace: "credential: '',",
-    finder: SIMULATED,
+    detector: SIMULATED,
   },
   {
     name: 'server-rules-watch-goes-on',
@@ -111,7 +111,7 @@ export const ACCESS_RULES = [
     file: 'src/server/loop/clients/connections.ts',
     find: 'this.watches.recheckPermissions();',
     replace: '{}',
-    finder: SIMULATED,
+    detector: SIMULATED,
   },
   {
     name: 'server-rules-watch-of-any-range',
@@ -119,7 +119,7 @@ export const ACCESS_RULES = [
     file: 'src/kv/access/required-permissions.ts',
     find: 'return [readPermission(keys)];',
     replace: 'return NOTHING;',
-    finder: { test: 'test/property/server/authorization-in-loop.property.test.ts' },
+    detector: { test: 'test/property/server/authorization-in-loop.property.test.ts' },
   },
   {
     name: 'server-rules-writes-unchecked',
@@ -128,6 +128,6 @@ export const ACCESS_RULES = [
     file: 'src/kv/operations/execute-operations.ts',
     find: 'permissions?.check(requiredPermissions(operation))',
     replace: 'permissions?.check([])',
-    finder: SIMULATED,
+    detector: SIMULATED,
   },
 ];

@@ -7,7 +7,7 @@ export const ADAPTERS = [
     file: 'src/etcd/calls/kv/revision-reader.ts',
     find: 'if (this.revision === 0) this.revision = revision;',
     replace: 'this.revision = revision;',
-    finder: { test: 'test/unit/etcd/range-header.test.ts' },
+    detector: { test: 'test/unit/etcd/range-header.test.ts' },
   },
   {
     name: 'adapter-etcd-range-always-local',
@@ -16,7 +16,7 @@ export const ADAPTERS = [
     file: 'src/etcd/calls/kv/range.ts',
     find: 'isSerializable: request.serializable',
     replace: 'isSerializable: true',
-    finder: { simulator: { protocols: 'all', minutes: 0.2 } },
+    detector: { simulator: { protocols: 'all', minutes: 0.2 } },
   },
   {
     name: 'adapter-http-condition-dropped',
@@ -24,7 +24,7 @@ export const ADAPTERS = [
     file: 'src/server/protocols/http/key-options.ts',
     find: "if (modRevision !== null) conditions.push({ type: 'revision', modRevision });",
     replace: '',
-    finder: { simulator: { protocols: 'all', size: 3, watches: 'never', minutes: 0.2 } },
+    detector: { simulator: { protocols: 'all', size: 3, watches: 'never', minutes: 0.2 } },
   },
   {
     name: 'adapter-http-revision-of-creation',
@@ -33,6 +33,6 @@ export const ADAPTERS = [
     file: 'src/server/protocols/http/kv.ts',
     find: "headers['quorate-mod-revision'] = record.modRevision;",
     replace: "headers['quorate-mod-revision'] = record.createRevision;",
-    finder: { simulator: { protocols: 'all', minutes: 0.2 } },
+    detector: { simulator: { protocols: 'all', minutes: 0.2 } },
   },
 ];

@@ -1,6 +1,6 @@
 /** Mutants of the log archive, and of a restore from it. */
 
-/** With all protocols, every seed has the archive job. @type {import('./mutant.mjs').Finder} */
+/** With all protocols, every seed has the archive job. @type {import('./mutant.mjs').Detector} */
 const WITH_ARCHIVE = { simulator: { protocols: 'all', size: 3, kinds: ['crash'] } };
 
 /** @type {readonly import('./mutant.mjs').Mutant[]} */
@@ -12,7 +12,7 @@ export const ARCHIVE = [
     file: 'src/server/node/committed-log.ts',
     find: 'const { base, applied: lastIndex } = raft.status();',
     replace: 'const { base, durableIndex: lastIndex } = raft.status();',
-    finder: WITH_ARCHIVE,
+    detector: WITH_ARCHIVE,
   },
   {
     name: 'archive-whole-last-entry',
@@ -20,7 +20,7 @@ export const ARCHIVE = [
     file: 'src/server/restore/archive/restore-point.ts',
     find: 'machine.stopAtRevision(lastRevision);',
     replace: '',
-    finder: WITH_ARCHIVE,
+    detector: WITH_ARCHIVE,
   },
   {
     name: 'archive-gap-skipped',
@@ -37,6 +37,6 @@ export const ARCHIVE = [
           'while (machine.appliedIndex + 1 < entry.index) machine.apply(machine.appliedIndex + 1, 0, []);',
       },
     ],
-    finder: { firstSeed: 6, ...WITH_ARCHIVE },
+    detector: { firstSeed: 6, ...WITH_ARCHIVE },
   },
 ];

@@ -1,6 +1,6 @@
-/** Mutants that test/process/node/canaries.test.ts plants in real processes. The simulator hunts similar ones. */
+/** Mutants that test/process/node/canaries.test.ts injects into real processes. The simulator tests similar ones. */
 
-/** @type {import('./mutant.mjs').Mistake} */
+/** @type {import('./mutant.mjs').SourceMutation} */
 export const LOCAL_READS = {
   name: 'canary-local-reads',
   effect:
@@ -10,7 +10,7 @@ export const LOCAL_READS = {
   replace: 'this.#respond(request, 0); }',
 };
 
-/** @type {import('./mutant.mjs').Mistake} */
+/** @type {import('./mutant.mjs').SourceMutation} */
 export const NO_CHECK_QUORUM = {
   name: 'canary-no-check-quorum',
   effect:

@@ -8,7 +8,7 @@ export const CLIENT = [
     find: 'const inFlight = this.#open.inFlight(link, message.id);',
     replace: `const waiting = this.#open.allInFlight(link);
     const inFlight = waiting.findLast((other) => matchesRequest(other, message));`,
-    finder: { simulator: { snapshots: 'never' } },
+    detector: { simulator: { snapshots: 'never' } },
   },
   {
     name: 'client-cache-age-from-response',
@@ -17,7 +17,7 @@ export const CLIENT = [
     file: 'src/client/watch/cache-age.ts',
     find: 'this.#open = { sentAt, revision };',
     replace: 'this.#open = { sentAt: this.#calls.driver.instant(), revision };',
-    finder: { test: 'test/unit/client/near-cache.test.ts' },
+    detector: { test: 'test/unit/client/near-cache.test.ts' },
   },
   {
     name: 'client-deadline-has-five-seconds',
@@ -26,7 +26,7 @@ export const CLIENT = [
     file: 'src/client/engine/state/request.ts',
     find: 'deadline: now + timeoutMs,',
     replace: 'deadline: now + Math.max(timeoutMs, 5_000),',
-    finder: { simulator: { extras: 'never' } },
+    detector: { simulator: { extras: 'never' } },
   },
   {
     name: 'client-gives-up-and-stays',
@@ -35,7 +35,7 @@ export const CLIENT = [
     file: 'src/client/coordination/lock-handle.ts',
     find: 'await calls.waitAtMost(lease.end(), CLEANUP_LIMITS); if (isTransient(error))',
     replace: 'if (isTransient(error))',
-    finder: { test: 'test/unit/client/coordination/lock.test.ts' },
+    detector: { test: 'test/unit/client/coordination/lock.test.ts' },
   },
   {
     name: 'client-job-starts-after-loss',
@@ -43,7 +43,7 @@ export const CLIENT = [
     file: 'src/client/coordination/queue-worker.ts',
     find: 'if (this.isStopping || claims.lease.lost.aborted) claim.end(',
     replace: 'if (this.isStopping) claim.end(',
-    finder: { test: 'test/unit/client/coordination/queue-worker.test.ts' },
+    detector: { test: 'test/unit/client/coordination/queue-worker.test.ts' },
   },
   {
     name: 'client-outage-is-overload',
@@ -52,7 +52,7 @@ export const CLIENT = [
     file: 'src/client/engine/queues/queue-wait-estimator.ts',
     find: 'return isKnown && !this.#isStalled(now)',
     replace: 'return isKnown',
-    finder: { test: 'test/unit/client/overload.test.ts' },
+    detector: { test: 'test/unit/client/overload.test.ts' },
   },
   {
     name: 'client-burst-times-out',
@@ -61,7 +61,7 @@ export const CLIENT = [
     file: 'src/client/engine/queues/send-queues.ts',
     find: 'if (deadline <= request.deadline) return;',
     replace: 'return;',
-    finder: { test: 'test/unit/client/bursts.test.ts' },
+    detector: { test: 'test/unit/client/bursts.test.ts' },
   },
   {
     name: 'client-any-response-is-progress',
@@ -69,7 +69,7 @@ export const CLIENT = [
     file: 'src/client/engine/queues/send-queues.ts',
     find: 'this.#progress.movedAt(request.waitsSince)',
     replace: 'this.#progress.movedAt(Infinity)',
-    finder: { test: 'test/unit/client/bursts.test.ts' },
+    detector: { test: 'test/unit/client/bursts.test.ts' },
   },
   {
     name: 'client-rejection-settles-all',
@@ -79,7 +79,7 @@ export const CLIENT = [
     find: 'else this.#markOutcomeUnknown(request);',
     replace: `else this.#markOutcomeUnknown(request);
     if (error.code === 'OVERLOADED') request.outcomeUnknown = false;`,
-    finder: { test: 'test/unit/client/engine-sessions.test.ts' },
+    detector: { test: 'test/unit/client/engine-sessions.test.ts' },
   },
   {
     name: 'client-resends-lost-write',
@@ -88,7 +88,7 @@ export const CLIENT = [
     file: 'src/client/engine/request-tracker.ts',
     find: 'if (mayApplyTwice(request) || !this.#retry) {',
     replace: 'if (!this.#retry) {',
-    finder: { test: 'test/unit/client/engine-liveness.test.ts' },
+    detector: { test: 'test/unit/client/engine-liveness.test.ts' },
   },
   {
     name: 'client-resends-unknown-write',
@@ -97,7 +97,7 @@ export const CLIENT = [
     file: 'src/client/engine/request-tracker.ts',
     find: "const safe = !mayApplyTwice(request) || error.outcome === 'not-applied';",
     replace: "const safe = !mayApplyTwice(request) || error.outcome !== 'applied';",
-    finder: { test: 'test/unit/client/engine-outcomes.test.ts' },
+    detector: { test: 'test/unit/client/engine-outcomes.test.ts' },
   },
   {
     name: 'client-session-acknowledges-what-is-open',
@@ -106,7 +106,7 @@ export const CLIENT = [
     file: 'src/client/engine/state/sequence-window.ts',
     find: 'return this.#through === 0 ? null : sequence - Math.min(this.#through, sequence - 1);',
     replace: 'return sequence === 1 ? null : 1;',
-    finder: { firstSeed: 2, simulator: { snapshots: 'never' } },
+    detector: { firstSeed: 2, simulator: { snapshots: 'never' } },
   },
   {
     name: 'client-session-lets-go-of-unknown',
@@ -115,7 +115,7 @@ export const CLIENT = [
     file: 'src/client/engine/sessions/session-writes.ts',
     find: 'slot.unknown();',
     replace: 'slot.settled(0);',
-    finder: { test: 'test/unit/client/engine-sessions.test.ts' },
+    detector: { test: 'test/unit/client/engine-sessions.test.ts' },
   },
   {
     name: 'client-session-new-number-for-a-retry',
@@ -132,7 +132,7 @@ export const CLIENT = [
         replace: 'request.avoid = link; request.slot = null;',
       },
     ],
-    finder: { firstSeed: 2, simulator: { snapshots: 'never' } },
+    detector: { firstSeed: 2, simulator: { snapshots: 'never' } },
   },
   {
     name: 'client-session-repeats-after-its-end',
@@ -141,7 +141,7 @@ export const CLIENT = [
     file: 'src/client/engine/sessions/session-writes.ts',
     find: "return request.outcomeUnknown ? 'final' : 'renumber';",
     replace: "return 'renumber';",
-    finder: { test: 'test/unit/client/engine-sessions.test.ts' },
+    detector: { test: 'test/unit/client/engine-sessions.test.ts' },
   },
   {
     name: 'client-timeout-says-not-applied',
@@ -150,7 +150,7 @@ export const CLIENT = [
     file: 'src/client/engine/state/request-errors.ts',
     find: "return isWrite(request) && (request.outcomeUnknown || request.phase.at === 'inFlight') ? 'unknown' : 'not-applied';",
     replace: "return isWrite(request) && request.attempts > 1 ? 'unknown' : 'not-applied';",
-    finder: { firstSeed: 4, simulator: { snapshots: 'never', load: 'light' } },
+    detector: { firstSeed: 4, simulator: { snapshots: 'never', load: 'light' } },
   },
   {
     name: 'client-lock-without-own-key',
@@ -159,7 +159,7 @@ export const CLIENT = [
     file: 'src/client/coordination/wait-queue.ts',
     find: "if (!keys.has(own)) throw new QuorateError('LEASE_NOT_FOUND', 'position in the wait queue was lost');",
     replace: '',
-    finder: { test: 'test/unit/client/coordination/lock.test.ts' },
+    detector: { test: 'test/unit/client/coordination/lock.test.ts' },
   },
   {
     name: 'client-lock-after-nearest-keys',
@@ -168,7 +168,7 @@ export const CLIENT = [
     file: 'src/client/coordination/wait-queue.ts',
     find: '(knowsAll && keys.size === 1)',
     replace: 'keys.size === 1',
-    finder: { test: 'test/unit/client/coordination/handover.test.ts' },
+    detector: { test: 'test/unit/client/coordination/handover.test.ts' },
   },
   {
     name: 'client-watch-credit-only-when-delivered',
@@ -177,7 +177,7 @@ export const CLIENT = [
     file: 'src/client/engine/watch-tracker.ts',
     find: 'if (watch !== undefined) this.#sendFlowControlCredit(watch);',
     replace: '',
-    finder: { test: 'test/unit/client/engine-watches.test.ts' },
+    detector: { test: 'test/unit/client/engine-watches.test.ts' },
   },
   {
     name: 'client-watch-keeps-cut-revision',
@@ -186,7 +186,7 @@ export const CLIENT = [
     file: 'src/client/engine/state/open-watch.ts',
     find: 'this.#partial = null; }',
     replace: '}',
-    finder: { test: 'test/unit/client/engine-watches.test.ts' },
+    detector: { test: 'test/unit/client/engine-watches.test.ts' },
   },
   {
     name: 'client-watch-skips-cut-revision',
@@ -195,7 +195,7 @@ export const CLIENT = [
     file: 'src/client/engine/state/open-watch.ts',
     find: 'this.attachment = null;',
     replace: 'this.attachment = null; if (this.#partial !== null) this.next = this.#partial.revision + 1;',
-    finder: { test: 'test/unit/client/engine-watches.test.ts' },
+    detector: { test: 'test/unit/client/engine-watches.test.ts' },
   },
   {
     name: 'client-watch-stream-begins-late',
@@ -205,7 +205,7 @@ export const CLIENT = [
     find: 'this.#openStream(plan, from, Infinity);',
     replace: `const late = (await this.#calls.readRevisionBeforeWrites(plan.range.start, plan.limits)) + 1;
         this.#openStream(plan, late, Infinity);`,
-    finder: { test: 'test/unit/client/watch.test.ts' },
+    detector: { test: 'test/unit/client/watch.test.ts' },
   },
   {
     name: 'client-takes-first-cluster',
@@ -214,7 +214,7 @@ export const CLIENT = [
     file: 'src/client/engine/connection-pool.ts',
     find: 'this.#settlesAt = options.clusterId === null ? Infinity : null;',
     replace: 'this.#settlesAt = null;',
-    finder: { test: 'test/unit/client/engine-histories.test.ts' },
+    detector: { test: 'test/unit/client/engine-histories.test.ts' },
   },
   {
     name: 'client-accepts-older-history',
@@ -223,7 +223,7 @@ export const CLIENT = [
     file: 'src/client/engine/request-tracker.ts',
     find: 'request.seenBefore = this.#history.revision;',
     replace: 'request.seenBefore = 0;',
-    finder: { firstSeed: 5, simulator: { load: 'light', kinds: ['older-copies'], size: 3 } },
+    detector: { firstSeed: 5, simulator: { load: 'light', kinds: ['older-copies'], size: 3 } },
   },
   {
     name: 'client-writes-before-checking',
@@ -232,7 +232,7 @@ export const CLIENT = [
     file: 'src/client/engine/request-tracker.ts',
     find: "if (link === null || (this.#history.state === 'verifying' && isWrite(request))) break;",
     replace: 'if (link === null) break;',
-    finder: { test: 'test/unit/client/engine-histories.test.ts' },
+    detector: { test: 'test/unit/client/engine-histories.test.ts' },
   },
   {
     name: 'client-watch-stays-far',
@@ -241,7 +241,7 @@ export const CLIENT = [
     file: 'src/client/engine/watch-tracker.ts',
     find: 'attachment.isMoving = true;',
     replace: '',
-    finder: { test: 'test/unit/client/engine-nearest.test.ts' },
+    detector: { test: 'test/unit/client/engine-nearest.test.ts' },
   },
   {
     name: 'client-near-replication-lag',
@@ -249,7 +249,7 @@ export const CLIENT = [
     file: 'src/client/engine/state/proximity.ts',
     find: 'return revision < this.#old;',
     replace: 'return false;',
-    finder: { test: 'test/unit/client/engine-nearest.test.ts' },
+    detector: { test: 'test/unit/client/engine-nearest.test.ts' },
   },
   {
     name: 'client-handshake-trusted',
@@ -257,6 +257,6 @@ export const CLIENT = [
     file: 'src/client/engine/state/proximity.ts',
     find: 'this.atLeastMs = handshakeMs - HANDSHAKE_ERROR_MS;',
     replace: 'this.atLeastMs = handshakeMs;',
-    finder: { test: 'test/unit/client/engine-nearest.test.ts' },
+    detector: { test: 'test/unit/client/engine-nearest.test.ts' },
   },
 ];

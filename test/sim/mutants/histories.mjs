@@ -1,6 +1,6 @@
 /** Mutants that give a cluster a second history, or let two histories mix. The mutants of a restore are in kv.mjs. */
 
-/** @param {readonly string[]} kinds @param {number} [size] @returns {import('./mutant.mjs').Finder} */
+/** @param {readonly string[]} kinds @param {number} [size] @returns {import('./mutant.mjs').Detector} */
 function simulated(kinds, size) {
   return { simulator: { load: 'light', kinds, ...(size === undefined ? {} : { size }) } };
 }
@@ -21,7 +21,7 @@ export const HISTORIES = [
         replace: "this.#step({ type: 'linkUp', hello }); this.attemptInit(0);",
       },
     ],
-    finder: simulated(['growth', 'emptied-directories']),
+    detector: simulated(['growth', 'emptied-directories']),
   },
   {
     name: 'history-fork-not-detected',
@@ -37,7 +37,7 @@ export const HISTORIES = [
         replace: 'if (false) {',
       },
     ],
-    finder: { firstSeed: 5, ...simulated(['older-copies'], 3) },
+    detector: { firstSeed: 5, ...simulated(['older-copies'], 3) },
   },
   {
     name: 'history-term-ids-not-compared',
@@ -45,7 +45,7 @@ export const HISTORIES = [
     file: 'src/server/node/node-runtime.ts',
     find: 'termId: randomUint32(host),',
     replace: 'termId: 0,',
-    finder: { firstSeed: 10, ...simulated(['older-copies', 'crash'], 3) },
+    detector: { firstSeed: 10, ...simulated(['older-copies', 'crash'], 3) },
   },
   {
     name: 'history-lone-copy-goes-on',
@@ -54,7 +54,7 @@ export const HISTORIES = [
     file: 'src/server/cluster/join-responder.ts',
     find: 'const response = isOwnCluster ? forks.respondToJoin(request, sender, ordinary) : ordinary();',
     replace: 'const response = ordinary();',
-    finder: simulated(['growth', 'older-copies'], 1),
+    detector: simulated(['growth', 'older-copies'], 1),
   },
   {
     name: 'history-ready-before-vote-is-committed',
@@ -63,6 +63,6 @@ export const HISTORIES = [
     file: 'src/server/status/readiness.ts',
     find: 'return isSettled && membership.voters.includes(id);',
     replace: 'return membership.voters.includes(id);',
-    finder: simulated(['rolling-replacement'], 3),
+    detector: simulated(['rolling-replacement'], 3),
   },
 ];

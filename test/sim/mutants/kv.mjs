@@ -6,7 +6,7 @@ export const KV = [
     file: 'src/kv/imports/import-operations.ts',
     find: 'if (batch.number <= running.batchCount) return response;',
     replace: '',
-    finder: { test: 'test/unit/kv/imports.test.ts' },
+    detector: { test: 'test/unit/kv/imports.test.ts' },
   },
   {
     name: 'server-import-serves-reads',
@@ -14,7 +14,7 @@ export const KV = [
     file: 'src/server/loop/reads/import-check.ts',
     find: "const readsData = query.type !== 'get' || query.keys.length > 0;",
     replace: "const readsData = query.type !== 'get';",
-    finder: { simulator: { load: 'light', kinds: ['import'] } },
+    detector: { simulator: { load: 'light', kinds: ['import'] } },
   },
   {
     name: 'kv-absent-value-differs',
@@ -24,7 +24,7 @@ export const KV = [
     find: "return operand.type !== 'value' && satisfiesOperator(operator, compareNumbers(0, numericOperand(operand)));",
     replace:
       "return operand.type === 'value' ? operator === '!=' : satisfiesOperator(operator, compareNumbers(0, numericOperand(operand)));",
-    finder: { simulator: { minutes: 0.1, snapshots: 'never' } },
+    detector: { simulator: { minutes: 0.1, snapshots: 'never' } },
   },
   {
     name: 'kv-principal-fills-table',
@@ -32,7 +32,7 @@ export const KV = [
     file: 'src/kv/tables/principal-quotas.ts',
     find: 'return own < weight * free ? null : { code, principal, own, free, limit: this.maxRows };',
     replace: 'return free > 0 ? null : { code, principal, own, free, limit: this.maxRows };',
-    finder: { test: 'test/unit/kv/principal-quotas.test.ts' },
+    detector: { test: 'test/unit/kv/principal-quotas.test.ts' },
   },
   {
     name: 'kv-change-reads-the-present',
@@ -42,7 +42,7 @@ export const KV = [
     find: 'const later = this.#later ?? this.#firstLater(); if (later !== null) return this.#history.events.recordBefore(later, key); return this.#records.read(this.#records.rowOf(this.text), key);',
     replace: `const row = this.#records.find(this.text);
     return row === undefined ? null : this.#records.read(row, key);`,
-    finder: { firstSeed: 2, simulator: { locks: 'never' } },
+    detector: { firstSeed: 2, simulator: { locks: 'never' } },
   },
   {
     name: 'kv-cleanup-removes-compact-revision',
@@ -51,7 +51,7 @@ export const KV = [
     file: 'src/kv/history/history.ts',
     find: 'events.revision(front) < this.#compactRevision;',
     replace: 'events.revision(front) <= this.#compactRevision;',
-    finder: { simulator: { snapshots: 'never' } },
+    detector: { simulator: { snapshots: 'never' } },
   },
   {
     name: 'kv-cold-block-freed-with-first',
@@ -61,7 +61,7 @@ export const KV = [
     find: 'if (block.liveBytes === 0 && number !== this.#openNumber) this.#freeBlock(number, block);',
     replace: `const isDone = block.content === null || block.liveBytes === 0;
     if (isDone && number !== this.#openNumber) this.#freeBlock(number, block);`,
-    finder: { simulator: { watches: 'never' } },
+    detector: { simulator: { watches: 'never' } },
   },
   {
     name: 'kv-compacts-the-future',
@@ -70,7 +70,7 @@ export const KV = [
     file: 'src/kv/operations/execute-operations.ts',
     find: "if (revision > state.revision + 1) return failureResponse(state, { code: 'FUTURE_REVISION', revision: state.revision });",
     replace: '',
-    finder: { firstSeed: 3, simulator: { minutes: 0.1, snapshots: 'never' } },
+    detector: { firstSeed: 3, simulator: { minutes: 0.1, snapshots: 'never' } },
   },
   {
     name: 'kv-conflict-takes-revision',
@@ -83,7 +83,7 @@ export const KV = [
     return conflictResponse(state, row, key);
   }
   const lease = wanted === 'keep' ? leaseOf(records, row) : wanted;`,
-    finder: { simulator: { minutes: 0.1, snapshots: 'never' } },
+    detector: { simulator: { minutes: 0.1, snapshots: 'never' } },
   },
   {
     name: 'kv-delete-keeps-revision',
@@ -91,7 +91,7 @@ export const KV = [
     file: 'src/kv/operations/execute-operations.ts',
     find: 'records.remove(text, row, state.allocateRevision());',
     replace: 'records.remove(text, row, state.revision);',
-    finder: { simulator: { minutes: 0.1, snapshots: 'never' } },
+    detector: { simulator: { minutes: 0.1, snapshots: 'never' } },
   },
   {
     name: 'kv-digest-without-compact-revision',
@@ -100,7 +100,7 @@ export const KV = [
     file: 'src/kv/digest/state-hash.ts',
     find: 'numbers.setFloat64(16, compactRevision, true);',
     replace: '',
-    finder: { test: 'test/unit/kv/digest.test.ts' },
+    detector: { test: 'test/unit/kv/digest.test.ts' },
   },
   {
     name: 'kv-entry-shares-revision',
@@ -109,7 +109,7 @@ export const KV = [
     file: 'src/kv/entry/apply-progress.ts',
     find: 'this.#valueMode = valueMode; this.#changed = false;',
     replace: 'this.#valueMode = valueMode; if (ordinal === 0) this.#changed = false;',
-    finder: { test: 'test/unit/kv/revisions.test.ts' },
+    detector: { test: 'test/unit/kv/revisions.test.ts' },
   },
   {
     name: 'kv-failed-txn-keeps-half',
@@ -118,7 +118,7 @@ export const KV = [
     file: 'src/kv/operations/txn.ts',
     find: 'yield* state.rollBack(start);',
     replace: '',
-    finder: { firstSeed: 2, simulator: { minutes: 0.1, snapshots: 'never' } },
+    detector: { firstSeed: 2, simulator: { minutes: 0.1, snapshots: 'never' } },
   },
   {
     name: 'kv-far-pointer-overshoots',
@@ -127,7 +127,7 @@ export const KV = [
     file: 'src/kv/history/event-ring.ts',
     find: 'const back = far >= boundary ? far : this.previous(number);',
     replace: 'const back = far > 0 ? far : this.previous(number);',
-    finder: { test: 'test/unit/kv/history.test.ts' },
+    detector: { test: 'test/unit/kv/history.test.ts' },
   },
   {
     name: 'kv-fence-holds-while-free',
@@ -137,7 +137,7 @@ export const KV = [
     find: 'return currentTokenOf(state, keyToLatin1(waitQueue)) === token;',
     replace:
       'const current = currentTokenOf(state, keyToLatin1(waitQueue)); return current === null || current === token;',
-    finder: { simulator: { minutes: 0.1, extras: 'never' } },
+    detector: { simulator: { minutes: 0.1, extras: 'never' } },
   },
   {
     name: 'kv-fence-ignored-in-txn',
@@ -164,7 +164,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
         replace: '',
       },
     ],
-    finder: { simulator: { minutes: 0.1, extras: 'never' } },
+    detector: { simulator: { minutes: 0.1, extras: 'never' } },
   },
   {
     name: 'kv-fence-older-token-passes',
@@ -173,7 +173,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     file: 'src/kv/fences/fence-operations.ts',
     find: 'return currentTokenOf(state, keyToLatin1(waitQueue)) === token;',
     replace: 'return (currentTokenOf(state, keyToLatin1(waitQueue)) ?? 0) >= token;',
-    finder: { simulator: { minutes: 0.1, extras: 'never' } },
+    detector: { simulator: { minutes: 0.1, extras: 'never' } },
   },
   {
     name: 'kv-fence-needs-no-token',
@@ -181,7 +181,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     file: 'src/kv/fences/fence-operations.ts',
     find: 'if (fence === undefined && state.tables.fences.size === 0) return null;',
     replace: 'if (fence === undefined) return null;',
-    finder: {
+    detector: {
       firstSeed: 2,
       simulator: { minutes: 0.2, load: 'light', extras: 'never' },
       invariant: 'writes under a fenced prefix need its token',
@@ -194,7 +194,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     file: 'src/kv/fences/fence-operations.ts',
     find: 'return token > state.origin.revision ? token : null;',
     replace: 'return records.read(records.rowOf(first), new Uint8Array()).version;',
-    finder: {
+    detector: {
       simulator: { minutes: 0.2, load: 'light', extras: 'never' },
       invariant: 'each lock holder gets a larger token',
     },
@@ -206,7 +206,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     find: 'if (fenceFailure !== null) return failureResponse(state, fenceFailure);',
     replace:
       "if (fenceFailure !== null) return failureResponse(state, fenceFailure); if (operation.type === 'put' && operation.fence !== undefined) return { type: 'put', revision: state.revision, previous: null };",
-    finder: {
+    detector: {
       simulator: { minutes: 0.2, load: 'light', extras: 'never' },
       invariant: 'no update under a lock is lost',
     },
@@ -217,7 +217,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     file: 'src/kv/operations/sequential-key.ts',
     find: 'conditions: ABSENT };',
     replace: 'conditions: ABSENT, lease: undefined };',
-    finder: {
+    detector: {
       simulator: { minutes: 0.2, load: 'light', extras: 'never' },
       invariant: 'a lock is free when its holders are gone',
     },
@@ -229,7 +229,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     file: 'src/kv/fences/fence-table.ts',
     find: 'const end = range.end === null ? this.size : this.#countBelow(range.end);',
     replace: 'const end = 0;',
-    finder: { test: 'test/unit/kv/fences.test.ts' },
+    detector: { test: 'test/unit/kv/fences.test.ts' },
   },
   {
     name: 'kv-fence-shorter-prefix-wins',
@@ -238,7 +238,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     file: 'src/kv/fences/fence-table.ts',
     find: 'this.#lengths = [...new Set(lengths)].toSorted((left, right) => right - left);',
     replace: 'this.#lengths = [...new Set(lengths)].toSorted((left, right) => left - right);',
-    finder: { test: 'test/unit/kv/fences.test.ts' },
+    detector: { test: 'test/unit/kv/fences.test.ts' },
   },
   {
     name: 'kv-fence-token-is-last-put',
@@ -254,7 +254,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
         replace: 'const token = records.read(records.rowOf(first), latin1ToBytes(first)).modRevision;',
       },
     ],
-    finder: { firstSeed: 2, simulator: { minutes: 0.1, extras: 'never' } },
+    detector: { firstSeed: 2, simulator: { minutes: 0.1, extras: 'never' } },
   },
   {
     name: 'kv-fence-verify-accepts-older',
@@ -263,7 +263,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     file: 'src/kv/fences/fence-operations.ts',
     find: "return { type: 'fenceVerify', holds: current === query.token, current };",
     replace: "return { type: 'fenceVerify', holds: current !== null && current >= query.token, current };",
-    finder: {
+    detector: {
       simulator: { minutes: 0.2, load: 'light', extras: 'never' },
       invariant: 'a replaced token is rejected',
     },
@@ -289,7 +289,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
           'for (const { prefix } of fences.list()) fences.remove(keyToLatin1(prefix)); state.restore({',
       },
     ],
-    finder: { test: 'test/unit/kv/new-cluster.test.ts' },
+    detector: { test: 'test/unit/kv/new-cluster.test.ts' },
   },
   {
     name: 'kv-fences-not-in-snapshot',
@@ -298,7 +298,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     file: 'src/kv/state/capture.ts',
     find: 'fences: [this.#fences],',
     replace: 'fences: [],',
-    finder: { simulator: { extras: 'never', minutes: 0.2 } },
+    detector: { simulator: { extras: 'never', minutes: 0.2 } },
   },
   {
     name: 'kv-full-page-is-last',
@@ -307,7 +307,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     file: 'src/kv/records/reads.ts',
     find: "return { type: 'scan', records: found, count: found.length, more: found.length < texts.length };",
     replace: "return { type: 'scan', records: found, count: found.length, more: texts.length > maxRecords };",
-    finder: { firstSeed: 12, simulator: { minutes: 0.1, extras: 'never' } },
+    detector: { firstSeed: 12, simulator: { minutes: 0.1, extras: 'never' } },
   },
   {
     name: 'kv-lease-keys-end-apart',
@@ -319,7 +319,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     state.startNewRevision();
     Array.from(state.tables.records.removeKeys([text], state.allocateRevision()));
   }`,
-    finder: { simulator: { minutes: 0.1, snapshots: 'never' } },
+    detector: { simulator: { minutes: 0.1, snapshots: 'never' } },
   },
   {
     name: 'kv-lease-of-anybody',
@@ -328,7 +328,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     file: 'src/kv/leases/lease-operations.ts',
     find: 'lease === null || !maySeeLease(state, lease)',
     replace: 'lease === null',
-    finder: { test: 'test/property/server/authorization.property.test.ts' },
+    detector: { test: 'test/property/server/authorization.property.test.ts' },
   },
   {
     name: 'kv-lease-put-stays-attached',
@@ -337,7 +337,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     file: 'src/kv/records/record-table.ts',
     find: 'this.#leases.detach(from, text);',
     replace: 'if (to !== NO_LEASE) this.#leases.detach(from, text);',
-    finder: { simulator: { snapshots: 'never', minutes: 0.1 } },
+    detector: { simulator: { snapshots: 'never', minutes: 0.1 } },
   },
   {
     name: 'kv-lease-renewal-adds-up',
@@ -346,7 +346,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     file: 'src/kv/leases/lease-operations.ts',
     find: 'state.tables.leases.renew(id, state.clusterTimeMs + ttlMs);',
     replace: 'state.tables.leases.renew(id, (state.tables.leases.find(id)?.deadlineMs ?? 0) + ttlMs);',
-    finder: { firstSeed: 2, simulator: { snapshots: 'never', minutes: 0.2 } },
+    detector: { firstSeed: 2, simulator: { snapshots: 'never', minutes: 0.2 } },
   },
   {
     name: 'kv-lease-renewed-ends',
@@ -354,7 +354,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     file: 'src/kv/leases/lease-operations.ts',
     find: 'if (lease === null || lease.deadlineMs > state.clusterTimeMs) continue;',
     replace: 'if (lease === null) continue;',
-    finder: { firstSeed: 3, simulator: { snapshots: 'never', minutes: 0.2 } },
+    detector: { firstSeed: 3, simulator: { snapshots: 'never', minutes: 0.2 } },
   },
   {
     name: 'kv-moved-value-keeps-offset',
@@ -364,7 +364,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     find: `const { block, offset } = values.move(from, value);
   fields.setUint32(at + VALUE_OFFSET, offset, true);`,
     replace: 'const { block } = values.move(from, value);',
-    finder: { firstSeed: 2, simulator: { watches: 'never', minutes: 0.2 } },
+    detector: { firstSeed: 2, simulator: { watches: 'never', minutes: 0.2 } },
   },
   {
     name: 'kv-historical-read-omits-deleted-keys',
@@ -373,7 +373,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     file: 'src/kv/records/historical-reads.ts',
     find: 'if (deleted.length === 0) return present;',
     replace: 'if (deleted.length >= 0) return present;',
-    finder: { simulator: { minutes: 0.1, snapshots: 'never' } },
+    detector: { simulator: { minutes: 0.1, snapshots: 'never' } },
   },
   {
     name: 'kv-historical-read-one-revision-early',
@@ -382,7 +382,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     file: 'src/kv/history/event-ring.ts',
     find: 'this.revision(number) > revision',
     replace: 'this.revision(number) >= revision',
-    finder: { simulator: { minutes: 0.1, snapshots: 'never' } },
+    detector: { simulator: { minutes: 0.1, snapshots: 'never' } },
   },
   {
     name: 'kv-replaced-value-freed',
@@ -391,7 +391,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     file: 'src/kv/records/record-table.ts',
     find: 'this.#rows.write(row, record, hash, event);',
     replace: 'this.#rows.releaseValue(row); this.#rows.write(row, record, hash, event);',
-    finder: { simulator: { watches: 'never', minutes: 0.2 } },
+    detector: { simulator: { watches: 'never', minutes: 0.2 } },
   },
   {
     name: 'kv-restore-repeats-revisions',
@@ -400,7 +400,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     file: 'src/server/restore/backups/restored-directories.ts',
     find: 'if (isClockPlausible) return ofTime;',
     replace: 'if (isClockPlausible) return old + 1;',
-    finder: { test: 'test/unit/server/restore/backups/restoring.test.ts' },
+    detector: { test: 'test/unit/server/restore/backups/restoring.test.ts' },
   },
   {
     name: 'kv-restore-constant-jump',
@@ -408,7 +408,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     file: 'src/server/restore/backups/restored-directories.ts',
     find: 'if (isClockPlausible) return ofTime;',
     replace: 'if (isClockPlausible) return old + 1e12;',
-    finder: { simulator: { load: 'light', kinds: ['restored-backup'] } },
+    detector: { simulator: { load: 'light', kinds: ['restored-backup'] } },
   },
   {
     name: 'kv-restore-repeats-ids',
@@ -417,7 +417,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     file: 'src/kv/entry/apply-progress.ts',
     find: 'let id = this.#origin.idOffset + (BigInt',
     replace: 'let id = (BigInt',
-    finder: { simulator: { load: 'light', kinds: ['restored-backup'] } },
+    detector: { simulator: { load: 'light', kinds: ['restored-backup'] } },
   },
   {
     name: 'kv-restore-accepts-old-token',
@@ -425,7 +425,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     file: 'src/kv/fences/fence-operations.ts',
     find: 'return token > state.origin.revision ? token : null;',
     replace: 'return token;',
-    finder: { simulator: { load: 'light', kinds: ['restored-backup'] } },
+    detector: { simulator: { load: 'light', kinds: ['restored-backup'] } },
   },
   {
     name: 'kv-restore-ends-leases-at-once',
@@ -434,7 +434,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     file: 'src/kv/leases/lease-table.ts',
     find: 'this.renew(id, clusterTimeMs + row.ttlMs);',
     replace: 'this.renew(id, clusterTimeMs);',
-    finder: { simulator: { load: 'light', kinds: ['restored-backup'] } },
+    detector: { simulator: { load: 'light', kinds: ['restored-backup'] } },
   },
   {
     name: 'kv-restore-renews-old-leases',
@@ -443,7 +443,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     file: 'src/kv/leases/lease-operations.ts',
     find: '!lease.isInherited ? lease',
     replace: 'true ? lease',
-    finder: { test: 'test/unit/kv/new-cluster.test.ts' },
+    detector: { test: 'test/unit/kv/new-cluster.test.ts' },
   },
   {
     name: 'kv-session-acknowledged-by-others',
@@ -462,7 +462,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
         replace: 'return session;',
       },
     ],
-    finder: { test: 'test/unit/kv/session-owners.test.ts' },
+    detector: { test: 'test/unit/kv/session-owners.test.ts' },
   },
   {
     name: 'kv-session-principal-not-in-snapshot',
@@ -471,7 +471,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     file: 'src/kv/restore.ts',
     find: 'sessions.open(row);',
     replace: "sessions.open({ ...row, principal: 'node' });",
-    finder: { test: 'test/unit/kv/principal-quotas.test.ts' },
+    detector: { test: 'test/unit/kv/principal-quotas.test.ts' },
   },
   {
     name: 'kv-session-forgets-rejections',
@@ -480,7 +480,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     find: 'if (isInSession) state.tables.sessions.storeResponse(session, request.sequence, response, bytes);',
     replace:
       "if (isInSession && response.type !== 'failure') state.tables.sessions.storeResponse(session, request.sequence, response, bytes);",
-    finder: { simulator: { snapshots: 'never', minutes: 0.1 } },
+    detector: { simulator: { snapshots: 'never', minutes: 0.1 } },
   },
   {
     name: 'kv-session-open-to-others',
@@ -489,7 +489,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     file: 'src/kv/sessions/session-operations.ts',
     find: 'if (isSameOwner(principal, owner)) return session;',
     replace: 'if (isSameOwner(principal, principal)) return session;',
-    finder: { test: 'test/unit/kv/session-owners.test.ts' },
+    detector: { test: 'test/unit/kv/session-owners.test.ts' },
   },
   {
     name: 'kv-session-renewed-ends',
@@ -497,7 +497,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     file: 'src/kv/sessions/session-operations.ts',
     find: 'return session !== null && session.deadlineMs <= state.clusterTimeMs && sessions.close(id);',
     replace: 'return session !== null && sessions.close(id);',
-    finder: { test: 'test/unit/kv/sessions.test.ts' },
+    detector: { test: 'test/unit/kv/sessions.test.ts' },
   },
   {
     name: 'kv-session-response-not-in-digest',
@@ -506,7 +506,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     file: 'src/kv/sessions/session-table.ts',
     find: 'this.#digest.addResponse(stored);',
     replace: '',
-    finder: { simulator: { snapshots: 'never', minutes: 0.1 } },
+    detector: { simulator: { snapshots: 'never', minutes: 0.1 } },
   },
   {
     name: 'kv-session-resolve-leaves-no-mark',
@@ -515,7 +515,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     file: 'src/kv/sessions/session-operations.ts',
     find: 'sessions.storeResponse(id, sequence, null);',
     replace: '',
-    finder: { test: 'test/unit/kv/sessions.test.ts' },
+    detector: { test: 'test/unit/kv/sessions.test.ts' },
   },
   {
     name: 'kv-session-runs-acknowledged',
@@ -529,7 +529,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
   if ('code' in session) return failureResponse(state, session);
   const { acknowledgedThrough } = session;
   if (sequence < acknowledgedThrough) {`,
-    finder: { test: 'test/unit/kv/sessions.test.ts' },
+    detector: { test: 'test/unit/kv/sessions.test.ts' },
   },
   {
     name: 'kv-stale-version-passes',
@@ -538,7 +538,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     file: 'src/kv/operations/execute-operations.ts',
     find: 'return current?.version === condition.version;',
     replace: 'return current !== null && current.version >= condition.version;',
-    finder: { simulator: { minutes: 0.1, snapshots: 'never' } },
+    detector: { simulator: { minutes: 0.1, snapshots: 'never' } },
   },
   {
     name: 'kv-rolled-back-key-has-no-history',
@@ -546,7 +546,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     file: 'src/kv/records/record-table.ts',
     find: 'if (previous !== 0) this.#history.addTombstone(previous);',
     replace: '',
-    finder: { firstSeed: 4, simulator: { snapshots: 'never', minutes: 0.1 } },
+    detector: { firstSeed: 4, simulator: { snapshots: 'never', minutes: 0.1 } },
   },
   {
     name: 'kv-sequential-keys-in-text-order',
@@ -562,7 +562,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
         replace: 'const number = String(state.nextRevision);',
       },
     ],
-    finder: { simulator: { minutes: 0.1, extras: 'never' } },
+    detector: { simulator: { minutes: 0.1, extras: 'never' } },
   },
   {
     name: 'kv-txn-deletes-what-it-put',
@@ -578,7 +578,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
         replace: 'range.step < step && isInRange(key, range)',
       },
     ],
-    finder: { test: 'test/unit/kv/txn.test.ts' },
+    detector: { test: 'test/unit/kv/txn.test.ts' },
   },
   {
     name: 'kv-txn-steps-have-revisions',
@@ -586,7 +586,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     file: 'src/kv/entry/apply-progress.ts',
     find: 'if (this.#changed) return this.#revision;',
     replace: 'if (this.#changed && this.#revision < 0) return this.#revision;',
-    finder: { simulator: { minutes: 0.1, snapshots: 'never' } },
+    detector: { simulator: { minutes: 0.1, snapshots: 'never' } },
   },
   {
     name: 'kv-limit-without-rollback',
@@ -594,7 +594,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     file: 'src/kv/operations/execute-operations.ts',
     find: 'yield* state.rollBack(start);',
     replace: 'if (start.next < 0) yield* state.rollBack(start);',
-    finder: { firstSeed: 6, simulator: { load: 'light' } },
+    detector: { firstSeed: 6, simulator: { load: 'light' } },
   },
   {
     name: 'kv-limit-only-where-awaited',
@@ -602,7 +602,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     file: 'src/kv/operations/execute-operations.ts',
     find: 'if (tooLarge !== null && canBeUndone(response)) {',
     replace: 'if (tooLarge !== null && canBeUndone(response) && isAwaited(ordinal)) {',
-    finder: { firstSeed: 6, simulator: { load: 'light' } },
+    detector: { firstSeed: 6, simulator: { load: 'light' } },
   },
   {
     name: 'kv-shared-value-released-twice',
@@ -610,7 +610,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     file: 'src/kv/rows/value-blocks.ts',
     find: 'shared.owners -= 1;',
     replace: 'shared.owners -= 2;',
-    finder: { firstSeed: 3, simulator: { load: 'light' } },
+    detector: { firstSeed: 3, simulator: { load: 'light' } },
   },
   {
     name: 'kv-key-expires-early',
@@ -618,7 +618,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     file: 'src/kv/operations/execute-operations.ts',
     find: 'records.expiring.dueKeys(state.clusterTimeMs, limit)',
     replace: 'records.expiring.dueKeys(state.clusterTimeMs + 30, limit)',
-    finder: { test: 'test/unit/kv/expiry.test.ts' },
+    detector: { test: 'test/unit/kv/expiry.test.ts' },
   },
   {
     name: 'kv-key-time-too-short',
@@ -626,7 +626,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     file: 'src/kv/operations/execute-operations.ts',
     find: 'undefined : clusterTimeMs + ttlMs;',
     replace: 'undefined : clusterTimeMs + Math.ceil(ttlMs * 0.8);',
-    finder: { simulator: { minutes: 0.2, load: 'light', expiry: 'often', kinds: ['crash'] } },
+    detector: { simulator: { minutes: 0.2, load: 'light', expiry: 'often', kinds: ['crash'] } },
   },
   {
     name: 'kv-key-keeps-old-deadline',
@@ -635,7 +635,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     find: 'if (fromMs !== undefined) this.#order.remove(deadlineText(fromMs) + text);',
     replace:
       'if (fromMs !== undefined && toMs === undefined) this.#order.remove(deadlineText(fromMs) + text);',
-    finder: { simulator: { minutes: 0.2, load: 'light', expiry: 'often', kinds: ['crash'] } },
+    detector: { simulator: { minutes: 0.2, load: 'light', expiry: 'often', kinds: ['crash'] } },
   },
   {
     name: 'kv-snapshot-forgets-key-deadline',
@@ -643,6 +643,6 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     file: 'src/kv/state/captured-history.ts',
     find: 'key, value, lease, deadlineMs }',
     replace: 'key, value, lease }',
-    finder: { firstSeed: 2, simulator: { minutes: 0.2, load: 'light', expiry: 'often', kinds: ['crash'] } },
+    detector: { firstSeed: 2, simulator: { minutes: 0.2, load: 'light', expiry: 'often', kinds: ['crash'] } },
   },
 ];

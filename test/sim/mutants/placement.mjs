@@ -1,8 +1,8 @@
 /** Mutants in the choice of voters and leaders by zone, and in replicas. */
 
-/** The simulator finds such mutants too, but needs about ten seeds. @type {import('./mutant.mjs').Finder} */
+/** The simulator finds such mutants too, but needs about ten seeds. @type {import('./mutant.mjs').Detector} */
 const RULES = { test: 'test/unit/server/cluster/placement/choose-voters.test.ts' };
-/** @type {import('./mutant.mjs').Finder} */
+/** @type {import('./mutant.mjs').Detector} */
 const SCRIPTED = { test: 'test/property/sim/placement.test.ts' };
 
 /** @type {readonly import('./mutant.mjs').Mutant[]} */
@@ -13,7 +13,7 @@ export const PLACEMENT = [
     file: 'src/server/cluster/placement/choose-voters.ts',
     find: 'chosen.push(...ofZone);',
     replace: "chosen.push(...ofZone.filter(({ rank }) => rank !== 'absent voter'));",
-    finder: RULES,
+    detector: RULES,
   },
   {
     name: 'placement-age-from-response',
@@ -22,7 +22,7 @@ export const PLACEMENT = [
     file: 'src/server/loop/reads/bounded-reads.ts',
     find: 'const newest = { requestedAt, index };',
     replace: 'const newest = { requestedAt: Math.max(requestedAt, now), index };',
-    finder: { simulator: { minutes: 0.5, reads: 'plain', kinds: ['other-placement', 'slow-links'] } },
+    detector: { simulator: { minutes: 0.5, reads: 'plain', kinds: ['other-placement', 'slow-links'] } },
   },
   {
     name: 'placement-leader-stays',
@@ -30,7 +30,7 @@ export const PLACEMENT = [
     file: 'src/server/loop/leader/transfer-requests.ts',
     find: 'if (ownRank === 0) return;',
     replace: 'if (ownRank >= 0) return;',
-    finder: SCRIPTED,
+    detector: SCRIPTED,
   },
   {
     name: 'placement-no-doubling',
@@ -39,7 +39,7 @@ export const PLACEMENT = [
     file: 'src/server/cluster/placement/peer-stability.ts',
     find: 'STABLE_MS * 2 ** Math.max(0, failures - 1)',
     replace: 'STABLE_MS + 0 * failures',
-    finder: SCRIPTED,
+    detector: SCRIPTED,
   },
   {
     name: 'placement-replica-acknowledges',
@@ -48,7 +48,7 @@ export const PLACEMENT = [
     file: 'src/raft/members/quorum.ts',
     find: 'highestValueReachedByMajority(membership.voters, valueOf),',
     replace: 'highestValueReachedByMajority([...membership.voters, ...membership.learners], valueOf),',
-    finder: { firstSeed: 3, simulator: { load: 'light', kinds: ['other-placement', 'zone-cut'] } },
+    detector: { firstSeed: 3, simulator: { load: 'light', kinds: ['other-placement', 'zone-cut'] } },
   },
   {
     name: 'placement-replica-not-compared',
@@ -56,7 +56,7 @@ export const PLACEMENT = [
     file: 'src/server/maintenance/integrity/state-comparison.ts',
     find: 'new Set([...this.#options.voters(), this.#options.self])',
     replace: 'this.#options.voters()',
-    finder: SCRIPTED,
+    detector: SCRIPTED,
   },
   {
     name: 'placement-spare-of-other-zone',
@@ -66,7 +66,7 @@ export const PLACEMENT = [
     find: 'ranked.filter((candidate) => candidate.zone === zone)',
     replace:
       "ranked.filter((each) => !chosen.includes(each) && (each.zone === zone || each.rank === 'ready replica'))",
-    finder: RULES,
+    detector: RULES,
   },
   {
     name: 'placement-switchover-incomplete',
@@ -74,7 +74,7 @@ export const PLACEMENT = [
     file: 'src/server/cluster/placement/choose-voters.ts',
     find: 'if (ofZone.length < count) return',
     replace: 'if (ofZone.length === 0) return',
-    finder: RULES,
+    detector: RULES,
   },
   {
     name: 'placement-transfer-to-lagging-voter',
@@ -83,6 +83,6 @@ export const PLACEMENT = [
     file: 'src/server/loop/leader/placement-reconciler.ts',
     find: '(id) => conditionOf(id).isCaughtUp',
     replace: '() => true',
-    finder: SCRIPTED,
+    detector: SCRIPTED,
   },
 ];

@@ -1,4 +1,4 @@
-/** @param {string} invariant @returns {import('./mutant.mjs').Finder} */
+/** @param {string} invariant @returns {import('./mutant.mjs').Detector} */
 function violates(invariant) {
   return { simulator: { load: 'light', kinds: ['queue'] }, invariant };
 }
@@ -11,7 +11,7 @@ export const QUEUES = [
     file: 'src/kv/operations/txn.ts',
     find: 'yield* state.rollBack(start);',
     replace: "if (txn.do[0]?.type !== 'queuePush') yield* state.rollBack(start);",
-    finder: violates('a job exists exactly if its transaction committed'),
+    detector: violates('a job exists exactly if its transaction committed'),
   },
   {
     name: 'queue-push-in-every-attempt',
@@ -19,7 +19,7 @@ export const QUEUES = [
     file: 'src/client/keyspace/transact.ts',
     find: 'const attempt = new Attempt(read);',
     replace: 'const attempt = new Attempt(read); attempt.pushes = read.pushes ??= [];',
-    finder: violates('a job exists exactly if its transaction committed'),
+    detector: violates('a job exists exactly if its transaction committed'),
   },
   {
     name: 'queue-pushes-share-an-id',
@@ -28,7 +28,7 @@ export const QUEUES = [
     find: 'const id = storedJobId(revision, ordinal);',
     replace:
       "const id = storedJobId(revision, 0); if (ordinal > 0) return { type: 'queuePush', revision, pushRevision: revision, ordinal: 0, isDuplicate: true };",
-    finder: violates('a job exists exactly if its transaction committed'),
+    detector: violates('a job exists exactly if its transaction committed'),
   },
   {
     name: 'queue-push-without-fence',
@@ -36,7 +36,7 @@ export const QUEUES = [
     file: 'src/client/arguments/job-options.ts',
     find: '...toFenceField(options, view),',
     replace: '',
-    finder: violates('a queue has only the jobs that were pushed'),
+    detector: violates('a queue has only the jobs that were pushed'),
   },
   {
     name: 'queue-dedup-id-forgotten',
@@ -44,7 +44,7 @@ export const QUEUES = [
     file: 'src/kv/operations/queue-operations.ts',
     find: 'if (first !== null) return',
     replace: 'if (false) return',
-    finder: violates('a repeated push adds no job'),
+    detector: violates('a repeated push adds no job'),
   },
   {
     name: 'queue-delay-halved',
@@ -52,7 +52,7 @@ export const QUEUES = [
     file: 'src/kv/queues/stored-queue.ts',
     find: 'const dueAtMs = clusterTimeMs + 1 + delayMs;',
     replace: 'const dueAtMs = clusterTimeMs + 1 + (delayMs >> 1);',
-    finder: violates('a job never starts early'),
+    detector: violates('a job never starts early'),
   },
   {
     name: 'queue-loss-waits-for-timer',
@@ -61,7 +61,7 @@ export const QUEUES = [
     file: 'src/client/coordination/queue-claim.ts',
     find: 'if (this.#lease.lost.aborted) this.lose(this.#lease.lost.reason);',
     replace: '',
-    finder: violates('a job has one holder at a time'),
+    detector: violates('a job has one holder at a time'),
   },
   {
     name: 'queue-abandoned-attempt-not-counted',
@@ -69,7 +69,7 @@ export const QUEUES = [
     file: 'src/kv/queues/stored-queue.ts',
     find: 'const attempts = before.attempts + 1;',
     replace: "const attempts = before.attempts + (how === 'abandoned' ? 0 : 1);",
-    finder: violates('every attempt at a job is counted'),
+    detector: violates('every attempt at a job is counted'),
   },
   {
     name: 'queue-give-back-uses-attempt',
@@ -77,7 +77,7 @@ export const QUEUES = [
     file: 'src/kv/operations/queue-operations.ts',
     find: "queue.schedule(id, queue.job('running', id), end.delayMs);",
     replace: "queue.fail(id, 'failed', {}, worker);",
-    finder: violates('every attempt at a job is counted'),
+    detector: violates('every attempt at a job is counted'),
   },
   {
     name: 'queue-abandoned-job-dropped',
@@ -85,7 +85,7 @@ export const QUEUES = [
     file: 'src/kv/queues/ended-keys.ts',
     find: "if (dir === 'running') {",
     replace: 'if (false) {',
-    finder: violates('each job is finished, cancelled or dead'),
+    detector: violates('each job is finished, cancelled or dead'),
   },
   {
     name: 'queue-failed-for-good-is-retried',
@@ -93,7 +93,7 @@ export const QUEUES = [
     file: 'src/kv/queues/stored-queue.ts',
     find: "how === 'dead' ? 0 :",
     replace: '',
-    finder: violates('a job ends once'),
+    detector: violates('a job ends once'),
   },
   {
     name: 'queue-cancel-while-running',
@@ -101,7 +101,7 @@ export const QUEUES = [
     file: 'src/client/coordination/queue.ts',
     find: "['waiting', 'delayed']",
     replace: "['waiting', 'delayed', 'running']",
-    finder: violates('a cancelled job does not run'),
+    detector: violates('a cancelled job does not run'),
   },
   {
     name: 'queue-payload-kept',
@@ -109,7 +109,7 @@ export const QUEUES = [
     file: 'src/kv/operations/queue-operations.ts',
     find: "queue.remove('item', id);",
     replace: ';',
-    finder: violates('an empty queue leaves no keys'),
+    detector: violates('an empty queue leaves no keys'),
   },
   {
     name: 'queue-due-job-wakes-no-worker',
@@ -118,7 +118,7 @@ export const QUEUES = [
     find: 'queue.enqueue(id, queue.job(dir, id));',
     replace: '{ queue.enqueue(id, queue.job(dir, id)); queue.wakeCount -= 1; }',
     // The busy queue never empties, so the run ends before its check of idle workers.
-    finder: violates('a cluster recovers from its faults'),
+    detector: violates('a cluster recovers from its faults'),
   },
   {
     name: 'queue-wake-up-ends-at-dead-worker',
@@ -126,7 +126,7 @@ export const QUEUES = [
     file: 'src/kv/queues/ended-keys.ts',
     find: 'queue.wakeCount += MAX_JOBS_PER_TAKE;',
     replace: ';',
-    finder: violates('a waiting job wakes an idle worker'),
+    detector: violates('a waiting job wakes an idle worker'),
   },
   {
     name: 'queue-push-wakes-all',
@@ -134,6 +134,6 @@ export const QUEUES = [
     file: 'src/kv/queues/stored-queue.ts',
     find: "this.ids('idle', this.wakeCount, 'last')",
     replace: "this.ids('idle', 1_000, 'last')",
-    finder: violates('a push wakes at most one worker'),
+    detector: violates('a push wakes at most one worker'),
   },
 ];

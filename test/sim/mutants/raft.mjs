@@ -7,7 +7,7 @@ export const RAFT = [
     file: 'src/raft/log/write-queue.ts',
     find: 'for (const write of this.#inFlight) write.lastIndex = Math.min(write.lastIndex, index - 1);',
     replace: '',
-    finder: { test: 'test/unit/raft/write-queue.test.ts' },
+    detector: { test: 'test/unit/raft/write-queue.test.ts' },
   },
   {
     name: 'raft-ack-before-fsync',
@@ -16,7 +16,7 @@ export const RAFT = [
     file: 'src/raft/replication/follower.ts',
     find: 'const match = Math.min(writes.durable.index, role.accepted);',
     replace: 'const match = role.accepted;',
-    finder: { simulator: { minutes: 0.1, snapshots: 'never' } },
+    detector: { simulator: { minutes: 0.1, snapshots: 'never' } },
   },
   {
     name: 'raft-ack-before-term-is-durable',
@@ -25,7 +25,7 @@ export const RAFT = [
     file: 'src/raft/replication/follower.ts',
     find: "if (role.kind !== 'follower' || leader === null || writes.durable.term !== core.term) return;",
     replace: "if (role.kind !== 'follower' || leader === null) return;",
-    finder: { simulator: { snapshots: 'never' } },
+    detector: { simulator: { snapshots: 'never' } },
   },
   {
     name: 'raft-ack-beyond-accepted',
@@ -34,7 +34,7 @@ export const RAFT = [
     file: 'src/raft/replication/follower.ts',
     find: 'const match = Math.min(writes.durable.index, role.accepted);',
     replace: 'const match = writes.durable.index;',
-    finder: { test: 'test/unit/raft/log-repair.test.ts' },
+    detector: { test: 'test/unit/raft/log-repair.test.ts' },
   },
   {
     name: 'raft-apply-before-durable',
@@ -43,7 +43,7 @@ export const RAFT = [
     file: 'src/raft/replication/apply.ts',
     find: 'return Math.min(core.committed, core.writes.durable.index);',
     replace: 'return core.committed;',
-    finder: { simulator: { minutes: 0.1, snapshots: 'never' } },
+    detector: { simulator: { minutes: 0.1, snapshots: 'never' } },
   },
   {
     name: 'raft-cluster-time-not-heard',
@@ -52,7 +52,7 @@ export const RAFT = [
     file: 'src/raft/replication/follower.ts',
     find: 'recordClusterTime(core, message.term, message.clusterTimeMs);',
     replace: '',
-    finder: { test: 'test/property/sim/quiet-leases.test.ts' },
+    detector: { test: 'test/property/sim/quiet-leases.test.ts' },
   },
   {
     name: 'raft-cluster-time-not-in-votes',
@@ -61,7 +61,7 @@ export const RAFT = [
     file: 'src/raft/elections/election.ts',
     find: 'recordClusterTime(core, message.clusterTime.term, message.clusterTime.ms);',
     replace: 'recordClusterTime(core, message.clusterTime.term, 0);',
-    finder: { test: 'test/property/sim/quiet-leases.test.ts' },
+    detector: { test: 'test/property/sim/quiet-leases.test.ts' },
   },
   {
     name: 'raft-cluster-time-of-other-term',
@@ -70,7 +70,7 @@ export const RAFT = [
     file: 'src/raft/elections/election.ts',
     find: 'recordClusterTime(core, message.clusterTime.term, message.clusterTime.ms);',
     replace: 'recordClusterTime(core, core.log.lastTerm, message.clusterTime.ms);',
-    finder: { test: 'test/property/sim/quiet-leases.test.ts' },
+    detector: { test: 'test/property/sim/quiet-leases.test.ts' },
   },
   {
     name: 'raft-cluster-time-across-writes',
@@ -79,7 +79,7 @@ export const RAFT = [
     file: 'src/raft/state/cluster-time.ts',
     find: 'previousTerm === null || previousTerm === entryTerm',
     replace: 'previousTerm === null',
-    finder: { test: 'test/unit/raft/cluster-time.test.ts' },
+    detector: { test: 'test/unit/raft/cluster-time.test.ts' },
   },
   {
     name: 'raft-commit-from-unmatched-heartbeat',
@@ -88,7 +88,7 @@ export const RAFT = [
     file: 'src/raft/replication/follower.ts',
     find: 'commitThrough(core, Math.min(message.commit, follower.accepted));',
     replace: 'commitThrough(core, Math.min(message.commit, core.log.lastIndex));',
-    finder: { test: 'test/unit/raft/log-repair.test.ts' },
+    detector: { test: 'test/unit/raft/log-repair.test.ts' },
   },
   {
     name: 'raft-commit-old-term-by-count',
@@ -97,7 +97,7 @@ export const RAFT = [
     file: 'src/raft/replication/leader.ts',
     find: 'if (index <= core.committed || index < leader.noopIndex) return;',
     replace: 'if (index <= core.committed) return;',
-    finder: { simulator: { snapshots: 'never' } },
+    detector: { simulator: { snapshots: 'never' } },
   },
   {
     name: 'raft-compacted-peer-probed-again',
@@ -106,7 +106,7 @@ export const RAFT = [
     file: 'src/raft/replication/leader.ts',
     find: 'peer.becomeProbe((meeting?.index ?? 0) + 1);',
     replace: 'peer.becomeProbe((meeting?.index ?? core.log.baseIndex) + 1);',
-    finder: { firstSeed: 2, simulator: { watches: 'never', load: 'light' } },
+    detector: { firstSeed: 2, simulator: { watches: 'never', load: 'light' } },
   },
   {
     name: 'raft-compaction-forgets-base-term',
@@ -115,7 +115,7 @@ export const RAFT = [
     file: 'src/raft/log/term-runs.ts',
     find: 'this.#runs.splice(0, this.#positionOfRunContaining(base) + 1 - MAX_TERM_RUNS);',
     replace: 'this.#runs.splice(0, this.#positionOfRunContaining(base) + 1, { from: base, term: 0, id: 0 });',
-    finder: { firstSeed: 2, simulator: { watches: 'never', load: 'light' } },
+    detector: { firstSeed: 2, simulator: { watches: 'never', load: 'light' } },
   },
   {
     name: 'raft-durable-survives-truncation',
@@ -124,7 +124,7 @@ export const RAFT = [
     file: 'src/raft/log/write-queue.ts',
     find: 'if (this.#durable.index >= index) this.#durable = { term, votedFor, index: index - 1 };',
     replace: 'if (this.#durable.index < 0) this.#durable = { term, votedFor, index: index - 1 };',
-    finder: { simulator: { snapshots: 'never', load: 'light' } },
+    detector: { simulator: { snapshots: 'never', load: 'light' } },
   },
   {
     name: 'raft-fetch-without-fence',
@@ -140,7 +140,7 @@ export const RAFT = [
         replace: '',
       },
     ],
-    finder: {
+    detector: {
       firstSeed: 6,
       simulator: { snapshots: 'never', kinds: ['crash', 'isolate', 'one-way', 'clog'] },
     },
@@ -152,7 +152,7 @@ export const RAFT = [
     file: 'src/raft/state/progress.ts',
     find: 'this.#match = 0;',
     replace: '',
-    finder: { test: 'test/unit/raft/log-regression.test.ts' },
+    detector: { test: 'test/unit/raft/log-regression.test.ts' },
   },
   {
     name: 'raft-judges-before-it-listens',
@@ -161,7 +161,7 @@ export const RAFT = [
     file: 'src/raft/elections/process-pause.ts',
     find: 'if (pausedMs < heartbeatMs) return;',
     replace: 'if (pausedMs < maxElectionTimeoutMs * heartbeatMs) return;',
-    finder: { test: 'test/unit/raft/process-pause.test.ts' },
+    detector: { test: 'test/unit/raft/process-pause.test.ts' },
   },
   {
     name: 'raft-large-append-deposes',
@@ -170,7 +170,7 @@ export const RAFT = [
     file: 'src/raft/elections/link-events.ts',
     find: 'progress.contactAt = now;',
     replace: '',
-    finder: { test: 'test/property/sim/connectivity/narrow-links.test.ts' },
+    detector: { test: 'test/property/sim/connectivity/narrow-links.test.ts' },
   },
   {
     name: 'raft-leader-match-before-fsync',
@@ -179,7 +179,7 @@ export const RAFT = [
     file: 'src/raft/replication/leader.ts',
     find: 'id === core.id ? core.writes.durable.index : (leader.peers.get(id)?.match ?? 0),',
     replace: 'id === core.id ? core.log.lastIndex : (leader.peers.get(id)?.match ?? 0),',
-    finder: { firstSeed: 2, simulator: { snapshots: 'never' } },
+    detector: { firstSeed: 2, simulator: { snapshots: 'never' } },
   },
   {
     name: 'raft-minority-commits',
@@ -188,7 +188,7 @@ export const RAFT = [
     file: 'src/raft/members/quorum.ts',
     find: 'const reached = values[majoritySize(ids.length) - 1];',
     replace: 'const reached = values[Math.max(0, majoritySize(ids.length) - 2)];',
-    finder: { simulator: { snapshots: 'never', load: 'light' } },
+    detector: { simulator: { snapshots: 'never', load: 'light' } },
   },
   {
     name: 'raft-no-check-quorum',
@@ -197,7 +197,7 @@ export const RAFT = [
     file: 'src/raft/replication/leader.ts',
     find: 'if (now < leader.quorumDeadline) return;',
     replace: 'if (now < Infinity) return;',
-    finder: {
+    detector: {
       simulator: {
         snapshots: 'never',
         kinds: ['isolate', 'clock', 'bridge', 'lossy-network', 'clock-jump'],
@@ -212,7 +212,7 @@ export const RAFT = [
     file: 'src/raft/dispatch.ts',
     find: "case 'preVote': return true;",
     replace: "case 'preVote': becomeFollower(core, message.term, null, now); return true;",
-    finder: { simulator: { snapshots: 'never' } },
+    detector: { simulator: { snapshots: 'never' } },
   },
   {
     name: 'raft-pre-vote-wants-everybody',
@@ -222,7 +222,7 @@ export const RAFT = [
     find: "if (result === 'won') becomeCandidate(core, 'election', grantingPeers(core, votes), now);",
     replace: `const haveAll = votes.size >= votersOf(core.log.membership).length;
   if (result === 'won' && haveAll) becomeCandidate(core, 'election', grantingPeers(core, votes), now);`,
-    finder: { firstSeed: 3, simulator: { extras: 'never', load: 'light' } },
+    detector: { firstSeed: 3, simulator: { extras: 'never', load: 'light' } },
   },
   {
     name: 'raft-pulled-suffix-acknowledged',
@@ -231,7 +231,7 @@ export const RAFT = [
     file: 'src/raft/replication/follower.ts',
     find: 'follower.accepted = Math.max(follower.accepted, matched, core.committed);',
     replace: 'follower.accepted = Math.max(follower.accepted, matched, core.log.lastIndex);',
-    finder: { test: 'test/unit/raft/log-repair.test.ts' },
+    detector: { test: 'test/unit/raft/log-repair.test.ts' },
   },
   {
     name: 'raft-quorum-sort',
@@ -240,7 +240,7 @@ export const RAFT = [
     file: 'src/raft/members/quorum.ts',
     find: 'const values = ids.map(valueOf).toSorted((a, b) => b - a);',
     replace: 'const values = ids.map(valueOf).toSorted();',
-    finder: { simulator: { snapshots: 'never', load: 'light' } },
+    detector: { simulator: { snapshots: 'never', load: 'light' } },
   },
   {
     name: 'raft-read-barrier-reused',
@@ -249,7 +249,7 @@ export const RAFT = [
     file: 'src/raft/state/read-barriers.ts',
     find: 'this.#latest += 1;',
     replace: 'this.#latest = 1;',
-    finder: { test: 'test/unit/raft/read-index.test.ts' },
+    detector: { test: 'test/unit/raft/read-index.test.ts' },
   },
   {
     name: 'raft-read-before-noop',
@@ -258,7 +258,7 @@ export const RAFT = [
     file: 'src/raft/replication/leader.ts',
     find: 'role.reads.add(ref, Math.max(core.committed, role.noopIndex));',
     replace: 'role.reads.add(ref, core.committed);',
-    finder: { test: 'test/unit/raft/read-index.test.ts' },
+    detector: { test: 'test/unit/raft/read-index.test.ts' },
   },
   {
     name: 'raft-read-without-quorum',
@@ -267,7 +267,7 @@ export const RAFT = [
     file: 'src/raft/replication/leader.ts',
     find: 'const confirmed = highestValueReachedByQuorum(core.log.membership, (id) => id === core.id ? leader.reads.latest : (leader.peers.get(id)?.readSeq ?? 0), );',
     replace: 'const confirmed = leader.reads.latest;',
-    finder: { test: 'test/unit/raft/read-index.test.ts' },
+    detector: { test: 'test/unit/raft/read-index.test.ts' },
   },
   {
     name: 'raft-replacement-skips-joint',
@@ -277,7 +277,7 @@ export const RAFT = [
     find: 'return left.length === right.length && left.every((id, at) => id === right[at]);',
     replace:
       "return left.length === right.length && left.every((id, at) => id.split('#')[0] === right[at]?.split('#')[0]);",
-    finder: { test: 'test/unit/raft/membership.test.ts' },
+    detector: { test: 'test/unit/raft/membership.test.ts' },
   },
   {
     name: 'raft-replacement-without-quorum',
@@ -293,7 +293,7 @@ export const RAFT = [
         replace: 'return isMajority(membership.voters, holds);',
       },
     ],
-    finder: { test: 'test/unit/raft/membership.test.ts' },
+    detector: { test: 'test/unit/raft/membership.test.ts' },
   },
   {
     name: 'raft-same-term-vote-reset',
@@ -302,7 +302,7 @@ export const RAFT = [
     file: 'src/raft/elections/role-transitions.ts',
     find: 'if (term > core.term) core.votedFor = null;',
     replace: 'core.votedFor = null;',
-    finder: { simulator: { snapshots: 'never', load: 'light' } },
+    detector: { simulator: { snapshots: 'never', load: 'light' } },
   },
   {
     name: 'raft-snapshot-applied-twice',
@@ -311,7 +311,7 @@ export const RAFT = [
     file: 'src/raft/raft.ts',
     find: 'applying: restoredThrough, applied: restoredThrough,',
     replace: 'applying: durable.base.index, applied: durable.base.index,',
-    finder: { simulator: { watches: 'never', load: 'light' } },
+    detector: { simulator: { watches: 'never', load: 'light' } },
   },
   {
     name: 'raft-snapshot-base-by-index',
@@ -320,7 +320,7 @@ export const RAFT = [
     file: 'src/raft/replication/follower.ts',
     find: 'if (logMatchesAt(core, message.base)) commitThrough(core, message.base.index);',
     replace: 'if (message.base.index <= core.log.lastIndex) commitThrough(core, message.base.index);',
-    finder: { test: 'test/unit/raft/compaction.test.ts' },
+    detector: { test: 'test/unit/raft/compaction.test.ts' },
   },
   {
     name: 'raft-snapshot-commit-forgotten',
@@ -329,7 +329,7 @@ export const RAFT = [
     file: 'src/raft/raft.ts',
     find: 'committed: Math.max(durable.commitHint, restoredThrough),',
     replace: 'committed: durable.commitHint,',
-    finder: { test: 'test/unit/raft/compaction.test.ts' },
+    detector: { test: 'test/unit/raft/compaction.test.ts' },
   },
   {
     name: 'raft-stale-reject-below-match',
@@ -345,7 +345,7 @@ export const RAFT = [
         replace: 'this.#next = next;',
       },
     ],
-    finder: { test: 'test/unit/raft/compaction.test.ts' },
+    detector: { test: 'test/unit/raft/compaction.test.ts' },
   },
   {
     name: 'raft-truncate-on-overlap',
@@ -354,7 +354,7 @@ export const RAFT = [
     file: 'src/raft/state/store-entries.ts',
     find: 'if (term === entry.term) continue;',
     replace: '',
-    finder: { test: 'test/property/raft/raft.property.test.ts' },
+    detector: { test: 'test/property/raft/raft.property.test.ts' },
   },
   {
     name: 'raft-two-step-vote-write',
@@ -364,7 +364,7 @@ export const RAFT = [
     find: 'const hardState = hasChanged ? { term: core.term, votedFor: core.votedFor } : lastHardState;',
     replace: `const term = lastHardState.votedFor === core.votedFor ? core.term : lastHardState.term;
   const hardState = hasChanged ? { term, votedFor: core.votedFor } : lastHardState;`,
-    finder: { test: 'test/unit/raft/compaction.test.ts' },
+    detector: { test: 'test/unit/raft/compaction.test.ts' },
   },
   {
     name: 'raft-vote-before-fsync',
@@ -373,7 +373,7 @@ export const RAFT = [
     file: 'src/raft/elections/election.ts',
     find: 'if (core.role.voteOwedTo === null || !isVoteDurable(core, core.role.voteOwedTo)) return;',
     replace: 'if (core.role.voteOwedTo === null) return;',
-    finder: { simulator: { snapshots: 'never' } },
+    detector: { simulator: { snapshots: 'never' } },
   },
   {
     name: 'raft-vote-request-before-fsync',
@@ -382,7 +382,7 @@ export const RAFT = [
     file: 'src/raft/elections/election.ts',
     find: 'if (core.role.hasSentRequests || !isVoteDurable(core, core.id)) return;',
     replace: 'if (core.role.hasSentRequests) return;',
-    finder: { simulator: { snapshots: 'never' } },
+    detector: { simulator: { snapshots: 'never' } },
   },
   {
     name: 'raft-vote-without-log-check',
@@ -391,7 +391,7 @@ export const RAFT = [
     file: 'src/raft/elections/election.ts',
     find: 'if (log.isCandidateUpToDate(theirs)) return null;',
     replace: 'if (log.last.index >= 0) return null;',
-    finder: { simulator: { snapshots: 'never' } },
+    detector: { simulator: { snapshots: 'never' } },
   },
   {
     name: 'raft-window-never-freed',
@@ -400,7 +400,7 @@ export const RAFT = [
     file: 'src/raft/state/progress.ts',
     find: 'this.#window = new InflightWindow(this.#limits.windowMessages, this.#limits.windowBytes);',
     replace: '',
-    finder: { simulator: { snapshots: 'never', load: 'light' } },
+    detector: { simulator: { snapshots: 'never', load: 'light' } },
   },
   {
     name: 'raft-write-ack-covers-newcomers',
@@ -421,6 +421,6 @@ export const RAFT = [
         replace: 'this.#durable = { term, votedFor, index: lastIndex };',
       },
     ],
-    finder: { simulator: { snapshots: 'never' } },
+    detector: { simulator: { snapshots: 'never' } },
   },
 ];

@@ -1,8 +1,8 @@
 /** Mutants of `quorate recover`, of the nodes that meet a recovered cluster, and of the clients that follow it. */
 
-/** @type {import('./mutant.mjs').Finder} */
+/** @type {import('./mutant.mjs').Detector} */
 const SIMULATED = { simulator: { minutes: 0.6, load: 'light', kinds: ['recover'] } };
-/** @type {import('./mutant.mjs').Finder} */
+/** @type {import('./mutant.mjs').Detector} */
 const PROCEDURE = { test: 'test/unit/server/restore/recovery/procedure.test.ts' };
 
 /** @type {readonly import('./mutant.mjs').Mutant[]} */
@@ -15,7 +15,7 @@ export const RECOVERY = [
     find: 'const chosen = requireRecoverable(assessment, this.#options);',
     replace:
       'requireRecoverable(assessment, this.#options); const chosen = assess(this.#participants).chosen;',
-    finder: PROCEDURE,
+    detector: PROCEDURE,
   },
   {
     name: 'recovery-retired-not-synced',
@@ -24,7 +24,7 @@ export const RECOVERY = [
     file: 'src/storage/data-directory.ts',
     find: 'await this.#log?.close(); await this.#updateIdentityFile({ retired });',
     replace: 'await this.#log?.close(); this.#identity = { ...this.#identity, retired };',
-    finder: { firstSeed: 2, ...SIMULATED },
+    detector: { firstSeed: 2, ...SIMULATED },
   },
   {
     name: 'recovery-choice-by-index',
@@ -32,7 +32,7 @@ export const RECOVERY = [
     file: 'src/server/restore/recovery/assessment.ts',
     find: 'return one.term - other.term || one.index - other.index;',
     replace: 'return one.index - other.index;',
-    finder: PROCEDURE,
+    detector: PROCEDURE,
   },
   {
     name: 'recovery-half-of-joint-membership',
@@ -41,7 +41,7 @@ export const RECOVERY = [
     file: 'src/server/restore/recovery/assessment.ts',
     find: 'voterLists.flat().every(',
     replace: 'voterLists.map(([first = []]) => first).every(',
-    finder: PROCEDURE,
+    detector: PROCEDURE,
   },
   {
     name: 'recovery-only-committed-entries',
@@ -51,7 +51,7 @@ export const RECOVERY = [
     find: 'for (const entry of entries) applyEntry(machine, entry);',
     replace:
       "for (const entry of entries) applyEntry(machine, entry.index > log.recovered.commitHint ? { ...entry, kind: 'noop' } : entry);",
-    finder: { firstSeed: 11, ...SIMULATED },
+    detector: { firstSeed: 11, ...SIMULATED },
   },
   {
     name: 'recovery-initial-member-forgotten',
@@ -59,7 +59,7 @@ export const RECOVERY = [
     file: 'src/server/restore/recovery/assessment.ts',
     find: 'const initialMembers = new Set(survivors.flatMap((each) => initialMemberOf(each) ?? []));',
     replace: 'const initialMembers = new Set();',
-    finder: PROCEDURE,
+    detector: PROCEDURE,
   },
   {
     name: 'recovery-constant-jump',
@@ -67,7 +67,7 @@ export const RECOVERY = [
     file: 'src/server/restore/recovery/bootstrap-recovered-cluster.ts',
     find: 'revision: firstRevision(machine.revision, clock),',
     replace: 'revision: machine.revision + 1,',
-    finder: { firstSeed: 2, ...SIMULATED },
+    detector: { firstSeed: 2, ...SIMULATED },
   },
   {
     name: 'recovery-old-node-rejoins-old-cluster',
@@ -76,7 +76,7 @@ export const RECOVERY = [
     file: 'src/storage/directory/data-loss.ts',
     find: "if (former?.retired?.kind === 'superseded') return replacedByRecoveredCluster(former.incarnation, former.retired);",
     replace: '',
-    finder: { test: 'test/unit/storage/replacement.test.ts' },
+    detector: { test: 'test/unit/storage/replacement.test.ts' },
   },
   {
     name: 'recovery-old-nodes-never-told',
@@ -84,7 +84,7 @@ export const RECOVERY = [
     file: 'src/server/cluster/peers.ts',
     find: 'if (roster !== null && isRecoveredFrom(',
     replace: 'if (roster !== null && this.#effects.runtime() === null && isRecoveredFrom(',
-    finder: { firstSeed: 2, ...SIMULATED },
+    detector: { firstSeed: 2, ...SIMULATED },
   },
   {
     name: 'recovery-client-keeps-old-connection',
@@ -92,7 +92,7 @@ export const RECOVERY = [
     file: 'src/client/engine/connection-pool.ts',
     find: 'for (const link of this.#links) this.drop(link.connection, replacedError(), now);',
     replace: '',
-    finder: { test: 'test/unit/client/engine-histories.test.ts' },
+    detector: { test: 'test/unit/client/engine-histories.test.ts' },
   },
   {
     name: 'recovery-asks-only-given-addresses',
@@ -108,7 +108,7 @@ export const RECOVERY = [
         replace: 'this.#ask([], resolve)',
       },
     ],
-    finder: { firstSeed: 7, ...SIMULATED },
+    detector: { firstSeed: 7, ...SIMULATED },
   },
   {
     name: 'recovery-returning-node-deletes-newer-writes',
@@ -117,7 +117,7 @@ export const RECOVERY = [
     file: 'src/storage/directory/lost-directories.ts',
     find: "return { kind: 'kept', fromIndex: shared === null ? null : shared + 1 };",
     replace: "return { kind: 'taken over' };",
-    finder: { firstSeed: 2, ...SIMULATED },
+    detector: { firstSeed: 2, ...SIMULATED },
   },
   {
     name: 'recovery-kept-writes-not-reported',
@@ -125,7 +125,7 @@ export const RECOVERY = [
     file: 'src/storage/data-directory.ts',
     find: "if (verdict.kind !== 'kept') return [];",
     replace: "if (verdict.kind !== 'kept' || this.#identity.genesis !== null) return [];",
-    finder: { firstSeed: 2, ...SIMULATED },
+    detector: { firstSeed: 2, ...SIMULATED },
   },
   {
     name: 'recovery-two-recovered-clusters-never-meet',
@@ -133,6 +133,6 @@ export const RECOVERY = [
     file: 'src/server/cluster/members/peer-poller.ts',
     find: 'identity.retired === null ? formerPeers() : others()',
     replace: 'identity.retired === null ? [] : others()',
-    finder: { firstSeed: 9, ...SIMULATED },
+    detector: { firstSeed: 9, ...SIMULATED },
   },
 ];

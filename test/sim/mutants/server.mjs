@@ -7,7 +7,7 @@ export const SERVER = [
     file: 'src/server/loop/reads/read-path.ts',
     find: 'this.#updateBoundedReads(pending.requestedAt, index, now);',
     replace: 'this.#updateBoundedReads(now, index, now);',
-    finder: { test: 'test/unit/server/loop/reads/read-levels.test.ts' },
+    detector: { test: 'test/unit/server/loop/reads/read-levels.test.ts' },
   },
   {
     name: 'server-backup-misses-newest-writes',
@@ -16,7 +16,7 @@ export const SERVER = [
     file: 'src/server/maintenance/snapshots/on-demand.ts',
     find: 'if (request.id !== null || manifest.last.index < request.through) continue;',
     replace: 'if (request.id !== null) continue;',
-    finder: { test: 'test/unit/server/restore/backups/on-demand.test.ts' },
+    detector: { test: 'test/unit/server/restore/backups/on-demand.test.ts' },
   },
   {
     name: 'server-bounded-ignores-applied',
@@ -25,7 +25,7 @@ export const SERVER = [
     file: 'src/server/loop/reads/bounded-reads.ts',
     find: 'const reached = this.#unappliedProofs.filter(({ index }) => index <= applied);',
     replace: 'const reached = this.#unappliedProofs;',
-    finder: { firstSeed: 12, simulator: { locks: 'never', reads: 'every', load: 'light' } },
+    detector: { firstSeed: 12, simulator: { locks: 'never', reads: 'every', load: 'light' } },
   },
   {
     name: 'server-close-forgets-snapshots',
@@ -34,7 +34,7 @@ export const SERVER = [
     file: 'src/server/node/node-runtime.ts',
     find: 'await this.#snapshotStore.idle();',
     replace: '',
-    finder: { test: 'test/unit/server/maintenance/snapshots/closing.test.ts' },
+    detector: { test: 'test/unit/server/maintenance/snapshots/closing.test.ts' },
   },
   {
     name: 'server-cluster-time-goes-back',
@@ -43,7 +43,7 @@ export const SERVER = [
     file: 'src/server/loop/leader/cluster-clock.ts',
     find: 'this.#last = Math.max(this.highestTimestamp, inheritedMs);',
     replace: 'this.#last = this.#applied;',
-    finder: { simulator: { snapshots: 'never' } },
+    detector: { simulator: { snapshots: 'never' } },
   },
   {
     name: 'server-compacts-past-kept-snapshot',
@@ -52,7 +52,7 @@ export const SERVER = [
     file: 'src/server/maintenance/snapshots/retention.ts',
     find: 'const oldest = store.manifests.findLast(({ id }) => withLog.has(id));',
     replace: 'const oldest = store.manifests.find(({ id }) => withLog.has(id));',
-    finder: { test: 'test/unit/server/maintenance/snapshots/fetching.test.ts' },
+    detector: { test: 'test/unit/server/maintenance/snapshots/fetching.test.ts' },
   },
   {
     name: 'server-deletion-under-way-for-ever',
@@ -61,7 +61,7 @@ export const SERVER = [
     file: 'src/server/loop/writes/long-writes.ts',
     find: 'term === this.#view.term && index > finishedIndex',
     replace: 'term === this.#view.term && index > 0',
-    finder: { simulator: { minutes: 0.3, load: 'heavy', kinds: ['crash'], extras: 'never' } },
+    detector: { simulator: { minutes: 0.3, load: 'heavy', kinds: ['crash'], extras: 'never' } },
   },
   {
     name: 'server-displaced-write-answered',
@@ -72,7 +72,7 @@ export const SERVER = [
     replace: `const places = this.#byIndex.get(index) ?? [];
     const group = places.find((other) => other.term === term) ?? places[0];
     this.#waiters = group?.waiters ?? null;`,
-    finder: { test: 'test/unit/server/loop/writes/appended-writes.test.ts' },
+    detector: { test: 'test/unit/server/loop/writes/appended-writes.test.ts' },
   },
   {
     name: 'server-old-state-kept-while-installing',
@@ -82,7 +82,7 @@ export const SERVER = [
     find: 'this.#closeRuntime(this.#runtime); this.#enqueue(() => this.#installSnapshotAndOpen(manifest));',
     replace:
       'const old = this.#runtime; this.#closeRuntime(old); this.#enqueue(() => this.#installSnapshotAndOpen(manifest).then(() => old.halt()));',
-    finder: { test: 'test/unit/server/maintenance/snapshots/installing.test.ts' },
+    detector: { test: 'test/unit/server/maintenance/snapshots/installing.test.ts' },
   },
   {
     name: 'server-first-response-for-all',
@@ -93,7 +93,7 @@ export const SERVER = [
     replace: `if (ordinal > 0 || this.#waiters === null) return;
     for (const request of this.#waiters.values()) this.#callbacks.respond(request, this.#current.term, response);
     this.#waiters.clear();`,
-    finder: { simulator: { snapshots: 'never' } },
+    detector: { simulator: { snapshots: 'never' } },
   },
   {
     name: 'server-forwarded-write-may-not-apply',
@@ -102,7 +102,7 @@ export const SERVER = [
     file: 'src/server/loop/writes/write-forwarder.ts',
     find: 'for (const request of group) request.mayApply = true;',
     replace: '',
-    finder: { test: 'test/unit/server/loop/writes/write-forwarder.test.ts' },
+    detector: { test: 'test/unit/server/loop/writes/write-forwarder.test.ts' },
   },
   {
     name: 'server-full-disks-stay-full',
@@ -111,7 +111,7 @@ export const SERVER = [
     file: 'src/server/maintenance/space/pressure-tracker.ts',
     find: 'this.#setRejection(null);',
     replace: '',
-    finder: { firstSeed: 3, simulator: { load: 'heavy', kinds: ['short-disk'], extras: 'never' } },
+    detector: { firstSeed: 3, simulator: { load: 'heavy', kinds: ['short-disk'], extras: 'never' } },
   },
   {
     name: 'server-installs-what-it-has',
@@ -120,7 +120,7 @@ export const SERVER = [
     file: 'src/server/maintenance/snapshots/fetcher.ts',
     find: 'return this.#options.machine.appliedIndex >= snapshotLastIndex(id);',
     replace: 'return snapshotLastIndex(id) < 0;',
-    finder: { test: 'test/unit/server/maintenance/snapshots/fetching.test.ts' },
+    detector: { test: 'test/unit/server/maintenance/snapshots/fetching.test.ts' },
   },
   {
     name: 'server-learner-promoted-behind',
@@ -129,7 +129,7 @@ export const SERVER = [
     file: 'src/server/loop/leader/placement-reconciler.ts',
     find: 'return linkUp && match > 0 && match >= through;',
     replace: 'return linkUp && match >= 0 && through >= 0;',
-    finder: {
+    detector: {
       firstSeed: 3,
       simulator: {
         minutes: 1,
@@ -145,7 +145,7 @@ export const SERVER = [
     file: 'src/server/loop/reads/read-path.ts',
     find: 'this.#pending = null; this.bounded.onReadIndexFailed();',
     replace: 'this.bounded.onReadIndexFailed();',
-    finder: { test: 'test/unit/server/loop/node-loop.test.ts' },
+    detector: { test: 'test/unit/server/loop/node-loop.test.ts' },
   },
   {
     name: 'server-missed-write-offered-again',
@@ -154,7 +154,7 @@ export const SERVER = [
     file: 'src/server/loop/writes/appended-writes.ts',
     find: 'if (index <= this.#current.index) return this.#callbacks.missed(request);',
     replace: 'if (index <= this.#current.index) return this.#callbacks.lost([request]);',
-    finder: { test: 'test/unit/server/loop/writes/appended-writes.test.ts' },
+    detector: { test: 'test/unit/server/loop/writes/appended-writes.test.ts' },
   },
   {
     name: 'server-older-copy-believed',
@@ -170,7 +170,7 @@ export const SERVER = [
         replace: '',
       },
     ],
-    finder: { test: 'test/unit/server/cluster/rollback-detector.test.ts' },
+    detector: { test: 'test/unit/server/cluster/rollback-detector.test.ts' },
   },
   {
     name: 'server-peer-reads-unconfirmed',
@@ -180,7 +180,7 @@ export const SERVER = [
     find: "this.#requestReadIndex( { type: 'peer', peer, link: this.#view.linkIdOf(peer), batch, requestedAt: now }, now, );",
     replace: `const index = this.#raft.status().committed;
     this.#deps.peers.send(peer, { type: 'readIndexResponse', batch, index });`,
-    finder: { test: 'test/unit/server/loop/node-loop-leading.test.ts' },
+    detector: { test: 'test/unit/server/loop/node-loop-leading.test.ts' },
   },
   {
     name: 'server-appended-write-may-not-apply',
@@ -189,7 +189,7 @@ export const SERVER = [
     file: 'src/server/loop/writes/write-path.ts',
     find: 'request.mayApply = true;',
     replace: '',
-    finder: { simulator: { snapshots: 'never', load: 'light' } },
+    detector: { simulator: { snapshots: 'never', load: 'light' } },
   },
   {
     name: 'server-quarantined-node-serves',
@@ -198,7 +198,7 @@ export const SERVER = [
     file: 'src/server/node/runtime-lifecycle.ts',
     find: 'return this.#guard.isQuarantined || this.stallReason !== null ? null : this.#runtime;',
     replace: 'return this.stallReason !== null ? null : this.#runtime;',
-    finder: { test: 'test/property/sim/wrong-state.test.ts' },
+    detector: { test: 'test/property/sim/wrong-state.test.ts' },
   },
   {
     name: 'server-read-before-applied',
@@ -208,7 +208,7 @@ export const SERVER = [
     find: 'if (index > this.#machine.appliedIndex) this.#awaitApply(index, requests);',
     replace:
       'if (index > this.#machine.appliedIndex && requests.length === 0) this.#awaitApply(index, requests);',
-    finder: { firstSeed: 2, simulator: { snapshots: 'never' } },
+    detector: { firstSeed: 2, simulator: { snapshots: 'never' } },
   },
   {
     name: 'server-read-joins-pending-read-index',
@@ -221,7 +221,7 @@ export const SERVER = [
       this.#pending = { ...this.#pending, requests: [...this.#pending.requests, ...this.#unconfirmed.takeAll()] };
       return;
     }`,
-    finder: { test: 'test/unit/server/loop/node-loop.test.ts' },
+    detector: { test: 'test/unit/server/loop/node-loop.test.ts' },
   },
   {
     name: 'server-restore-believes-checksum-alone',
@@ -230,7 +230,7 @@ export const SERVER = [
     file: 'src/server/restore/backups/read-backup.ts',
     find: 'if (isValidChunk(this.manifest, index, chunk, SNAPSHOT_CHUNK_BYTES)) {',
     replace: 'if (chunk.length === to - from) {',
-    finder: { test: 'test/unit/server/restore/backups/restoring.test.ts' },
+    detector: { test: 'test/unit/server/restore/backups/restoring.test.ts' },
   },
   {
     name: 'server-second-entry-forgotten',
@@ -239,7 +239,7 @@ export const SERVER = [
     file: 'src/server/loop/writes/write-path.ts',
     find: 'this.#onAppended(proposal, settled.term, settled.first + offset, ordinal);',
     replace: 'this.#onAppended(proposal, settled.term, settled.first, ordinal);',
-    finder: { simulator: { extras: 'never', minutes: 0.1 } },
+    detector: { simulator: { extras: 'never', minutes: 0.1 } },
   },
   {
     name: 'server-slow-client-stays-slow',
@@ -248,7 +248,7 @@ export const SERVER = [
     file: 'src/server/loop/clients/client-port.ts',
     find: "this.#post({ type: 'clientSlow', connection, isSlow: false });",
     replace: '',
-    finder: { test: 'test/unit/server/loop/clients/client-port.test.ts' },
+    detector: { test: 'test/unit/server/loop/clients/client-port.test.ts' },
   },
   {
     name: 'server-snapshot-before-its-term',
@@ -257,7 +257,7 @@ export const SERVER = [
     file: 'src/server/maintenance/snapshots/fetcher.ts',
     find: 'if (this.#options.durableTerm() < manifest.term) return;',
     replace: '',
-    finder: { test: 'test/unit/server/maintenance/snapshots/fetching.test.ts' },
+    detector: { test: 'test/unit/server/maintenance/snapshots/fetching.test.ts' },
   },
   {
     name: 'server-states-compared-anywhere',
@@ -266,7 +266,7 @@ export const SERVER = [
     file: 'src/server/maintenance/integrity/state-comparison.ts',
     find: 'const reports = this.#reports.get(voter)?.find(({ at }) => at.index === index);',
     replace: 'const reports = this.#reports.get(voter)?.at(-1);',
-    finder: { test: 'test/unit/server/maintenance/integrity/state-comparison.test.ts' },
+    detector: { test: 'test/unit/server/maintenance/integrity/state-comparison.test.ts' },
   },
   {
     name: 'server-unknown-write-offered-again',
@@ -275,7 +275,7 @@ export const SERVER = [
     file: 'src/server/loop/writes/write-path.ts',
     find: "for (const request of this.#forwarding.abandonBatches(peer)) this.#failWithUnknownOutcome(request, 'UNAVAILABLE', message);",
     replace: 'this.#retryLost([...this.#forwarding.abandonBatches(peer)]);',
-    finder: { test: 'test/unit/server/loop/node-loop.test.ts' },
+    detector: { test: 'test/unit/server/loop/node-loop.test.ts' },
   },
   {
     name: 'server-watch-filter-inverted',
@@ -283,7 +283,7 @@ export const SERVER = [
     file: 'src/server/loop/watches/watch-groups.ts',
     find: "return filter === 'all' || (filter === 'deletes') === isDeletion;",
     replace: "return filter === 'all' || (filter === 'deletes') !== isDeletion;",
-    finder: { firstSeed: 2, simulator: { locks: 'never', minutes: 0.1 } },
+    detector: { firstSeed: 2, simulator: { locks: 'never', minutes: 0.1 } },
   },
   {
     name: 'server-watch-gap-after-credit',
@@ -292,7 +292,7 @@ export const SERVER = [
     file: 'src/server/loop/watches/watches.ts',
     find: 'watch.at = at;',
     replace: 'watch.at = at + 1;',
-    finder: { firstSeed: 2, simulator: { locks: 'never', minutes: 0.1 } },
+    detector: { firstSeed: 2, simulator: { locks: 'never', minutes: 0.1 } },
   },
   {
     name: 'server-watch-half-a-revision',
@@ -300,7 +300,7 @@ export const SERVER = [
     file: 'src/server/loop/watches/event-batches.ts',
     find: 'if (changes[at]?.revision === changes[start]?.revision) continue;',
     replace: '',
-    finder: { simulator: { locks: 'never', minutes: 0.1 } },
+    detector: { simulator: { locks: 'never', minutes: 0.1 } },
   },
   {
     name: 'server-watch-outlives-leader',
@@ -309,7 +309,7 @@ export const SERVER = [
     file: 'src/server/loop/clients/no-leader-timeout.ts',
     find: "const hasFailedAll = clients.watches.failSomeWatches('NO_QUORUM', rejection);",
     replace: 'const hasFailedAll = true;',
-    finder: { test: 'test/unit/server/loop/watches/in-the-loop.test.ts' },
+    detector: { test: 'test/unit/server/loop/watches/in-the-loop.test.ts' },
   },
   {
     name: 'server-watch-part-drops-event',
@@ -317,7 +317,7 @@ export const SERVER = [
     file: 'src/server/loop/watches/event-batches.ts',
     find: '({ position } = change);',
     replace: '({ position } = change); continue;',
-    finder: { simulator: { extras: 'never', minutes: 0.1 } },
+    detector: { simulator: { extras: 'never', minutes: 0.1 } },
   },
   {
     name: 'server-watch-progress-ahead',
@@ -326,7 +326,7 @@ export const SERVER = [
     file: 'src/server/loop/watches/watches.ts',
     find: 'if (watch.at !== null || !this.#canReceive(watch)) continue;',
     replace: '',
-    finder: { test: 'test/unit/server/loop/watches/watches.test.ts' },
+    detector: { test: 'test/unit/server/loop/watches/watches.test.ts' },
   },
   {
     name: 'server-watch-skips-compact-revision',
@@ -336,7 +336,7 @@ export const SERVER = [
     find: 'const at = from > revision ? null : changes.positionOf(from);',
     replace:
       'const at = from > revision ? null : changes.positionOf(Math.max(from, this.#machine.history.compactRevision + 1));',
-    finder: { test: 'test/unit/server/loop/watches/watches.test.ts' },
+    detector: { test: 'test/unit/server/loop/watches/watches.test.ts' },
   },
   {
     name: 'server-watch-notified-twice',
@@ -345,7 +345,7 @@ export const SERVER = [
     file: 'src/server/loop/watches/watches.ts',
     find: 'if (watch.at === changes.end && !this.#unsent.hasAny) watch.at = null;',
     replace: 'if (watch.at === changes.end) watch.at = null;',
-    finder: { test: 'test/property/server/watches.property.test.ts' },
+    detector: { test: 'test/property/server/watches.property.test.ts' },
   },
   {
     name: 'server-wrong-minority-wins',
@@ -354,7 +354,7 @@ export const SERVER = [
     file: 'src/server/maintenance/integrity/state-comparison.ts',
     find: 'const majority = states.find((ids) => 2 * ids.filter((id) => voters.includes(id)).length > voters.length);',
     replace: 'const majority = states.find((ids) => ids.length > 1);',
-    finder: { test: 'test/unit/server/maintenance/integrity/state-comparison.test.ts' },
+    detector: { test: 'test/unit/server/maintenance/integrity/state-comparison.test.ts' },
   },
   {
     name: 'server-keys-expire-late',
@@ -362,7 +362,7 @@ export const SERVER = [
     file: 'src/server/loop/leader/expirer.ts',
     find: 'this.#checkedTimeMs < machine.earliestKeyDeadlineMs',
     replace: 'this.#checkedTimeMs < machine.earliestKeyDeadlineMs + 3_000',
-    finder: { firstSeed: 2, simulator: { minutes: 0.5, load: 'light', expiry: 'often', kinds: ['crash'] } },
+    detector: { firstSeed: 2, simulator: { minutes: 0.5, load: 'light', expiry: 'often', kinds: ['crash'] } },
   },
   {
     name: 'server-stalled-leader-looks-healthy',
@@ -370,7 +370,7 @@ export const SERVER = [
     file: 'src/raft/raft.ts',
     find: 'return now - Math.min(role.uncommitted.oldestSince ?? now, askedAt);',
     replace: 'return now - Math.min(now, askedAt);',
-    finder: { test: 'test/property/sim/health.test.ts' },
+    detector: { test: 'test/property/sim/health.test.ts' },
   },
   {
     name: 'server-link-shown-one-way',
@@ -378,7 +378,7 @@ export const SERVER = [
     file: 'src/server/node/describe-node.ts',
     find: 'peers?.linked.has(member) === true),',
     replace: 'id < settings.id && peers?.linked.has(member) === true),',
-    finder: { simulator: { minutes: 0.5, load: 'light', kinds: ['crash'] } },
+    detector: { simulator: { minutes: 0.5, load: 'light', kinds: ['crash'] } },
   },
   {
     name: 'server-loop-answers-twice',
@@ -386,7 +386,7 @@ export const SERVER = [
     file: 'src/server/loop/clients/connections.ts',
     find: 'if (!this.#requests.settle(request)) return false;',
     replace: 'this.#requests.settle(request);',
-    finder: { simulator: { load: 'light' } },
+    detector: { simulator: { load: 'light' } },
   },
   {
     name: 'server-loop-forgets-deadlines',
@@ -395,7 +395,7 @@ export const SERVER = [
     file: 'src/server/loop/requests/request-table.ts',
     find: 'else this.#nextDeadline = Math.min(this.#nextDeadline, request.deadline);',
     replace: '',
-    finder: { simulator: { load: 'light' } },
+    detector: { simulator: { load: 'light' } },
   },
   {
     name: 'server-loop-keeps-settled-reads',
@@ -403,7 +403,7 @@ export const SERVER = [
     file: 'src/server/loop/reads/read-path.ts',
     find: 'this.#requesters.delete(settled.ref);',
     replace: '',
-    finder: { firstSeed: 3, simulator: { load: 'light' } },
+    detector: { firstSeed: 3, simulator: { load: 'light' } },
   },
   {
     name: 'server-loop-spins',
@@ -411,7 +411,7 @@ export const SERVER = [
     file: 'src/server/loop/node-loop.ts',
     find: 'return isBusy ? now : Math.max(now, this.timers.nextAt);',
     replace: 'return isBusy || this.#view.isLeader ? now : Math.max(now, this.timers.nextAt);',
-    finder: { simulator: { load: 'light' } },
+    detector: { simulator: { load: 'light' } },
   },
   {
     name: 'server-loop-stop-never-ends',
@@ -419,7 +419,7 @@ export const SERVER = [
     file: 'src/server/loop/graceful-shutdown.ts',
     find: 'if (now < stopAt) {',
     replace: 'if (this.#lingerUntil > 0) return;\nif (now < stopAt) {',
-    finder: { simulator: { load: 'light', kinds: ['stop'] } },
+    detector: { simulator: { load: 'light', kinds: ['stop'] } },
   },
   {
     name: 'server-loop-time-goes-back',
@@ -427,6 +427,6 @@ export const SERVER = [
     file: 'src/server/loop/leader/cluster-clock.ts',
     find: 'this.#anchor.stamp + elapsed); return this.#last;',
     replace: 'this.#anchor.stamp + elapsed); return Math.max(0, this.#last - 9 * (elapsed % 2));',
-    finder: { simulator: { load: 'light' } },
+    detector: { simulator: { load: 'light' } },
   },
 ];

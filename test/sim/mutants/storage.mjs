@@ -7,7 +7,7 @@ export const STORAGE = [
     find: 'const next = verifyRecord(record, verifiedTo);',
     replace: `const isLast = records !== null && records.length < PAGE_RECORDS && record === records.at(-2);
     const next = isLast ? end : verifyRecord(record, verifiedTo);`,
-    finder: { test: 'test/unit/storage/log-check.test.ts' },
+    detector: { test: 'test/unit/storage/log-check.test.ts' },
   },
   {
     name: 'storage-cut-entry-returns',
@@ -16,7 +16,7 @@ export const STORAGE = [
     file: 'src/storage/log/log-scan.ts',
     find: 'if (writes <= this.#writes) {',
     replace: 'if (writes === this.#writes) {',
-    finder: { test: 'test/unit/storage/recovery.test.ts' },
+    detector: { test: 'test/unit/storage/recovery.test.ts' },
   },
   {
     name: 'storage-full-disk-tried-again',
@@ -35,7 +35,7 @@ export const STORAGE = [
       });
     };
     attempt();`,
-    finder: { test: 'test/unit/storage/log-store.test.ts' },
+    detector: { test: 'test/unit/storage/log-store.test.ts' },
   },
   {
     name: 'storage-genesis-not-awaited',
@@ -44,7 +44,7 @@ export const STORAGE = [
     file: 'src/storage/data-directory.ts',
     find: 'await this.#parts.handle.files.replace(IDENTITY_FILE, encodeIdentity(identity));',
     replace: 'void this.#parts.handle.files.replace(IDENTITY_FILE, encodeIdentity(identity));',
-    finder: { test: 'test/unit/storage/data-directory.test.ts' },
+    detector: { test: 'test/unit/storage/data-directory.test.ts' },
   },
   {
     name: 'storage-identity-before-watermark',
@@ -55,7 +55,7 @@ export const STORAGE = [
   await files.replace(IDENTITY_FILE, encodeIdentity(identity));`,
     replace: `await files.replace(IDENTITY_FILE, encodeIdentity(identity));
   await files.replace(WATERMARK_FILE, initialWatermarkFile(chainStart(identity.incarnation)));`,
-    finder: { test: 'test/property/sim/disk/crash-points.test.ts' },
+    detector: { test: 'test/property/sim/disk/crash-points.test.ts' },
   },
   {
     name: 'storage-inspection-writes',
@@ -63,7 +63,7 @@ export const STORAGE = [
     file: 'src/storage/offline/offline-directory.ts',
     find: 'this.files = new OverlayFiles(new NodeFileEngine(dir));',
     replace: 'this.files = new NodeFileEngine(dir);',
-    finder: { test: 'test/property/storage/offline.test.ts' },
+    detector: { test: 'test/property/storage/offline.test.ts' },
   },
   {
     name: 'storage-loss-cut-as-torn',
@@ -90,7 +90,7 @@ export const STORAGE = [
         replace: 'const requiredIndex = watermark?.end.index ?? 0;',
       },
     ],
-    finder: { test: 'test/unit/storage/recovery.test.ts' },
+    detector: { test: 'test/unit/storage/recovery.test.ts' },
   },
   {
     name: 'storage-lost-batches-accepted',
@@ -99,7 +99,7 @@ export const STORAGE = [
     file: 'src/storage/log/recovery-checks.ts',
     find: 'matches: ({ watermark, record }) => (record?.writes ?? 0) < (watermark?.writes ?? 0),',
     replace: 'matches: ({ watermark, record }) => record === null && (watermark?.writes ?? 0) > 0,',
-    finder: { test: 'test/unit/storage/recovery.test.ts' },
+    detector: { test: 'test/unit/storage/recovery.test.ts' },
   },
   {
     name: 'storage-renewal-keeps-incarnation',
@@ -109,7 +109,7 @@ export const STORAGE = [
     find: 'this.#identity = await writeInitialFiles(handle, options.nodeId, options.randomBytes, replaces);',
     replace: `const incarnation = Buffer.from(this.#identity.incarnation, 'hex');
       this.#identity = await writeInitialFiles(handle, options.nodeId, () => incarnation, replaces);`,
-    finder: { test: 'test/property/sim/disk/renewal.test.ts' },
+    detector: { test: 'test/property/sim/disk/renewal.test.ts' },
   },
   {
     name: 'storage-rot-is-served',
@@ -118,7 +118,7 @@ export const STORAGE = [
     file: 'src/storage/log/block-codec.ts',
     find: "if (state.kind !== 'valid') return state;",
     replace: "if (state.kind === 'unsupported') return state;",
-    finder: { test: 'test/unit/storage/bit-flips.test.ts' },
+    detector: { test: 'test/unit/storage/bit-flips.test.ts' },
   },
   {
     name: 'storage-small-batches-unrecorded',
@@ -127,7 +127,7 @@ export const STORAGE = [
     file: 'src/storage/log/watermark.ts',
     find: 'this.#unrecorded += isSmall ? 1 : LARGE_BATCH_POINTS;',
     replace: 'this.#unrecorded += isSmall ? 0 : LARGE_BATCH_POINTS;',
-    finder: { simulator: { minutes: 0.3, kinds: ['lying-disk'] } },
+    detector: { simulator: { minutes: 0.3, kinds: ['lying-disk'] } },
   },
   {
     name: 'storage-state-record-only-with-votes',
@@ -137,7 +137,7 @@ export const STORAGE = [
     find: '{ key: stateKey(state.end.index), value: encodeState(state) },',
     replace:
       '...(write.hardState === null ? [] : [{ key: stateKey(state.end.index), value: encodeState(state) }]),',
-    finder: { simulator: { snapshots: 'never', load: 'light' } },
+    detector: { simulator: { snapshots: 'never', load: 'light' } },
   },
   {
     name: 'storage-tables-unchecked',
@@ -146,7 +146,7 @@ export const STORAGE = [
     file: 'src/storage/disk/local-disk.ts',
     find: 'if (corruption !== null) throwOrWarnOnCorruption(this.path, corruption, options.onHarmlessCorruption);',
     replace: '',
-    finder: { test: 'test/unit/storage/corrupt-tables.test.ts' },
+    detector: { test: 'test/unit/storage/corrupt-tables.test.ts' },
   },
   {
     name: 'storage-truncated-block-stays',
@@ -155,7 +155,7 @@ export const STORAGE = [
     file: 'src/storage/log/log-store.ts',
     find: 'const deletes = await keysFrom(this.#engine, block.previous.index + 1);',
     replace: 'const deletes = await keysFrom(this.#engine, block.end.index + 2);',
-    finder: { simulator: { snapshots: 'never', kinds: ['stale-leader'] } },
+    detector: { simulator: { snapshots: 'never', kinds: ['stale-leader'] } },
   },
   {
     name: 'storage-truncated-entries-cached',
@@ -165,7 +165,7 @@ export const STORAGE = [
     find: 'for (const block of this.#cache.values()) if (block.end.index >= from) this.#evict(block);',
     replace:
       'for (const block of this.#cache.values()) if (block.previous.index >= from) this.#evict(block);',
-    finder: { simulator: { snapshots: 'never', kinds: ['stale-leader'] } },
+    detector: { simulator: { snapshots: 'never', kinds: ['stale-leader'] } },
   },
   {
     name: 'storage-truncation-ends-the-process',
@@ -175,7 +175,7 @@ export const STORAGE = [
     find: 'else this.#stopAfterFailure(error);',
     replace:
       "else this.#stopAfterFailure(error); if (truncation !== null) this.#stopAfterFailure(new Error('the log was truncated'));",
-    finder: { simulator: { extras: 'never', load: 'light' } },
+    detector: { simulator: { extras: 'never', load: 'light' } },
   },
   {
     name: 'storage-trusted-before-wrong-is-gone',
@@ -185,7 +185,7 @@ export const STORAGE = [
     find: 'await this.#wrapDiskErrors(() => this.#snapshots.deleteAllExcept(new Set([snapshot.id]))); await this.#updateIdentityFile({ distrusted: null });',
     replace: `await this.#updateIdentityFile({ distrusted: null });
     await this.#wrapDiskErrors(() => this.#snapshots.deleteAllExcept(new Set([snapshot.id])));`,
-    finder: { test: 'test/property/sim/disk/quarantine.test.ts' },
+    detector: { test: 'test/property/sim/disk/quarantine.test.ts' },
   },
   {
     name: 'storage-vote-forgotten',
@@ -194,7 +194,7 @@ export const STORAGE = [
     file: 'src/storage/log/log-store.ts',
     find: 'hardState: write.hardState ?? this.#state.hardState,',
     replace: 'hardState: write.hardState ?? { term: this.#state.hardState.term, votedFor: null },',
-    finder: { simulator: { snapshots: 'never', load: 'light' } },
+    detector: { simulator: { snapshots: 'never', load: 'light' } },
   },
   {
     name: 'storage-watermark-lowered-late',
@@ -203,7 +203,7 @@ export const STORAGE = [
     file: 'src/storage/log/watermark.ts',
     find: 'this.#afterPendingWrite(() => this.#writeWatermarkFile(done));',
     replace: 'this.#afterPendingWrite(() => { this.#writeWatermarkFile(() => {}); done(); });',
-    finder: { test: 'test/unit/storage/watermark.test.ts' },
+    detector: { test: 'test/unit/storage/watermark.test.ts' },
   },
   {
     name: 'storage-watermark-runs-ahead',
@@ -213,6 +213,6 @@ export const STORAGE = [
     find: 'const epochStep = deletes.length > 0 ? 1 : 0;',
     replace: `const epochStep = deletes.length > 0 ? 1 : 0;
     this.#watermark.onBatchDurable({ writes: state.writes, end: state.end, isSmall });`,
-    finder: { test: 'test/unit/storage/watermark.test.ts' },
+    detector: { test: 'test/unit/storage/watermark.test.ts' },
   },
 ];

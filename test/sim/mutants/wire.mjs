@@ -8,7 +8,7 @@ export const WIRE = [
     find: 'from.isAtList ? { accepted: false, ...rejected.read(from) } : { accepted: true, match: count.read(from) },',
     replace:
       'from.isAtList ? { accepted: true, match: rejected.read(from).hint.index } : { accepted: true, match: count.read(from) },',
-    finder: { simulator: { snapshots: 'never', load: 'light' } },
+    detector: { simulator: { snapshots: 'never', load: 'light' } },
   },
   {
     name: 'wire-read-only-ignores-otherwise',
@@ -17,7 +17,7 @@ export const WIRE = [
     file: 'src/wire/operations/txn-check.ts',
     find: 'return [...txn.do, ...txn.otherwise].every(isReadOnlyStep);',
     replace: 'return txn.do.every(isReadOnlyStep);',
-    finder: { simulator: { snapshots: 'never' } },
+    detector: { simulator: { snapshots: 'never' } },
   },
   {
     name: 'wire-slice-has-one-term',
@@ -26,7 +26,7 @@ export const WIRE = [
     file: 'src/wire/log/entry-codec.ts',
     find: 'setUint53(view, at + 9, entry.term);',
     replace: 'setUint53(view, at + 9, entries[0]?.term ?? entry.term);',
-    finder: { simulator: { snapshots: 'never', load: 'light' } },
+    detector: { simulator: { snapshots: 'never', load: 'light' } },
   },
   {
     name: 'wire-version-condition-reads-as-revision',
@@ -35,6 +35,6 @@ export const WIRE = [
     file: 'src/wire/operations/condition-codec.ts',
     find: "return { type: 'version', version: number };",
     replace: "return { type: 'revision', modRevision: number };",
-    finder: { simulator: { minutes: 0.1, snapshots: 'never' } },
+    detector: { simulator: { minutes: 0.1, snapshots: 'never' } },
   },
 ];

@@ -31,17 +31,19 @@ export class Build {
   }
 
   /** Builds the source as it is. */
-  static async sound() {
+  static async baseline() {
     return await Build.#in(async (build) => await build.#make());
   }
 
   /**
-   * Copies a sound build and compiles only the edited files, which takes a tenth of the time.
+   * Copies a baseline build and compiles only the edited files, which takes a tenth of the time.
    * @param {readonly Edit[]} edits
-   * @param {string} [soundEntry] `entry` of the build to copy; by default that of `npm run build`
+   * @param {string} [baselineEntry] `entry` of the build to copy; by default that of `npm run build`
    */
-  static async edited(edits, soundEntry = path.join(ROOT, 'dist', 'sim', 'index.js')) {
-    return await Build.#in(async (build) => await build.#copy(edits, path.dirname(path.dirname(soundEntry))));
+  static async edited(edits, baselineEntry = path.join(ROOT, 'dist', 'sim', 'index.js')) {
+    return await Build.#in(
+      async (build) => await build.#copy(edits, path.dirname(path.dirname(baselineEntry))),
+    );
   }
 
   /** @param {(build: Build) => Promise<void>} fill */

@@ -1,4 +1,4 @@
-/** Plants a mutant and lets its finder look for it. `npm run test:mutation` and test/sim/mutants.test.ts share this code. */
+/** Applies a mutant and lets its detector look for it. `npm run test:mutation` and test/sim/mutants.test.ts share this code. */
 import { execFile } from 'node:child_process';
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -18,15 +18,15 @@ import { SeedProcess, seedRange } from './run-seeds.mjs';
  * @typedef {{
  *   readonly type: 'found', readonly by: string, readonly what: string, readonly seed: number, readonly tries: number,
  * }} Found
- * `missed`: the finder did not find the mutant. `unhunted`: the mutant has no finder.
- * @typedef {Found | { readonly type: 'missed' | 'unhunted', readonly why: string }} Result
+ * `missed`: the detector did not find the mutant. `skipped`: the mutant has no detector.
+ * @typedef {Found | { readonly type: 'missed' | 'skipped', readonly why: string }} Result
  */
 
 /**
  * The most seeds that the simulator gets for one mutant. A change to the code gives each seed another history, so each
- * hunt is a new draw. If one seed finds a mutant with the chance p, all of them miss it with (1 - p)^200. The simulator
- * is the finder only of mutants that it has found within six seeds, so p is usually above 0.2. Even at p = 0.05 a hunt
- * misses with 3.5e-5, and one of 80 such hunts misses in 0.3 % of the runs. A hunt ends at the first violation, so only
+ * run is a new draw. If one seed finds a mutant with the chance p, all of them miss it with (1 - p)^200. The simulator
+ * is the detector only of mutants that it has found within six seeds, so p is usually above 0.2. Even at p = 0.05 a run
+ * misses with 3.5e-5, and one of 80 such runs misses in 0.3 % of the runs. A run ends at the first violation, so only
  * a miss uses the whole budget.
  */
 const MAX_SIMULATOR_SEEDS = 200;
@@ -38,7 +38,7 @@ const MISSING_NAME = /\bis not (?:a function|defined)\b/u;
  */
 const MAX_PROPERTY_SEEDS = 20;
 const MINUTES = 0.5;
-/** Most hunts end before V8's best compiler has paid off. Node.js 24 has a cheaper one, Maglev. */
+/** Most runs end before V8's best compiler has paid off. Node.js 24 has a cheaper one, Maglev. */
 const BRIEF_RUN = [
   Number.parseInt(process.versions.node, 10) >= 24 ? '--no-turbofan' : '--no-turbo-inlining',
 ];
@@ -48,36 +48,36 @@ const VITEST = path.join(ROOT, 'node_modules', 'vitest', 'vitest.mjs');
 const CONFIG = path.join(import.meta.dirname, 'vitest.config.mjs');
 
 export class MutationRunner {
-  #soundEntry;
+  #baselineEntry;
   #freshSeed =
     process.env['QUORATE_SEED'] === undefined ? null : numberOf('QUORATE_SEED', process.env['QUORATE_SEED']);
-  /** Processes of the sound build that run no seed at the moment. @type {SeedProcess[]} */
+  /** Processes of the baseline build that run no seed at the moment. @type {SeedProcess[]} */
   #idle = [];
   /** Many mutants are found by the same seed, which runs only once without a mutant. @type {Map<string, Promise<void>>} */
   #controls = new Map();
 
-  /** @param {string} soundEntry `entry` of a build without mutants */
-  constructor(soundEntry) {
-    this.#soundEntry = soundEntry;
+  /** @param {string} baselineEntry `entry` of a build without mutants */
+  constructor(baselineEntry) {
+    this.#baselineEntry = baselineEntry;
   }
 
   /**
    * Tries one seed after another until the mutant is found. Throws if a failure is not due to the mutant.
    * @param {Mutant} mutant @param {number} [budget] the most seeds @returns {Promise<Result>}
    */
-  async hunt(mutant, budget) {
-    const { finder } = mutant;
-    if ('nothing' in finder) return { type: 'unhunted', why: finder.nothing };
-    if ('test' in finder) {
-      const runs = finder.test.startsWith('test/property/') ? (budget ?? MAX_PROPERTY_SEEDS) : 1;
-      return await runTests(mutant, finder.test, seedRange(this.#freshSeed ?? 1, runs));
+  async testMutant(mutant, budget) {
+    const { detector } = mutant;
+    if ('nothing' in detector) return { type: 'skipped', why: detector.nothing };
+    if ('test' in detector) {
+      const runs = detector.test.startsWith('test/property/') ? (budget ?? MAX_PROPERTY_SEEDS) : 1;
+      return await runTests(mutant, detector.test, seedRange(this.#freshSeed ?? 1, runs));
     }
-    const seeds = seedRange(this.#freshSeed ?? finder.firstSeed ?? 1, budget ?? MAX_SIMULATOR_SEEDS);
-    const jobs = seeds.map((seed) => ({ seed, minutes: MINUTES, ...finder.simulator }));
-    const build = await Build.edited(editsOf(mutant), this.#soundEntry);
+    const seeds = seedRange(this.#freshSeed ?? detector.firstSeed ?? 1, budget ?? MAX_SIMULATOR_SEEDS);
+    const jobs = seeds.map((seed) => ({ seed, minutes: MINUTES, ...detector.simulator }));
+    const build = await Build.edited(editsOf(mutant), this.#baselineEntry);
     const runner = new SeedProcess(build.entry, BRIEF_RUN);
     try {
-      return await this.#simulate(runner, jobs, finder.invariant);
+      return await this.#simulate(runner, jobs, detector.invariant);
     } finally {
       await runner.close();
       await build.dispose();
@@ -108,7 +108,7 @@ export class MutationRunner {
 
   /** @param {Job} job */
   async #passWithoutMutant(job) {
-    const runner = this.#idle.pop() ?? new SeedProcess(this.#soundEntry);
+    const runner = this.#idle.pop() ?? new SeedProcess(this.#baselineEntry);
     const outcome = await runner.run(job);
     if (outcome.type !== 'held') {
       await runner.close();
@@ -161,7 +161,7 @@ async function runTests(mutant, file, seeds) {
  * @returns {Promise<import('vitest/reporters').JsonTestResults>}
  */
 async function reportOf(mutant, file, seed) {
-  const dir = await mkdtemp(path.join(tmpdir(), 'quorate-hunt-'));
+  const dir = await mkdtemp(path.join(tmpdir(), 'quorate-mutant-'));
   const report = path.join(dir, 'report.json');
   const args = [VITEST, 'run', `--config=${CONFIG}`, '--reporter=json', `--outputFile=${report}`, file];
   const env = { ...process.env, QUORATE_MUTANT: mutant?.name ?? '', QUORATE_SEED: `${seed}` };
@@ -179,10 +179,10 @@ async function reportOf(mutant, file, seed) {
   }
 }
 
-/** Returns one line about a hunt. @param {string} name of the mutant @param {Result} result */
+/** Returns one line about a run. @param {string} name of the mutant @param {Result} result */
 export function lineOf(name, result) {
   if (result.type !== 'found')
-    return `${name}: ${result.type === 'missed' ? 'MISSED' : 'no finder'}: ${result.why}`;
+    return `${name}: ${result.type === 'missed' ? 'MISSED' : 'no detector'}: ${result.why}`;
   const seed = result.by.startsWith('test/unit/') ? '' : `, seed ${result.seed} (try ${result.tries})`;
   return `${name}: ${result.by}${seed}: ${result.what}`;
 }
@@ -191,9 +191,9 @@ export function lineOf(name, result) {
 export function summaryOf(results, count) {
   const found = results.filter((result) => result.type === 'found');
   const simulated = found.filter(({ by }) => by === 'simulator').length;
-  const unhunted = results.filter(({ type }) => type === 'unhunted').length;
+  const skipped = results.filter(({ type }) => type === 'skipped').length;
   return [
     `${found.length} of ${count} mutants found: ${simulated} by the simulator, ${found.length - simulated} by tests.`,
-    `${count - found.length - unhunted} missed, ${unhunted} without a finder.`,
+    `${count - found.length - skipped} missed, ${skipped} without a detector.`,
   ].join(' ');
 }

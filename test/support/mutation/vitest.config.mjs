@@ -1,5 +1,5 @@
 /**
- * Runs test files against the source with the mutant that QUORATE_MUTANT names, if any. The mutant is planted while vitest loads
+ * Runs test files against the source with the mutant that QUORATE_MUTANT names, if any. The mutant is applied while vitest loads
  * the files. Used by mutation-runner.mjs.
  */
 import path from 'node:path';
@@ -11,13 +11,13 @@ import { mutantNamed } from '../../sim/mutants/mutants.mjs';
 import { plainExports } from '../plain-exports.ts';
 import { editedSources, ROOT } from './edits.mjs';
 
-const planted = process.env['QUORATE_MUTANT'] ?? '';
-const sources = editedSources(planted === '' ? [] : editsOf(mutantNamed(planted)));
+const mutantName = process.env['QUORATE_MUTANT'] ?? '';
+const sources = editedSources(mutantName === '' ? [] : editsOf(mutantNamed(mutants)));
 
 export default defineConfig({
   root: ROOT,
   plugins: [
-    { name: 'planted', enforce: 'pre', load: (id) => sources.get(path.relative(ROOT, id)) },
+    { name: 'mutant', enforce: 'pre', load: (id) => sources.get(path.relative(ROOT, id)) },
     plainExports,
   ],
   test: {
