@@ -12,7 +12,7 @@ import type { MemberId, Millis, RequestRef } from '../contract/types.ts';
 export function transferLeadership(core: RaftState, ref: RequestRef, to: MemberId | null, now: Millis): void {
   const { role } = core;
   if (role.kind !== 'leader') return reportTransferResult(core, [ref], false);
-  const target = to ?? bestSuccessor(core, role, now);
+  const target = to ?? bestTransferTarget(core, role, now);
   if (target === core.id) return reportTransferResult(core, [ref], true);
   if (target === null || !role.peers.has(target) || !core.log.membership.voters.includes(target)) {
     return reportTransferResult(core, [ref], false);
@@ -43,7 +43,7 @@ function beginTransfer(core: RaftState, to: MemberId, refs: RequestRef[], now: M
  * Returns the voter with the highest match index among those that are connected and answered recently; null if there is
  * none. In a tie, the voter that comes first in `leader.peers` wins.
  */
-function bestSuccessor(core: RaftState, leader: Leader, now: Millis): MemberId | null {
+function bestTransferTarget(core: RaftState, leader: Leader, now: Millis): MemberId | null {
   let best: MemberId | null = null;
   let bestMatch = -1;
   for (const peer of leader.peers.values()) {
@@ -115,7 +115,7 @@ export function stepDownIfRemovedOrStalled(core: RaftState, leader: Leader, now:
 function transferOrStepDown(core: RaftState, leader: Leader, now: Millis, reason: string): void {
   if (core.transfer !== null) return;
   core.options.explain?.({ about: 'election', term: core.term }, `this node gives up leadership: ${reason}`);
-  const successor = leader.isSteppingDown ? null : bestSuccessor(core, leader, now);
+  const successor = leader.isSteppingDown ? null : bestTransferTarget(core, leader, now);
   if (successor === null) {
     becomeFollower(core, core.term, null, now);
     return deferCampaignToOtherNode(core, now);

@@ -36,7 +36,7 @@ export interface AccessWorld extends ClientContext {
   readonly nodes: readonly SimulatedNode[];
   readonly invariants: AccessInvariants;
   /** False during a fault and shortly after it. Then a deposed leader may reject a write by outdated rules. */
-  readonly isCalm: boolean;
+  readonly isFaultFree: boolean;
   readonly isOver: boolean;
   tokenOf(user: string): string;
 }
@@ -102,7 +102,7 @@ export class AccessClient {
     const sent = this.#draw();
     const translated = translate(sent.request);
     if (translated === null) throw new Error('every protocol has a put and a get');
-    const answer = await this.#caller
+    const reply = await this.#caller
       .call(visit.node, TIMEOUT_MS, async (arrival) => {
         const caller = this.#admit(visit, arrival.authentication);
         if (caller === null || visit.login === null) return null;
@@ -113,7 +113,7 @@ export class AccessClient {
         if (QuorateError.is(error)) return error.code;
         throw error;
       });
-    if (answer !== null && visit.login !== null) this.#check(visit.login, sent, answer);
+    if (reply !== null && visit.login !== null) this.#check(visit.login, sent, reply);
   }
 
   /** Watches a key, and sends requests without waiting for their responses. */
@@ -172,15 +172,15 @@ export class AccessClient {
     if (sent !== undefined) this.#check(login, sent, message.type === 'failed' ? message.code : message);
   }
 
-  /** `answer` is the response, or the code of the error. */
-  #check(login: Login, { request, key, since }: SentRequest, answer: ResponseMessage | string): void {
-    const { invariants, isCalm } = this.#world;
-    const isLinearizable = request.type === 'read' ? request.level === 'linearizable' : isCalm;
-    if (answer === 'PERMISSION_DENIED' || answer === 'UNAUTHENTICATED') {
+  /** `reply` is the response, or the code of the error. */
+  #check(login: Login, { request, key, since }: SentRequest, reply: ResponseMessage | string): void {
+    const { invariants, isFaultFree } = this.#world;
+    const isLinearizable = request.type === 'read' ? request.level === 'linearizable' : isFaultFree;
+    if (reply === 'PERMISSION_DENIED' || reply === 'UNAUTHENTICATED') {
       if (isLinearizable) invariants.checkRejection(login, request.type, key, since);
-    } else if (typeof answer !== 'string' && answer.type === 'readResponse') {
-      this.#seenRevision = answer.revision;
-      invariants.checkRead(login, key, answer.revision, isLinearizable ? since : 0);
+    } else if (typeof reply !== 'string' && reply.type === 'readResponse') {
+      this.#seenRevision = reply.revision;
+      invariants.checkRead(login, key, reply.revision, isLinearizable ? since : 0);
     }
   }
 }

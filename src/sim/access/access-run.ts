@@ -12,7 +12,7 @@ import { hashToken } from '../../server/access/authentication/tokens.ts';
 import { encodeOperation } from '../../wire/operations/operation-codec.ts';
 import type { Observation } from '../invariants/model/invariant.ts';
 import type { ScenarioPlan } from '../node/scenario.ts';
-import { OperatedRun } from '../workload/operated-run.ts';
+import { OperatorScenario } from '../workload/operator-scenario.ts';
 import { bytes, singleKey } from '../workload/requests/keys.ts';
 import { AccessClient, type AccessWorld, PUT } from './access-client.ts';
 import { AccessInvariants, KEYS } from './access-invariants.ts';
@@ -22,14 +22,14 @@ const USERS = ['ann', 'bob', 'eve'] as const;
 const ROOT_HASH = `scrypt1$${'A'.repeat(22)}$${'A'.repeat(43)}`;
 const FAULTS = 4;
 /** How long after a fault a node may still follow a deposed leader. */
-const UNREST_MS = 3_000;
+const SETTLE_MS = 3_000;
 
-export class AccessRun extends OperatedRun implements AccessWorld {
+export class AccessRun extends OperatorScenario implements AccessWorld {
   readonly invariants: AccessInvariants;
   readonly #clients: readonly AccessClient[];
   /** How many tokens each user has had before the present one. */
   readonly #generations = new Map<string, number>();
-  #calmFromMs = Infinity;
+  #faultFreeFromMs = Infinity;
 
   constructor(plan: ScenarioPlan) {
     super(plan, 'access');
@@ -40,8 +40,8 @@ export class AccessRun extends OperatedRun implements AccessWorld {
     this.#clients = USERS.map((user) => new AccessClient(user, this, this.random.stream(`user ${user}`)));
   }
 
-  get isCalm(): boolean {
-    return this.kernel.now() >= this.#calmFromMs;
+  get isFaultFree(): boolean {
+    return this.kernel.now() >= this.#faultFreeFromMs;
   }
 
   tokenOf(user: string): string {
@@ -63,12 +63,12 @@ export class AccessRun extends OperatedRun implements AccessWorld {
     this.#changeRules().catch(this.kernel.fail);
     const emptiedAt = this.draws.below(FAULTS);
     for (let count = 0; count < FAULTS; count += 1) {
-      await this.operator.pause(this.draws.pick([200, 500, 500, UNREST_MS + 1_000]));
-      this.#calmFromMs = Infinity;
+      await this.operator.pause(this.draws.pick([200, 500, 500, SETTLE_MS + 1_000]));
+      this.#faultFreeFromMs = Infinity;
       await this.injectFault(
         count === emptiedAt ? 'empty' : this.draws.pick(['crash', 'cut', 'sleep'] as const),
       );
-      this.#calmFromMs = this.kernel.now() + UNREST_MS;
+      this.#faultFreeFromMs = this.kernel.now() + SETTLE_MS;
     }
     await this.settle();
   }

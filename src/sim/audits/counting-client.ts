@@ -86,12 +86,12 @@ export class CountingClient {
   async #resolveUnknownWrite(name: string): Promise<IncrementOutcome> {
     const resolve = resolvePayload(parseWriteId(name));
     for (;;) {
-      const answer = await this.#request(resolve, RESOLVE_MS);
-      if (QuorateError.is(answer)) {
+      const reply = await this.#request(resolve, RESOLVE_MS);
+      if (QuorateError.is(reply)) {
         await this.#pause();
         continue;
       }
-      const response = responseIn(answer);
+      const response = responseIn(reply);
       if (response.type !== 'resolve') return this.#outcomeOf(response);
       this.#counts.resolved += 1;
       const { resolution } = response;

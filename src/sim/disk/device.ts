@@ -136,12 +136,12 @@ export class DiskDevice {
     this.journal.sync();
   }
 
-  #applyToJournal(change: DiskChange, footing: 'synced' | 'unsynced' | 'never stored'): void {
-    this.journal.apply(change, footing);
+  #applyToJournal(change: DiskChange, syncState: 'synced' | 'unsynced' | 'never stored'): void {
+    this.journal.apply(change, syncState);
     if (change.kind !== 'replace') return;
     const beside = temporaryName(change.name);
     if (this.image.files.has(beside)) {
-      this.journal.apply({ kind: 'replace', name: beside, content: null }, footing);
+      this.journal.apply({ kind: 'replace', name: beside, content: null }, syncState);
     }
   }
 

@@ -21,7 +21,7 @@ import type { ScenarioPlan } from '../node/scenario.ts';
 import { overHttp } from '../workload/adapters/http.ts';
 import { NodeCaller } from '../workload/adapters/node-caller.ts';
 import { createEtcdTranslator } from '../workload/adapters/etcd.ts';
-import { OperatedRun } from '../workload/operated-run.ts';
+import { OperatorScenario } from '../workload/operator-scenario.ts';
 import { bytes, getQuery } from '../workload/requests/keys.ts';
 import { ImportInvariants, KEYS } from './import-invariants.ts';
 
@@ -32,7 +32,7 @@ const BATCH_BYTES = 400;
 const FAULTS = 4;
 const TRANSLATORS = [overHttp, createEtcdTranslator('grpc')];
 
-export class ImportRun extends OperatedRun {
+export class ImportRun extends OperatorScenario {
   readonly #invariants = new ImportInvariants(() => this.kernel.now());
   readonly #changes = this.random.stream('source');
   #source: ModelState = EMPTY_STATE;
@@ -123,13 +123,13 @@ export class ImportRun extends OperatedRun {
   async #send(operation: ImportOperation): Promise<void> {
     for (;;) {
       this.#sentCount += 1;
-      const answer = await this.operator.sendUnrecorded({
+      const reply = await this.operator.sendUnrecorded({
         kind: 'write',
         operation: encodeOperation(operation),
       });
-      if (answer?.type === 'writeResponse' && answer.response.type === 'failure')
-        throw errorFromFailure(answer.response.failure);
-      if (answer !== null && this.#changes.chance(90)) return;
+      if (reply?.type === 'writeResponse' && reply.response.type === 'failure')
+        throw errorFromFailure(reply.response.failure);
+      if (reply !== null && this.#changes.chance(90)) return;
       this.#invariants.count('repeated steps of an import');
       await this.operator.pause(10);
     }
@@ -144,9 +144,9 @@ export class ImportRun extends OperatedRun {
       const read = draws.pick(TRANSLATORS)({ type: 'read', query: getQuery(key), level, minRevision: 0 });
       if (read === null) throw new Error('every protocol has a get');
       try {
-        const answer = await caller.call(node, 1_000, (arrival) => read.serve(arrival));
-        if (answer?.type === 'readResponse' && answer.result.type === 'get')
-          this.#invariants.checkRead(node.member, key, answer.revision, answer.result.records[0] ?? null);
+        const reply = await caller.call(node, 1_000, (arrival) => read.serve(arrival));
+        if (reply?.type === 'readResponse' && reply.result.type === 'get')
+          this.#invariants.checkRead(node.member, key, reply.revision, reply.result.records[0] ?? null);
       } catch (error) {
         if (!QuorateError.is(error)) throw error;
         if (error.code === 'IMPORTING') this.#invariants.count('reads rejected during an import');

@@ -79,10 +79,10 @@ export function checkBlackBox(history: History, options: BlackBoxOptions = {}): 
   validateHistory(history);
   const budget: SearchBudget = { steps: options.maxSteps ?? MAX_STEPS };
   let verdict: BlackBoxVerdict = { type: 'legal' };
-  const judged = history.filter(isBlackBoxCheckable);
-  const lost = judged.filter((call) => hasUnknownKey(call, options));
+  const checkable = history.filter(isBlackBoxCheckable);
+  const lost = checkable.filter((call) => hasUnknownKey(call, options));
   if (lost.length > 0) return { type: 'unknown', keys: [], operationCount: lost.length };
-  for (const part of partition([...judged, ...(options.leaseEnds ?? leaseEnds(judged))])) {
+  for (const part of partition([...checkable, ...(options.leaseEnds ?? leaseEnds(checkable))])) {
     if (part.operations.some(setsTimeToLive)) continue;
     const found = checkPartition(part, budget, options);
     if (found.type === 'illegal') return found;

@@ -73,7 +73,7 @@ function searchWithReplayHints(
 }
 
 /**
- * Whether a write failed for its size. The replay has judged that failure. The search cannot, so it gets the history
+ * Whether a write failed for its size. The replay has checked that failure. The search cannot, so it gets the history
  * without the write, and thereby checks that the write had no effect.
  */
 function isTooLarge(call: ClientOperation, replayed?: OperationResponse): boolean {

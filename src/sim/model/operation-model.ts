@@ -62,7 +62,7 @@ export interface RandomWriteInputs {
   range(): KeyRange;
   /** Returns a value that is unique within the run, so that a read identifies the write that it observed. */
   value(): Bytes;
-  /** Draws a condition that probably holds, judging by what the client has read. */
+  /** Draws a condition that probably holds, based on what the client has read. */
   condition(key: Bytes): Condition;
 }
 

@@ -238,14 +238,14 @@ class Simulation {
       note: (line) => this.note(line),
       count: (...counted) => this.#countLifecycleEvent(...counted),
       isImpaired: (node) => this.#injector.isImpaired(node),
-      isJudged: () => !this.#isBeyondRaft,
+      isChecked: () => !this.#isBeyondRaft,
       wipe: (node) => this.#wipe(node),
       onRetired: (node) => {
         if (this.#rolledBack.has(node)) this.#endSingleHistoryChecks(`${node.id} retires on an older copy`);
         if (this.#singleHistory.tolerance === 'intact majority')
           this.#singleHistory.onMajorityLost(this.kernel.now());
       },
-      onRecoveredCluster: () => this.#judgeFirstHistory(),
+      onRecoveredCluster: () => this.#checkFirstHistory(),
     });
   }
 
@@ -348,12 +348,12 @@ class Simulation {
     });
     if (this.#forkTolerant.creation.bootstrappedClusterCount > 1)
       this.#endSingleHistoryChecks('all directories were lost during init, and it was repeated');
-    const isJudged = !isOlder && !this.#isBeyondRaft;
+    const isChecked = !isOlder && !this.#isBeyondRaft;
     const checks = this.#checksOf(seen.node);
-    const observation = isJudged ? checks.archive.observeAndFillCompacted(seen) : seen;
+    const observation = isChecked ? checks.archive.observeAndFillCompacted(seen) : seen;
     this.#printer?.observe(observation, nowMs);
     if (this.#singleHistory.tolerance === 'over') this.#versions.trackLevel(observation);
-    if (!isJudged) return;
+    if (!isChecked) return;
     this.#runCheck(() => {
       this.#versions.observe(observation, nowMs);
       checks.observe(observation, nowMs);
@@ -387,11 +387,11 @@ class Simulation {
     this.#isBeyondRaft = true;
     this.note(() => `two histories are possible from now on: ${why}`);
     this.#countLifecycleEvent('runs beyond what Raft tolerates');
-    this.#judgeFirstHistory();
+    this.#checkFirstHistory();
   }
 
-  /** Judges the responses so far, because later ones may come from another history. */
-  #judgeFirstHistory(): void {
+  /** Checks the responses so far, because later ones may come from another history. */
+  #checkFirstHistory(): void {
     this.#logArchive?.onSingleHistoryOver();
     const state = { nodes: [], watchers: this.#clients.watchers, hasRecovered: false };
     this.#runCheck(() => this.#singleHistory.finishAndRunFinalChecks(state, this.kernel.now()));
@@ -477,8 +477,8 @@ class Simulation {
         this.#forks.check(nowMs);
       }
       const { tolerance } = this.#singleHistory;
-      const isCalm = this.#isHealed && tolerance === 'intact majority';
-      if (tolerance !== 'over') this.#health.check(nowMs, isCalm ? this.#settledAtMs : Infinity);
+      const isFaultFree = this.#isHealed && tolerance === 'intact majority';
+      if (tolerance !== 'over') this.#health.check(nowMs, isFaultFree ? this.#settledAtMs : Infinity);
       this.#checkPeriodically();
     });
   }

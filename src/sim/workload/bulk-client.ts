@@ -95,8 +95,8 @@ export class BulkClient {
   async #run(): Promise<void> {
     while (this.#loop.shouldRun) {
       const request = withRandomLevel(await this.#drawRequest(), this.#world.levels, this.#draws);
-      const answer = await this.#recorder.send(request, this.#draws.pick(this.#world.timeoutsMs));
-      if (answer?.type === 'writeResponse') this.#revision = answer.response.revision;
+      const reply = await this.#recorder.send(request, this.#draws.pick(this.#world.timeoutsMs));
+      if (reply?.type === 'writeResponse') this.#revision = reply.response.revision;
       await this.#runtime.pause(this.#draws.below(MAX_PAUSE_MS));
     }
   }

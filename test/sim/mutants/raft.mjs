@@ -155,7 +155,7 @@ export const RAFT = [
     detector: { test: 'test/unit/raft/log-regression.test.ts' },
   },
   {
-    name: 'raft-judges-before-it-listens',
+    name: 'raft-times-out-before-reading-messages',
     effect:
       'A process that was paused handles its timers before it has read the messages that arrived in the meantime.',
     file: 'src/raft/elections/process-pause.ts',

@@ -381,7 +381,7 @@ export const SERVER = [
     detector: { simulator: { minutes: 0.5, load: 'light', kinds: ['crash'] } },
   },
   {
-    name: 'server-loop-answers-twice',
+    name: 'server-loop-responds-twice',
     effect: 'A request that has timed out is answered again when its result arrives.',
     file: 'src/server/loop/clients/connections.ts',
     find: 'if (!this.#requests.settle(request)) return false;',

@@ -23,7 +23,7 @@ export const NO_OLD_TOKEN = 'a restored cluster accepts no earlier token';
 export const NO_EARLY_EXPIRY = 'a restored cluster ends no lease early';
 
 // Guarantees: TTL-5
-export const KEYS_KEEP_THEIR_TIME = 'a restored cluster gives each key the time that it had left';
+export const KEY_TTLS_PRESERVED = 'a restored cluster gives each key the time that it had left';
 
 export class RestoreInvariants {
   readonly #now: () => number;
@@ -77,12 +77,9 @@ export class RestoreInvariants {
     const key = Buffer.from(saved.key).toString();
     const earlyMs = sinceMs + (saved.remainingMs ?? 0) - this.#now();
     if (found === null && earlyMs > 0)
-      this.#fail(KEYS_KEEP_THEIR_TIME, `${key} has ended ${earlyMs.toFixed(1)} ms early`);
+      this.#fail(KEY_TTLS_PRESERVED, `${key} has ended ${earlyMs.toFixed(1)} ms early`);
     if (found !== null && found.deadlineMs !== saved.deadlineMs)
-      this.#fail(
-        KEYS_KEEP_THEIR_TIME,
-        `${key} has the deadline ${found.deadlineMs}, not ${saved.deadlineMs}`,
-      );
+      this.#fail(KEY_TTLS_PRESERVED, `${key} has the deadline ${found.deadlineMs}, not ${saved.deadlineMs}`);
   }
 
   #fail(invariant: string, detail: string): never {

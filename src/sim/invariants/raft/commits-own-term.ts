@@ -17,7 +17,7 @@ export class CommitsOwnTerm implements Invariant {
   readonly name = 'only current-term entries commit by count';
   readonly eventTypes = ['sent', 'persist', 'turned'] as const;
   readonly #history: CommitHistory;
-  #judged = 0;
+  #checkedIndex = 0;
 
   constructor(history: CommitHistory) {
     this.#history = history;
@@ -25,8 +25,8 @@ export class CommitsOwnTerm implements Invariant {
 
   observe(_observation: Observation, nowMs: number): void {
     const { lastIndex, lastCommitTerm: committedIn, lastCommitReporter: reporter } = this.#history;
-    if (lastIndex === this.#judged) return;
-    this.#judged = lastIndex;
+    if (lastIndex === this.#checkedIndex) return;
+    this.#checkedIndex = lastIndex;
     const term = this.#history.termAt(lastIndex);
     if (committedIn === null || committedIn === term) return;
     throw new InvariantViolation(

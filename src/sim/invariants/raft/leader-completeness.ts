@@ -37,9 +37,9 @@ export class LeaderCompleteness implements Invariant {
   }
 
   #checkLeader(node: MemberId, term: Term, nowMs: number): void {
-    const judged = this.#checked.of(node);
-    if (judged.term === term) return;
-    judged.term = term;
+    const checked = this.#checked.of(node);
+    if (checked.term === term) return;
+    checked.term = term;
     const index = this.#history.highestIndexBeforeTerm(term);
     if (index === 0) return;
     const { log } = this.#shadows.of(node).written;

@@ -71,7 +71,7 @@ export class Availability {
    * Checks that every node has answered its final probe. Call this long after `beginFinalCheck`. @throws
    * InvariantViolation
    */
-  checkFinalProbesAnswered(nowMs: number): void {
+  checkFinalProbesServed(nowMs: number): void {
     for (const node of this.#unserved) {
       throw new InvariantViolation(
         EVERY_NODE,

@@ -9,8 +9,8 @@ import type { ApiResponse } from '../../../api/connection.ts';
 import type { ConnectionId } from '../../../server/runtime/contract/loop-types.ts';
 import type { ReceivedMessage, RequestId } from '../../../wire/messages/client-protocol.ts';
 
-const ANSWERED_ONCE = 'a node answers a request once';
-const ANSWERED_IN_TIME = 'a node answers a request by its deadline';
+const RESPONDS_ONCE = 'a node responds to a request once';
+const RESPONDS_IN_TIME = 'a node responds to a request by its deadline';
 const STOP_ENDS = 'an orderly stop ends';
 
 /** A node looks for expired requests at most this often. */
@@ -70,7 +70,7 @@ export class LoopContract {
     if (response.id === 0) this.disconnected(connection);
     else if (this.#open.get(connection)?.delete(response.id) === false)
       this.#parts.violated(
-        ANSWERED_ONCE,
+        RESPONDS_ONCE,
         `it sends ${response.type} for request ${response.id} of connection ${connection}, which is not open`,
       );
   }
@@ -92,7 +92,7 @@ export class LoopContract {
       for (const [id, deadlineMs] of open) {
         if (nowMs > deadlineMs)
           this.#parts.violated(
-            ANSWERED_IN_TIME,
+            RESPONDS_IN_TIME,
             `request ${id} of connection ${connection} is ${nowMs - deadlineMs} ms overdue`,
           );
         this.#nextDeadlineMs = Math.min(this.#nextDeadlineMs, deadlineMs);

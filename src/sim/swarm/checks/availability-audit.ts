@@ -82,7 +82,7 @@ export class AvailabilityAudit {
 
   /** Checks that every member has answered its final probe. @throws InvariantViolation */
   checkAllServed(): void {
-    this.#service.checkFinalProbesAnswered(this.#cluster.kernel.now());
+    this.#service.checkFinalProbesServed(this.#cluster.kernel.now());
   }
 
   #probe(node: SimulatedNode, prober: Prober): void {

@@ -2,24 +2,24 @@
 import type { RestoredCluster } from '../../../server/restore/backups/restored-directories.ts';
 import { type ClusterCreationFacts, ClusterCreation } from '../../invariants/histories/cluster-creation.ts';
 import { MonotonicClientViews } from '../../invariants/histories/client-views.ts';
-import { CommittedEntriesKept } from '../../invariants/histories/committed-entries-kept.ts';
-import { SamePredecessor } from '../../invariants/histories/same-predecessor.ts';
+import { CommittedEntriesPreserved } from '../../invariants/histories/committed-entries-preserved.ts';
+import { SamePreviousEntry } from '../../invariants/histories/same-previous-entry.ts';
 import type { Invariant, Observation } from '../../invariants/model/invariant.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
 
 export class ForkTolerantChecks {
   readonly creation: ClusterCreation;
-  readonly committedEntries: CommittedEntriesKept;
+  readonly committedEntries: CommittedEntriesPreserved;
   readonly views = new MonotonicClientViews();
   readonly #invariants: readonly Invariant[];
 
   constructor(nodes: readonly SimulatedNode[], facts: ClusterCreationFacts) {
     this.creation = new ClusterCreation(facts);
-    this.committedEntries = new CommittedEntriesKept((name) => {
+    this.committedEntries = new CommittedEntriesPreserved((name) => {
       const machine = nodes.find(({ id }) => id === name)?.running?.runtime?.machine;
       return `${machine?.revision} ${machine?.clusterTimeMs}`;
     });
-    this.#invariants = [this.creation, new SamePredecessor(), this.committedEntries];
+    this.#invariants = [this.creation, new SamePreviousEntry(), this.committedEntries];
   }
 
   /** @throws InvariantViolation */

@@ -12,11 +12,11 @@ import type { NetworkConditions } from '../../network/network-conditions.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
 
 const NO_FALSE_HEALTH = 'a cluster that cannot commit is not called healthy';
-const NO_FALSE_ALARM = 'a calm cluster raises no alarm';
+const NO_FALSE_ALARM = 'a fault-free cluster raises no alarm';
 
 const OUTAGE_MS = 5_000;
 /** Counts from the end of the last effect of a fault, and of the time that a membership change may take. */
-const CALM_MS = 8_000;
+const FAULT_FREE_MS = 8_000;
 const DIAGNOSE_EVERY_MS = 1_000;
 
 /** Warnings that are true because of the plan's members, limits and clients, or that last until a person acts. */
@@ -69,10 +69,10 @@ export class HealthAudit {
   }
 
   /**
-   * Call it regularly. `calmSinceMs` is when the last fault ceased to have an effect; Infinity while faults are injected.
+   * Call it regularly. `faultFreeSinceMs` is when the last fault ceased to have an effect; Infinity while faults are injected.
    * @throws InvariantViolation
    */
-  check(nowMs: number, calmSinceMs: number): void {
+  check(nowMs: number, faultFreeSinceMs: number): void {
     const { nodes } = this.#cluster;
     const committed = Math.max(...nodes.map(({ running }) => running?.runtime?.raft.committed ?? 0));
     if (committed > this.#committed || nodes.some((node) => this.#isIdleLeader(node))) this.#ableAtMs = nowMs;
@@ -81,11 +81,11 @@ export class HealthAudit {
     if (nowMs - this.#diagnosedAtMs < DIAGNOSE_EVERY_MS) return;
     this.#diagnosedAtMs = nowMs;
     const outageMs = nowMs - this.#ableAtMs;
-    const calmMs = nowMs - Math.max(calmSinceMs, this.#repairedAtMs);
+    const faultFreeMs = nowMs - Math.max(faultFreeSinceMs, this.#repairedAtMs);
     // A node can measure the five seconds only by its own clock.
     const isDown =
       outageMs >= OUTAGE_MS && outageMs - this.#cluster.clockLossMs(this.#ableAtMs, nowMs) >= OUTAGE_MS;
-    const verdicts = isDown || calmMs >= CALM_MS ? this.#diagnose() : [];
+    const verdicts = isDown || faultFreeMs >= FAULT_FREE_MS ? this.#diagnose() : [];
     const healthy = isDown ? verdicts.find(isHealthy) : undefined;
     if (healthy !== undefined)
       throw new InvariantViolation(
@@ -94,12 +94,12 @@ export class HealthAudit {
         nowMs,
         `no majority could commit for ${outageMs} ms, and ${describe(healthy)}`,
       );
-    this.#checkAlarms(calmMs >= CALM_MS ? verdicts : [], calmMs, nowMs);
+    this.#checkAlarms(faultFreeMs >= FAULT_FREE_MS ? verdicts : [], faultFreeMs, nowMs);
   }
 
-  #checkAlarms(verdicts: readonly Verdict[], calmMs: number, nowMs: number): void {
+  #checkAlarms(verdicts: readonly Verdict[], faultFreeMs: number, nowMs: number): void {
     const falseAlarmsOf = (verdict: Verdict): readonly FindingCause[] =>
-      alarmsOf(verdict).filter((cause) => calmMs >= LINGER_MS || !LINGERING.has(cause));
+      alarmsOf(verdict).filter((cause) => faultFreeMs >= LINGER_MS || !LINGERING.has(cause));
     const alarmed = verdicts.find((each) =>
       falseAlarmsOf(each).some((cause) => this.#suspected.includes(cause)),
     );
@@ -108,7 +108,7 @@ export class HealthAudit {
         NO_FALSE_ALARM,
         null,
         nowMs,
-        `there was no fault for ${calmMs} ms, and ${describe(alarmed)}`,
+        `there was no fault for ${faultFreeMs} ms, and ${describe(alarmed)}`,
       );
     this.#suspected = verdicts.flatMap(falseAlarmsOf);
   }

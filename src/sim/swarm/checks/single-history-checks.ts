@@ -1,9 +1,9 @@
 /**
- * The checks that assume one history: the invariants of Raft, liveness, and the judgement of the clients' responses.
+ * The checks that assume one history: the invariants of Raft, liveness, and the validation of the clients' responses.
  * They apply as long as the run stays within what Raft tolerates.
  *
  *   intact majority ──► no majority: safety holds, but the cluster need not serve
- *          └────────────────┴──► over: a second history is possible, and the responses so far are judged
+ *          └────────────────┴──► over: a second history is possible, and the responses so far are checked
  */
 import type { MemberId } from '../../../raft/index.ts';
 import { QuorateError } from '../../../wire/errors.ts';
@@ -93,8 +93,9 @@ export class SingleHistoryChecks {
   }
 
   onFaultsBegin(nowMs: number): void {
-    const calm = this.#faultFreePeriods.pop();
-    if (calm !== undefined) this.#faultFreePeriods.push({ ...calm, untilMs: Math.min(calm.untilMs, nowMs) });
+    const lastPeriod = this.#faultFreePeriods.pop();
+    if (lastPeriod !== undefined)
+      this.#faultFreePeriods.push({ ...lastPeriod, untilMs: Math.min(lastPeriod.untilMs, nowMs) });
     this.liveness.onFaultsBegin();
   }
 
@@ -103,7 +104,7 @@ export class SingleHistoryChecks {
     this.#tolerance = { type: 'no majority' };
   }
 
-  /** Ends the checks and judges the responses so far. Later calls return the same result. @throws InvariantViolation */
+  /** Ends the checks and checks the responses so far. Later calls return the same result. @throws InvariantViolation */
   finishAndRunFinalChecks(
     state: Pick<RunRecord, 'nodes' | 'watchers' | 'hasRecovered'>,
     nowMs: number,
@@ -111,8 +112,13 @@ export class SingleHistoryChecks {
     if (this.#tolerance.type === 'over') return this.#tolerance.stats;
     this.onFaultsBegin(nowMs);
     const history = [...this.#history, ...this.#open.values()];
-    const story = { ...state, history, committed: this.archive.committed, faultFree: this.#faultFreePeriods };
-    this.#tolerance = { type: 'over', stats: runFinalChecks(this.#plan, story, nowMs) };
+    const runRecord = {
+      ...state,
+      history,
+      committed: this.archive.committed,
+      faultFree: this.#faultFreePeriods,
+    };
+    this.#tolerance = { type: 'over', stats: runFinalChecks(this.#plan, runRecord, nowMs) };
     return this.#tolerance.stats;
   }
 }

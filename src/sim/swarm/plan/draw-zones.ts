@@ -12,7 +12,7 @@ export const ZONE_KINDS: readonly FaultKind[] = ['zone down', 'zone cut', 'other
 
 /** The percentage of seeds that have zones. */
 const PERCENT = 20;
-/** The percentage of those that have the careless operator. The others keep all checks of one history to their end. */
+/** The percentage of those that have the chaos operator. The others keep all checks of one history to their end. */
 const RECOVER_PERCENT = 60;
 /** By this time the cluster has usually formed. */
 const BOOTSTRAPPED_MS = 1_000;

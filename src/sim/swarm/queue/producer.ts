@@ -60,7 +60,7 @@ export class Producer {
     const { name, options } = this.#newJob('alone');
     const isStale = this.#draws.chance(10);
     const fence = isStale ? { fence: { lock: 'never held', token: 1 } } : {};
-    const pushed = await answerOf(db.queue(QUEUE).push(name, { ...options, ...fence }));
+    const pushed = await resultOf(db.queue(QUEUE).push(name, { ...options, ...fence }));
     this.#invariants.onPushOutcome(name, isStale ? 'rejected' : outcomeOf(pushed));
     if (typeof pushed === 'string') return;
     this.#invariants.onId(name, pushed.id);
@@ -70,7 +70,7 @@ export class Producer {
   async #pushTwice(db: Db): Promise<void> {
     const { name, options } = this.#newJob('repeated');
     for (let left = 2; left > 0; left -= 1) {
-      const pushed = await answerOf(
+      const pushed = await resultOf(
         db.queue(QUEUE).push(name, { ...options, dedupId: name, dedupMs: DEDUP_MS }),
       );
       if (typeof pushed === 'string') continue;
@@ -84,7 +84,7 @@ export class Producer {
   async #pushInTxn(db: Db): Promise<void> {
     const jobs = [this.#newJob('transaction'), this.#newJob('transaction')];
     const failsAt = this.#draws.pick(['nothing', 'nothing', 'comparison', 'step']);
-    const answer = await answerOf(
+    const reply = await resultOf(
       db.txn({
         when: [{ key: 'absent', version: failsAt === 'comparison' ? 1 : 0 }],
         do: [
@@ -98,7 +98,7 @@ export class Producer {
         ],
       }),
     );
-    const outcome = typeof answer === 'object' && !answer.succeeded ? 'rejected' : outcomeOf(answer);
+    const outcome = typeof reply === 'object' && !reply.succeeded ? 'rejected' : outcomeOf(reply);
     for (const { name } of jobs) this.#invariants.onPushOutcome(name, outcome);
   }
 
@@ -117,16 +117,16 @@ export class Producer {
       },
       { maxAttempts: 2 },
     );
-    this.#invariants.onPushOutcome(name, outcomeOf(await answerOf(committed)));
+    this.#invariants.onPushOutcome(name, outcomeOf(await resultOf(committed)));
   }
 
   async #cancel(db: Db): Promise<void> {
     const job = this.#cancellable;
     if (job === null) return;
     this.#cancellable = null;
-    const answer = await answerOf(db.queue(QUEUE).cancel(job.id));
-    if (answer === true) this.#invariants.onCancel(job.name, 'acknowledged');
-    if (answer === 'unknown') this.#invariants.onCancel(job.name, 'unknown');
+    const reply = await resultOf(db.queue(QUEUE).cancel(job.id));
+    if (reply === true) this.#invariants.onCancel(job.name, 'acknowledged');
+    if (reply === 'unknown') this.#invariants.onCancel(job.name, 'unknown');
   }
 
   #newJob(origin: JobOrigin): NewJob {
@@ -139,7 +139,7 @@ export class Producer {
 
 type NoResult = 'rejected' | 'unknown';
 
-async function answerOf<T extends object | boolean>(call: Promise<T>): Promise<T | NoResult> {
+async function resultOf<T extends object | boolean>(call: Promise<T>): Promise<T | NoResult> {
   try {
     return await call;
   } catch (error) {
@@ -148,6 +148,6 @@ async function answerOf<T extends object | boolean>(call: Promise<T>): Promise<T
   }
 }
 
-function outcomeOf(answer: object | boolean | NoResult): 'acknowledged' | NoResult {
-  return typeof answer === 'string' ? answer : 'acknowledged';
+function outcomeOf(reply: object | boolean | NoResult): 'acknowledged' | NoResult {
+  return typeof reply === 'string' ? reply : 'acknowledged';
 }

@@ -1,4 +1,4 @@
-/** The invariants of a queue, judged by what its producer and its workers see. Times are the simulator's true time. */
+/** The invariants of a queue, checked against what its producer and its workers see. Times are the simulator's true time. */
 import type { Job } from '../../../client/coordination/queue-job.ts';
 import { ABANDONED_ERROR } from '../../../ops/queue-records.ts';
 import { InvariantViolation } from '../../invariants/model/invariant.ts';

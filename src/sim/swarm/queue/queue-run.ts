@@ -12,7 +12,7 @@ import type { Observation } from '../../invariants/model/invariant.ts';
 import type { ScenarioPlan } from '../../node/scenario.ts';
 import { BackupRestorer } from '../faults/backup-restorer.ts';
 import { NOT_HEAVY } from '../plan/heavy-load.ts';
-import { OperatedRun } from '../../workload/operated-run.ts';
+import { OperatorScenario } from '../../workload/operator-scenario.ts';
 import { simulatedDriver } from '../../workload/recording/simulated-client.ts';
 import { IdleWorkers } from './idle-workers.ts';
 import { DEDUP_MS, Producer, QUEUE, RECEIPTS } from './producer.ts';
@@ -36,7 +36,7 @@ interface Program {
   readonly kill: () => void;
 }
 
-export class QueueRun extends OperatedRun {
+export class QueueRun extends OperatorScenario {
   readonly #invariants = new QueueInvariants(() => this.kernel.now());
   readonly #jobDraws = this.random.stream('jobs');
   readonly #workers = new Set<Program>();
@@ -225,24 +225,24 @@ export class QueueRun extends OperatedRun {
   }
 
   async #checkEnds(db: Db): Promise<void> {
-    const [queue, patient] = [db.queue(QUEUE), { timeoutMs: 30_000 }];
+    const [queue, longTimeout] = [db.queue(QUEUE), { timeoutMs: 30_000 }];
     let open = Infinity;
     await this.until(
       () => open === 0,
       async () => {
         await this.operator.pause(1_000);
-        const { waiting, delayed, running } = await queue.counts(patient);
+        const { waiting, delayed, running } = await queue.counts(longTimeout);
         open = waiting + delayed + running;
       },
     );
     const dead = new Map<string, number>();
-    for await (const { id, entry, attempts } of queue.deadLetters(patient)) {
+    for await (const { id, entry, attempts } of queue.deadLetters(longTimeout)) {
       this.#invariants.onId(entry.text(), id);
       dead.set(entry.text(), attempts);
-      await queue.remove(id, patient);
+      await queue.remove(id, longTimeout);
     }
     for (const name of this.#invariants.names) {
-      const [receipt, stored] = await db.getMany([RECEIPTS + name, `results/${name}`], patient);
+      const [receipt, stored] = await db.getMany([RECEIPTS + name, `results/${name}`], longTimeout);
       const results = Number(stored?.text() ?? 0);
       this.#invariants.checkEnd(name, {
         hasReceipt: receipt !== undefined,
@@ -253,7 +253,7 @@ export class QueueRun extends OperatedRun {
     this.#workers.clear();
     for (const program of this.#programs) this.#replace(program, 'stopped');
     await this.#eventually('an empty queue leaves no keys', async () => {
-      const keys = await db.count({ prefix: '~queue/' }, patient);
+      const keys = await db.count({ prefix: '~queue/' }, longTimeout);
       return keys === 0 ? null : `${keys} are left`;
     });
   }

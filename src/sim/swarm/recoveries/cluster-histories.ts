@@ -48,7 +48,7 @@ export class ClusterHistories {
     return [...this.#byId.values()];
   }
 
-  /** The clusters without a recovered cluster. Two of them are rivals. */
+  /** The clusters without a recovered cluster. Two of them are a split brain. */
   get current(): readonly ClusterHistory[] {
     const replaced = this.all.flatMap(({ recoveryOrigin }) => recoveryOrigin?.originalClusters ?? []);
     return this.all.filter(({ id }) => !replaced.includes(id));

@@ -1,4 +1,4 @@
-/** Adds the careless operator, its clients and its checks to a simulation whose plan has the fault `recover`. */
+/** Adds the chaos operator, its clients and its checks to a simulation whose plan has the fault `recover`. */
 import type { StateMachine } from '../../../kv/index.ts';
 import type { MemberId } from '../../../raft/index.ts';
 import { formatEndpoint } from '../../../wire/names/endpoints.ts';
@@ -19,18 +19,18 @@ import type { SingleHistoryChecks } from '../checks/single-history-checks.ts';
 import { maxClockGainMs } from '../plan/clock-drift.ts';
 import { OPERATOR_HOSTS } from '../plan/link-faults.ts';
 import type { RunPlan } from '../plan/plan.ts';
-import { CarelessOperator } from './careless-operator.ts';
+import { ChaosOperator } from './chaos-operator.ts';
 import { ClusterHistories, type ClusterHistory } from './cluster-histories.ts';
 import { LastCopies } from './last-copies.ts';
 import { NEVER_RETURNS, RecoveryInvariants } from './recovery-invariants.ts';
 import { RecoveryWriter } from './recovery-writer.ts';
-import { RECOVERS, WayBack, type WayBackWorld } from './way-back.ts';
+import { RECOVERS, Reconvergence, type ReconvergenceWorld } from './reconvergence.ts';
 
 /** What the summary of a run counts. */
 export const RECOVERY_EVENTS = [
   'runs of quorate recover',
   'recovered clusters bootstrapped',
-  'rival recovered clusters',
+  'conflicting recovered clusters',
   'recoveries checked to the end',
   'writes that only lost/ has',
   'recoveries without a loss',
@@ -38,7 +38,7 @@ export const RECOVERY_EVENTS = [
 
 const FOLLOW_WITHIN_MS = 20_000;
 
-export interface RecoveriesWorld extends Omit<WayBackWorld, 'invariants' | 'histories' | 'operator'> {
+export interface RecoveriesWorld extends Omit<ReconvergenceWorld, 'invariants' | 'histories' | 'operator'> {
   readonly plan: RunPlan;
   readonly random: RandomSource;
   readonly recording: HistorySink;
@@ -52,11 +52,11 @@ export interface RecoveriesWorld extends Omit<WayBackWorld, 'invariants' | 'hist
 
 export class Recoveries {
   readonly histories: ClusterHistories;
-  readonly operator: CarelessOperator;
+  readonly operator: ChaosOperator;
   readonly copies: LastCopies;
   readonly #world: RecoveriesWorld;
   readonly #invariants: RecoveryInvariants;
-  readonly #wayBack: WayBack;
+  readonly #reconvergence: Reconvergence;
   readonly #writers: readonly RecoveryWriter[];
   #probe: RestoredClusterClient | null = null;
 
@@ -68,8 +68,8 @@ export class Recoveries {
     this.histories = histories;
     this.#invariants = invariants;
     this.copies = new LastCopies(world.nodes, histories, now);
-    this.operator = new CarelessOperator({ ...world, invariants }, world.random);
-    this.#wayBack = new WayBack({ ...world, invariants, histories, operator: this.operator });
+    this.operator = new ChaosOperator({ ...world, invariants }, world.random);
+    this.#reconvergence = new Reconvergence({ ...world, invariants, histories, operator: this.operator });
     this.#writers = Object.values(OPERATOR_HOSTS).map((host) => this.#createWriter(host));
   }
 
@@ -98,23 +98,23 @@ export class Recoveries {
     if (history === undefined) return;
     if (seen.type === 'started' && node.disk.identity?.retired?.kind === 'survivor') {
       history.retiredLogs.set(seen.node, seen.recovered);
-      if (this.#wayBack.members.length === 0) this.#wayBack.members = world.members();
+      if (this.#reconvergence.members.length === 0) this.#reconvergence.members = world.members();
       world.onRetired(node);
     }
     const machine = node.running?.runtime?.machine;
     if (history.revisions === null && machine !== undefined) this.#onFirstState(history, machine);
-    if (world.isJudged()) this.#invariants.observe(seen, node, history);
+    if (world.isChecked()) this.#invariants.observe(seen, node, history);
   }
 
   /** Call it regularly. Between the faults, the operator adds the nodes that have returned. @throws InvariantViolation */
   check({ isHealed }: { readonly isHealed: boolean }): void {
-    if (!this.#world.isJudged()) {
+    if (!this.#world.isChecked()) {
       this.#probe?.stop();
       return this.operator.stop();
     }
     this.operator.watchMajorities();
     this.copies.checkDeletions();
-    if (isHealed) this.#wayBack.addMissingNodes();
+    if (isHealed) this.#reconvergence.addMissingNodes();
   }
 
   /** Ends a run whose faults have ended. @throws InvariantViolation */
@@ -123,17 +123,17 @@ export class Recoveries {
     const { kernel } = world;
     this.operator.stop();
     while (!this.operator.isIdle) await kernel.run(kernel.now() + 500);
-    const hasRetired = this.#wayBack.members.length > 0;
-    const leader = hasRetired ? await this.#wayBack.run() : null;
-    // The clients of a rival that the operator has given up do not follow the other one.
+    const hasRetired = this.#reconvergence.members.length > 0;
+    const leader = hasRetired ? await this.#reconvergence.run() : null;
+    // The clients of a cluster that the operator has abandoned do not follow the other one.
     if (leader !== null && this.#hasOneLineage(leader)) await this.#awaitWriters();
     for (const client of [...this.#writers, this.#probe]) client?.stop();
     world.count('runs of quorate recover', this.operator.commandCount);
     world.count('recoveries without a loss', this.#invariants.losslessCount);
-    if (world.isJudged()) world.count('rival recovered clusters', this.histories.current.length - 1);
+    if (world.isChecked()) world.count('conflicting recovered clusters', this.histories.current.length - 1);
     if (!hasRetired) return;
     await kernel.run(kernel.now() + CALL_MS + RESOLVE_MS);
-    if (!world.isJudged()) return;
+    if (!world.isChecked()) return;
     this.#invariants.checkRegisters();
     if (leader === null && this.copies.hasDestroyedData) return;
     if (leader === null)
@@ -149,7 +149,7 @@ export class Recoveries {
 
   async #awaitWriters(): Promise<void> {
     const before = this.#writers.map(({ acknowledgedCount }) => acknowledgedCount);
-    await this.#wayBack.until(RECOVERS, FOLLOW_WITHIN_MS, () => {
+    await this.#reconvergence.until(RECOVERS, FOLLOW_WITHIN_MS, () => {
       const stuck = this.#writers.findIndex(({ acknowledgedCount }, at) => acknowledgedCount === before[at]);
       return stuck === -1 ? null : `the client on ${Object.values(OPERATOR_HOSTS)[stuck]} cannot write`;
     });
@@ -160,16 +160,16 @@ export class Recoveries {
     world.count('recovered clusters bootstrapped');
     world.forkTolerant.creation.onClusterRestored(recoveredCluster.id);
     world.onRecoveredCluster();
-    if (world.isJudged()) this.#invariants.onBootstrapped(recoveredCluster, initialMember);
+    if (world.isChecked()) this.#invariants.onBootstrapped(recoveredCluster, initialMember);
   }
 
   #onFirstState(history: ClusterHistory, machine: StateMachine): void {
-    const { kernel, plan, isJudged, forkTolerant } = this.#world;
+    const { kernel, plan, isChecked, forkTolerant } = this.#world;
     const { id: cluster, recoveryOrigin } = history;
     history.revisions = { first: machine.revision, last: machine.revision };
     if (recoveryOrigin === null) return;
     forkTolerant.views.onRecoveredCluster(machine.revision, recoveryOrigin.revision);
-    if (!isJudged()) return;
+    if (!isChecked()) return;
     this.#invariants.onFirstState(history, machine);
     this.#probe?.stop();
     this.#probe = new RestoredClusterClient({
@@ -177,7 +177,7 @@ export class Recoveries {
       // The other clients follow the recovered cluster, and give these keys new deadlines.
       inheritance: { cluster, ...inheritedStateOf(machine), expiringKeys: [] },
       invariant: this.#invariants.restores,
-      recording: { kernel, fail: (error) => void (isJudged() && kernel.fail(error)) },
+      recording: { kernel, fail: (error) => void (isChecked() && kernel.fail(error)) },
       aheadMs: (fromMs, toMs) => maxClockGainMs(plan, fromMs, toMs),
     });
     kernel.expectMicrotasks();
@@ -185,7 +185,7 @@ export class Recoveries {
   }
 
   #createWriter(name: string): RecoveryWriter {
-    const { random, recording, isJudged } = this.#world;
+    const { random, recording, isChecked } = this.#world;
     const draws = random.stream(`writer ${name}`);
     return new RecoveryWriter({
       name,
@@ -194,11 +194,11 @@ export class Recoveries {
       draws,
       onAcknowledged: (write) => {
         this.copies.onAcknowledged(write.key);
-        if (isJudged()) this.#invariants.onAcknowledged(write);
+        if (isChecked()) this.#invariants.onAcknowledged(write);
       },
       onRegisterCall: (clusterId, call) => this.#invariants.onRegisterCall(clusterId, call),
       onConflict: (message) => {
-        if (isJudged() && this.histories.current.length === 1)
+        if (isChecked() && this.histories.current.length === 1)
           this.#invariants.fail(NEVER_RETURNS, `${name} reports: ${message}`);
       },
     });

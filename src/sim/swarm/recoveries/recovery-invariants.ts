@@ -21,7 +21,7 @@ const MAJORITY_STAYS = 'a reachable majority is never replaced';
 // Guarantees: RECOVERY-2
 const RETIRED_FOR_GOOD = 'a retired node never runs in its old cluster again';
 // Guarantees: RECOVERY-6
-const ONE_RECOVERED_CLUSTER = 'the same survivors found one recovered cluster';
+const ONE_RECOVERED_CLUSTER = 'the same survivors bootstrap one recovered cluster';
 // Guarantees: RECOVERY-2
 const LOSSLESS = 'a recovery that reports no loss keeps every committed entry';
 // Guarantees: RECOVERY-3
@@ -58,7 +58,7 @@ export class RecoveryInvariants {
   readonly #plan: RunPlan;
   readonly #histories: ClusterHistories;
   readonly #now: () => number;
-  readonly #foundings = new Map<ClusterHistory, Bootstrapping>();
+  readonly #bootstraps = new Map<ClusterHistory, Bootstrapping>();
   /** Each member together with a cluster that it has reported to have retired from. */
   readonly #retired = new Set<string>();
   readonly #registerCalls = new Map<string, ClientOperation[]>();
@@ -71,7 +71,7 @@ export class RecoveryInvariants {
   }
 
   get losslessCount(): number {
-    return [...this.#foundings.values()].filter(({ isLossless }) => isLossless).length;
+    return [...this.#bootstraps.values()].filter(({ isLossless }) => isLossless).length;
   }
 
   onRetired(member: string, clusterId: string | null): void {
@@ -97,7 +97,7 @@ export class RecoveryInvariants {
     history.revisions.last = Math.max(history.revisions.last, revision);
     for (const { operation } of history.recoveryOrigin === null ? [] : requestsOf(entry))
       if (operation.type === 'leaseRevoke') this.restores.onLeaseRevoked(operation.id);
-    for (const { old, isLossless, log } of this.#foundings.values())
+    for (const { old, isLossless, log } of this.#bootstraps.values())
       if (old === history && isLossless && !contains(log, index, term))
         this.fail(LOSSLESS, `${node.id} applies entry ${index} of ${old.id} after the recovery`);
   }
@@ -120,7 +120,7 @@ export class RecoveryInvariants {
         );
     }
     const members = order.survivors.map(({ member }) => member);
-    for (const other of this.#foundings.values()) {
+    for (const other of this.#bootstraps.values()) {
       const common = other.survivors.find(({ member }) => members.includes(member));
       const isGivenUp = [initialMember, other.initialMember].some((each) =>
         this.givenUp.has(nodeNameOf(each)),
@@ -131,12 +131,12 @@ export class RecoveryInvariants {
           `${common.id} is a survivor for both ${other.initialMember} and ${initialMember}`,
         );
     }
-    this.#foundings.set(recoveredCluster, { ...order, old, log, isLossless: false });
+    this.#bootstraps.set(recoveredCluster, { ...order, old, log, isLossless: false });
   }
 
   /** Checks the first state of a recovered cluster. */
   onFirstState(recoveredCluster: ClusterHistory, machine: StateMachine): void {
-    const bootstrapping = this.#foundings.get(recoveredCluster);
+    const bootstrapping = this.#bootstraps.get(recoveredCluster);
     if (bootstrapping === undefined) return;
     const { old, log, initialMember } = bootstrapping;
     if (machine.revision <= (old.revisions?.last ?? 0))

@@ -44,10 +44,10 @@ test('after the final healing every node is probed, and one that does not answer
   service.onServed(A, 1_100);
   service.onServed(C, 1_100);
   service.check(9_000);
-  expect(() => service.checkFinalProbesAnswered(1_800)).toThrow(
+  expect(() => service.checkFinalProbesServed(1_800)).toThrow(
     /every node serves after healing is broken by n2/,
   );
   service.onServed(B, 1_900);
-  service.checkFinalProbesAnswered(1_900);
+  service.checkFinalProbesServed(1_900);
   expect(service.nodesToProbe(9_000)).toEqual([]);
 });

@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
 import { ClusterCreation } from '../../../../src/sim/invariants/histories/cluster-creation.ts';
 import {
-  CommittedEntriesKept,
+  CommittedEntriesPreserved,
   ONE_HISTORY,
-} from '../../../../src/sim/invariants/histories/committed-entries-kept.ts';
-import { SamePredecessor } from '../../../../src/sim/invariants/histories/same-predecessor.ts';
+} from '../../../../src/sim/invariants/histories/committed-entries-preserved.ts';
+import { SamePreviousEntry } from '../../../../src/sim/invariants/histories/same-previous-entry.ts';
 import type { Invariant } from '../../../../src/sim/invariants/model/invariant.ts';
 import { History } from './history.ts';
 
@@ -30,7 +30,7 @@ function forked(): History {
 }
 
 function afterOlderCopy(): Invariant {
-  const invariant = new CommittedEntriesKept(() => '');
+  const invariant = new CommittedEntriesPreserved(() => '');
   invariant.allowFork();
   return invariant;
 }
@@ -41,17 +41,17 @@ function duringInit({ isLost }: { isLost: () => boolean }): Invariant {
 
 describe('a node never appends to a different past', () => {
   test('holds if the receiver has the same entry before', () => {
-    expect(judged(new SamePredecessor(), stores('2@2=y'))).not.toThrow();
+    expect(judged(new SamePreviousEntry(), stores('2@2=y'))).not.toThrow();
   });
 
   test.for(['2@1=y', '2@2=x'])('is broken if the receiver has %s there', (own) => {
-    expect(judged(new SamePredecessor(), stores(own))).toThrow('it stores 3@2 after its own');
+    expect(judged(new SamePreviousEntry(), stores(own))).toThrow('it stores 3@2 after its own');
   });
 });
 
 describe('a node keeps its committed entries', () => {
   test('allows a second history only after an older copy was put back', () => {
-    expect(judged(new CommittedEntriesKept(() => ''), forked())).toThrow(ONE_HISTORY);
+    expect(judged(new CommittedEntriesPreserved(() => ''), forked())).toThrow(ONE_HISTORY);
     expect(judged(afterOlderCopy(), forked())).not.toThrow();
   });
 

@@ -12,7 +12,7 @@ import { ClientMachine, simulatedDriver } from './recording/simulated-client.ts'
 
 const SETTLE_WITHIN_MS = 90_000;
 
-export abstract class OperatedRun extends ScenarioRun {
+export abstract class OperatorScenario extends ScenarioRun {
   readonly nodes: readonly SimulatedNode[];
   protected readonly draws: RandomStream;
   protected readonly operator: ClientRuntime;

@@ -23,7 +23,7 @@ class TrackedNode {
   hasEnded = false;
 }
 
-export class CommittedEntriesKept implements Invariant {
+export class CommittedEntriesPreserved implements Invariant {
   // Guarantees: FORK-2
   readonly name = 'a node keeps its committed entries';
   readonly eventTypes = ['opened', 'bootstrapped', 'started', 'restored', 'applied', 'ended'] as const;
@@ -117,9 +117,9 @@ export class CommittedEntriesKept implements Invariant {
     const { member, lastCommitted } = node;
     node.lastCommitted = null;
     const others = [...this.#nodes.values()].map((other) => other.lastCommitted);
-    const rival = others.find((other) => areForked(lastCommitted, other));
-    if (lastCommitted === null || rival === undefined) return;
-    if (others.some((other) => areForked(other, rival) && !areForked(other, lastCommitted))) return;
+    const forked = others.find((other) => areForked(lastCommitted, other));
+    if (lastCommitted === null || forked === undefined) return;
+    if (others.some((other) => areForked(other, forked) && !areForked(other, lastCommitted))) return;
     const detail = `it gives up its directory, the last one with its history up to ${lastCommitted.index}@${lastCommitted.term}`;
     throw new InvariantViolation(this.name, member, nowMs, detail);
   }

@@ -1,18 +1,18 @@
 /**
- * What follows the recoveries once the faults have ended. Old nodes must stop and rivals must raise their alarm by
- * themselves. The operator then does what the nodes advise, until they are one cluster again.
+ * Reunites the nodes after recoveries, once the faults have ended. Old nodes must stop and a split brain must be reported
+ * automatically. The operator then does what the nodes advise, until they are one cluster again.
  */
 import { membersOf } from '../../../raft/members/quorum.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
 import { OPERATOR_HOSTS } from '../plan/link-faults.ts';
-import type { CarelessOperator } from './careless-operator.ts';
+import type { ChaosOperator } from './chaos-operator.ts';
 import type { ClusterHistories, ClusterHistory } from './cluster-histories.ts';
 import type { CommandOutcome, CommandWorld } from './recover-command.ts';
 
 // Guarantees: RECOVERY-10
 const OLD_NODES_STOP = 'an old node stops soon after it can reach the recovered cluster';
-const RIVALS_NOTICE = 'two recovered clusters of one cluster both raise the alarm';
+const SPLIT_BRAIN_REPORTED = 'two recovered clusters of one cluster both raise the alarm';
 export const RECOVERS = 'a recovery ends, and all nodes and clients follow it';
 
 const POLL_MS = 500;
@@ -21,22 +21,22 @@ const ALARM_WITHIN_MS = 30_000;
 const LEADERLESS_MS = 10_000;
 const SETTLE_WITHIN_MS = 120_000;
 
-export interface WayBackWorld extends CommandWorld {
+export interface ReconvergenceWorld extends CommandWorld {
   readonly histories: ClusterHistories;
-  readonly operator: CarelessOperator;
+  readonly operator: ChaosOperator;
   /** Deletes all data of the node, and starts it again. */
   wipe(this: void, node: SimulatedNode): void;
   /** Whether every cluster still has one history. Nothing is required otherwise. */
-  isJudged(this: void): boolean;
+  isChecked(this: void): boolean;
 }
 
-export class WayBack {
+export class Reconvergence {
   /** The nodes that the operator wants as members: those from before the first recovery. */
   members: readonly SimulatedNode[] = [];
-  readonly #world: WayBackWorld;
+  readonly #world: ReconvergenceWorld;
   #last: CommandOutcome | null = null;
 
-  constructor(world: WayBackWorld) {
+  constructor(world: ReconvergenceWorld) {
     this.#world = world;
   }
 
@@ -53,7 +53,7 @@ export class WayBack {
   async run(): Promise<SimulatedNode | null> {
     const { kernel } = this.#world;
     await this.until(OLD_NODES_STOP, STOP_WITHIN_MS, () => this.#findOldNode());
-    await this.until(RIVALS_NOTICE, ALARM_WITHIN_MS, () => this.#findSilentRival());
+    await this.until(SPLIT_BRAIN_REPORTED, ALARM_WITHIN_MS, () => this.#findUnreportedSplitBrain());
     this.#chooseCluster();
     let ledAtMs = kernel.now();
     await this.until(RECOVERS, SETTLE_WITHIN_MS, () => {
@@ -72,8 +72,8 @@ export class WayBack {
 
   /** Runs the simulation until `findProblem` returns null. @throws InvariantViolation */
   async until(invariant: string, withinMs: number, findProblem: () => string | null): Promise<void> {
-    const { kernel, invariants, nodes, isJudged } = this.#world;
-    for (const sinceMs = kernel.now(); isJudged(); await kernel.run(kernel.now() + POLL_MS)) {
+    const { kernel, invariants, nodes, isChecked } = this.#world;
+    for (const sinceMs = kernel.now(); isChecked(); await kernel.run(kernel.now() + POLL_MS)) {
       const problem = findProblem();
       if (problem === null) return;
       if (kernel.now() - sinceMs < withinMs) continue;
@@ -103,21 +103,21 @@ export class WayBack {
     return null;
   }
 
-  #findSilentRival(): string | null {
+  #findUnreportedSplitBrain(): string | null {
     const serving = this.#world.histories.current
       .map((history) => this.#nodesOf(history))
       .filter((nodes) => nodes.some(({ isLeader }) => isLeader));
-    const silent = serving.length < 2 ? undefined : serving.find((nodes) => !nodes.some(reportsRival));
+    const silent = serving.length < 2 ? undefined : serving.find((nodes) => !nodes.some(reportsSplitBrain));
     return silent === undefined
       ? null
       : `the cluster of ${silent.map(({ id }) => id).join(', ')} reports nothing`;
   }
 
-  /** Keeps the newest cluster that has data. Empties the nodes of its rivals, and the old nodes that never ask it. */
+  /** Keeps the newest cluster that has data. Empties the nodes of the others, and the old nodes that never ask it. */
   #chooseCluster(): void {
-    const { nodes, histories, wipe, isJudged } = this.#world;
+    const { nodes, histories, wipe, isChecked } = this.#world;
     const kept = histories.all.findLast((history) => this.#nodesOf(history).length > 0);
-    if (kept === undefined || !isJudged()) return;
+    if (kept === undefined || !isChecked()) return;
     const lineage = [kept.id, ...(kept.recoveryOrigin?.originalClusters ?? [])];
     for (const node of nodes) {
       const { genesis, replaces } = node.disk.identity ?? {};
@@ -161,6 +161,6 @@ function namesKnownTo({ disk, running }: SimulatedNode): readonly string[] {
   return disk.identity?.genesis?.voters.map(({ id }) => id) ?? [];
 }
 
-function reportsRival({ running }: SimulatedNode): boolean {
+function reportsSplitBrain({ running }: SimulatedNode): boolean {
   return (running?.status().forks.length ?? 0) > 0;
 }

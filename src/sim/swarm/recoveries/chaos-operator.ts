@@ -26,7 +26,7 @@ interface Site {
   readonly draws: RandomStream;
 }
 
-export class CarelessOperator {
+export class ChaosOperator {
   commandCount = 0;
   readonly #world: CommandWorld;
   readonly #random: RandomSource;
