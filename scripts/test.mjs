@@ -19,7 +19,7 @@ import { parseArgs } from 'node:util';
 import { withEngine } from '../test/support/engine/engine.mjs';
 import { EngineMissing } from '../test/support/engine/missing.mjs';
 import { ENGINE_PROGRAMS, FAULT_TOOLS, provide } from '../test/support/engine/system-packages.mjs';
-import { CAPABILITIES, lackOf } from '../test/support/suite/capabilities.mjs';
+import { CAPABILITIES, missingReason } from '../test/support/suite/capabilities.mjs';
 import { summarize } from '../test/support/suite/summary.mjs';
 import { TIERS } from '../test/support/suite/tiers.mjs';
 
@@ -147,7 +147,7 @@ async function withMachine(wanted, use) {
   /** @type {Partial<Record<CapabilityName, string>>} */
   const lacks = {};
   for (const name of wanted) {
-    const lack = await lackOf(CAPABILITIES[name]);
+    const lack = await missingReason(CAPABILITIES[name]);
     if (lack !== null) lacks[name] = lack;
   }
   /** @type {Outcome[]} */

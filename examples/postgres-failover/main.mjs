@@ -93,7 +93,7 @@ async function killStoreLeader(writer) {
   const leader = await deployment.store.leader();
   await leader.kill9();
   await leader.start();
-  await deployment.store.wholeAgain();
+  await deployment.store.fullyRecovered();
   await writer.commit();
   console.log(
     `Quorate's leader was killed; the longest time without a commit was ${seconds(writer.longestPause(killedAt))}`,

@@ -41,7 +41,7 @@ import { randomBytes } from 'node:crypto';
 import { createInterface } from 'node:readline';
 
 import { percentile } from '../../test/support/trials/figures.mjs';
-import { Audience, stamped } from './audience.mjs';
+import { WatchLoad, stamped } from './watch-load.mjs';
 import { keyChooser, keyOf } from './keys.mjs';
 
 /**
@@ -69,7 +69,7 @@ class Load {
   #tally = { measuring: false, begunAt: 0, endedAt: 0, begun: 0, settled: 0, offered: 0, done: 0, failed: 0 };
   /** @type {number[]} */
   #latenciesMs = [];
-  #audience = new Audience(() => this.#tally.measuring);
+  #watchLoad = new WatchLoad(() => this.#tally.measuring);
 
   /** @param {Order} order @param {readonly Driver[]} drivers */
   constructor(order, drivers) {
@@ -80,7 +80,7 @@ class Load {
   }
 
   async run() {
-    await this.#audience.gather(this.#driverFor(0), this.#order.watchers);
+    await this.#watchLoad.gather(this.#driverFor(0), this.#order.watchers);
     this.#early.until = performance.now() + this.#order.earlyMs;
     const windowBegins = setTimeout(() => this.#beginWindow(), this.#order.warmupMs);
     await (this.#order.perSecond > 0 ? this.#openLoop() : this.#closedLoop());
@@ -116,7 +116,7 @@ class Load {
       p50Ms: percentile(this.#latenciesMs, 0.5),
       p99Ms: percentile(this.#latenciesMs, 0.99),
       maxMs: percentile(this.#latenciesMs, 1),
-      ...this.#audience.result(),
+      ...this.#watchLoad.result(),
     };
   }
 

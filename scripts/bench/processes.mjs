@@ -95,6 +95,6 @@ export async function diskMib(dir) {
 }
 
 /** Resets the peak. @param {readonly number[]} pids */
-export function forgetPeakRss(pids) {
+export function resetPeakRss(pids) {
   for (const pid of pids) writeFileSync(`/proc/${pid}/clear_refs`, '5');
 }

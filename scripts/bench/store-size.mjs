@@ -20,7 +20,7 @@ import { figure, percentile } from '../../test/support/trials/figures.mjs';
 import { waitFor } from '../../test/support/harness/wait-for.mjs';
 import { MemoryLimit } from '../../test/support/harness/memory-limit.mjs';
 import { keyOf, putsPerTxn } from './keys.mjs';
-import { cpuBetween, diskMib, forgetPeakRss, peakRssMib, readCpu } from './processes.mjs';
+import { cpuBetween, diskMib, resetPeakRss, peakRssMib, readCpu } from './processes.mjs';
 
 /** @typedef {import('../../test/support/harness/local-node.mjs').LocalNode} LocalNode */
 
@@ -29,7 +29,7 @@ const LOADERS = 8;
 const READERS = 32;
 const GETS = 20_000;
 const LOOK_EVERY_MS = 250;
-const PATIENCE_MS = 30 * 60_000;
+const WAIT_TIMEOUT_MS = 30 * 60_000;
 const LOOP_PROBE = new URL('../../test/support/attacks/loop-probe.mjs', import.meta.url).href;
 const STEPS = { gets, scan, restart, backup, 'catch-up': catchUp };
 const COLUMNS = [
@@ -173,7 +173,7 @@ async function catchUp() {
     await startUntilApplied(node, commitIndex);
     return '';
   });
-  const statuses = await waitFor('equal logs', async () => await cluster.wholeAgain(), PATIENCE_MS);
+  const statuses = await waitFor('equal logs', async () => await cluster.fullyRecovered(), WAIT_TIMEOUT_MS);
   if (new Set(statuses.map(({ digest }) => digest)).size > 1)
     throw new Error('the nodes have different states');
 }
@@ -185,7 +185,11 @@ async function startUntilApplied(node, index) {
     const { appliedIndex, leader } = await node.status();
     return appliedIndex >= index && leader !== null;
   };
-  await waitFor(`${node.id} serves`, async () => !node.alive || (await isDone()) || undefined, PATIENCE_MS);
+  await waitFor(
+    `${node.id} serves`,
+    async () => !node.alive || (await isDone()) || undefined,
+    WAIT_TIMEOUT_MS,
+  );
   if (!node.alive) throw new Error(`${node.id} has ended`);
 }
 
@@ -197,7 +201,7 @@ async function measure(name, work) {
   const termBefore = db.status().term;
   const before = readCpu(nodePids(), process.pid);
   const cpuBeforeMs = new Map(nodePids().map((pid, at) => [pid, before.servers[at] ?? 0]));
-  forgetPeakRss(nodePids());
+  resetPeakRss(nodePids());
   /** @type {Map<number, { cpuMs: number, rssMib: number }>} */
   const used = new Map();
   const look = () => {

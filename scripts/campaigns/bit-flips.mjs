@@ -44,7 +44,7 @@ const { values } = parseArgs({
   options: { every: { type: 'string', default: '1' }, from: { type: 'string', default: '0' } },
 });
 const every = Number(values.every);
-const image = await sound();
+const image = await intactImage();
 const before = await found(image);
 /** @type {Map<string, number>} */
 const outcomes = new Map();
@@ -54,7 +54,7 @@ for (const { name, bits, flip } of targets(image)) {
   for (let bit = Number(values.from); bit < bits; bit += every) {
     const copy = image.copy();
     flip(copy, bit);
-    const outcome = `${name}: ${await judge(copy)}`;
+    const outcome = `${name}: ${await classify(copy)}`;
     outcomes.set(outcome, (outcomes.get(outcome) ?? 0) + 1);
     flipped += 1;
     if (outcome.includes('WRONG')) {
@@ -68,7 +68,7 @@ process.stdout.write(`${flipped} bits flipped in ${seconds} s\n`);
 for (const [outcome, count] of outcomes) process.stdout.write(`${outcome}: ${count}\n`);
 
 /** A directory with a genesis record, several terms, two snapshots and a log that begins after the older one. */
-async function sound() {
+async function intactImage() {
   const disk = new SimulatedDisk('n1', new RandomSource(1));
   await inDirectory(disk, async (directory, log) => {
     const { incarnation } = directory.identity;
@@ -148,7 +148,7 @@ function targets({ records, files }) {
 }
 
 /** @param {DiskImage} copy @returns {Promise<string>} */
-async function judge(copy) {
+async function classify(copy) {
   try {
     const { log, snapshots } = await found(copy);
     if (!isDeepStrictEqual(log, before.log)) return 'WRONG, another log';

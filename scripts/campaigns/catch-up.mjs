@@ -30,7 +30,7 @@ const MIB = 1024 * 1024;
 const VALUE_BYTES = 4 * 1024;
 const LOADERS = 64;
 const BEFORE_MS = 10_000;
-const PATIENCE_MS = 20 * 60_000;
+const WAIT_TIMEOUT_MS = 20 * 60_000;
 
 const { values } = parseArgs({
   options: { mib: { type: 'string', default: '128' }, only: { type: 'string' } },
@@ -104,7 +104,7 @@ async function withDeaths(db) {
     print(`${away.id} fetched ${id}: ${figure(bytes / MIB)} MiB, of which ${figure(there / MIB)} were there`);
   }
   const lost = await lostWrites(away, writer);
-  const whole = await waitFor('the cluster whole again', () => cluster.wholeAgain(), PATIENCE_MS);
+  const whole = await waitFor('the cluster whole again', () => cluster.fullyRecovered(), WAIT_TIMEOUT_MS);
   const digests = new Set(whole.map(({ digest }) => digest));
   const acknowledged = writer.acknowledged.size;
   print(`back after ${figure(backMs / 1_000)} s; ${writer.failures.length} writes failed`);
@@ -155,7 +155,7 @@ async function comesBack(node, meanwhile) {
   await waitFor(
     `${node.id} caught up`,
     async () => ((await node.status()).appliedIndex >= commitIndex ? true : undefined),
-    PATIENCE_MS,
+    WAIT_TIMEOUT_MS,
   );
   return performance.now() - begunAt;
 }
@@ -185,7 +185,7 @@ async function received(node, share, before) {
       const { size } = await stat(path.join(node.dataDir, 'snapshots', fetched.id));
       return size >= share * fetched.bytes ? true : undefined;
     },
-    PATIENCE_MS,
+    WAIT_TIMEOUT_MS,
   );
 }
 

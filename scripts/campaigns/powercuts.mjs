@@ -19,11 +19,11 @@ import { randomInt } from 'node:crypto';
 import { parseArgs } from 'node:util';
 
 import { MachineRoom } from '../../test/support/powercuts/disks.mjs';
-import { CannotCutPower, provideDiskTools } from '../../test/support/powercuts/missing.mjs';
-import { playPowerCuts } from '../../test/support/powercuts/play.mjs';
+import { PowerCutsUnsupported, provideDiskTools } from '../../test/support/powercuts/missing.mjs';
+import { runPowerCuts } from '../../test/support/powercuts/run-power-cuts.mjs';
 import { numberOf } from '../../test/support/number-of.mjs';
 
-/** @typedef {import('../../test/support/powercuts/play.mjs').Verdict} Verdict */
+/** @typedef {import('../../test/support/powercuts/run-power-cuts.mjs').Verdict} Verdict */
 
 const COMPLAINTS_SHOWN = 3;
 
@@ -55,7 +55,7 @@ try {
     await room.close();
   }
 } catch (error) {
-  if (!(error instanceof CannotCutPower)) throw error;
+  if (!(error instanceof PowerCutsUnsupported)) throw error;
   process.stderr.write(`${error.message}\n`);
   process.exitCode = 1;
 }
@@ -63,7 +63,7 @@ try {
 /** @param {MachineRoom} room @returns {Promise<number>} the exit code */
 async function play(room) {
   const total = { acknowledged: 0, lost: 0, cutsWithLosses: 0 };
-  await playPowerCuts(room, plan, (verdict) => {
+  await runPowerCuts(room, plan, (verdict) => {
     print(lineOf(verdict));
     total.acknowledged = verdict.acknowledged;
     total.lost += verdict.lost;

@@ -31,7 +31,7 @@ import { numberOf } from '../../test/support/number-of.mjs';
 import { runOrdinaryUse } from './support/ordinary-use.mjs';
 import { reportOf, tableOf } from './support/soak-report.mjs';
 
-/** @typedef {import('./support/soak-report.mjs').Account} Account */
+/** @typedef {import('./support/soak-report.mjs').SoakResult} SoakResult */
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const { values } = parseArgs({
@@ -120,7 +120,7 @@ function runLane(env, lane) {
   });
 }
 
-/** @param {string} dir @returns {Promise<readonly Account[]>} */
+/** @param {string} dir @returns {Promise<readonly SoakResult[]>} */
 async function accountsIn(dir) {
   const files = await readdir(dir);
   const texts = await Promise.all(files.map((file) => readFile(path.join(dir, file), 'utf8')));

@@ -10,7 +10,7 @@ import path from 'node:path';
 import { imageId, provideBaseImage } from '../../test/support/engine/base-image.mjs';
 import { attempt, run } from '../../test/support/engine/command.mjs';
 import { withEngine } from '../../test/support/engine/engine.mjs';
-import { LABEL } from '../../test/support/engine/remains.mjs';
+import { LABEL } from '../../test/support/engine/cleanup.mjs';
 import { Cluster } from '../../test/support/harness/cluster.mjs';
 import { CLIENT, listOfPackages } from '../../test/support/list-of-packages.mjs';
 import { builtLevel } from '../../test/support/versions/format-tables.mjs';

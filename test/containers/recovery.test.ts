@@ -42,5 +42,5 @@ test('four nodes are split in halves: `quorate recover` on one half loses no wri
   }
   await load.stop();
   expect(await lostPuts(db, load)).toEqual([]);
-  expect(new Set((await cluster.wholeAgain()).map(({ digest }) => digest)).size).toBe(1);
+  expect(new Set((await cluster.fullyRecovered()).map(({ digest }) => digest)).size).toBe(1);
 });

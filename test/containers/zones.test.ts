@@ -43,7 +43,7 @@ testOverTrials(
 
     await cluster.heal();
     await expectNothingLost(db, load);
-    await cluster.wholeAgain();
+    await cluster.fullyRecovered();
     bound(() => expect(outageMs).toBeLessThan(2_000));
   },
 );

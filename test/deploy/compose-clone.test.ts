@@ -14,7 +14,7 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { connect } from '../../src/client/index.ts';
 import { parseStatus } from '../../src/admin/status.ts';
 import { linesOf, run } from '../support/engine/command.mjs';
-import { LABEL } from '../support/engine/remains.mjs';
+import { LABEL } from '../support/engine/cleanup.mjs';
 import { findProgram } from '../support/engine/system-packages.mjs';
 import { freePorts } from '../support/harness/free-ports.mjs';
 import { waitFor } from '../support/harness/wait-for.mjs';

@@ -85,7 +85,7 @@ test('alerts fire while the leader keeps changing, a member is down, and the maj
   const transfer = async (): Promise<void> => {
     const { client } = await cluster.leader();
     await fetch(`http://${client}/v1/transfer`, { method: 'POST', headers: { 'quorate-request': '1' } });
-    await cluster.wholeAgain();
+    await cluster.fullyRecovered();
   };
   expect(withoutSlowness(await firingAlerts(cluster, RULES, transfer))).toEqual([
     'etcdHighNumberOfLeaderChanges',

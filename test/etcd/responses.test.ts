@@ -26,7 +26,7 @@ import {
   TIME_TO_LIVE,
   TXN,
 } from '../support/etcd/methods.ts';
-import { anyQuestion } from '../support/etcd/any-question.ts';
+import { anyEtcdCall } from '../support/etcd/arbitrary-calls.ts';
 
 let both: Comparison;
 /** At the beginning of the test. */
@@ -436,7 +436,7 @@ test('what Quorate does not answer as etcd does', async () => {
 test('generated questions', async () => {
   await fill();
   await both.ask(GRANT, { TTL: 1_000, ID: 7n });
-  for (const question of sample(anyQuestion(revision), { numRuns: 250, seed: 38 })) {
+  for (const question of sample(anyEtcdCall(revision), { numRuns: 250, seed: 38 })) {
     // A transaction with several flaws may be rejected for another one.
     await question((rpc, request) => both.ask(rpc, request, { anyError: rpc.path === TXN.path }));
   }

@@ -13,7 +13,7 @@ import { FollowedRange } from '../support/etcd/followed-range.ts';
 import { RecordedClient } from '../support/etcd/recorded-client.ts';
 import { report } from '../support/report.ts';
 import { auditLogs, readStoredLog } from '../support/scenarios/log-audit.ts';
-import { judgeHistory } from '../support/scenarios/verdict.ts';
+import { verifyHistory } from '../support/scenarios/verdict.ts';
 
 const CLIENTS = 6;
 const KEYS = ['etcd/a', 'etcd/b', 'etcd/c'];
@@ -119,7 +119,7 @@ async function complaintsOfLogs(
   cluster: Cluster,
   history: readonly ClientOperation[],
 ): Promise<readonly string[]> {
-  const statuses = await cluster.wholeAgain();
+  const statuses = await cluster.fullyRecovered();
   const committed = Math.max(...statuses.map(({ commitIndex }) => commitIndex));
   const logs = [];
   for (const node of cluster.nodes) {
@@ -127,5 +127,5 @@ async function complaintsOfLogs(
     logs.push(await readStoredLog(node.id, node.dataDir));
   }
   const { log, complaints } = auditLogs(logs, committed, cluster.nodes.length);
-  return [...complaints, ...judgeHistory(history, log)];
+  return [...complaints, ...verifyHistory(history, log)];
 }

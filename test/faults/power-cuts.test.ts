@@ -9,7 +9,7 @@ import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 
 import { MachineRoom } from '../support/powercuts/disks.mjs';
-import { playPowerCuts, type Plan, type Verdict } from '../support/powercuts/play.mjs';
+import { runPowerCuts, type Plan, type Verdict } from '../support/powercuts/run-power-cuts.mjs';
 import { waitFor } from '../support/harness/wait-for.mjs';
 import { report } from '../support/report.ts';
 
@@ -67,7 +67,7 @@ async function play(plan: Plan): Promise<readonly Verdict[]> {
   const room = await MachineRoom.open('ext4');
   const verdicts: Verdict[] = [];
   try {
-    await playPowerCuts(room, plan, (verdict) => verdicts.push(verdict));
+    await runPowerCuts(room, plan, (verdict) => verdicts.push(verdict));
   } finally {
     await room.close();
   }

@@ -6,17 +6,22 @@ import { expect, test } from 'vitest';
 
 import { startCluster } from '../support/cluster.ts';
 import { report } from '../support/report.ts';
-import { crowded, farBehind, servingNodesFail, snapshotInstalled } from '../support/watch-audit/plays.ts';
-import type { Outcome } from '../support/watch-audit/plays.ts';
+import {
+  manyWatches,
+  farBehind,
+  servingNodesFail,
+  snapshotInstalled,
+} from '../support/watch-audit/scenarios.ts';
+import type { Outcome } from '../support/watch-audit/scenarios.ts';
 import { Writers } from '../support/watch-audit/writers.ts';
 import { testOverTrials } from '../support/trials/trials.ts';
 
 /** The smallest allowed setting. */
 const SNAPSHOTS_OFTEN = ['--snapshot-log-bytes', '65536'];
 
-function expectTruth({ revisions, untruths, figures }: Outcome): void {
+function expectTruth({ revisions, watchMismatches, figures }: Outcome): void {
   report(`${revisions} revisions; ${JSON.stringify(figures)}`);
-  expect(untruths).toEqual([]);
+  expect(watchMismatches).toEqual([]);
 }
 
 // Guarantees: SAFETY-6, WATCH-1
@@ -44,7 +49,7 @@ test('a node that installs a snapshot sends its watches the changes that it cont
 
 test('of a thousand watches on one node, each receives only its own events, once', async () => {
   await using cluster = await startCluster();
-  expectTruth(await crowded(cluster, 10, 100));
+  expectTruth(await manyWatches(cluster, 10, 100));
 });
 
 // Guarantees: WATCH-1

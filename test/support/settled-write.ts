@@ -10,14 +10,14 @@ export interface SettledWrite {
 }
 
 /** The longest time for a write, including leader changes. */
-const PATIENCE_MS = 20_000;
+const WAIT_TIMEOUT_MS = 20_000;
 
 /**
  * Creates a key exactly once. The condition makes a repeated attempt harmless, and a read reveals the result of an
  * unknown one. Each key must be written by only one principal.
  */
 export async function createOnce(db: Database, key: string, value: string): Promise<SettledWrite> {
-  const deadline = performance.now() + PATIENCE_MS;
+  const deadline = performance.now() + WAIT_TIMEOUT_MS;
   let unknown = 0;
   let rejected = 0;
   for (;;) {

@@ -101,11 +101,13 @@ export class Zones implements AsyncDisposable {
     await this.cluster.dispose();
   }
 
-  #shape(cutZone: string | null): void {
+  #shape(isolateZone: string | null): void {
     for (const [from, one] of this.#zones) {
       for (const [to, other] of this.#zones) {
         if (one !== other)
-          this.#network.lane(from, to).become(one === cutZone || other === cutZone ? HOLD : this.#delay);
+          this.#network
+            .lane(from, to)
+            .become(one === isolateZone || other === isolateZone ? HOLD : this.#delay);
       }
     }
   }

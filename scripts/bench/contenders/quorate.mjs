@@ -26,7 +26,7 @@ import { COMMAND_TIMEOUT_MS, launchServers } from './servers.mjs';
  * @property {boolean} [hasRules] whether clients need the login of drivers/quorate-user.mjs
  */
 
-const ANSWER_TIMEOUT_MS = 1_000;
+const RESPONSE_TIMEOUT_MS = 1_000;
 
 /** @param {Options} [options] @returns {Promise<QuorateInstance>} */
 export async function startQuorate({
@@ -67,7 +67,8 @@ export async function startQuorate({
     leader,
     addressOf,
     holds: (server, key) => isOk(addressOf(server), `/v1/kv/${encodeURIComponent(key)}?level=local`),
-    term: async () => (await readStatus({ client: addressOf(await leader()) }, 10 * ANSWER_TIMEOUT_MS)).term,
+    term: async () =>
+      (await readStatus({ client: addressOf(await leader()) }, 10 * RESPONSE_TIMEOUT_MS)).term,
     async keepLease(ttlMs) {
       const { connect } = await sdkOf(checkout);
       const db = await connect(`quorate://${servers.map(addressOf).join(',')}`);
@@ -116,7 +117,7 @@ function backupsOf(main, cluster) {
 async function isOk(address, route) {
   try {
     const response = await fetch(`http://${address}${route}`, {
-      signal: AbortSignal.timeout(ANSWER_TIMEOUT_MS),
+      signal: AbortSignal.timeout(RESPONSE_TIMEOUT_MS),
     });
     await response.arrayBuffer();
     return response.ok;

@@ -5,7 +5,7 @@ import { keyOf } from '../keys.mjs';
 import { diskMib, peakRssMib } from '../processes.mjs';
 
 export const MISSED_PUTS = 100_000;
-export const PATIENCE_MS = 90_000;
+export const WAIT_TIMEOUT_MS = 90_000;
 
 /** @type {import('../workloads.mjs').Workload['run']} */
 export async function catchUp({ contender, name, instance, scale }) {
@@ -17,7 +17,7 @@ export async function catchUp({ contender, name, instance, scale }) {
   const order = /** @type {const} */ ({ keys: 'sequential', count });
   const generator = await generate(contender, name, [instance.addressOf(leader)], order);
   await generator.measured;
-  const caughtUpMs = await startUntilItHolds(instance, follower, keyOf(count - 1));
+  const caughtUpMs = await startAndAwaitKey(instance, follower, keyOf(count - 1));
   const [followerRssMib = Number.NaN] = peakRssMib([follower.pid]);
   return { caughtUpMs, followerRssMib, diskMib: await diskMib(follower.dataDir) };
 }
@@ -26,13 +26,13 @@ export async function catchUp({ contender, name, instance, scale }) {
  * @param {import('../contenders/list.mjs').Instance} instance @param {import('../contenders/list.mjs').Server} server
  * @param {string} key
  */
-export async function startUntilItHolds(instance, server, key) {
+export async function startAndAwaitKey(instance, server, key) {
   const launchedAt = performance.now();
   server.launch();
   await waitFor(
     `${server.id} with ${key}`,
     async () => ((await instance.holds(server, key)) ? true : undefined),
-    PATIENCE_MS,
+    WAIT_TIMEOUT_MS,
   );
   return performance.now() - launchedAt;
 }

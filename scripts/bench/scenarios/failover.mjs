@@ -7,7 +7,7 @@ import { generate } from '../generator.mjs';
 import { keyOf } from '../keys.mjs';
 
 const PER_SECOND = 200;
-const PATIENCE_MS = 60_000;
+const WAIT_TIMEOUT_MS = 60_000;
 /** How long puts are measured after the stopped leader has ended. */
 const AFTERWARDS_MS = 500;
 const FIRST_KEY = 1_000_000;
@@ -23,13 +23,13 @@ async function afterKill(trial) {
   const { leader, writer } = await begin(trial);
   const killedAt = epochMs();
   const gone = leader.kill9();
-  const ack = await writer.firstAck(killedAt, PATIENCE_MS);
+  const ack = await writer.firstAck(killedAt, WAIT_TIMEOUT_MS);
   await gone;
   leader.launch();
   await waitFor(
     'the killed node back',
     async () => ((await trial.instance.holds(leader, keyOf(ack.key))) ? true : undefined),
-    PATIENCE_MS,
+    WAIT_TIMEOUT_MS,
   );
   await writer.end();
   return ack.answeredAt - killedAt;
@@ -40,7 +40,7 @@ async function afterStop(trial) {
   const { leader, writer } = await begin(trial);
   const stoppedAt = epochMs();
   await leader.stop();
-  await writer.firstAck(epochMs() + AFTERWARDS_MS, PATIENCE_MS);
+  await writer.firstAck(epochMs() + AFTERWARDS_MS, WAIT_TIMEOUT_MS);
   await writer.end();
   const responses = writer.acks.map((ack) => ack.answeredAt).filter((at) => at >= stoppedAt);
   const times = [stoppedAt, ...responses.toSorted((a, b) => a - b)];
@@ -59,7 +59,7 @@ async function begin({ contender, name, instance }) {
     tellAcks: true,
   });
   const writer = await generate(contender, name, targets, order);
-  await writer.firstAck(0, PATIENCE_MS);
+  await writer.firstAck(0, WAIT_TIMEOUT_MS);
   return { leader, writer };
 }
 

@@ -5,7 +5,7 @@
 import { generate } from '../generator.mjs';
 import { keyOf } from '../keys.mjs';
 import { diskMib, peakRssMib } from '../processes.mjs';
-import { startUntilItHolds } from './catch-up.mjs';
+import { startAndAwaitKey } from './catch-up.mjs';
 
 const KEYS = 1_000_000;
 const PARTS = 10;
@@ -35,7 +35,7 @@ export async function growth({ contender, name, instance, scale }) {
     lastPerSecond: last,
     declinePercent: 100 * (1 - last / first),
     diskMib: Math.max(...disks),
-    restartMs: await startUntilItHolds(instance, follower, keyOf(PARTS * count - 1)),
+    restartMs: await startAndAwaitKey(instance, follower, keyOf(PARTS * count - 1)),
     leaderRssMib,
     followerRssMib,
   };

@@ -1,7 +1,7 @@
 /** What a cluster costs while it gets no requests. */
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { exactCpuMs, forgetPeakRss, peakRssMib, writtenBytes } from '../processes.mjs';
+import { exactCpuMs, resetPeakRss, peakRssMib, writtenBytes } from '../processes.mjs';
 
 const IDLE_MS = 3_000;
 const LEASE_TTL_MS = 20_000;
@@ -13,7 +13,7 @@ const GIB = 2 ** 30;
 /** @type {import('../workloads.mjs').Workload['run']} */
 export async function idle({ instance }) {
   const pids = instance.servers.map((server) => server.pid);
-  forgetPeakRss(pids);
+  resetPeakRss(pids);
   const [beforeMs, begunAt] = [exactCpuMs(pids), performance.now()];
   await sleep(IDLE_MS);
   return {

@@ -3,7 +3,7 @@ import { rm, stat } from 'node:fs/promises';
 
 import { etcdGenerator } from '../contenders/etcd.mjs';
 import { keyOf, putsPerTxn, scattered } from '../keys.mjs';
-import { startUntilItHolds } from './catch-up.mjs';
+import { startAndAwaitKey } from './catch-up.mjs';
 
 const TXNS_IN_FLIGHT = 8;
 const MIB = 2 ** 20;
@@ -24,7 +24,7 @@ export function largeStore({ keys, valueBytes }) {
     );
     if (result.failed > 0 || cpu === null) throw new Error(`${result.failed} transactions failed`);
     const start = async () => {
-      await startUntilItHolds(instance, node, keyOf(scattered(count * txnPuts - 1)));
+      await startAndAwaitKey(instance, node, keyOf(scattered(count * txnPuts - 1)));
       await instance.leader();
     };
 

@@ -9,7 +9,7 @@ const TIMEOUT_MS = 1_000;
 const FIRST_LOAD_MS = 10_000;
 /** Long enough for growing queues to become visible. */
 const OVERLOAD_MS = 60_000;
-const PATIENCE_MS = 60_000;
+const WAIT_TIMEOUT_MS = 60_000;
 /** A second client with a low rate. Its puts show when the cluster has recovered. */
 const STEADY_PER_SECOND = 50;
 
@@ -45,7 +45,7 @@ export async function overload({ contender, name, instance, measureMs, scale }) 
     measureMs: OVERLOAD_MS * scale,
   });
   const endedAt = performance.timeOrigin + performance.now();
-  const ack = await steady.firstAck(endedAt, PATIENCE_MS);
+  const ack = await steady.firstAck(endedAt, WAIT_TIMEOUT_MS);
   await steady.end();
   const elections = (await term()) - termBefore;
   const after = await load({ outstanding: 1_000 });

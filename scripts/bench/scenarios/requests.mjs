@@ -3,7 +3,7 @@
  * workloads use the followers instead.
  */
 import { EARLY_MS } from '../generator.mjs';
-import { forgetPeakRss, peakRssMib } from '../processes.mjs';
+import { resetPeakRss, peakRssMib } from '../processes.mjs';
 
 /**
  * @param {Partial<import('../load.mjs').Order> & { through?: 'followers' }} options
@@ -16,7 +16,7 @@ export function requests({ through, ...order }) {
     const best = order.operation === 'localGet' ? [leader, ...followers] : [leader];
     const targets = through === 'followers' ? followers : best;
     const pids = instance.servers.map((server) => server.pid);
-    forgetPeakRss(pids);
+    resetPeakRss(pids);
     const { result, cpu } = await generator.measure(
       contender,
       targets.map((server) => instance.addressOf(server)),

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import { waitFor } from '../../../test/support/harness/wait-for.mjs';
 import { keyChooser, keyOf } from '../keys.mjs';
-import { MISSED_PUTS, PATIENCE_MS, startUntilItHolds } from './catch-up.mjs';
+import { MISSED_PUTS, WAIT_TIMEOUT_MS, startAndAwaitKey } from './catch-up.mjs';
 import { withClients } from './clients.mjs';
 
 const PUTS_IN_FLIGHT = 64;
@@ -57,9 +57,13 @@ async function measureTransfers({ instance, measureMs, scale }, db, countPuts) {
 
   await follower.kill9();
   const enough = countPuts() + MISSED_PUTS * scale;
-  await waitFor('the puts that the follower misses', () => countPuts() >= enough || undefined, PATIENCE_MS);
+  await waitFor(
+    'the puts that the follower misses',
+    () => countPuts() >= enough || undefined,
+    WAIT_TIMEOUT_MS,
+  );
   await db.put(LAST_MISSED_KEY, '');
-  const catchUp = await during(() => startUntilItHolds(instance, follower, LAST_MISSED_KEY));
+  const catchUp = await during(() => startAndAwaitKey(instance, follower, LAST_MISSED_KEY));
   const last = await during(() => sleep(measureMs));
   // A window with a snapshot in it is slow, and would flatter the shares.
   const usual = first.perSecond > last.perSecond ? first : last;

@@ -48,7 +48,7 @@ export async function corruptFiles({ dir, id, isClosed, times, seed }) {
     const outcome = await inCopy(dir, async (copy) => {
       const others = files.filter((each) => each !== file).map((each) => path.join(copy, each));
       await corruption.inflict(path.join(copy, file), others, draw);
-      return await judge(copy, id, before, isClosed ? 0 : WINDOW_WRITES);
+      return await classify(copy, id, before, isClosed ? 0 : WINDOW_WRITES);
     });
     const key = outcome.startsWith('WRONG')
       ? `${outcome}: ${corruption.name}, ${file}, time ${time}`
@@ -59,7 +59,7 @@ export async function corruptFiles({ dir, id, isClosed, times, seed }) {
 }
 
 /** @param {string} copy @param {string} id @param {Found} before @param {number} maxLost @returns {Promise<string>} */
-async function judge(copy, id, before, maxLost) {
+async function classify(copy, id, before, maxLost) {
   /** @type {typeof import('../../../src/wire/errors.ts')} */
   const { QuorateError } = await built('wire/errors.js');
   try {

@@ -1,13 +1,13 @@
-/** Adds up the accounts of all scenarios of a soak run (test/support/soak/account.ts). */
+/** Adds up the accounts of all scenarios of a soak run (test/support/soak/soak-result.ts). */
 
 /**
- * @typedef {import('../../../test/support/soak/account.ts').Account} Account
+ * @typedef {import('../../../test/support/soak/soak-result.ts').SoakResult} SoakResult
  * @typedef {ReturnType<typeof reportOf>} SoakReport
  */
 
 const GAPS_SHOWN = 5;
 
-/** @param {readonly Account[]} accounts */
+/** @param {readonly SoakResult[]} accounts */
 export function reportOf(accounts) {
   return {
     writtenAt: new Date().toISOString(),
@@ -61,7 +61,7 @@ export function tableOf(report) {
   ].join('\n');
 }
 
-/** @param {readonly Account[]} accounts */
+/** @param {readonly SoakResult[]} accounts */
 function faultsOf(accounts) {
   /** @type {Record<string, { made: number, shown: number }>} */
   const faults = {};

@@ -10,7 +10,7 @@ import { waitFor } from '../../../test/support/harness/wait-for.mjs';
 /** Enough for snapshots, a trimmed log, and LevelDB tables in addition to its log. */
 const PUTS = 1_500;
 const LANES = 32;
-const PATIENCE_MS = 60_000;
+const WAIT_TIMEOUT_MS = 60_000;
 const VALUE = 'x'.repeat(400);
 
 /**
@@ -28,10 +28,10 @@ export async function withTwoDirectories(use) {
     const db = await connect(cluster.endpoints);
     let left = PUTS;
     const lane = async () => {
-      for (; left > 0; left -= 1) await db.put(`key/${left}`, VALUE, { timeoutMs: PATIENCE_MS });
+      for (; left > 0; left -= 1) await db.put(`key/${left}`, VALUE, { timeoutMs: WAIT_TIMEOUT_MS });
     };
     const load = Promise.all(Array.from({ length: LANES }, lane));
-    await waitFor('half of the load', () => (left < PUTS / 2 ? true : undefined), PATIENCE_MS);
+    await waitFor('half of the load', () => (left < PUTS / 2 ? true : undefined), WAIT_TIMEOUT_MS);
     await node.kill9();
     const killed = `${node.dataDir}.killed`;
     await cp(node.dataDir, killed, { recursive: true });

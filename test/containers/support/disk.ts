@@ -41,7 +41,7 @@ export class Disk {
   }
 
   /** Truncates every file to its length in `synced`. */
-  async forgetUnsynced(synced: ReadonlyMap<string, number>): Promise<void> {
+  async discardUnsynced(synced: ReadonlyMap<string, number>): Promise<void> {
     await this.#change('forget-unsynced', [], JSON.stringify([...synced]));
   }
 

@@ -83,7 +83,7 @@ export class ContainerHost {
   async powerCut(): Promise<void> {
     const machine = this.#breakable();
     if (this.node.alive) await this.node.kill9();
-    await this.#disk.forgetUnsynced(await machine.syncedSizes());
+    await this.#disk.discardUnsynced(await machine.syncedSizes());
     this.node.wasFaulted();
   }
 

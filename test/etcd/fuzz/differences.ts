@@ -3,12 +3,12 @@ import type { Json } from '../../../src/etcd/protobuf/types.ts';
 import * as rpcs from '../../support/etcd/methods.ts';
 import { isRejection } from '../support/comparison.ts';
 import { type Fields, type Part, partsOf, writes } from './requests.ts';
-import type { Question } from './transports.ts';
+import type { EtcdCall } from './transports.ts';
 
 interface Rejection {
   readonly row: string;
   readonly message: RegExp;
-  readonly applies: (question: Question) => boolean;
+  readonly applies: (question: EtcdCall) => boolean;
 }
 
 const lengthOf = (value: unknown): number => (value instanceof Uint8Array ? value.length : 0);
@@ -16,13 +16,13 @@ const isOutside = (value: unknown, count: number): boolean =>
   typeof value === 'number' && (value < 0 || value >= count);
 const some =
   (holds: (part: Part) => boolean) =>
-  ({ request }: Question): boolean =>
+  ({ request }: EtcdCall): boolean =>
     partsOf(request).some(holds);
-const count = ({ request }: Question, ...names: readonly string[]): number =>
+const count = ({ request }: EtcdCall, ...names: readonly string[]): number =>
   partsOf(request).filter(({ name }) => names.includes(name)).length;
 const isOf =
   (...methods: readonly unknown[]) =>
-  ({ rpc }: Question): boolean =>
+  ({ rpc }: EtcdCall): boolean =>
     methods.includes(rpc);
 
 /** The requests that Quorate rejects. etcd does not get them: it would change its keys, or exit. */
@@ -80,12 +80,12 @@ export const REJECTIONS: readonly Rejection[] = [
 ];
 
 /** Whether etcd must not get the request before Quorate has accepted it. */
-export function mayBeRejected(question: Question): boolean {
+export function mayBeRejected(question: EtcdCall): boolean {
   return REJECTIONS.some(({ applies }) => applies(question));
 }
 
 /** Returns the row that explains Quorate's response without asking etcd; null if there is none. */
-export function listedRejection(question: Question, response: Json): string | null {
+export function listedRejection(question: EtcdCall, response: Json): string | null {
   const { message, result } = Object(response);
   const reason = isRejection(response) ? message : result?.cancel_reason;
   if (typeof reason !== 'string') return null;
@@ -94,7 +94,7 @@ export function listedRejection(question: Question, response: Json): string | nu
 
 /** Whether a request is not sent, because Quorate accepts it and etcd would reject it or change its store otherwise. */
 export function isLeftOut(
-  rpc: Question['rpc'],
+  rpc: EtcdCall['rpc'],
   request: Fields,
   { revision, compacted }: { readonly revision: number; readonly compacted: number },
 ): boolean {
@@ -120,7 +120,7 @@ const OWN_RESPONSES = isOf(
 );
 
 /** Removes from a response what may differ between the servers. */
-export function withoutListed(question: Question, response: Json): Json {
+export function withoutListed(question: EtcdCall, response: Json): Json {
   const { rpc, request } = question;
   if (isRejection(response)) {
     // "errors of locks, elections and maintenance"
@@ -148,7 +148,7 @@ export function withoutListed(question: Question, response: Json): Json {
 
 const SEVERAL = /key not found|lease not found|required revision|duplicate key/u;
 
-function hasFlaws(question: Question): boolean {
+function hasFlaws(question: EtcdCall): boolean {
   const mayLackKeyAndLease = some(
     ({ fields }) => fields['ignore_value'] === true && Boolean(fields['lease']),
   );

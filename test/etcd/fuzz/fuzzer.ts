@@ -23,10 +23,10 @@ import {
 import { bytes } from '../support/requests.ts';
 import { isLeftOut, listedRejection, mayBeRejected, withoutListed } from './differences.ts';
 import { exact, type Fields, IDS, Requests, writes } from './requests.ts';
-import { responseOf, type Question } from './transports.ts';
+import { responseOf, type EtcdCall } from './transports.ts';
 import { WatchLog } from './watch-log.ts';
 
-type Rpc = Question['rpc'];
+type Rpc = EtcdCall['rpc'];
 
 const ROUNDS_PER_EPOCH = 20;
 const WRITES_PER_ROUND = 6;
@@ -130,7 +130,7 @@ export class Fuzzer {
     );
   }
 
-  #question(rpc: Rpc, isWanted: (request: Fields) => boolean): Question {
+  #question(rpc: Rpc, isWanted: (request: Fields) => boolean): EtcdCall {
     let request = this.#requests.of(rpc.request);
     const store = { revision: this.#requests.revision, compacted: this.#compacted };
     while (!isWanted(request) || isLeftOut(rpc, request, store)) request = this.#requests.of(rpc.request);
@@ -163,7 +163,7 @@ export class Fuzzer {
   }
 
   /** Revokes the leases whose id the server has chosen, and a new one that would expire or that Quorate has shortened. */
-  async #revokeUnequalLeases({ rpc, request }: Question, response: Json): Promise<void> {
+  async #revokeUnequalLeases({ rpc, request }: EtcdCall, response: Json): Promise<void> {
     const ttl = Number(Object(response).TTL);
     const isUnequal = rpc === rpcs.GRANT && (ttl < 100_000 || ttl > 1e9);
     const revoke = async ({ grpc }: Server): Promise<void> => {
@@ -181,14 +181,14 @@ export class Fuzzer {
     return await this.#compare({ rpc, via: 'gRPC', request });
   }
 
-  async #ask(question: Question): Promise<Json> {
+  async #ask(question: EtcdCall): Promise<Json> {
     const response = await this.#compare(question);
     countIn(this.calls, question.rpc.path);
     return response;
   }
 
   /** Returns the response of Quorate. */
-  async #compare(question: Question): Promise<Json> {
+  async #compare(question: EtcdCall): Promise<Json> {
     // These methods could turn on logins. auth-responses.test.ts compares them.
     if (USERS_AND_ROLES.includes(question.rpc)) return await responseOf(this.#quorate, question);
     const [response, early] = await Promise.all([

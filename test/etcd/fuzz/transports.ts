@@ -6,7 +6,7 @@ import type { Rpc } from '../../support/etcd/methods.ts';
 import { grpcResponse, type Server } from '../support/comparison.ts';
 import { exact, type Fields } from './requests.ts';
 
-export interface Question {
+export interface EtcdCall {
   readonly rpc: Rpc<unknown, unknown>;
   readonly via: 'gRPC' | 'JSON';
   readonly request: Fields;
@@ -17,7 +17,7 @@ export interface Question {
 const agent = new Agent({ keepAlive: true, maxSockets: 8, timeout: 4_000 });
 
 /** A broken connection is returned as an error with the code -1, so that the report names the request. */
-export async function responseOf(server: Server, question: Question): Promise<Json> {
+export async function responseOf(server: Server, question: EtcdCall): Promise<Json> {
   try {
     return await send(server, question);
   } catch (error) {
@@ -25,7 +25,7 @@ export async function responseOf(server: Server, question: Question): Promise<Js
   }
 }
 
-async function send(server: Server, question: Question): Promise<Json> {
+async function send(server: Server, question: EtcdCall): Promise<Json> {
   const { rpc, via, request, following: more } = question;
   if (via === 'JSON') return await overJson(server, question);
   const exactRpc = { ...rpc, request: exact(rpc.request) };
@@ -42,7 +42,7 @@ async function send(server: Server, question: Question): Promise<Json> {
 
 async function overJson(
   { address, metadata: headers = {} }: Server,
-  { rpc, request, following: more }: Question,
+  { rpc, request, following: more }: EtcdCall,
 ): Promise<Json> {
   const body = [request, ...(more ?? [])].map((each) => JSON.stringify(exact(rpc.request).toJson(each)));
   const { status, text } = await new Promise<{ status: number; text: string }>((resolve, reject) => {

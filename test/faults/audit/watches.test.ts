@@ -7,21 +7,26 @@ import { expect, test } from 'vitest';
 import { startCluster } from '../../support/cluster.ts';
 import { report } from '../../support/report.ts';
 import { costOfWatches } from '../../support/watch-audit/cost.ts';
-import { crowded, farBehind, servingNodesFail, snapshotInstalled } from '../../support/watch-audit/plays.ts';
-import type { Outcome } from '../../support/watch-audit/plays.ts';
+import {
+  manyWatches,
+  farBehind,
+  servingNodesFail,
+  snapshotInstalled,
+} from '../../support/watch-audit/scenarios.ts';
+import type { Outcome } from '../../support/watch-audit/scenarios.ts';
 
 /** Rarely takes snapshots, because the history is large and a snapshot would only copy it. */
 const SNAPSHOTS_SELDOM = ['--snapshot-log-bytes', String(1024 * 1024 * 1024)];
 
-function expectTruth(what: string, { revisions, untruths, figures }: Outcome): void {
+function expectTruth(what: string, { revisions, watchMismatches, figures }: Outcome): void {
   const shown = Object.entries(figures).map(([name, value]) => `${name}: ${Math.round(value)}`);
   report([what, `${revisions} revisions`, ...shown].join('; '));
-  expect(untruths).toEqual([]);
+  expect(watchMismatches).toEqual([]);
 }
 
 test('ten thousand watches on one node receive their events', async () => {
   await using cluster = await startCluster();
-  expectTruth('a crowd', await crowded(cluster, 10, 1_000));
+  expectTruth('a crowd', await manyWatches(cluster, 10, 1_000));
 });
 
 test('the effect of watches on the speed of writes', async () => {

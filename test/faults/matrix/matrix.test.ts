@@ -8,7 +8,7 @@ import { withFaults } from '../../support/faults/with-faults.ts';
 import { able } from '../../support/faults/vocabulary.ts';
 import type { Capabilities } from '../../support/faults/vocabulary.ts';
 import { publishMatrix } from '../../support/scenarios/publish.ts';
-import type { Playable } from '../../support/scenarios/publish.ts';
+import type { RunnableRow } from '../../support/scenarios/publish.ts';
 import { addResults, CLUSTERS } from '../../support/scenarios/results.ts';
 import type { ClusterKind } from '../../support/scenarios/results.ts';
 import { testScenario } from '../../support/scenarios/scenario-test.ts';
@@ -46,7 +46,7 @@ afterAll(async () => {
   });
 });
 
-function playableOf({ scenario, only }: ScenarioRow): Playable {
+function playableOf({ scenario, only }: ScenarioRow): RunnableRow {
   const reasons = CLUSTERS.flatMap((each) => {
     const missing = scenario.needs.flatMap((word) => {
       const capability = CAPABILITIES[each][word];

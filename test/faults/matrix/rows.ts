@@ -16,10 +16,10 @@ import {
   chained,
   constrainedElection,
   inRing,
-  leaderDeaf,
+  leaderInboundBlocked,
   leaderInMinority,
   leaderIsolated,
-  leaderMute,
+  leaderOutboundBlocked,
   noMajority,
   quorumLost,
   rejoined,
@@ -40,12 +40,12 @@ import {
   lyingDisk,
   olderCopy,
   snapshotInterrupted,
-  spoiltLog,
-  spoiltSnapshot,
-  spoiltVote,
+  corruptedLog,
+  corruptedSnapshot,
+  corruptedVote,
   tornWrite,
 } from '../../support/scenarios/directories.ts';
-import { atOnce, nonsense, tooMuch } from '../../support/scenarios/hostile-clients.ts';
+import { combinedFaults, malformedInput, overload } from '../../support/scenarios/hostile-clients.ts';
 import {
   directoryTwice,
   nodeTwice,
@@ -59,8 +59,8 @@ import {
   leasesUnderAll,
 } from '../../support/scenarios/leases.ts';
 import { holderPaused } from '../../support/scenarios/locks.ts';
-import { lorises } from '../../support/scenarios/lorises.ts';
-import { idleCrowd, stalledWatcher } from '../../support/scenarios/many-watches.ts';
+import { lorises } from '../../support/scenarios/slowloris.ts';
+import { idleWatchers, stalledWatcher } from '../../support/scenarios/many-watches.ts';
 import { exactlyOnce } from '../../support/scenarios/sessions.ts';
 import { restored, wrongState } from '../../support/scenarios/states.ts';
 import type { ClusterKind } from '../../support/scenarios/results.ts';
@@ -100,8 +100,8 @@ export const ROWS: readonly Row[] = [
   both(leaderIsolated),
   both(leaderInMinority),
   both(noMajority),
-  both(leaderDeaf),
-  both(leaderMute),
+  both(leaderInboundBlocked),
+  both(leaderOutboundBlocked),
   both(bridged),
   both(inRing),
   both(quorumLost),
@@ -127,10 +127,10 @@ export const ROWS: readonly Row[] = [
   both(powerCutAll),
   both(lyingDisk),
   processes(tornWrite, OWN_FILES),
-  processes(spoiltLog, OWN_FILES),
+  processes(corruptedLog, OWN_FILES),
   processes(wrongState, MEMORY),
-  processes(spoiltSnapshot, OWN_FILES),
-  processes(spoiltVote, OWN_FILES),
+  processes(corruptedSnapshot, OWN_FILES),
+  processes(corruptedVote, OWN_FILES),
   processes(directoryDeleted, OWN_FILES),
   processes(olderCopy, OWN_FILES),
   processes(restored, BESIDE),
@@ -145,13 +145,13 @@ export const ROWS: readonly Row[] = [
   processes(snapshotInterrupted, OWN_FILES),
   processes(compactionUnderReads, OWN_FILES),
   processes(stalledWatcher, MEMORY),
-  processes(idleCrowd, MEMORY),
+  processes(idleWatchers, MEMORY),
   waits(57, 'five times the load, then back', 'a scenario; the benchmark O1 measures it'),
   waits(58, 'a retry storm after an outage', 'a scenario'),
-  both(tooMuch),
+  both(overload),
   processes(nonsense, PEER_PORTS),
   processes(lorises, PEER_PORTS),
-  both(atOnce),
+  both(combinedFaults),
   // Additional rows. The original list ends at 62.
   both(exactlyOnce(10_000)),
   both(leasesUnderAll),

@@ -11,9 +11,9 @@ import { able } from '../../support/faults/vocabulary.ts';
 import { reportLines } from '../../support/scenarios/report-lines.ts';
 import { runScenario } from '../../support/scenarios/run-scenario.ts';
 import type { StartCluster } from '../../support/scenarios/scenario.ts';
-import { accountOf } from '../../support/soak/account.ts';
+import { soakResultOf } from '../../support/soak/soak-result.ts';
 import { drawPlan, planLines } from '../../support/soak/plan.ts';
-import { soakScenario } from '../../support/soak/play.ts';
+import { soakScenario } from '../../support/soak/soak-scenario.ts';
 import { faultsIn } from '../../support/scenarios/scenario.ts';
 
 /** The options of a lane, set by scripts/campaigns/soak.mjs. */
@@ -52,7 +52,7 @@ test('acknowledged writes survive all generated faults', { timeout: 24 * 3_600_0
     const soak = soakScenario(plan);
     const report = await runScenario(soak.scenario, start);
     if (report.type === 'skipped') throw new Error(report.why);
-    await appendFile(lane.file, `${JSON.stringify(accountOf(plan, lane.cluster, soak, report))}\n`);
+    await appendFile(lane.file, `${JSON.stringify(soakResultOf(plan, lane.cluster, soak, report))}\n`);
     if (faultsIn(report).length > 0) broken.push(reportLines(report));
   }
   expect(broken, broken.join('\n')).toEqual([]);

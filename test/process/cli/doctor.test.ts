@@ -98,7 +98,7 @@ test('a copy of a node that no node dials is told so, and the doctor names it un
   await original.stop();
   await cp(original.dataDir, copy.dataDir, { recursive: true });
   await original.start();
-  await cluster.wholeAgain();
+  await cluster.fullyRecovered();
   copy.launch(startArgs(copy, 'copied', cluster.backend.peers.replace(original.peer, copy.peer)));
 
   await logged(copy, 'stop the copy');

@@ -124,7 +124,7 @@ test('a command that is killed during a drill leaves a cluster that recovers by 
   expect(second.code).toBe(1);
   expect(second.err).toContain('DRILL_REJECTED');
 
-  await cluster.wholeAgain();
+  await cluster.fullyRecovered();
   expect((await eventLogOf(cluster)).drill).toHaveLength(1);
   await waitFor('its keys gone', async () => ((await db.count(PROBES)) === 0 ? true : undefined), 40_000);
   const report = await quorate(['report', '-o', 'raw', '--endpoints', cluster.endpoints]);

@@ -70,7 +70,7 @@ test('empty nodes wait and print both cases, two inits at once found one cluster
   expect(await clusterIds(cluster)).toEqual([null]);
 
   const both = await Promise.all(nodes.slice(1).map((node) => at([node], 'init', '-o', 'json')));
-  await cluster.wholeAgain();
+  await cluster.fullyRecovered();
   const [clusterId, ...others] = await clusterIds(cluster);
   expect(others).toEqual([]);
   for (const { code, out } of both)
@@ -217,7 +217,7 @@ test.for([
     if (loses) await rm(victim.dataDir, { recursive: true });
     victim.launch();
     await waitFor('init succeeds', async () => (await initAtOnce(cluster.node('n2'))).ok || undefined);
-    await cluster.wholeAgain();
+    await cluster.fullyRecovered();
     expect(await clusterIds(cluster)).toEqual([expect.any(String)]);
   },
 );
@@ -267,5 +267,5 @@ test('the outcome of init is unknown if another node crashes while storing the c
   await cluster.stallSync(n1, 0);
   n1.launch();
   expect(await at([n2], 'init')).toMatchObject({ code: 0 });
-  await cluster.wholeAgain();
+  await cluster.fullyRecovered();
 });

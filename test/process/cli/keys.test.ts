@@ -169,7 +169,7 @@ describe('without a majority', () => {
     if (first === undefined || second === undefined || third === undefined) throw new Error('three nodes');
     await ok('put', 'before', 'one');
     // The local read needs the write on the first node, which may not be part of the majority that acknowledged it.
-    await cluster.wholeAgain();
+    await cluster.fullyRecovered();
     await second.kill9();
     await third.kill9();
     const endpoints = `quorate://${first.client}`;

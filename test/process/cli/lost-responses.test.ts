@@ -174,7 +174,7 @@ async function runCase(loss: Loss, command: string, { nodes = 1, given = [], arg
 }
 
 async function loseMajority({ cluster }: Scene): Promise<string> {
-  await cluster.wholeAgain();
+  await cluster.fullyRecovered();
   await Promise.all(cluster.nodes.slice(1).map((node) => node.kill9()));
   return '--accept-loss --timeout 30s';
 }

@@ -56,7 +56,7 @@ test('each fault is named at once, and no longer when it is undone', { timeout: 
   await writeFile(config, JSON.stringify(settings));
   await node.stop();
   await node.start(['--config', config, '--snapshot-log-bytes', '65536', ...NO_SPONTANEOUS_ELECTION]);
-  await cluster.wholeAgain();
+  await cluster.fullyRecovered();
   const run = (...args: string[]) =>
     quorate([...args, ...PATIENT, '--endpoints', `quorates://${client}`, '--tls', root]);
   await (await cluster.connect()).put('large', 'x'.repeat(200_000));

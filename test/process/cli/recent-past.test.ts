@@ -47,7 +47,7 @@ test('crashes of the leader do not block a rolling restart, and are still known 
   await using cluster = await startCluster();
   for (let crashes = 0; crashes < 6; crashes += 1) {
     await cluster.restart(await cluster.leader());
-    await cluster.wholeAgain();
+    await cluster.fullyRecovered();
   }
   await restartOneByOne(cluster);
   const { code, out } = await run(cluster, 'doctor');

@@ -19,7 +19,7 @@ import { quorate } from './cli-process.ts';
 const args = ['--advertise', '127.0.0.1:9', '--drills', '--zone', 'a', ...NO_SPONTANEOUS_ELECTION];
 
 async function followerOf(cluster: Cluster): Promise<LocalNode> {
-  await cluster.wholeAgain();
+  await cluster.fullyRecovered();
   return (await cluster.followers())[0] ?? expect.unreachable();
 }
 

@@ -60,7 +60,7 @@ testOverTrials(
     // write that all nodes have applied proves that the two are connected again.
     const db = await cluster.connect();
     await db.put('resumed', stopped.id);
-    await cluster.wholeAgain();
+    await cluster.fullyRecovered();
     await killed.kill9();
     const { code, err } = await transfer('--to', killed.id);
     expect({ code, err }).toEqual({ code: 5, err: expect.stringContaining('error[TRANSFER_REJECTED]: ') });
@@ -77,7 +77,7 @@ test('a transfer that times out has an unknown outcome, because its target can s
   await using cluster = await startCluster({ args: NO_SPONTANEOUS_ELECTION });
   const leader = await cluster.leader();
   const [target = expect.unreachable()] = await cluster.followers();
-  await cluster.wholeAgain();
+  await cluster.fullyRecovered();
   target.pause();
   const response = await fetch(`http://${leader.client}/v1/transfer?to=${target.id}`, {
     method: 'POST',

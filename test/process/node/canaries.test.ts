@@ -7,8 +7,8 @@ import { Build } from '../../support/mutation/build.mjs';
 import { editsOf } from '../../sim/mutants/mutant.mjs';
 import { LOCAL_READS, NO_CHECK_QUORUM } from '../../sim/mutants/canaries.mjs';
 import { withFaults } from '../../support/faults/with-faults.ts';
-import { powerCutAfterLies } from '../../support/scenarios/machines.ts';
-import { leaderDeaf, leaderIsolated } from '../../support/scenarios/partitions.ts';
+import { powerCutAfterFakeSyncs } from '../../support/scenarios/machines.ts';
+import { leaderInboundBlocked, leaderIsolated } from '../../support/scenarios/partitions.ts';
 import { runScenario } from '../../support/scenarios/run-scenario.ts';
 import type { RunOptions } from '../../support/scenarios/run-scenario.ts';
 import type { Scenario, StartCluster } from '../../support/scenarios/scenario.ts';
@@ -27,7 +27,7 @@ const UNSAFE = [
   {
     variant: 'a leader without CheckQuorum',
     mutant: NO_CHECK_QUORUM,
-    scenario: leaderDeaf,
+    scenario: leaderInboundBlocked,
     reason: /leads no more: not within/,
   },
 ] as const;
@@ -45,7 +45,7 @@ test('after a power cut, the audit reports acknowledged writes that were never s
   tags: ['cc'],
 }, async (context) => {
   // Nodes that have detected the loss never elect a leader, so the run must not wait for one.
-  expect(await complaintsOf(context, powerCutAfterLies, { endAfter: LOST })).toMatch(LOST);
+  expect(await complaintsOf(context, powerCutAfterFakeSyncs, { endAfter: LOST })).toMatch(LOST);
 });
 
 /** Either the nodes themselves detect the lost data, or they restart and the audit detects it. */

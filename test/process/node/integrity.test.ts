@@ -7,7 +7,7 @@ import { connect } from '../../../src/client/index.ts';
 import { asMemberId } from '../../../src/wire/names/member-id.ts';
 import type { NodeStatus } from '../../../src/server/index.ts';
 import type { RunningNode } from '../../../src/server/node/node.ts';
-import { Nodes, until } from '../../support/nodes-inside.ts';
+import { Nodes, until } from '../../support/in-process-nodes.ts';
 
 /**
  * Changes a bit in the middle of the value. A wrong length outside of it could crash the process

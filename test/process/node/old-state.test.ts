@@ -9,7 +9,7 @@ import { expect, test } from 'vitest';
 import { connect } from '../../../src/client/index.ts';
 import type { RunningNode } from '../../../src/server/node/node.ts';
 import { formatEndpoint } from '../../../src/wire/names/endpoints.ts';
-import { Nodes, until } from '../../support/nodes-inside.ts';
+import { Nodes, until } from '../../support/in-process-nodes.ts';
 
 /** Makes the node's state wrong from the next entry on, so that the node fetches another one. Returns the state. */
 function spoil(node: RunningNode): WeakRef<object> {

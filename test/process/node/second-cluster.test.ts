@@ -33,7 +33,7 @@ class Grown {
     }
     await using db = await this.cluster.connect();
     await db.put('before', 'kept');
-    await this.cluster.wholeAgain();
+    await this.cluster.fullyRecovered();
   }
 
   launchInitialMembers(): void {

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { caughtUp, stateOf } from '../../support/agreement.ts';
 import { connect } from '../../../src/client/index.ts';
 import { startCluster } from '../../support/cluster.ts';
-import { Nodes, until } from '../../support/nodes-inside.ts';
+import { Nodes, until } from '../../support/in-process-nodes.ts';
 import { differences, loadRecords, MIME_RECORDS } from '../../support/record-load.ts';
 
 /** The smallest allowed value, so that a test sees several snapshots. */

@@ -124,7 +124,7 @@ export const ACCESS_RULES = [
   {
     name: 'server-rules-writes-unchecked',
     effect:
-      'Only the leader judges a write, before the log. A write takes effect after the loss of its permission.',
+      'Only the leader checks a write, before the log. A write takes effect after the loss of its permission.',
     file: 'src/kv/operations/execute-operations.ts',
     find: 'permissions?.check(requiredPermissions(operation))',
     replace: 'permissions?.check([])',

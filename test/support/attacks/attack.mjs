@@ -156,7 +156,7 @@ async function measure(attack, { size, tls }, attacker) {
     const during = honest.takeRate();
     const ended = cluster.nodes.filter((node) => !node.alive).map((node) => `${node.id}:\n${node.tail(20)}`);
     const peaks = await Promise.all(cluster.alive.map(({ pid }) => peakResidentMiB(pid)));
-    const statuses = ended.length > 0 ? [] : await cluster.wholeAgain();
+    const statuses = ended.length > 0 ? [] : await cluster.fullyRecovered();
     const rejections = statuses.flatMap((status) => Object.values(status.unauthenticated));
     if (ended.length === 0 && attack.fillsStore !== true) await honest.served();
     return {

@@ -48,7 +48,7 @@ export async function connectRaw(address, localAddress) {
  * Resolves when the node has read everything that was sent before: it answers a ping after that. @param {WebSocket}
  * socket
  */
-export async function answeredBy(socket) {
+export async function pingRoundTrip(socket) {
   if (socket.readyState !== socket.OPEN) return;
   await new Promise((resolve) => {
     const done = () => resolve(socket.off('close', done).off('pong', done));

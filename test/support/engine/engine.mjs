@@ -2,7 +2,7 @@
 import { findEngine, startEngine } from './daemon.mjs';
 import { holdLock } from './lock.mjs';
 import { provideImage } from './node-image.mjs';
-import { removeRemains } from './remains.mjs';
+import { removeLeftovers } from './cleanup.mjs';
 import { FAULT_TOOLS, provide } from './system-packages.mjs';
 
 /** @typedef {Readonly<Record<string, string>>} Env */
@@ -43,12 +43,12 @@ async function withImage(host, use, print) {
     // have.
     TESTCONTAINERS_HOST_OVERRIDE: '127.0.0.1',
   };
-  const found = await removeRemains(env);
+  const found = await removeLeftovers(env);
   if (found > 0) print(`removed ${found} leftovers of a run that crashed`);
   const image = await provideImage(env, print);
   try {
     return await use({ ...env, QUORATE_TEST_IMAGE: image });
   } finally {
-    await removeRemains(env);
+    await removeLeftovers(env);
   }
 }

@@ -6,7 +6,7 @@ import { closeSync, openSync, readFileSync, writeFileSync, writeSync } from 'nod
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 
-import { forgetUnsynced } from './unsynced.mjs';
+import { discardUnsynced } from './unsynced.mjs';
 
 const PAGE_BYTES = 32;
 const SYNC_OFFSET = 8;
@@ -93,8 +93,8 @@ export class Machine {
   }
 
   /** Removes what was not synced from the files in the directory, while the process is down. */
-  async forgetUnsynced(dir: string): Promise<number> {
-    return await forgetUnsynced(dir, await this.syncedSizes());
+  async discardUnsynced(dir: string): Promise<number> {
+    return await discardUnsynced(dir, await this.syncedSizes());
   }
 
   /** Returns the length of each file at its last sync, by `device:inode`. */

@@ -6,7 +6,7 @@ import path from 'node:path';
  * Truncates every file in the directory to its length at the last sync. Returns the number of removed bytes.
  * @param {string} dir @param {ReadonlyMap<string, number>} synced the lengths by `device:inode`
  */
-export async function forgetUnsynced(dir, synced) {
+export async function discardUnsynced(dir, synced) {
   let forgotten = 0;
   for (const entry of await readdir(dir, { recursive: true, withFileTypes: true })) {
     if (!entry.isFile()) continue;

@@ -3,13 +3,13 @@
 import { Session } from 'node:inspector/promises';
 
 process.on('SIGPWR', () => {
-  spoilState().catch((/** @type {unknown} */ error) => {
+  corruptState().catch((/** @type {unknown} */ error) => {
     throw error;
   });
 });
 
 /** The program is bundled, so no module exports its state machine. It is found among all objects in memory. */
-async function spoilState() {
+async function corruptState() {
   const session = new Session();
   session.connect();
   const { result } = await session.post('Runtime.evaluate', { expression: 'Object.prototype' });
@@ -18,14 +18,14 @@ async function spoilState() {
   });
   const { exceptionDetails } = await session.post('Runtime.callFunctionOn', {
     objectId: String(objects.objectId),
-    functionDeclaration: String(spoil),
+    functionDeclaration: String(corrupt),
   });
   session.disconnect();
   if (exceptionDetails !== undefined) throw new Error(exceptionDetails.exception?.description);
 }
 
 /** Runs in the program, with an array of all its objects as `this`. @this {object[]} */
-function spoil() {
+function corrupt() {
   const aheadMs = 60_000;
   const machine = this.map((each) => Object.getPrototypeOf(each)).find(
     (kind) => Object.hasOwn(kind, 'begin') && Object.hasOwn(kind, 'leasesDue'),

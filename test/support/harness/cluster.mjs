@@ -104,7 +104,7 @@ export class Cluster {
   }
 
   /** Waits until all nodes follow the same leader and have applied their logs. Returns their statuses. */
-  async wholeAgain() {
+  async fullyRecovered() {
     return await waitFor('the cluster whole again', async () => {
       const statuses = await Promise.all(this.nodes.map((node) => this.status(node)));
       const leaders = new Set(statuses.map((status) => status.leader));

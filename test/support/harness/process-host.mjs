@@ -44,7 +44,7 @@ export class ProcessHost {
   async powerCut() {
     if (this.machine === null) throw new Error(`the machine of ${this.node.id} cannot be made to fail here`);
     if (this.node.alive) await this.node.kill9();
-    await this.machine.forgetUnsynced(this.node.dataDir);
+    await this.machine.discardUnsynced(this.node.dataDir);
     this.node.wasFaulted();
   }
 

@@ -56,7 +56,7 @@ export class Processes {
   #options;
   /** @type {Map<string, ProcessHost>} */
   #hosts = new Map();
-  #strangers = 0;
+  #extraNodes = 0;
   #bootstrapping = { isNew: true };
 
   /** @param {ProcessGroup} group @param {ProcessFaults | null} faults @param {ProcessOptions} options */
@@ -130,14 +130,14 @@ export class Processes {
   /** Starts an unwanted second process of a node, which is not one of `nodes`. @param {Named} node @param {BesideOptions} [options] */
   async launchBeside({ id }, { data, cluster = this.name, inPlace = false } = {}) {
     const address = inPlace ? { id, ...this.host({ id }).node.addresses } : await freshAddress(id);
-    this.#strangers += 1;
-    const plan = { ...address, dataDir: data ?? path.join(this.dir, `stranger-${this.#strangers}`) };
+    this.#extraNodes += 1;
+    const plan = { ...address, dataDir: data ?? path.join(this.dir, `extra-${this.#extraNodes}`) };
     const peers = this.faults?.wiringOf(id).peers ?? this.#peersWith(address);
     const args = [...startArgs(plan, cluster, peers), ...this.#moreArgs(id)];
     const { main } = this.#options;
-    const stranger = new LocalNode({ ...plan, args, main, tls: this.clientKeys ?? undefined }, this.#group);
-    stranger.launch();
-    return stranger;
+    const extra = new LocalNode({ ...plan, args, main, tls: this.clientKeys ?? undefined }, this.#group);
+    extra.launch();
+    return extra;
   }
 
   async close() {

@@ -8,7 +8,7 @@ const POLL_SHARE = 0.02;
  * Not a guarantee, only a timeout. Usually a process has to start first. On two cores with twenty other processes, that
  * alone took up to ten seconds.
  */
-const PATIENCE_MS = 30_000;
+const WAIT_TIMEOUT_MS = 30_000;
 
 /**
  * Polls until `probe` returns a value other than undefined. Errors of the probe are ignored until the timeout. Then
@@ -20,7 +20,7 @@ const PATIENCE_MS = 30_000;
  * @param {number} [timeoutMs]
  * @returns {Promise<T>}
  */
-export async function waitFor(what, probe, timeoutMs = PATIENCE_MS) {
+export async function waitFor(what, probe, timeoutMs = WAIT_TIMEOUT_MS) {
   const begunAt = performance.now();
   const deadline = begunAt + timeoutMs;
   /** @type {unknown} */

@@ -29,14 +29,19 @@ export const LEASES: readonly bigint[] = [7n, 8n];
 
 /** One operation of a program and its result. */
 type Step =
-  | { readonly type: 'write'; readonly operation: Operation; readonly fate: Fate; readonly interval: Stretch }
+  | {
+      readonly type: 'write';
+      readonly operation: Operation;
+      readonly delivery: WriteDelivery;
+      readonly interval: Stretch;
+    }
   | { readonly type: 'read'; readonly query: Query; readonly interval: Stretch }
   /** A read from a replica that first applies this number of further entries. */
   | { readonly type: 'local'; readonly query: Query; readonly catchUp: number; readonly interval: Stretch }
   | { readonly type: 'leasesEnd'; readonly ids: readonly bigint[] };
 
 /** `unheard` is applied and `lost` is not. The client gets no response for either. */
-type Fate = 'ok' | 'unheard' | 'lost' | 'failed';
+type WriteDelivery = 'ok' | 'unheard' | 'lost' | 'failed';
 
 /** How many positions before its own the operation was called, and how many after it returned. */
 interface Stretch {
@@ -158,21 +163,21 @@ const singleGet = key.map((only) => ({ type: 'get', keys: [only] }) as const);
 const anyQuery = fc.oneof({ weight: 3, arbitrary: get }, { weight: 2, arbitrary: scan }, historical);
 
 const interval = fc.record({ before: fc.nat({ max: 4 }), after: fc.nat({ max: 4 }) });
-const anyFate = fc.oneof(
+const anyDelivery = fc.oneof(
   { weight: 6, arbitrary: fc.constant('ok' as const) },
   { weight: 2, arbitrary: fc.constantFrom('unheard', 'lost', 'failed') },
 );
 
 /** A client without a response to its sequential put does not know the key. */
-const fenceFate = fc.constantFrom<Fate>('ok', 'ok', 'ok', 'ok', 'failed');
+const fenceDelivery = fc.constantFrom<WriteDelivery>('ok', 'ok', 'ok', 'ok', 'failed');
 
 function steps(
   operation: fc.Arbitrary<Operation>,
   query: fc.Arbitrary<Query>,
-  fate: fc.Arbitrary<Fate> = anyFate,
+  delivery: fc.Arbitrary<WriteDelivery> = anyDelivery,
 ): fc.Arbitrary<Step> {
   return fc.oneof(
-    { weight: 4, arbitrary: fc.record({ type: fc.constant('write'), operation, fate, interval }) },
+    { weight: 4, arbitrary: fc.record({ type: fc.constant('write'), operation, delivery, interval }) },
     { weight: 4, arbitrary: fc.record({ type: fc.constant('read'), query, interval }) },
     {
       weight: 1,
@@ -194,7 +199,7 @@ export function singleKeyExecution(maxSteps: number): fc.Arbitrary<Execution> {
 }
 
 /** Does the same without unknown results. */
-export function heardExecution(maxSteps: number): fc.Arbitrary<Execution> {
+export function knownOutcomeExecution(maxSteps: number): fc.Arbitrary<Execution> {
   return fc
     .array(steps(singleKeyWrite, singleGet, fc.constant('ok')), { maxLength: maxSteps })
     .map((program) => execute(program));
@@ -211,15 +216,15 @@ export function leasedExecution(maxSteps: number): fc.Arbitrary<Execution> {
 export function fencedExecution(maxSteps: number): fc.Arbitrary<Execution> {
   const writes = fc.oneof({ weight: 4, arbitrary: fencedWrite }, singleKeyWrite, deletion, fenceOperation);
   return fc
-    .array(steps(writes, fc.oneof(get, scan), fenceFate), { maxLength: maxSteps })
+    .array(steps(writes, fc.oneof(get, scan), fenceDelivery), { maxLength: maxSteps })
     .map((program) => execute(program));
 }
 
 /** Adds and removes fences, with some unknown results. */
-export function unheardFenceExecution(maxSteps: number): fc.Arbitrary<Execution> {
+export function unknownOutcomeFenceExecution(maxSteps: number): fc.Arbitrary<Execution> {
   const operation = fc.oneof({ weight: 6, arbitrary: fenceOperation }, fencedStep, singleKeyWrite);
-  const fate = fc.constantFrom<Fate>('ok', 'ok', 'unheard', 'lost');
-  const step = fc.record({ type: fc.constant('write'), operation, fate, interval });
+  const delivery = fc.constantFrom<WriteDelivery>('ok', 'ok', 'unheard', 'lost');
+  const step = fc.record({ type: fc.constant('write'), operation, delivery, interval });
   return fc.array(step, { maxLength: maxSteps }).map((program) => execute(program));
 }
 
@@ -241,9 +246,9 @@ function execute(program: readonly Step[], leases: readonly bigint[] = []): Exec
       apply(leader, log, { type: 'leaseExpire', ids: step.ids, term: TERM });
       return [];
     }
-    const heard = step.type !== 'write' || step.fate === 'ok' || step.fate === 'failed';
+    const heard = step.type !== 'write' || step.delivery === 'ok' || step.delivery === 'failed';
     const own = clients.interval(at, step.interval, heard);
-    if (step.type === 'write') return [write(leader, log, own, step.operation, step.fate)];
+    if (step.type === 'write') return [write(leader, log, own, step.operation, step.delivery)];
     if (step.type === 'read') return [read(leader, own, step.query, 'linearizable')];
     for (const entry of log.slice(replica.appliedIndex, replica.appliedIndex + step.catchUp)) {
       replica.apply(entry.index, entry.clusterTimeMs, entry.requests, entry.term);
@@ -258,13 +263,13 @@ function write(
   log: CommittedEntry[],
   own: Interval,
   operation: Operation,
-  fate: Fate,
+  delivery: WriteDelivery,
 ): ClientOperation {
-  const applied = fate === 'ok' || fate === 'unheard';
+  const applied = delivery === 'ok' || delivery === 'unheard';
   const response = applied ? apply(machine, log, operation) : null;
   const call = { ...own, type: 'write', operation } as const;
-  if (fate === 'failed') return { ...call, outcome: { type: 'failed' } };
-  if (fate !== 'ok' || response === null) return { ...call, outcome: { type: 'unknown' } };
+  if (delivery === 'failed') return { ...call, outcome: { type: 'failed' } };
+  if (delivery !== 'ok' || response === null) return { ...call, outcome: { type: 'unknown' } };
   return { ...call, outcome: { type: 'ok', output: response } };
 }
 

@@ -18,7 +18,7 @@ import path from 'node:path';
 import { CommandFailed, linesOf, run } from '../engine/command.mjs';
 import { findProgram } from '../engine/system-packages.mjs';
 import { Leftovers } from '../harness/leftovers.mjs';
-import { CannotCutPower } from './missing.mjs';
+import { PowerCutsUnsupported } from './missing.mjs';
 
 /** Not in /tmp, which can be a file system in memory, where a sync takes no time. */
 const PARENT = '/var/tmp';
@@ -53,7 +53,7 @@ export class MachineRoom {
   }
 
   /**
-   * Throws CannotCutPower if this machine does not support such disks.
+   * Throws PowerCutsUnsupported if this machine does not support such disks.
    * @param {FileSystem} fileSystem of the disks
    */
   static async open(fileSystem) {
@@ -68,7 +68,7 @@ export class MachineRoom {
     } catch (error) {
       await room.close();
       if (!(error instanceof CommandFailed)) throw error;
-      throw new CannotCutPower(`A file cannot be mounted as XFS (${linesOf(error.said)[0] ?? ''}).`);
+      throw new PowerCutsUnsupported(`A file cannot be mounted as XFS (${linesOf(error.said)[0] ?? ''}).`);
     }
   }
 

@@ -8,7 +8,7 @@ import { waitFor } from '../harness/wait-for.mjs';
  */
 
 const LANES = 32;
-const PATIENCE_MS = 20_000;
+const WAIT_TIMEOUT_MS = 20_000;
 const PREFIX = 'cuts/';
 /** Most values are small. Some large ones fill log files, so that LevelDB starts new files and compacts old ones. */
 const LARGE_EVERY = 20;
@@ -39,7 +39,7 @@ export class Writers {
     this.#running = true;
     this.#lanes = Array.from({ length: LANES }, () => this.#write());
     const isFirst = () => (this.#notes.size > before ? true : undefined);
-    await waitFor('an acknowledged write', isFirst, PATIENCE_MS);
+    await waitFor('an acknowledged write', isFirst, WAIT_TIMEOUT_MS);
   }
 
   /** Resolves when every write has its response. */
@@ -65,7 +65,7 @@ export class Writers {
 /**
  * Returns one line for each acknowledged write that is missing or different. @param {Database} db @param {Notes} notes
  */
-export async function missedIn(db, notes) {
+export async function findLostWrites(db, notes) {
   /** @type {Map<string, string>} */
   const missed = new Map([...notes.keys()].map((key) => [key, `${key} is not there`]));
   for await (const entry of db.scan({ prefix: PREFIX })) {

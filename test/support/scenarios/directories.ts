@@ -48,7 +48,7 @@ export const tornWrite: Scenario = {
   play: (stage) => corruptAndRestart(stage, { corruption: tearLog }),
 };
 
-export const spoiltLog: Scenario = {
+export const corruptedLog: Scenario = {
   ...usual,
   row: 38,
   name: 'a bit flips in the log of a follower',
@@ -57,7 +57,7 @@ export const spoiltLog: Scenario = {
   play: (stage) => corruptAndRestart(stage, { corruption: flipInLog, says: 'REPAIRING' }),
 };
 
-export const spoiltSnapshot: Scenario = {
+export const corruptedSnapshot: Scenario = {
   ...usual,
   row: 40,
   name: 'a bit flips in the newest snapshot of a follower',
@@ -74,7 +74,7 @@ export const spoiltSnapshot: Scenario = {
   },
 };
 
-export const spoiltVote: Scenario = {
+export const corruptedVote: Scenario = {
   ...usual,
   row: 41,
   name: 'a bit flips in the hard state of a follower',

@@ -14,7 +14,7 @@ const MAX_GROWTH_BYTES = 64 * MIB;
 const ROUNDS = 6;
 const APART_MS = 50;
 
-export const tooMuch: Scenario = {
+export const overload: Scenario = {
   row: 59,
   name: 'values, keys and pages beyond the limits, beside one hot key',
   promise: 'rejected with an error code, and other requests take no longer than 600 ms',
@@ -40,7 +40,7 @@ export const tooMuch: Scenario = {
   },
 };
 
-export const nonsense: Scenario = {
+export const malformedInput: Scenario = {
   row: 60,
   name: `nonsense on both ports of the leader: ${ATTACKS.length} kinds of it`,
   promise: 'each ends only its own connection; no process ends, and none grows by more than 64 MiB',
@@ -78,7 +78,7 @@ export const nonsense: Scenario = {
   },
 };
 
-export const atOnce: Scenario = {
+export const combinedFaults: Scenario = {
   row: 62,
   name: 'at once: a node killed, one paused, clocks jumping, links lossy, and a one-way cut',
   promise: 'no write is lost and no read is stale; service within 30000 ms of the repair',

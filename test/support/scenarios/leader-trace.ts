@@ -4,7 +4,7 @@ import type { FaultableCluster, FaultNode } from '../faults/vocabulary.ts';
 
 const POLL_MS = 50;
 
-export interface Sighting {
+export interface LeaderObservation {
   readonly atMs: number;
   readonly node: string;
   readonly status: Pick<Status, 'role' | 'term' | 'leader' | 'commitIndex' | 'appliedIndex' | 'uptimeMs'>;
@@ -14,8 +14,8 @@ export class LeaderTrace {
   readonly #cluster: FaultableCluster;
   readonly #leaderOf = new Map<number, string>();
   readonly #complaints = new Set<string>();
-  readonly #changes: Sighting[] = [];
-  readonly #newest = new Map<string, Sighting>();
+  readonly #changes: LeaderObservation[] = [];
+  readonly #newest = new Map<string, LeaderObservation>();
   readonly #lanes: readonly Promise<void>[];
   #running = true;
 
@@ -30,7 +30,7 @@ export class LeaderTrace {
   }
 
   /** Each observed change of role, term or known leader, in order. */
-  get changes(): readonly Sighting[] {
+  get changes(): readonly LeaderObservation[] {
     return this.#changes;
   }
 
@@ -61,7 +61,7 @@ export class LeaderTrace {
     return this.#leaderOf.get(Math.max(0, ...this.#leaderOf.keys())) ?? null;
   }
 
-  newest(node: FaultNode): Sighting | null {
+  newest(node: FaultNode): LeaderObservation | null {
     return this.#newest.get(node.id) ?? null;
   }
 
@@ -70,7 +70,7 @@ export class LeaderTrace {
     await Promise.all(this.#lanes);
   }
 
-  #leading(atMs: number): readonly Sighting[] {
+  #leading(atMs: number): readonly LeaderObservation[] {
     return this.#changes.filter((each) => each.atMs >= atMs && each.status.role === 'leader');
   }
 
@@ -83,15 +83,15 @@ export class LeaderTrace {
     }
   }
 
-  #see(sighting: Sighting): void {
-    const { node, status } = sighting;
+  #see(observation: LeaderObservation): void {
+    const { node, status } = observation;
     // The node has not joined yet or has not opened its log, so it has no term.
     if (status.term === 0) return;
     const before = this.#newest.get(node)?.status;
-    this.#newest.set(node, sighting);
+    this.#newest.set(node, observation);
     const same =
       before?.role === status.role && before.term === status.term && before.leader === status.leader;
-    if (!same) this.#changes.push(sighting);
+    if (!same) this.#changes.push(observation);
     if (before !== undefined) this.#noTermBack(node, before, status);
     this.#oneLeaderATerm(status.term, status.role === 'leader' ? node : status.leader);
   }
@@ -100,7 +100,7 @@ export class LeaderTrace {
    * A status can contain a term before it is durable, and a process that is killed then has made no promise in that
    * term. But the leader of a term had its own vote on the disk.
    */
-  #noTermBack(node: string, before: Sighting['status'], now: Sighting['status']): void {
+  #noTermBack(node: string, before: LeaderObservation['status'], now: LeaderObservation['status']): void {
     const restarted = now.uptimeMs < before.uptimeMs;
     const lowerBound = restarted ? this.#newestLedBy(node) : before.term;
     if (now.term < lowerBound)

@@ -23,7 +23,7 @@ const MAX_RENEWALS = 5;
 const LOOK_EVERY_MS = 30;
 const CALL_MS = 3_000;
 /** A lease that still exists after this time is considered endless. */
-const PATIENCE_MS = 20_000;
+const WAIT_TIMEOUT_MS = 20_000;
 
 interface Held {
   readonly id: bigint;
@@ -144,7 +144,7 @@ export class LeaseAudit {
   }
 
   async #watchEnd(held: Held): Promise<void> {
-    const untilMs = this.#stage.now + held.ttlMs + PATIENCE_MS;
+    const untilMs = this.#stage.now + held.ttlMs + WAIT_TIMEOUT_MS;
     while (this.#stage.now < untilMs) {
       const records = await told(() => this.#db.getMany(held.keys));
       if (!(records instanceof QuorateError)) {

@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 
 import type { Operation } from '../../../src/kv/contract/operation-and-query-types.ts';
 import { waitQueuePrefix } from '../../../src/wire/keys/wait-queue-keys.ts';
-import type { Heard } from './recorder.ts';
+import type { RecordedResponse } from './recorder.ts';
 import { MAX_LATE_MS, putWith } from './lease-audit.ts';
 import type { Scenario } from './scenario.ts';
 import type { Stage } from './stage.ts';
@@ -60,7 +60,7 @@ function sequentialPut(lease: bigint): Operation {
   return { ...putWith(lease, Buffer.from(WAIT_QUEUE).toString()), sequential: true };
 }
 
-function revisionOf(heard: Heard): number | null {
+function revisionOf(heard: RecordedResponse): number | null {
   return heard.type === 'writeResponse' && heard.response.type === 'put' ? heard.response.revision : null;
 }
 

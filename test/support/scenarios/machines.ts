@@ -162,13 +162,13 @@ export const slowFollower: Scenario = {
   minOperations: 100,
   async play(stage) {
     const [follower] = stage.some((await stage.roles()).followers, 1);
-    const soundMs = stage.now;
+    const healthyMs = stage.now;
     await stage.pass(4_000);
     const sinceMs = stage.now;
     await stage.cluster.stallSync(follower, 100);
     stage.proveFaults(1);
     await stage.pass(4_000);
-    const before = slowestWrites(stage.recorded, soundMs, sinceMs);
+    const before = slowestWrites(stage.recorded, healthyMs, sinceMs);
     const meanwhile = slowestWrites(stage.recorded, sinceMs, stage.now);
     stage.measureMs('99th percentile of writes before the fault', before);
     stage.measureMs('99th percentile of writes during the fault', meanwhile, { atMost: 1.5 * before });
@@ -208,7 +208,7 @@ export const powerCutAll: Scenario = {
  * Disks that report successful syncs without doing them. This is not a row of the matrix. It proves that row 35 can
  * fail.
  */
-export const powerCutAfterLies: Scenario = {
+export const powerCutAfterFakeSyncs: Scenario = {
   ...powerCutAll,
   name: 'the same on disks that only say that they synced',
   promise: 'acknowledged writes are lost, and the audit says so',

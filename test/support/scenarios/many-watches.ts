@@ -3,8 +3,8 @@ import type { LocalNode } from '../cluster.ts';
 import { percentile } from '../trials/figures.mjs';
 import { waitFor } from '../harness/wait-for.mjs';
 import type { FaultNode } from '../faults/vocabulary.ts';
-import { Crowd } from '../watch-audit/crowd.ts';
-import { DeafClient } from '../watch-audit/deaf-client.ts';
+import { WatcherPool } from '../watch-audit/watcher-pool.ts';
+import { StalledClient } from '../watch-audit/stalled-client.ts';
 import { MIB, residentBytes } from './memory.ts';
 import { isAcknowledgedWrite } from './recorder.ts';
 import type { Recorded } from './recorder.ts';
@@ -16,9 +16,9 @@ import type { Stage } from './stage.ts';
 const VALUE_BYTES = 4 * 1024;
 /** All of them are of one client and watch all keys, so the node has to send each change this many times. */
 const DEAF_WATCHES = 1_000;
-const CALM_MS = 5_000;
+const BASELINE_MS = 5_000;
 const DEAF_MS = 10_000;
-const PATIENCE_MS = 60_000;
+const WAIT_TIMEOUT_MS = 60_000;
 /** The factor by which other requests may become slower. */
 const SLOWER = 1.2;
 /**
@@ -47,24 +47,25 @@ export const stalledWatcher: Scenario = {
     const beside = await stage.watchers.at(watched);
     const heardAt = new Map<number, number>();
     beside.onBatch = (revision) => heardAt.set(revision, performance.now());
-    const calmMs = stage.now;
-    await stage.pass(CALM_MS);
+    const baselineMs = stage.now;
+    await stage.pass(BASELINE_MS);
 
     const before = await Promise.all([memoryOf(stage, watched), memoryOf(stage, other)]);
     const { revision } = await stage.cluster.status(watched);
-    const deafMs = stage.now;
-    using client = await DeafClient.connect(
+    const stalledMs = stage.now;
+    using client = await StalledClient.connect(
       processOf(stage, watched).addresses.client,
       DEAF_WATCHES,
       revision + 1,
     );
     const unreadMib = (): number =>
-      (stage.recorded.filter((each) => isPutSince(each, deafMs)).length * VALUE_BYTES * DEAF_WATCHES) / MIB;
+      (stage.recorded.filter((each) => isPutSince(each, stalledMs)).length * VALUE_BYTES * DEAF_WATCHES) /
+      MIB;
     await stage.pass(DEAF_MS);
     await waitFor(
       'enough to be written',
       () => (unreadMib() > 4 * MAX_KEPT_MIB ? true : undefined),
-      PATIENCE_MS,
+      WAIT_TIMEOUT_MS,
     );
     const { isOpen } = client;
     stage.prove('its connection was kept', () => isOpen);
@@ -74,16 +75,16 @@ export const stalledWatcher: Scenario = {
       atMost: MAX_KEPT_MIB,
     });
 
-    const calm = percentile(hearingMs(stage, heardAt, calmMs, deafMs), 0.99);
-    const deaf = percentile(hearingMs(stage, heardAt, deafMs, stage.now), 0.99);
-    stage.measureMs('99th percentile of the delay of other watches before the fault', calm);
+    const baseline = percentile(deliveryDelaysMs(stage, heardAt, baselineMs, stalledMs), 0.99);
+    const deaf = percentile(deliveryDelaysMs(stage, heardAt, stalledMs, stage.now), 0.99);
+    stage.measureMs('99th percentile of the delay of other watches before the fault', baseline);
     stage.measureMs('99th percentile of the delay of other watches during the fault', deaf, {
-      atMost: SLOWER * calm,
+      atMost: SLOWER * baseline,
     });
   },
 };
 
-export const idleCrowd: Scenario = {
+export const idleWatchers: Scenario = {
   row: 56,
   name: `${CONNECTIONS} idle connections with ${CONNECTIONS * WATCHES_EACH} watches on one node`,
   promise: `at most ${MAX_KIB_EACH} KiB each; heartbeats on time, no write waits longer than 600 ms; each hears what is its own`,
@@ -98,7 +99,7 @@ export const idleCrowd: Scenario = {
     const before = await memoryOf(stage, crowded);
     const { revision } = await stage.cluster.status(crowded);
     const plan = { connections: CONNECTIONS, watchesEach: WATCHES_EACH, from: revision + 1 };
-    using crowd = await Crowd.gather(processOf(stage, crowded).addresses.client, plan);
+    using crowd = await WatcherPool.gather(processOf(stage, crowded).addresses.client, plan);
     const sinceMs = stage.now;
     await stage.pass(6_000);
     const grownMib = (await memoryOf(stage, crowded)) - before;
@@ -128,7 +129,7 @@ async function tellSome(stage: Stage): Promise<ReadonlyMap<string, number>> {
   const client = stage.client({ name: 'teller', timeoutMs: 5_000, sessions: true });
   const told = new Map<string, number>();
   for (let count = 0; count < TOLD; count += 1) {
-    const key = Crowd.key((count * 37) % CONNECTIONS, count % WATCHES_EACH);
+    const key = WatcherPool.key((count * 37) % CONNECTIONS, count % WATCHES_EACH);
     const put = { type: 'put', key: Buffer.from(key), value: Buffer.from('x') } as const;
     const operation = { ...put, conditions: [], returnPrevious: false };
     const response = await client.ask({ type: 'write', operation });
@@ -140,7 +141,7 @@ async function tellSome(stage: Stage): Promise<ReadonlyMap<string, number>> {
 }
 
 /** The time from the start of each write to the event. */
-function hearingMs(
+function deliveryDelaysMs(
   stage: Stage,
   heardAt: ReadonlyMap<number, number>,
   fromMs: number,

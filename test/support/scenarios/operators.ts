@@ -77,11 +77,11 @@ export const wrongCluster: Scenario = {
     const [follower] = stage.some(followers, 1);
     await cluster.stop(follower);
     const sinceMs = stage.now;
-    const stranger = await cluster.backend.launchBeside(follower, { cluster: 'another', inPlace: true });
-    await untilSaid(cluster, [follower], 'WRONG_CLUSTER', stranger.log);
-    stage.prove('it was rejected', () => stranger.log.some((line) => line.includes('WRONG_CLUSTER')));
+    const extra = await cluster.backend.launchBeside(follower, { cluster: 'another', inPlace: true });
+    await untilSaid(cluster, [follower], 'WRONG_CLUSTER', extra.log);
+    stage.prove('it was rejected', () => extra.log.some((line) => line.includes('WRONG_CLUSTER')));
     stage.measure('leader changes', stage.trace.termsLedAfter(sinceMs), { atMost: 0 });
-    if (stranger.alive) await stranger.kill9();
+    if (extra.alive) await extra.kill9();
     await cluster.restart(follower);
     await stage.pass(300);
   },

@@ -74,7 +74,7 @@ export const noMajority: Scenario = {
   },
 };
 
-export const leaderDeaf: Scenario = {
+export const leaderInboundBlocked: Scenario = {
   row: 13,
   name: 'the leader can send, but receives nothing',
   promise: 'it steps down within 1200 ms, and writes resume within 1800 ms',
@@ -96,7 +96,7 @@ export const leaderDeaf: Scenario = {
   },
 };
 
-export const leaderMute: Scenario = {
+export const leaderOutboundBlocked: Scenario = {
   row: 14,
   name: 'the leader can receive, but all that it sends is lost',
   promise: 'another leads within 1800 ms, and the two never serve at once',

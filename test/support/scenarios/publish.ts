@@ -6,21 +6,21 @@ import type { ClusterKind, Result, Results } from './results.ts';
 import type { Scenario } from './scenario.ts';
 
 /** A row of the list without a scenario. */
-export interface Waiting {
+export interface PendingRow {
   readonly row: number;
   readonly name: string;
   readonly waitsFor: string;
 }
 
-export interface Playable {
+export interface RunnableRow {
   readonly scenario: Scenario;
   /** Why a kind of cluster cannot run it. If a kind is missing, it can. */
   readonly unableOn: Readonly<Partial<Record<ClusterKind, string>>>;
 }
 
 export interface Published {
-  readonly playable: readonly Playable[];
-  readonly waiting: readonly Waiting[];
+  readonly playable: readonly RunnableRow[];
+  readonly waiting: readonly PendingRow[];
   readonly results: Results;
 }
 
@@ -71,7 +71,7 @@ function summary(kind: ClusterKind, { playable, results }: Published): string {
   return `- on ${kind}: ${held} of ${able.length} scenarios held (${when})`;
 }
 
-function verdictRow({ scenario, unableOn }: Playable, results: Results): string {
+function verdictRow({ scenario, unableOn }: RunnableRow, results: Results): string {
   const { row, nodes, name, promise } = scenario;
   const verdicts = CLUSTERS.map((kind) => {
     const why = unableOn[kind];
@@ -85,7 +85,7 @@ function verdictOf(result: Result | undefined): string {
   return result.complaints.length === 0 ? 'held' : `**broken**: ${result.complaints.join('; ')}`;
 }
 
-function seenRows({ scenario }: Playable, results: Results): readonly string[] {
+function seenRows({ scenario }: RunnableRow, results: Results): readonly string[] {
   const { row, name } = scenario;
   return CLUSTERS.flatMap((kind) => {
     const result = results[nameOf(scenario)]?.[kind];
@@ -95,7 +95,7 @@ function seenRows({ scenario }: Playable, results: Results): readonly string[] {
   });
 }
 
-function waitingTable(rows: readonly Waiting[]): readonly string[] {
+function waitingTable(rows: readonly PendingRow[]): readonly string[] {
   const lines = rows.map(({ row, name, waitsFor }) => line([row, name, waitsFor]));
   return ['## Waits for', '', '| row | what breaks | waits for |', '|---|---|---|', ...lines];
 }

@@ -15,7 +15,7 @@ import type {
   RecordedOutcome,
 } from '../../../src/sim/linearizability/index.ts';
 
-export type Asked =
+export type RecordedRequest =
   | { readonly type: 'write'; readonly operation: Operation }
   | {
       readonly type: 'read';
@@ -35,7 +35,7 @@ export interface Recorded {
   readonly code: string | null;
 }
 
-export type Heard =
+export type RecordedResponse =
   | { readonly type: 'writeResponse'; readonly response: OperationResponse }
   | { readonly type: 'readResponse'; readonly response: RecordedReadResponse }
   | { readonly type: 'error'; readonly code: string; readonly applied: 'no' | 'unknown' };
@@ -43,7 +43,7 @@ export type Heard =
 export class Recorder {
   readonly #recorded: Recorded[] = [];
 
-  begin(client: string, pinnedTo: string | null, asked: Asked): number {
+  begin(client: string, pinnedTo: string | null, asked: RecordedRequest): number {
     const callId = this.#recorded.length;
     const interval = { client, callId, callMs: performance.now(), returnMs: Infinity };
     const operation: ClientOperation = { ...interval, ...asked, outcome: { type: 'unknown' } };
@@ -51,7 +51,7 @@ export class Recorder {
     return callId;
   }
 
-  end(callId: number, heard: Heard): void {
+  end(callId: number, heard: RecordedResponse): void {
     const now = performance.now();
     const begun = this.#recorded[callId];
     if (begun === undefined) throw new Error(`call ${callId} never began`);
@@ -69,7 +69,7 @@ export class Recorder {
   }
 }
 
-export function isAnswered({ operation }: Recorded): boolean {
+export function hasResponse({ operation }: Recorded): boolean {
   return operation.outcome.type === 'ok';
 }
 
@@ -81,7 +81,7 @@ export function isAcknowledgedWrite({ operation }: Recorded): boolean {
   );
 }
 
-function settled(operation: ClientOperation, heard: Heard, now: number): ClientOperation {
+function settled(operation: ClientOperation, heard: RecordedResponse, now: number): ClientOperation {
   if (heard.type === 'error') {
     // A failed read has not seen or changed anything, whatever its error says.
     const harmless = heard.applied === 'no' || operation.type === 'read';

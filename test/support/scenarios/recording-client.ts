@@ -11,7 +11,7 @@ import { QuorateError } from '../../../src/wire/errors.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import type { FaultNode } from '../faults/vocabulary.ts';
 import { nodePlatform } from './node-platform.ts';
-import type { Asked, Heard, Recorder } from './recorder.ts';
+import type { RecordedRequest, RecordedResponse, Recorder } from './recorder.ts';
 
 export interface RecordingClientOptions {
   readonly name: string;
@@ -30,7 +30,7 @@ export interface RecordingClientOptions {
 /** With these errors, the result of a write can no longer be found out. */
 const FORGOTTEN: ReadonlySet<string> = new Set(['SESSION_EXPIRED', 'SEQUENCE_ACKNOWLEDGED']);
 /** After this time the session has expired, and the result can no longer be found out. */
-const RESOLVE_PATIENCE_MS = 50_000;
+const RESOLVE_TIMEOUT_MS = 50_000;
 
 export class RecordingClient {
   readonly #options: RecordingClientOptions;
@@ -55,7 +55,7 @@ export class RecordingClient {
     this.#driver = new EngineDriver(nodePlatform, engine, tls === undefined ? null : { tls, token: null });
   }
 
-  async ask(asked: Asked): Promise<Heard> {
+  async ask(asked: RecordedRequest): Promise<RecordedResponse> {
     const { name, pinnedTo } = this.#options;
     const callId = this.#recorder.begin(`${name}.${this.#lives}`, pinnedTo?.id ?? null, asked);
     const heard = await this.#hear(asked);
@@ -68,7 +68,7 @@ export class RecordingClient {
     await this.#driver.close();
   }
 
-  async #hear(asked: Asked): Promise<Heard> {
+  async #hear(asked: RecordedRequest): Promise<RecordedResponse> {
     const limits = { timeoutMs: this.#options.timeoutMs, signal: undefined };
     try {
       if (asked.type === 'write') {
@@ -88,12 +88,12 @@ export class RecordingClient {
     }
   }
 
-  async #resolve(operation: string): Promise<Heard> {
+  async #resolve(operation: string): Promise<RecordedResponse> {
     const work = resolvePayload(parseWriteId(operation));
-    const untilMs = performance.now() + RESOLVE_PATIENCE_MS;
+    const untilMs = performance.now() + RESOLVE_TIMEOUT_MS;
     for (;;) {
       try {
-        const response = await this.#driver.call(work, { timeoutMs: RESOLVE_PATIENCE_MS, signal: undefined });
+        const response = await this.#driver.call(work, { timeoutMs: RESOLVE_TIMEOUT_MS, signal: undefined });
         if (response.type !== 'writeResponse' || response.response.type !== 'resolve')
           return heardFrom(response);
         const { resolution } = response.response;
@@ -108,7 +108,7 @@ export class RecordingClient {
   }
 }
 
-function heardFrom(response: ResponseMessage): Heard {
+function heardFrom(response: ResponseMessage): RecordedResponse {
   switch (response.type) {
     case 'writeResponse':
       if (response.response.type === 'failure' && FORGOTTEN.has(response.response.failure.code)) {

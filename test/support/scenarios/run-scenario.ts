@@ -3,7 +3,7 @@ import { waitFor } from '../harness/wait-for.mjs';
 import type { Status } from '../cluster.ts';
 import type { FaultableCluster } from '../faults/vocabulary.ts';
 import { keepEvidence } from './evidence.ts';
-import { Lateness } from './lateness.ts';
+import { TimerLag } from './timer-lag.ts';
 import { LeaderTrace } from './leader-trace.ts';
 import { auditLogs, readStoredLog } from './log-audit.ts';
 import type { StoredLog } from './log-audit.ts';
@@ -12,7 +12,7 @@ import { faultsIn } from './scenario.ts';
 import type { Report, Scenario, Skipped, StartCluster } from './scenario.ts';
 import { longestGapMs } from './service.ts';
 import { Stage } from './stage.ts';
-import { judgeHistory } from './verdict.ts';
+import { verifyHistory } from './verdict.ts';
 import { Watchers } from './watchers.ts';
 import { USUAL_LOAD, Workload } from './workload.ts';
 
@@ -43,7 +43,7 @@ export async function runScenario(
   const trace = new LeaderTrace(cluster);
   const watchers = await Watchers.begin(cluster, scenario.watched ?? true);
   const workload = new Workload(cluster, recorder, load);
-  const lateness = new Lateness();
+  const lateness = new TimerLag();
   const stage = new Stage({ cluster, recorder, trace, watchers, lateness, timeoutMs: load.timeoutMs });
   const complaints: string[] = [];
   try {
@@ -60,7 +60,7 @@ export async function runScenario(
   }
   complaints.push(...stage.complaints);
   if (endAfter !== undefined && complaints.some((each) => endAfter.test(each))) await trace.stop();
-  else complaints.push(...(await judgeRest(cluster, recorder, trace, watchers)));
+  else complaints.push(...(await verifyFinalState(cluster, recorder, trace, watchers)));
   const report = describeRun({ scenario, stage, recorder, trace, lateness, complaints, startedAt });
   if (evidence && faultsIn(report).length > 0) await keepEvidence(report, cluster, recorder, trace);
   return report;
@@ -86,7 +86,7 @@ function didNotHappen(
 }
 
 /** Checks that all nodes run with equal states, then stops them and checks their logs. */
-async function judgeRest(
+async function verifyFinalState(
   cluster: FaultableCluster,
   recorder: Recorder,
   trace: LeaderTrace,
@@ -108,7 +108,7 @@ async function judgeRest(
     }
     const committed = Math.max(...statuses.map(({ commitIndex }) => commitIndex));
     const audit = auditLogs(logs, committed, cluster.nodes.length);
-    complaints.push(...audit.complaints, ...judgeHistory(recorder.history(), audit.log));
+    complaints.push(...audit.complaints, ...verifyHistory(recorder.history(), audit.log));
     complaints.push(...watchers.complaints(audit.log));
   } catch (error) {
     complaints.push(`no verdict: ${messageOf(error)}`);
@@ -143,7 +143,7 @@ interface Run {
   readonly stage: Stage;
   readonly recorder: Recorder;
   readonly trace: LeaderTrace;
-  readonly lateness: Lateness;
+  readonly lateness: TimerLag;
   readonly complaints: readonly string[];
   readonly startedAt: number;
 }

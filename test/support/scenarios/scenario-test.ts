@@ -11,7 +11,7 @@ interface ScenarioTest extends Pick<TestOptions, 'tags'> {
   readonly onReport?: (report: Report) => void;
 }
 
-/** Defines the test of a scenario. A complaint fails it at once; missed bounds are judged over trials. */
+/** Defines the test of a scenario. A complaint fails it at once; missed bounds are checked over trials. */
 export function testScenario(
   scenario: Scenario,
   start: StartCluster,

@@ -2,7 +2,7 @@
  * Exactly once: clients use sessions while responses are lost and leaders are killed. They must find out the result of
  * every write.
  */
-import { ResponseThief } from '../faults/response-thief.ts';
+import { ResponseDropper } from '../faults/response-dropper.ts';
 import { E_MS } from './scenario.ts';
 import type { Scenario } from './scenario.ts';
 import type { Stage } from './stage.ts';
@@ -37,14 +37,14 @@ export function exactlyOnce(increments: number): Scenario {
     maxSeconds: maxSeconds + SECONDS_BESIDE,
     load: { roaming: 1 },
     async play(stage) {
-      await using thief = await ResponseThief.before(stage.cluster.nodes, LOST_PERCENT);
+      await using dropper = await ResponseDropper.before(stage.cluster.nodes, LOST_PERCENT);
       let ended = false;
       const account = { taken: 0, applied: 0, unknown: 0 };
       const killing = killLeaders(stage, () => ended);
       const lanes = Array.from({ length: CLIENTS }, async (_, lane) => {
         const client = stage.client({
           name: `audit-${lane}`,
-          by: thief.addresses,
+          by: dropper.addresses,
           timeoutMs: TIMEOUT_MS,
           sessions: true,
           resolves: true,
@@ -66,11 +66,11 @@ export function exactlyOnce(increments: number): Scenario {
       ended = true;
       const kills = await killing;
       stage.proveKills(kills);
-      stage.prove('responses were lost', () => thief.taken >= increments / 10);
+      stage.prove('responses were lost', () => dropper.taken >= increments / 10);
       stage.prove('leaders were killed', () => kills > 0);
       stage.measure('increments', account.applied, { atLeast: increments });
       stage.require('increments with an unknown outcome', account.unknown, { atMost: 0 });
-      stage.measure('responses lost', thief.taken);
+      stage.measure('responses lost', dropper.taken);
       stage.require('counter', await counterOf(stage), {
         atLeast: account.applied,
         atMost: account.applied,

@@ -1,10 +1,10 @@
 /** The environment of a scenario: the cluster, the clients' history, and the measurements. */
 import { waitFor } from '../harness/wait-for.mjs';
 import type { FaultableCluster, FaultNode, Proof } from '../faults/vocabulary.ts';
-import type { Lateness } from './lateness.ts';
+import type { TimerLag } from './timer-lag.ts';
 import type { LeaderTrace } from './leader-trace.ts';
-import { isAcknowledgedWrite, isAnswered } from './recorder.ts';
-import type { Asked, Recorded, Recorder } from './recorder.ts';
+import { isAcknowledgedWrite, hasResponse } from './recorder.ts';
+import type { RecordedRequest, Recorded, Recorder } from './recorder.ts';
 import { RecordingClient } from './recording-client.ts';
 import type { RecordingClientOptions } from './recording-client.ts';
 import type { NodesOf } from './nodes-of.ts';
@@ -15,9 +15,9 @@ import type { Measure } from './scenario.ts';
 import type { Watchers } from './watchers.ts';
 
 /** Not a guarantee, only a timeout. The longest bound for a change of leader is 3000 ms. */
-const PATIENCE_MS = 25 * E_MS;
+const WAIT_TIMEOUT_MS = 25 * E_MS;
 /** Service may also have to wait for processes to start. */
-const SERVICE_PATIENCE_MS = 30_000;
+const SERVICE_TIMEOUT_MS = 30_000;
 /** A client's deadline is a timer in a process that shares two processors with the cluster. */
 const DEADLINE_SLACK_MS = 400;
 
@@ -36,7 +36,7 @@ export interface StageSetting {
   readonly recorder: Recorder;
   readonly trace: LeaderTrace;
   readonly watchers: Watchers;
-  readonly lateness: Lateness;
+  readonly lateness: TimerLag;
   readonly timeoutMs: number;
 }
 
@@ -50,7 +50,7 @@ export class Stage {
   readonly happenings: { readonly what: string; readonly happened: Happened }[] = [];
   readonly #recorder: Recorder;
   readonly #timeoutMs: number;
-  readonly #lateness: Lateness;
+  readonly #lateness: TimerLag;
 
   constructor({ cluster, recorder, trace, watchers, lateness, timeoutMs }: StageSetting) {
     this.cluster = cluster;
@@ -67,7 +67,7 @@ export class Stage {
   }
 
   /** Records an operation of another program. Only the log shows its result. */
-  unheard(client: string, asked: Asked): void {
+  unheard(client: string, asked: RecordedRequest): void {
     this.#recorder.begin(client, null, asked);
   }
 
@@ -109,7 +109,7 @@ export class Stage {
     const served = await waitFor(
       'an acknowledged write',
       () => this.recorded.find((each) => each.operation.callMs >= calledMs && isAcknowledgedWrite(each)),
-      SERVICE_PATIENCE_MS,
+      SERVICE_TIMEOUT_MS,
     );
     return served.operation.returnMs - sinceMs;
   }
@@ -122,9 +122,9 @@ export class Stage {
         `${id} serves its client`,
         () =>
           this.recorded.find(
-            (each) => each.pinnedTo === id && isAnswered(each) && each.operation.returnMs >= calledMs,
+            (each) => each.pinnedTo === id && hasResponse(each) && each.operation.returnMs >= calledMs,
           ),
-        SERVICE_PATIENCE_MS,
+        SERVICE_TIMEOUT_MS,
       ),
     );
     return Math.max(...(await Promise.all(served)).map(({ operation }) => operation.returnMs)) - sinceMs;
@@ -135,7 +135,7 @@ export class Stage {
     const atMs = await waitFor(
       'another leader',
       () => this.trace.firstLeaderAfter(sinceMs, not) ?? undefined,
-      PATIENCE_MS,
+      WAIT_TIMEOUT_MS,
     );
     return atMs - sinceMs;
   }
@@ -145,7 +145,7 @@ export class Stage {
     const atMs = await waitFor(
       `${node.id} leads`,
       () => this.trace.ledAfter(sinceMs, node) ?? undefined,
-      PATIENCE_MS,
+      WAIT_TIMEOUT_MS,
     );
     return atMs - sinceMs;
   }
@@ -155,7 +155,7 @@ export class Stage {
     const atMs = await waitFor(
       `${node.id} leads no more`,
       () => this.trace.steppedDownAfter(sinceMs, node) ?? undefined,
-      PATIENCE_MS,
+      WAIT_TIMEOUT_MS,
     );
     return atMs - sinceMs;
   }
@@ -167,7 +167,7 @@ export class Stage {
         const { nodes } = await this.cluster.proof();
         return nodes.find(({ id }) => id === node.id)?.state === 'down' ? true : undefined;
       },
-      PATIENCE_MS,
+      WAIT_TIMEOUT_MS,
     );
   }
 
@@ -204,7 +204,7 @@ export class Stage {
         const { members } = await this.cluster.status(one);
         return members.find(({ id }) => id === other.id)?.linked === linked ? true : undefined;
       },
-      PATIENCE_MS,
+      WAIT_TIMEOUT_MS,
     );
     return this.now - sinceMs;
   }
@@ -212,7 +212,7 @@ export class Stage {
   /** The number of operations that were both called and answered between the two moments. */
   answeredWithin(fromMs: number, toMs: number): number {
     return this.recorded.filter(
-      (each) => isAnswered(each) && each.operation.callMs >= fromMs && each.operation.returnMs <= toMs,
+      (each) => hasResponse(each) && each.operation.callMs >= fromMs && each.operation.returnMs <= toMs,
     ).length;
   }
 
@@ -228,7 +228,7 @@ export class Stage {
     this.complaints.push(...this.#add(what, value, '', limits));
   }
 
-  /** Records a value for the published table. Chance can break its bounds, so they are judged over several trials. */
+  /** Records a value for the published table. Chance can break its bounds, so they are checked over several trials. */
   measure(what: string, value: number, bounds: Limits = {}): void {
     this.misses.push(...this.#add(what, value, '', bounds));
   }
@@ -298,11 +298,11 @@ export class Stage {
       );
     const isAnySettled = (): true | undefined =>
       opened().some(({ settledMs }) => settledMs !== null) || undefined;
-    await waitFor('a response to a client of the minority', isAnySettled, PATIENCE_MS);
+    await waitFor('a response to a client of the minority', isAnySettled, WAIT_TIMEOUT_MS);
     const open = opened();
     // Operations that were in progress at the first moment may have been committed before it.
     const asked = open.filter(({ operation }) => operation.callMs >= fromMs);
-    const served = asked.filter((each) => isAnswered(each) && each.operation.returnMs < toMs);
+    const served = asked.filter((each) => hasResponse(each) && each.operation.returnMs < toMs);
     this.measure('requests to the minority', asked.length, { atLeast: 1 });
     if (served.length > 0) this.complain(`${served.length} operations were served by a minority`);
     const waitedMs = open.flatMap(({ operation, settledMs }) =>

@@ -9,7 +9,7 @@ import { DEFAULT_CONTEXT } from '../../../src/sim/model/operation-model.ts';
 import { advanceTime, EMPTY_STATE } from '../../../src/sim/model/state.ts';
 
 /** Returns one sentence for each violation. If there is none, the history is correct. */
-export function judgeHistory(history: History, log: CommittedLog): readonly string[] {
+export function verifyHistory(history: History, log: CommittedLog): readonly string[] {
   return [...durability(history, log), ...linearizability(history, log)];
 }
 

@@ -7,14 +7,14 @@ import { replayRevisions } from '../../../src/sim/invariants/service/watches.ts'
 import { STATE_LIMITS } from '../../../src/kv/cost/limits.ts';
 import type { Database } from '../cluster.ts';
 import type { FaultableCluster, FaultNode } from '../faults/vocabulary.ts';
-import { Follower } from '../watch-audit/follower.ts';
-import type { Interest } from '../watch-audit/follower.ts';
+import { RecordingWatcher } from '../watch-audit/follower.ts';
+import type { WatchTarget } from '../watch-audit/follower.ts';
 import { shortened } from '../watch-audit/shortened.ts';
-import { untruths } from '../watch-audit/untruths.ts';
+import { watchMismatches } from '../watch-audit/mismatches.ts';
 
 export class Watchers {
   readonly #cluster: FaultableCluster;
-  readonly #all: Follower[] = [];
+  readonly #all: RecordingWatcher[] = [];
 
   private constructor(cluster: FaultableCluster) {
     this.#cluster = cluster;
@@ -31,13 +31,13 @@ export class Watchers {
   }
 
   /** Adds a watch of all keys that uses only this node. */
-  async at(node: FaultNode): Promise<Follower> {
+  async at(node: FaultNode): Promise<RecordingWatcher> {
     const db = await this.#cluster.connect({ only: [node], discover: false });
     return this.#add(db, `who watches at ${node.id}`, { prefix: '', from: 1 });
   }
 
-  #add(db: Database, name: string, interest: Interest): Follower {
-    const follower = new Follower(db, name, interest);
+  #add(db: Database, name: string, interest: WatchTarget): RecordingWatcher {
+    const follower = new RecordingWatcher(db, name, interest);
     this.#all.push(follower);
     return follower;
   }
@@ -55,6 +55,6 @@ export class Watchers {
       ...each,
       events: each.events.map(shortened),
     }));
-    return untruths(this.#all, made);
+    return watchMismatches(this.#all, made);
   }
 }

@@ -7,7 +7,7 @@
 import type { Bytes, Condition, Operation } from '../../../src/kv/contract/operation-and-query-types.ts';
 import { prefixRange } from '../../../src/wire/keys/ranges.ts';
 import type { FaultableCluster } from '../faults/vocabulary.ts';
-import type { Asked, Heard, Recorder } from './recorder.ts';
+import type { RecordedRequest, RecordedResponse, Recorder } from './recorder.ts';
 import { RecordingClient } from './recording-client.ts';
 
 export interface WorkloadOptions {
@@ -106,7 +106,7 @@ class Script {
     this.#prefix = prefix;
   }
 
-  next(): Asked {
+  next(): RecordedRequest {
     this.#count += 1;
     const key = this.#pick(KEYS);
     this.#key = key;
@@ -135,7 +135,7 @@ class Script {
     });
   }
 
-  heard(heard: Heard): void {
+  heard(heard: RecordedResponse): void {
     if (this.#key === null) return;
     const revision = revisionIn(heard);
     if (revision !== null) this.#seen.set(String(this.#key), revision);
@@ -145,7 +145,7 @@ class Script {
     return bytes(this.#prefix + pick(keys));
   }
 
-  #put(key: Bytes, conditions: readonly Condition[]): Asked {
+  #put(key: Bytes, conditions: readonly Condition[]): RecordedRequest {
     const value = bytes(`${this.#place}-${this.#count} `.padEnd(this.#valueBytes, '.'));
     return write({ type: 'put', key, value, conditions, returnPrevious: this.#count % 4 === 0 });
   }
@@ -157,17 +157,17 @@ class Script {
 }
 
 /** The revision of the key's record, according to the response. */
-function revisionIn(heard: Heard): number | null {
+function revisionIn(heard: RecordedResponse): number | null {
   if (heard.type === 'writeResponse' && heard.response.type === 'put') return heard.response.revision;
   if (heard.type !== 'readResponse' || heard.response.result.type !== 'get') return null;
   return heard.response.result.records[0]?.modRevision ?? null;
 }
 
-function write(operation: Operation): Asked {
+function write(operation: Operation): RecordedRequest {
   return { type: 'write', operation };
 }
 
-function read(query: Extract<Asked, { type: 'read' }>['query']): Asked {
+function read(query: Extract<RecordedRequest, { type: 'read' }>['query']): RecordedRequest {
   return { type: 'read', query, level: 'linearizable', minRevision: 0 };
 }
 

@@ -8,7 +8,7 @@ const HOUR_MS = 3_600_000;
 /** The counter that proves the fault. `down`: the affected node is down at the end of the round. */
 export type Trace = 'stopped' | 'slowed' | 'cuts' | 'kills' | 'pauses' | 'faulted' | 'down';
 
-export interface Made {
+export interface InjectedFault {
   readonly cluster: FaultableCluster;
   /** All nodes in random order. The fault affects the first ones. */
   readonly order: readonly FaultNode[];
@@ -25,7 +25,7 @@ export interface Fault {
   /** How many of the first nodes may end because of the fault. @default 0 */
   readonly ends?: (amount: number) => number;
   readonly amount: (random: RandomStream, nodes: number) => number;
-  readonly make: (made: Made) => Promise<void>;
+  readonly make: (made: InjectedFault) => Promise<void>;
 }
 
 const NOTHING = (): number => 0;

@@ -13,14 +13,14 @@ export interface SoakPlan {
 
 /** Faults that begin one after the other and are repaired together. */
 export interface Round {
-  readonly strikes: readonly Strike[];
+  readonly strikes: readonly Injection[];
   /** The time from the last fault to `heal()`. */
   readonly holdMs: number;
   /** The time without faults after service has resumed. */
   readonly restMs: number;
 }
 
-export interface Strike {
+export interface Injection {
   readonly kind: FaultKind;
   /** The time since the fault before it. */
   readonly afterMs: number;
@@ -51,12 +51,12 @@ function drawRound(random: RandomStream, kinds: readonly FaultKind[], nodes: num
   const families = random.pick([['links'], ['machine'], ['links', 'machine'], ['machine', 'links']] as const);
   const strikes = families.map((family) => {
     const ofFamily = kinds.filter((kind) => faultOf(kind).family === family);
-    return drawStrike(random, random.pick(ofFamily), nodes);
+    return drawInjection(random, random.pick(ofFamily), nodes);
   });
   return { strikes, holdMs: random.between(500, 4_000), restMs: random.between(200, 1_200) };
 }
 
-export function drawStrike(random: RandomStream, kind: FaultKind, nodes: number): Strike {
+export function drawInjection(random: RandomStream, kind: FaultKind, nodes: number): Injection {
   return {
     kind,
     afterMs: random.between(0, 800),

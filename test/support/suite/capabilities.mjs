@@ -174,7 +174,7 @@ export const CAPABILITIES = TABLE;
  * Returns why this machine lacks the capability and how to get it, or null if it has it. Installs no package.
  * @param {Capability} capability @returns {Promise<string | null>}
  */
-export async function lackOf({ requires, programs = [], download, probe }) {
+export async function missingReason({ requires, programs = [], download, probe }) {
   if (requires !== undefined && process.platform !== 'linux') return 'It needs Linux.';
   if (requires === 'root' && process.getuid?.() !== 0) return 'Run the tests as root.';
   const missing = missingOf(programs);

@@ -21,7 +21,7 @@ import { waitFor } from '../harness/wait-for.mjs';
 
 const PROGRAM = fileURLToPath(new URL('candidate-process.mjs', import.meta.url));
 const ELECTION = 'trial';
-const PATIENCE_MS = 20_000;
+const WAIT_TIMEOUT_MS = 20_000;
 
 export class ElectionTrial {
   #cluster;
@@ -63,7 +63,11 @@ export class ElectionTrial {
     if (fault === 'killed') this.#launch();
     else {
       program.child.kill('SIGCONT');
-      await waitFor('the stale leader rejected', () => this.#rejected.has(token) || undefined, PATIENCE_MS);
+      await waitFor(
+        'the stale leader rejected',
+        () => this.#rejected.has(token) || undefined,
+        WAIT_TIMEOUT_MS,
+      );
     }
     await this.#allStand();
     return tookMs;
@@ -117,7 +121,7 @@ export class ElectionTrial {
   /** @param {number} token */
   async #leaderAfter(token) {
     const newest = () => this.#leaders.findLast((leader) => leader.token > token);
-    return await waitFor(`a leader after ${token}`, newest, PATIENCE_MS);
+    return await waitFor(`a leader after ${token}`, newest, WAIT_TIMEOUT_MS);
   }
 
   async #allStand() {
@@ -125,7 +129,7 @@ export class ElectionTrial {
     const db = await connect(this.#cluster.endpoints);
     try {
       const all = async () => (await db.count({ prefix: `~election/${ELECTION}#` })) === count || undefined;
-      await waitFor(`${count} candidates`, all, PATIENCE_MS);
+      await waitFor(`${count} candidates`, all, WAIT_TIMEOUT_MS);
     } finally {
       await db.close();
     }

@@ -9,7 +9,7 @@ import { waitFor } from '../harness/wait-for.mjs';
 const WRITERS = 8;
 /** The number of writes before and after a graceful stop. */
 const WRITES_AROUND = 200;
-const PATIENCE_MS = 20_000;
+const WAIT_TIMEOUT_MS = 20_000;
 
 /**
  * Returns the milliseconds from SIGKILL of the leader to the first acknowledgement of a write that began after it.
@@ -19,11 +19,11 @@ export async function killLeaderTrial(cluster, db) {
   const leader = await cluster.leader();
   const killedAt = performance.now();
   const gone = leader.kill9();
-  await firstAcknowledged(db, killedAt + PATIENCE_MS);
+  await firstAcknowledged(db, killedAt + WAIT_TIMEOUT_MS);
   const failoverMs = performance.now() - killedAt;
   await gone;
   await leader.start();
-  await cluster.wholeAgain();
+  await cluster.fullyRecovered();
   return failoverMs;
 }
 
@@ -53,7 +53,7 @@ export async function stopLeaderTrial(cluster, db) {
   await traffic.acknowledge(WRITES_AROUND);
   const felt = await traffic.end();
   await leader.start();
-  await cluster.wholeAgain();
+  await cluster.fullyRecovered();
   return felt;
 }
 
@@ -83,7 +83,7 @@ class Traffic {
   /** Resolves after this number of further acknowledgements. @param {number} count */
   async acknowledge(count) {
     const goal = this.#writes + count;
-    await waitFor(`${count} writes`, () => (this.#writes >= goal ? true : undefined), PATIENCE_MS);
+    await waitFor(`${count} writes`, () => (this.#writes >= goal ? true : undefined), WAIT_TIMEOUT_MS);
   }
 
   async end() {

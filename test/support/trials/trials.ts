@@ -46,7 +46,7 @@ export function testOverTrials(
       for (const miss of misses) report(`a trial missed a bound: ${miss}`);
       return misses;
     };
-    await (IS_SHORT ? run() : judgeTrials(run));
+    await (IS_SHORT ? run() : evaluateTrials(run));
   });
 }
 
@@ -65,7 +65,7 @@ export async function missesOf(trial: (bound: Bound) => void | Promise<void>): P
 }
 
 /** Repeats a trial, which returns its misses, until the rule at the top of this file decides. Rejects if it fails. */
-export async function judgeTrials(trial: () => Promise<readonly string[]>): Promise<void> {
+export async function evaluateTrials(trial: () => Promise<readonly string[]>): Promise<void> {
   const missed: string[] = [];
   let met = 0;
   while (missed.length < MISSES_TO_FAIL) {

@@ -1,7 +1,7 @@
 /** Measures how much watches slow down writes. The same load runs alternately with and without them on one cluster. */
 import { median } from '../trials/figures.mjs';
 import type { Cluster, Database } from '../cluster.ts';
-import { Crowd } from './crowd.ts';
+import { WatcherPool } from './watcher-pool.ts';
 
 export interface Cost {
   readonly watches: string;
@@ -33,7 +33,7 @@ export async function costOfWatches(cluster: Cluster): Promise<readonly Cost[]> 
     for (const [kind, { count, isWritten }] of KINDS.entries()) {
       const { revision } = await leader.status();
       const plan = { connections: 1, watchesEach: count, from: revision + 1 };
-      using crowd = count === 0 ? null : await Crowd.gather(leader.client, plan);
+      using crowd = count === 0 ? null : await WatcherPool.gather(leader.client, plan);
       rates[kind]?.push(await writesPerSecond(db, isWritten));
       const ended = (await crowd?.news())?.ended ?? [];
       if (ended.length > 0) throw new Error(`watches were given up meanwhile: ${ended[0]}`);
@@ -53,7 +53,7 @@ async function writesPerSecond(db: Database, toCrowd: boolean): Promise<number> 
     while (performance.now() < until) {
       count += 1;
       const place = count % KEYS;
-      await db.put(toCrowd ? Crowd.key(0, place) : `load/${place}`, VALUE);
+      await db.put(toCrowd ? WatcherPool.key(0, place) : `load/${place}`, VALUE);
     }
   };
   await Promise.all(Array.from({ length: LANES }, lane));

@@ -10,7 +10,7 @@ import type { WireWatchEvent } from '../../../src/wire/messages/watch-events.ts'
 import type { Database } from '../cluster.ts';
 import { shortened } from './shortened.ts';
 
-export interface Interest {
+export interface WatchTarget {
   readonly prefix: string;
   readonly from: number;
   readonly filter?: WatchHistory['filter'];
@@ -19,7 +19,7 @@ export interface Interest {
 
 const PROGRESS_MS = 200;
 
-export class Follower implements WatchHistory {
+export class RecordingWatcher implements WatchHistory {
   readonly watcher: string;
   readonly range: WatchHistory['range'];
   readonly filter: WatchHistory['filter'];
@@ -37,7 +37,11 @@ export class Follower implements WatchHistory {
   #readOn: () => void = () => {};
   #failure: unknown = null;
 
-  constructor(db: Database, watcher: string, { prefix, from, filter = 'all', previous = false }: Interest) {
+  constructor(
+    db: Database,
+    watcher: string,
+    { prefix, from, filter = 'all', previous = false }: WatchTarget,
+  ) {
     this.watcher = watcher;
     this.filter = filter;
     this.previous = previous;

@@ -9,7 +9,7 @@ import type { WireWatchEvent } from '../../../src/wire/messages/watch-events.ts'
 import type { Database } from '../cluster.ts';
 import { shortened } from './shortened.ts';
 
-export interface Writing {
+export interface WriterOptions {
   readonly lanes: number;
   readonly valueBytes: number;
   /** The pause between a response and the next write. */
@@ -20,14 +20,14 @@ type Step = { readonly put: string; readonly value: Uint8Array<ArrayBuffer> } | 
 
 const KEYS_PER_LANE = 8;
 /** Longer than any fault of a test. */
-const PATIENCE_MS = 60_000;
+const WAIT_TIMEOUT_MS = 60_000;
 
 export class Writers {
   readonly #made: RevisionEvents[] = [];
   readonly #lanes: Promise<unknown>;
   #isOver = false;
 
-  constructor(db: Database, { lanes, valueBytes, pauseMs = 0 }: Writing) {
+  constructor(db: Database, { lanes, valueBytes, pauseMs = 0 }: WriterOptions) {
     const writing = Array.from({ length: lanes }, async (_, lane) => {
       const writer = new Lane(`w/${lane}/`, valueBytes);
       while (!this.#isOver) {
@@ -73,7 +73,7 @@ class Lane {
   async write(db: Database): Promise<RevisionEvents> {
     this.#count += 1;
     const steps = this.#next();
-    const { revision } = await db.txn({ do: steps }, { timeoutMs: PATIENCE_MS });
+    const { revision } = await db.txn({ do: steps }, { timeoutMs: WAIT_TIMEOUT_MS });
     return { revision, atMs: 0, events: steps.map((step) => shortened(this.#did(step, revision))) };
   }
 

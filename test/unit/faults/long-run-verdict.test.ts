@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 
-import { judge, type Resource } from '../../support/soak/ordinary/resources.ts';
+import { evaluate, type Resource } from '../../support/soak/ordinary/resources.ts';
 
 const MINUTE_MS = 60_000;
 
@@ -19,7 +19,7 @@ function verdictOf(
     value: valueAt(at),
     bound,
   }));
-  return judge({ process: 'n1', resource, points }, 120 * MINUTE_MS, fullAtMinute * MINUTE_MS).verdict;
+  return evaluate({ process: 'n1', resource, points }, 120 * MINUTE_MS, fullAtMinute * MINUTE_MS).verdict;
 }
 
 test('growth that ends with the history, and the cycles of a disk, are level', () => {

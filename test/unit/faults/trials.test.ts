@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
 
-import { judgeTrials, missesOf } from '../../support/trials/trials.ts';
+import { evaluateTrials, missesOf } from '../../support/trials/trials.ts';
 
 /** Plays trials that meet (`+`) or miss (`-`) their bound. Says `open` if the rule asks for a further one. */
 async function verdictOn(outcomes: string): Promise<'passed' | 'failed' | 'open'> {
   let trials = 0;
-  const verdict = await judgeTrials(async () => (outcomes[trials++] === '+' ? [] : ['too slow'])).then(
+  const verdict = await evaluateTrials(async () => (outcomes[trials++] === '+' ? [] : ['too slow'])).then(
     () => 'passed' as const,
     () => 'failed' as const,
   );
@@ -45,7 +45,7 @@ test.each([
 
 test('a missed bound lets the trial continue, and any other failure ends all trials', async () => {
   let trials = 0;
-  const judged = judgeTrials(() =>
+  const judged = evaluateTrials(() =>
     missesOf((bound) => {
       trials += 1;
       bound(() => expect(2, 'leader changes').toBe(0));

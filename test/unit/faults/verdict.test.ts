@@ -11,7 +11,7 @@ import type { OperationResponse } from '../../../src/kv/contract/operation-and-q
 import { encodeEnvelope } from '../../../src/wire/log/envelope.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { auditLogs } from '../../support/scenarios/log-audit.ts';
-import { judgeHistory } from '../../support/scenarios/verdict.ts';
+import { verifyHistory } from '../../support/scenarios/verdict.ts';
 
 const KEY = new TextEncoder().encode('k');
 
@@ -77,7 +77,7 @@ test.each<[string, History, CommittedLog, RegExp | null]>([
   ['a write of unknown outcome, applied', [put(1), put(2, { type: 'unknown' })], log(1, 2), null],
   ['answers in another order than the log', [put(1), put(2)], log(2, 1), /not linearizable/],
 ])('the audit gives the expected verdict for %s', (_name, history, committed, complaint) => {
-  const complaints = judgeHistory(history, committed).join('\n');
+  const complaints = verifyHistory(history, committed).join('\n');
   if (complaint === null) expect(complaints).toBe('');
   else expect(complaints).toMatch(complaint);
 });

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 
-import { lackOf } from '../../support/suite/capabilities.mjs';
+import { missingReason } from '../../support/suite/capabilities.mjs';
 import { summarize, type Outcome } from '../../support/suite/summary.mjs';
 
 function outcome(state: Outcome['state'], more: Partial<Outcome> = {}): Outcome {
@@ -44,9 +44,11 @@ test('a failed test is named, and so is one that did not run although nothing is
 test('a capability is missing if a program is, or if its probe fails', async () => {
   const present = { program: process.execPath, packages: ['nodejs'] };
   const absent = { program: 'no-such-program', packages: ['its-package'] };
-  expect(await lackOf({ offers: '', programs: [present] })).toBeNull();
-  expect(await lackOf({ offers: '', programs: [present, absent] })).toMatch(
+  expect(await missingReason({ offers: '', programs: [present] })).toBeNull();
+  expect(await missingReason({ offers: '', programs: [present, absent] })).toMatch(
     /^Not found: no-such-program\. .*apt-get install its-package/u,
   );
-  expect(await lackOf({ offers: '', probe: () => Promise.reject(new Error('EPERM')) })).toContain('EPERM');
+  expect(await missingReason({ offers: '', probe: () => Promise.reject(new Error('EPERM')) })).toContain(
+    'EPERM',
+  );
 });

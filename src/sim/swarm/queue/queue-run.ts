@@ -26,7 +26,7 @@ const NODE_FAULTS = ['crash', 'cut', 'sleep'] as const;
 const TTL_MS = 800;
 const CALL_MS = 3_000;
 /** How long the run waits for something that must happen once the faults have ended. */
-const PATIENCE_MS = DEDUP_MS + 18_000;
+const WAIT_TIMEOUT_MS = DEDUP_MS + 18_000;
 
 interface Program {
   readonly machine: WorkerMachine;
@@ -259,7 +259,7 @@ export class QueueRun extends OperatorScenario {
   }
 
   async #eventually(invariant: string, missing: () => Promise<string | null>): Promise<void> {
-    const deadlineMs = this.kernel.now() + PATIENCE_MS;
+    const deadlineMs = this.kernel.now() + WAIT_TIMEOUT_MS;
     for (let detail = await missing(); detail !== null; detail = await missing()) {
       if (this.kernel.now() > deadlineMs) this.#invariants.violated(invariant, detail);
       await this.operator.pause(250);

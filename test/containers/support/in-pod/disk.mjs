@@ -4,7 +4,7 @@ import { open, readdir, rm, statfs } from 'node:fs/promises';
 import path from 'node:path';
 import { text } from 'node:stream/consumers';
 
-import { forgetUnsynced } from '../../../support/faults/unsynced.mjs';
+import { discardUnsynced } from '../../../support/faults/unsynced.mjs';
 
 /** The value of `statfs` for tmpfs on Linux. */
 const TMPFS = 0x01_02_19_94;
@@ -26,7 +26,7 @@ switch (action) {
     await rm(filler, { force: true });
     break;
   case 'forget-unsynced':
-    await forgetUnsynced(data, new Map(JSON.parse(await text(process.stdin))));
+    await discardUnsynced(data, new Map(JSON.parse(await text(process.stdin))));
     break;
   case undefined:
   default:

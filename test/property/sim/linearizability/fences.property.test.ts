@@ -10,7 +10,7 @@ import {
   writeLine,
 } from '../../../../src/sim/linearizability/index.ts';
 import type { ClientOperation, CommittedEntry } from '../../../../src/sim/linearizability/index.ts';
-import { fencedExecution, unheardFenceExecution } from '../../../support/histories/execution.ts';
+import { fencedExecution, unknownOutcomeFenceExecution } from '../../../support/histories/execution.ts';
 import { runs } from '../../../support/runs.ts';
 
 it('both checkers accept the decisions of the state machine about fenced writes', () => {
@@ -26,7 +26,7 @@ it('both checkers accept the decisions of the state machine about fenced writes'
 
 it('a valid history is accepted even if adding or removing a fence has an unknown outcome', () => {
   fc.assert(
-    fc.property(unheardFenceExecution(24), ({ history, log }) => {
+    fc.property(unknownOutcomeFenceExecution(24), ({ history, log }) => {
       expect(checkLinearizability(history, log)).toMatchObject({ verdict: 'legal', report: '' });
     }),
     { numRuns: runs(300) },

@@ -14,7 +14,7 @@ import { withoutLease } from '../../../../src/sim/model/leases.ts';
 import { isLinearizable } from '../../../support/histories/brute-force.ts';
 import {
   anyExecution,
-  heardExecution,
+  knownOutcomeExecution,
   leasedExecution,
   LEASES,
   singleKeyExecution,
@@ -72,7 +72,7 @@ describe('a legal history with one wrong change', () => {
   it('is rejected by the order checker, even if it is long, when a response does not match the log', () => {
     const plain: readonly Mutation[] = ['contentsOfAnother', 'appliedYetFailed', 'lostFromLog', 'twiceInLog'];
     fc.assert(
-      fc.property(mutants(heardExecution(60), plain), ({ mutant: { history, log } }) => {
+      fc.property(mutants(knownOutcomeExecution(60), plain), ({ mutant: { history, log } }) => {
         expect(checkReplay(history, log).type).toBe('illegal');
       }),
       { numRuns: Math.ceil(RUNS / 4) },

@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
 
-import { answeredBy, connectRaw, pack, uint } from '../raw-client.mjs';
+import { pingRoundTrip, connectRaw, pack, uint } from '../raw-client.mjs';
 
 const TIMEOUT_MS = 5_000;
 const REST_MS = 100;
@@ -42,7 +42,7 @@ export const attack = {
         );
         for (const socket of sockets) socket.send(frame);
         await pause(REST_MS);
-        await Promise.all(sockets.map(answeredBy));
+        await Promise.all(sockets.map(pingRoundTrip));
         for (const socket of sockets) socket.terminate();
       }
     }

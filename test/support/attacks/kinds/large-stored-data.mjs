@@ -77,12 +77,12 @@ async function inNewSession(socket, operation) {
   socket.send(frameOf([{ type: 'sessionOpen', ttlMs: 600_000 }]));
   for await (const [frame] of on(socket, 'message', { close: ['close'] })) {
     const decoded = decodeServerFrame(frame, { maxFrameBytes: frame.length, maxElements: frame.length });
-    const answer = decoded.ok
+    const reply = decoded.ok
       ? decoded.value.find(({ type }) => type === 'writeResponse' || type === 'failed')
       : undefined;
-    if (answer === undefined) continue;
-    if (answer.type !== 'writeResponse' || answer.response.type !== 'sessionOpen') break;
-    socket.send(frameOf([operation], 2, answer.response.session));
+    if (reply === undefined) continue;
+    if (reply.type !== 'writeResponse' || reply.response.type !== 'sessionOpen') break;
+    socket.send(frameOf([operation], 2, reply.response.session));
   }
   socket.terminate();
 }

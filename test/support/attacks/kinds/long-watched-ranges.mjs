@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
 
-import { answeredBy, connectRaw, pack } from '../raw-client.mjs';
+import { pingRoundTrip, connectRaw, pack } from '../raw-client.mjs';
 
 const WATCHES = 1_024;
 /** The number of watches that fit into a frame. */
@@ -45,7 +45,7 @@ export const attack = {
         const ids = Array.from({ length: TOGETHER }, (_, at) => from + at + 1);
         socket.send(pack(ids.map((id) => watch(id, connection * WATCHES + id))));
       }
-      await answeredBy(socket);
+      await pingRoundTrip(socket);
     }
     await pause(LINGER_MS);
   },

@@ -1,5 +1,5 @@
 import { frameOf } from '../many-writes.mjs';
-import { answeredBy, connectRaw } from '../raw-client.mjs';
+import { pingRoundTrip, connectRaw } from '../raw-client.mjs';
 
 const VALUE = new Uint8Array(100);
 
@@ -29,7 +29,7 @@ export const attack = {
             id,
           ),
         );
-        await answeredBy(socket);
+        await pingRoundTrip(socket);
       }
       socket.terminate();
     };

@@ -21,7 +21,7 @@ export interface Deployment {
 }
 
 /** A timeout for steps that take seconds on an idle machine. */
-export const PATIENCE_MS = 300_000;
+export const WAIT_TIMEOUT_MS = 300_000;
 
 const RULES = `
 user web     read ready  use web/*
@@ -93,7 +93,7 @@ export function keysOf(cluster: Cluster, user: string): string {
 }
 
 export async function quorate(args: readonly string[], input = ''): Promise<string> {
-  return (await run(process.execPath, [MAIN, ...args], { input, timeoutMs: PATIENCE_MS })).trim();
+  return (await run(process.execPath, [MAIN, ...args], { input, timeoutMs: WAIT_TIMEOUT_MS })).trim();
 }
 
 async function createUsers(cluster: Cluster, password: string) {

@@ -7,7 +7,7 @@ import { caughtUp, stateOf } from '../../agreement.ts';
 import { Cluster } from '../../harness/cluster.mjs';
 import type { SupervisedProcess } from '../../harness/supervised-process.mjs';
 import { waitFor } from '../../harness/wait-for.mjs';
-import { type Deployment, keysOf, PATIENCE_MS, quorate } from './deployment.ts';
+import { type Deployment, keysOf, WAIT_TIMEOUT_MS, quorate } from './deployment.ts';
 import type { Results } from './results.ts';
 
 export async function finalChecks(deployment: Deployment, results: Results): Promise<void> {
@@ -33,7 +33,7 @@ export async function finalChecks(deployment: Deployment, results: Results): Pro
 
 async function stop(running: SupervisedProcess): Promise<void> {
   running.signal('SIGTERM');
-  await waitFor('its end', () => !running.alive || undefined, PATIENCE_MS);
+  await waitFor('its end', () => !running.alive || undefined, WAIT_TIMEOUT_MS);
   const exit = await running.exit;
   if (exit.code !== 0) throw new Error(`ended with ${JSON.stringify(exit)}`);
 }
@@ -54,13 +54,13 @@ async function restore({
   await quorate(['snapshot', 'restore', archiveDirectory, '--peers', peers, '--cluster', name, '--dir', dir]);
   await cluster.startAll();
   const records = await recordsOf(await asRoot(cluster));
-  const web = await cluster.connect({ user: 'web', password, timeoutMs: PATIENCE_MS });
+  const web = await cluster.connect({ user: 'web', password, timeoutMs: WAIT_TIMEOUT_MS });
   await web.put('web/first', 'write');
   return records;
 }
 
 async function asRoot(cluster: Cluster): Promise<Db> {
-  return await cluster.connect({ tls: keysOf(cluster, 'root'), timeoutMs: PATIENCE_MS });
+  return await cluster.connect({ tls: keysOf(cluster, 'root'), timeoutMs: WAIT_TIMEOUT_MS });
 }
 
 /** Leaves out the keys that expire meanwhile. */

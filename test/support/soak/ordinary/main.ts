@@ -7,7 +7,7 @@ import { ProcessGroup } from '../../harness/process-group.mjs';
 import { deploy, type Deployment } from './deployment.ts';
 import { finalChecks } from './final-checks.ts';
 import { Results } from './results.ts';
-import { playRounds } from './rounds.ts';
+import { runRounds } from './rounds.ts';
 import { sample } from './sample.ts';
 
 const SAMPLE_EVERY_MS = 5_000;
@@ -27,7 +27,7 @@ async function run(): Promise<void> {
   const deployment = await deploy(cluster, group, results);
   const played = new AbortController();
   await Promise.all([
-    results.attempt('faults', () => playRounds(deployment, results)).then(() => played.abort()),
+    results.attempt('faults', () => runRounds(deployment, results)).then(() => played.abort()),
     results.attempt('samples', () => observe(deployment, played.signal)),
   ]);
   await results.attempt('final checks', () => finalChecks(deployment, results));

@@ -1,8 +1,8 @@
-/** Judges whether the processes of the long run need more and more. */
+/** Checks whether the processes of the long run need more and more. */
 import { median } from '../../trials/figures.mjs';
 
 /** The default of `historyRetentionRevisions`. Until the history is this long, a node grows by design. */
-export const KEPT_REVISIONS = 1_000_000;
+export const RETAINED_REVISIONS = 1_000_000;
 
 /** `slack` is growth that counts as noise, beside `NOISE_SHARE`. A resource with `cycles` rises and falls by itself. */
 export const RESOURCES = {
@@ -31,7 +31,7 @@ export interface Series {
   readonly points: Point[];
 }
 
-export interface Judgement {
+export interface Evaluation {
   /** `undecided`: samples are missing, or the history was still growing. */
   readonly verdict: 'level' | 'within the bound' | 'undecided' | 'grows';
   readonly middleMedian: number;
@@ -40,11 +40,11 @@ export interface Judgement {
 }
 
 /** Compares the last third of the run with the middle one. `historyFullAtMs` is null if the history is not full. */
-export function judge(
+export function evaluate(
   { resource, points }: Series,
   durationMs: number,
   historyFullAtMs: number | null,
-): Judgement {
+): Evaluation {
   const third = (nth: number) => points.filter(({ atMs }) => Math.floor((3 * atMs) / durationMs) === nth);
   const [middle, last] = [third(1), third(2)];
   const figures = { middleMedian: medianOf(middle), lastMedian: medianOf(last), peak: peakOf(points) };

@@ -6,7 +6,7 @@ import type { SupervisedProcess } from '../../harness/supervised-process.mjs';
 import { table } from '../../trials/figures.mjs';
 import { plot } from './plot.ts';
 import type { ProgramMessage } from './programs/program.ts';
-import { judge, type Resource, RESOURCES, type Series } from './resources.ts';
+import { evaluate, type Resource, RESOURCES, type Series } from './resources.ts';
 
 export interface RunOptions {
   readonly seed: number;
@@ -112,7 +112,7 @@ export class Results {
   write(state: 'not finished' | 'passed' | 'FAILED'): string {
     const { seed, commit, durationMs } = this.options;
     const title = `${durationMs / 60_000} minutes of ordinary use`;
-    const judged = this.#judged();
+    const evaluated = this.#evaluated();
     const full = this.historyFullAtMs;
     const report = [
       `# ${title}: ${state}`,
@@ -143,7 +143,7 @@ export class Results {
           'bound',
           'verdict',
         ],
-        ...judged.map(({ resource, process, middleMedian, lastMedian, peak, points, verdict }) => [
+        ...evaluated.map(({ resource, process, middleMedian, lastMedian, peak, points, verdict }) => [
           RESOURCES[resource].title,
           process,
           ...[middleMedian, lastMedian, peak, points.at(-1)?.bound ?? Number.NaN].map((value) =>
@@ -156,14 +156,14 @@ export class Results {
     writeFileSync(this.#file('report.md'), `${report}\n`);
     writeFileSync(
       this.#file('long-run.svg'),
-      plot({ title, durationMs, series: judged, faults: this.faults }),
+      plot({ title, durationMs, series: evaluated, faults: this.faults }),
     );
     return report;
   }
 
-  /** Judges the resources, prints the report, and returns true if the run has passed. */
+  /** Checks the resources, prints the report, and returns true if the run has passed. */
   finish(): boolean {
-    for (const { process, resource, verdict } of this.#judged()) {
+    for (const { process, resource, verdict } of this.#evaluated()) {
       if (verdict === 'grows' || (verdict === 'undecided' && this.options.durationMs >= DECISIVE_MS))
         this.violation(`${resource} of ${process}`, verdict);
     }
@@ -185,10 +185,13 @@ export class Results {
     activity.lastAtMs = this.nowMs;
   }
 
-  #judged() {
+  #evaluated() {
     return [...this.#series]
       .toSorted(([a], [b]) => a.localeCompare(b))
-      .map(([, series]) => ({ ...series, ...judge(series, this.options.durationMs, this.historyFullAtMs) }));
+      .map(([, series]) => ({
+        ...series,
+        ...evaluate(series, this.options.durationMs, this.historyFullAtMs),
+      }));
   }
 
   #file(name: string): string {

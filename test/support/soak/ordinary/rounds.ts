@@ -5,8 +5,8 @@ import { RandomSource } from '../../../../src/sim/kernel/random.ts';
 import type { LocalNode } from '../../harness/local-node.mjs';
 import { waitFor } from '../../harness/wait-for.mjs';
 import { type FaultKind, faultOf, traceIn } from '../faults.ts';
-import { drawStrike, shuffled, type Strike } from '../plan.ts';
-import { type Deployment, PATIENCE_MS } from './deployment.ts';
+import { drawInjection, shuffled, type Injection } from '../plan.ts';
+import { type Deployment, WAIT_TIMEOUT_MS } from './deployment.ts';
 import type { Results } from './results.ts';
 
 const KINDS = [
@@ -28,7 +28,7 @@ const HOLD_MS = { min: 2_000, max: 20_000 };
 const WORKER_PAUSE_MS = 13_000;
 const MIN_REST_MS = 5_000;
 
-export async function playRounds(deployment: Deployment, results: Results): Promise<void> {
+export async function runRounds(deployment: Deployment, results: Results): Promise<void> {
   const { seed, durationMs, faultEveryMs } = results.options;
   const { nodes } = deployment.cluster;
   const random = new RandomSource(seed).stream('ordinary use');
@@ -45,7 +45,7 @@ export async function playRounds(deployment: Deployment, results: Results): Prom
     const holdMs = Math.min(random.between(HOLD_MS.min, HOLD_MS.max), faultEveryMs / 2);
     await results.attempt(kind, async () => {
       if (kind === 'paused workers') return await pauseWorkers(deployment, results);
-      const strike = drawStrike(random, kind, nodes.length);
+      const strike = drawInjection(random, kind, nodes.length);
       await play(deployment, results, { ...strike, holdMs, order: await targetsOf(deployment, strike) });
     });
   }
@@ -61,14 +61,14 @@ export async function playRounds(deployment: Deployment, results: Results): Prom
 
 async function targetsOf(
   { cluster }: Deployment,
-  { kind, amount, order, leaderFirst }: Strike,
+  { kind, amount, order, leaderFirst }: Injection,
 ): Promise<readonly LocalNode[]> {
   const first = leaderFirst ? await cluster.leader().catch(() => []) : [];
   const nodes = [...new Set([first, ...order.map((at) => cluster.nodes[at] ?? [])].flat())];
   return (faultOf(kind).ends?.(amount) ?? 0) > 0 ? nodes.filter(({ id }) => id !== 'n1') : nodes;
 }
 
-interface Round extends Pick<Strike, 'kind' | 'amount'> {
+interface Round extends Pick<Injection, 'kind' | 'amount'> {
   readonly order: readonly LocalNode[];
   readonly holdMs: number;
 }
@@ -114,7 +114,7 @@ async function allServe(nodes: readonly LocalNode[]): Promise<void> {
       const { phase, leader, isCatchingUp } = await node.status();
       return (phase === 'serving' && leader !== null && !isCatchingUp) || undefined;
     };
-    await waitFor(`${node.id} serving`, serves, PATIENCE_MS);
+    await waitFor(`${node.id} serving`, serves, WAIT_TIMEOUT_MS);
   }
 }
 
@@ -123,6 +123,6 @@ async function allProgress(results: Results): Promise<void> {
   await waitFor(
     'progress of all programs',
     () => results.idleSince(sinceMs).length === 0 || undefined,
-    PATIENCE_MS,
+    WAIT_TIMEOUT_MS,
   );
 }

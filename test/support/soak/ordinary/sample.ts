@@ -5,7 +5,7 @@ import path from 'node:path';
 import type { LocalNode } from '../../harness/local-node.mjs';
 import type { SupervisedProcess } from '../../harness/supervised-process.mjs';
 import type { Deployment } from './deployment.ts';
-import { KEPT_REVISIONS } from './resources.ts';
+import { RETAINED_REVISIONS } from './resources.ts';
 import { MIB, type Results } from './results.ts';
 
 const STATUS_TIMEOUT_MS = 3_000;
@@ -18,7 +18,7 @@ const DOCUMENTED = {
   logMib: 2 * 64,
 };
 
-/** Leaves out a process that is down or does not answer. `judge` notices if that lasts. */
+/** Leaves out a process that is down or does not answer. `evaluate` notices if that lasts. */
 export async function sample(
   { cluster, programs, archive, archiveDirectory }: Deployment,
   results: Results,
@@ -36,10 +36,10 @@ async function sampleNode(node: LocalNode, results: Results): Promise<void> {
   if (phase === 'repairing' || phase === 'forked') results.violation(id, `is ${phase}`);
   if (integrity.corrupt.length > 0) results.violation(id, `has corrupted files: ${integrity.corrupt.join()}`);
   if (phase !== 'serving') return;
-  if (revision >= KEPT_REVISIONS) results.historyFullAtMs ??= results.nowMs;
+  if (revision >= RETAINED_REVISIONS) results.historyFullAtMs ??= results.nowMs;
   results.sample(id, 'keys', keyCount);
   if (heap !== null) results.sample(id, 'heap', heap.liveBytes / MIB);
-  const changes = Math.min(revision, KEPT_REVISIONS);
+  const changes = Math.min(revision, RETAINED_REVISIONS);
   const dataBytes =
     keyCount * DOCUMENTED.keyBytes + changes * DOCUMENTED.changeBytes + 2 * values.memoryBytes;
   await sampleProcess(node, results, DOCUMENTED.busyNodeMib + dataBytes / MIB);

@@ -5,7 +5,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { checkBlackBox, type ClientOperation } from '../../../../../src/sim/linearizability/index.ts';
-import { isAnswered, Recorder } from '../../../scenarios/recorder.ts';
+import { hasResponse, Recorder } from '../../../scenarios/recorder.ts';
 import { USUAL_LOAD, Workload } from '../../../scenarios/workload.ts';
 import { check, done, Program, send } from './program.ts';
 
@@ -29,7 +29,7 @@ await program.repeat(0, async () => {
   await sleep(HISTORY_MS);
   await workload.stop();
   const verdict = checkBlackBox(recorder.history(), { maxSteps: MAX_STEPS, hint });
-  if (verdict.type === 'legal') done('linearizable operations', recorder.recorded.filter(isAnswered).length);
+  if (verdict.type === 'legal') done('linearizable operations', recorder.recorded.filter(hasResponse).length);
   else if (verdict.type === 'illegal') check(false, verdict.refutation.report);
   else send({ type: 'error', code: 'history not decided' });
   count += 1;

@@ -1,7 +1,7 @@
 /** Increments counters in bursts, which fills the history at little cost. Each result shows a lost or repeated write. */
 import { QuorateError } from 'quorate';
 
-import { KEPT_REVISIONS } from '../resources.ts';
+import { RETAINED_REVISIONS } from '../resources.ts';
 import { check, done, failed, Program } from './program.ts';
 
 const COUNTERS = 5_000;
@@ -19,7 +19,7 @@ let acknowledged = 0;
 
 await program.repeat(500, async () => {
   const dueShare = fillMs < MIN_FILL_MS ? 0 : Math.min(1, (performance.now() - startedAtMs) / fillMs);
-  const burst = counters.splice(0, Math.max(USUAL_BURST, dueShare * KEPT_REVISIONS - acknowledged));
+  const burst = counters.splice(0, Math.max(USUAL_BURST, dueShare * RETAINED_REVISIONS - acknowledged));
   counters.push(...burst);
   const results = await Promise.allSettled(burst.map(increment));
   const failures = results.filter((result) => result.status === 'rejected');

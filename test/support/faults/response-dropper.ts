@@ -6,7 +6,7 @@ import { Lane } from './lane.ts';
 import { LinkProxy } from './link-proxy.ts';
 import type { FaultNode } from './vocabulary.ts';
 
-export class ResponseThief implements AsyncDisposable {
+export class ResponseDropper implements AsyncDisposable {
   readonly #proxies: readonly LinkProxy[];
   readonly #lanes: readonly Lane[];
 
@@ -15,7 +15,7 @@ export class ResponseThief implements AsyncDisposable {
     this.#lanes = lanes;
   }
 
-  static async before(nodes: readonly FaultNode[], percent: number): Promise<ResponseThief> {
+  static async before(nodes: readonly FaultNode[], percent: number): Promise<ResponseDropper> {
     const lanes: Lane[] = [];
     const proxies: LinkProxy[] = [];
     for (const { id, client } of nodes) {
@@ -25,7 +25,7 @@ export class ResponseThief implements AsyncDisposable {
       lanes.push(back);
       proxies.push(await LinkProxy.listen({ host, port: Number(port) }, new Lane('clients', id), back));
     }
-    return new ResponseThief(proxies, lanes);
+    return new ResponseDropper(proxies, lanes);
   }
 
   /** HOST:PORT of each node's proxy. */

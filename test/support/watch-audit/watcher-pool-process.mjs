@@ -1,6 +1,6 @@
 /**
  * Many connections to one node that each watch a few keys. They are in a separate process, so that their cost does not
- * delay the test. `node crowd-program.mjs HOST:PORT CONNECTIONS WATCHES-EACH FROM`
+ * delay the test. `node watcher-pool-process.mjs HOST:PORT CONNECTIONS WATCHES-EACH FROM`
  *
  * Prints `{"standing":N}` when the node has accepted all watches. Answers each line on standard input with the events
  * since the last one: `{"heard":[[key, revision, at], …],"ended":[why, …]}`. `at` is in milliseconds since 1970,

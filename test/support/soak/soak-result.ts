@@ -1,10 +1,10 @@
 /** The result of one scenario of a soak run: one line of JSON that scripts/campaigns/soak.mjs reads. */
 import type { Report } from '../scenarios/scenario.ts';
 import type { SoakPlan } from './plan.ts';
-import type { SoakScenario } from './play.ts';
+import type { SoakScenario } from './soak-scenario.ts';
 import { faultsIn } from '../scenarios/scenario.ts';
 
-export interface Account {
+export interface SoakResult {
   readonly seed: number;
   readonly nodes: number;
   readonly cluster: string;
@@ -24,12 +24,12 @@ export interface Account {
   readonly violations: readonly string[];
 }
 
-export function accountOf(
+export function soakResultOf(
   { seed, nodes }: SoakPlan,
   cluster: string,
   { counts, seconds }: SoakScenario,
   report: Report,
-): Account {
+): SoakResult {
   const healed = report.measures.filter(({ unit }) => unit === 'ms').map(({ value }) => value);
   return {
     seed,

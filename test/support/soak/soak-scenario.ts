@@ -4,7 +4,7 @@ import type { Scenario } from '../scenarios/scenario.ts';
 import type { Stage } from '../scenarios/stage.ts';
 import { faultOf, traceIn } from './faults.ts';
 import type { FaultKind } from './faults.ts';
-import type { Round, SoakPlan, Strike } from './plan.ts';
+import type { Round, SoakPlan, Injection } from './plan.ts';
 
 export interface Counted {
   /** How often the fault was requested. */
@@ -40,7 +40,7 @@ export function soakScenario(plan: SoakPlan): SoakScenario {
       const sinceMs = stage.now;
       stage.prove('at least half of the faults', () => mostShown(counts));
       try {
-        for (const round of plan.rounds) await playRound(stage, round, counts);
+        for (const round of plan.rounds) await runRound(stage, round, counts);
       } finally {
         seconds = (stage.now - sinceMs) / 1_000;
       }
@@ -56,10 +56,10 @@ function mostShown(counts: ReadonlyMap<FaultKind, Counted>): boolean {
   return all.reduce((sum, each) => sum + each.shown, 0) * 2 >= made;
 }
 
-async function playRound(stage: Stage, round: Round, counts: Map<FaultKind, Counted>): Promise<void> {
+async function runRound(stage: Stage, round: Round, counts: Map<FaultKind, Counted>): Promise<void> {
   const { cluster } = stage;
   const before = await cluster.proof();
-  const struck: Strike[] = [];
+  const struck: Injection[] = [];
   let mayEnd: readonly FaultNode[] = [];
   for (const strike of round.strikes) {
     await stage.pass(strike.afterMs);
@@ -72,13 +72,13 @@ async function playRound(stage: Stage, round: Round, counts: Map<FaultKind, Coun
   await stage.pass(round.holdMs);
   const after = await cluster.proof();
   for (const { kind } of struck) count(counts, kind, before, after);
-  await mend(stage, mayEnd);
+  await repair(stage, mayEnd);
   stage.measureMs('served after a heal in', await stage.servedAfter(stage.now));
   await stage.pass(round.restMs);
 }
 
 /** The last known leader of the highest term. A soak run does not wait for a confirmation. */
-function orderOf(stage: Stage, { leaderFirst, order }: Strike): readonly FaultNode[] {
+function orderOf(stage: Stage, { leaderFirst, order }: Injection): readonly FaultNode[] {
   const nodes = order.flatMap((place) => stage.cluster.nodes.slice(place, place + 1));
   const leader = stage.trace.newestLeader();
   const led = leaderFirst ? nodes.filter(({ id }) => id === leader) : [];
@@ -94,7 +94,7 @@ function count(counts: Map<FaultKind, Counted>, kind: FaultKind, before: Proof, 
 }
 
 /** Repairs all faults and restarts all nodes. A node that ended without being killed is a violation. */
-async function mend(stage: Stage, mayEnd: readonly FaultNode[]): Promise<void> {
+async function repair(stage: Stage, mayEnd: readonly FaultNode[]): Promise<void> {
   await stage.cluster.heal();
   // Read after the repair, because a full disk can end its node until then.
   const { nodes } = await stage.cluster.proof();

@@ -17,7 +17,7 @@ type Ask = <Request, Response>(
   rpc: Rpc<Request, Response>,
   request: PartialMessage<Request>,
 ) => Promise<unknown>;
-export type Question = (ask: Ask) => Promise<unknown>;
+export type EtcdCall = (ask: Ask) => Promise<unknown>;
 
 const key = fc.constantFrom('a', 'b', 'c', 'd', 'e', 'f', 'aa', 'b\0', '\xff').map(bytes);
 /** Rarely an empty key, which is an error. */
@@ -91,13 +91,13 @@ export function anyRequests(revision: number): Requests {
   return { range, put, deletion, txn: txn(2) };
 }
 
-export function anyQuestion(revision: number): Arbitrary<Question> {
+export function anyEtcdCall(revision: number): Arbitrary<EtcdCall> {
   const { range, put, deletion, txn } = anyRequests(revision);
   return fc.oneof(
     {
       weight: 2,
       arbitrary: range.map(
-        (request): Question =>
+        (request): EtcdCall =>
           (ask) =>
             ask(RANGE, request),
       ),
@@ -105,7 +105,7 @@ export function anyQuestion(revision: number): Arbitrary<Question> {
     {
       weight: 2,
       arbitrary: put.map(
-        (request): Question =>
+        (request): EtcdCall =>
           (ask) =>
             ask(PUT, request),
       ),
@@ -113,7 +113,7 @@ export function anyQuestion(revision: number): Arbitrary<Question> {
     {
       weight: 1,
       arbitrary: deletion.map(
-        (request): Question =>
+        (request): EtcdCall =>
           (ask) =>
             ask(DELETE, request),
       ),
@@ -121,7 +121,7 @@ export function anyQuestion(revision: number): Arbitrary<Question> {
     {
       weight: 4,
       arbitrary: txn.map(
-        (request): Question =>
+        (request): EtcdCall =>
           (ask) =>
             ask(TXN, request),
       ),

@@ -1,7 +1,7 @@
 /**
  * Measures what many clients and watches cost the leader: its memory, and the latency of puts. Also measures how long
  * writes fail after a leader was killed while the other nodes have as many clients. `npm run build && node
- * scripts/bench/crowds.mjs` takes about two minutes, and needs Linux and 20,000 open files (`ulimit -n`).
+ * scripts/bench/many-clients.mjs` takes about two minutes, and needs Linux and 20,000 open files (`ulimit -n`).
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -16,7 +16,9 @@ import { Cluster } from '../../test/support/harness/cluster.mjs';
 import { figure, percentile, spread, table } from '../../test/support/trials/figures.mjs';
 
 /** From the audit of watches. It uses raw sockets, which need little processor time. */
-const CROWD = fileURLToPath(new URL('../../test/support/watch-audit/crowd-program.mjs', import.meta.url));
+const CROWD = fileURLToPath(
+  new URL('../../test/support/watch-audit/watcher-pool-process.mjs', import.meta.url),
+);
 /** A node accepts 10,000 connections, and this script uses one. */
 const CROWDS = [
   { connections: 1, watchesEach: 1 },

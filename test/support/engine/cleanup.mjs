@@ -7,7 +7,7 @@ export const LABEL = 'dev.quorate.test';
  * Removes everything with our label. Networks and volumes are removed after the containers that use them.
  * @param {Readonly<Record<string, string>>} env @returns {Promise<number>} how many things there were
  */
-export async function removeRemains(env) {
+export async function removeLeftovers(env) {
   const filter = ['--quiet', '--filter', `label=${LABEL}`];
   const containers = linesOf(await run('docker', ['ps', '--all', ...filter], { env }));
   if (containers.length > 0) await run('docker', ['rm', '--force', '--volumes', ...containers], { env });

@@ -4,7 +4,7 @@
  */
 const TICK_MS = 20;
 
-export class Lateness {
+export class TimerLag {
   readonly #timer: NodeJS.Timeout;
   #dueAtMs = performance.now() + TICK_MS;
   #worstMs = 0;

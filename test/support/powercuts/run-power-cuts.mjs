@@ -5,9 +5,9 @@ import { setTimeout as pass } from 'node:timers/promises';
 import { connect } from 'quorate';
 
 import { buildMachineFaults } from '../faults/machine-faults.mjs';
-import { CannotCutPower } from './missing.mjs';
+import { PowerCutsUnsupported } from './missing.mjs';
 import { Site } from './site.mjs';
-import { missedIn, Writers } from './writers.mjs';
+import { findLostWrites, Writers } from './writers.mjs';
 
 /**
  * @typedef {import('./disks.mjs').MachineRoom} MachineRoom
@@ -36,7 +36,7 @@ const MAX_RETURN_MS = 1_000;
 const AGAIN_SHARE = 0.3;
 
 /** @param {MachineRoom} room @param {Plan} plan @param {(verdict: Verdict) => void} tell each, once it is known */
-export async function playPowerCuts(room, { cuts, nodes, seed, noFsync = false }, tell) {
+export async function runPowerCuts(room, { cuts, nodes, seed, noFsync = false }, tell) {
   const env = noFsync ? neverSyncing(room.dir) : {};
   const site = await Site.on(room, await room.newRack(nodes), env);
   try {
@@ -61,7 +61,7 @@ async function playRound(site, writers, draw) {
   const { notes, left } = await cutUnderLoad(site, writers, afterMs);
   const after = againAfterMs === null ? left : await cutOnReturn(left, againAfterMs);
   try {
-    return { afterMs, againAfterMs, acknowledged: notes.size, ...(await judge(after, notes)) };
+    return { afterMs, againAfterMs, acknowledged: notes.size, ...(await verify(after, notes)) };
   } finally {
     await after.dispose();
   }
@@ -94,11 +94,11 @@ async function cutOnReturn(site, afterMs) {
  * Starts the nodes and compares their data with the notes. @param {Site} site @param {import('./writers.mjs').Notes}
  * notes
  */
-async function judge(site, notes) {
+async function verify(site, notes) {
   try {
     await site.cluster.startAll();
-    const missed = await withClient(site, (db) => missedIn(db, notes));
-    const digests = new Set((await site.cluster.wholeAgain()).map(({ digest }) => digest));
+    const missed = await withClient(site, (db) => findLostWrites(db, notes));
+    const digests = new Set((await site.cluster.fullyRecovered()).map(({ digest }) => digest));
     const differ = digests.size === 1 ? [] : [`the nodes do not agree: digests ${[...digests].join(', ')}`];
     return { lost: missed.length, complaints: [...missed, ...differ] };
   } catch (error) {
@@ -119,7 +119,7 @@ async function withClient({ cluster }, use) {
 /** @param {string} dir for what has to be built */
 function neverSyncing(dir) {
   const faults = buildMachineFaults(dir);
-  if ('why' in faults) throw new CannotCutPower(`The library for faults is missing: ${faults.why}.`);
+  if ('why' in faults) throw new PowerCutsUnsupported(`The library for faults is missing: ${faults.why}.`);
   return { LD_PRELOAD: faults.library, QUORATE_TEST_SYNC: 'lies' };
 }
 

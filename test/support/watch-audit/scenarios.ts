@@ -3,31 +3,31 @@ import { percentile } from '../trials/figures.mjs';
 import { waitFor } from '../harness/wait-for.mjs';
 import type { Cluster, Database, LocalNode } from '../cluster.ts';
 import { MIB, residentBytes } from '../scenarios/memory.ts';
-import { Crowd } from './crowd.ts';
-import { Follower } from './follower.ts';
-import { untruths } from './untruths.ts';
+import { WatcherPool } from './watcher-pool.ts';
+import { RecordingWatcher } from './follower.ts';
+import { watchMismatches } from './mismatches.ts';
 import { Writers } from './writers.ts';
 
 export interface Outcome {
   readonly revisions: number;
   /** If there is none, all events were correct. */
-  readonly untruths: readonly string[];
+  readonly watchMismatches: readonly string[];
   readonly figures: Readonly<Record<string, number>>;
 }
 
 /** A few dozen of these exceed the amount that a watch may have received without its loop taking it (1 MiB). */
 const LARGE_BYTES = 64 * 1024;
-const PATIENCE_MS = 240_000;
+const WAIT_TIMEOUT_MS = 240_000;
 const LANES = 8;
 /** The most keys that are written while many connections watch. */
 const MAX_TOLD = 1_000;
 
 /** Two watches of each kind. */
-function followers(db: Database, from: number): readonly Follower[] {
+function followers(db: Database, from: number): readonly RecordingWatcher[] {
   return ['a', 'b'].flatMap((name) => [
-    new Follower(db, `${name}, all`, { prefix: 'w/', from, previous: true }),
-    new Follower(db, `${name}, puts of one writer`, { prefix: 'w/1/', from, filter: 'puts' }),
-    new Follower(db, `${name}, deletions`, { prefix: 'w/', from, filter: 'deletes', previous: true }),
+    new RecordingWatcher(db, `${name}, all`, { prefix: 'w/', from, previous: true }),
+    new RecordingWatcher(db, `${name}, puts of one writer`, { prefix: 'w/1/', from, filter: 'puts' }),
+    new RecordingWatcher(db, `${name}, deletions`, { prefix: 'w/', from, filter: 'deletes', previous: true }),
   ]);
 }
 
@@ -51,21 +51,21 @@ export async function servingNodesFail(cluster: Cluster, rounds: number): Promis
     await connectedTo(db, stopped.id);
   }
   const figures = { rounds, 'left a stopped node within, ms': Math.max(...movedMs) };
-  return await judged(watches, writers, figures);
+  return await verifyWatches(watches, writers, figures);
 }
 
 /** Pauses a watch during many writes and resumes it. Then does that again, and trims the history in the meantime. */
 export async function farBehind(cluster: Cluster, mib: number): Promise<Outcome> {
   const db = await cluster.connect();
-  const late = new Follower(db, 'who was late', { prefix: '', from: 2, previous: true });
-  const beside = new Follower(db, 'who was beside', { prefix: '', from: 2 });
+  const late = new RecordingWatcher(db, 'who was late', { prefix: '', from: 2, previous: true });
+  const beside = new RecordingWatcher(db, 'who was beside', { prefix: '', from: 2 });
   const writers = new Writers(db, { lanes: LANES, valueBytes: LARGE_BYTES });
   late.pause();
   await written(writers, mib);
   const behind = beside.through;
   const begunAt = performance.now();
   late.goOn();
-  await late.heard(behind, PATIENCE_MS);
+  await late.heard(behind, WAIT_TIMEOUT_MS);
   const caughtUpMs = performance.now() - begunAt;
 
   late.pause();
@@ -74,8 +74,8 @@ export async function farBehind(cluster: Cluster, mib: number): Promise<Outcome>
   // Trimmed history is removed in the background, and a watch that is behind only notices when it continues.
   await written(writers, 1);
   late.goOn();
-  await waitFor('the late one to begin anew', () => untilTrue(late.restarts > 0), PATIENCE_MS);
-  return await judged([late, beside], writers, { 'MiB behind': mib, 'caught up in, ms': caughtUpMs });
+  await waitFor('the late one to begin anew', () => untilTrue(late.restarts > 0), WAIT_TIMEOUT_MS);
+  return await verifyWatches([late, beside], writers, { 'MiB behind': mib, 'caught up in, ms': caughtUpMs });
 }
 
 /** A client knows only one node. That node is paused until it needs a snapshot from the others. */
@@ -86,7 +86,7 @@ export async function snapshotInstalled(cluster: Cluster): Promise<Outcome> {
   const own = await cluster.connect({ discover: false, only: [node] });
   const watches = [
     ...followers(db, 2),
-    new Follower(own, `who knows ${node.id} alone`, { prefix: '', from: 2 }),
+    new RecordingWatcher(own, `who knows ${node.id} alone`, { prefix: '', from: 2 }),
   ];
   const writers = new Writers(db, { lanes: LANES, valueBytes: 1_024 });
   await waitFor('the first writes', () => untilTrue(writers.count > 20));
@@ -100,26 +100,30 @@ export async function snapshotInstalled(cluster: Cluster): Promise<Outcome> {
   await waitFor(
     'the others to let go of what it lacks',
     async () => ((await leader.status()).logBaseIndex > sentIndex ? true : undefined),
-    PATIENCE_MS,
+    WAIT_TIMEOUT_MS,
   );
   node.resume();
   await waitFor(
     'a snapshot to be installed',
     () => (node.log.some((line) => line.includes('installed a snapshot')) ? true : undefined),
-    PATIENCE_MS,
+    WAIT_TIMEOUT_MS,
   );
-  return await judged(watches, writers, {});
+  return await verifyWatches(watches, writers, {});
 }
 
 /** Starts many watches of one key each on one node, and writes to some of the keys. */
-export async function crowded(cluster: Cluster, connections: number, watchesEach: number): Promise<Outcome> {
+export async function manyWatches(
+  cluster: Cluster,
+  connections: number,
+  watchesEach: number,
+): Promise<Outcome> {
   const [node] = await cluster.followers();
   if (node === undefined) throw new Error('there are followers');
   const db = await cluster.connect({ discover: false, only: [node] });
   const before = await residentBytes(node.pid);
   const from = (await db.put('first', '')).revision + 1;
-  const beside = new Follower(db, 'who watches all', { prefix: '', from });
-  using crowd = await Crowd.gather(node.client, { connections, watchesEach, from });
+  const beside = new RecordingWatcher(db, 'who watches all', { prefix: '', from });
+  using crowd = await WatcherPool.gather(node.client, { connections, watchesEach, from });
   const grownMib = ((await residentBytes(node.pid)) - before) / MIB;
   const told = new Map<string, number>();
   const acknowledgedAt = new Map<number, number>();
@@ -127,7 +131,7 @@ export async function crowded(cluster: Cluster, connections: number, watchesEach
   // Takes every seventh key. No size is a multiple of seven, so all chosen keys are different.
   const keys = Array.from({ length: Math.min(MAX_TOLD, all) }, (_, count) => {
     const place = (count * 7) % all;
-    return Crowd.key(place % connections, Math.floor(place / connections));
+    return WatcherPool.key(place % connections, Math.floor(place / connections));
   });
   const write = async (): Promise<void> => {
     for (let key = keys.pop(); key !== undefined; key = keys.pop()) {
@@ -144,7 +148,7 @@ export async function crowded(cluster: Cluster, connections: number, watchesEach
   const lateMs = heard.map(([, revision, at]) => at - (acknowledgedAt.get(revision) ?? 0));
   return {
     revisions: told.size,
-    untruths: [
+    watchMismatches: [
       ...ended,
       ...wrong.map(([key, revision]) => `${key} was told of ${revision}`),
       ...(heard.length === told.size
@@ -159,25 +163,25 @@ export async function crowded(cluster: Cluster, connections: number, watchesEach
   };
 }
 
-async function judged(
-  watches: readonly Follower[],
+async function verifyWatches(
+  watches: readonly RecordingWatcher[],
   writers: Writers,
   figures: Outcome['figures'],
 ): Promise<Outcome> {
   const made = await writers.stop();
-  for (const watch of watches) await watch.heard(made.at(-1)?.revision ?? 0, PATIENCE_MS);
+  for (const watch of watches) await watch.heard(made.at(-1)?.revision ?? 0, WAIT_TIMEOUT_MS);
   for (const watch of watches) await watch.stop();
-  return { revisions: made.length, untruths: untruths(watches, made), figures };
+  return { revisions: made.length, watchMismatches: watchMismatches(watches, made), figures };
 }
 
 /** Waits until this amount of further data is acknowledged. */
 async function written(writers: Writers, mib: number): Promise<void> {
   const enough = writers.count + (mib * MIB) / LARGE_BYTES;
-  await waitFor(`${mib} MiB to be written`, () => untilTrue(writers.count >= enough), PATIENCE_MS);
+  await waitFor(`${mib} MiB to be written`, () => untilTrue(writers.count >= enough), WAIT_TIMEOUT_MS);
 }
 
 /** Returns a node that serves at least one of the watches, when all of them are served. */
-async function serving(cluster: Cluster, watches: readonly Follower[]): Promise<LocalNode> {
+async function serving(cluster: Cluster, watches: readonly RecordingWatcher[]): Promise<LocalNode> {
   await waitFor('nodes for all watches', () => untilTrue(watches.every(({ node }) => node !== null)));
   const served = watches.map(({ node }) => node);
   const found = cluster.nodes.find(({ id, alive, paused }) => alive && !paused && served.includes(id));
@@ -186,7 +190,7 @@ async function serving(cluster: Cluster, watches: readonly Follower[]): Promise<
 }
 
 /** Waits until the node serves none of the watches, and returns how long that took. */
-async function left(gone: LocalNode, watches: readonly Follower[]): Promise<number> {
+async function left(gone: LocalNode, watches: readonly RecordingWatcher[]): Promise<number> {
   const began = performance.now();
   await waitFor(`watches to leave ${gone.id}`, () =>
     untilTrue(watches.every(({ node }) => node !== gone.id)),

@@ -3,7 +3,7 @@
  * depend less on the machine than absolute numbers.
  *
  *   git worktree add /tmp/before COMMIT && npx tsc … (both trees built)
- *   node --expose-gc scripts/bench/kv-against.mjs --before /tmp/before/dist/kv/index.js
+ *   node --expose-gc scripts/bench/kv-compare.mjs --before /tmp/before/dist/kv/index.js
  *
  * Keys of 16 B and values of 256 B are views of blocks of 100 writes, as they are when read from the log.
  */

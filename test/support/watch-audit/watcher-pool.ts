@@ -1,4 +1,4 @@
-/** Many connections to one node that each watch a few keys; see crowd-program.mjs. */
+/** Many connections to one node that each watch a few keys; see watcher-pool-process.mjs. */
 import { spawn } from 'node:child_process';
 import type { ChildProcessWithoutNullStreams } from 'node:child_process';
 import { createInterface } from 'node:readline';
@@ -6,23 +6,23 @@ import { fileURLToPath } from 'node:url';
 
 import { waitFor } from '../harness/wait-for.mjs';
 
-const PROGRAM = fileURLToPath(new URL('crowd-program.mjs', import.meta.url));
+const PROGRAM = fileURLToPath(new URL('watcher-pool-process.mjs', import.meta.url));
 
-export interface CrowdPlan {
+export interface WatcherPoolPlan {
   readonly connections: number;
   readonly watchesEach: number;
   /** The first revision that the watches receive. */
   readonly from: number;
 }
 
-export interface CrowdNews {
+export interface WatcherPoolReport {
   /** Key, revision and time of arrival, in milliseconds since 1970, measured with the monotonic clock. */
   readonly heard: readonly (readonly [string, number, number])[];
   /** Why watches or connections have ended. */
   readonly ended: readonly string[];
 }
 
-export class Crowd implements Disposable {
+export class WatcherPool implements Disposable {
   readonly #child: ChildProcessWithoutNullStreams;
   readonly #lines: AsyncIterator<string>;
 
@@ -33,9 +33,12 @@ export class Crowd implements Disposable {
   }
 
   /** Resolves when the node has accepted all watches. `address` is HOST:PORT for clients. */
-  static async gather(address: string, { connections, watchesEach, from }: CrowdPlan): Promise<Crowd> {
+  static async gather(
+    address: string,
+    { connections, watchesEach, from }: WatcherPoolPlan,
+  ): Promise<WatcherPool> {
     const numbers = [connections, watchesEach, from].map(String);
-    const crowd = new Crowd(spawn(process.execPath, [PROGRAM, address, ...numbers]));
+    const crowd = new WatcherPool(spawn(process.execPath, [PROGRAM, address, ...numbers]));
     await crowd.#line();
     return crowd;
   }
@@ -46,14 +49,14 @@ export class Crowd implements Disposable {
   }
 
   /** Returns the events since the last call. */
-  async news(): Promise<CrowdNews> {
+  async news(): Promise<WatcherPoolReport> {
     this.#child.stdin.write('\n');
     return JSON.parse(await this.#line());
   }
 
   /** Collects events until there are `count` of them, or a watch has ended. The crowd is another process, and may lag. */
-  async newsOf(count: number): Promise<CrowdNews> {
-    let heard: CrowdNews['heard'] = [];
+  async newsOf(count: number): Promise<WatcherPoolReport> {
+    let heard: WatcherPoolReport['heard'] = [];
     return await waitFor(`${count} events in the crowd`, async () => {
       const news = await this.news();
       heard = heard.concat(news.heard);

@@ -8,14 +8,14 @@ const EVERYTHING = { start: new Uint8Array(0), end: new Uint8Array(0) };
 const CREDIT_BYTES = 2 ** 50;
 
 /** A client that starts many watches of all keys, with unlimited credit, and never reads an event. */
-export class DeafClient implements Disposable {
+export class StalledClient implements Disposable {
   readonly #socket: WebSocket;
 
   private constructor(socket: WebSocket) {
     this.#socket = socket;
   }
 
-  static async connect(address: string, watches: number, from: number): Promise<DeafClient> {
+  static async connect(address: string, watches: number, from: number): Promise<StalledClient> {
     const socket = await greetedSocket(address);
     socket.pause();
     const how = { from, filter: 'all', previous: false, progressMs: 100, creditBytes: CREDIT_BYTES } as const;
@@ -23,7 +23,7 @@ export class DeafClient implements Disposable {
       return { type: 'watch', id: place + 1, range: EVERYTHING, ...how } as const;
     });
     socket.send(encodeClientMessages(messages));
-    return new DeafClient(socket);
+    return new StalledClient(socket);
   }
 
   get isOpen(): boolean {

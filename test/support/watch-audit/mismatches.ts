@@ -4,12 +4,12 @@ import type { RevisionEvents, WatchHistory } from '../../../src/sim/invariants/s
 /**
  * Returns one sentence for each event that was wrong, repeated, late or missing. If there is none, all were correct.
  */
-export function untruths(
-  stories: readonly WatchHistory[],
+export function watchMismatches(
+  histories: readonly WatchHistory[],
   made: readonly RevisionEvents[],
 ): readonly string[] {
-  return stories.flatMap((story) => {
-    const flaw = findWatchMismatch(story, made, Number.POSITIVE_INFINITY);
-    return flaw === null ? [] : [`${story.watcher} ${flaw}`];
+  return histories.flatMap((history) => {
+    const flaw = findWatchMismatch(history, made, Number.POSITIVE_INFINITY);
+    return flaw === null ? [] : [`${history.watcher} ${flaw}`];
   });
 }

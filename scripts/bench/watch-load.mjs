@@ -4,7 +4,7 @@ import { percentile } from '../../test/support/trials/figures.mjs';
 const STAMP_BYTES = 8;
 
 /** Many watches of all keys in one client. Counts the events during the measurement and measures their delay. */
-export class Audience {
+export class WatchLoad {
   #delaysMs = /** @type {number[]} */ ([]);
   #isMeasuring;
 
