@@ -135,7 +135,7 @@ test('an import follows a running etcd through a compaction and the loss of the 
   await watch.prints(/"value":"4"/u);
   expect(await run(cluster, `import etcd --from ${etcd.client} --when-quiet 1s`)).toMatchObject({
     code: 4,
-    err: expect.stringMatching(/IMPORT_REJECTED.*has had writes/u),
+    err: expect.stringMatching(/IMPORT_REJECTED.*is not empty/u),
   });
 });
 

@@ -78,7 +78,7 @@ export class ImportRun extends OperatorScenario {
         if (this.#changes.chance(50)) await this.#send({ type: 'importAbort' });
       } catch (error) {
         // A late copy of an earlier operation may end this import.
-        if (!QuorateError.is(error) || !error.message.includes('given up')) throw error;
+        if (!QuorateError.is(error) || !error.message.includes('import was aborted')) throw error;
       }
     }
   }

@@ -59,7 +59,7 @@ test.each(['finished', 'given up'])(
       result: { records: [end === 'finished' ? record('a', 7) : null] },
     });
     expect(checkImport(revision, store.machine)).toBeNull();
-    await expect(importing(store, 2n)).rejects.toThrow('has had writes');
+    await expect(importing(store, 2n)).rejects.toThrow('is not empty');
   },
 );
 
@@ -119,7 +119,7 @@ test('a second import replaces the first, and giving up leaves an empty store', 
 });
 
 test.each<[Operation, string]>([
-  [put('a', '1'), 'has had writes'],
+  [put('a', '1'), 'is not empty'],
   [{ type: 'leaseGrant', id: 0n, ttlMs: 1_000 }, 'has leases'],
 ])('an import does not begin after %o', async (operation, reason) => {
   const store = new Store();
