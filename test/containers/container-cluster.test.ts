@@ -17,7 +17,7 @@ const IN_DOCKER = { tags: ['docker', 'long'], timeout: 240_000 };
 const PATIENT = { timeoutMs: 30_000 };
 
 test(
-  'the leader is killed, paused, cut off or muted: another node leads, and the same URL serves after each repair',
+  'the leader is killed, paused, partitioned or muted: another node leads, and the same URL serves after each repair',
   IN_DOCKER,
   async () => {
     await using cluster = await startContainerCluster({ settings: { maxValueBytes: 1_024 } });
@@ -56,7 +56,7 @@ test(
 );
 
 test(
-  'clients are cut off: the nodes still elect a leader, and a client moves to the node that it can reach',
+  'clients are partitioned: the nodes still elect a leader, and a client moves to the node that it can reach',
   IN_DOCKER,
   async () => {
     await using cluster = await startContainerCluster({ image: nodeImage() });
@@ -142,7 +142,7 @@ test.for([
 );
 
 test(
-  'in an empty project, the example of the guide cuts a lock holder off, and its late write is rejected',
+  'in an empty project, the example of the guide partitions a lock holder, and its late write is rejected',
   IN_DOCKER,
   async () => {
     const [, example = ''] =

@@ -17,7 +17,7 @@ import type { Containers } from './support/cluster.ts';
 /** src/cli/terminal/exit-codes.ts */
 const EXIT_UNHEALTHY = 7;
 
-test('a node with a full disk ends and restarts when there is space, and a wiped node has no data left', async () => {
+test('a node with a full disk exits and restarts when there is space, and a wiped node has no data left', async () => {
   await using cluster = await startCluster({ nodes: 3, ownDisks: true });
   const { victim, others } = await cast(cluster);
   const db = await cluster.connect({ only: others, discover: false });
@@ -72,7 +72,7 @@ test('a write whose response is lost takes effect, and its client gets an unknow
   expect((await unheard.get('unheard'))?.text()).toBe('two');
 });
 
-test('a node with the same name on a new machine, with another address and an empty volume, replaces the old one by itself', async () => {
+test('a node with the same name on a new host, with another address and an empty volume, replaces the old one by itself', async () => {
   await using cluster = await startCluster({ nodes: 3 });
   const { victim, others } = await cast(cluster);
   const db = await cluster.connect({ only: others });

@@ -18,7 +18,7 @@ const MINORITY_SERVED =
 const WITHOUT_DOCKER = { TESTCONTAINERS_HOST_OVERRIDE: 'no..host' };
 const timeout = 240_000;
 
-test('the leader and a follower of five are cut off: they acknowledge nothing, a stale lock holder is rejected, and no write is lost', {
+test('the leader and a follower of five are partitioned: they acknowledge nothing, a stale lock holder is rejected, and no write is lost', {
   tags: ['docker'],
   timeout,
 }, async () => {

@@ -88,7 +88,7 @@ test.each([
   ['compose.yaml', 3],
   ['compose.five.yaml', 5],
 ])(
-  '%s builds its image, and after init this machine can use all %i nodes',
+  '%s builds its image, and after init this host can use all %i nodes',
   { timeout: BUILD_TIMEOUT_MS },
   async (file, nodes) => {
     const addresses = await up(readText(file), nodes);

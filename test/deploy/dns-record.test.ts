@@ -12,7 +12,7 @@ import { startCluster } from '../support/cluster.ts';
 
 const SCRIPT = fileURLToPath(new URL('../../examples/dns-record/publish-name.sh', import.meta.url));
 
-test('the record that CoreDNS reads names the leader, and ends with the last candidate', async () => {
+test('the record that CoreDNS reads names the leader, and expires with the last candidate', async () => {
   await using cluster = await startCluster({ nodes: 1 });
   const db = await cluster.connect();
   const { dir } = cluster.backend;

@@ -80,7 +80,7 @@ testOverTrials(
   },
 );
 
-test('alerts fire while the leader keeps changing, a member is down, and the majority is down', async () => {
+test('alerts fire while the leader keeps changing, a member is down, and quorum is lost', async () => {
   await using cluster = await startCluster();
   const transfer = async (): Promise<void> => {
     const { client } = await cluster.leader();

@@ -15,7 +15,7 @@ import { startCluster } from '../support/cluster.ts';
 
 const LEADER_KEY = { key: btoa('/service/demo/leader') };
 
-test('Patroni becomes the leader with a password, and logs in again when its token has ended', async () => {
+test('Patroni becomes the leader with a password, and logs in again when its token has expired', async () => {
   await using cluster = await startCluster({ nodes: 1 });
   for (const command of [
     'user add root:first',

@@ -61,7 +61,7 @@ async function putAndArchive(key: string, value: string): Promise<number> {
   return revision;
 }
 
-test('the installation gives a cluster that enforces its rules, is backed up, and starts with its machines', async () => {
+test('the installation gives a cluster that enforces its rules, is backed up, and starts with its hosts', async () => {
   await site.type('quorate put app/kept yes --tls certs/app');
   await expect(site.type('quorate put other no --tls certs/app')).rejects.toThrow('PERMISSION_DENIED');
   expect(await listBackups()).toHaveLength(1);
@@ -103,7 +103,7 @@ test('a repeated installation and a renewal keep edited settings, restart no nod
   await putAndArchive('app/renewed', 'yes');
 });
 
-test('the directory of another node, with another CA, or with invalid settings changes nothing on a machine', async () => {
+test('the directory of another node, with another CA, or with invalid settings changes nothing on a host', async () => {
   const before = await site.on(N1, 'cksum /etc/quorate/*');
   const install = (dir: string): Promise<string> => site.type(`${dir}/install.sh root@${N1}`);
   await expect(install('certs/n2')).rejects.toThrow('has node n1 of prod, not node n2');
@@ -114,7 +114,7 @@ test('the directory of another node, with another CA, or with invalid settings c
   expect(await site.on(N1, 'cksum /etc/quorate/*')).toBe(before);
 });
 
-test('a restore stops no node without a valid backup, all machines, and the name of the cluster', async () => {
+test('a restore stops no node without a valid backup, all hosts, and the name of the cluster', async () => {
   const before = await processIds();
   await site.type('quorate snapshot save whole.snapshot; head --bytes=-9 whole.snapshot >cut.snapshot');
   await expect(site.type('certs/restore.sh cut.snapshot', 'prod\n')).rejects.toThrow(

@@ -20,7 +20,7 @@ test('a virtual IP follows the leader, which switches off a predecessor that may
   expect(code).toBe(0);
 });
 
-test('in 20 cuts and pauses of a holder whose command ignores SIGTERM, neither the commands nor the addresses overlap', {
+test('in 20 partitions and pauses of a holder whose command ignores SIGTERM, neither the commands nor the addresses overlap', {
   timeout: 300_000,
 }, async () => {
   // Two networks take half of the time, since they mostly wait.

@@ -65,7 +65,7 @@ const ON_THE_CLUSTER: readonly Row[] = [
   ['Maintenance/Defragment', {}, 'Maintenance/Defragment'],
 ];
 
-test('a principal uses only its own keys and leases, and the trail has each write and rejection', async () => {
+test('a principal uses only its own keys and leases, and the audit log has each write and rejection', async () => {
   expect(await node.call('ops', 'Lease/LeaseGrant', { 1: 120, 2: 7 })).toBe('OK');
   expect(await node.call('ops', 'KV/Put', { 1: 'other/a', 2: 'a secret', 3: 7 })).toBe('OK');
   expect(await node.call('app', 'KV/Put', { 1: 'app/a', 2: 'a secret' })).toBe('OK');
@@ -95,7 +95,7 @@ test('a principal uses only its own keys and leases, and the trail has each writ
   expect(JSON.stringify(trail)).not.toContain('secret');
 });
 
-test('an open watch ends when the rules no longer allow it', async () => {
+test('an open watch is canceled when the rules no longer allow it', async () => {
   await node.call('app', 'KV/Put', { 1: 'app/watched', 2: 'first' });
   const watch = node.open('watcher', 'Watch/Watch').send({ 1: { 1: 'app/watched', 3: 1 } });
   await watch.receives('first');
@@ -108,7 +108,7 @@ test('an open watch ends when the rules no longer allow it', async () => {
   ]);
 });
 
-test('actions on the cluster need their permission, and are in the trail', async () => {
+test('actions on the cluster need their permission, and are in the audit log', async () => {
   for (const [method, request] of ON_THE_CLUSTER)
     expect(await node.call('writer', method, request), method).toBe(DENIED);
   expect(await node.call('ops', 'KV/Compact', { 1: 1 })).toBe('OK');
@@ -128,7 +128,7 @@ test('actions on the cluster need their permission, and are in the trail', async
   ]);
 });
 
-test('calls without a token and failed logins are rejected, counted and in the trail', async () => {
+test('calls without a token and failed logins are rejected, counted and in the audit log', async () => {
   expect(await node.call(null, 'grpc.health.v1.Health/Check')).toBe('OK');
   expect(await node.call(null, 'Auth/Authenticate', { 1: 'app', 2: tokenOf('app') })).toBe('OK');
   expect(await node.call(null, 'Cluster/MemberList')).toBe('etcdserver: user name is empty');
@@ -191,7 +191,7 @@ test('a snapshot that its client has cancelled is not a backup', async () => {
   expect(await backupRecords()).toEqual(before);
 });
 
-test('behind a proxy, the trail has the address of each client that uses a token', async () => {
+test('behind a proxy, the audit log has the address of each client that uses a token', async () => {
   const addresses = ['10.0.0.7', '10.0.0.8'];
   for (const address of addresses)
     await node.http('app', '/v3/kv/put', { key: base64(`app/${address}`) }, address);

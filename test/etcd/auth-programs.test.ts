@@ -59,7 +59,7 @@ test('the token of a login works on every node', async () => {
   }
 });
 
-test('etcd3 logs in again when its token has ended', async () => {
+test('etcd3 logs in again when its token has expired', async () => {
   await using cluster = await startCluster({ nodes: 1 });
   await enableAuth(cluster.nodes);
   using root = new EtcdClient(cluster.nodes, { auth: { username: 'root', password: 'first' } });

@@ -29,7 +29,7 @@ async function watching(session: ClientHttp2Session, headers = {}): Promise<Clie
   return stream;
 }
 
-test('a watch ends when the access token of its client is revoked', { tags: ['etcd'] }, async () => {
+test('a watch is canceled when the access token of its client is revoked', { tags: ['etcd'] }, async () => {
   await using node = await SecuredNode.start('user client all\nuser ops all\nuser former all\n');
   const session = node.connect();
   const revoked = await watching(session, { token: tokenOf('former') });

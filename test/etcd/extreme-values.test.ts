@@ -87,7 +87,7 @@ const CASES: readonly (readonly [string, Rpc<unknown, unknown>, Fields, RegExp])
   ],
 ];
 
-test.for(CASES)('%s is answered over gRPC and as JSON', async ([, rpc, request, expected]) => {
+test.for(CASES)('%s is served over gRPC and as JSON', async ([, rpc, request, expected]) => {
   for (const via of ['gRPC', 'JSON'] as const) {
     const [, response] = await Promise.all([
       grpc.call(RANGE, keys('a')),
@@ -98,7 +98,7 @@ test.for(CASES)('%s is answered over gRPC and as JSON', async ([, rpc, request, 
   }
 });
 
-test('large reads that arrive together are all answered', async () => {
+test('large reads that arrive together are all served', async () => {
   const compare = [{ key, target: 'VALUE', value: Buffer.alloc(60_000) }] as const;
   await Promise.all(Array.from({ length: 100 }, async () => await grpc.call(TXN, { compare })));
 });
@@ -128,7 +128,7 @@ test('a watch of the far future, as grpc-proxy opens it, has the current revisio
   ]);
 });
 
-test('over a WebSocket, a request with an invalid field fails, and the others of its frame are answered', async () => {
+test('over a WebSocket, a request with an invalid field fails, and the others of its frame are served', async () => {
   const [WRITE, READ, WATCHES, GET, READ_TXN] = [1, 2, 5, 1, 4];
   const read = (id: number, minRevision: unknown, query: unknown = [GET, [key]]) => [
     READ,

@@ -51,7 +51,7 @@ test('errors have the texts and codes of etcd', async () => {
   expect(await post(node, '/v3/kv/nothing', {})).toMatchObject({ status: 404 });
 });
 
-test('a stream answers each message before the next one is sent', async () => {
+test('a stream responds to each message before the next one is sent', async () => {
   await using cluster = await startCluster({ nodes: 1 });
   const node = await cluster.leader();
   const { response } = await post(node, '/v3/lease/grant', { TTL: 60 });

@@ -74,7 +74,7 @@ describe('on a node with TLS', () => {
     await ended;
   });
 
-  test('an answered call is closed even if its client never ends it', async () => {
+  test('a completed call is closed even if its client never ends it', async () => {
     const call = node.open('ops', 'KV/Put').send({ 1: 'a' });
     expect(await call.status).toBe('OK');
     await call.closed;
@@ -173,7 +173,7 @@ describe('on a node with 8 MiB for requests', { tags: ['linux'] }, () => {
     expect(await status).toBe(200);
   });
 
-  test('calls that have ended hold nothing, however they ended', async () => {
+  test('calls that have finished hold nothing, however they finished', async () => {
     const session = attacker();
     const ways = [padded(10, 1, 97), withPrefix(Buffer.alloc(2 * MIB)), padded().subarray(0, MIB / 2)];
     for (const body of Array.from({ length: 10 }, () => ways).flat()) {

@@ -255,7 +255,7 @@ test.each<[string, Alterations, string[], string]>([
   expect(err).toContain(advice);
 });
 
-test('a role that cannot be imported ends the import when it is added, without Enter', async () => {
+test('a role that cannot be imported aborts the import when it is added, without Enter', async () => {
   await using etcd = await EtcdProcess.start(await etcdToCompareAccess());
   await using cluster = await startCluster({ nodes: 1 });
   await using command = new Running(argsOf(cluster, `import etcd --from ${etcd.client}`));
@@ -342,7 +342,7 @@ test('a write to etcd just after the import makes the command fail and name the 
   });
 });
 
-test('the way back keeps keys, leases and the order of waiters, and no revision falls', async () => {
+test('a rollback keeps keys, leases and the order of waiters, and no revision decreases', async () => {
   const program = await etcdToCompareAccess();
   await using cluster = await startCluster({ nodes: 1 });
   const source = ctlOf(cluster.nodes[0]?.client);
@@ -418,7 +418,7 @@ test('both ways work with TLS and passwords, and a certificate must fit the addr
   expect(after).toBe(before);
 });
 
-test('an import passes over a silent endpoint, and reads a page of more than 4 MiB', async () => {
+test('an import skips an unresponsive endpoint, and reads a page of more than 4 MiB', async () => {
   await using etcd = await EtcdProcess.start(await etcdToCompareAccess());
   await using cluster = await startCluster({ nodes: 1 });
   await using other = await startCluster({ nodes: 1 });

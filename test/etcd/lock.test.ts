@@ -44,7 +44,7 @@ test('a lock passes to the next one in the wait queue, but not to a client that 
   expect(textOf((await third).key)).toBe('job/12');
 });
 
-test('a leader that proclaims without naming its lease still ends with that lease', async () => {
+test('a leader that proclaims without naming its lease still expires with that lease', async () => {
   await using cluster = await startCluster({ nodes: 1 });
   using connection = new EtcdConnection((await cluster.leader()).client);
   await grant(connection, 16n);

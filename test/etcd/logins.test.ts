@@ -76,7 +76,7 @@ describe('after auth enable', () => {
     await expect(connection.call(RANGE, keys('a'), { token: ['other', token] })).rejects.toThrow(INVALID);
   });
 
-  test('Status needs a login, but no right', async () => {
+  test('Status needs a login, but no permission', async () => {
     const { token } = await connection.call(AUTHENTICATE, { name: 'app', password: 'second' });
     expect(await connection.call(STATUS, {}, { token })).toMatchObject({ errors: [] });
     await expect(connection.call(STATUS, {})).rejects.toThrow('user name is empty');

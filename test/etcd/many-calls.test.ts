@@ -91,7 +91,7 @@ describe('with at most 20 calls on a connection', () => {
     ['the name of a service', Buffer.of(0x41), 'etcd:2379'],
     ['empty', Buffer.of(0x41), ''],
     ['a path, with a literal name', Buffer.concat([Buffer.of(0x40), hpackString(':authority')]), '/a b'],
-  ])('calls are answered if their authority is %s', async (_what, name, authority) => {
+  ])('calls are served if their authority is %s', async (_what, name, authority) => {
     const { getA } = connectRaw(cluster);
     expect(await getA(1, Buffer.concat([name, hpackString(authority)]))).toContain('answered');
     // The second call refers to the authority by its index in the table of HPACK.
@@ -120,7 +120,7 @@ describe('with at most 20 calls on a connection', () => {
     expect(received.at(-1)?.type).toBe(GOAWAY);
   });
 
-  test('a further call gets an error at once, and works when another has been cancelled', async () => {
+  test('a further call gets an error immediately, and works when another has been cancelled', async () => {
     const connection = connectTo(cluster);
     const watches = await Promise.all(
       Array.from({ length: 20 }, async () => await watching(connection, 'w')),

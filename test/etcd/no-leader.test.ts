@@ -50,7 +50,7 @@ test('every call and stream that requires a leader fails without one, even an id
   expect((await connection.call(rpcs.RANGE, LOCAL_READ)).count).toBe(1);
 });
 
-test('only a call that has certainly changed nothing gets the answer that clients repeat', async () => {
+test('only a call that has certainly changed nothing gets the error that clients retry', async () => {
   await using cluster = await startCluster();
   const leader = await cluster.leader();
   using connection = new EtcdConnection(leader.client);
@@ -68,7 +68,7 @@ test('only a call that has certainly changed nothing gets the answer that client
   expect(await (await post(leader, 'kv/put', '{"key":"YQ=="}')).json()).toMatchObject(NO_LEADER);
 });
 
-test('a call that has joined the queue of a lock does not get that answer when its node is removed', async () => {
+test('a call that has joined the queue of a lock does not get that error when its node is removed', async () => {
   await using cluster = await startCluster();
   using connection = new EtcdConnection((await cluster.leader()).client);
   const name = bytes('job');
@@ -98,7 +98,7 @@ test('a call that waits for a lock gets a status when its node stops', async () 
   expect(await waiting).toMatchObject({ code: 14, message: expect.stringContaining('request timed out') });
 });
 
-test('a call that waits for a lock keeps its place without a majority, unless it requires a leader', async () => {
+test('a call that waits for a lock keeps its place without a quorum, unless it requires a leader', async () => {
   await using cluster = await startCluster();
   const leader = await cluster.leader();
   const followers = await cluster.followers();
@@ -140,7 +140,7 @@ test('a renewal waits for the next leader, whether it was sent before or after t
   expect([await before, await after]).toMatchObject([{ TTL: 60 }, { TTL: 60 }]);
 });
 
-test('the first call to a starting node succeeds, and without a majority it reads the local state', async () => {
+test('the first call to a starting node succeeds, and without a quorum it reads the local state', async () => {
   await using cluster = await startCluster();
   const [node = expect.unreachable('two followers')] = await cluster.followers();
   await (await cluster.connect()).put('a', '');

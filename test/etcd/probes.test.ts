@@ -23,7 +23,7 @@ const QUERIES = [
   '?serializable=true&exclude=NOSPACE',
 ];
 
-test('a healthy node answers every probe as etcd does', async () => {
+test('a healthy node responds to every probe as etcd does', async () => {
   await using etcd = await EtcdProcess.start(await etcdToCompareAccess());
   await using cluster = await startCluster({ nodes: 1 });
   const node = await cluster.leader();
@@ -31,7 +31,7 @@ test('a healthy node answers every probe as etcd does', async () => {
     expect(sorted(await probe(node, target)), target).toEqual(sorted(await probe(etcd, target)));
 });
 
-test('a node without a majority fails only the checks that need one', async () => {
+test('a node without a quorum fails only the checks that need one', async () => {
   await using cluster = await startCluster();
   const node = await cluster.leader();
   for (const follower of await cluster.followers()) await follower.kill9();

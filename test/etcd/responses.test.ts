@@ -417,7 +417,7 @@ test('large values at the same time', async () => {
   expect([count, ...kvs.map((each) => each.value.length)]).toEqual([8, ...Array<number>(8).fill(1 << 20)]);
 });
 
-test('what Quorate does not answer as etcd does', async () => {
+test('responses that differ from etcd', async () => {
   const reasons = {
     'a lease lasts 34 years at most': () => both.ask(GRANT, { TTL: 9_000_000_000, ID: 34n }),
     'a key changes at most once in a revision, also if etcd does not notice that it would change twice': () =>

@@ -97,7 +97,7 @@ test('all events of a large revision are in one response, unless the client acce
 
 // Guarantees: PARTITION-5
 test.each(['killed', 'paused'])(
-  'only a watch that requires a leader ends while the majority is %s',
+  'only a watch that requires a leader is canceled while the majority is %s',
   { tags: ['long'] },
   async (fault) => {
     await using cluster = await startCluster();
@@ -118,7 +118,7 @@ test.each(['killed', 'paused'])(
 );
 
 test.each(['leader', 'follower'])(
-  'a watch ends on a %s that is removed, because no event would follow',
+  'a watch is canceled on a %s that is removed, because no event would follow',
   { tags: ['long'] },
   async (role) => {
     await using cluster = await startCluster();

@@ -28,7 +28,7 @@ for (const name of await attackNames()) {
   });
 }
 
-test('no attack ends a node with TLS when it is made without credentials', {
+test('no attack crashes a node with TLS when it is made without credentials', {
   tags: ['linux'],
   timeout: TIMEOUT_MS,
 }, async () => {

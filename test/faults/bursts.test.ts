@@ -17,7 +17,7 @@ const KINDS: Readonly<Record<string, (db: Db, key: string) => Promise<unknown>>>
 };
 
 test.for(Object.entries(KINDS))(
-  'a job makes 100,000 %s at once, and its client keeps the job and a lock',
+  'a job makes 100,000 %s concurrently, and its client keeps the job and a lock',
   { timeout: 180_000 },
   async ([, call]) => {
     await using cluster = await startTestCluster();

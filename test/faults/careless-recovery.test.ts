@@ -77,7 +77,7 @@ test(
 
 // Guarantees: RECOVERY-4
 test(
-  'a node that is cut off and restarted leads the command to the majority, whatever the flags',
+  'a node that is partitioned and restarted leads the command to the majority, whatever the flags',
   SLOW,
   async () => {
     await using sites = await startZones('aab', { roundTripMs: 0 });

@@ -39,7 +39,7 @@ test('no call fails while a follower and then the leader are stopped and started
   expect(await load.finish()).toEqual([]);
 });
 
-test('a leader that is cut off fails only writes that were on their way, and none is applied twice', async () => {
+test('a leader that is partitioned fails only writes that were on their way, and none is applied twice', async () => {
   await using cluster = await startCluster(withFaults());
   using load = new Load(cluster);
   await load.progress();

@@ -34,7 +34,7 @@ testOverTrials(
   },
 );
 
-test('many large values are deleted at once, and each response contains the deleted value', async () => {
+test('many large values are deleted concurrently, and each response contains the deleted value', async () => {
   await using cluster = await startCluster();
   const db = await cluster.connect({ timeoutMs: 20_000 });
   const keys = Array.from({ length: DELETIONS }, (_, place) => `large ${place}`);
@@ -43,7 +43,7 @@ test('many large values are deleted at once, and each response contains the dele
   expect(deletions.map(({ previous }) => previous[0]?.value.length)).toEqual(keys.map(() => MIB));
 });
 
-test('a dozen programs write 20 MB each at once: all writes succeed, and no link between nodes is closed', async () => {
+test('a dozen clients write 20 MB each concurrently: all writes succeed, and no link between nodes is closed', async () => {
   await using cluster = await startCluster();
   const programs = await Promise.all(
     Array.from({ length: PROGRAMS }, () => cluster.connect({ timeoutMs: 60_000 })),
@@ -55,7 +55,7 @@ test('a dozen programs write 20 MB each at once: all writes succeed, and no link
   expect(cluster.nodes.filter((node) => node.tail().includes('"reason":"overflow"'))).toEqual([]);
 });
 
-test('unawaited writes of one program take effect in their order, through any node and with any amount of data', async () => {
+test('unawaited writes of one client take effect in their order, through any node and with any amount of data', async () => {
   await using cluster = await startCluster();
   for (const node of cluster.nodes) {
     const db = await connect(`quorate://${node.client}`, { discover: false, timeoutMs: 60_000 });

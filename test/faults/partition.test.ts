@@ -23,7 +23,7 @@ async function rejection(call: () => Promise<unknown>): Promise<string> {
 }
 
 // Guarantees: PARTITION-1, PARTITION-3, PARTITION-5, PARTITION-6, PARTITION-7, PARTITION-8
-test('two of five nodes are cut off with the leader: each side gives its clients what is promised', async () => {
+test('two of five nodes are partitioned with the leader: each side gives its clients what is promised', async () => {
   await using cluster = await startCluster(withFaults({ nodes: 5 }));
   const leader = await cluster.leader();
   const [companion, ...majority] = await cluster.followers();

@@ -13,7 +13,7 @@ const MAX_LATE_MS = 1_000;
 const LOOK_EVERY_MS = 20;
 
 // Guarantees: LEASE-3
-test('a lease that is not renewed ends on time while one leader after the other is killed', {
+test('a lease that is not renewed expires on time while one leader after the other is killed', {
   timeout: 120_000,
 }, async () => {
   await using cluster = await startCluster({ nodes: 3 });

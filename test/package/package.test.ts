@@ -197,7 +197,7 @@ const CONSUMERS = [
   ['5.9.3', { module: 'commonjs', moduleResolution: 'node10' }],
 ] as const;
 
-test('programs that are compiled to CommonJS or to modules find the types in the usual configurations', {
+test('applications that are compiled to CommonJS or to modules find the types in the usual configurations', {
   tags: ['long'],
 }, async () => {
   const program = `

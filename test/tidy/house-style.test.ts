@@ -30,7 +30,7 @@ test('each directory of src and of src/server has a README.md', () => {
 /** The option `retry` between the title of a test and its function. */
 const RETRIED = /['"`],\s*\{[^{}]*\bretry:[^{}]*\},\s*(?:async )?\(/u;
 
-test('no test is repeated until it passes', () => {
+test('no test is retried until it passes', () => {
   expect(
     codeFiles('test')
       .filter(({ text }) => RETRIED.test(text))

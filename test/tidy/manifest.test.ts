@@ -94,7 +94,7 @@ test('a lock entry with an address, without integrity, or to a directory is reje
   ]);
 });
 
-test('a build that the lock names and lacks is found', () => {
+test('a build that the lockfile references but does not contain is reported', () => {
   const owner = { optionalDependencies: { there: '1.0.0', 'not-there': '1.0.0' } };
   const packages = { 'node_modules/owner': owner, 'node_modules/there': {} };
   expect(missingBuilds({ packages })).toEqual([

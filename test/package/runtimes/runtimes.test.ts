@@ -66,7 +66,7 @@ const ENGINES = [
 ] as const;
 
 test.each(ENGINES)(
-  '%s imports and requires the SDK, and ends when the client is closed',
+  '%s imports and requires the SDK, and exits when the client is closed',
   async (_, command, args) => {
     for (const main of ['main.mjs', 'main.cjs'])
       expect(await project.run(command, [...args, main])).toBe(`${BOTH_OK}\n`);

@@ -98,7 +98,7 @@ test('a deletion is undone by a restore to the revision before it', async () => 
   expect(await restoredRecords(dir, '--revision', String(revision))).toEqual(await recordsOf(db, revision));
 });
 
-test('a restarted node still misses an archive that has ended, until a backup is saved by hand', {
+test('a restarted node still misses an archive that has stopped, until a backup is saved by hand', {
   tags: ['long'],
 }, async () => {
   await using cluster = await startCluster({ nodes: 1 });

@@ -100,7 +100,7 @@ describe('demo --no-shell', () => {
     await gone(ready);
   });
 
-  test('ends its nodes when it is killed itself', { tags: ['long'] }, async () => {
+  test('terminates its nodes when it is killed itself', { tags: ['long'] }, async () => {
     await using demo = new Running(['demo', '--no-shell', '--port', String(await freeBase())]);
     const ready = await readyLine(demo);
     demo.signal('SIGKILL');
@@ -124,7 +124,7 @@ describe('demo --no-shell', () => {
     await gone(ready);
   });
 
-  test('stops at once after a second signal', { tags: ['long'] }, async () => {
+  test('stops immediately after a second signal', { tags: ['long'] }, async () => {
     await using demo = new Running(['demo', '--no-shell', '--port', String(await freeBase())]);
     const ready = await readyLine(demo);
     // A paused node would delay a graceful stop.
@@ -224,7 +224,7 @@ describe('the shell, from a pipe', () => {
     expect(code).toBe(2);
   });
 
-  test('with --sites, site b takes over from a site that is cut off', { tags: ['long'] }, async () => {
+  test('with --sites, site b takes over from a site that is partitioned', { tags: ['long'] }, async () => {
     const script = `
       put greeting hello
       partition a
@@ -248,7 +248,7 @@ describe('the shell, from a pipe', () => {
     ]);
   });
 
-  test('ends gracefully when its output is closed', { tags: ['long'] }, async () => {
+  test('exits gracefully when its output is closed', { tags: ['long'] }, async () => {
     await using demo = new Running(['demo', '--nodes', '1', '--port', String(await freeBase(1))]);
     const [, data = ''] = await demo.logs(/data, logs (\S+)/);
     demo.stopReading();

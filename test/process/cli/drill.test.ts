@@ -37,7 +37,7 @@ test('nodes that do not allow drills reject them, and report that setting', asyn
   expect(await order((await cluster.leader()).client)).toMatchObject({ status: 409 });
 });
 
-test('a drill that would cost the cluster its majority is rejected by the command and by the node', async () => {
+test('a drill that would cause quorum loss is rejected by the command and by the node', async () => {
   await using cluster = await startCluster(ALLOWED);
   const dry = await drill(cluster, '--dry-run');
   // On a busy machine the leader can change while the command starts, so the test looks it up afterwards.
@@ -77,7 +77,7 @@ test('a cluster of one node has no drill, because it cannot lose a node', async 
   expect((await order(node?.client ?? '')).body).toContain('cannot tolerate a failure');
 });
 
-test('a lost acknowledged write is detected, and the command ends with 7', async () => {
+test('a lost acknowledged write is detected, and the command exits with 7', async () => {
   await using cluster = await startCluster(ALLOWED);
   const db = await cluster.connect();
   await using running = new Running([

@@ -131,7 +131,7 @@ test('if a node hangs, sent requests are unknown and unsent ones are not, and bo
 });
 
 // Guarantees: SAFETY-8
-test('a node that ends because of a corrupt or failing disk reports that', async () => {
+test('a node that exits because of a corrupt or failing disk reports that', async () => {
   await using cluster = await startCluster({ nodes: 1 });
   const db = await cluster.connect();
   await db.put('a', 'b');
@@ -154,7 +154,7 @@ test('a node that ends because of a corrupt or failing disk reports that', async
   }
 });
 
-test('a sync that fails ends the node with IO_FAILED', { tags: ['cc'] }, async () => {
+test('a sync that fails terminates the node with IO_FAILED', { tags: ['cc'] }, async () => {
   await using cluster = await Cluster.start(withFaults({ nodes: 1 }));
   const [node] = cluster.nodes;
   if (node === undefined) throw new Error('a cluster of one has a node');

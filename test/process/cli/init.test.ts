@@ -43,7 +43,7 @@ async function clusterIds({ nodes }: Cluster): Promise<readonly (string | null)[
 }
 
 // Guarantees: MEMBER-1
-test('empty nodes wait and print both cases, two inits at once found one cluster, and a third changes nothing', async () => {
+test('empty nodes wait and print both cases, two concurrent inits bootstrap one cluster, and a third changes nothing', async () => {
   await using cluster = await planCluster();
   const { nodes } = cluster;
   for (const node of nodes) node.launch();
@@ -141,7 +141,7 @@ test('init knows that it has bootstrapped the cluster if the node was still star
   expect((await quorate(['init', '--endpoints', address])).out).toMatch(/^bootstrapped cluster/u);
 });
 
-test('with TLS, init needs a certificate, takes the first rules, and is in the audit trail', async () => {
+test('with TLS, init needs a certificate, takes the first rules, and is in the audit log', async () => {
   await using cluster = await planCluster({ tls: true });
   const { nodes } = cluster;
   const { dir } = cluster.backend;

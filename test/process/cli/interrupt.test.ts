@@ -18,7 +18,7 @@ import { Running } from './cli-process.ts';
 const MAIN = fileURLToPath(new URL('../../../dist/bin/quorate.js', import.meta.url));
 const MORE_THAN_A_PIPE_HOLDS = 768 * 1024;
 
-test('Ctrl-C ends a command that waits for a silent server, at once and with 130', async () => {
+test('Ctrl-C terminates a command that waits for an unresponsive server, immediately and with 130', async () => {
   const [port = 0] = await freePorts(1);
   const server = createServer();
   await new Promise<void>((resolve) => {
@@ -47,7 +47,7 @@ test('Ctrl-C ends a command that waits for a silent server, at once and with 130
   }
 });
 
-test('Ctrl-C ends a put that waits for its value, and nothing is written', async () => {
+test('Ctrl-C terminates a put that waits for its value, and nothing is written', async () => {
   const dir = await mkdtemp(path.join(tmpdir(), 'quorate-interrupt-'));
   try {
     const [client = '', peer = ''] = await freeAddresses(2);
@@ -75,7 +75,7 @@ test('Ctrl-C lets a simulation complete the current seed, and prints that', asyn
   });
 });
 
-test('a watch prints changes immediately, and ends with Ctrl-C or when its output is closed', async () => {
+test('a watch prints changes immediately, and exits on Ctrl-C or when its output is closed', async () => {
   await using cluster = await startCluster({ nodes: 1 });
   const db = await cluster.connect();
   await using watching = new Running(['watch', 'a/', '--snapshot', '--endpoints', cluster.endpoints]);

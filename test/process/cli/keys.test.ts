@@ -148,7 +148,7 @@ describe('status', () => {
   });
 });
 
-test('without a cluster, a command ends with 5 and names the endpoints that it tried', async () => {
+test('without a cluster, a command exits with 5 and names the endpoints that it tried', async () => {
   const { code, out, err } = await quorate([
     'get',
     'k',
@@ -161,8 +161,8 @@ test('without a cluster, a command ends with 5 and names the endpoints that it t
   expect({ code, out }).toEqual({ code: 5, out: '' });
 });
 
-describe('without a majority', () => {
-  test('a read ends with 5, a local read works, and status --check ends with 7', {
+describe('without a quorum', () => {
+  test('a read exits with 5, a local read works, and status --check exits with 7', {
     tags: ['long'],
   }, async () => {
     const [first, second, third] = cluster.nodes;

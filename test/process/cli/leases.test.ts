@@ -40,7 +40,7 @@ test('keep-alive keeps a lease for many times its TTL until Ctrl-C, which is not
   expect(await kept.command.ended).toMatchObject({ code: 0, signal: null, err: '' });
 });
 
-test('keep-alive ends with 0 after SIGTERM, and does not revoke the lease', async () => {
+test('keep-alive exits with 0 after SIGTERM, and does not revoke the lease', async () => {
   await using cluster = await startCluster({ nodes: 1 });
   const db = await cluster.connect();
   await using kept = await keptAlive(cluster, LONG_TTL_MS, '-o', 'json');
@@ -51,7 +51,7 @@ test('keep-alive ends with 0 after SIGTERM, and does not revoke the lease', asyn
   expect(await db.leases.get(kept.id)).toMatchObject({ keyCount: 1 });
 });
 
-test('keep-alive ends with LEASE_NOT_FOUND and 3 if the lease is revoked', async () => {
+test('keep-alive exits with LEASE_NOT_FOUND and 3 if the lease is revoked', async () => {
   await using cluster = await startCluster({ nodes: 1 });
   const db = await cluster.connect();
   await using kept = await keptAlive(cluster, TTL_MS);
@@ -62,7 +62,7 @@ test('keep-alive ends with LEASE_NOT_FOUND and 3 if the lease is revoked', async
   });
 });
 
-test('keep-alive waits while there is no majority, and continues with the next leader', async () => {
+test('keep-alive waits while there is no quorum, and continues with the next leader', async () => {
   await using cluster = await startCluster({ nodes: 3 });
   await using kept = await keptAlive(cluster, TTL_MS, '--timeout', '60s');
   const [follower] = await cluster.followers();

@@ -80,14 +80,14 @@ async function holdsUntilTheLastHasEnded(command: Running, db: Database, tell: (
   expect(await isHeld(db)).toBe(false);
 }
 
-test('a lock is released only when all processes of the command have ended', async () => {
+test('a lock is released only when all processes of the command have exited', async () => {
   await withCluster(async (_, db, lock) => {
     await using command = new Running([...lock, ...behindShell(hears('SIGTERM'))]);
     await holdsUntilTheLastHasEnded(command, db, () => command.signal('SIGTERM'));
   });
 });
 
-test('when a lock is lost, all processes of the command are ended, whether or not they handle signals', async () => {
+test('when a lock is lost, all processes of the command are terminated, whether or not they handle signals', async () => {
   await withCluster(async (cluster, _, lock) => {
     await using command = new Running([...lock, '--ttl', '2s', ...behindShell(hears('SIGTERM'))]);
     const [, program] = await command.prints(/pid (\d+)/u);
@@ -112,7 +112,7 @@ async function seenByNextHolder(lock: readonly string[], pid: string | undefined
 test.each([
   ['without a terminal', MAIN],
   ['in a terminal', TERMINAL],
-])('%s, the command of a paused holder has ended before the next holder runs', async (_, program) => {
+])('%s, the command of a paused holder has exited before the next holder runs', async (_, program) => {
   await withCluster(async (__, ___, lock) => {
     await using first = new Running([...lock, '--ttl', '3s', ...behindShell(SIGNAL_IGNORED)], {}, program);
     const [, pid, shell] = await first.prints(/pid (\d+) of (\d+)/u);
@@ -127,7 +127,7 @@ test.each([
 });
 
 test.each(['SIGSTOP', 'SIGTERM', 'SIGKILL'] as const)(
-  'after %s to the holder, a process in another process group has ended before the next holder runs',
+  'after %s to the holder, a process in another process group has exited before the next holder runs',
   async (signal) => {
     await withCluster(async (_, __, lock) => {
       await using first = new Running([...lock, '--ttl', '3s', ...inOtherGroup(SIGNAL_IGNORED)]);
@@ -140,7 +140,7 @@ test.each(['SIGSTOP', 'SIGTERM', 'SIGKILL'] as const)(
   },
 );
 
-test('the command of a holder that is paused as it starts the command has ended before the next holder runs', async () => {
+test('the command of a holder that is paused as it starts the command has exited before the next holder runs', async () => {
   await withCluster(async (_, __, lock) => {
     const pausesItsHolder = 'kill -STOP $PPID; echo "pid $$ of $PPID"; exec sleep 60';
     await using first = new Running([...lock, '--ttl', '3s', '--', 'sh', '-c', pausesItsHolder]);
@@ -152,7 +152,7 @@ test('the command of a holder that is paused as it starts the command has ended 
   });
 });
 
-test('the command of a holder that is cut off has ended before the next holder runs', async () => {
+test('the command of a holder that is partitioned has exited before the next holder runs', async () => {
   await using cluster = await AnyCluster.start(withFaults({ nodes: 1 }));
   const node = await cluster.leader();
   const through = ['lock', 'jobs', '--endpoints', cluster.endpoints, '--ttl', '3s'];
@@ -180,7 +180,7 @@ test('if the holder is killed, all processes of its command end too', async () =
   });
 });
 
-test('without any programs on the PATH, a command that cannot be run is a usage error and frees the lock', async () => {
+test('without any executables on the PATH, a command that cannot be run is a usage error and frees the lock', async () => {
   await withCluster(async (_, db, lock) => {
     // In its own process group, because a defect once killed the holder's whole group here.
     const options = { detached: true, stdio: 'ignore', env: { PATH: '/nowhere' } } as const;

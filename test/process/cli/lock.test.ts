@@ -38,7 +38,7 @@ test('a command runs while its lock is held, knows its token, and determines the
   });
 });
 
-test('a signal reaches the command, and the next waiting client gets the lock at once', {
+test('a signal reaches the command, and the next waiting client gets the lock immediately', {
   tags: ['long'],
 }, async () => {
   await withCluster(async (db, at) => {
@@ -61,7 +61,7 @@ test('a signal reaches the command, and the next waiting client gets the lock at
   });
 });
 
-test('a command is ended when all keys are deleted, because another client may then get its lock', {
+test('a command is terminated when all keys are deleted, because another client may then get its lock', {
   tags: ['long'],
 }, async () => {
   await withCluster(async (db, at) => {

@@ -47,7 +47,7 @@ async function etcdIdOf(node: LocalNode, name: string | undefined): Promise<stri
 }
 
 // Guarantees: MEMBER-5
-test('a change of members is answered when it is committed, and every node lists it from then on', async () => {
+test('a change of members is acknowledged when it is committed, and every node lists it from then on', async () => {
   await using cluster = await startCluster({ nodes: 4 });
   const leader = await cluster.leader();
   const [gone, ...others] = await cluster.followers();

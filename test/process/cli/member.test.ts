@@ -6,7 +6,7 @@ import { startCluster } from '../../support/cluster.ts';
 import { PutLoad } from '../../support/put-load.ts';
 import { quorate } from './cli-process.ts';
 
-test('a new machine replaces a dead one, the leader is removed too, and no call fails in the meantime', async () => {
+test('a new host replaces a failed one, the leader is removed too, and no call fails in the meantime', async () => {
   await using cluster = await startCluster();
   const { endpoints } = cluster;
   const member = async (...args: readonly string[]) =>

@@ -44,7 +44,9 @@ function worldWritable(file: string): Fault {
   return () => chmod(file, 0o666).then(() => () => chmod(file, 0o600));
 }
 
-test('each fault is named at once, and no longer when it is undone', { timeout: 240_000 }, async () => {
+test('each fault is reported immediately, and no longer when it is undone', {
+  timeout: 240_000,
+}, async () => {
   await using cluster = await startCluster({ tls: true, args: NO_SPONTANEOUS_ELECTION });
   const { dir, peers, clientKeys } = cluster.backend;
   const node = cluster.node('n3');
@@ -122,7 +124,7 @@ test('a node whose files are moved or deleted says so, while it is idle and when
   expect(node.log.join('\n')).not.toContain('already in use');
 });
 
-test('the doctor names a connected client whose certificate ends tomorrow, until it is renewed', async () => {
+test('the doctor names a connected client whose certificate expires tomorrow, until it is renewed', async () => {
   await using cluster = await startCluster({ tls: true, nodes: 1 });
   const certs = path.join(cluster.backend.clientKeys ?? '', '..');
   const doctor = () =>

@@ -50,7 +50,7 @@ test('a placement is checked, set, kept through changes of members, and cleared'
   expect((await run('placement clear')).out).toBe('a\tn2,n5\t\thalf\nb\tn3,n4\t\thalf\n');
 });
 
-test('a replica that is cut off from the voters names no leader, and its age grows', async () => {
+test('a replica that is partitioned from the voters reports no leader, and its staleness grows', async () => {
   await using cluster = await startCluster({ nodes: 2, zones: ['a', 'b'] });
   expect(
     await quorate(['placement', 'set', '--voters', 'a=1', '--endpoints', cluster.endpoints]),

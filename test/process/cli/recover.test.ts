@@ -105,7 +105,7 @@ test.for(['uninterrupted', 'resumed after a crash'])(
   },
 );
 
-test('two survivors of five: rejections, what clients see, the lost writes, and the way back', {
+test('two survivors of five: rejections, what clients see, the lost writes, and rollback', {
   tags: ['long'],
 }, async () => {
   await using cluster = await startCluster({ nodes: 5 });

@@ -38,7 +38,7 @@ async function etcd(cluster: Cluster, method: string, request: object, wanted = 
 }
 
 // Guarantees: DATA-2, RESTORE-1
-test('a second restore of one file issues higher tokens and other lease ids, and ends the watches of the first', async () => {
+test('a second restore of one file issues higher tokens and other lease ids, and cancels the watches of the first', async () => {
   await using old = await startCluster({ nodes: 1 });
   const file = await saved(old);
   await using first = await restored(file, old, 'first');

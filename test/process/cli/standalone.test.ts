@@ -85,7 +85,7 @@ test('a standalone node keeps its data, and says that an empty directory makes a
 });
 
 test.each(['before', 'after'])(
-  'a bootstrap that ended just %s the cluster id was stored is finished at the next start',
+  'a bootstrap that was interrupted just %s the cluster id was stored is finished at the next start',
   async (when) => {
     await createEmptyDirectory();
     const { incarnation } = await readIdentity();

@@ -107,7 +107,7 @@ test('without a terminal, as with nohup, a hangup does not stop a node', async (
   expect(await node.ended).toMatchObject({ code: 0, err: expect.stringContaining('"signal":"SIGTERM"') });
 });
 
-describe('invalid input ends with a code, an error message and a hint, and changes no data', () => {
+describe('invalid input fails with a code, an error message and a hint, and changes no data', () => {
   // Guarantees: ENV-8
   test('a port in use', { tags: ['long'] }, async () => {
     await using there = await place();
@@ -138,7 +138,7 @@ describe('invalid input ends with a code, an error message and a hint, and chang
   });
 
   // Guarantees: ENV-19
-  test('a data directory of another program', async () => {
+  test('a data directory of another application', async () => {
     await using there = await place();
     await mkdir(there.data);
     await writeFile(path.join(there.data, 'letter.txt'), 'mine');

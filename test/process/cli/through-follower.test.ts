@@ -51,7 +51,7 @@ async function expectTransfer(cluster: Cluster, login: string, principal: string
   expect(transfersIn(leader)).toEqual(onLeader);
 }
 
-test('without TLS, a follower passes on a transfer in the name of its caller, and only for one with the right', async () => {
+test('without TLS, a follower forwards a transfer on behalf of its caller, and only for one with permission', async () => {
   await using cluster = await startCluster({ args });
   await expectTransfer(cluster, '', 'address:127.0.0.1');
   const [follower, leader] = [await followerOf(cluster), await cluster.leader()];
@@ -94,7 +94,7 @@ test('changes of members and of the placement, and a drill, reach the leader thr
   await waitFor('the fault', () => leader.log.find((line) => line.includes('drill started')));
 });
 
-test('with only a follower in reach, drill rejects to begin, and member remove can remove that follower', async () => {
+test('with only a follower in reach, drill refuses to begin, and member remove can remove that follower', async () => {
   await using cluster = await startCluster({ args });
   const follower = await followerOf(cluster);
   const drill = await quorate(['drill', 'leader-pause', '--endpoints', follower.client]);

@@ -13,7 +13,7 @@ const TERMINAL = fileURLToPath(new URL('terminal.mjs', import.meta.url));
 const ENTERED = '\u001b[?1049h';
 const LEFT = '\u001b[?7h\u001b[?25h\u001b[?1049l';
 
-test('top updates the screen, shows a failed node, and restores the terminal however it ends', async () => {
+test('top updates the screen, shows a failed node, and restores the terminal however it exits', async () => {
   await using cluster = await startCluster();
   const args = ['top', '--every', '200ms', '--endpoints', cluster.endpoints];
   const ways: readonly (readonly [string, string, number])[] = [

@@ -220,7 +220,7 @@ test('an action that fails after its dialog was closed is still reported', async
   await reads(page, 'Request failed', '.toast');
 });
 
-test('on a phone, a user frees a stuck lock, retries a dead job, and sees leases and clients', async () => {
+test('on a phone, a user frees a stuck lock, retries a dead-letter job, and sees leases and clients', async () => {
   const stuck = await db.lock('nightly', { who: 'worker-1' });
   const next = db.lock('nightly', { who: 'worker-2' });
   const mails = db.queue('mails', { maxAttempts: 1 });
@@ -335,7 +335,7 @@ test('100,000 keys are paged, searched and updated live', { timeout: 120_000 }, 
   await reads(page, 'users/099999', '.tree');
 });
 
-test('the page writes after its own node was killed, and still shows keys without a majority', async () => {
+test('the page writes after its own node was killed, and still shows keys without a quorum', async () => {
   await db.put('survivor', 'old');
   const [home, second] = cluster.nodes;
   const page = await open('keys?key=survivor&tab=edit');

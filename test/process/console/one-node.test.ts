@@ -122,7 +122,7 @@ test.for(['its own port', 'a tunnel'])(
   },
 );
 
-test('a page whose node is cut off shows both sides, and acts on the side of the leader', async () => {
+test('a page whose node is partitioned shows both sides, and acts on the side of the leader', async () => {
   await using cluster = await startCluster(withFaults());
   const home = await cluster.leader();
   const page = await newPage();

@@ -170,7 +170,7 @@ test('every node rejects what is revoked, also alone after a crash, and a forgot
   }
 });
 
-test('without TLS, rules need a password for root; a token ends when it expires', async () => {
+test('without TLS, rules need a password for root; a token is rejected after it expires', async () => {
   await using cluster = await startCluster({ nodes: 1 });
   const [node] = cluster.nodes;
   if (node === undefined) expect.unreachable('there is a node');

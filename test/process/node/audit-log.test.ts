@@ -16,7 +16,7 @@ import { ADMIN_REQUEST_HEADER } from '../../../src/wire/versions.ts';
 import { quorate } from '../cli/cli-process.ts';
 import { planCluster } from '../../support/cluster.ts';
 
-test('the trail names the principals that logged in, wrote, read, were rejected or administered, and contains no values', async () => {
+test('the audit log names the principals that logged in, wrote, read, were rejected or administered, and contains no values', async () => {
   await using cluster = await planCluster({ nodes: 1, tls: true });
   const [node] = cluster.nodes;
   const { dir, clientKeys } = cluster.backend;

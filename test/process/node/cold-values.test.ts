@@ -12,7 +12,7 @@ const BUDGET_BYTES = 128 * 1_024;
 const keyOf = (place: number): string => `key ${String(place).padStart(4, '0')}`;
 const valueOf = (place: number): string => `value ${place} `.repeat(50);
 
-test('a node with little memory returns all values; if it loses its scratch file it ends, and a restart restores them', async () => {
+test('a node with little memory returns all values; if it loses its scratch file it exits, and a restart restores them', async () => {
   const args = ['--memory-budget-bytes', String(BUDGET_BYTES)];
   const cluster = await Cluster.start({ nodes: 1, args });
   try {

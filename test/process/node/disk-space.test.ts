@@ -212,7 +212,7 @@ test('a node stops before its disk is full, waits when it is started again, and 
   expect(new Set((await caughtUp(cluster)).map(({ digest }) => digest)).size).toBe(1);
 });
 
-test('without monitoring, disks fill up completely: the first failed write ends each node, and no acknowledged write is lost', async () => {
+test('without monitoring, disks fill up completely: the first failed write terminates each node, and no acknowledged write is lost', async () => {
   await using disks = await ClusterOnDisks.start('--disk-reserve-bytes', '0');
   const { cluster } = disks;
   const db = await cluster.connect();

@@ -9,7 +9,7 @@ import { expect, test } from 'vitest';
 
 const REAPER = fileURLToPath(new URL('../../support/harness/reaper.mjs', import.meta.url));
 
-test('the reaper ends the processes of a registered directory, also those that were not registered', async () => {
+test('the reaper terminates the processes of a registered directory, also those that were not registered', async () => {
   const dir = await mkdtemp(path.join(tmpdir(), 'quorate-reaper-'));
   const reaper = spawn(process.execPath, [REAPER], { stdio: ['pipe', 'inherit', 'inherit'] });
   const node = spawn(process.execPath, ['-e', 'setInterval(() => {}, 1_000)', '--', dir]);

@@ -38,7 +38,7 @@ test('a node that was down while the others compacted their logs gets a snapshot
   expect(await differences(own, load)).toEqual([]);
 });
 
-test('after all nodes are killed at once, they start from their snapshots with every acknowledged record', {
+test('after all nodes are killed concurrently, they start from their snapshots with every acknowledged record', {
   tags: ['long'],
 }, async () => {
   await using cluster = await startCluster({ args: OFTEN });
@@ -55,7 +55,7 @@ test('after all nodes are killed at once, they start from their snapshots with e
   expect(await differences(db, load)).toEqual([]);
 });
 
-test('a node that is stopped right after it has installed a snapshot ends', async () => {
+test('a node that is stopped right after it has installed a snapshot exits', async () => {
   await using nodes = await Nodes.start();
   await using db = await connect(nodes.plan.endpoints);
   const away = nodes.all.find((node) => node.status().role !== 'leader') ?? expect.unreachable();

@@ -250,7 +250,7 @@ test('a node that starts while the names of two members get no response reaches 
 });
 
 // Guarantees: ENV-4
-test('in a program that uses the SDK, a name without a response delays no other look-up', {
+test('in an application that uses the SDK, a name without a response delays no other look-up', {
   tags: ['cc'],
 }, async () => {
   const there = await place();
@@ -270,7 +270,7 @@ test('in a program that uses the SDK, a name without a response delays no other 
 });
 
 // Guarantees: ENV-16
-test('a running node needs none of its program files', { tags: ['long'] }, async () => {
+test('a running node needs none of its installed files', { tags: ['long'] }, async () => {
   const there = await place();
   const installed = path.join(there.dir, 'package');
   for (const name of ['package.json', 'dist/bin', 'dist/console'])
@@ -328,7 +328,7 @@ test('a node waits for its own host name', { tags: ['cc', 'long'] }, async () =>
 });
 
 // Guarantees: ENV-7
-test('a node waits for its address until it is stopped; on a terminal it exits with 1 at once', {
+test('a node waits for its address until it is stopped; on a terminal it exits with 1 immediately', {
   tags: ['linux'],
 }, async () => {
   const args = [...(await place()).args, '--client', '192.0.2.1:7400', '--insecure'];

@@ -92,7 +92,7 @@ test('three nodes keep every write through kills of their leaders', LONG, async 
 });
 
 test.each([3, 5] as const)(
-  'a leader that is cut off from %i nodes stays so until heal',
+  'a leader that is partitioned from %i nodes stays so until heal',
   LONG,
   async (nodes) => {
     await using cluster = await startTestCluster({ nodes });
@@ -115,7 +115,7 @@ test.each([3, 5] as const)(
   },
 );
 
-test('calls that overlap take turns, and close ends one that waits', LONG, async () => {
+test('calls that overlap take turns, and close cancels one that waits', LONG, async () => {
   const cluster = await startTestCluster({ nodes: 3 });
   await Promise.all([cluster.restart('n1'), cluster.restart('n1'), cluster.heal()]);
   await cluster.killLeader();
@@ -123,7 +123,7 @@ test('calls that overlap take turns, and close ends one that waits', LONG, async
   expect(waiting).toMatchObject({ reason: { code: 'CLOSED' } });
 });
 
-test('twenty clusters at once have separate stores', LONG, async () => {
+test('twenty clusters concurrently have separate stores', LONG, async () => {
   const counts = Array.from({ length: 20 }, async () => {
     await using cluster = await startTestCluster();
     await using db = await connect(cluster.url, PATIENT);

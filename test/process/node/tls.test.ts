@@ -53,7 +53,7 @@ test('three nodes with TLS lose no write when their leader is killed, and accept
   expect((await alone.get('b'))?.text()).toBe('after');
 });
 
-test('a client and a node with revoked certificates are disconnected at once, and the others continue', {
+test('a client and a node with revoked certificates are disconnected immediately, and the others continue', {
   tags: ['long'],
 }, async () => {
   const { cluster, authority, tls, url, argsOf } = await secured();

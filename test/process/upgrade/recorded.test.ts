@@ -133,7 +133,7 @@ describe.each(VERSIONS.filter((version) => version === LEVEL))(
       expect(Buffer.concat(file?.pages.map(encodeLogPage) ?? [])).toEqual(Buffer.from(file?.pageBytes ?? []));
     });
 
-    test('the recorder rejects to record again', async () => {
+    test('the recorder refuses to record again', async () => {
       await using recorder = new Running([], {}, path.join(ROOT, 'scripts/release/record-version.mjs'));
       expect(await recorder.ended).toMatchObject({ code: 1, err: expect.stringContaining('never renewed') });
     });

@@ -27,7 +27,7 @@ const memories = fc.record({
   entries: fc.integer({ min: 1, max: 30 }),
 });
 
-test('the memory limit for values does not affect answers, digests or snapshots', () => {
+test('the memory limit for values does not affect responses, digests or snapshots', () => {
   let coldReads = 0;
   fc.assert(
     fc.property(anyTurns, memories, (turns, { budgetBytes, blockBytes, entries }) => {

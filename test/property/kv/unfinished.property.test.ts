@@ -47,7 +47,7 @@ function longer(turn: Turn): readonly Turn[] {
   }));
 }
 
-test('applying an entry in steps, with queries in between, gives the same results as applying it at once', () => {
+test('applying an entry in steps, with queries in between, gives the same results as applying it in one step', () => {
   let unfinished = 0;
   const steps = fc.array(fc.record({ steps: fc.nat({ max: 12 }), look: fc.nat({ max: 2 * looks.length }) }), {
     minLength: 1,

@@ -58,7 +58,7 @@ describe.each([1, 2, 3].slice(0, runs(3)))('seed %i', (seed) => {
     expect(back, cluster.story).toBeDefined();
   });
 
-  test('when the disk of the leader is short of space, another node leads and puts continue', async () => {
+  test('when the disk of the leader is low on space, another node leads and puts continue', async () => {
     const cluster = await workingCluster(seed);
     const before = cluster.leadership;
     const [short] = cluster.leaders;

@@ -26,7 +26,7 @@ test.each<readonly [string, readonly FaultSpec[]]>([
   ['two nodes receive nothing', onNodes([0, 2], (target) => ({ kind: 'isolate', target, way: 'in' }))],
   ['two nodes send nothing', onNodes([0, 2], (target) => ({ kind: 'isolate', target, way: 'out' }))],
   ['all frames are held up', onNodes([0, 1], (target) => ({ kind: 'clog', target }))],
-])('the model of health is right while and after %s', async (_, specs) => {
+])('the health model is correct while and after %s', async (_, specs) => {
   const never = { snapshots: 'never', extras: 'never' } as const;
   const result = await runPlan({
     ...drawPlan(1, { size: 3, load: 'light', kinds: ['crash'], ...never }),

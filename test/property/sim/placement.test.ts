@@ -47,7 +47,7 @@ class PlacedCluster extends LinkedCluster {
 }
 
 // Guarantees: MEMBER-9
-test('a preferred node that is cut for 1 s every 15 s gets the leadership at most 6 times in 10 minutes', {
+test('a preferred node that is partitioned for 1 s every 15 s gets the leadership at most 6 times in 10 minutes', {
   tags: ['long'],
 }, async () => {
   const cluster = await PlacedCluster.start('abc', 'a=1,b=1,c=1', 'a,b');
@@ -62,7 +62,7 @@ test('a preferred node that is cut for 1 s every 15 s gets the leadership at mos
   expect(returns).toBeLessThanOrEqual(6);
 });
 
-test('when the first zone is cut off, the second leads and offers it nothing, until 10 s after its return', async () => {
+test('when the first zone is partitioned, the second leads and offers it nothing, until 10 s after its return', async () => {
   const cluster = await PlacedCluster.start('aabbc', 'a=2,b=2,c=1', 'a,b');
   await cluster.leaveBehind(['n1', 'n2'], 3_000);
   expect(cluster.leaderZone).toBe('b');

@@ -108,7 +108,7 @@ test.each([
   [2, 3],
   [3, 5],
 ])(
-  'through repeated failovers, a lease ends neither early nor later than the failovers and a second (seed %i, %i nodes)',
+  'through repeated failovers, a lease expires neither early nor later than the failovers and a second (seed %i, %i nodes)',
   async (seed, size) => {
     const cluster = new QuietCluster(seed, size);
     const draws = cluster.random.stream('failovers');
@@ -171,7 +171,7 @@ test('a restart of all nodes adds at most ten seconds to a lease', async () => {
 
 // Guarantees: LEASE-3
 test.each([1, 2, 3])(
-  'a lease ends on time if a new leader restarts before its no-op has reached a follower (seed %i)',
+  'a lease expires on time if a new leader restarts before its no-op has reached a follower (seed %i)',
   async (seed) => {
     const cluster = new QuietCluster(seed, 3);
     const first = await cluster.elected();

@@ -23,7 +23,7 @@ async function outcome(dir: string): Promise<string> {
 
 const sound = [1, 11, 21, 31, 41, 51].flatMap((first) => commands(first, first + 9, first));
 
-describe('corruption to any file of a data directory', () => {
+describe('corruption of any file of a data directory', () => {
   for (const [name, corruptions] of Object.entries(CORRUPTIONS)) {
     it(`${name} is rejected with a specific error or harmless`, async () => {
       const dir = await closedDirectory();

@@ -33,7 +33,7 @@ it('the rows of a snapshot are unchanged by encoding and decoding, wherever the 
   );
 });
 
-it('a snapshot stream that is cut into chunks of any size joins to the same bytes, and only the last chunk is short', () => {
+it('a snapshot stream that is split into chunks of any size joins to the same bytes, and only the last chunk is short', () => {
   fc.assert(
     fc.property(stateRows, fc.integer({ min: 1, max: 300 }), (rows, chunkBytes) => {
       const chunks = stateChunks(rows, chunkBytes);

@@ -39,11 +39,11 @@ test('the figures of the README are those of the pages that record the measureme
   expect(untiedFigures(README)).toEqual([]);
 });
 
-test('examples/hello.mjs is the program that the README shows', () => {
+test('examples/hello.mjs is the application that the README shows', () => {
   expect(/```js\n([^`]+)```/u.exec(README)?.[1]).toBe(readText('examples/hello.mjs'));
 });
 
-test('a changed figure of the README is put right, and one without a source is found', () => {
+test('a changed figure of the README is corrected, and one without a source is reported', () => {
   const changed = README.replaceAll(/\*\*[\d,]+ ms\*\*/gu, '**1 ms**');
   expect(changed).not.toBe(README);
   expect(withPresentFigures(changed)).toBe(withPresentFigures(README));

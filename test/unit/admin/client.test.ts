@@ -28,7 +28,7 @@ test.for<readonly [string, Reaction]>([
   ["a proxy's error page", (response) => response.writeHead(504).end('Gateway Timeout')],
   ["a proxy's error in JSON", (response) => response.writeHead(504).end('{"code":"TIMEOUT","message":""}')],
   ['a response of another shape', (response) => response.end('{}')],
-])('after %s, a transfer has the outcome unknown, and is not repeated', async ([, reaction]) => {
+])('after %s, a transfer has the outcome unknown, and is not retried', async ([, reaction]) => {
   const reactions = [reaction, deny];
   const options = { node: await serve(reactions), timeoutMs: 500, retryForMs: 30_000 };
   await expect(admin.call('transfer', {}, options)).rejects.toMatchObject({

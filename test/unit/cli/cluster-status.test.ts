@@ -91,7 +91,7 @@ describe('the status of a cluster', () => {
     },
   );
 
-  test('shows the free disk space of each node, and which ones are short of it', async () => {
+  test('shows the free disk space of each node, and which ones are low on it', async () => {
     const lowDiskMembers = ['n2'];
     const states = [{ lowDiskMembers }, { lowDiskMembers, freeBytes: 120.9 * MIB }, { freeBytes: null }];
     expect(await column(8, ...states)).toEqual(['DISK FREE', '78 GiB', '120 MiB (low)', '-']);
@@ -110,7 +110,7 @@ describe('the status of a cluster', () => {
     );
   });
 
-  test('is healthy only if no disk is short of space, and shows when writes are rejected', () => {
+  test('is healthy only if no disk is low on space, and shows when writes are rejected', () => {
     expect(unhealthyReason(report())).toBeNull();
     const short = { lowDiskMembers: ['n2', 'n3'], freeBytes: 120 * MIB };
     expect(unhealthyReason(report({}, short))).toBe(
@@ -151,7 +151,7 @@ describe('the status of a cluster', () => {
     );
   });
 
-  test('is healthy if all members answer, even if other endpoints do not', () => {
+  test('is healthy if all members respond, even if other endpoints do not', () => {
     expect(unhealthyReason(heard(['n1', 'n2', 'n3'], ['a:1']))).toBeNull();
   });
 
@@ -222,7 +222,7 @@ describe('the status of a cluster', () => {
   });
 });
 
-test('a node that also answers behind a load balancer is reported with its own address', () => {
+test('a node that also responds behind a load balancer is reported with its own address', () => {
   const status = knownStatus('n1', { members: membersFor('n1') });
   const responses = ['balancer:1', 'at-n1:1'].map((client) => ({ client, status, error: null }));
 

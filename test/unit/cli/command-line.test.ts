@@ -55,7 +55,7 @@ test.each([
   ['--endpoint a:1 get k', 2, "unknown option '--endpoint'"],
   ['--context prod gte k', 2, "unknown command 'gte'"],
   ['--prefix none export', 0, 'exported 0 keys'],
-])('an option before the command does not confuse the answer to "%s"', async (line, expected, text) => {
+])('an option before the command does not confuse the completion of "%s"', async (line, expected, text) => {
   const { code, out, err } = await quorate(line);
   expect(out + err).toContain(text);
   expect(code).toBe(expected);
@@ -82,7 +82,7 @@ test('history lists the versions, and revert undoes a change', async () => {
   expect((await quorate('history absent')).code).toBe(3);
 });
 
-test('a lock is listed and freed, and a dead job is listed and retried', async () => {
+test('a lock is listed and freed, and a dead-letter job is listed and retried', async () => {
   const { token } = await db.lock('nightly', { who: 'stuck' });
   expect((await quorate('locks')).out).toMatch(
     new RegExp(`^lock\tnightly\tstuck\t${token}\t\\d+ ms\t0\n$`, 'u'),

@@ -116,7 +116,7 @@ describe('the data directory of a demo', () => {
     await expect(opening).rejects.toMatchObject({ code: 'DATA_DIR_UNUSABLE' });
   });
 
-  test('is rejected and left unchanged if it contains files of another program', async () => {
+  test('is rejected and left unchanged if it contains files of another application', async () => {
     await using place = await scratch();
     await writeFile(path.join(place.path, 'letter.txt'), 'mine');
     await expect(readMarkerFile(place.path)).rejects.toMatchObject({ code: 'DATA_DIR_UNUSABLE' });

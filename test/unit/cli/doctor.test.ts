@@ -472,7 +472,7 @@ describe('the doctor reports each problem, and nothing for a similar healthy clu
       if (command !== null) expect(command).toMatch(SAFE_COMMAND);
   });
 
-  test('a cluster of two nodes gets a warning, because the loss of one disk loses the majority', () => {
+  test('a cluster of two nodes gets a warning, because the loss of one disk causes quorum loss', () => {
     expect(causesIn({}, ['n1', 'n2'])).toEqual(['two-nodes']);
     expect(needsAction({ cause: 'two-nodes' })).toBe(true);
     expect(causesIn({}, ['n1'])).toEqual(['single-node']);

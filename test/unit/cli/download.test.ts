@@ -26,7 +26,7 @@ test('a snapshot download succeeds although the node takes longer than --timeout
   expect(await text(downloadSnapshot(node, OPTIONS))).toBe('all');
 });
 
-test('a download fails if the node falls silent', async () => {
+test('a download fails if the node stops responding', async () => {
   const node = await serve((_request, response) => void response.write('a part'));
   const failure = { code: 'UNAVAILABLE', message: expect.stringContaining('no data received for 50 ms') };
   await expect(text(download(node, 50))).rejects.toMatchObject(failure);

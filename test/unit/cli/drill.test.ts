@@ -57,7 +57,7 @@ test('failed calls are counted by their error code, and do not end the interrupt
   });
 });
 
-test('if a cluster never answers again, the interruption lasts until the last principal gives up', () => {
+test('if a cluster never responds again, the interruption lasts until the last principal gives up', () => {
   expect(measureClientImpact([...answered(100), failed(200, 5_200, 'TIMEOUT')], 150)).toMatchObject({
     answered: 0,
     gapMs: 5_100,

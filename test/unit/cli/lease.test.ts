@@ -41,7 +41,7 @@ test('keep-alive --once renews once, with the same output as renew', async () =>
   expect(await quorate(store, 'lease keep-alive 8 --once')).toMatchObject({ code: 3, out: '' });
 });
 
-test('keep-alive continues after a failed renewal, because an outage ends no lease', async () => {
+test('keep-alive continues after a failed renewal, because an outage expires no lease', async () => {
   ignoreStalls();
   await using store = await StoreNode.start();
   await quorate(store, 'lease grant 150ms --id 7');
@@ -60,7 +60,7 @@ test('keep-alive continues after a failed renewal, because an outage ends no lea
   expect(io.said.out()).toMatch(/^150\n/);
 });
 
-test("if one of a principal's leases ends in the meantime, the others are still renewed", async () => {
+test("if one of a principal's leases expires in the meantime, the others are still renewed", async () => {
   await using store = await StoreNode.start();
   for (const id of [7, 8, 9]) await quorate(store, `lease grant 10s --id ${id}`);
   store.beforeWrite = (operation) => {

@@ -135,7 +135,7 @@ test.for([
   expect(notes).toHaveLength(warnings);
 });
 
-test('invalid requests are rejected at once', async () => {
+test('invalid requests are rejected immediately', async () => {
   const n1 = await Leader.open('n1');
   n1.hears = () => 'INVALID_ARGUMENT';
   await expect(change('add', 'n2', n1)).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' });
@@ -171,7 +171,7 @@ test('the command does not wait forever for a new node that is unreachable', asy
   });
 });
 
-test('member add says that its change is committed if the cluster stops answering afterwards', async () => {
+test('member add says that its change is committed if the cluster stops responding afterwards', async () => {
   const n1 = await Leader.open('n1');
   n1.hears = () => {
     n1.end();

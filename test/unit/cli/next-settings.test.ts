@@ -106,7 +106,7 @@ test('a variable counts that systemd had not loaded when the node started', asyn
   expect(await zone()).toBe('second');
 });
 
-test('a unit that could not be judged at the start counts as soon as it can', async () => {
+test('a unit that could not be checked at the start counts as soon as it can', async () => {
   const { write, zone } = await startedBy(`${START}\nEnvironment=QUORATE_ZONE=%H`);
   await write(MAIN, `${START}\nEnvironment=QUORATE_ZONE=second`);
   expect(await zone()).toBe('second');

@@ -166,7 +166,7 @@ describe('a failure', () => {
     expect(exitCodeOf(new QuorateError(code, 'x', { outcome }))).toBe(exit);
   });
 
-  test('never ends with exit code 0', () => {
+  test('never exits with code 0', () => {
     for (const code of Object.keys(ERROR_CODES).filter(isCode)) {
       expect(exitCodeOf(new QuorateError(code, 'x')), code).toBeGreaterThan(0);
     }

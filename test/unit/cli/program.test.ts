@@ -137,7 +137,7 @@ describe('usage errors exit with 2, and standard error contains the mistake and 
 
 describe('settings of a node', () => {
   // Guarantees: ENV-9
-  test('a missing configuration file ends the start with 1, after which a supervisor tries again', async () => {
+  test('a missing configuration file fails the start with 1, after which a supervisor tries again', async () => {
     const { code, out, err } = await quorate('start --config /nowhere.json');
     expect(err).toMatch(/^error\[RESOURCE_UNAVAILABLE\]: failed to read the configuration file/);
     expect({ code, out }).toEqual({ code: 1, out: '' });

@@ -4,7 +4,7 @@ import { runCli } from '../../../src/cli/program.ts';
 import { StoreNode } from '../client/store-node.ts';
 import { fakeIo } from './fake-io.ts';
 
-test('the sessions of a principal can be listed and ended, and its clients continue to write', async () => {
+test('the sessions of a principal can be listed and closed, and its clients continue to write', async () => {
   await using store = await StoreNode.start();
   const quorate = async (line: string): Promise<string> => {
     const io = fakeIo({ env: { QUORATE_ENDPOINTS: store.node.url } });

@@ -96,7 +96,7 @@ test.each([
   [2_048, 576, 409],
   [4_096, 1_024, 768],
   [65_536, 1_024, 768],
-])('a machine of %i MiB allows %i MiB for values and %i MiB for clients', (machine, values, clients) => {
+])('a host of %i MiB allows %i MiB for values and %i MiB for clients', (machine, values, clients) => {
   const { settings } = resolveSettings({ flags: ENOUGH, memoryBytes: machine * 1_048_576 });
   expect(settings.memoryBudgetBytes).toBe(values * 1_048_576);
   expect(Math.floor(settings.limits.clientMemoryBytes / 1_048_576)).toBe(clients);
@@ -336,7 +336,7 @@ describe('inconsistent settings are rejected', () => {
 });
 
 describe('without TLS, only loopback addresses are allowed, unless insecure is set', () => {
-  test('listening on 0.0.0.0 is rejected even if a program sets that address after the settings were validated', async () => {
+  test('listening on 0.0.0.0 is rejected even if an application sets that address after the settings were validated', async () => {
     const { settings } = resolveSettings({ flags: ENOUGH });
     const open = { ...settings, clientListen: { host: '0.0.0.0', port: 0 } };
     const nobody = { onClient: () => {}, onPeer: () => {}, onHttp: () => {}, isOriginAllowed: () => false };
@@ -403,7 +403,7 @@ test('a configuration file that cannot be read or is not a JSON object is reject
 });
 
 // Guarantees: DATA-4
-test('a small machine keeps less history by default, and its peers do not warn of that', () => {
+test('a small host keeps less history by default, and its peers do not warn of that', () => {
   const small = { flags: ENOUGH, memoryBytes: 1 << 30 };
   const { settings } = resolveSettings(small);
   expect(settings.history.retainedBytes).toBe(232 << 20);

@@ -30,7 +30,7 @@ test('a snapshot on standard output can be verified and restored from standard i
   expect(await readdir(output)).toEqual(['n1']);
 });
 
-test('input that is empty, cut short or too long is rejected, and nothing is restored', async () => {
+test('input that is empty, truncated or too long is rejected, and nothing is restored', async () => {
   const whole = await savedToStandardOutput();
   const dir = await temporaryDirectory();
   const restore = ['snapshot', 'restore', '-', '--dir', path.join(dir, 'new'), ...PEERS];
@@ -68,7 +68,7 @@ test('a slow save shows its progress', async () => {
   expect(io.said.outBytes()).toEqual(whole);
 });
 
-test('a download to a file is rejected if a bit is flipped, or if it is cut short or too long', async () => {
+test('a download to a file is rejected if a bit is flipped, or if it is truncated or too long', async () => {
   const whole = await savedToStandardOutput();
   const file = path.join(await temporaryDirectory(), 'saved');
   const flipped = [30, whole.length >> 1, whole.length - 1].map((at) =>

@@ -151,7 +151,7 @@ describe('a screen', () => {
   });
 });
 
-test('a node that was cut off or restarted changes neither the time of a change of leader nor its length', () => {
+test('a node that was partitioned or restarted changes neither the time of a change of leader nor its length', () => {
   const late = (msAgo: number, leaderlessMs: number) => ({
     leaderChanges: [{ ...CHANGES[0], msAgo, leaderlessMs }],
   });

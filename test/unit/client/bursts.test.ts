@@ -80,7 +80,7 @@ test('a given timeout holds behind a burst', () => {
   expect(bench.result(id)).toBe('TIMEOUT not-applied');
 });
 
-test('a burst fails one timeout after its last response, although later local reads are answered', () => {
+test('a burst fails one timeout after its last response, although later local reads are served', () => {
   const bench = slowCluster();
   const ids = burst(bench, WRITE, 2_000);
   serve(bench, 7_000, written);

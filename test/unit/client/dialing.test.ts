@@ -10,7 +10,7 @@ import { nodePlatform } from '../../support/scenarios/node-platform.ts';
 import { ScriptedNode, written } from './scripted-node.ts';
 import { ignoreStalls } from '../../support/ignore-stalls.ts';
 
-test('an invalid address is rejected at once, although others are valid', async () => {
+test('an invalid address is rejected immediately, although others are valid', async () => {
   await using node = await ScriptedNode.start();
   for (const host of ['10.0.0.256', 'node.1', 'foo^bar']) {
     await expect(connect(`quorate://${host}:7400,${node.address}`)).rejects.toMatchObject({

@@ -7,7 +7,7 @@ import { WebSocketServer } from 'ws';
 import { connect } from '../../../src/client/index.ts';
 import { encodeServerMessages } from '../../../src/wire/messages/client-codec.ts';
 
-test('a rejection that arrives in one packet with the upgrade reaches the program', async () => {
+test('a rejection that arrives in one packet with the upgrade reaches the application', async () => {
   const upgrader = new WebSocketServer({ noServer: true });
   await using server = createServer().on('upgrade', (request, tcp, head) => {
     tcp.cork();

@@ -68,7 +68,7 @@ class FullShare {
   }
 }
 
-test('200 writes at once are all applied', () => {
+test('200 writes concurrently are all applied', () => {
   const share = new FullShare();
   share.expectAppliedOnce(share.write(200));
 });

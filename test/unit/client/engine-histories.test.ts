@@ -13,7 +13,7 @@ describe('a client whose addresses lead to two clusters', () => {
     ['a:1', 'b:1', 'c:1'],
     ['a:1', 'c:1', 'b:1'],
     ['c:1', 'a:1', 'b:1'],
-  ])('sends nothing and names both, if they answer in the order %s, %s, %s', (...order) => {
+  ])('sends nothing and names both, if they respond in the order %s, %s, %s', (...order) => {
     const bench = new EngineBench();
     const calls = [bench.submit({ kind: 'connect' }), bench.submit(WRITE), bench.submit(LOCAL_READ)];
     for (const address of order) bench.welcome(address, address === 'c:1' ? OLD : {});
@@ -46,7 +46,7 @@ describe('a client whose addresses lead to two clusters', () => {
   });
 
   // Guarantees: RESTORE-8
-  test('keeps to its own and warns once, if the second one answers late', () => {
+  test('keeps to its own and warns once, if the second one responds late', () => {
     const bench = new EngineBench({ seeds: ['a:1', 'c:1'], discover: false });
     const write = bench.submit(WRITE, 60_000);
     bench.welcome('a:1');
@@ -60,7 +60,7 @@ describe('a client whose addresses lead to two clusters', () => {
     expect(bench.engine.status().conflict?.message).toMatch(/a:1: cluster c1; c:1: .*cluster old/);
   });
 
-  test('ends its watches when it reaches only the other one, although one address is down', () => {
+  test('cancels its watches when it reaches only the other one, although one address is down', () => {
     const bench = EngineBench.threeNodes();
     bench.watch({}, Infinity);
     for (const address of ALL) bench.cut(address);
@@ -203,7 +203,7 @@ describe('a client that meets a recovered cluster of its cluster', () => {
     topology: topology(1, 'n3', ['c:1'], 0),
   };
 
-  test('switches to it, although the old leader still answers, and never goes back', () => {
+  test('switches to it, although the old leader still responds, and never goes back', () => {
     const bench = new EngineBench({ discover: false, seeds: ALL });
     const inFlight = bench.submit(WRITE);
     for (const address of ALL) bench.welcome(address, { topology: topology(9, 'n1') });
@@ -224,7 +224,7 @@ describe('a client that meets a recovered cluster of its cluster', () => {
   test.each([
     ['a:1', 'b:1', 'c:1'],
     ['c:1', 'a:1', 'b:1'],
-  ])('uses it from the start, if the nodes answer in the order %s, %s, %s', (...order) => {
+  ])('uses it from the start, if the nodes respond in the order %s, %s, %s', (...order) => {
     const bench = new EngineBench();
     const write = bench.submit(WRITE);
     for (const address of order) bench.welcome(address, address === 'c:1' ? RECOVERED_CLUSTER : {});

@@ -14,7 +14,7 @@ import { failed, written } from './scripted-node.ts';
 
 const OTHERS = ['b:1', 'c:1'];
 
-test('an idle connection is pinged, and a silent node is abandoned within five seconds', () => {
+test('an idle connection is pinged, and an unresponsive node is abandoned within five seconds', () => {
   const bench = EngineBench.threeNodes();
   bench.passAlive(4_500, OTHERS);
   const pings = bench.framesTo('a:1').flat();
@@ -22,7 +22,7 @@ test('an idle connection is pinged, and a silent node is abandoned within five s
   expect(bench.closes).toEqual([bench.dials[0]?.connection]);
 });
 
-test('a node that answers its pings is kept, however long there is no other traffic', () => {
+test('a node that responds to its pings is kept, however long there is no other traffic', () => {
   const bench = EngineBench.threeNodes();
   bench.passAlive(60_000);
   expect(bench.closes).toEqual([]);
@@ -80,7 +80,7 @@ function uploading(...values: readonly number[]): { readonly bench: EngineBench;
   return { bench, ids };
 }
 
-test('large writes on a slow line are sent once each, although their node cannot answer in the meantime', () => {
+test('large writes on a slow line are sent once each, although their node cannot respond in the meantime', () => {
   const { bench, ids } = uploading(...Array<number>(10).fill(100_000));
   // At 1 Mbit/s, a frame with two of them takes 1.6 s.
   for (let at = 0; at < ids.length; at += 2) {
@@ -91,7 +91,7 @@ test('large writes on a slow line are sent once each, although their node cannot
   expect(ids.map((id) => bench.result(id))).toEqual(ids.map(() => 'ok'));
 });
 
-test('a connection stays open if an upload takes longer than a node may be silent', () => {
+test('a connection stays open if an upload takes longer than a node may be unresponsive', () => {
   const { bench, ids } = uploading(1_000_000);
   bench.passAlive(8_000, OTHERS);
   expect(bench.closes).toEqual([]);
@@ -130,7 +130,7 @@ test('a leader that was avoided for its silence gets requests again as soon as i
   expect(bench.sentTo('a:1')).toEqual([`write ${write}`]);
 });
 
-test('no request is sent to the only node while it is silent, so at the deadline it is certain that nothing was applied', () => {
+test('no request is sent to the only node while it is unresponsive, so at the deadline it is certain that nothing was applied', () => {
   const bench = new EngineBench({ seeds: ['a:1'], discover: false });
   bench.submit({ kind: 'connect' });
   bench.welcome('a:1');
@@ -141,7 +141,7 @@ test('no request is sent to the only node while it is silent, so at the deadline
   expect(bench.error(write).message).toMatch(/no response from n1/);
 });
 
-test('a read that a running node does not answer is sent to another node well before its deadline', () => {
+test('a read that a running node does not respond to is sent to another node well before its deadline', () => {
   const bench = EngineBench.threeNodes();
   const read = bench.submit(READ, 3_000);
   bench.forgetSent();
@@ -169,7 +169,7 @@ test('if a read was sent to a second node, a late response from the first is use
   expect(bench.closes).toEqual([]);
 });
 
-test('a write that a responsive leader does not answer is sent again only when another node becomes the leader', () => {
+test('a write that a responsive leader does not respond to is sent again only when another node becomes the leader', () => {
   const bench = EngineBench.threeNodes();
   const write = bench.submit({ kind: 'repeat', operation: new Uint8Array(10) }, 5_000);
   bench.forgetSent();
@@ -194,7 +194,7 @@ test('the client does not scan all waiting requests each time that the timer of 
   looks.mockRestore();
 });
 
-test('with only one node, an unanswered read is neither cancelled nor sent again', () => {
+test('with only one node, a pending read is neither cancelled nor sent again', () => {
   const bench = new EngineBench({ seeds: ['a:1'], discover: false });
   bench.submit({ kind: 'connect' });
   bench.welcome('a:1');
@@ -219,7 +219,7 @@ test('a pause of the client is not mistaken for a silence of the nodes', () => {
   expect(bench.result(write)).toBeUndefined();
 });
 
-test('if the timer of the client fires late, a silent node gets a little more time before it is disconnected', () => {
+test('if the timer of the client fires late, an unresponsive node gets a little more time before it is disconnected', () => {
   const bench = EngineBench.threeNodes();
   // Shortly before the time limit for an unanswered ping.
   bench.pass(4_499);
@@ -285,7 +285,7 @@ test('an endpoint that accepts the connection but sends no hello is abandoned af
   expect(bench.closes).toEqual([1]);
 });
 
-test('the reconnect delay is reset after a connection that worked, and grows after one that closed at once', () => {
+test('the reconnect delay is reset after a connection that worked, and grows after one that closed immediately', () => {
   const bench = new EngineBench({ seeds: ['a:1'], discover: false, random: () => 0.999 });
   bench.submit({ kind: 'connect' }, 60_000);
   const redialAfter = (livedMs: number): number => {
@@ -314,7 +314,7 @@ test('a node of another cluster than the first is disconnected, and the next hel
   expect(bench.framesTo('b:1').flat()).toEqual([expect.objectContaining({ type: 'hello', clusterId: 'c1' })]);
 });
 
-test('if all endpoints reject permanently, the call fails at once with WRONG_CLUSTER', () => {
+test('if all endpoints reject permanently, the call fails immediately with WRONG_CLUSTER', () => {
   const bench = new EngineBench({ seeds: ['a:1', 'b:1'], discover: false, clusterId: 'mine' });
   const [connect, write] = [bench.submit({ kind: 'connect' }), bench.submit(WRITE)];
   bench.welcome('a:1', { clusterId: 'theirs' });
@@ -401,7 +401,7 @@ function numbersOf(messages: readonly ClientMessage[]): readonly (readonly numbe
 
 describe('a leader that has been replaced', () => {
   const session = { type: 'sessionOpen', revision: 1, session: 9n } as const;
-  test('loses its open requests to the new leader if it is silent, and writes keep their sequence numbers and order', () => {
+  test('loses its open requests to the new leader if it is unresponsive, and writes keep their sequence numbers and order', () => {
     const bench = EngineBench.threeNodes({ sessions: true });
     const first = bench.submit({ kind: 'write', operation: putOf(1) });
     bench.say('a:1', { type: 'writeResponse', id: first + 1, term: 1, response: session });

@@ -144,7 +144,7 @@ test('handshakes that differ by some milliseconds do not put all watches on one 
   expect(sites.watchRequests).toHaveLength(3);
 });
 
-test('a few slow pings move nothing, but a lasting delay does', () => {
+test('a few slow pings move nothing, but a persistent delay does', () => {
   const sites = new Sites([80, 0.5, 30]);
   const node = sites.watch();
   sites.b.roundTripMs = 200;

@@ -54,7 +54,7 @@ function crowded(id: number): ServerMessage {
   return { type: 'writeResponse', id, term: 1, response: { type: 'failure', revision: 2, failure } };
 }
 
-test('if two writes to a key are interrupted, the later one is repeated after the earlier one is done', () => {
+test('if two writes to a key are interrupted, the later one is retried after the earlier one is done', () => {
   const bench = withSession();
   const [one, two] = [bench.submit(put('a', '1')), bench.submit(put('a', '2'))];
   expect(putsTo(bench, 'a:1')).toEqual(['a=1', 'a=2']);
@@ -68,7 +68,7 @@ test('if two writes to a key are interrupted, the later one is repeated after th
   expect([bench.result(one), bench.result(two)]).toEqual(['ok', 'ok']);
 });
 
-test('a rejected write is repeated before later ones to its key, and other writes do not wait for it', () => {
+test('a rejected write is retried before later ones to its key, and other writes do not wait for it', () => {
   const bench = withSession();
   const one = bench.submit(put('a', '1'));
   bench.say('a:1', failed(one, 'OVERLOADED'));
@@ -81,7 +81,7 @@ test('a rejected write is repeated before later ones to its key, and other write
   expect(putsTo(bench, ...ALL)).toEqual(['a=1', 'a=2']);
 });
 
-test('of two writes that were rejected together, the earlier one is repeated first, whatever the random delays are', () => {
+test('of two writes that were rejected together, the earlier one is retried first, whatever the random delays are', () => {
   const chances = [0.9, 0.1];
   const bench = withSession(() => chances.shift() ?? 0.5);
   const [one, two] = [bench.submit(put('a', '1')), bench.submit(put('a', '2'))];
@@ -143,7 +143,7 @@ test('a thousand writes that wait behind a rejected one are not checked again wh
   looks.mockRestore();
 });
 
-test('many writes that were rejected together are repeated without a round trip for each', () => {
+test('many writes that were rejected together are retried without a round trip for each', () => {
   const chances = [0.9, 0.1, 0.8, 0.3, 0.7, 0.2, 0.6, 0.5, 0.4];
   const bench = withSession(() => chances.shift() ?? 0.5);
   const values = Array.from(chances, (_, index) => String(index));

@@ -42,7 +42,7 @@ test('a read whose connection breaks is sent to another node in the same turn', 
 
 // Guarantees: PARTITION-7
 test.each(['NO_QUORUM', 'SHUTTING_DOWN', 'OVERLOADED', 'UNAVAILABLE', 'REPAIRING'] as const)(
-  'a write that is rejected with %s is repeated only if it was not applied',
+  'a write that is rejected with %s is retried only if it was not applied',
   (code) => {
     const bench = EngineBench.threeNodes();
     // A later write to the same key would keep the first one from being sent again.
@@ -56,7 +56,7 @@ test.each(['NO_QUORUM', 'SHUTTING_DOWN', 'OVERLOADED', 'UNAVAILABLE', 'REPAIRING
 );
 
 test.each(['INVALID_ARGUMENT', 'VALUE_TOO_LARGE', 'INTERNAL'] as const)(
-  '%s ends a request, also after an error that allowed a retry',
+  '%s fails a request, also after an error that allowed a retry',
   (code) => {
     const bench = EngineBench.threeNodes();
     const read = bench.submit(READ);
@@ -119,7 +119,7 @@ test('the interval between attempts increases to half a second, with a random de
   expect(attemptsIn4s(0.5)).toBe(19);
 });
 
-test('a write that was rejected with NO_QUORUM is repeated at once when a new leader is reported', () => {
+test('a write that was rejected with NO_QUORUM is retried immediately when a new leader is reported', () => {
   const bench = EngineBench.threeNodes({ random: () => 0.999 });
   bench.say('a:1', newLeader(1, null));
   const write = bench.submit(WRITE);
@@ -143,7 +143,7 @@ test('at the deadline, the caller gets the last error of a node instead of a tim
   expect(bench.result(read)).toBe('NO_QUORUM not-applied');
 });
 
-test('a TIMEOUT from a node ends a call, because the time of the caller is up as well', () => {
+test('a TIMEOUT from a node fails a call, because the time of the caller is up as well', () => {
   const bench = EngineBench.threeNodes();
   const [write, read] = [bench.submit(WRITE, 500), bench.submit(READ, 500)];
   bench.say('a:1', failed(write, 'TIMEOUT', 'unknown'), failed(read, 'TIMEOUT'));
@@ -163,7 +163,7 @@ test('a read that finds no free connection for its retry fails with a message th
   expect(bench.error(read).message).toBe('the request waited 2000 ms in the client queue');
 });
 
-test('a read that a node ends with TIMEOUT long before the deadline of the caller is sent to another node', () => {
+test('a read that a node fails with TIMEOUT long before the deadline of the caller is sent to another node', () => {
   const bench = EngineBench.threeNodes();
   const read = bench.submit(READ, 300_000);
   bench.passAlive(60_000);
@@ -173,7 +173,7 @@ test('a read that a node ends with TIMEOUT long before the deadline of the calle
   expect(bench.sentTo('b:1')).toEqual([`read ${read}`]);
 });
 
-test('an unanswered write fails with TIMEOUT and an unknown outcome, and the node is told to cancel it', () => {
+test('a pending write fails with TIMEOUT and an unknown outcome, and the node is told to cancel it', () => {
   const bench = EngineBench.threeNodes();
   const write = bench.submit(WRITE, 300);
   bench.passAlive(299);

@@ -67,7 +67,7 @@ test('if the leader reports that it no longer leads, writes are spread over the 
   expect([...bench.sentTo('a:1'), ...bench.sentTo('b:1')]).toEqual(ids.map((id) => `write ${id}`));
 });
 
-test('a node that is behind does not bring back an old leader', () => {
+test('a lagging node does not bring back an old leader', () => {
   const bench = EngineBench.threeNodes();
   bench.say('a:1', newLeader(3, 'n3'));
   bench.say('b:1', newLeader(2, 'n2'));
@@ -147,7 +147,7 @@ test('the client keeps its connections if a restarted node reports members witho
   expect(bench.closes).toEqual([]);
 });
 
-test('the client connects to discovered members only after 250 ms, so a short-lived program never does', () => {
+test('the client connects to discovered members only after 250 ms, so a short-lived application never does', () => {
   const bench = new EngineBench({ seeds: ['a:1'] });
   bench.submit({ kind: 'connect' });
   bench.welcome('a:1', { topology: topology(1, 'n4', ['a:1', 'd:1']) });
@@ -210,7 +210,7 @@ test('if two nodes swap their addresses, the client reconnects to both', () => {
   ]);
 });
 
-test('a stopping node gets no new requests, answers the open ones, and is then disconnected', () => {
+test('a stopping node gets no new requests, responds to the open ones, and is then disconnected', () => {
   const bench = EngineBench.threeNodes();
   const before = bench.submit(WRITE);
   bench.say('a:1', { type: 'goodbye' });
@@ -257,7 +257,7 @@ test('writes that wait for a busy leader do not delay local reads', () => {
   expect(bench.result(waiting)).toBeUndefined();
 });
 
-test('the client limits the unanswered bytes on a connection, more strictly until the first response has arrived', () => {
+test('the client limits the pending bytes on a connection, more strictly until the first response has arrived', () => {
   const bench = EngineBench.threeNodes();
   const large = { kind: 'write', operation: new Uint8Array(1024 * 1024) } as const;
   const [first] = Array.from({ length: 20 }, () => bench.engine.submit(large, 5_000, bench.now));
@@ -267,7 +267,7 @@ test('the client limits the unanswered bytes on a connection, more strictly unti
   expect(bench.sentTo('a:1')).toHaveLength(7);
 });
 
-test('a full request queue rejects a request at once with OVERLOADED and retryAfterMs', () => {
+test('a full request queue rejects a request immediately with OVERLOADED and retryAfterMs', () => {
   const bench = new EngineBench();
   const ids = Array.from({ length: MAX_LARGE_WRITES + 1 }, () =>
     bench.engine.submit(LARGE_WRITE, 5_000, bench.now),
@@ -310,7 +310,7 @@ test('renewals are sent even if slow requests have used up the in-flight limit o
 
 const EMPTY = { kind: 'write', operation: new Uint8Array(0) } as const;
 
-test('a renewal is sent at once while large writes are waiting for their responses', () => {
+test('a renewal is sent immediately while large writes are waiting for their responses', () => {
   const bench = onQuickLine();
   const large = {
     kind: 'write',

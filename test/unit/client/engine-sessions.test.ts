@@ -139,7 +139,7 @@ describe('a session', () => {
     expect(writesTo(bench, 'a:1')).toEqual([]);
   });
 
-  it('keeps no program running after the client is closed, also if no node is reachable', () => {
+  it('keeps no application running after the client is closed, also if no node is reachable', () => {
     const bench = withSession();
     for (const address of ['a:1', 'b:1', 'c:1']) bench.cut(address);
     bench.engine.close();
@@ -238,7 +238,7 @@ it('a client that reaches no node sleeps between its attempts to renew the sessi
 });
 
 describe('a write in a session', () => {
-  it('is repeated with the same sequence number if its connection breaks, and succeeds', () => {
+  it('is retried with the same sequence number if its connection breaks, and succeeds', () => {
     const bench = withSession();
     const id = bench.submit(INCREMENT);
     expect(writesTo(bench, 'a:1')).toEqual([`${id} 9/2 back 1 increment`]);
@@ -249,7 +249,7 @@ describe('a write in a session', () => {
     expect(bench.result(id)).toBe('ok');
   });
 
-  it('is repeated if a node does not know its result', () => {
+  it('is retried if a node does not know its result', () => {
     const bench = withSession();
     const id = bench.submit(INCREMENT);
     bench.forgetSent();
@@ -268,7 +268,7 @@ describe('a write in a session', () => {
     ]);
   });
 
-  it('is sent to another node if its node becomes silent', () => {
+  it('is sent to another node if its node becomes unresponsive', () => {
     const bench = withSession();
     const id = bench.submit(INCREMENT);
     bench.forgetSent();
@@ -316,7 +316,7 @@ describe('a write in a session', () => {
   });
 
   // Guarantees: SESSION-2
-  it('that was sent once to an expired session was not applied, and is repeated in the next session', () => {
+  it('that was sent once to an expired session was not applied, and is retried in the next session', () => {
     const bench = withSession();
     const id = bench.submit(INCREMENT);
     bench.forgetSent();
@@ -431,7 +431,7 @@ describe('a write in a session', () => {
     expect(writesTo(bench, 'a:1')[0]).toMatch(/9\/1002 back 2 increment$/);
   });
 
-  it('that is rejected for lack of response space is repeated, and gives up the responses to earlier unknown writes', () => {
+  it('that is rejected for lack of response space is retried, and gives up the responses to earlier unknown writes', () => {
     const bench = withSession();
     const unknown = bench.submit(INCREMENT, 400);
     bench.pass(400);
@@ -444,7 +444,7 @@ describe('a write in a session', () => {
     expect(writesTo(bench, 'a:1')).toEqual([`${id} 9/4 back 1 increment`]);
   });
 
-  it('that is rejected twice for lack of response space is repeated alone, and acknowledges all earlier responses', () => {
+  it('that is rejected twice for lack of response space is retried alone, and acknowledges all earlier responses', () => {
     const bench = withSession();
     const [a = 0, b = 0, c = 0, d = 0] = [1, 2, 3, 4].map(() => bench.submit(INCREMENT));
     bench.forgetSent();
@@ -502,7 +502,7 @@ it('a write that waits for a session at a node without a leader fails with NO_QU
 });
 
 // Guarantees: SESSION-3
-it('without sessions, an interrupted write is unknown at once and is not repeated', () => {
+it('without sessions, an interrupted write is unknown immediately and is not retried', () => {
   const bench = EngineBench.threeNodes({ sessions: false });
   const id = bench.submit(INCREMENT);
   expect(writesTo(bench, 'a:1')).toEqual([`${id} 0/0 increment`]);

@@ -36,7 +36,7 @@ test.for<readonly [string, Operation, Operation]>([
   ['a put, by a put', putA, { ...putA, value: Buffer.from('2') }],
   ['a deletion, by a put', deleteA, putA],
 ])(
-  'a rejected write is not repeated after a later write with which it conflicts: %s',
+  'a rejected write is not retried after a later write with which it conflicts: %s',
   ([, earlier, later]) => {
     const bench = EngineBench.threeNodes();
     const [one, two] = [bench.submit(write(earlier)), bench.submit(write(later))];
@@ -57,7 +57,7 @@ test.for<readonly [string, Operation, Operation]>([
   ['increments', increment, increment],
   ['places in a queue', sequentialPut, sequentialPut],
   ['places that transactions take', txn(sequentialPut), txn(sequentialPut)],
-])('a rejected write is repeated if later writes do not conflict with it: %s', ([, earlier, later]) => {
+])('a rejected write is retried if later writes do not conflict with it: %s', ([, earlier, later]) => {
   const bench = EngineBench.threeNodes();
   const [one, two] = [bench.submit(write(earlier)), bench.submit(write(later))];
   bench.forgetSent();
@@ -66,7 +66,7 @@ test.for<readonly [string, Operation, Operation]>([
   expect(writesTo(bench)).toEqual([`write ${one}`]);
 });
 
-test('a rejected write is not repeated until later writes to the same key have been answered', () => {
+test('a rejected write is not retried until later writes to the same key have been acknowledged', () => {
   const bench = EngineBench.threeNodes();
   const one = bench.submit(write(putA));
   const [two, three] = [bench.submit(write(deleteA)), bench.submit(write(putA))];
@@ -79,7 +79,7 @@ test('a rejected write is not repeated until later writes to the same key have b
   expect(writesTo(bench)).toEqual([`write ${one}`, `write ${two}`, `write ${three}`]);
 });
 
-test('a later write that was rejected too does not prevent the repetition of an earlier one', () => {
+test('a later write that was rejected too does not prevent the retry of an earlier one', () => {
   const bench = EngineBench.threeNodes();
   const [one, two] = [bench.submit(write(putA)), bench.submit(write(txn(deleteA)))];
   bench.forgetSent();

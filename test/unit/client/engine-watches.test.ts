@@ -96,7 +96,7 @@ test('a revision that arrives in parts is delivered as one batch, and is request
   expect(bench.news).toMatchObject([{ revision: 3, events: [{ type: 'put' }, { type: 'put' }] }]);
 });
 
-test('a silent node loses its watches within about a second, and a running one keeps them', () => {
+test('an unresponsive node loses its watches within about a second, and a running one keeps them', () => {
   const bench = EngineBench.threeNodes();
   bench.watch();
   const { address, message } = asked(bench);
@@ -125,7 +125,7 @@ test('a node whose events are still arriving is not suspected of having lost the
   expect(asked(bench).address).not.toBe(address);
 });
 
-test('a node that announces its stop is left at once', () => {
+test('a node that announces its stop is left immediately', () => {
   const bench = EngineBench.threeNodes();
   bench.watch();
   const { address } = asked(bench);
@@ -150,7 +150,7 @@ test('watches are distributed over the nodes', () => {
   expect(ADDRESSES.map((address) => bench.sentTo(address).length)).toEqual([3, 3, 3]);
 });
 
-test('a watch whose history was compacted ends with COMPACTED, its own revision and the oldest available one', () => {
+test('a watch whose history was compacted fails with COMPACTED, its own revision and the oldest available one', () => {
   const bench = EngineBench.threeNodes();
   bench.watch({ from: 7 });
   const { address, message } = asked(bench);
@@ -251,7 +251,7 @@ test('a closed watch is cancelled, and events in transit are ignored', () => {
   expect(bench.closes).toEqual([]);
 });
 
-test('closing the client ends its watches with an error', () => {
+test('closing the client cancels its watches with an error', () => {
   const bench = EngineBench.threeNodes();
   bench.watch();
   bench.engine.close();

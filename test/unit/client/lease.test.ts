@@ -74,7 +74,7 @@ test('a lease is renewed three times within its TTL until it is revoked', async 
   expect(cluster.ended).toBe(1);
 });
 
-test('a failed renewal is repeated, and if none succeeds within the TTL the lease is reported as lost', async () => {
+test('a failed renewal is retried, and if none succeeds within the TTL the lease is reported as lost', async () => {
   const cluster = new Cluster();
   const lease = cluster.hold(3_000);
   await cluster.pass(1_500);
@@ -90,7 +90,7 @@ test('a failed renewal is repeated, and if none succeeds within the TTL the leas
 });
 
 // Guarantees: LEASE-5
-test('the TTL begins when a renewal is sent, not when it is answered', async () => {
+test('the TTL begins when a renewal is sent, not when the response arrives', async () => {
   const cluster = new Cluster();
   cluster.responseMs = 700;
   const lease = cluster.hold(3_000);
@@ -103,7 +103,7 @@ test('the TTL begins when a renewal is sent, not when it is answered', async () 
   expect(lease.lost.aborted).toBe(true);
 });
 
-test('if a renewal is answered late but within the TTL, the lease is kept and the next renewal is sent at once', async () => {
+test('if a renewal is acknowledged late but within the TTL, the lease is kept and the next renewal is sent immediately', async () => {
   const cluster = new Cluster();
   // The possible duration of a failover.
   cluster.responseMs = 2_200;
@@ -114,7 +114,7 @@ test('if a renewal is answered late but within the TTL, the lease is kept and th
   expect([cluster.renewals.slice(0, 2), lease.lost.aborted]).toEqual([[1_000, 3_201], false]);
 });
 
-test('if a grant is answered late but within the TTL, the lease is kept and the first renewal is sent at once', async () => {
+test('if a grant is acknowledged late but within the TTL, the lease is kept and the first renewal is sent immediately', async () => {
   const cluster = new Cluster();
   cluster.time = 2_200;
   const lease = cluster.hold(3_000, 0);
@@ -122,7 +122,7 @@ test('if a grant is answered late but within the TTL, the lease is kept and the 
   expect([cluster.renewals, lease.lost.aborted]).toEqual([[2_201], false]);
 });
 
-test('a lease that the cluster has ended is lost at once', async () => {
+test('a lease that the cluster has revoked is lost immediately', async () => {
   const cluster = new Cluster();
   const lease = cluster.hold(3_000);
   cluster.word = GONE;
@@ -159,7 +159,7 @@ test('the TTL of a lease can be longer than the maximum timeout of a request', a
 });
 
 // Guarantees: LEASE-5
-test('the time that the machine sleeps counts, although its monotonic clock stands still', async () => {
+test('the time that the host sleeps counts, although its monotonic clock stands still', async () => {
   const cluster = new Cluster();
   const lease = cluster.hold(3_000);
   await cluster.pass(1_500);
@@ -179,7 +179,7 @@ test('a time of day that is set back does not prolong a lease', async () => {
   expect(lease.lost.aborted).toBe(true);
 });
 
-test('after a short sleep, a lease that is due is renewed at once, and only once', async () => {
+test('after a short sleep, a lease that is due is renewed immediately, and only once', async () => {
   const cluster = new Cluster();
   const lease = cluster.hold(3_000);
   lease.catchUp();

@@ -5,7 +5,7 @@ import { connect, QuorateError } from '../../../src/client/index.ts';
 import { EngineBench, READ } from './engine-fixture.ts';
 import { failed, found, ScriptedNode, written } from './scripted-node.ts';
 
-test('a read that is rejected with UNAUTHENTICATED is repeated on a new connection', async () => {
+test('a read that is rejected with UNAUTHENTICATED is retried on a new connection', async () => {
   await using node = await ScriptedNode.start();
   node.script = {
     read: (message, to) =>
@@ -15,7 +15,7 @@ test('a read that is rejected with UNAUTHENTICATED is repeated on a new connecti
   expect(await db.get('a')).toBeUndefined();
 });
 
-test('a write whose session has stored UNAUTHENTICATED is repeated with a new number', async () => {
+test('a write whose session has stored UNAUTHENTICATED is retried with a new number', async () => {
   await using node = await ScriptedNode.start();
   const response = { type: 'failure', revision: 7, failure: { code: 'UNAUTHENTICATED' } } as const;
   node.script = {

@@ -53,7 +53,7 @@ test('invalid MessagePack is rejected with VALUE_INVALID, and unsupported values
   expect(await db.get('b')).toBeUndefined();
 });
 
-test('values that other programs wrote as records are read without generating code', () => {
+test('values that other applications wrote as records are read without generating code', () => {
   const rows = Array.from({ length: 20 }, (_, at) => ({ at, name: 'row' }));
   const made: string[] = [];
   const { Function: real } = globalThis;

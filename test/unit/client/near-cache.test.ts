@@ -52,7 +52,7 @@ test('while a cache lacks a write, its reported age reaches back to before that 
   });
 });
 
-test('the age of a cache counts from when its freshness check was sent, not from when it was answered', async () => {
+test('the age of a cache counts from when its freshness check was sent, not from when the response arrived', async () => {
   await using store = await StoreNode.start();
   let wallMs = Date.now();
   await using db = await connectWithPlatform({ ...nodePlatform, wallNow: () => wallMs }, store.node.url, {});
@@ -71,7 +71,7 @@ test('the age of a cache counts from when its freshness check was sent, not from
 });
 
 // Guarantees: WATCH-4
-test('the time that the machine sleeps counts toward the age of a cache, and a clock that is set back does not', async () => {
+test('the time that the host sleeps counts toward the age of a cache, and a clock that is set back does not', async () => {
   await using store = await StoreNode.start();
   let aheadMs = 0;
   const platform = { ...nodePlatform, wallNow: () => Date.now() + aheadMs };

@@ -8,7 +8,7 @@ import { encodeWatchEvents } from '../../../src/wire/messages/watch-events.ts';
 import { nodePlatform } from '../../support/scenarios/node-platform.ts';
 import { record, ScriptedNode, written } from './scripted-node.ts';
 
-test('if a write is answered together with its watch event, the next write is sent before the event is delivered', async () => {
+test('if a write response arrives together with its watch event, the next write is sent before the event is delivered', async () => {
   const order: string[] = [];
   const platform: Platform = {
     ...nodePlatform,

@@ -27,7 +27,7 @@ function busyCallers(
   return ids;
 }
 
-test('requests beyond the capacity of the cluster are rejected at once, and the others are answered', () => {
+test('requests beyond the capacity of the cluster are rejected immediately, and the others are served', () => {
   const bench = EngineBench.threeNodes();
   const ids = busyCallers(bench, 5 * ANSWERED_A_TICK, 500);
   const results = ids.map((id) => bench.result(id));
@@ -37,7 +37,7 @@ test('requests beyond the capacity of the cluster are rejected at once, and the 
   expect(count('OVERLOADED not-applied')).toBeGreaterThan(0.7 * ids.length);
 });
 
-test('the pace of a program that awaits each request is not taken for the capacity of the cluster', () => {
+test('the pace of an application that awaits each request is not taken for the capacity of the cluster', () => {
   const bench = EngineBench.threeNodes();
   for (let count = 0; count < 100; count += 1) {
     const id = bench.submit(READ);
@@ -50,7 +50,7 @@ test('the pace of a program that awaits each request is not taken for the capaci
   expect(burst.filter((id) => bench.result(id) !== undefined)).toEqual([]);
 });
 
-test('of many unanswered reads, only as many as the retry budget allows move to other nodes, and none is lost', () => {
+test('of many pending reads, only as many as the retry budget allows move to other nodes, and none is lost', () => {
   const bench = new EngineBench();
   bench.submit({ kind: 'connect' });
   for (const address of ['a:1', 'b:1', 'c:1']) bench.welcomeWith(address, { maxInFlight: 4_000 });
@@ -92,7 +92,7 @@ test('2,000 writes that are each rejected once with OVERLOADED are all repeated 
   expect(ids.filter((id) => bench.result(id) !== 'ok')).toEqual([]);
 });
 
-test('a program that exceeds the limit of waiting requests is rejected at once, before its request is encoded', async () => {
+test('an application that exceeds the limit of waiting requests is rejected immediately, before its request is encoded', async () => {
   await using node = await ScriptedNode.start({ write: () => {} });
   await using db = await connect(node.url, { sessions: false });
   let made = 0;

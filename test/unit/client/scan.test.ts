@@ -104,7 +104,7 @@ test('no request is sent before the first entry is needed, and at most one page 
 });
 
 // Guarantees: READ-5
-test('the first page determines the revision of all others, and a node that is behind waits for it', async () => {
+test('the first page determines the revision of all others, and a lagging node waits for it', async () => {
   await scanning(async (db, node) => {
     await keysOf(db.scan({ prefix: '' }, { level: 'local', minRevision: 5 }));
     expect(node.reads.map(({ minRevision }) => minRevision)).toEqual([5, 11, 11, 11]);

@@ -22,7 +22,7 @@ function copyOf(source: object | undefined): object {
 test.each([
   ['json', json],
   ['msgpack', msgpack],
-])('%s with a schema rejects to write and to read a value that does not match', async (_, codec) => {
+])('%s with a schema rejects writes and reads of a value that does not match', async (_, codec) => {
   await using store = await StoreNode.start();
   await using db = await connect(store.node.url);
   const servers = db.withCodec(codec(SERVER));

@@ -34,7 +34,7 @@ async function unheardOf(
 }
 
 // Guarantees: WRITE-3, WRITE-4
-test('resolve reports an unanswered write as applied with its response, or as not applied if it never arrived', async () => {
+test('resolve reports a pending write as applied with its response, or as not applied if it never arrived', async () => {
   await using store = await StoreNode.start();
   await using db = await connect(store.node.url);
   await db.increment('n');
@@ -152,7 +152,7 @@ test('leases above the limit of the cluster are rejected, and the error contains
   expect((await db.leases.grant({ ttlMs: 1_000 })).id).not.toBe(0n);
 });
 
-test('a held lease ends when the client is closed, and its keys are deleted at once', async () => {
+test('a held lease is revoked when the client is closed, and its keys are deleted immediately', async () => {
   await using store = await StoreNode.start();
   await using other = await connect(store.node.url);
   const db = await connect(store.node.url);
@@ -164,7 +164,7 @@ test('a held lease ends when the client is closed, and its keys are deleted at o
   await expect(db.lease({ ttlMs: 10_000 })).rejects.toMatchObject({ code: 'CLOSED' });
 });
 
-test('a lease whose grant is answered after its TTL has passed is revoked and granted again', async () => {
+test('a lease whose grant is acknowledged after its TTL has passed is revoked and granted again', async () => {
   ignoreStalls();
   await using store = await StoreNode.start();
   let lateMs = 0;
@@ -180,7 +180,7 @@ test('a lease whose grant is answered after its TTL has passed is revoked and gr
 });
 
 // Guarantees: LEASE-5
-test('after the machine has slept, a listener hears that the lease is lost without waiting for a renewal', async () => {
+test('after the host has slept, a listener hears that the lease is lost without waiting for a renewal', async () => {
   await using store = await StoreNode.start();
   let sleptMs = 0;
   const platform = { ...nodePlatform, wallNow: () => Date.now() + sleptMs };
@@ -194,7 +194,7 @@ test('after the machine has slept, a listener hears that the lease is lost witho
   expect(lost.reason).toMatchObject({ code: 'TIMEOUT' });
 });
 
-test('a lease that was being granted when the client was closed ends too', async () => {
+test('a lease that was being granted when the client was closed is revoked too', async () => {
   await using store = await StoreNode.start();
   const db = await connect(store.node.url);
   await db.put('a', '1');

@@ -78,7 +78,7 @@ test('frames to Quorate nodes have a mask of zeros and no compression', async ()
   expect(first?.subarray(2, 6)).toEqual(Buffer.alloc(4));
 });
 
-test('a node whose large response is still arriving is not considered silent, and no other node is asked', async () => {
+test('a node whose large response is still arriving is not considered unresponsive, and no other node is asked', async () => {
   ignoreStalls();
   let line: Socket | null = null;
   const slowly: Script = {
@@ -112,7 +112,7 @@ test('if the connection breaks, a write in a session is completed by another nod
   expect(second).toMatchObject({ session: first?.session, sequence: first?.sequence });
 });
 
-test('if the connection breaks, a write without a session is unknown, and the read is answered by another node', async () => {
+test('if the connection breaks, a write without a session is unknown, and the read is served by another node', async () => {
   const cutter: Script = { write: (_, to) => to.cut() };
   await using nodes = await pair(cutter, answering);
   const { one, two, url } = nodes;
@@ -124,7 +124,7 @@ test('if the connection breaks, a write without a session is unknown, and the re
   expect(two.writes).toHaveLength(0);
 });
 
-test('if the leader hangs with open sockets, reads are answered by other nodes before their deadline', async () => {
+test('if the leader hangs with open sockets, reads are served by other nodes before their deadline', async () => {
   ignoreStalls();
   await using nodes = await pair({ pongs: false }, answering);
   const { one, url } = nodes;
@@ -161,7 +161,7 @@ test.each([
   ['a text frame', 'hello'],
   ['a message that nobody knows', Uint8Array.of(0x91, 0x91, 0x7f)],
   ['nothing', new Uint8Array(0)],
-])('%s: the connection is closed, and a read is repeated on the next one', async (_, data) => {
+])('%s: the connection is closed, and a read is retried on the next one', async (_, data) => {
   let reads = 0;
   await using node = await ScriptedNode.start({
     read: (message, to) => {

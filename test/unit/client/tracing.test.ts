@@ -61,7 +61,7 @@ test('the example of docs/guide/sdk.md creates a span with operation, node and e
   ]);
 });
 
-test('a node publishes answered and rejected requests on its diagnostics channel only while there is a subscriber', () => {
+test('a node publishes completed and rejected requests on its diagnostics channel only while there is a subscriber', () => {
   const requests = channel('quorate.test.request');
   const meters = new NodeMetrics(() => 0, requests);
   const heard: unknown[] = [];

@@ -104,7 +104,7 @@ test('a call that has the turn holds up neither the calls nested in it nor calls
   });
 });
 
-test('a call that waits for its turn ends with its signal, and the others go on', async () => {
+test('a call that waits for its turn is canceled by its signal, and the others go on', async () => {
   await withStore(async (db) => {
     const stop = new AbortController();
     let runs = 0;
@@ -237,7 +237,7 @@ test('transact gives up on repeated conflicts after maxAttempts or timeoutMs, an
   });
 });
 
-test('transact writes nothing if its function throws, reads its own writes, and rejects reads after it has ended', async () => {
+test('transact writes nothing if its function throws, reads its own writes, and rejects reads after it has finished', async () => {
   await withStore(async (db, store) => {
     const thrown = new RangeError('not enough');
     await expect(
@@ -280,7 +280,7 @@ test('transact runs its function again if the revision that it reads is compacte
   });
 });
 
-test('a commit with an unknown result is not repeated, whatever the function has read before', async () => {
+test('a commit with an unknown result is not retried, whatever the function has read before', async () => {
   ignoreStalls();
   await withStore(async (db, store) => {
     store.put('a', '1');

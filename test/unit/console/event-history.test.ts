@@ -59,7 +59,7 @@ test('the advice to run init does not stay in the list', () => {
   ]);
 });
 
-test('a follower that was paused or cut off says nothing about the leader', () => {
+test('a follower that was paused or partitioned says nothing about the leader', () => {
   const missed = ['n3', 0, 'leader-lost', 'n1', 1] as const;
   expect(listed(missed)).toEqual(['n3: no contact with a leader']);
   expect(listed(missed, ['n3', 3_000, 'leader-regained', 'n1', 1])).toEqual([]);
@@ -72,7 +72,7 @@ test('a follower that was paused or cut off says nothing about the leader', () =
   ]);
 });
 
-test('a node that was cut off neither dates a failover, nor measures it, nor repeats it', () => {
+test('a node that was partitioned neither dates a failover, nor measures it, nor repeats it', () => {
   const before = [
     ['n3', 0, 'leader-lost', 'n1', 1],
     ['n2', 50_000, 'leader-lost', 'n1', 1],
@@ -154,7 +154,7 @@ function told(uptimeMs: number, sentAt: number, heardAt: number, messages: reado
   });
 }
 
-test('a slow answer is not mistaken for a restart, and the events of a restarted node are fetched from the start', () => {
+test('a slow response is not mistaken for a restart, and the events of a restarted node are fetched from the start', () => {
   const past = new EventHistory();
   expect(past.add('n1', told(5_000, 10_000, 10_010, ['a']), 10_010)).toBe(true);
   expect(past.sinceMs('n1')).toBe(5_000);

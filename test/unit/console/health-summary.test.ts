@@ -164,7 +164,7 @@ function membersWith(parts: Readonly<Record<string, MemberStatus['role']>>): Mem
   }));
 }
 
-test('a silent learner does not reduce the reported fault tolerance, and a removed node is no longer listed', () => {
+test('an unresponsive learner does not reduce the reported fault tolerance, and a removed node is no longer listed', () => {
   const initialMembers = { n1: 'voter', n2: 'voter', n3: 'voter' } as const;
   const cluster = clusterOf(
     reportOf('n1', { members: membersWith({ ...initialMembers, n4: 'learner' }) }),
@@ -212,7 +212,7 @@ test('the leader of the newest term is shown, although an isolated former leader
   expect(summarizeHealth(cluster)).toMatchObject({ leader: 'n2', term: 5, tone: 'warn' });
 });
 
-test('a node is shown as behind only for entries that were already committed at its previous report', () => {
+test('a node is shown as lagging only for entries that were already committed at its previous report', () => {
   const cluster = clusterOf(
     reportOf('n1', { commitIndex: 50 }),
     reportOf('n2', { commitIndex: 50, appliedIndex: 40 }),

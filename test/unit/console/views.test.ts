@@ -32,7 +32,7 @@ test('a new node is shown as a learner, and never as stopped', () => {
   expect(text).not.toContain('Down');
 });
 
-test('the table of links explains its symbols in words, and shows nothing for nodes that do not answer', () => {
+test('the table of links explains its symbols in words, and shows nothing for nodes that do not respond', () => {
   const { members } = clusterOf(reportOf('n1', {}, ['n3']), reportOf('n2', {}, ['n3']), null);
   const text = textOf(LinksTable({ members }));
   expect(text).toContain('✕ not connected');

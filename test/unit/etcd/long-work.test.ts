@@ -28,7 +28,7 @@ const LONG = {
   ],
 };
 
-test('a long response that is encoded in steps has the same bytes as one that is encoded at once', async () => {
+test('a long response that is encoded in steps has the same bytes as one that is encoded in one step', async () => {
   let steps = 0;
   const pause = async (): Promise<void> => void (steps += 1);
   expect([isSmallMessage(LONG), isSmallMessage({ responses: [{ response_put: {} }] })]).toEqual([
@@ -136,7 +136,7 @@ test('when the time budget of an event loop turn is used up, waiting principals 
   ]);
 });
 
-test('a principal with a lasting backlog is paused while another principal is served, and resumes after the pause', async () => {
+test('a principal with a persistent backlog is paused while another principal is served, and resumes after the pause', async () => {
   const clock = new ManualClock();
   const { io } = newScheduler({
     clock: {
@@ -170,7 +170,7 @@ test('a principal with a lasting backlog is paused while another principal is se
   expect([before < 40, done]).toEqual([true, 40]);
 });
 
-test('long numbers in JSON keep their digits, and one of 300,000 digits is read at once', async () => {
+test('long numbers in JSON keep their digits, and one of 300,000 digits is read quickly', async () => {
   const text = `{"id":-9223372036854775807,"part":0.1234567890123456,"long":${'1'.repeat(300_000)}.0}`;
   const { value } = await messagesIn(text).next();
   expect(value).toEqual({ id: '-9223372036854775807', part: 0.1234567890123456, long: Infinity });

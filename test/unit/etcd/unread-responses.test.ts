@@ -70,7 +70,7 @@ test('a message that was held back for a slow client is sent once when the clien
   expect(deliveries()).toBe(1);
 });
 
-test('the parts of a long response are written one at a time, and later answers wait behind them', async () => {
+test('the parts of a long response are written one at a time, and later responses wait behind them', async () => {
   const { link } = clientWithin(64 * MIB);
   const seen: string[] = [];
   const stream = new Writable({
@@ -87,7 +87,7 @@ test('the parts of a long response are written one at a time, and later answers 
   expect(link.unsentBytes).toBe(0);
 });
 
-test('a response to a stream that has ended is dropped', async () => {
+test('a response to a stream that has closed is dropped', async () => {
   const { link } = clientWithin(64 * MIB);
   const stream = new Writable({ write: () => {} }).end('never taken');
   await link.writeResponseInOrder(stream, [Buffer.from('late')]);

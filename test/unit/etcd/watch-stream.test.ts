@@ -19,7 +19,7 @@ async function* requestAndFailure(): AsyncGenerator<WatchRequest> {
   throw new Error('malformed');
 }
 
-test('a watch request that is still pending when its stream ends creates no watch', async () => {
+test('a watch request that is still pending when its stream closes creates no watch', async () => {
   const answered = new Deferred<void>();
   const link = new NodeLink({
     connect: (adapter) => clientPort().open({ principal: 'node', protocol: 'etcd' }, adapter),

@@ -43,7 +43,7 @@ test.each([
   },
 );
 
-test('a missed bound lets the trial continue, and any other failure ends all trials', async () => {
+test('a missed bound lets the trial continue, and any other failure aborts all trials', async () => {
   let trials = 0;
   const judged = evaluateTrials(() =>
     missesOf((bound) => {

@@ -30,7 +30,7 @@ function rejecting(code: string, message: string, ...peers: readonly string[]): 
   return { ...withoutLinksTo(...peers), rejectedPeers: peers.map((peer) => ({ peer, code, message })) };
 }
 
-describe('the majority is called lost', () => {
+describe('quorum loss is reported', () => {
   const replacing = { ...withoutLinksTo('n3'), ...LEADERLESS, hasVote: false, isVoter: false };
   const corrupt = { ...LEADERLESS, phase: 'repairing', waitingFor: 'fetching the state from n1' };
 
@@ -136,7 +136,7 @@ describe('a node is named for its certificate, and the network is not blamed', (
 });
 
 describe('a copy of a node', () => {
-  test.each(['first', 'last'])('is told from the member if it answers %s', (place) => {
+  test.each(['first', 'last'])('is distinguished from the member if it responds %s', (place) => {
     const { nodes } = clusterOf();
     const members = [{ id: 'n3', peer: '10.0.0.9:7401', client: '10.0.0.9:7400' }];
     const copy = {

@@ -89,7 +89,7 @@ describe('what the loss of a zone means', () => {
     ]);
   });
 
-  test('does not count voters together that are cut off from each other', () => {
+  test('does not count voters together that are partitioned from each other', () => {
     const report = sitesOf('AABBC', { gone: ['n5'], cut: ['n1', 'n2'], leader: null });
     expect(outcomes(report)).toEqual([
       `a isolated: ${MAY_LOSE}`,
@@ -122,17 +122,17 @@ test('the load of all nodes is spread over those that a lost zone leaves', () =>
 });
 
 describe('findings', () => {
-  test('a zone that is cut off is one finding, and not one for each link', () => {
+  test('a zone that is partitioned is one finding, and not one for each link', () => {
     const report = sitesOf('AABBC', { cut: ['n3', 'n4'] });
     expect(causes(report)).toEqual(['quorum-at-risk n3 n4', 'zone-isolated n3 n4']);
   });
 
-  test('a zone is not cut off because the only node elsewhere has lost its data', () => {
+  test('a zone is not partitioned because the only node elsewhere has lost its data', () => {
     const report = sitesOf('Abb', { cut: ['n1'], leader: null, only: { n1: { phase: 'repairing' } } });
     expect(diagnose(report).zones.map(({ state }) => state)).toEqual(['up', 'up']);
   });
 
-  test('of two sides, the one with the leader is not the one that is cut off', () => {
+  test('of two sides, the one with the leader is not the one that is partitioned', () => {
     expect(causes(sitesOf('AAAbbb', { cut: ['n4', 'n5', 'n6'] }))).toEqual(['zone-isolated n4 n5 n6']);
   });
 

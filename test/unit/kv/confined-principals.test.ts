@@ -44,7 +44,7 @@ test('a principal with restricted permissions can overwrite a key and keep the l
   expect(store.get('a')).toMatchObject({ lease: LEASE });
 });
 
-test('a principal with restricted permissions is answered as if the session of another principal did not exist', () => {
+test('a principal with restricted permissions is treated as if the session of another principal did not exist', () => {
   const store = storeWithRules();
   const opened = as(store, 'user:app', { type: 'sessionOpen', ttlMs: 1_000 });
   const id = opened?.type === 'sessionOpen' ? opened.session : 0n;

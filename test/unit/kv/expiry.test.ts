@@ -180,7 +180,7 @@ describe('a key with a time to live', () => {
   });
 });
 
-test('the limit on leases is part of the state, and a lower one ends no lease', () => {
+test('the limit on leases is part of the state, and a lower one revokes no lease', () => {
   const store = new Store();
   store.run(grant(1n), grant(2n));
   const digest = store.machine.digest();

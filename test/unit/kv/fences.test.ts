@@ -195,7 +195,7 @@ describe('a prefix that requires a fencing token', () => {
   });
 
   // Guarantees: LOCK-3
-  test('does not prevent the deletion of keys whose lease ends', () => {
+  test('does not prevent the deletion of keys whose lease expires', () => {
     const store = new Store();
     store.run({ type: 'leaseGrant', id: 5n, ttlMs: 100 });
     store.run({

@@ -63,7 +63,7 @@ test.each(['finished', 'given up'])(
   },
 );
 
-test('an import rejects writes and watches, and ends a watch that began before it', async () => {
+test('an import rejects writes and watches, and cancels a watch that began before it', async () => {
   const { store, writer } = await importing();
   for (const operation of [put('c', '1'), { type: 'leaseRevoke', id: 5n } as const])
     expect(store.response(operation)).toMatchObject({ failure: { code: 'IMPORTING' } });

@@ -104,7 +104,7 @@ describe('a lease', () => {
   });
 
   // Guarantees: SAFETY-7, LEASE-2, LEASE-6
-  test('ends at its deadline, not a millisecond before', () => {
+  test('expires at its deadline, not a millisecond before', () => {
     const store = new Leases();
     store.put('a');
     expect(store.machine.leasesDue(TTL_MS - 1, 9)).toEqual([]);

@@ -132,7 +132,7 @@ describe('a session', () => {
     expect(machine.sessionCount).toBe(2);
   });
 
-  test('ends at its deadline, not a millisecond before', () => {
+  test('expires at its deadline, not a millisecond before', () => {
     const sessions = new Sessions();
     const { machine } = sessions.store;
     expect(machine.sessionsDue(TTL_MS - 1, 9)).toEqual([]);
@@ -173,7 +173,7 @@ describe('a session', () => {
     }
   });
 
-  test('ends at most ten minutes after its last renewal, whatever TTL the log contains', () => {
+  test('expires at most ten minutes after its last renewal, whatever TTL the log contains', () => {
     const sessions = new Sessions();
     const opened = sessions.outside({ type: 'sessionOpen', ttlMs: 2 ** 40 });
     const id = opened.type === 'sessionOpen' ? opened.session : 0n;

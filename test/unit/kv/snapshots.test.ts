@@ -183,7 +183,7 @@ describe('a state that was captured while thousands of rows changed', () => {
     expect(new Set(rows.map(line)).size).toBe(rows.length);
   });
 
-  test('is restored with the deadlines of all leases and sessions, including those that ended in the meantime', () => {
+  test('is restored with the deadlines of all leases and sessions, including those that expired in the meantime', () => {
     const { machine } = new Store();
     const count = 5_000;
     const ids = Array.from({ length: count }, (_, i) => BigInt(i + 1));
@@ -216,7 +216,7 @@ describe('a state that was captured while thousands of rows changed', () => {
 });
 
 describe('a state restored from a snapshot', () => {
-  test('answers a retried request with the original response, and rejects one that was already acknowledged', () => {
+  test('responds to a retried request with the original response, and rejects one that was already acknowledged', () => {
     const sessions = new Sessions();
     sessions.write(1, increment('n', 1n));
     sessions.write(2, increment('n', 1n), { acknowledgedThrough: 1 });

@@ -101,7 +101,7 @@ test('a leader can commit an entry before its own disk has it, but applies the e
   `);
 });
 
-test('a new commit index is sent with the next append or after a short delay, but at once to a waiting follower', () => {
+test('a new commit index is sent with the next append or after a short delay, but immediately to a waiting follower', () => {
   const cluster = new Cluster('ABC', { commitDelayMs: 3 }).start();
   cluster.run(310);
   cluster.story();

@@ -88,7 +88,7 @@ test('a follower that needs a snapshot still counts for the quorum check and for
   ]);
 });
 
-test('a follower that needs a snapshot gets one offer per heartbeat, whatever it answers', () => {
+test('a follower that needs a snapshot gets one offer per heartbeat, regardless of its response', () => {
   const cluster = lagging();
   cluster.heal();
   cluster.run(100);
@@ -276,7 +276,7 @@ function parting(terms: readonly number[]): Cluster {
   return cluster;
 }
 
-test('after a reconnection, the leader probes a peer that has never answered at the last compacted entry', () => {
+test('after a reconnection, the leader probes a peer that has never responded at the last compacted entry', () => {
   const cluster = new Cluster('ABC');
   for (const name of 'ABC') cluster.preload(name, 1, 1, 1);
   cluster.start();

@@ -25,7 +25,7 @@ test('the explanation for a rejected pre-vote says how long ago the leader was h
   `);
 });
 
-test('a leader that steps down explains that no majority has answered', () => {
+test('a leader that steps down explains that no majority has responded', () => {
   const { cluster, reasons } = explained();
   cluster.cut('A-B', 'A-C');
   cluster.run(600);

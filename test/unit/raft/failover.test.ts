@@ -55,7 +55,7 @@ test('one follower that loses its link does not replace the leader, because the 
   expect(cluster.status('A')).toMatchObject({ role: 'leader', term: 1 });
 });
 
-test('a link to the leader that closes and reopens at once causes no election', () => {
+test('a link to the leader that closes and reopens immediately causes no election', () => {
   const cluster = new Cluster('ABC').start();
   cluster.run(340);
   cluster.story();
@@ -165,7 +165,7 @@ test('a restarted node gets the messages of an existing leader, and starts no el
   expect(cluster.told(/starts a pre-vote|candidate/u)).toBe('');
 });
 
-test('when a restarted node with a shorter log requests a pre-vote, the other node starts its own election at once', () => {
+test('when a restarted node with a shorter log requests a pre-vote, the other node starts its own election immediately', () => {
   const cluster = new Cluster('AB').start();
   cluster.run(350);
   cluster.crash('B');

@@ -72,7 +72,7 @@ test('a single node remains the leader while its disk hangs, and commits when th
   expect(cluster.status('A')).toMatchObject({ role: 'leader', term: 1, committed: 2 });
 });
 
-test('a leader that cannot commit yet stays the leader while a follower that is far behind catches up', () => {
+test('a leader that cannot commit yet stays the leader while a follower that lags far behind catches up', () => {
   const cluster = new Cluster('AB', { windowMessages: 1, maxAppendBytes: 1 });
   cluster.preload('A', ...Array.from({ length: 300 }, () => 1));
   cluster.start();

@@ -27,7 +27,7 @@ describe('the factor that lengthens election timeouts', () => {
 });
 
 describe('after three short network outages that caused no election', () => {
-  test('a follower waits three times as long for a silent leader', () => {
+  test('a follower waits three times as long for an unresponsive leader', () => {
     const cluster = unsettled('A-B', 'A-C');
     cluster.cut('A-B', 'A-C');
     cluster.run(1_150);

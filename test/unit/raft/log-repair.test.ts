@@ -130,7 +130,7 @@ test('an acknowledgement covers the entries that this leader has sent, not the r
   `);
 });
 
-test('the first message of a leader is answered, even if it only contains a commit index', () => {
+test('the first message of a leader is acknowledged, even if it only contains a commit index', () => {
   const cluster = new Cluster('AB');
   cluster.preload('A', 1, 1);
   cluster.start();

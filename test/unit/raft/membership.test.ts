@@ -234,7 +234,7 @@ test('a leader that removes itself transfers leadership once the change is commi
   expect(cluster.told(/^ *\d+ A starts a pre-vote/u)).toBe('');
 });
 
-test('a removed leader whose transfer fails steps down, although its successor still answers', () => {
+test('a removed leader whose transfer fails steps down, although its successor still responds', () => {
   const cluster = led();
   cluster.hold(({ type }) => type === 'timeoutNow');
   cluster.input('A', { type: 'reconfigure', membership: members('BC') });

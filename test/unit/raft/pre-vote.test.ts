@@ -52,7 +52,7 @@ test('followers with a leader reject a pre-vote, and their term does not increas
   expect(cluster.status('B').term).toBe(1);
 });
 
-test('a follower grants a pre-vote to its own leader at once, because the request shows that it no longer leads', () => {
+test('a follower grants a pre-vote to its own leader immediately, because the request shows that it no longer leads', () => {
   const cluster = new Cluster('ABC').start();
   cluster.run(310);
   cluster.story();

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { nodeId } from '../../property/raft/ids.ts';
 import { bytes, Cluster } from './cluster.ts';
 
-test('a read is answered when a quorum has confirmed the leader after the read began', () => {
+test('a read is served when a quorum has confirmed the leader after the read began', () => {
   const cluster = new Cluster('ABC').start();
   cluster.run(300);
   cluster.story();
@@ -44,7 +44,7 @@ test('a confirmation of leadership for the newest read also releases all earlier
  * the first round confirmed the second one. Here the leader numbers its barriers, and an old answer contains an old
  * number.
  */
-test('a late heartbeat answer for the first attempt of a read does not confirm its retry', () => {
+test('a late heartbeat response for the first attempt of a read does not confirm its retry', () => {
   const cluster = new Cluster('ABC').start();
   cluster.run(300);
   cluster.story();
@@ -123,7 +123,7 @@ test('a read does not wait for the disks of the followers', () => {
   `);
 });
 
-test('a follower refers readers to the leader, and a single voter answers at once', () => {
+test('a follower refers readers to the leader, and a single voter responds immediately', () => {
   const cluster = new Cluster('ABC').start();
   cluster.run(300);
   cluster.story();

@@ -144,7 +144,7 @@ test('if all appends in flight are lost, the next heartbeat detects it and the e
   `);
 });
 
-test('a follower that is far behind catches up with entries that the leader reads from disk in ranges', () => {
+test('a follower that lags far behind catches up with entries that the leader reads from disk in ranges', () => {
   const cluster = new Cluster('ABC', { maxTailBytes: 0, maxAppendBytes: 2 }).start();
   cluster.run(300);
   cluster.cut('A-C', 'B-C');
@@ -252,7 +252,7 @@ test('a follower can still catch up after an earlier disk read for it became unn
   expect(cluster.status('C').last.index).toBe(cluster.status('A').last.index);
 });
 
-test('when a link is restored, the leader probes at once from the last matched index', () => {
+test('when a link is restored, the leader probes immediately from the last matched index', () => {
   const cluster = new Cluster('AB').start();
   cluster.run(300);
   cluster.story();

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Cluster } from './cluster.ts';
 
-test('a restarted node applies entries up to its stored commit index at once, without waiting for a leader', () => {
+test('a restarted node applies entries up to its stored commit index immediately, without waiting for a leader', () => {
   const cluster = new Cluster('ABC', { maxAppendBytes: 1 });
   cluster.preload('A', 1, 1, 1, 1, 1, 1);
   cluster.disk('A').commitHint = 5;

@@ -40,7 +40,7 @@ test('the delay of a commit notice begins with the commit, so that slow disks ca
   expect(commitIndexes(cluster)).toEqual([2, 2, 2]);
 });
 
-test('a follower whose client waits for a read is told the commit index at once', () => {
+test('a follower whose client waits for a read is told the commit index immediately', () => {
   const cluster = afterSlowCommit();
   cluster.input('A', { type: 'read', ref: 1, awaitedBy: nodeId('C') });
   cluster.settle();

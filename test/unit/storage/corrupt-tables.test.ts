@@ -138,7 +138,7 @@ test('a table file that disappears once during the check is not reported as corr
   await engine.close();
 });
 
-test('a single node with a corrupt table block rejects to start with CORRUPT, and names the file', async () => {
+test('a single node with a corrupt table block refuses to start with CORRUPT, and names the file', async () => {
   const dir = await corruptDirectory(1);
   const log = path.join(dir, 'log');
   const table = path.join(log, (await readdir(log)).find((name) => name.endsWith('.ldb')) ?? '');

@@ -114,7 +114,7 @@ describe('a data directory', () => {
 });
 
 describe('a data directory is rejected without any change', () => {
-  it('if it contains data of another program', async () => {
+  it('if it contains data of another application', async () => {
     for (const make of [
       (dir: string) => writeFile(path.join(dir, 'notes.txt'), 'mine'),
       async (dir: string) => {

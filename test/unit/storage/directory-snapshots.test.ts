@@ -48,7 +48,7 @@ describe('a data directory with snapshots', () => {
     expect(await wholeLog((await openLogIn(dir)).log, 509)).toEqual(commands(501, 509, 3));
   });
 
-  it('rejects to reopen its log after a failed write, because LevelDB could then lose acknowledged writes', async () => {
+  it('refuses to reopen its log after a failed write, because LevelDB could then lose acknowledged writes', async () => {
     const dir = await temporaryDirectory();
     const { directory, log } = await openLogIn(dir);
     await rm(path.join(dir, 'log', 'LOCK'));

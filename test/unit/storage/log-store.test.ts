@@ -84,7 +84,7 @@ describe('the durable log', () => {
     expect(() => log.write(append(commands(9, 9, 1)), () => {})).toThrow('must continue the log');
   });
 
-  it('answers every write after a failed one with the same error, and writes nothing more', async () => {
+  it('fails every write after a failed one with the same error, and writes nothing more', async () => {
     const disk = freshDisk();
     const log = await openOn(disk);
     await written(log, append(commands(1, 2, 1)));
@@ -101,7 +101,7 @@ describe('the durable log', () => {
     expect((await openOn(disk)).recovered.last.index).toBe(2);
   });
 
-  it('rejects to read a block that was corrupt after the log was opened', async () => {
+  it('rejects a block that was corrupted after the log was opened', async () => {
     const disk = freshDisk();
     const log = await openOn(disk);
     await written(log, append(commands(1, 9, 1)));

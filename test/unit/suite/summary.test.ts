@@ -41,7 +41,7 @@ test('a failed test is named, and so is one that did not run although nothing is
   });
 });
 
-test('a capability is missing if a program is, or if its probe fails', async () => {
+test('a capability is missing if an executable is, or if its probe fails', async () => {
   const present = { program: process.execPath, packages: ['nodejs'] };
   const absent = { program: 'no-such-program', packages: ['its-package'] };
   expect(await missingReason({ offers: '', programs: [present] })).toBeNull();

@@ -118,7 +118,7 @@ test('the error message for an unknown peer is short and contains no control cha
   }
 });
 
-test('a silent peer is disconnected after 10 heartbeats', async () => {
+test('an unresponsive peer is disconnected after 10 heartbeats', async () => {
   const clock = new ManualClock();
   await using n2 = await TestNode.open('n2', { clock });
   n2.join({});
@@ -130,7 +130,7 @@ test('a silent peer is disconnected after 10 heartbeats', async () => {
   await until('the end', () => n1.isClosed);
 });
 
-test('with a timeout multiplier of 3, a silent peer is disconnected after 30 heartbeats instead of 10', async () => {
+test('with a timeout multiplier of 3, an unresponsive peer is disconnected after 30 heartbeats instead of 10', async () => {
   const clock = new ManualClock();
   await using n2 = await TestNode.open('n2', { clock, timeoutMultiplier: () => 3 });
   n2.join({});
@@ -142,7 +142,7 @@ test('with a timeout multiplier of 3, a silent peer is disconnected after 30 hea
   await until('the end', () => n1.isClosed);
 });
 
-test('a peer that becomes silent during the handshake is disconnected too', async () => {
+test('a peer that becomes unresponsive during the handshake is disconnected too', async () => {
   const clock = new ManualClock();
   await using n2 = await TestNode.open('n2', { clock });
   n2.join({});
@@ -182,7 +182,7 @@ async function muteServer(): Promise<Disposable & { readonly address: Endpoint; 
   };
 }
 
-test('an address that accepts connections and never answers is tried again every few hundred milliseconds', async () => {
+test('an address that accepts connections and never responds is tried again every few hundred milliseconds', async () => {
   const clock = new ManualClock();
   using mute = await muteServer();
   await using n1 = await TestNode.open('n1', { clock });
@@ -259,7 +259,7 @@ test('a new connection of a peer replaces its old link, which may be half-open',
   expect(n2.warnings).toEqual([]);
 });
 
-test('when a peer reconnects, its old link closes as soon as this node answers the hello, and delivers nothing more', async () => {
+test('when a peer reconnects, its old link closes as soon as this node responds to the hello, and delivers nothing more', async () => {
   await using n2 = await TestNode.open('n2', { clock: new ManualClock() });
   n2.join({});
   using old = await FakePeer.join(n2, 'n1');

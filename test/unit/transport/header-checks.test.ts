@@ -22,7 +22,7 @@ test.each([
   ['a@127.0.0.1', 403],
   ['127.0.0.1:7400/x', 403],
   ['', 403],
-])('a request for the host %s is answered with %s', (host, status) => {
+])('a request for the host %s returns %s', (host, status) => {
   expect(checkRequestHeaders(host === undefined ? {} : { host }, RULES)?.status ?? null).toBe(status);
 });
 
@@ -41,7 +41,7 @@ test.each([
   [{ 'sec-fetch-site': 'cross-site', 'sec-fetch-dest': 'document' }, null],
   [{ 'sec-fetch-site': 'same-origin', 'sec-fetch-dest': 'script' }, null],
   [{ 'sec-fetch-site': 'none', 'sec-fetch-dest': 'document' }, null],
-])('a request with %j is answered with %s', (headers, status) => {
+])('a request with %j returns %s', (headers, status) => {
   expect(checkRequestHeaders({ host: '127.0.0.1', ...headers }, RULES)?.status ?? null).toBe(status);
 });
 
@@ -50,7 +50,7 @@ test.each([
   ['chat, quorate.peer.v1', null],
   ['quorate.client.v1', 'PROTOCOL_MISMATCH'],
   [undefined, 'PROTOCOL_MISMATCH'],
-])('an upgrade that offers the subprotocol %s is answered with %s', (offered, code) => {
+])('an upgrade that offers the subprotocol %s returns %s', (offered, code) => {
   const headers = {
     host: '127.0.0.1',
     ...(offered === undefined ? {} : { 'sec-websocket-protocol': offered }),

@@ -137,7 +137,7 @@ test('listening on a port that is in use fails with ADDRESS_IN_USE, the address 
   });
 });
 
-test('an address of another machine is rejected with RESOURCE_UNAVAILABLE', async () => {
+test('an address of another host is rejected with RESOURCE_UNAVAILABLE', async () => {
   await expect(open({ host: '192.0.2.1' })).rejects.toMatchObject({ code: 'RESOURCE_UNAVAILABLE' });
 });
 
@@ -149,7 +149,7 @@ test.each<[string, Try, number]>([
   ['another Origin', { origin: 'https://evil.example.org' }, 403],
   ['a configured Host', { headers: { host: 'node.example.org:7400' } }, 101],
   ['another Host', { headers: { host: 'rebound.example.org:7400' } }, 403],
-])('an upgrade with %s (%j) is answered with %i', async (_, attempt, status) => {
+])('an upgrade with %s (%j) returns %i', async (_, attempt, status) => {
   await using port = await open();
   const socket = dial(port, attempt);
   expect(await statusOf(socket)).toBe(status);
@@ -179,7 +179,7 @@ test('a request with two Host headers is rejected, and so is an upgrade', async 
   }
 });
 
-test('the SDK reports at once that the host name in its URL is rejected', async () => {
+test('the SDK reports immediately that the host name in its URL is rejected', async () => {
   const server = createServer().on('upgrade', (_request, socket) => {
     const rejection = checkUpgradeHeaders(
       { host: 'quorate.internal' },
@@ -215,7 +215,7 @@ test('one pipelined request may wait behind a response that is already written, 
   expect(socket.said.match(/HTTP\/1.1 \d+/gu)).toEqual(['HTTP/1.1 200', 'HTTP/1.1 200', 'HTTP/1.1 429']);
 });
 
-test('of thousands of requests behind an unanswered one, one is rejected and the others are not parsed', async () => {
+test('of thousands of requests behind a pending one, one is rejected and the others are not parsed', async () => {
   await using port = await open({ onRequest: () => {} });
   await raw(port, 'GET / HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n'.repeat(1_500));
   await until('the rejection', () => port.listener.stats().rejected > 0);
@@ -286,7 +286,7 @@ if (await nodeJoinsChunks()) {
     expect(await textOf(requests[1] ?? expect.unreachable())).toBe('ok');
   });
 
-  test('one-byte chunks end a connection also if their request is answered already', async () => {
+  test('one-byte chunks end a connection also if their request already has a response', async () => {
     await using port = await open({ onRequest: (_, response) => void response.end() });
     const socket = await raw(port, CHUNKED);
     await until('the response', () => socket.said !== '');
@@ -395,7 +395,7 @@ test('a web page without credentials cannot send a large message while it is tol
   expect(port.listener.stats().invalidFrames).toBe(1);
 });
 
-test('a port without an HTTP handler answers 426 and names its WebSocket subprotocol', async () => {
+test('a port without an HTTP handler returns 426 and names its WebSocket subprotocol', async () => {
   await using port = await open();
   const { status, body } = await get(port);
   expect(status).toBe(426);
@@ -586,7 +586,7 @@ testOverTrials(
   },
 );
 
-test('a port with the maximum number of connections answers 503, and accepts a new one when another has closed', async () => {
+test('a port with the maximum number of connections returns 503, and accepts a new one when another has closed', async () => {
   await using port = await open({ maxConnections: 2 });
   const sockets = [dial(port), dial(port)];
   for (const socket of sockets) expect(await statusOf(socket)).toBe(101);

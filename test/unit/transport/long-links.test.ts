@@ -8,7 +8,7 @@ import { TestNode, until } from './test-node.ts';
 
 const ROUND_TRIP_MS = 600;
 
-test('a link is established even if each round trip takes longer than the timeout for a silent peer', async () => {
+test('a link is established even if each round trip takes longer than the timeout for an unresponsive peer', async () => {
   await using n1 = await TestNode.open('n1');
   await using n2 = await TestNode.open('n2');
   const [forth, back] = [new Lane('n1', 'n2'), new Lane('n2', 'n1')];

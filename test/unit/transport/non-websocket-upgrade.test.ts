@@ -47,7 +47,7 @@ const OFFER = [
   'HTTP2-Settings: AAMAAABkAAQAAP__',
 ];
 
-test('a request that offers HTTP/2 is answered in HTTP/1.1', async () => {
+test('a request that offers HTTP/2 is served in HTTP/1.1', async () => {
   const response = await responseTo(
     ['GET /livez HTTP/1.1', 'Host: 127.0.0.1', ...OFFER, '\r\n'].join('\r\n'),
   );
@@ -69,7 +69,7 @@ test('an offer of a protocol that does not exist is ignored', async () => {
   );
 });
 
-test('a pipelined request that offers HTTP/2 is answered or rejected only after the request before it', async () => {
+test('a pipelined request that offers HTTP/2 is served or rejected only after the request before it', async () => {
   const first = ['GET /first HTTP/1.1', 'Host: 127.0.0.1', '\r\n'].join('\r\n');
   const second = ['GET /second HTTP/1.1', 'Host: 127.0.0.1', ...OFFER, '\r\n'].join('\r\n');
   // Node 22 and later read it as any other pipelined request, which is rejected; Node 20 hands over the connection.

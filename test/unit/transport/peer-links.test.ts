@@ -66,7 +66,7 @@ test.each([[['n1', 'n2', 'n3']], [['n3', 'n2', 'n1']], [['n2', 'n3', 'n1']]])(
   },
 );
 
-test('a closed socket is reported at once on both sides, and the link is restored within 600 ms', async () => {
+test('a closed socket is reported immediately on both sides, and the link is restored within 600 ms', async () => {
   await using network = await pair();
   const { n1, n2, clock, net } = network;
   net.cut();
@@ -213,7 +213,7 @@ test('a member is connected to as soon as its address is known', async () => {
   expect(n2.links.dialedAddress('n1')).toBeNull();
 });
 
-test('closing sends queued messages, notifies the other side at once, and leaves no timer behind', async () => {
+test('closing sends queued messages, notifies the other side immediately, and leaves no timer behind', async () => {
   await using network = await pair();
   const { n1, n2, clock } = network;
   n1.links.send('n2', question(1));
@@ -225,7 +225,7 @@ test('closing sends queued messages, notifies the other side at once, and leaves
   expect(clock.pending).toBe(0);
 });
 
-test('closing completes in limited time if the other side does not answer', async () => {
+test('closing completes in limited time if the other side does not respond', async () => {
   await using network = await pair();
   const { n1, n2, clock, net } = network;
   net.silence();

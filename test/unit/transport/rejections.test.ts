@@ -52,7 +52,7 @@ const CASES: readonly Case[] = [
 ];
 
 test.each(CASES)(
-  '$what ends with $code on both sides and without a link',
+  '$what fails with $code on both sides and without a link',
   async ({ code, n1: one, n2: two }) => {
     const clock = new ManualClock();
     await using n1 = await TestNode.open('n1', { clock, ...one });

@@ -65,7 +65,7 @@ describe('entry codec', () => {
     expect(decodeEntries(unsafe)).toBeNull();
   });
 
-  it('answers any flipped bit with null or another list, and never throws', () => {
+  it('returns null or another list for any flipped bit, and never throws', () => {
     const bytes = encodeEntries(log);
     for (let bit = 0; bit < bytes.length * 8; bit++) {
       const flipped = Uint8Array.from(bytes);

@@ -96,7 +96,7 @@ describe.each([1, 2, 3].slice(0, runs(3)))('seed %i', (seed) => {
     expect(cluster.leadership?.term, cluster.story).toBeLessThanOrEqual(term + 1);
   });
 
-  test('without a majority a write fails with NO_QUORUM at its deadline, and succeeds within 2 E of the repair', async () => {
+  test('without a quorum a write fails with NO_QUORUM at its deadline, and succeeds within 2 E of the repair', async () => {
     const { cluster } = await working(seed);
     cluster.plant(new Set());
     const { code, afterMs } = await cluster.rejection(2_000);

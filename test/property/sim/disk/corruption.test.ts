@@ -72,7 +72,7 @@ const CORRUPTIONS: readonly Corruption[] = [
   { kind: 'lost log' },
 ];
 
-describe('corruption to a closed directory', () => {
+describe('corruption of a closed directory', () => {
   it('is rejected with a specific error or harmless, and a lost tail is detected if the watermark had caught up', async () => {
     const rejections = new Map<string, number>();
     const anyCorruption = fc.constantFrom(...CORRUPTIONS);
@@ -204,7 +204,7 @@ describe('corruption to a closed directory', () => {
   });
 });
 
-describe('corruption to a directory with snapshots', () => {
+describe('corruption of a directory with snapshots', () => {
   it('is rejected with a specific error, or leaves only correct entries and chunks', async () => {
     const rejections = new Set<string>();
     const anyCorruption = fc.constantFrom(...CORRUPTIONS);

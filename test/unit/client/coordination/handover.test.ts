@@ -65,7 +65,7 @@ test.each([
   },
 );
 
-test('a release reaches three waiting programs, however many there are', async () => {
+test('a release reaches three waiting clients, however many there are', async () => {
   await using store = await StoreNode.start();
   await using db = await connect(store.node.url);
   const { holder, waiters } = await queueUp(db, lock);
@@ -77,7 +77,7 @@ test('a release reaches three waiting programs, however many there are', async (
   for (const waiter of waiters) await (await waiter).release();
 });
 
-test('a program needs one watch for its whole way to the front', async () => {
+test('a client needs one watch until it reaches the front of the queue', async () => {
   await using store = await StoreNode.start();
   store.maxPageRecords = 1_000;
   await using db = await connect(store.node.url);
@@ -88,7 +88,7 @@ test('a program needs one watch for its whole way to the front', async () => {
 });
 
 test.each([1, 3, 6])(
-  'a program does not pass the holder when the %i before it leave at once',
+  'a client does not pass the holder when the %i before it leave concurrently',
   async (count) => {
     await using store = await StoreNode.start();
     await using db = await connect(store.node.url);

@@ -131,7 +131,7 @@ test('a client whose time is up gets an error and leaves nothing behind', async 
   });
 });
 
-test('a lock request that is repeated after a lost response joins the queue only once', async () => {
+test('a lock request that is retried after a lost response joins the queue only once', async () => {
   await withStore(async (db, store) => {
     let sequentialKeys = 0;
     store.responds = (operation) => {
@@ -181,7 +181,7 @@ test('a client that loses its lease while it waits joins the queue again at the 
   });
 });
 
-test('the holder is notified when the cluster has ended its lease', async () => {
+test('the holder is notified when the cluster has revoked its lease', async () => {
   ignoreStalls();
   await withStore(async (db, store) => {
     // The next renewal in half a second detects it. On a busy machine, that may be the one after it.
@@ -196,7 +196,7 @@ test('the holder is notified when the cluster has ended its lease', async () => 
   });
 });
 
-test('a lock request that is rejected with SESSION_NOT_OWNED is repeated, and gets the lock', async () => {
+test('a lock request that is rejected with SESSION_NOT_OWNED is retried, and gets the lock', async () => {
   await using store = await StoreNode.start();
   const { write } = store.node.script;
   let attempts = 0;

@@ -117,7 +117,10 @@ test('a handler that returns because its job is lost has not finished it, and th
   });
 });
 
-test('a worker stops although the cluster does not answer', { tags: ['long'], timeout: 10_000 }, async () => {
+test('a worker stops although the cluster does not respond', {
+  tags: ['long'],
+  timeout: 10_000,
+}, async () => {
   await withJobs(1, async (db, store) => {
     const [errors, stop] = [[] as unknown[], new AbortController()];
     const handle = (): void => {

@@ -70,7 +70,7 @@ test('workers that ask at the same time get different jobs', async () => {
   });
 });
 
-test('a job that throws holds up no other job, waits longer each time, and ends as dead', async () => {
+test('a job that throws holds up no other job, waits longer each time, and is moved to the dead-letter queue', async () => {
   await withStore(async (db, store) => {
     const queue = db.queue('mails', { maxAttempts: 3, backoffMs: 2 });
     const { id } = await queue.push('bad');
@@ -101,7 +101,7 @@ test('a job that throws holds up no other job, waits longer each time, and ends 
   });
 });
 
-test('a dead job can be retried or removed, and other jobs cannot', async () => {
+test('a dead-letter job can be retried or removed, and other jobs cannot', async () => {
   await withStore(async (db) => {
     const queue = db.queue('mails', { maxAttempts: 9 });
     const ids = [];
@@ -196,7 +196,7 @@ test('a job that its worker has finished with a transaction is not tried again, 
   });
 });
 
-test('a namespace rejects to delete the key of a job, which it would not find', async () => {
+test('a namespace refuses to delete the key of a job, which it would not find', async () => {
   await withStore(async (db) => {
     const app = db.namespace('app/');
     const queue: Queue<{ to: string }> = app.withCodec(json<{ to: string }>()).queue('mails');
@@ -236,7 +236,7 @@ test('a handler that hangs fails after jobTimeoutMs, and the worker goes on', as
   });
 });
 
-test('work ends when its client is closed, after its handlers', async () => {
+test('work stops when its client is closed, after its handlers', async () => {
   await withStore(async (db) => {
     await db.queue('mails').push('a');
     let hasEnded = false;
@@ -358,7 +358,7 @@ test.each([
   },
 );
 
-test('a dead job keeps its reason, whatever was thrown', async () => {
+test('a dead-letter job keeps its reason, whatever was thrown', async () => {
   const circle: Record<string, unknown> = Object.create(null);
   circle['self'] = circle;
   const reasons: readonly (readonly [unknown, string])[] = [

@@ -27,7 +27,7 @@ function beginOutage({ node }: StoreNode): () => void {
   return () => void (node.script = script);
 }
 
-test('the timeout of the connection ends no wait', async () => {
+test('the connection timeout does not abort a wait', async () => {
   await withStore(async (db, store) => {
     await using hasty = await connect(store.node.url, { timeoutMs: 50, lazy: true });
     const held = await Promise.all([
@@ -136,7 +136,7 @@ test('lead campaigns again after its work has met an outage', { tags: ['long'] }
   });
 });
 
-test('lead ends with its signal, with its client, and with an error of the work', async () => {
+test('lead stops when its signal aborts, its client closes, or the work fails', async () => {
   await withStore(async (db) => {
     const election = db.election('e');
     const stop = new AbortController();

@@ -124,7 +124,7 @@ test('the client port accepts a WebSocket that presents a node certificate toget
   socket.terminate();
 });
 
-test('revoking a client or node certificate closes its WebSockets and unfinished HTTP responses at once', async () => {
+test('revoking a client or node certificate closes its WebSockets and unfinished HTTP responses immediately', async () => {
   await using node = await openPorts('revoking');
   const [app, other, n2, n3] = [
     ours.keys('app', 'client'),

@@ -197,7 +197,7 @@ test('an outgoing connection that reaches the wrong node is closed before anythi
   });
 });
 
-test('the SDK reports at once why a node rejects it, and stops trying', async () => {
+test('the SDK reports immediately why a node rejects it, and stops trying', async () => {
   const { host, port } = ports.client.address;
   const at = `${host}:${port}`;
   const options = { timeoutMs: 60_000 };

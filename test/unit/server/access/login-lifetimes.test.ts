@@ -33,7 +33,7 @@ test('through a day of use a token is valid on other nodes for an hour more, wit
   expect(store.machine.appliedIndex).toBeLessThanOrEqual(24 * 12);
 });
 
-test('without a majority a token stays valid where it is used, and no node calls it expired', async () => {
+test('without a quorum a token stays valid where it is used, and no node calls it expired', async () => {
   const store = new Store();
   let hasMajority = false;
   const [node, other] = [nodeOf(store, () => hasMajority), nodeOf(store, () => hasMajority)];
@@ -48,7 +48,7 @@ test('without a majority a token stays valid where it is used, and no node calls
 
 const RENEWAL = { type: 'loginRenew', userId: 1n, expiresAtMs: 9, ttlMs: 100 } as const;
 
-test('a snapshot has the latest expiry of each token, and no ended ones', () => {
+test('a snapshot has the latest expiry of each token, and no expired ones', () => {
   const store = new Store();
   store.runAt(0, { ...RENEWAL, ids: [1n, 2n] });
   store.runAt(50, { ...RENEWAL, ids: [1n], expiresAtMs: 8 });

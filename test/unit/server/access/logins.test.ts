@@ -44,7 +44,7 @@ test('a login token cannot be given another user or expiry', () => {
     expect(new LoginTokens().check(forged, rulesWith(key.hash))).toBeNull();
 });
 
-test('after too many wrong passwords even the right one waits, but only for that address', {
+test('after too many wrong passwords even the correct one waits, but only for that address', {
   tags: ['long'],
 }, async () => {
   let nowMs = 0;
@@ -82,7 +82,7 @@ async function afterFirstLogin() {
   return logIn;
 }
 
-test('guesses from 300 addresses get no answers from the cache, and the user still does', async () => {
+test('guesses from 300 addresses get no responses from the cache, and the user still does', async () => {
   const logIn = await afterFirstLogin();
   const guesses = Array.from({ length: 300 }, (_, at) => logIn(impatient(`a${at}`), `guess ${at}`));
   expect(await Promise.all([logIn(impatient('home')), logIn(impatient('lucky'))])).toEqual([

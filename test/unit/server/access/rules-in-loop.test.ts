@@ -41,7 +41,7 @@ test('a waiting read is rejected when its principal loses the permission', () =>
   ]);
 });
 
-test('a watch ends when its principal loses the permission, and others continue', () => {
+test('a watch is canceled when its principal loses the permission, and others continue', () => {
   const fixture = new Fixture(['n1', 'n2', 'n3']);
   fixture.lead(610);
   fixture.connect(2);

@@ -149,7 +149,7 @@ test('a drill is recorded before it begins, and the next one has to wait, whiche
   expect(leader.records).toHaveLength(2);
 });
 
-test('if two drills are requested at once, one begins', async () => {
+test('if two drills are requested concurrently, one begins', async () => {
   const leader = new Leader();
   const both = await Promise.allSettled([leader.drills().begin(ORDER), leader.drills().begin(ORDER)]);
   expect(both.map(({ status }) => status)).toEqual(['fulfilled', 'rejected']);

@@ -72,7 +72,7 @@ test.each([
   },
 );
 
-test('requests to a stopped node are answered at once', async () => {
+test('requests to a stopped node get an immediate response', async () => {
   const { admin, closeAll } = requests('stopping');
   closeAll('behind');
   const open = admin.ownClient.read(READ).catch((error: unknown) => error);

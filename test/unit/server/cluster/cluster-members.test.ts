@@ -80,7 +80,7 @@ test('a new node stays connected to the current members while it replays older m
   expect(n4.linkedWith).toEqual(['n1', 'n2', 'n4']);
 });
 
-test('a initial node that missed membership changes stores the current members and connects to them', async () => {
+test('an initial node that missed membership changes stores the current members and connects to them', async () => {
   const n3 = new Node('n3', 'n1 n2 n3', 'n1 n2 n3');
   n3.becomes({ voters: namesIn('n1 n2 n3').map(idOf), outgoing: [], learners: [] }, 0);
   const told = { index: 40, membership: membershipOf('n1 n3 n4') };

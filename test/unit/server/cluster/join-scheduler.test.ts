@@ -121,7 +121,7 @@ test('with slow heartbeats, a node that is rejected as already running retries f
   expect(n1.failures).toContain('MEMBER_RUNNING');
 });
 
-test('a node whose version is too old for the cluster fails at once with FORMAT_UNSUPPORTED', () => {
+test('a node whose version is too old for the cluster fails immediately with FORMAT_UNSUPPORTED', () => {
   const message = 'run Quorate 0.3 or later on n1';
   const response: PeerMessage = { type: 'reject', code: 'FORMAT_UNSUPPORTED', message };
   const n1 = new Asking(response, { buildRequest: () => QUESTION, everyMs: 3_000 });
@@ -131,7 +131,7 @@ test('a node whose version is too old for the cluster fails at once with FORMAT_
 
 const questionOfMember = (): JoinRequest => ({ ...QUESTION, memberSince: 7 });
 
-test('a member without a leader asks its peers about its membership at the second check, or at once if rejected', () => {
+test('a member without a leader asks its peers about its membership at the second check, or immediately if rejected', () => {
   const response: PeerMessage = { type: 'reject', code: 'NO_QUORUM', message: 'no leader either' };
   const n1 = new Asking(response, { buildRequest: questionOfMember, everyMs: 3_000 });
   n1.search.requestNow();

@@ -140,7 +140,7 @@ test('a member that was reached at another address is contacted there by all nod
 });
 
 test.each(['localhost:7401', '127.0.0.1:7401', '[::1]:7401'])(
-  '%s is not accepted as the address of a member if others run on other machines',
+  '%s is not accepted as the address of a member if others run on other hosts',
   (address) => {
     expect(planAddressChange({ ...recordOf('n3'), address }, situation())).toBeNull();
     const applicant = { ...recordOf('n4'), address, replaces: null };

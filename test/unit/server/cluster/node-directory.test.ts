@@ -11,7 +11,7 @@ const genesis = {
   voters: ['1', '2', '3'].map((digit) => ({ id: `n${digit}`, incarnation: digit.repeat(32) })),
 };
 
-test('a initial node rejects to open its data directory if --peers omits another initial member', async () => {
+test('an initial node does not open its data directory if --peers omits another initial member', async () => {
   const identity = { ...newIdentity('n3', () => Buffer.alloc(16, 0x33)), genesis };
   const directory = { identity: { ...identity, membership: genesisMembership(genesis) }, close: () => {} };
   // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- the code under test uses nothing else

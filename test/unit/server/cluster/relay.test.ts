@@ -68,7 +68,7 @@ test.for(['init', 'recover', 'transfer', 'snapshot', 'constructor'])('%s cannot 
   await expect(report).rejects.toThrow('cannot be relayed');
 });
 
-test('a slow peer gets no further requests of a principal until it answers, and another principal keeps a share', async () => {
+test('a slow peer gets no further requests of a principal until it responds, and another principal keeps a share', async () => {
   const { ask, deliver, clock, sent } = twoNodes();
   const flood = Array.from({ length: 100 }, () => ask());
   clock.advance(2_000);
@@ -79,7 +79,7 @@ test('a slow peer gets no further requests of a principal until it answers, and 
   expect(await deliver(ask())).toMatchObject({ id: 'n2' });
 });
 
-test('a closed connection ends its requests at once, and frees their places', async () => {
+test('a closed connection fails its requests immediately, and frees their places', async () => {
   const { ask, deliver, near } = twoNodes();
   const flood = Array.from({ length: 8 }, () => ask());
   near.linkDown(n2);

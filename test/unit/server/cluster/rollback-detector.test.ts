@@ -97,7 +97,7 @@ test('on a slow disk, the write counts of peers are saved one save at a time, ea
 });
 
 // Guarantees: ENV-3
-test('a save that finds no free file descriptor is repeated later', async () => {
+test('a save that finds no free file descriptor is retried later', async () => {
   const n1 = new CountingNode(1);
   n1.stores = Promise.reject(Object.assign(new Error('too many open files'), { code: 'EMFILE' }));
   n1.hears({ type: 'durableWrites', writes: 20 });

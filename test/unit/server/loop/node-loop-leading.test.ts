@@ -119,7 +119,7 @@ describe('a leader', () => {
     expect(fixture.responses()).toHaveLength(700);
   });
 
-  it('answers only some of the slow reads in each turn, even if their results are small', () => {
+  it('serves only some of the slow reads in each turn, even if their results are small', () => {
     const fixture = new Fixture(VOTERS, { reads: { maxUs: 16 } });
     fixture.lead(600);
     const scan = { type: 'scan', range: ALL, limit: 0, reverse: false, keysOnly: false } as const;
@@ -177,7 +177,7 @@ describe('a leader', () => {
     expect(fixture.sent('forwarded')).toEqual([{ type: 'forwarded', batch: 7, results }]);
   });
 
-  it('returns the log positions of all forwarded writes at once, before they are applied', () => {
+  it('returns the log positions of all forwarded writes immediately, before they are applied', () => {
     const fixture = new Fixture(VOTERS, { maxUncommittedBytes: 64 * MIB });
     fixture.lead(600);
     const almostAll = 4 * MIB - 10 * KIB;
@@ -198,7 +198,7 @@ describe('a leader', () => {
   });
 
   // Guarantees: READ-1
-  it('answers no write or read until a quorum has confirmed it', () => {
+  it('serves no write or read until a quorum has confirmed it', () => {
     const fixture = leader();
     fixture.say(increment(1), 610);
     fixture.say(get(2), 610);
@@ -210,7 +210,7 @@ describe('a leader', () => {
     expect(fixture.responses()).toContainEqual(expect.objectContaining({ type: 'readResponse', id: 2 }));
   });
 
-  it('does not answer the earlier requests of a follower after that follower has reconnected', () => {
+  it('does not respond to the earlier requests of a follower after that follower has reconnected', () => {
     const fixture = leader();
     fixture.hear({ type: 'readIndex', batch: 1 }, 610);
     fixture.settle(610);

@@ -101,7 +101,7 @@ describe('a follower', () => {
 });
 
 describe('a leader that returns a wrong log position for a write', () => {
-  it('is rejected by the follower, which answers the write with the outcome unknown', () => {
+  it('is rejected by the follower, which responds to the write with the outcome unknown', () => {
     const fixture = new Fixture(['n1', 'n2', 'n3']);
     fixture.follow(10);
     fixture.say(increment(1), 20);
@@ -115,7 +115,7 @@ describe('a leader that returns a wrong log position for a write', () => {
   });
 });
 
-describe('a follower that is far behind', () => {
+describe('a follower that lags far behind', () => {
   it('removes reads that have timed out, however long it takes to catch up', () => {
     const fixture = new Fixture(['n1', 'n2', 'n3']);
     fixture.follow(10);
@@ -165,7 +165,7 @@ describe('a node that was paused between receiving a message and its turn', () =
 });
 
 describe('a single node', () => {
-  it('elects itself, answers a write when it is applied, and then a read that includes it', () => {
+  it('elects itself, responds to a write when it is applied, and then a read that includes it', () => {
     const fixture = new Fixture(['n1']);
     fixture.settle(600);
     fixture.say(increment(1), 600);
@@ -207,7 +207,7 @@ describe('a single node', () => {
     expect(fixture.meters.writes).toMatchObject({ count: 1, sumMs: 7 });
   });
 
-  it('informs its clients when it stops, and ends when the last one has disconnected', () => {
+  it('informs its clients when it stops, and exits when the last one has disconnected', () => {
     const fixture = new Fixture(['n1']);
     fixture.settle(600);
     fixture.loop.step({ type: 'stop' }, 600);
@@ -252,7 +252,7 @@ describe('a follower', () => {
 
   it.each<[string, LoopEvent]>([
     ['the link to the leader breaks', { type: 'peerDown', peer: N2, closed: true }],
-  ])('answers a write as unknown if %s before its log position is known', (_, event) => {
+  ])('reports a write as unknown if %s before its log position is known', (_, event) => {
     const fixture = new Fixture(['n1', 'n2', 'n3']);
     fixture.follow(10);
     fixture.say(increment(1), 10);

@@ -216,13 +216,13 @@ test.each([
   ['is never paused if it is the only principal', Number.POSITIVE_INFINITY, 1_000, 1_000],
   ['is rarely paused if another principal sends 20 frames a second', 50, 950, 990],
   ['is served half of the time if another principal is busy', 2, 490, 550],
-])('a principal with a lasting backlog %s', (_title, everyMs, leastMs, mostMs) => {
+])('a principal with a persistent backlog %s', (_title, everyMs, leastMs, mostMs) => {
   const servedMs = servedMsBeside(everyMs);
   expect(servedMs).toBeGreaterThanOrEqual(leastMs);
   expect(servedMs).toBeLessThanOrEqual(mostMs);
 });
 
-test('a principal with weight 4 and a lasting backlog is paused for a fifth of the time', () => {
+test('a principal with weight 4 and a persistent backlog is paused for a fifth of the time', () => {
   expect(servedMsBeside(2, new Map([['user:bulk', 4]])) / 1_000).toBeCloseTo(0.8, 1);
 });
 

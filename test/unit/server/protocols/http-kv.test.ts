@@ -125,7 +125,7 @@ test('keys can contain any bytes, and a missing lease causes a specific error', 
   expect(JSON.parse(gone.text)).toMatchObject({ code: 'LEASE_NOT_FOUND' });
 });
 
-test('a write with a stale fencing token is answered as a failed condition', async () => {
+test('a write with a stale fencing token is reported as a failed condition', async () => {
   const operation = {
     type: 'fenceSet',
     prefix: Buffer.from('f/'),
@@ -173,7 +173,7 @@ test.each([
   ['GET', '/v1/transfer', 'POST'],
   ['HEAD', '/v1/snapshot', 'GET'],
   ['PUT', '/v1/status', 'GET, HEAD'],
-])('%s %s is answered with the allowed methods', async (method, path, allowed) => {
+])('%s %s returns the allowed methods', async (method, path, allowed) => {
   const { status, headers } = await fetch(new URL(path, base), { method });
   expect([status, headers.get('allow')]).toEqual([405, allowed]);
 });

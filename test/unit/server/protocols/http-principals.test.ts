@@ -239,7 +239,7 @@ test('each path accepts only the HTTP methods that are listed for it', async () 
   );
 });
 
-test('administrative requests are recorded in the audit trail with target and outcome, unless they change nothing', async () => {
+test('administrative requests are recorded in the audit log with target and outcome, unless they change nothing', async () => {
   audited.length = 0;
   const orders = [
     ['/v1/init', 'POST'],

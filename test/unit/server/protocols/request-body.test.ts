@@ -7,7 +7,7 @@ import { expect, test } from 'vitest';
 import { readBody } from '../../../../src/server/protocols/http/bodies.ts';
 import { httpBodies } from '../../../support/http-bodies.ts';
 
-test('large bodies that have arrived together are read in different turns, and small ones at once', async () => {
+test('large bodies that have arrived together are read in different turns, and small ones immediately', async () => {
   const from = { principal: 'address:10.0.0.1', bodies: httpBodies() } as const;
   const read: number[] = [];
   const all = [60_000, 60_001, 60_002, 10].map(async (bytes) => {

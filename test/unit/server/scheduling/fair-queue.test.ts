@@ -54,7 +54,7 @@ function nameOf({ owner, number }: Item): string {
 }
 
 describe('a fair queue with a byte budget that covers all items', () => {
-  it('returns all items at once, in the order of arrival', () => {
+  it('returns all items together, in the order of arrival', () => {
     const fixture = new QueueFixture().push('a', 2, 10).push('b', 1, 10).push('a', 1, 10);
     expect([fixture.take(40), fixture.queue.length, fixture.take(40)]).toEqual(['a1 a2 b1 a1', 0, '']);
   });
@@ -111,7 +111,7 @@ describe('a fair queue with a byte budget that is too small for all items', () =
     ]);
   });
 
-  it('returns prioritized items at once, without charging them to the budget', () => {
+  it('returns prioritized items immediately, without charging them to the budget', () => {
     const fixture = new QueueFixture().push('a', 2, 1024 * KIB).push('b', 2, AHEAD);
     expect([fixture.take(0), fixture.queue.length]).toEqual(['b1 b2', 2]);
     fixture.push('b', 1, AHEAD);

@@ -55,7 +55,7 @@ describe('a lane', () => {
     expect(fixture.ratio('a', 'b')).toBeCloseTo(1, 1);
   });
 
-  it('stops a principal at its part of the turn, and lets another one use the rest at once', () => {
+  it('stops a principal at its part of the turn, and lets another one use the rest immediately', () => {
     const fixture = new LaneFixture({ budget: { maxUs: 4_000, maxPrincipalUs: 1_000 } });
     fixture.lane.add(fixture.task('a', 500));
     fixture.turns(1);

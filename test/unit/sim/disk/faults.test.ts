@@ -54,7 +54,7 @@ describe('a disk that reports syncs without doing them', () => {
     ]);
   });
 
-  it('loses nothing if only the process ends, or after a later real sync', async () => {
+  it('loses nothing if only the process exits, or after a later real sync', async () => {
     const fixture = new DiskFixture(1, { lying: true });
     const opened = await fixture.open();
     await putEach(fixture, opened, 'ab');
@@ -82,7 +82,7 @@ describe('a sync', () => {
     expect(fixture.disk.injectedFaultCounts.of('slow sync')).toBe(1);
   });
 
-  it('that hangs completes when the fault ends, unless its process has ended before', async () => {
+  it('that hangs completes when the fault ends, unless its process has exited before', async () => {
     const fixture = new DiskFixture();
     const { engine, process } = await fixture.open();
     fixture.disk.setFaults({ stuck: true });
@@ -117,7 +117,7 @@ describe('LevelDB', () => {
     expect(fixture.disk.injectedFaultCounts.of('write error')).toBe(1);
   });
 
-  it('acknowledges writes again once a full disk has space, but loses those writes when the process ends', async () => {
+  it('acknowledges writes again once a full disk has space, but loses those writes when the process exits', async () => {
     const fixture = new DiskFixture();
     const opened = await fixture.open();
     await putEach(fixture, opened, 'a');
@@ -134,7 +134,7 @@ describe('LevelDB', () => {
 });
 
 describe('a write', () => {
-  it('that the disk loses is acknowledged and readable at first, and is gone after its process ends', async () => {
+  it('that the disk loses is acknowledged and readable at first, and is gone after its process exits', async () => {
     const fixture = new DiskFixture();
     const opened = await fixture.open();
     fixture.disk.setFaults({ lostWritePercent: 100 });

@@ -21,7 +21,7 @@ describe('a process on the simulated disk', () => {
     expect(await fixture.recordsOf(engine)).toBe('a=a');
   });
 
-  it('gets no more results after it has ended, whatever was in progress', async () => {
+  it('gets no more results after it has exited, whatever was in progress', async () => {
     const fixture = new DiskFixture();
     const { process, engine, files } = await fixture.open();
     let late = 0;

@@ -14,7 +14,7 @@ test('each node of a healthy majority is due for a probe half the time limit aft
   expect(service.nodesToProbe(1_850)).toEqual([A, B]);
 });
 
-test('a node of a healthy majority that answers no probe in time is a violation, even if the others answer', () => {
+test('a node of a healthy majority that responds to no probe in time is a violation, even if the others respond', () => {
   const service = new Availability(800);
   service.setHealthy([A, B], 1_000);
   service.onServed(A, 1_500);
@@ -36,7 +36,7 @@ test('the deadline for responses restarts when the healthy majority changes, and
   expect(service.nodesToProbe(9_000)).toEqual([]);
 });
 
-test('after the final healing every node is probed, and one that does not answer is a violation', () => {
+test('after the final healing every node is probed, and one that does not respond is a violation', () => {
   const service = new Availability(800);
   service.setHealthy([A, B], 1_000);
   service.beginFinalCheck([A, B, C]);

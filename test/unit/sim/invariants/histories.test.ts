@@ -55,7 +55,7 @@ describe('a node keeps its committed entries', () => {
     expect(judged(afterOlderCopy(), forked())).not.toThrow();
   });
 
-  test('is broken by a snapshot of the other history, but not on a node that is merely behind', () => {
+  test('is broken by a snapshot of the other history, but not on a node that is merely lagging', () => {
     expect(judged(afterOlderCopy(), forked().restores('n1#1', '3@2'))).toThrow('of another history');
     expect(judged(afterOlderCopy(), forked().restores('n3#1', '3@2'))).not.toThrow();
   });

@@ -37,7 +37,7 @@ function marks(fromMs: number, toMs: number, term = 1): (readonly [number, numbe
   return Array.from({ length: count }, (_, at) => [fromMs + 250 * (at + 1), term, MARK] as const);
 }
 
-test('a lease that ends after its TTL is valid, and its delay is measured', () => {
+test('a lease that expires after its TTL is valid, and its delay is measured', () => {
   const log = logOf([0, 1, GRANT], ...marks(0, 1_000), [1_050, 1, expiry(1)]);
   expect(checkLeaseExpiry(log, allCalm, soundClocks)).toEqual({ ended: 1, maxLateMs: 50 });
 });

@@ -64,7 +64,7 @@ test('having a leader but no acknowledged write by the deadline is a violation',
   expect(() => liveness.check(800)).toThrow(/no write was acknowledged for 800 ms of health/);
 });
 
-test('a node that is still behind at the deadline after the load stops is a violation', () => {
+test('a node that is still lagging at the deadline after the load stops is a violation', () => {
   const liveness = healthy();
   tell(
     liveness,

@@ -50,7 +50,7 @@ describe('events', () => {
   });
 });
 
-test('promises settle between events: a chain of any length ends before the next simultaneous event', async () => {
+test('promises settle between events: a chain of any length finishes before the next simultaneous event', async () => {
   const kernel = new Kernel();
   const ran: string[] = [];
   const chain = async (): Promise<void> => {

@@ -37,7 +37,7 @@ describe('random streams', () => {
     expect(seen.size).toBeGreaterThan(8_995);
   });
 
-  test('are the same on every machine and must never change, because recorded seeds depend on them', () => {
+  test('are the same on every host and must never change, because recorded seeds depend on them', () => {
     expect(draws(new RandomSource(1).stream('shape'), 3)).toMatchInlineSnapshot(`
       [
         2879022998,

@@ -116,7 +116,7 @@ function inSession(session: bigint): CommittedRequest {
   return { ...request(put('x', '1')), session, sequence: 1 };
 }
 
-test('a transaction that attaches keys to an ended lease is rejected and does nothing', () => {
+test('a transaction that attaches keys to an expired lease is rejected and does nothing', () => {
   const steps = [
     { type: 'put', key: bytes('y'), value: bytes('1'), conditions: [], returnPrevious: false, lease: LEASE },
   ] as const;

@@ -66,7 +66,7 @@ describe('the search for a linearization', () => {
     expect(verdict([lost, read(1, 2, '1'), read(3, 4, '0')])).toBe('illegal');
   });
 
-  it('distinguishes equal states that were reached with different unanswered calls', () => {
+  it('distinguishes equal states that were reached with different pending calls', () => {
     const lost = (value: string): RegisterCall => ({ ...write(0, Infinity, value), response: null });
     const rejected = call(1, 2, { type: 'compareAndSet', expected: '0', value: '9' }, false);
     // Either of the unanswered writes explains the rejection, and only the other one is then left for the read.

@@ -161,7 +161,7 @@ describe('the validation of a recorded history', () => {
 });
 
 describe('the order checker', () => {
-  it('attributes a logged write to the earliest matching unanswered call, whatever the order of the list', () => {
+  it('attributes a logged write to the earliest matching pending call, whatever the order of the list', () => {
     const { history, log } = parseDrawing(`
       a    [put x=1 …)
       b                  [put y=1 @3]
@@ -195,7 +195,7 @@ describe('the order checker', () => {
     expect(checkLinearizability(history, log ?? [])).toMatchObject({ verdict: 'legal', report: '' });
   });
 
-  it('finds one wrong answer among equal requests at one revision, and no error in the others', () => {
+  it('finds one wrong response among equal requests at one revision, and no error in the others', () => {
     const { history, log } = parseDrawing(`
       a    [fence a by b @1] [free a yes @1]
       b                                      [free a yes @1]

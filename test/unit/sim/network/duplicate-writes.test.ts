@@ -28,7 +28,7 @@ function socket(): SimulatedSocket {
 }
 
 describe('late copies of messages', () => {
-  it('are created once for each answered write in a session, with a different request id', () => {
+  it('are created once for each acknowledged write in a session, with a different request id', () => {
     const copies = new WriteDuplicator();
     const by = socket();
     copies.onRequest(by, encodeClientMessages([write(1, 5n), write(2, 5n)]));

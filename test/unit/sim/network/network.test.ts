@@ -116,7 +116,7 @@ describe('a blocked link', () => {
   });
 });
 
-describe('a machine that is lost', () => {
+describe('a host that is lost', () => {
   test('leaves its connections half-open: the peer sees no close, and the data that the peer sends is lost', async () => {
     const fixture = new NetworkFixture();
     const socket = await fixture.connected();

@@ -81,7 +81,7 @@ test('while the file cannot be written, a limited number of records is kept and 
   await trail.stop();
 });
 
-test('a principal that floods the trail loses only its own writes, and the trail names it', async () => {
+test('a principal that floods the audit log loses only its own writes, and the audit log names it', async () => {
   const file = path.join(dir, 'audit.log');
   const trail = await openAt(file);
   const keys = ['x'.repeat(8_000)];

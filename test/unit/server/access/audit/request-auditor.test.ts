@@ -56,7 +56,7 @@ class Node {
   }
 }
 
-describe('in the audit trail, administrative actions', () => {
+describe('in the audit log, administrative actions', () => {
   it('are recorded with principal, address, outcome and revision', () => {
     const node = new Node();
     node.do(APP, put('builds/1', 'x'));
@@ -214,7 +214,7 @@ const nestedPuts = (at: number): TxnStep => ({
   otherwise: hundredPuts(at + 100),
 });
 
-describe('a line of the audit trail', () => {
+describe('a line of the audit log', () => {
   it('has a bounded size, and shows a short key among 188 long ones', () => {
     const keys = Array.from({ length: 188 }, (_, place) => longKey(place));
     const [first, second] = [puts([...keys.slice(0, 94), 'builds/short']), puts(keys.slice(94))];

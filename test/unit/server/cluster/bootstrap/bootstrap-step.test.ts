@@ -54,7 +54,7 @@ describe('the bootstrap of a node', () => {
   const agreed: ClusterInitMessage = { type: 'initAgreed', voters: genesis.voters, firstRules: null };
   const poll: ClusterInitMessage = { type: 'initPoll', round: 1, minUptimeMs: 0 };
 
-  test('stores a new genesis record when all have answered init, and sends it and starts voting only when it is durable', () => {
+  test('stores a new genesis record when all have responded to init, and sends it and starts voting only when it is durable', () => {
     expect(feed('a', start, up('b'), up('c'), init, agrees('b'), agrees('c'), { type: 'stored' })).toEqual([
       [],
       [],

@@ -39,7 +39,7 @@ class Observer {
   }
 }
 
-test('a peer is stable at once in a new cluster, and ten seconds after it has reconnected or been silent', () => {
+test('a peer is stable immediately in a new cluster, and ten seconds after it has reconnected or been unresponsive', () => {
   const observer = new Observer();
   expect(observer.waitOf(A, 1)).toBe(0);
   observer.stability.linkDown(A);
@@ -48,7 +48,7 @@ test('a peer is stable at once in a new cluster, and ten seconds after it has re
   expect([observer.waitOf(A, 2_000), observer.waitOf(B, 2_000)]).toEqual([10, 10]);
 });
 
-test('a node that has just joined may get a vote at once, but not after a later reconnection', () => {
+test('a node that has just joined may get a vote immediately, but not after a later reconnection', () => {
   const { stability } = new Observer();
   const joiner = asMemberId('d');
   stability.onMembersChanged({ ...MEMBERSHIP, learners: [joiner] }, 60_000);

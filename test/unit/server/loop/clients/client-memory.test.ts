@@ -36,7 +36,7 @@ test('reads of a principal wait while its connections hold too much memory, and 
   expect([fixture.wakes, fixture.memory.hasBudgetFor('user:greedy')]).toEqual([1, true]);
 });
 
-test('answers count toward the memory limit before they are sent', () => {
+test('responses count toward the memory limit before they are sent', () => {
   const fixture = new MemoryFixture();
   fixture.memory.reserve(60);
   expect(fixture.memory.hasBudgetFor('user:modest')).toBe(false);

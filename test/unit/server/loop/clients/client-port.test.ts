@@ -175,7 +175,7 @@ test('tiny unread frames count with their overhead, so a socket holds only a few
   expect(socket.frames.length).toBeLessThan(2_100);
 });
 
-test('conflict answers that contain large records are split over frames that fit the frame limit of clients', () => {
+test('conflict responses that contain large records are split over frames that fit the frame limit of clients', () => {
   const port = portAlone();
   const socket = new FullSocket();
   port.accept(socket, 'user:ci');
@@ -308,7 +308,7 @@ function framesOf(sockets: readonly FullSocket[]): number {
   return sockets.reduce((sum, { frames }) => sum + frames.length, 0);
 }
 
-test('messages to ten thousand clients are sent in parts, without delaying answers, votes and heartbeats', () => {
+test('messages to ten thousand clients are sent in parts, without delaying responses, votes and heartbeats', () => {
   const crowds = new Crowds();
   const sockets = crowds.told(250);
   crowds.port.send(crowds.last, { type: 'pong', nonce: 1, revision: 0 });
@@ -335,7 +335,7 @@ test('a port that closed all connections in the middle of a broadcast still serv
   expect([framesOf(before), framesOf(after)]).toEqual([250, 250]);
 });
 
-test('a response that cannot be encoded fails its request, and the other answers of its frame are sent', () => {
+test('a response that cannot be encoded fails its request, and the other responses of its frame are sent', () => {
   const port = portAlone();
   const socket = new FullSocket();
   port.accept(socket, 'node');

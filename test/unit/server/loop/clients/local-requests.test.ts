@@ -67,7 +67,7 @@ test('a watch from revision 0, and a write that is too large for a frame, are in
   expect(received).toMatchObject([{ code: 'INVALID_ARGUMENT' }, { code: 'REQUEST_TOO_LARGE' }]);
 });
 
-test('a write on a connection that the node rejects at once fails as not applied', async () => {
+test('a write on a connection that the node rejects immediately fails as not applied', async () => {
   const { client, port } = connected();
   const rejection = { code: 'NO_QUORUM', message: 'not a member', outcome: 'not-applied' } as const;
   port.send(1, { type: 'failed', id: 0, details: {}, ...rejection });

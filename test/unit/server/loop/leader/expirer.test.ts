@@ -109,7 +109,7 @@ class Node {
 }
 
 describe('a lease on a leader', () => {
-  it('ends by itself with its keys, not before its time and soon after it', () => {
+  it('expires automatically with its keys, not before its time and soon after it', () => {
     const node = new Node();
     node.grant(1_000);
     node.attach('k');
@@ -378,7 +378,7 @@ describe('twenty thousand leases with one key each that end at the same moment',
   });
 });
 
-it('renewals are combined in one entry every 50 ms, and each is answered when it is applied', () => {
+it('renewals are combined in one entry every 50 ms, and each is acknowledged when it is applied', () => {
   const node = new Node();
   for (let id = 1n; id <= 3n; id += 1n) node.grant(1_000, id);
   const first = node.ask({ type: 'leaseRenew', ids: [1n] });
@@ -399,7 +399,7 @@ it('renewals are combined in one entry every 50 ms, and each is answered when it
 });
 
 // Guarantees: SESSION-2
-it('a session without renewals ends by itself', () => {
+it('a session without renewals expires automatically', () => {
   const node = new Node();
   const opened = node.responseTo(node.ask({ type: 'sessionOpen', ttlMs: 500 }));
   if (opened?.type !== 'writeResponse' || opened.response.type !== 'sessionOpen')
@@ -421,7 +421,7 @@ it('a session without renewals ends by itself', () => {
   ]);
 });
 
-it('a former leader ends no leases or sessions, and neither does a follower', () => {
+it('a former leader expires no leases or sessions, and neither does a follower', () => {
   const fixture = new Fixture(['n1', 'n2', 'n3']);
   fixture.lead(600);
   const grant = encodeOperation({ type: 'leaseGrant', id: 1n, ttlMs: 100 });

@@ -83,7 +83,7 @@ describe('a leader that is asked to transfer its leadership', () => {
 });
 
 describe('a transfer is rejected, and writes continue,', () => {
-  test('while the successor is disconnected or silent', () => {
+  test('while the successor is disconnected or unresponsive', () => {
     const fixture = leader();
     fixture.loop.step({ type: 'peerDown', peer: N3, closed: true }, 610);
     expect(rejection(fixture, 'n3', 610)).toBe('n3 is not reachable from n1');
@@ -99,7 +99,7 @@ describe('a transfer is rejected, and writes continue,', () => {
     expect(rejection(fixture, 'n3', 610)).toBe('n3 is low on disk space or memory');
   });
 
-  test('while the successor is too far behind, but not because of the normal delay under load', () => {
+  test('while the successor lags too far behind, but not because of the normal delay under load', () => {
     const fixture = leader();
     for (let id = 1; id <= 1_001; id += 1) {
       fixture.say(increment(id), 610);

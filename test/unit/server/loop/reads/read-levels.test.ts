@@ -65,7 +65,7 @@ describe('a read with bounded staleness on a follower', () => {
   });
 
   // Guarantees: READ-2, PARTITION-4
-  it('is rejected at once, with the age, if its bound has passed and the leader is silent', () => {
+  it('is rejected immediately, with the age, if its bound has passed and the leader is unresponsive', () => {
     const fixture = informed();
     fixture.say(bounded(2, 300), 309);
     expect(fixture.responses().at(-1)).toMatchObject({ id: 2, type: 'readResponse', ageMs: 300 });
@@ -74,7 +74,7 @@ describe('a read with bounded staleness on a follower', () => {
     expect(fixture.responses().at(-1)).toMatchObject({ id: 3, code: 'TOO_STALE', details: { ageMs: 301 } });
   });
 
-  it('is rejected within 50 ms after its bound if the leader becomes silent, however short that bound is', () => {
+  it('is rejected within 50 ms after its bound if the leader becomes unresponsive, however short that bound is', () => {
     for (const boundMs of [1, 20, 50, 60, 80, 99, 150]) {
       const fixture = informed();
       const from = Math.max(41, 10 + boundMs);

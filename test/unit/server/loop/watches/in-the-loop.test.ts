@@ -70,7 +70,7 @@ it('a watch gets all events of a large deletion even if a compaction follows bef
 });
 
 // Guarantees: PARTITION-5
-it('a node that stays without a leader ends its watches with NO_QUORUM on its own timer', () => {
+it('a node that stays without a leader cancels its watches with NO_QUORUM on its own timer', () => {
   const fixture = new Fixture(['n1', 'n2', 'n3']);
   fixture.follow(10);
   fixture.say(watch, 10);

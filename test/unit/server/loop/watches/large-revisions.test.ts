@@ -123,7 +123,7 @@ test('many watches of single keys all get their events from a large deletion wit
   expect(fixture.told.map(({ id }) => id)).toEqual(ids);
 });
 
-test('a watch ends if the rest of a large revision is removed from history before it was sent', () => {
+test('a watch is canceled if the rest of a large revision is removed from history before it was sent', () => {
   const fixture = filled(MANY);
   const from = fixture.store.machine.revision + 1;
   fixture.run(txn(put('a', ''), remove(between('k', 'l'))));

@@ -31,7 +31,7 @@ describe('a watch', () => {
     expect(fixture.heard(2)).toEqual(['2: put a=1']);
   });
 
-  it('gets all changes of a revision at once and in order, and none outside its range', () => {
+  it('gets all changes of a revision together and in order, and none outside its range', () => {
     const fixture = new WatchFixture();
     fixture.watch(1, { range: between('b', 'd') });
     fixture.watch(2, { range: one('c') });
@@ -228,7 +228,7 @@ describe('after history is compacted, a node', () => {
   });
 
   // Guarantees: WATCH-3
-  it('ends only the watches that still need the removed revisions', () => {
+  it('cancels only the watches that still need the removed revisions', () => {
     const fixture = new WatchFixture();
     fixture.watch(1, { creditBytes: 1 });
     fixture.watch(2);
@@ -280,7 +280,7 @@ describe('a node', () => {
     expect(fixture.watches.count).toBe(0);
   });
 
-  it('that can no longer serve watches ends them all', () => {
+  it('that can no longer serve watches cancels them all', () => {
     const fixture = new WatchFixture();
     fixture.watch(1);
     fixture.watch(1, { creditBytes: 0 }, 2);
@@ -292,7 +292,7 @@ describe('a node', () => {
     expect(fixture.watches.count).toBe(0);
   });
 
-  it('that can no longer serve watches ends a thousand per turn', () => {
+  it('that can no longer serve watches cancels a thousand per turn', () => {
     const fixture = new WatchFixture();
     for (let id = 1; id <= 1_500; id += 1) fixture.watch(id, {}, id);
     expect([fixture.watches.failSomeWatches('NO_QUORUM', 'no leader'), fixture.watches.count]).toEqual([
@@ -324,7 +324,7 @@ describe('a connection that reads too slowly', () => {
 });
 
 describe('ten thousand watches', () => {
-  it('get only events of their own keys, and one that is far behind delays no other', () => {
+  it('get only events of their own keys, and one that lags far behind delays no other', () => {
     const fixture = new WatchFixture({ maxWatchesPerConnection: 20_000 });
     fixture.store.run(...Array.from({ length: 5_000 }, (_, key) => put(`k${key % 100}`, 'x'.repeat(1_000))));
     fixture.watch(1, {}, 2);

@@ -247,7 +247,7 @@ test.each([
   expect(answeredIds()).toEqual([1_001, 2_001, 1_002, 1_003]);
 });
 
-test('a node that is far behind applies more per turn, so that it can catch up', () => {
+test('a node that lags far behind applies more per turn, so that it can catch up', () => {
   const fixture = new Fixture(['n1', 'n2', 'n3']);
   fixture.lead(600);
   const entries = 8 * STEPS_PER_TURN;

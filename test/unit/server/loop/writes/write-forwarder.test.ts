@@ -45,7 +45,7 @@ class ForwardingFixture {
   }
 }
 
-it('a follower limits its unanswered forwarded writes, but forwards renewals regardless of the limit', () => {
+it('a follower limits its pending forwarded writes, but forwards renewals regardless of the limit', () => {
   const fixture = new ForwardingFixture();
   const large = encodeOperation(put('k', 'v'.repeat(MIB)));
   for (let id = 1; id <= 6; id += 1) fixture.write(id, large);
@@ -56,7 +56,7 @@ it('a follower limits its unanswered forwarded writes, but forwards renewals reg
   expect([fixture.send(N1), fixture.send(N1)]).toEqual([1, 0]);
 });
 
-it('unanswered writes to the last leader do not delay writes to the next one', () => {
+it('pending writes to the last leader do not delay writes to the next one', () => {
   const fixture = new ForwardingFixture();
   const large = encodeOperation(put('k', 'v'.repeat(MIB)));
   for (let id = 1; id <= 5; id += 1) fixture.write(id, large);
@@ -65,7 +65,7 @@ it('unanswered writes to the last leader do not delay writes to the next one', (
   expect(fixture.forwarding.inFlightCount).toBe(1);
 });
 
-it('forwarding a write does not iterate over all unanswered writes', () => {
+it('forwarding a write does not iterate over all pending writes', () => {
   const fixture = new ForwardingFixture();
   const looks = vi.spyOn(SequenceMap.prototype, 'entries');
   for (let id = 1; id <= 10; id += 1) {
@@ -77,7 +77,7 @@ it('forwarding a write does not iterate over all unanswered writes', () => {
   expect(count).toBe(0);
 });
 
-it('after the Raft core restarts, answers to writes that the previous core forwarded are ignored', () => {
+it('after the Raft core restarts, responses to writes that the previous core forwarded are ignored', () => {
   const [before, now] = [new LeaderView(N1, 41), new LeaderView(N1, 42)];
   const fixture = new ForwardingFixture(now.firstBatch);
   const request = fixture.write(1, encodeOperation(put('k', 'v')));
@@ -86,7 +86,7 @@ it('after the Raft core restarts, answers to writes that the previous core forwa
   expect(fixture.forwarding.completeBatch(N2, now.firstBatch)).toEqual([request]);
 });
 
-it('a node whose Raft core is not running rejects forwarded writes at once with NO_QUORUM', () => {
+it('a node whose Raft core is not running rejects forwarded writes immediately with NO_QUORUM', () => {
   const heard: PeerMessage[] = [];
   const operation = encodeOperation(put('k', 'v'));
   const request = { session: 0n, sequence: 0, principal: 'user:ci' as const, credential: '', operation };

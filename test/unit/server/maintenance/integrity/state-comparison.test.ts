@@ -46,7 +46,7 @@ class Fixture {
   }
 }
 
-test('a node whose state differs from a majority of all voters is wrong, and learns which nodes are right', () => {
+test('a node whose state differs from a majority of all voters has diverged, and learns which nodes are correct', () => {
   const fixture = new Fixture([N1, N2, N3]);
   fixture.own(7, WRONG);
   fixture.hears(N2, 7, RIGHT);
@@ -55,7 +55,7 @@ test('a node whose state differs from a majority of all voters is wrong, and lea
   expect(fixture.wrong).toEqual([{ index: 7, right: [N2, N3] }]);
 });
 
-test('a replica is judged by the majority of the voters, and adds nothing to it', () => {
+test('a replica is checked against the majority of the voters, and does not count toward it', () => {
   const fixture = new Fixture([N2, N3, N4]);
   fixture.own(7, WRONG);
   fixture.hears(N2, 7, WRONG);
@@ -65,7 +65,7 @@ test('a replica is judged by the majority of the voters, and adds nothing to it'
   expect(fixture.wrong).toEqual([{ index: 7, right: [N3, N4] }]);
 });
 
-test('among five voters, a node is found wrong only when three others agree, not when two do', () => {
+test('among five voters, a node is considered divergent only when three others agree, not when two do', () => {
   const fixture = new Fixture([N1, N2, N3, N4, N5]);
   fixture.own(7, WRONG);
   fixture.hears(N2, 7, RIGHT);

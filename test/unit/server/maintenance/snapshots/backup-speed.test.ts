@@ -19,7 +19,7 @@ function slowDown(
 test.each([
   { requestsPerMs: 0, chunks: 8 },
   { requestsPerMs: 10, chunks: 1 },
-])('beside $requestsPerMs requests a millisecond, a backup syncs $chunks chunks at once', async (given) => {
+])('with $requestsPerMs requests per millisecond, a backup syncs $chunks chunks at a time', async (given) => {
   const nodes = new SnapshotNodes();
   const node = nodes.node('n1');
   const sizes = slowDown(nodes, node);

@@ -43,7 +43,7 @@ describe('a full disk', () => {
     },
   );
 
-  test('ends a fetch, removes its data, and the node asks again later', async () => {
+  test('aborts a fetch, removes its data, and the node asks again later', async () => {
     const { nodes, away } = await leaderAndNewcomer();
     let isFull = true;
     fillDisk(away.disk, (name) => isFull && (away.disk.files.get(name)?.length ?? 0) > 100);
@@ -60,7 +60,7 @@ describe('a full disk', () => {
   });
 });
 
-test('a backup that is requested after a long disk shortage gets its snapshot within seconds', async () => {
+test('a backup that is requested after a long period of low disk space gets its snapshot within seconds', async () => {
   const nodes = new SnapshotNodes();
   const node = nodes.node('n1');
   node.write(20);
@@ -139,7 +139,7 @@ async function withTwo(): Promise<{ readonly nodes: SnapshotNodes; readonly node
   return { nodes, node };
 }
 
-describe('a node that is short of disk space', () => {
+describe('a node that is low on disk space', () => {
   test('keeps only the newest snapshot and the log after it', async () => {
     const { nodes, node } = await withTwo();
     expect(node.compacted).toEqual([10]);
@@ -152,7 +152,7 @@ describe('a node that is short of disk space', () => {
     expect(node.disk.files.size).toBe(2);
   });
 
-  test('deletes an older snapshot only after its backup has ended and the newest snapshot has been verified', async () => {
+  test('deletes an older snapshot only after its backup has finished and the newest snapshot has been verified', async () => {
     const nodes = new SnapshotNodes();
     const node = nodes.node('n1');
     node.write(10);
@@ -228,7 +228,7 @@ describe('a node that is short of disk space', () => {
     expect(node.made).toHaveLength(1);
   });
 
-  test('creates a snapshot at once when most keys are deleted, however long the last size measurement took', async () => {
+  test('creates a snapshot immediately when most keys are deleted, however long the last size measurement took', async () => {
     const nodes = new SnapshotNodes();
     const node = nodes.node('n1', instantDisk(), Number.POSITIVE_INFINITY);
     for (let key = 0; key < 2_000; key += 1) node.data.run(put(`key ${key}`, 'value'));

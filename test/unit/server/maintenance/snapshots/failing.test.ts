@@ -53,7 +53,7 @@ test.each<[string, (node: SnapshotNode) => unknown]>([
   },
 );
 
-test('a snapshot that lacked space is repeated without a pause when much more is free', async () => {
+test('a snapshot that lacked space is retried without a pause when much more is free', async () => {
   const nodes = new SnapshotNodes();
   const node = nodes.node('n1');
   node.roomBytes = 10;

@@ -34,7 +34,7 @@ test('a node whose disk hung for a long time continues with its own data', async
 });
 
 describe('a node that has halted', () => {
-  test('sends no requests or answers, and reads nothing', async () => {
+  test('sends no requests or responses, and reads nothing', async () => {
     const { nodes, leader, away } = await leaderAndNewcomer();
     away.lacks('n1');
     await nodes.until(() => nodes.count('partRequest', 'n2') > 0);
@@ -90,7 +90,7 @@ describe('an interruption of a snapshot fetch', () => {
     },
   );
 
-  test('is noticed while stored chunks are being read, so the node can ask another peer at once', async () => {
+  test('is noticed while stored chunks are being read, so the node can ask another peer immediately', async () => {
     const { nodes, away } = await leaderAndNewcomer();
     nodes.node('n3');
     nodes.delivers = ({ type }) => {
@@ -211,7 +211,7 @@ describe('while the state digest of a node is disputed', () => {
 });
 
 describe('a leader whose newest snapshot is corrupt', () => {
-  test('sends the older one, and creates a new one at once', async () => {
+  test('sends the older one, and creates a new one immediately', async () => {
     const { nodes, leader, away } = await leaderAndNewcomer();
     leader.write(5);
     await nodes.until(() => leader.made.length === 2);

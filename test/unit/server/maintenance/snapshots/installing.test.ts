@@ -8,7 +8,7 @@ import { memberNamed } from './lone-node.ts';
 import { instantDisk } from './snapshot-nodes.ts';
 import { isRuntimeReady } from '../../../../../src/server/node/describe-node.ts';
 
-test('a node that was far behind continues from the snapshot, and its clients are disconnected', async () => {
+test('a node that lagged far behind continues from the snapshot, and its clients are disconnected', async () => {
   const behind = await nodeFarBehind();
   const { node, leader } = behind;
   const before = node.runtime;

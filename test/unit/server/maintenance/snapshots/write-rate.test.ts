@@ -26,7 +26,7 @@ test.each([
   },
 );
 
-test('a lost snapshot is replaced at once', async () => {
+test('a lost snapshot is replaced immediately', async () => {
   const nodes = new SnapshotNodes();
   const node = nodes.node('n1');
   node.write(20);

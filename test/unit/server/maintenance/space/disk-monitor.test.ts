@@ -88,15 +88,15 @@ describe('the check of free disk space', () => {
   });
 });
 
-describe('a node that is short of disk space', () => {
-  test('reports the shortage after each check, and reports recovery once at 1.25 times the reserve', async () => {
+describe('a node that is low on disk space', () => {
+  test('reports low disk space after each check, and reports recovery once at 1.25 times the reserve', async () => {
     const one = await watched(RESERVE);
     one.lookAt(RESERVE - 1, RESERVE, 1.25 * RESERVE - 1, 1.25 * RESERVE, RESERVE, RESERVE);
     expect(one.posted).toEqual([SHORT, SHORT, SHORT, AMPLE]);
     expect(one.said).toEqual(['free disk space is below diskReserveBytes', 'low disk space cleared']);
   });
 
-  test('still counts as short of space while the free space is unknown', async () => {
+  test('still counts as low on space while the free space is unknown', async () => {
     const one = await watched(RESERVE);
     one.lookAt(RESERVE / 2, null, null);
     expect(one.watch.freeBytes).toBe(RESERVE / 2);

@@ -65,7 +65,7 @@ class Watched {
   }
 }
 
-test('garbage does not make a node short of memory, however much there is', () => {
+test('garbage does not cause memory pressure, however much there is', () => {
   const node = new Watched();
   for (let times = 0; times < 10; times += 1) {
     node.heap.garbageBytes = 850;
@@ -81,7 +81,7 @@ test('no garbage collection is requested while the heap is not nearly full', () 
   expect(node.heap.lastFullGc().collections).toBe(0);
 });
 
-test('a node is short of memory while its live heap is nearly full, and recovers below a lower threshold', () => {
+test('a node is under memory pressure while its live heap is nearly full, and recovers below a lower threshold', () => {
   const node = new Watched();
   node.heap.liveBytes = 800;
   node.poll(3);

@@ -180,7 +180,7 @@ describe('while no majority has disk space, a leader', () => {
     expect(fixture.loop.space.membersUnderPressure).toEqual(['n2']);
   });
 
-  test('counts its own disk among those that are short of space', () => {
+  test('counts its own disk among those that are low on space', () => {
     const fixture = leader();
     looks(fixture, true, 610);
     expect(fixture.loop.space.rejection).toBeNull();
@@ -189,7 +189,7 @@ describe('while no majority has disk space, a leader', () => {
   });
 });
 
-test('writes are rejected when two of four nodes are short of space, because the other two are no majority', () => {
+test('writes are rejected when two of four nodes are low on space, because the other two are not a quorum', () => {
   const fixture = new Fixture([...VOTERS, 'n4']);
   for (const peer of [N2, N3]) fixture.loop.step({ type: 'peerUp', peer, client: '' }, 10);
   says(fixture, N2, true, 10);
@@ -198,7 +198,7 @@ test('writes are rejected when two of four nodes are short of space, because the
   expect(fixture.loop.space.rejection).not.toBeNull();
 });
 
-describe('a shortage of disk space', () => {
+describe('low disk space', () => {
   test('is reported to all nodes after each check', () => {
     const fixture = leader();
     looks(fixture, true, 610);
@@ -241,7 +241,7 @@ describe('a shortage of disk space', () => {
     expect(rejections).toEqual([null, null, expect.stringContaining('(low: n2, not connected: n3)')]);
   });
 
-  test('is not assumed for a disconnected node while no other node is short of space', () => {
+  test('is not assumed for a disconnected node while no other node is low on space', () => {
     const fixture = leader();
     fixture.loop.step({ type: 'peerDown', peer: N3, closed: true }, 700);
     fixture.settle(700 + 2 * GONE_AFTER_MS);
@@ -261,7 +261,7 @@ function offersWhileShort(fixture: Fixture, fromMs: number, untilMs: number): nu
   return fixture.sent('raft').filter(({ message }) => message.type === 'timeoutNow').length;
 }
 
-describe('a leader that is short of space itself', () => {
+describe('a leader that is low on space itself', () => {
   test('transfers leadership to a node with enough space, and tries again if that node does not take over', () => {
     const fixture = leader();
     const once = offersWhileShort(fixture, 610, 610 + TRANSFER_RETRY_MS - HEARTBEAT_MS);
@@ -271,12 +271,12 @@ describe('a leader that is short of space itself', () => {
     expect(offersWhileShort(fixture, 610 + TRANSFER_RETRY_MS, 710 + TRANSFER_RETRY_MS)).toBeGreaterThan(once);
   });
 
-  test('remains the leader if the other nodes are short of space too', () => {
+  test('remains the leader if the other nodes are low on space too', () => {
     const fixture = fullLeader();
     expect(offersWhileShort(fixture, 620, 2_620)).toBe(0);
   });
 
-  test('does not hand over to a node that is short of space too, however long its log is', () => {
+  test('does not hand over to a node that is low on space too, however long its log is', () => {
     const fixture = shortLeaderOfFive();
     expect(fixture.raft.status()).toMatchObject({ role: 'leader', transferTarget: N3 });
   });
@@ -302,8 +302,8 @@ test('the cluster can do without a node only if the other connected nodes with e
   expect(fixture.loop.space.hasQuorumWithoutSelf).toBe(false);
 });
 
-describe('a shortage of memory', () => {
-  test('makes the leader reject writes as a disk shortage does, and the rejection mentions memory', () => {
+describe('memory pressure', () => {
+  test('makes the leader reject writes as low disk space does, and the rejection mentions memory', () => {
     const fixture = leader();
     fixture.hear({ type: 'space', of: 'memory', isLow: true }, 611, N2);
     fixture.hear({ type: 'space', of: 'disk', isLow: true }, 611, N2);

@@ -103,7 +103,7 @@ test('the files of a history that the cluster has lost are not deleted', async (
   expect((await cluster.verify()).ranges).toEqual(['1-2', '3-3']);
 });
 
-test('beside the kept files of a lost history, only a file that is really missing is corruption', async () => {
+test('among the retained files of a lost history, only a file that is really missing counts as corruption', async () => {
   const cluster = await ArchivedCluster.start();
   await cluster.archiveInFile('a');
   cluster.log = new LogOfCluster(undefined, 2);

@@ -11,7 +11,7 @@ test.each<[string, (cluster: ArchivedCluster) => unknown]>([
   ['an overwritten snapshot', (cluster) => cluster.dir.corruptSnapshots.add(newestOf(cluster))],
   ['a deleted log file', ({ dir, logFiles }) => dir.files.delete(logFiles[1] ?? '')],
   ['an emptied log file', ({ dir, logFiles }) => dir.files.set(logFiles[1] ?? '', new Uint8Array(0))],
-])('%s is noticed, and a new snapshot mends the directory', async (_what, corruption) => {
+])('%s is detected, and a new snapshot repairs the directory', async (_what, corruption) => {
   const cluster = await ArchivedCluster.start();
   const check = new RestorableCheck(cluster.dir, newestOf(cluster));
   for (const key of ['a', 'b', 'c']) {

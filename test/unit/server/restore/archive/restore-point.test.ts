@@ -72,7 +72,7 @@ test('a clock that is set back neither breaks the archive nor adds later writes 
 });
 
 // Guarantees: RESTORE-3
-test('every flipped bit and every cut of a closed log file is found, and no restore has wrong records', {
+test('every flipped bit and every truncation of a closed log file is detected, and no restore has wrong records', {
   tags: ['long'],
 }, async () => {
   const cluster = await ArchivedCluster.start();
@@ -92,7 +92,7 @@ test('every flipped bit and every cut of a closed log file is found, and no rest
   }
 });
 
-test('the revisions before corruption can be restored, and so can those from the next snapshot on', async () => {
+test('the revisions before a corrupt entry can be restored, and so can those from the next snapshot on', async () => {
   const cluster = await ArchivedCluster.start();
   await cluster.archiveInFile('a');
   await cluster.archiveInFile('b');

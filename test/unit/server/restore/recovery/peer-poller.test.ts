@@ -46,7 +46,7 @@ test.for([
   ],
   ['the leader of an unrelated cluster', [node('a', { ...LED, lineage: ['X'] })], [], null],
   ['a recovered cluster', [node('a', { lineage: ['S', 'O'] })], [], 'a is running in recovered cluster S'],
-] as const)('a retired node that hears %s judges the recovery', ([, heard, busy, blocker]) => {
+] as const)('a retired node that receives %s checks the recovery', ([, heard, busy, blocker]) => {
   expect(recoveryBlocker({ own: RETIRED, heard, busy })).toBe(blocker);
 });
 
@@ -75,14 +75,14 @@ test.for([
   ['CAO', 'O', 'outlived'],
   ['AO', 'AO', null],
   ['AO', 'BX', null],
-] as const)('the lineages %s and %s are rivals for both: %s', ([one, other, rivalry]) => {
+] as const)('the lineages %s and %s conflict in both directions: %s', ([one, other, rivalry]) => {
   expect([
     splitBrainKindOf(leading(one), leading(other)),
     splitBrainKindOf(leading(other), leading(one)),
   ]).toEqual([rivalry, rivalry]);
 });
 
-test('a node that is only asked raises the alarm too, logs it once, and ends it when the rival is gone', () => {
+test('a node that is only polled raises the alarm too, logs it once, and clears it when the conflicting cluster is gone', () => {
   let nowMs = 0;
   const logged: string[] = [];
   const peerPoller = new PeerPoller({

@@ -188,7 +188,7 @@ test.for([[[]], [['a', 'b']]] as const)(
   },
 );
 
-test('a majority that returns after the survivors have retired ends the command', async () => {
+test('a majority that returns after the survivors have retired aborts the command', async () => {
   const peers = { running: ['a', 'b'], blocker: 'a is the leader' };
   expect(await stepsOf([survivor('c', 'abc')], CARELESS, (node) => ({ ...node, peers }))).toEqual([
     'retire c',

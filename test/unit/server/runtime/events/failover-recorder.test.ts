@@ -146,7 +146,7 @@ test('a restarted leader records an unknown length, and a follower that ran thro
   ]);
 });
 
-test('the time in which only this node was cut off is no outage', async () => {
+test('the time in which only this node was partitioned does not count as an outage', async () => {
   const [returning, elected] = [await bereft('n3'), await bereft('n2')];
   await returning.sees(60_000, 'n2', 2, 59_990);
   await returning.sees(70_000, 'n2', 2, 69_990);
