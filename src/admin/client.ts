@@ -62,7 +62,7 @@ export interface CallOptions {
   readonly signal?: AbortSignal | undefined;
   /** The time for one attempt. @default that of the client */
   readonly timeoutMs?: number;
-  /** How long the request is repeated while it fails for a passing reason. @default 0 */
+  /** How long the request is retried while it fails for a transient reason. @default 0 */
   readonly retryForMs?: number;
   readonly onRetry?: (error: QuorateError) => void;
 }
@@ -95,7 +95,7 @@ export class AdminClient {
 
   /**
    * Resolves with the response, or rejects with a `QuorateError`. Once the response to a change has been lost, the
-   * outcome is `unknown`, whatever error a later attempt ends with.
+   * outcome is `unknown`, whatever error a later attempt fails with.
    */
   call<Name extends RouteName>(
     name: Name,

@@ -18,7 +18,7 @@ export const incidentsSchema = fields({
    *
    *   kind              counts the seconds in which
    *   pause             a pause of the process ended
-   *   slow-sync         a slow write to the log ended
+   *   slow-sync         a slow write to the log finished
    *   slow-commit       the leader had waited long for a majority
    *   slow-round-trip   a peer responded to the leader late
    *   late-heartbeats   a follower had the longest election timeouts, because heartbeats were often late

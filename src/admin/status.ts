@@ -258,7 +258,7 @@ export const statusSchema = fields({
    * The code is UNAUTHENTICATED if this node rejects the member's certificate.
    */
   rejectedPeers: list(fields({ peer: v.string(), code: v.string(), message: v.string() })),
-  /** The node IDs that two processes use at once. This happens when a process runs on a copy of a data directory. */
+  /** The node IDs that two processes use concurrently. This happens when a process runs on a copy of a data directory. */
   duplicateIds: strings,
   /** Those of the copies whose peer address is known. */
   copies: namedAddresses,

@@ -1,7 +1,7 @@
 /**
  * The one interface through which requests enter a node. The adapter of a protocol (WebSocket, HTTP or etcd) opens a
  * `ApiConnection`, sends typed requests over it, and gets typed responses through its `ProtocolAdapter`. Checks,
- * limits, permissions, the audit trail, backpressure and memory accounting are all behind this interface, so they are the
+ * limits, permissions, the audit log, backpressure and memory accounting are all behind this interface, so they are the
  * same for every protocol.
  *
  *   adapter ── send, onUnsentBytesChanged, setBufferedRequestBytes, close ──► node
@@ -14,7 +14,7 @@ import type { WireWatchEvent } from '../wire/messages/watch-events.ts';
 
 /** The client for which an adapter opens a connection. */
 export interface ClientInfo extends Sender {
-  /** The client's IP address, for the audit trail. Missing for requests of the node itself. */
+  /** The client's IP address, for the audit log. Missing for requests of the node itself. */
   readonly address?: string | undefined;
   /**
    * Only a `websocket` client must begin with `hello`, gets the cluster's topology and encoded watch events, and is
@@ -44,7 +44,7 @@ export interface ApiConnection {
   onUnsentBytesChanged(): void;
   /** Sets the memory that the adapter holds for requests of this client, such as those that have partly arrived. */
   setBufferedRequestBytes(bytes: number): void;
-  /** Reports that the connection has ended, whichever side has ended it. The node abandons its requests and watches. */
+  /** Reports that the connection has closed, whichever side has closed it. The node abandons its requests and watches. */
   close(): void;
 }
 
@@ -56,11 +56,11 @@ export interface ProtocolAdapter {
   deliver(responses: readonly ApiResponse[], bytes: number): void;
   /** Reports that the client has fallen behind in reading its responses, or has caught up. */
   setSlow?(isSlow: boolean): void;
-  /** Ends the connection after the delivered responses, because the client has broken a rule or was rejected. */
+  /** Closes the connection after the delivered responses, because the client has broken a rule or was rejected. */
   close(): void;
-  /** Ends the connection after the delivered responses, because the node has stopped serving for this reason. */
+  /** Closes the connection after the delivered responses, because the node has stopped serving for this reason. */
   interrupt(reason: QuorateError): void;
-  /** Ends the connection at once, and frees the memory of its unread responses. */
+  /** Closes the connection immediately, and frees the memory of its unread responses. */
   terminate(): void;
 }
 

@@ -37,7 +37,7 @@ export interface LocalWriteResponse {
   readonly response: Exclude<OperationResponse, { type: 'failure' }>;
 }
 
-/** A message from the node to a watch: events, a progress notification, or a failure that ends the watch. */
+/** A message from the node to a watch: events, a progress notification, or a failure that terminates the watch. */
 export type LocalWatchMessage =
   | Extract<ServerMessage, { type: 'progress' }>
   | DecodedWatchEvents
@@ -77,7 +77,7 @@ export class LocalClient implements KvClient, ProtocolAdapter {
     return this.#closedBy !== null;
   }
 
-  /** The number of reads, writes and watches that have not ended. */
+  /** The number of reads, writes and watches that have not finished. */
   get pendingCount(): number {
     return this.#pending.size;
   }
@@ -163,7 +163,7 @@ export class LocalClient implements KvClient, ProtocolAdapter {
     this.close();
   }
 
-  /** Passes a response to the request `id`, unless that has ended. */
+  /** Passes a response to the request `id`, unless that has finished. */
   protected routeResponse(id: RequestId, response: ApiResponse): void {
     if (response.type === 'failed' && id === 0) return this.#onConnectionRejected(response);
     const pending = this.#pending.get(id);

@@ -87,7 +87,7 @@ export class Db extends Namespace implements AsyncDisposable {
 
   /**
    * Calls `listener` when this client loses service, and when it regains it. It has service while a node that knows a
-   * leader responds. If it has none now, the listener is told at once. The returned function removes the listener.
+   * leader responds. If it has none now, the listener is told immediately. The returned function removes the listener.
    */
   onServiceChange(listener: (change: ServiceChange) => void): () => void {
     checkFunction('the listener', listener);

@@ -145,7 +145,7 @@ export class Namespace<In = Value, Out = Decoded<In>> extends Keyspace<In, Out> 
     return new Election(this.#context, this.#view.fullName('election', name), this.#view.codec);
   }
 
-  /** Returns a lock that up to `permits` applications can hold at once. All applications must pass the same `permits`. */
+  /** Returns a lock that up to `permits` applications can hold concurrently. All applications must pass the same `permits`. */
   semaphore(name: string, permits: number): Semaphore {
     checkNoOptions('semaphore(name, permits)', arguments[2]);
     return new Semaphore(this.#context, this.#view.fullName('semaphore', name), permits);

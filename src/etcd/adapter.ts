@@ -90,7 +90,7 @@ export class EtcdAdapter {
       // No limit of streams is announced, because clients would make further calls wait without an error.
       settings: { initialWindowSize: WINDOW_BYTES },
     });
-    // Ignore the error: Node.js closes the failed HTTP/2 connection, which also ends its calls.
+    // Ignore the error: Node.js closes the failed HTTP/2 connection, which also terminates its calls.
     this.#server.on('sessionError', () => {});
   }
 
@@ -256,13 +256,13 @@ export class EtcdAdapter {
     for (const session of this.#sessions.values()) session.close();
   }
 
-  /** Resolves when all calls have ended and all connections are closed. */
+  /** Resolves when all calls have finished and all connections are closed. */
   async close(): Promise<void> {
     this.sendGoaway();
     await Promise.all(Array.from(this.#sessions.keys(), waitForClose));
   }
 
-  /** Closes the connections at once. */
+  /** Closes the connections immediately. */
   destroyConnections(): void {
     for (const socket of this.#sessions.keys()) socket.destroy();
   }

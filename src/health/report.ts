@@ -7,7 +7,7 @@ export interface NodeReport {
   /** The node's client address; empty if it is unknown. */
   readonly client: string;
   readonly status: NodeStatus | null;
-  /** Why the status request failed; null if it succeeded, or has not ended yet. */
+  /** Why the status request failed; null if it succeeded, or has not finished yet. */
   readonly error: string | null;
   /** Why the node has not responded to the request to check its next start. */
   readonly startCheckError?: string;

@@ -25,7 +25,7 @@ export function isEtcdError(error: unknown, name: keyof typeof ETCD_ERRORS): boo
 }
 
 export class EtcdClient implements Disposable {
-  /** How long a call is repeated. Each endpoint is tried at least once. */
+  /** How long a call is retried. Each endpoint is tried at least once. */
   retryTimeoutMs = 0;
   readonly #address: EtcdAddress;
   readonly #signal: AbortSignal;

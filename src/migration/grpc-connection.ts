@@ -17,7 +17,7 @@ export interface TlsFiles {
 /** A method of the package `etcdserverpb`, such as `KV/Range`, and the types of its request and response. */
 export type EtcdMethod<Q, R> = readonly [name: string, request: MessageType<Q>, response: MessageType<R>];
 
-/** An endpoint has this long to begin a response, to send the next message of a stream, and to answer a ping. */
+/** An endpoint has this long to begin a response, to send the next message of a stream, and to respond to a ping. */
 const SILENCE_MS = 10_000;
 /** The time for a response that has begun. A page of large values takes long on a slow link. */
 const TRANSFER_MS = 600_000;

@@ -104,7 +104,7 @@ export class EtcdExport {
     return { revision, keyCount: this.#keyCount, leaseCount: this.#leases.size };
   }
 
-  /** When the key of such a job ends, Quorate moves the job on, whereas etcd only deletes the key. */
+  /** When the key of such a job expires, Quorate moves the job on, whereas etcd only deletes the key. */
   #warnOfJobs(): void {
     const dirs = Array.from(this.#leaseOfKey.keys(), (text) => parseQueueKey(text)?.dir);
     const count = dirs.filter((dir) => dir === 'delayed' || dir === 'running').length;

@@ -79,7 +79,7 @@ export type StepFailure =
   | { readonly code: 'RESULT_TOO_LARGE'; readonly limit: number };
 
 /**
- * Why the session table rejected to execute a request. After `TOO_MANY_UNACKNOWLEDGED` the client may retry with the
+ * Why the session table rejected a request. After `TOO_MANY_UNACKNOWLEDGED` the client may retry with the
  * same sequence number.
  */
 export type SessionFailure =

@@ -60,7 +60,7 @@ export const importBatch = defineOp({
 });
 
 /**
- * Ends the import, if the cluster has `leaseCount` leases and records with the hash `digest`, in hexadecimal. The store
+ * Finishes the import, if the cluster has `leaseCount` leases and records with the hash `digest`, in hexadecimal. The store
  * takes the revision after `revision`, and its history begins there. Every lease gets its full TTL.
  * `ifAccessRevision` and `accessChanges` are the fields of an `accessChange`, which takes effect together with the rest.
  */

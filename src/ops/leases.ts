@@ -66,7 +66,7 @@ export const leaseExpire = defineOp({
 export const DEFAULT_MAX_LEASES = 100_000;
 export const HIGHEST_MAX_LEASES = 1_000_000;
 
-/** Sets how many leases the cluster may have. A lower limit ends no lease; it only rejects new ones. */
+/** Sets how many leases the cluster may have. A lower limit revokes no lease; it only rejects new ones. */
 export const leaseLimitSet = defineOp({
   tag: 24,
   since: 3,

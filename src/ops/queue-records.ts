@@ -63,7 +63,7 @@ export interface JobState extends RetrySettings, JobFailure {
   readonly failedAtMs?: number | undefined;
   /**
    * Set if the next attempt is the last, and the worker of the previous one died. Either this job killed that process,
-   * or another job in it did. If the attempt runs alone, only the guilty job ends as dead.
+   * or another job in it did. If the attempt runs alone, only the job that caused it is dead-lettered.
    */
   readonly runsAlone?: true | undefined;
 }

@@ -1,5 +1,5 @@
 /**
- * The operations of work queues. queue-records.ts describes their keys. Jobs also move when such a key ends by itself:
+ * The operations of work queues. queue-records.ts describes their keys. Jobs also move when such a key expires by itself:
  * `keyExpire` makes delayed jobs wait for a worker, and the end of a lease fails the attempts of its worker.
  *
  * Each job that begins to wait wakes one idle worker: that with the newest lease, which is the most likely to be alive.
@@ -8,7 +8,7 @@ import { parseQueueKey, QUEUE_SUFFIX_BYTES } from './queue-records.ts';
 import { type Bytes, keyWeight } from './records.ts';
 import { defineOp, defineWrite, type KeyAccess } from './spec.ts';
 
-/** The most jobs that one `queueTake` ends, and the most that it claims. */
+/** The most jobs that one `queueTake` completes, and the most that it claims. */
 export const MAX_JOBS_PER_TAKE = 128;
 /** The most bytes of payloads and states that one `queueTake` claims. Its first job may be larger. */
 export const MAX_BYTES_PER_TAKE: number = 1 << 20;
@@ -63,7 +63,7 @@ export const queuePush = defineWrite({
 });
 
 /**
- * Ends attempts of the worker with this lease, and claims its next jobs in the order of their ids. If the worker wants
+ * Completes attempts of the worker with this lease, and claims its next jobs in the order of their ids. If the worker wants
  * more jobs than there are, it becomes idle.
  *
  * It needs no session, so no node stores or hashes the payloads of its response. `number` counts the worker's requests

@@ -21,7 +21,7 @@ export interface KvRecord {
   readonly remainingMs?: number;
 }
 
-/** What ends a record, apart from a delete: its lease or its deadline, but not both. */
+/** What removes a record, apart from a delete: its lease or its deadline, but not both. */
 export type Lifetime = Pick<KvRecord, 'lease' | 'deadlineMs'>;
 
 /** The value of `lease` in a record that is not attached to any lease. */

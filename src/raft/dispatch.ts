@@ -240,7 +240,7 @@ function areEntriesContiguous(message: Append | PullResponse): boolean {
 /**
  * Whether the sender has another entry where this node has a committed one. The caller drops the message, because its
  * later entries continue another history. A leader of this or a later term has such an entry only if voters have lost
- * data (Leader Completeness, Raft §5.4.3). A voter that answers a `pull` may have one from a deposed leader.
+ * data (Leader Completeness, Raft §5.4.3). A voter that responds to a `pull` may have one from a deposed leader.
  */
 function contradictsCommitted({ log, committed }: RaftState, message: Message): boolean {
   const differs = ({ index, term }: LogPosition): boolean =>

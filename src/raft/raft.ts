@@ -214,7 +214,7 @@ export class Raft {
     return role.kind === 'leader' ? lastQuorumContactAt(this.#core, role, now) : now;
   }
 
-  /** Returns how long this leader has waited for a quorum to store an entry or to answer; null if it does not lead. */
+  /** Returns how long this leader has waited for a quorum to store an entry or to respond; null if it does not lead. */
   commitWaitMs(now: Millis): Millis | null {
     const { role, options } = this.#core;
     if (role.kind !== 'leader') return null;
@@ -230,7 +230,7 @@ export class Raft {
   }
 }
 
-/** Ends a leadership transfer that has taken too long, and makes a leader step down that must no longer lead. */
+/** Aborts a leadership transfer that has taken too long, and makes a leader step down that must no longer lead. */
 function checkDeadlines(core: RaftState, now: Millis): void {
   endTransferIfDecided(core, now);
   if (core.role.kind === 'leader') checkQuorum(core, core.role, now);

@@ -54,7 +54,7 @@ export interface PeerStatus {
   readonly inFlight: number;
   /** When the peer was last known to be alive. */
   readonly contactAt: Millis;
-  /** When the peer last answered with nothing left to store, stored entries, or was given some after a pause. */
+  /** When the peer last responded with nothing left to store, stored entries, or was given some after a pause. */
   readonly progressAt: Millis;
   readonly linkUp: boolean;
 }

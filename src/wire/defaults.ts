@@ -95,7 +95,7 @@ export const MAX_SERVER_FRAME_BYTES: number = 64 * MIB;
 
 /** Default timeout of a client call, in milliseconds, including all retries. A call's `timeoutMs` overrides it. */
 export const DEFAULT_TIMEOUT_MS = 5_000;
-/** How long a command waits for one node's status. A running node responds at once, and a hung one must not delay it. */
+/** How long a command waits for one node's status. A running node responds immediately, and a hung one must not delay it. */
 export const STATUS_TIMEOUT_MS: number = 2_000;
 
 /** The file names in a TLS certificate directory. They follow cert-manager in Kubernetes. */

@@ -71,5 +71,5 @@ export function negotiateVersion(own: VersionRange, other: VersionRange): number
   return highest >= Math.max(own.min, other.min) ? highest : null;
 }
 
-/** The name that the console gives in its `hello`. Nodes record all writes of such a client in the audit trail. */
+/** The name that the console gives in its `hello`. Nodes record all writes of such a client in the audit log. */
 export const CONSOLE_CLIENT_NAME = 'quorate-console';

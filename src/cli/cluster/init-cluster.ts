@@ -27,7 +27,7 @@ export interface InitClusterOptions {
 }
 
 const RETRY_DELAY_MS = 100;
-/** The node ends the request at the deadline. Its response, which has the reason, may take this much longer. */
+/** The node fails the request at the deadline. Its response, which has the reason, may take this much longer. */
 const RESPONSE_GRACE_MS = 2_000;
 /** The errors of a node that is starting or restarting. */
 const TRANSIENT_CODES: ReadonlySet<string> = new Set(['UNAVAILABLE', 'SHUTTING_DOWN', 'TIMEOUT']);

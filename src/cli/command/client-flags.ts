@@ -130,7 +130,7 @@ export async function withClient(
   }
 }
 
-/** If standard input is still open after this time, a notice is printed. Most programs in a pipe finish sooner. */
+/** If standard input is still open after this time, a notice is printed. Most commands in a pipe finish sooner. */
 const STDIN_NOTICE_MS = 2_000;
 
 async function readValueFromStdin({ stdin, stderr }: Io, signal: AbortSignal): Promise<Uint8Array> {

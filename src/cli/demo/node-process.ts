@@ -10,7 +10,7 @@ import { ERROR_CODES, QuorateError } from '../../wire/errors.ts';
 import type { ErrorCode } from '../../wire/errors.ts';
 import type { NodePorts } from './ports.ts';
 
-/** The path of this program. */
+/** The path of this executable. */
 const [, MAIN_SCRIPT = ''] = process.argv;
 /**
  * Limits each node of a demo to one V8 background thread instead of four. The nodes share one host, so after startup

@@ -54,7 +54,7 @@ export function buildShellProgram(context: ShellContext): Command {
   const run: RunWithClient = async (command, use) => {
     const out = createCommandOutput(command, context);
     const stdin = (): Promise<never> => Promise.reject(missingInputError(command.name()));
-    // In the shell, Ctrl-C ends the whole demo, so single commands get no interrupt signal.
+    // In the shell, Ctrl-C terminates the whole demo, so single commands get no interrupt signal.
     await use({
       db: context.db,
       connection: { endpoints: context.cluster.url },

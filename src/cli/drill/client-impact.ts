@@ -39,7 +39,7 @@ export function measureClientImpact(calls: readonly ProbeCall[], from: number): 
   const last = successTimes(calls)
     .filter((at) => at < from)
     .at(-1);
-  // Find when the last call ended. If the final calls failed, the gap without responses extends to that time.
+  // Find when the last call finished. If the final calls failed, the gap without responses extends to that time.
   const end = later.reduce((at, { endedAt }) => Math.max(at, endedAt), from);
   const [first] = successTimes(later.filter(({ begunAt }) => begunAt >= from));
   return {

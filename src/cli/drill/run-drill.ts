@@ -3,7 +3,7 @@
  *
  *   check the cluster ─► start clients, wait 1 s ─► fail the leader ─► wait for recovery ─► compare ─► store the result
  *
- * It is safe to kill this process at any time: the node ends the fault itself, and the test keys expire with a lease.
+ * It is safe to kill this process at any time: the node clears the fault itself, and the test keys expire with a lease.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { STATUS_TIMEOUT_MS } from '../../wire/defaults.ts';

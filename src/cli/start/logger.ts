@@ -20,7 +20,7 @@ export function createLogStream({ stdout, stderr }: Pick<Io, 'stdout' | 'stderr'
 }
 
 /**
- * Writes to standard error in the thread pool. A write that fails, for example on a full disk, is repeated. Lines that
+ * Writes to standard error in the thread pool. A write that fails, for example on a full disk, is retried. Lines that
  * still wait when the process exits, as after an uncaught exception, are written then, unless the file hangs.
  */
 function createAsyncStderrStream(): Writable {

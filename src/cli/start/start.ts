@@ -19,7 +19,7 @@ import { StopSignals } from '../terminal/stop-signals.ts';
 import { tuneV8 } from './v8-tuning.ts';
 import { withRecoveryHint } from './recovery-hints.ts';
 
-/** How long a start is repeated while something that it needs is missing. Then the supervisor takes over. */
+/** How long a start is retried while something that it needs is missing. Then the supervisor takes over. */
 const RETRY_FOR_MS = 60_000;
 const RETRY_EVERY_MS = 1_000;
 /** How long an exiting node waits for its log to be written. */
@@ -87,7 +87,7 @@ interface StartRetryOptions extends StartCommandOptions {
 
 /**
  * Starts the node, and tries again while its address, a host name or a file is not there yet, as at boot. Returns null
- * if a signal has ended the waiting.
+ * if a signal has interrupted the waiting.
  */
 async function startNodeWithRetries(
   settings: NodeSettings,
@@ -116,7 +116,7 @@ async function startNodeWithRetries(
 }
 
 /**
- * Ignores the signals with which log rotation tells other servers to reopen their files. By default, SIGUSR2 ends the
+ * Ignores the signals with which log rotation tells other servers to reopen their files. By default, SIGUSR2 terminates the
  * process, and SIGUSR1 opens the debugger of Node.js to every user of the machine.
  */
 function ignoreUserSignals(log: Logger): void {

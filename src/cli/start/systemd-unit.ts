@@ -136,7 +136,7 @@ async function readVariables(unit: Unit, directives: Directives): Promise<Invoca
   return Object.fromEntries(assignments.map((each) => parseAssignment(each)).filter((each) => each !== null));
 }
 
-/** Rejects for a pipe, which would block a thread until a program writes to it. */
+/** Rejects for a pipe, which would block a thread until a process writes to it. */
 async function readText(file: string): Promise<string> {
   if ((await stat(file)).isFIFO()) throw new Error(`${file} is a pipe`);
   return await readFile(file, 'utf8');

@@ -11,7 +11,7 @@ export function markChangeSent(hint: string | undefined): void {
   onChangeSent?.(hint);
 }
 
-/** From the first change until the returned function is called, a signal calls `print` and ends the process. */
+/** From the first change until the returned function is called, a signal calls `print` and terminates the process. */
 export function reportInterruptedChange(print: (error: QuorateError) => void): () => void {
   let lastHint: string | undefined;
   const onSignal = (): void => {

@@ -2,7 +2,7 @@
  * `npx` and `npm run` start a command through a shell, and pass SIGTERM and SIGINT on to that shell. What the command
  * receives depends on the shell:
  *
- *   it waits for the command, as dash does    nothing: SIGTERM ends only the shell
+ *   it waits for the command, as dash does    nothing: SIGTERM terminates only the shell
  *   it has become the command (`exec`)        Ctrl-C twice: from the terminal, and from npm
  */
 
@@ -17,7 +17,7 @@ let poll: NodeJS.Timeout | undefined;
 /** If npm runs this process, sends it SIGTERM when its parent exits. */
 export function watchNpmParent(): void {
   if (!isRunByNpm) return;
-  // The programs that this process starts are not run by npm.
+  // The commands that this process starts are not run by npm.
   delete process.env['npm_lifecycle_script'];
   const parent = process.ppid;
   poll = setInterval(() => {

@@ -140,7 +140,7 @@ export function checkRetryOptions({ maxAttempts, backoffMs, maxBackoffMs }: Retr
   };
 }
 
-/** A time in 1973. An earlier one was meant as seconds or as a delay, and its job must not run at once. */
+/** A time in 1973. An earlier one was meant as seconds or as a delay, and its job must not run immediately. */
 const MIN_RUN_AT_MS = 1e11;
 
 /** Returns the delay that `delayMs` or `runAt` asks for. `wallMs` is the time of day. */

@@ -310,7 +310,7 @@ export interface ConnectOptions {
   readonly signal?: AbortSignal | undefined;
 
   /**
-   * If true, `connect` resolves at once, and the client connects when its first call is made.
+   * If true, `connect` resolves immediately, and the client connects when its first call is made.
    *
    * @default false
    */

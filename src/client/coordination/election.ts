@@ -23,7 +23,7 @@ import { isTransient } from '../engine/rules/retry-policy.ts';
 
 export type CampaignOptions = Omit<LockOptions, 'who'>;
 
-/** The pause before `lead` campaigns again after its work has failed, so that a lasting failure causes little load. */
+/** The pause before `lead` campaigns again after its work has failed, so that a persistent failure causes little load. */
 const CAMPAIGN_AGAIN_MS = 500;
 
 /**

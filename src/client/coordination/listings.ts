@@ -80,7 +80,7 @@ const MAX_LIMIT = 1_000;
 const MAX_CONTENDERS = 20;
 /** Number of keys that one request examines for names. */
 const PAGE_KEYS = 256;
-/** Number of items whose details are read at once. */
+/** Number of items whose details are read concurrently. */
 const PARALLEL_ITEMS = 32;
 
 export async function listLocks(

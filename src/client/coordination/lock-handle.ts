@@ -134,7 +134,7 @@ export interface AcquireAttempt {
 /**
  * Grants a lease and calls `attempt`, which tries to acquire a lock or similar resource by writing keys with that
  * lease. If the attempt fails, this function revokes the lease. That deletes the keys, and any write of the attempt
- * that is still in flight then fails. After a transient failure or the loss of the lease, the attempt is repeated with a
+ * that is still in flight then fails. After a transient failure or the loss of the lease, the attempt is retried with a
  * new lease.
  */
 export async function acquireWithLease<T>(

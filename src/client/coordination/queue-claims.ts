@@ -1,4 +1,4 @@
-/** The claims of a worker under one lease, and the one write (`queueTake`) that ends some of them and takes new ones. */
+/** The claims of a worker under one lease, and the one write (`queueTake`) that completes some of them and takes new ones. */
 import { encoder, lenientDecoder } from '../../wire/bytes/text-coders.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import {
@@ -31,14 +31,14 @@ export interface ClaimsOwner {
   readonly settings: Omit<WorkerState, 'clusterMs'>;
   /** Sends the operation until it has a response. */
   readonly send: (operation: Uint8Array) => Promise<ResponseMessage>;
-  /** Called when an attempt has ended, the worker is woken, or the lease is lost. */
+  /** Called when an attempt has finished, the worker is woken, or the lease is lost. */
   readonly onChange: () => void;
 }
 
 export class QueueClaims<Out> {
   readonly lease: Lease;
   readonly held = new Set<Claim<Out>>();
-  /** The ends that have not been sent. */
+  /** The job outcomes that have not been sent. */
   readonly ends: { readonly claim: Claim<Out>; readonly end: JobEnd }[] = [];
   /** The last response, and the time before which another request would bring no job. */
   last = { revision: 0, isIdle: false, isBlocked: false, restUntil: 0 };
@@ -71,7 +71,7 @@ export class QueueClaims<Out> {
     return this.lease.remainingMs < this.lease.ttlMs * (1 - 1 / RENEWALS_PER_TTL);
   }
 
-  /** Sends the queued ends, and returns up to `wanted` new claims. Only one call may run at a time. */
+  /** Sjob outcomes the queued ends, and returns up to `wanted` new claims. Only one call may run at a time. */
   async exchange(wanted: number, { mayRunAlone }: { readonly mayRunAlone: boolean }): Promise<Claim<Out>[]> {
     let room = (this.#driver.limits?.maxRequestBytes ?? 0) / 2;
     const count = this.ends.findIndex(
@@ -129,7 +129,7 @@ export class QueueClaims<Out> {
 
   /**
    * Handlers that compute after an `await` can resume one after the other in a single turn, in which the lease's timer
-   * cannot run. A renewal between two of them keeps the lease in the cluster, so that their ends still count.
+   * cannot run. A renewal between two of them keeps the lease in the cluster, so that their outcomes still count.
    */
   #forceLateRenewal(): void {
     const { id, ttlMs, remainingMs } = this.lease;

@@ -110,12 +110,12 @@ export class Job<Out = Uint8Array> extends JobData<Out> implements AsyncDisposab
     this.#claim = claim;
   }
 
-  /** Aborts, with a QuorateError as its reason, when another worker may get the job before this attempt has ended. */
+  /** Aborts, with a QuorateError as its reason, when another worker may get the job before this attempt has finished. */
   get lost(): AbortSignal {
     return this.#claim.lost;
   }
 
-  /** The time until `lost` aborts if no further renewal succeeds, in milliseconds. 0 once the attempt has ended. */
+  /** The time until `lost` aborts if no further renewal succeeds, in milliseconds. 0 once the attempt has finished. */
   get remainingMs(): number {
     return this.#claim.remainingMs;
   }
@@ -136,13 +136,13 @@ export class Job<Out = Uint8Array> extends JobData<Out> implements AsyncDisposab
     await this.#end({ outcome, error }, options);
   }
 
-  /** Returns the job to its queue without using an attempt. It may start again after `delayMs`, or else at once. */
+  /** Returns the job to its queue without using an attempt. It may start again after `delayMs`, or else immediately. */
   async giveBack(options: CallOptions & { readonly delayMs?: number } = {}): Promise<void> {
     checkOptionNames('giveBack', options);
     await this.#end({ outcome: 'givenBack', delayMs: checkDelay('delayMs', options.delayMs ?? 0) }, options);
   }
 
-  /** Ends the attempt as failed, unless it has ended already. Never rejects. */
+  /** Marks the attempt as failed, unless it has finished already. Never rejects. */
   async release(): Promise<void> {
     if (this.#claim.outcome === undefined) await Promise.allSettled([this.fail(RELEASED)]);
   }

@@ -18,7 +18,7 @@ import { JobInfo } from './queue-job.ts';
 /** The number of jobs that wait for a worker, wait for their start or next attempt, run, and have no attempts left. */
 export type QueueCounts = Readonly<Record<JobStatus, number>>;
 
-/** The jobs that `list` reads at once. */
+/** The jobs that `list` reads concurrently. */
 const PAGE_JOBS = 32;
 
 export class QueueStore<Out> {

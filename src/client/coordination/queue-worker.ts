@@ -25,7 +25,7 @@ export interface WorkOptions<Out = Uint8Array> extends Pick<LockOptions, 'ttlMs'
   readonly concurrency?: number | undefined;
 
   /**
-   * Stops the worker. It claims no further jobs, and `work` resolves when the running ones have ended.
+   * Stops the worker. It claims no further jobs, and `work` resolves when the running ones have finished.
    *
    * @default none
    */
@@ -194,7 +194,7 @@ export class QueueWorker<Out> {
       const takesJobs = !isLost && !this.isStopping && unstarted.length === 0;
       const room = takesJobs ? this.#concurrency - this.#handling.size : 0;
       const askAt = room > 0 ? Math.max(claims.restUntil, aloneUntil) : Infinity;
-      // Ends are sent even if the lease counts as lost here, because the cluster may still have it.
+      // Job outcomes are sent even if the lease counts as lost here, because the cluster may still have it.
       if (claims.ends.length > 0 || askAt <= now || (this.isStopping && !isLost && claims.last.isIdle)) {
         const mayRunAlone = isFree || now >= drainUntil;
         const taken = await claims.exchange(now < aloneUntil ? 0 : room, { mayRunAlone });
@@ -256,7 +256,7 @@ export class QueueWorker<Out> {
     cancel?.();
   }
 
-  /** Runs the handler unless the attempt has ended, and reports its errors. Never rejects. */
+  /** Runs the handler unless the attempt has finished, and reports its errors. Never rejects. */
   async #attempt(claim: Claim<Out>): Promise<void> {
     const job = new Job(this.#calls, claim);
     const errors = new Set<unknown>();

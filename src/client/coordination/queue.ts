@@ -75,7 +75,7 @@ export class Queue<In = Value, Out = Decoded<In>> {
 
   /**
    * Calls `handler` for one job after another. The job is done if the handler returns, and the attempt has failed if it
-   * throws. Resolves when `signal` has aborted or the client is closed, and the running handlers have ended. Outlasts
+   * throws. Resolves when `signal` has aborted or the client is closed, and the running handlers have finished. Outlasts
    * outages, and rejects only with an error that a retry cannot fix, such as PERMISSION_DENIED.
    */
   async work(handler: JobHandler<Out>, options: WorkOptions<Out> = {}): Promise<void> {
@@ -83,7 +83,7 @@ export class Queue<In = Value, Out = Decoded<In>> {
     await new QueueWorker(this.#store, this.#target.retry, (job) => handler(job), options).run();
   }
 
-  /** Claims the oldest job that may start. Waits until there is one, `signal` aborts, or a given `timeoutMs` ends. */
+  /** Claims the oldest job that may start. Waits until there is one, `signal` aborts, or a given `timeoutMs` expires. */
   async take(options: LockOptions = {}): Promise<Job<Out>> {
     checkOptionNames('hold', options);
     const { ttlMs, who, signal } = options;
@@ -91,7 +91,7 @@ export class Queue<In = Value, Out = Decoded<In>> {
     let job: Job<Out> | undefined;
     let onTaken: () => void;
     const taken = new Promise<void>((resolve) => (onTaken = resolve));
-    // This worker stops at its first job, and lives until that has ended.
+    // This worker stops at its first job, and lives until that has finished.
     const handle = (first: Job<Out>, settled: Promise<unknown>): Promise<unknown> => {
       job = first;
       worker.stop();

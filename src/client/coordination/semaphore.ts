@@ -11,7 +11,7 @@ import {
 import { waitQueuePrefixText, sequentialKeyText, enqueueAndWaitUntilFirst } from './wait-queue.ts';
 
 /**
- * A lock that several clients can hold at once: `await using permit = await db.semaphore('exports', 3).acquire()`.
+ * A lock that several clients can hold concurrently: `await using permit = await db.semaphore('exports', 3).acquire()`.
  * Waiting clients form a queue. The first waits for a free permit, and each of the others waits for its predecessor:
  *
  *   ~semaphore/exports#held/0000000000000042   has a permit

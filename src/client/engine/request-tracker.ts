@@ -250,7 +250,7 @@ export class RequestTracker {
     if (request?.payload.kind === 'write') request.outcomeUnknown = false;
   }
 
-  /** Retries at once the requests that were rejected with NO_QUORUM. Called when a new leader is known. */
+  /** Retries immediately the requests that were rejected with NO_QUORUM. Called when a new leader is known. */
   leaderFound(now: Millis): void {
     this.waiting.endDelaysOf(now, (request) => {
       const matches = request.bestError?.code === 'NO_QUORUM';

@@ -20,7 +20,7 @@ export function scheduleResends(
 }
 
 /**
- * Schedules all requests on this connection to be resent elsewhere at once. The node has not heard of the newest
+ * Schedules all requests on this connection to be resent elsewhere immediately. The node has not heard of the newest
  * leader, so it is probably partitioned. The retries are not charged to the retry budget, because their cause is a
  * change of leader and not overload.
  */

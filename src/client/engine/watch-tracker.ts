@@ -159,7 +159,7 @@ export class WatchTracker {
     for (const watch of watches) this.#retryLater(watch, failure, now);
   }
 
-  /** Detaches the watch from a node that cannot serve it and schedules a retry. Ends the watch if retries are off. */
+  /** Detaches the watch from a node that cannot serve it and schedules a retry. Cancels the watch if retries are off. */
   #retryLater(watch: OpenWatch, error: QuorateError, now: Millis): void {
     const { attachment } = watch;
     if (!this.#retry) return this.#failWatch(watch, error);
@@ -209,7 +209,7 @@ export class WatchTracker {
     }
   }
 
-  /** Moves the watches that prefer the leader. Called when a new leader is known, because the old one may be cut off. */
+  /** Moves the watches that prefer the leader. Called when a new leader is known, because the old one may be partitioned. */
   leaderFound(): void {
     for (const watch of this.#open.values()) if (watch.terms.prefersLeader === true) this.#requeue(watch);
   }

@@ -33,7 +33,7 @@ export type KeyVersion<Out = Uint8Array> =
 export interface KeyHistory<Out = Uint8Array> {
   /** The versions, newest first. */
   readonly versions: readonly KeyVersion<Out>[];
-  /** Whether `limit` has cut off older versions. */
+  /** Whether `limit` has excluded older versions. */
   readonly more: boolean;
   /**
    * The store has forgotten the changes before this revision, except the put whose value the key still had then. 0 if
@@ -43,7 +43,7 @@ export interface KeyHistory<Out = Uint8Array> {
 }
 
 const DEFAULT_LIMIT = 100;
-/** Number of versions that are read at once. */
+/** Number of versions that are read concurrently. */
 const PAGE_VERSIONS = 128;
 
 export async function readHistory<Out>(

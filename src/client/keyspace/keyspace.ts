@@ -319,7 +319,7 @@ export class Keyspace<In = Value, Out = Decoded<In>> {
     if (typeof body !== 'function')
       throw new QuorateError('INVALID_ARGUMENT', 'transact requires a function');
     const maxAttempts = checkInteger('maxAttempts', options.maxAttempts ?? MAX_ATTEMPTS, 1);
-    // Validate `fence` before running the function, so that an invalid option fails at once.
+    // Validate `fence` before running the function, so that an invalid option fails immediately.
     const checked = toFenceField(options, this.#view);
     let deadline = this.#calls.deadline(options);
     const limits = (): TimeoutAndSignal => deadline();

@@ -302,7 +302,7 @@ class Attempt {
   }
 
   /**
-   * Ends the transaction and returns the comparisons and writes to commit. Returns null for a read-only transaction,
+   * Finishes the transaction and returns the comparisons and writes to commit. Returns null for a read-only transaction,
    * which needs no commit because all its reads saw the same revision.
    */
   end(): BufferedTxn | null {

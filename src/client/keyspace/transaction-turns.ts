@@ -33,7 +33,7 @@ interface TurnTable {
   readonly writers: Map<string, Set<Turn>>;
   /** A counter that orders the starts of calls, waits and runs. */
   clock: number;
-  /** The calls that have not ended. */
+  /** The calls that have not finished. */
   openCalls: number;
   /** The last group of calls that wait to start. */
   group: { readonly start: Promise<void>; calls: number } | null;
@@ -80,8 +80,8 @@ export class Turn {
 
   /**
    * Returns what the call must await before its first run, or null. A burst starts in groups, with a timer between them.
-   * Starting 100,000 functions at once would block the process for seconds, while its leases run out.
-   * A call with a given timeout or a signal starts at once, because this wait would notice neither.
+   * Starting 100,000 functions concurrently would block the process for seconds, while its leases run out.
+   * A call with a given timeout or a signal starts immediately, because this wait would notice neither.
    */
   delayOfStart(limits: TimeoutAndSignal): Promise<void> | null {
     if (!(IS_DEFAULT_TIMEOUT in limits) || limits.signal !== undefined) return null;

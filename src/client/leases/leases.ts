@@ -153,7 +153,7 @@ export class Leases {
 
   /**
    * Revokes all leases that this client renews. Called when the client closes. The leases' `lost` signals abort, and
-   * their keys are deleted at once if the cluster is reachable.
+   * their keys are deleted immediately if the cluster is reachable.
    */
   async revokeAll(): Promise<void> {
     // Run `#revokeAll` in a microtask, so that `#ended` is set first. `#revokeAll` aborts the leases' `lost` signals,
@@ -229,7 +229,7 @@ export class Leases {
     return { maxLeases, leaseCount };
   }
 
-  /** Sets how many leases the cluster may have, from 1 to 1,000,000. A lower limit ends no lease. */
+  /** Sets how many leases the cluster may have, from 1 to 1,000,000. A lower limit revokes no lease. */
   async setLimit(maxLeases: number, options: CallOptions = NO_OPTIONS): Promise<void> {
     checkOptionNames('call', options);
     const operation: Operation = {

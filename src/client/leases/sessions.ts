@@ -50,7 +50,7 @@ export class Sessions {
    * Closes a session. Returns false if the session does not exist. Rejects with SESSION_NOT_OWNED unless this client
    * has the same identity (certificate, token or address) as the client that opened the session.
    *
-   * The request is repeated after a lost response, so false can also mean that the first attempt has closed the session.
+   * The request is retried after a lost response, so false can also mean that the first attempt has closed the session.
    *
    * The client that used the session opens a new one with its next write. It can no longer look up the outcome of
    * writes that were in flight.

@@ -53,9 +53,9 @@ export interface CancellableCall {
 export interface WatchStream {
   /** Reports that the application has read this many bytes of changes, so that flow control lets the node send more. */
   consumed(bytes: number): void;
-  /** Ends the watch. */
+  /** Closes the watch. */
   close(): void;
-  /** Returns the status of the watch; null once the watch has ended. */
+  /** Returns the status of the watch; null once the watch has closed. */
   status(): WatchStatus | null;
 }
 

@@ -43,7 +43,7 @@ export type ClockReading = readonly [monotonicMs: number, wallMs: number];
 export interface CallTrace {
   /** Whether any subscriber is listening. While it returns false, calls are not traced. */
   readonly isOn: () => boolean;
-  /** Calls `begin` at once, and reports the start of the call and its result or error to the subscribers. */
+  /** Calls `begin` immediately, and reports the start of the call and its result or error to the subscribers. */
   readonly run: <T>(call: TracedCall, begin: () => Promise<T>) => Promise<T>;
 }
 
@@ -51,7 +51,7 @@ export interface CallTrace {
 export interface TracedCall {
   /** The name of the operation, such as `put` or `scan`. */
   readonly operation: string;
-  /** Set when the request ends: the id of the node to which it was last sent. Undefined if it was never sent. */
+  /** Set when the request completes: the id of the node to which it was last sent. Undefined if it was never sent. */
   node: string | undefined;
   /** Set when the request fails. */
   readonly error?: QuorateError;

@@ -171,7 +171,7 @@ export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, 
   }
 
   /**
-   * Queues changes, progress or an error for the application's `for await` loop. Events are copied at once, so that they do
+   * Queues changes, progress or an error for the application's `for await` loop. Events are copied immediately, so that they do
    * not keep the received network frame in memory.
    */
   #enqueue(news: WatchUpdate, plan: ResolvedWatchParams): void {

@@ -12,7 +12,7 @@ export function useSession(): Session {
   return session;
 }
 
-/** The latest result, and the error of the latest attempt. Both are missing until the first attempt has ended. */
+/** The latest result, and the error of the latest attempt. Both are missing until the first attempt has finished. */
 export interface Live<T> {
   readonly value?: T;
   readonly error?: unknown;

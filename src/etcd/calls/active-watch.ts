@@ -23,7 +23,7 @@ const MAX_BATCH_REVISIONS = 1_000;
  */
 const MAX_BATCH_BYTES = 1_536 * 1024;
 /**
- * The `watch_id` of a response that rejects to create a watch, or that reports progress for all watches of a stream.
+ * The `watch_id` of a response that rejects a new watch, or that reports progress for all watches of a stream.
  */
 export const NO_WATCH = -1n;
 
@@ -201,7 +201,7 @@ export class ActiveWatch {
         );
       this.#batchedRevisions += 1;
     }
-    // Events that are kept count as consumed at once. Otherwise the flow-control window could fill up, and the node
+    // Events that are kept count as consumed immediately. Otherwise the flow-control window could fill up, and the node
     // would never send the rest.
     this.#release.push(link.reserveRequestBytes(heldBytes));
     this.#recordConsumedBytes(bytes);
@@ -273,7 +273,7 @@ export class ActiveWatch {
   }
 }
 
-/** Returns the response that rejects to create a watch. */
+/** Returns the response that rejects a new watch. */
 export function watchRejection(reason: string): PartialMessage<WatchResponse> {
   return { watch_id: NO_WATCH, created: true, canceled: true, cancel_reason: reason };
 }

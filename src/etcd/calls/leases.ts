@@ -116,7 +116,7 @@ async function renewLease(
   };
 }
 
-/** Bounds the work for a renewal that fails at once although the node knows a leader. */
+/** Bounds the work for a renewal that fails immediately although the node knows a leader. */
 const MAX_RENEWAL_ATTEMPTS = 5;
 
 /**

@@ -25,7 +25,7 @@ export async function watch(
     // The client has closed its side of the stream. Keep sending events until it cancels the call.
     await Promise.race([waitForAbort(call.signal), watches.failure.promise]);
   } catch (error) {
-    // etcd's Go client ends its watches for good after `no leader`. After `server stopped` it resumes them.
+    // etcd's Go client cancels its watches for good after `no leader`. After `server stopped` it resumes them.
     const isNoLeader = toEtcdError(error).message === ETCD_ERRORS.noLeader[1];
     throw isNoLeader && !call.requiresLeader ? etcdError('stopped') : error;
   } finally {
@@ -139,7 +139,7 @@ class WatchMultiplexer implements WatchResponseStream {
     this.#open.delete(watchMapKey(id));
   }
 
-  /** Sends nothing more from now on, and ends the watches. Never rejects. */
+  /** Sends nothing more from now on, and cancels the watches. Never rejects. */
   async close(): Promise<void> {
     this.#isClosed = true;
     await this.#inSteps((slice) => {

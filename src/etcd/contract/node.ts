@@ -79,7 +79,7 @@ export interface PasswordCall {
 }
 
 /**
- * Administrative actions on the node or the cluster. Changes and denied attempts are recorded in the audit trail. Every
+ * Administrative actions on the node or the cluster. Changes and denied attempts are recorded in the audit log. Every
  * method that changes or saves something checks the client's permissions. All report failure with a `QuorateError`.
  */
 export interface ClusterActions {

@@ -90,7 +90,7 @@ class MessageBuffer {
     return message;
   }
 
-  /** Called when the stream ends. Throws `EtcdError` if it ended in the middle of a message. */
+  /** Called when the stream closes. Throws `EtcdError` if it closed in the middle of a message. */
   end(): void {
     if (this.length > 0) throw new EtcdError(GRPC.INTERNAL, 'the request message is truncated');
   }

@@ -48,7 +48,7 @@ export class OpenStreams {
     this.#cancelledEarly.add(id);
   }
 
-  /** Ends the streams of a closed connection in steps. It may have thousands, and many can close at the same moment. */
+  /** Closes the streams of a closed connection in steps. It may have thousands, and many can close at the same moment. */
   async destroyAll(turn: () => Promise<void>): Promise<void> {
     await turn();
     for (const [number, stream] of [...this.#streams.values()].entries()) {

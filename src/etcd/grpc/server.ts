@@ -186,7 +186,7 @@ function finishCall(
 /**
  * Percent-encodes an error message for the `grpc-message` header. Only `%` and characters outside printable ASCII are
  * encoded, because some clients show the message without decoding it. A message may quote the request, so it is cut
- * short: a header that is too large ends the whole connection.
+ * short: a header that is too large terminates the whole connection.
  */
 function percentEncode(message: string): string {
   // UTF-8 replaces half of a surrogate pair, for which `encodeURIComponent` would throw.

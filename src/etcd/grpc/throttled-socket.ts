@@ -196,7 +196,7 @@ export class ThrottledSocket extends Duplex {
       return done();
     }
     if (socket.writableLength + data.length > MAX_UNSENT_BYTES) {
-      // Drop an error, which would end all calls in one step. The socket closes, and the owner ends them gradually.
+      // Drop an error, which would end all calls in one step. The socket closes, and the owner closes them gradually.
       socket.write(data, () => done());
       return this.#uncorkAfter(0);
     }

@@ -11,7 +11,7 @@ interface LinkClient {
   readonly principal: Principal;
   readonly credential?: string;
   /**
-   * The client's IP address, for the audit trail. Behind a proxy, clients with different addresses may share one token
+   * The client's IP address, for the audit log. Behind a proxy, clients with different addresses may share one token
    * and one TCP connection.
    */
   readonly address?: string;

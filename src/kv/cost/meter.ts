@@ -75,7 +75,7 @@ export class Meter {
     return this.stepUs >= FULL_STEP_US;
   }
 
-  /** Runs `work` until it yields or ends, and counts its reads and writes in `tally`. */
+  /** Runs `work` until it yields or finishes, and counts its reads and writes in `tally`. */
   step<T>(work: Iterator<unknown, T>, tally: Tally): IteratorResult<unknown, T> {
     const outside = this.#tally;
     this.#tally = tally;

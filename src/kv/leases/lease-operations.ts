@@ -38,8 +38,8 @@ function findLease(state: StateWithTables<LeaseTables>, id: bigint): StoredLease
 }
 
 /**
- * Returns the lease, or why the client cannot renew it and attach keys to it. A lease from a backup counts as ended
- * here, because it may have ended in the old cluster. It can still be inspected and revoked.
+ * Returns the lease, or why the client cannot renew it and attach keys to it. A lease from a backup counts as expired
+ * here, because it may have expired in the old cluster. It can still be inspected and revoked.
  */
 export function findRenewableLease(state: StateWithTables<LeaseTables>, id: bigint): StoredLease | Failure {
   const lease = findLease(state, id);

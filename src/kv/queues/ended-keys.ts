@@ -1,4 +1,4 @@
-/** Deletes keys whose lease or time has ended. If they belong to a queue, its jobs move on in the same revision. */
+/** Deletes keys whose lease or TTL has expired. If they belong to a queue, its jobs move on in the same revision. */
 import { ABANDONED_ERROR, parseQueueKey, parseStoredJobId } from '../../ops/queue-records.ts';
 import { MAX_JOBS_PER_TAKE } from '../../ops/queues.ts';
 import type { StateWithTables } from '../entry/apply-progress.ts';

@@ -8,7 +8,7 @@
  *   ids         of leases and sessions get an offset that is derived from the new cluster id.
  *   leases      get their full TTL once more, and cannot be renewed. So an old lock key keeps the next holder
  *               waiting until its owner must have noticed the loss, and then disappears.
- *   time        advances by the age of the backup, or by the outage in a recovery. Expired keys are deleted at once.
+ *   time        advances by the age of the backup, or by the outage in a recovery. Expired keys are deleted immediately.
  *   history     is compacted, because the changes made after the backup are missing.
  *   sessions    are closed, because the outcome of their writes in the old cluster is unknown.
  *   an import   that is still running is discarded, because its data is incomplete.

@@ -57,7 +57,7 @@ export type RaftInput =
       readonly awaitedBy?: Iterable<MemberId>;
     }
   /**
-   * Asks for the index at which a linearizable read can be answered (ReadIndex, thesis §6.4). One request may serve any
+   * Asks for the index at which a linearizable read can be served (ReadIndex, thesis §6.4). One request may serve any
    * number of client reads, provided that they all began before this input.
    */
   | {
@@ -180,7 +180,7 @@ export type RaftResult =
       readonly leader: MemberId | null;
     }
   /**
-   * A quorum confirmed this node's leadership after the read began. The caller may answer the read once the state
+   * A quorum confirmed this node's leadership after the read began. The caller may serve the read once the state
    * machine has applied `index`.
    */
   | { readonly type: 'readable'; readonly ref: RequestRef; readonly index: LogIndex }

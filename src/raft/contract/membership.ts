@@ -42,7 +42,7 @@ export interface Registration {
   readonly isReplica: boolean;
 }
 
-/** How many voters each zone has, and where the leader should be. All other members are replicas: lasting learners. */
+/** How many voters each zone has, and where the leader should be. All other members are replicas: permanent learners. */
 export interface Placement {
   /** The zones that have voters, sorted by zone. Never empty. */
   readonly voters: readonly ZoneCount[];

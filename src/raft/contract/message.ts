@@ -32,7 +32,7 @@ export interface PreVote extends MessageHeader {
   readonly last: LogPosition;
 }
 
-/** Answers a pre-vote. In a grant, `term` is the term of the request; in a rejection, it is the voter's own term. */
+/** Responds to a pre-vote. In a grant, `term` is the term of the request; in a rejection, it is the voter's own term. */
 export interface PreVoteResponse extends MessageHeader {
   readonly type: 'preVoteResponse';
   readonly granted: boolean;
@@ -45,7 +45,7 @@ export interface PreVoteResponse extends MessageHeader {
 
 /**
  * Asks for a vote (RequestVote). Voters normally ignore this request while they hear from a leader. If `reason` is
- * `transfer`, they answer anyway, because the leader itself asked for the election (thesis §4.2.3).
+ * `transfer`, they respond anyway, because the leader itself asked for the election (thesis §4.2.3).
  */
 export interface Vote extends MessageHeader {
   readonly type: 'vote';
@@ -83,7 +83,7 @@ export interface AppendResponse extends MessageHeader {
   readonly type: 'appendResponse';
   readonly result: AppendAccepted | AppendRejected;
   /**
-   * `readSeq` and `sentAt` are copied from the newest append that this response answers. Echoing `readSeq` confirms the
+   * `readSeq` and `sentAt` are copied from the newest append that this response acknowledges. Echoing `readSeq` confirms the
    * leader for all ReadIndex reads with that sequence number or a lower one.
    */
   readonly readSeq: ReadSeq;
@@ -93,7 +93,7 @@ export interface AppendResponse extends MessageHeader {
 /**
  * Tells a follower that it needs a snapshot. The leader sends this message instead of an append when it has compacted
  * the entries that the follower needs. `base` is the leader's last compacted entry, which is always committed. The
- * follower answers with an `AppendResponse`. The snapshot data is transferred separately, outside the Raft core.
+ * follower responds with an `AppendResponse`. The snapshot data is transferred separately, outside the Raft core.
  */
 export interface InstallSnapshot extends MessageHeader {
   readonly type: 'installSnapshot';
@@ -137,14 +137,14 @@ export interface PullRequest extends MessageHeader {
 }
 
 /**
- * Answers a `PullRequest`, a pre-candidate's request for entries that it lacks. `entries` follow the position `prev`,
+ * Responds to a `PullRequest`, a pre-candidate's request for entries that it lacks. `entries` follow the position `prev`,
  * as in an append. The sender chooses `prev` as the last position at which the two logs may match, at or before the
  * requested position `after`. If the sender has compacted the requested entries, `prev` has index 0 and term 0, and
  * `entries` is empty. Unlike an append, this response never commits anything.
  */
 export interface PullResponse extends MessageHeader {
   readonly type: 'pullResponse';
-  /** The `after` position of the `PullRequest` request that this response answers. */
+  /** The `after` position of the `PullRequest` request that this response belongs to. */
   readonly after: LogPosition;
   readonly prev: LogPosition;
   readonly entries: readonly Entry[];

@@ -3,7 +3,7 @@
  * this file changes it. H is the heartbeat interval, and T a random election timeout:
  *
  *   reason          set when this node                                  due after
- *   firstTimeout    starts                                              T; at once if it is the only voter
+ *   firstTimeout    starts                                              T; immediately if it is the only voter
  *   timeout         hears its leader, votes, campaigns or steps down    T
  *   yielded         lets another node go first                          the longest election timeout, plus T
  *   startup         has just started, and is connected to a quorum      2 to 3 H, plus H for each voter before it

@@ -92,7 +92,7 @@ function reasonToAwaitVoteWrite(core: RaftState): string | null {
 }
 
 /**
- * Lengthens future election timeouts if peers that granted the pre-vote did not answer the vote request in time. Their
+ * Lengthens future election timeouts if peers that granted the pre-vote did not respond to the vote request in time. Their
  * disks are presumably slower than this node's disk (disk-latency.ts).
  */
 function extendTimeoutIfVotersSilent(core: RaftState, role: Candidate, now: Millis): void {
@@ -101,7 +101,7 @@ function extendTimeoutIfVotersSilent(core: RaftState, role: Candidate, now: Mill
 }
 
 /**
- * Returns why this node must reject to help `candidate` replace the current leader, or null if it may help. A leader
+ * Returns why this node must not help `candidate` replace the current leader, or null if it may help. A leader
  * always rejects. A follower rejects if it has heard from its leader within the minimum election timeout (thesis
  * §4.2.3), except in three cases:
  *
@@ -123,7 +123,7 @@ export function reasonToKeepLeader(core: RaftState, candidate: MemberId, now: Mi
 }
 
 /**
- * Answers a pre-vote request, without changing this node's term or vote. If this node grants the request, it postpones
+ * Responds to a pre-vote request, without changing this node's term or vote. If this node grants the request, it postpones
  * any early election that it has scheduled, and may abandon its own pre-vote round (see `shouldAbandonPreVoteFor`).
  */
 export function onPreVote(core: RaftState, message: PreVote, now: Millis): void {
@@ -188,7 +188,7 @@ function reasonCandidateLogIsStale({ log }: RaftState, theirs: LogPosition): str
 }
 
 /**
- * Answers a vote request. Grants at most one vote per term, to the first candidate whose log is at least as up to date
+ * Responds to a vote request. Grants at most one vote per term, to the first candidate whose log is at least as up to date
  * as this node's log (Raft §5.2, §5.4.1): its last entry has a higher term, or the same term and at least the same
  * index. dispatch.ts has already adopted the request's term. `sendElectionMessages` sends the grant once the vote is
  * durable.
@@ -315,7 +315,7 @@ function advanceOnVoteTally(core: RaftState, role: Candidate, now: Millis): void
 }
 
 /**
- * Adds pending election messages to the outbox. Pre-vote requests are added at once. Vote requests and granted votes
+ * Adds pending election messages to the outbox. Pre-vote requests are added immediately. Vote requests and granted votes
  * are added only after this node's vote is durable.
  */
 export function sendElectionMessages(core: RaftState): void {

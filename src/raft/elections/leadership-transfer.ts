@@ -40,7 +40,7 @@ function beginTransfer(core: RaftState, to: MemberId, refs: RequestRef[], now: M
 }
 
 /**
- * Returns the voter with the highest match index among those that are connected and answered recently; null if there is
+ * Returns the voter with the highest match index among those that are connected and responded recently; null if there is
  * none. In a tie, the voter that comes first in `leader.peers` wins.
  */
 function bestTransferTarget(core: RaftState, leader: Leader, now: Millis): MemberId | null {

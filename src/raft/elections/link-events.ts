@@ -9,7 +9,7 @@ import type { MemberId, Millis } from '../contract/types.ts';
  *
  * - If a follower's connection to the leader closes, the follower starts an election within one heartbeat interval,
  *   unless it first hears from the leader on another connection.
- * - If a leader's connection to a peer opens, the leader checks at once where their logs match, because appends may
+ * - If a leader's connection to a peer opens, the leader checks immediately where their logs match, because appends may
  *   have been lost.
  * - If a starting node is connected to a quorum but hears from no leader, it starts an election early. So a new cluster
  *   does not wait for an election timeout.
@@ -21,7 +21,7 @@ export function onLinkChange(core: RaftState, peer: MemberId, up: boolean, now: 
     if (core.role.kind !== 'leader') return;
     const progress = core.role.peers.get(peer);
     // Search for the point where the logs match, starting after the peer's `match` index but never within the compacted
-    // entries. `match` is 0 until the peer first answers. Starting there could make the leader offer a snapshot to a
+    // entries. `match` is 0 until the peer first responds. Starting there could make the leader offer a snapshot to a
     // peer that already has the whole log.
     progress?.becomeProbe(Math.max(progress.match, core.log.baseIndex) + 1);
     return;

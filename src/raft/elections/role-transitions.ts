@@ -116,7 +116,7 @@ export function becomeLeader(core: RaftState, now: Millis): Leader {
   const { durable } = core.writes;
   invariant(core.role.kind === 'candidate', 'a node must be a candidate to become leader');
   // Extend the first CheckQuorum deadline by the time that the election took: distant or slow peers need as long to
-  // answer an append as they needed to vote.
+  // respond to an append as they needed to vote.
   const voteMs = cappedRoundTripMs(core, core.role.voteDurableAt, now);
   invariant(
     durable.term === core.term && durable.votedFor === core.id,
@@ -146,7 +146,7 @@ export function becomeLeader(core: RaftState, now: Millis): Leader {
 }
 
 /**
- * Returns how long the peers took to answer a request sent at `sentAt`. Callers extend timeouts by this time. It is
+ * Returns how long the peers took to respond to a request sent at `sentAt`. Callers extend timeouts by this time. It is
  * capped at one election timeout, because a longer time means that this process was paused, perhaps for hours.
  */
 function cappedRoundTripMs({ options }: RaftState, sentAt: Millis, now: Millis): Millis {

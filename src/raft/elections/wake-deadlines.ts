@@ -46,7 +46,7 @@ export function timeoutNowDueAt(
   return hasWholeLog ? transfer.timeoutNowSentAt + options.heartbeatMs : Infinity;
 }
 
-/** Returns when the leader asks all remaining peers to confirm a read, if the peers asked first have not answered. */
+/** Returns when the leader asks all remaining peers to confirm a read, if the peers asked first have not responded. */
 export function askAllPeersForReadAt({ options }: RaftState, leader: Leader, now: Millis): Millis {
   return leader.reads.pendingSince(now) + (options.readHedgeMs ?? 0);
 }

@@ -30,7 +30,7 @@ export function isQuorum(membership: Membership, holds: (id: MemberId) => boolea
 
 export type VoteResult = 'won' | 'lost' | 'pending';
 
-/** Counts votes. A voter that is absent from `votes` has not answered. */
+/** Counts votes. A voter that is absent from `votes` has not responded. */
 export function tallyVotes(membership: Membership, votes: ReadonlyMap<MemberId, boolean>): VoteResult {
   const voters = majorityVoteResult(membership.voters, votes);
   const outgoing = majorityVoteResult(membership.outgoing, votes);

@@ -8,7 +8,7 @@ import type { MemberId, Millis, LogPosition } from '../contract/types.ts';
 
 /**
  * A follower normally responds to an append only after the entries are durable. If it has sent no response for this
- * many heartbeat intervals, it sends an extra response at once. The value is above 1, so that most appends get only one
+ * many heartbeat intervals, it sends an extra response immediately. The value is above 1, so that most appends get only one
  * response.
  */
 const MAX_SILENT_HEARTBEATS = 2;

@@ -58,7 +58,7 @@ export function onAppendResponse(core: RaftState, message: AppendResponse, now: 
     role.progressAt = now;
   }
   if (peer.hasLogRegressed) return void core.regressedPeers.push(peer.id);
-  // Record when the answered append was sent, not when the response arrived. A response that waited in a queue while
+  // Record when the acknowledged append was sent, not when the response arrived. A response that waited in a queue while
   // this process was paused does not prove that the peer is alive now.
   peer.ackedSentAt = Math.max(peer.ackedSentAt, Math.min(message.sentAt, now));
   recordPeerContact(core, role, peer, now);
@@ -77,7 +77,7 @@ export function onAppendResponse(core: RaftState, message: AppendResponse, now: 
 }
 
 /**
- * Updates the time at which the peer was last known to be alive. The estimate is the send time of the answered append
+ * Updates the time at which the peer was last known to be alive. The estimate is the send time of the acknowledged append
  * plus the shortest round trip. With the send time alone, a leader with distant followers would step down needlessly.
  * If the leader had not heard from a quorum for a while before this response, the gap is recorded, because frequent
  * gaps lengthen the timeouts (heartbeat-gaps.ts).
@@ -95,7 +95,7 @@ function recordPeerContact(core: RaftState, leader: Leader, peer: Progress, now:
  * Whether the rejection shows that the peer has lost entries which it had acknowledged, for example after a disk
  * rollback. A correct follower keeps acknowledged entries for the whole term. So data was lost if the peer rejects an
  * append that was sent after the acknowledgement, and whose `prev` is an acknowledged entry. A rejection with
- * `prevIndex` 0 is ignored, because it answers a message from an older term (dispatch.ts).
+ * `prevIndex` 0 is ignored, because it responds to a message from an older term (dispatch.ts).
  */
 function hasLostEntries(peer: Progress, { prevIndex }: AppendRejected, sentAt: Millis): boolean {
   return prevIndex > 0 && prevIndex <= peer.match && sentAt > peer.matchedAt;

@@ -174,11 +174,11 @@ export function cancelCompactedFetches(core: RaftState): void {
 
 /**
  * Whether the leader should ask this peer now for a ReadIndex confirmation of leadership (thesis §6.4). At first the
- * leader asks only enough peers for a quorum, and prefers those that answered most recently. In a cluster of three
+ * leader asks only enough peers for a quorum, and prefers those that responded most recently. In a cluster of three
  * nodes this halves the work of a read. If the read is still unconfirmed after `readHedgeMs`, the leader asks the other
  * peers too (hedged requests: Dean and Barroso, "The Tail at Scale", 2013).
  *
- *   5 nodes, A leads     B and C answered last: asked at once        D and E: asked after `readHedgeMs`
+ *   5 nodes, A leads     B and C responded last: asked immediately        D and E: asked after `readHedgeMs`
  */
 function shouldConfirmRead(core: RaftState, leader: Leader, peer: Progress, now: Millis): boolean {
   if (now >= askAllPeersForReadAt(core, leader, now)) return true;
@@ -196,7 +196,7 @@ function isInMostResponsiveQuorum(core: RaftState, leader: Leader, peer: Progres
 }
 
 /**
- * Orders peers by their latest answer, and disconnected peers last. In a tie, the peer that confirmed the newer
+ * Orders peers by their latest response, and disconnected peers last. In a tie, the peer that confirmed the newer
  * ReadIndex round comes first, and then the one with the lower id.
  */
 function isMoreResponsive({ linksDown }: RaftState, one: Progress, other: Progress): boolean {

@@ -12,7 +12,7 @@
  * Matching, Raft §5.3). Entries from before the reading keep the bound by induction, and entries from after it have a
  * timestamp that is at least the reading. Any other reading may come from a clock that never saw the newest entries:
  *
- *   real time   term 1, cut off   term 2
+ *   real time   term 1, partitioned   term 2
  *   0           5,000
  *   400         5,400             elected, continues from 5,000, and grants a lease
  *   600         5,600             fails at 5,200. Continuing from 5,600 would end the lease 400 ms early

@@ -12,7 +12,7 @@ const DECAY_PER_MS = 0.1;
  * measurement is a slowly decaying maximum of two durations:
  *
  * - the time from issuing a write until its completion is reported, including event-loop lag;
- * - the time that this node, as a candidate, waited for voters that granted the pre-vote but then did not answer.
+ * - the time that this node, as a candidate, waited for voters that granted the pre-vote but then did not respond.
  *
  * An election needs one sync on the candidate and then one on the voters. If these syncs take too long, another node
  * times out before the candidate has won, and the election repeats forever. So the timeout range [min, max) becomes

@@ -108,7 +108,7 @@ function sortedEntries(map: ReadonlyMap<string, unknown>): unknown {
   return [...map].toSorted(([left], [right]) => (left < right ? -1 : 1));
 }
 
-/** Returns the peers that granted the pre-vote and have not answered the vote request yet, sorted. */
+/** Returns the peers that granted the pre-vote and have not responded to the vote request yet, sorted. */
 function unansweredPreVoters({ preVoters, votes }: Candidate): unknown {
   return preVoters.filter((id) => !votes.has(id)).toSorted();
 }

@@ -22,7 +22,7 @@ const GAP_WINDOW_MS = 10_000;
  *   3 or more                    3                 900 to 1,800 ms
  *
  * A gap longer than one election timeout is not counted, because it was probably a partition. The factor applies
- * only while a leader is known, and a closed connection to the leader still starts an election at once.
+ * only while a leader is known, and a closed connection to the leader still starts an election immediately.
  */
 export class HeartbeatGaps {
   readonly #minGapMs: Millis;

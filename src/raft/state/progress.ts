@@ -35,7 +35,7 @@ export class Progress {
   /** The last index in the append that probes where the logs match. Used only in the probe state. */
   #probedThrough: LogIndex = 0;
 
-  /** Send time, by the leader's clock, of the newest append that the peer has answered. */
+  /** Send time, by the leader's clock, of the newest append that the peer has acknowledged. */
   ackedSentAt: Millis = -Infinity;
   /** The shortest time between an append and its response in this term. */
   roundTripMs: Millis = Infinity;
@@ -68,7 +68,7 @@ export class Progress {
   fetched: readonly Entry[] | null = null;
 
   /**
-   * Treats the new peer as last heard at `now`. So the peer has a full election timeout to answer before CheckQuorum
+   * Treats the new peer as last heard at `now`. So the peer has a full election timeout to respond before CheckQuorum
    * counts it as unreachable.
    */
   constructor(id: MemberId, next: LogIndex, limits: WindowLimits, now: Millis) {
@@ -107,7 +107,7 @@ export class Progress {
   }
 
   /**
-   * Estimates when the peer's newest response arrived: the send time of the answered append plus the shortest round
+   * Estimates when the peer's newest response arrived: the send time of the acknowledged append plus the shortest round
    * trip. The estimate is never later than the real arrival.
    */
   get lastResponseAt(): Millis {
@@ -206,7 +206,7 @@ interface InflightAppend {
   readonly bytes: number;
 }
 
-/** Unanswered appends to one peer, bounded by number and bytes. An empty window admits an append of any size. */
+/** Unacknowledged appends to one peer, bounded by number and bytes. An empty window admits an append of any size. */
 export class InflightWindow {
   readonly #maxMessages: number;
   readonly #maxBytes: number;

@@ -129,7 +129,7 @@ export interface Follower {
   lastOnTime: { readonly sentAt: Millis; readonly receivedAt: Millis };
   /** True if the leader has said that this node needs a snapshot. The next `drain` reports that to the caller. */
   snapshotOffered: boolean;
-  /** The candidate that this node has voted for but not answered yet. The grant is sent once the vote is durable. */
+  /** The candidate that this node has voted for but not responded to yet. The grant is sent once the vote is durable. */
   voteOwedTo: MemberId | null;
 }
 

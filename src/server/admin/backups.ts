@@ -7,7 +7,7 @@ import type { AdminRequest, Handler } from './handler.ts';
 
 /**
  * The minimum download rate of a backup: 4 MiB in two minutes. Slower clients are disconnected, because only a few
- * snapshots can be open at once. The interval is long because progress is visible only in bursts: the kernel buffers
+ * snapshots can be open concurrently. The interval is long because progress is visible only in bursts: the kernel buffers
  * several megabytes at once, and accepts more only when the client has read most of them.
  */
 const MIN_DOWNLOAD_RATE: MinRate = { bytes: 4 * 1024 * 1024, everyMs: 120_000 };

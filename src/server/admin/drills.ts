@@ -70,7 +70,7 @@ export class Drills {
   }
 
   /**
-   * Checks that a drill is allowed and stores its record. The calling code must then answer the operator's request, and
+   * Checks that a drill is allowed and stores its record. The calling code must then respond to the operator's request, and
    * call `injectFault` to inject the fault.
    */
   async begin(request: DrillRequest): Promise<StartedDrill> {

@@ -10,7 +10,7 @@ export interface AdminRequest {
   readonly client: KvClient;
   /** Rejects with REQUEST_TOO_LARGE if the body has more than `maxBytes`. */
   readonly body: (maxBytes: number) => Promise<Buffer>;
-  /** Calls the listener when the caller's connection ends, if this node can see that. */
+  /** Calls the listener when the caller's connection closes, if this node can see that. */
   readonly onHangUp: (listener: () => void) => void;
   /** Calls the listener once the response has been sent. */
   readonly onSent: (listener: () => void) => void;

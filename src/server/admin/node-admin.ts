@@ -318,7 +318,7 @@ export class NodeAdmin {
     return await this.#requireRuntime().takeSnapshot(caller.principal);
   }
 
-  /** Resolves with rules that include every change that was answered before the call. It checks no permission. */
+  /** Resolves with rules that include every change that was acknowledged before the call. It checks no permission. */
   async readAccess({ principal }: AdminCaller, timeoutMs: number): Promise<AccessState> {
     await this.catchUp(timeoutMs);
     // One read barrier releases many callers, and each may go on to list thousands of names.
@@ -336,7 +336,7 @@ export class NodeAdmin {
     return runtime.machine.eventLog;
   }
 
-  /** Resolves with this node's revision, once it has applied all that was answered before the call. */
+  /** Resolves with this node's revision, once it has applied all that was acknowledged before the call. */
   async catchUp(timeoutMs: number): Promise<Revision> {
     return (await this.ownClient.read({ ...BARRIER, timeoutMs })).revision;
   }
@@ -390,7 +390,7 @@ const RECORD_TIMEOUT_MS = 10_000;
 const PROBE_TIMEOUT_MS = 2_000;
 
 /**
- * An empty linearizable read. Once it is answered, the node has applied every write that was acknowledged before the
+ * An empty linearizable read. Once it is served, the node has applied every write that was acknowledged before the
  * read was sent.
  */
 export const BARRIER = { level: 'linearizable', minRevision: 0, query: { type: 'get', keys: [] } } as const;

@@ -290,7 +290,7 @@ export class Peers {
    * `server auth`, so what the sender can do depends on its name:
    *
    *   a member, or invited                      everything
-   *   a former node, or marked as a node's      its join requests are answered, but cannot stop this node and are not
+   *   a former node, or marked as a node's      its join requests get responses, but cannot stop this node and are not
    *                                             forwarded, except to claim a registration. An empty node follows its
    *                                             greeting
    *   any other: an unverified peer             changes nothing, and is only told that it is not a member. It claims

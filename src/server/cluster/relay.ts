@@ -17,7 +17,7 @@ import { Deferred } from '../runtime/host/deferred.ts';
 import type { HostClock } from '../runtime/host/node-host.ts';
 import { errorOf, failureOf } from './members/leader-requests.ts';
 
-/** The most unanswered requests to one peer. Their responses add at most 4 MiB to a connection that Raft needs. */
+/** The most pending requests to one peer. Their responses add at most 4 MiB to a connection that Raft needs. */
 const MAX_OPEN_REQUESTS = 16;
 const TIMEOUT_MS = 2_000;
 

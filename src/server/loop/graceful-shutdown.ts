@@ -1,6 +1,6 @@
 /**
  * Stops a node without failed requests. Clients are told to use other nodes, leadership is transferred, and open
- * requests are answered before the connections close (Raft dissertation, section 3.10).
+ * requests are completed before the connections close (Raft dissertation, section 3.10).
  */
 import type { RaftResult } from '../../raft/contract/io.ts';
 import type { Millis } from '../../raft/contract/types.ts';

@@ -2,7 +2,7 @@
  * The event loop of a node, as a deterministic function of its inputs.
  *
  *   loop.step(event, now)    accepts one event
- *   loop.turn(now)           drains the Raft core, then writes, sends, applies and answers; returns when to run again
+ *   loop.turn(now)           drains the Raft core, then writes, sends, applies and responds; returns when to run again
  *
  * One call of `turn` (an event-loop turn) handles all events since the last call, so proposals, messages and syncs are
  * batched. The loop uses no promise, timer, clock or socket. It requests slow work, such as a disk write, through
@@ -287,7 +287,7 @@ export class NodeLoop {
     return this.clients.openRequests;
   }
 
-  /** When the oldest unanswered request for a read index was made; `NEVER` if there is none. */
+  /** When the oldest pending request for a read index was made; `NEVER` if there is none. */
   get oldestReadIndexRequestAt(): Millis {
     return this.#reads.oldestRequestAt;
   }
@@ -358,14 +358,14 @@ export class NodeLoop {
     }
   }
 
-  /** Called when the loop has stopped permanently. Writes the audit records of writes that are still unanswered. */
+  /** Called when the loop has stopped permanently. Writes the audit records of writes that are still pending. */
   onHalted(): void {
     this.#deps.scheduler.dropLoopTasks();
     this.clients.onHalted();
   }
 
   /**
-   * Runs one event-loop turn: persists, sends, applies and answers whatever is ready. Returns the time by which it must
+   * Runs one event-loop turn: persists, sends, applies and responds to whatever is ready. Returns the time by which it must
    * be called again.
    */
   turn(now: Millis): Millis {

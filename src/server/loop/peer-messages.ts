@@ -92,7 +92,7 @@ export function receivePeerMessages(
 
 /**
  * Rejects forwarded writes that arrive while this node's Raft core is not running. The sender limits how many bytes of
- * forwarded writes may be unanswered, so writes that never get a response would eventually block it.
+ * forwarded writes may be pending, so writes that never get a response would eventually block it.
  */
 export function rejectForwardedWrites(
   messages: readonly PeerMessage[],

@@ -237,13 +237,13 @@ function tlsOptions(
 }
 
 /**
- * The most client connections that may be in their handshake at once. It is high because after a failover all clients
+ * The most client connections that may be in their handshake concurrently. It is high because after a failover all clients
  * of a node connect together. Each handshake needs a few kilobytes.
  */
 const MAX_CLIENT_HANDSHAKES = 1_024;
 
 /**
- * The most TLS client connections that may be in their handshake at once. The limit is lower than without TLS, because
+ * The most TLS client connections that may be in their handshake concurrently. The limit is lower than without TLS, because
  * each handshake blocks the event loop for a millisecond. Clients beyond the limit are rejected and retry.
  */
 const MAX_TLS_CLIENT_HANDSHAKES = 256;

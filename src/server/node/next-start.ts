@@ -84,7 +84,7 @@ function listenAddressesOf({ standalone, clientListen, peerListen }: NodeSetting
   return standalone === true ? [clientListen] : [clientListen, peerListen];
 }
 
-/** The running node reports a shortage by itself, so only a reserve that was raised matters here. */
+/** The running node reports low disk space itself, so only a reserve that was raised matters here. */
 async function checkFreeSpace(
   { dataDir, diskReserveBytes }: NodeSettings,
   { settings }: CurrentRun,

@@ -303,9 +303,9 @@ export class NodeRuntime implements ActiveRuntime {
         explain: this.#explain,
         randomSuffix: drawName,
         spaceFor: (freesBytes) => maxSnapshotBytes(freesBytes, this.#node.freeBytes(), diskReserveBytes),
-        // A disk shortage begins below one threshold of free space and ends above a higher one. Passing `true` compares
-        // with the higher one, so that the node keeps deleting old snapshots and log entries until the shortage has
-        // ended.
+        // Disk pressure begins below one threshold of free space and clears above a higher one. Passing `true` compares
+        // with the higher one, so that the node keeps deleting old snapshots and log entries until the pressure has
+        // cleared.
         isLowOnDisk: () => isDiskLow(this.#node.freeBytes() ?? Infinity, diskReserveBytes, true),
         isLowOnMemory: () => this.loop.space.isLowOnMemory,
         durableTerm: () => this.raft.durableTerm,

@@ -24,7 +24,7 @@ type OpenState =
   /** The node talks to its peers, but runs no runtime: it has no cluster yet, or is forked or retired. */
   | { readonly type: 'joining'; readonly directory: NodeDirectory; readonly peers: Peers }
   | ({ readonly type: 'member' } & MemberParts)
-  /** The runtime transfers leadership and answers the open requests. */
+  /** The runtime transfers leadership and responds to the open requests. */
   | ({ readonly type: 'stopping' } & MemberParts)
   /** The node closes its former peers and runtime, and then changes its directory. */
   | { readonly type: 'rejoining'; readonly directory: NodeDirectory; readonly done: Promise<void> };

@@ -297,7 +297,7 @@ export class RunningNode {
 
   /** Opens a connection for the adapter of any protocol. Throws if the node has lost its data or is still starting. */
   readonly #connect: OpenConnection = (client, adapter) => {
-    // The runtime has halted, and would never answer.
+    // The runtime has halted, and would never respond.
     if (this.#state.type === 'closing') throw interruptionError('stopping');
     const { runtime } = this;
     if (runtime !== null && this.#followAccess()) return this.#clients.port.open(client, adapter);
@@ -539,7 +539,7 @@ export class RunningNode {
     });
   }
 
-  /** Stops in order: redirects clients, transfers leadership, answers open requests, and then closes everything. */
+  /** Stops in order: redirects clients, transfers leadership, responds to open requests, and then closes everything. */
   async stop(): Promise<void> {
     if (this.#state.type === 'member' && this.runtime !== null) {
       this.#transition({ type: 'stop' });

@@ -28,7 +28,7 @@ import { type RestoredState, restoreState, stateOptions } from '../maintenance/s
 import type { StateOptions } from '../maintenance/snapshots/chunks.ts';
 import { logStartProgress } from './start-progress.ts';
 
-/** The work of one turn while keys are sorted. The node answers probes and peers in between. */
+/** The work of one turn while keys are sorted. The node responds to probes and peers in between. */
 const SORT_TURN_US = 10_000;
 
 interface RuntimeLifecycleParts {

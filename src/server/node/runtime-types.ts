@@ -32,7 +32,7 @@ export interface RuntimeNode {
   dataLost(reason: QuorateError): void;
   /**
    * Called when the `NodeRuntime` stops serving. The node must disconnect all clients, because their open requests will
-   * never be answered. A graceful shutdown in progress must stop waiting for the runtime.
+   * never get a response. A graceful shutdown in progress must stop waiting for the runtime.
    */
   interrupted(): void;
   /** Called when the loop has finished its graceful shutdown. */

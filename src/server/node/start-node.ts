@@ -38,7 +38,7 @@ export interface EmbeddedNode extends AsyncDisposable {
    */
   init(options?: InitOptions): Promise<InitResult>;
   status(): NodeStatus;
-  /** Transfers leadership, answers open requests, and closes ports and files. It may be called more than once. */
+  /** Transfers leadership, responds to open requests, and closes ports and files. It may be called more than once. */
   stop(): Promise<void>;
 }
 

@@ -173,7 +173,7 @@ export class FairQueue<T> {
     this.#turns.delete(queue.principal, queue);
   }
 
-  /** Drops all obsolete items (`isObsolete`), and the queues that become empty. */
+  /** Drops all obsolete items, and the queues that become empty. */
   #dropObsolete(): void {
     const { isObsolete } = this.#options;
     const changed = this.#changed;

@@ -80,7 +80,7 @@ function lagReason(status: Readiness, maxLagMs: number | null): string | null {
   const lag = status.commitIndex - status.appliedIndex;
   if (lag <= 0) return null;
   // The state digest is empty while the state machine is applying an operation on many keys. The resulting lag gets its
-  // own message, because it ends by itself and normally affects all nodes at once.
+  // own message, because it ends by itself and normally affects all nodes immediately.
   return status.digest === '' ? `${lag} entries blocked by a bulk operation` : `${lag} entries behind`;
 }
 

@@ -244,7 +244,7 @@ function isDiskFull(error: unknown): boolean {
   return code === 'ENOSPC' || code === 'EDQUOT';
 }
 
-/** Opens a file and unlinks it at once. A crash in between leaves an empty file, which is reused later. */
+/** Opens a file and unlinks it immediately. A crash in between leaves an empty file, which is reused later. */
 function openAndUnlink(path: string): number {
   const descriptor = openSync(path, 'w+', PRIVATE_FILE_MODE);
   rmSync(path, { force: true });

@@ -17,7 +17,7 @@ export interface LiveFiles {
 
 export type ManifestResult =
   | { readonly kind: 'valid'; readonly live: LiveFiles }
-  /** The manifest is corrupt, so LevelDB would reject to open the database. */
+  /** The manifest is corrupt, so LevelDB would fail to open the database. */
   | { readonly kind: 'corrupt'; readonly offset: number; readonly what: string };
 
 interface ManifestState {

@@ -28,7 +28,7 @@ export interface RecoveryInput {
   readonly slots: WatermarkSlots | null;
   readonly state: DecodedState;
   readonly scan: LogScan;
-  /** The start of this directory's hash chain (`chainStart`). A log from another directory has a different start. */
+  /** The start of this directory's hash chain. A log from another directory has a different start. */
   readonly start: ChainPoint;
 }
 

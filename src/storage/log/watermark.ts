@@ -83,7 +83,7 @@ export class DurableWatermark {
   }
 
   /**
-   * Calls `start` when the next batch may be written. That is at once, unless too many earlier batches are not yet
+   * Calls `start` when the next batch may be written. That is immediately, unless too many earlier batches are not yet
    * recorded in the watermark file.
    */
   whenBatchAllowed(start: () => void): void {

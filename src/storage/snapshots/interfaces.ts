@@ -78,7 +78,7 @@ export interface IncomingSnapshot {
    */
   readStoredChunk(): Promise<Uint8Array | null>;
   /**
-   * Writes the chunk at position `next`. If the chunk does not match the manifest, `done` gets CORRUPT at once and
+   * Writes the chunk at position `next`. If the chunk does not match the manifest, `done` gets CORRUPT immediately and
    * nothing is written. If the disk is full, `done` gets NO_SPACE and the write can be retried.
    */
   write(chunk: Uint8Array, done: (error: Error | null) => void): void;

@@ -30,7 +30,7 @@ export interface Backend<M extends Member> {
   found(): Promise<boolean>;
   /** Sets all links between the nodes. They stay so through restarts. */
   setLinks(hears: Reachability): Promise<void>;
-  /** Ends the faults that only this back end has. */
+  /** Clears the faults that only this back end has. */
   heal?(): Promise<void>;
   /** Removes everything that the back end has created. */
   close(): Promise<void>;

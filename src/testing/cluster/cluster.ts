@@ -17,7 +17,7 @@ export class Cluster<M extends Member> {
   /** One side of the partition; empty if there is none. */
   #isolated: readonly M[] = [];
   #cutLinks: readonly { readonly from: string; readonly to: string }[] = [];
-  /** Resolves when the latest call has ended. */
+  /** Resolves when the latest call has finished. */
   #lastCall: Promise<unknown> = Promise.resolve();
   #closing: Promise<void> | null = null;
 

@@ -42,13 +42,13 @@ export interface TestCluster extends AsyncDisposable {
   readonly url: string;
   readonly nodes: readonly TestNode[];
   /**
-   * Waits until the majority has a leader, and returns it. Rejects with NO_QUORUM at once if too many nodes are dead or
+   * Waits until the majority has a leader, and returns it. Rejects with NO_QUORUM immediately if too many nodes are dead or
    * isolated to elect one.
    */
   leader(): Promise<TestNode>;
   /** Kills the leader, and returns it without waiting for the next one. */
   killLeader(): Promise<TestNode>;
-  /** Ends a node without a leadership transfer or a goodbye to its clients, as a crash does. It keeps its data. */
+  /** Stops a node without a leadership transfer or a goodbye to its clients, as a crash does. It keeps its data. */
   kill(node: TestNode | string): Promise<void>;
   /** Starts a node again with its data, after killing it if it runs. If there is a majority, waits until that serves. */
   restart(node: TestNode | string): Promise<void>;
@@ -57,7 +57,7 @@ export interface TestCluster extends AsyncDisposable {
    * It replaces an earlier partition.
    */
   partition(nodes?: TestNode | string | readonly (TestNode | string)[]): Promise<readonly TestNode[]>;
-  /** Ends the partition, restarts the killed nodes, and waits until all nodes follow one leader. */
+  /** Heals the partition, restarts the killed nodes, and waits until all nodes follow one leader. */
   heal(): Promise<void>;
   /** Stops all nodes and removes their data. It may be called more than once. `await using` calls it. */
   close(): Promise<void>;
@@ -72,13 +72,13 @@ export interface ContainerClusterOptions {
   readonly image?: string | undefined;
 }
 
-/** A cluster whose faults drop packets: connections stay open and fall silent. `heal` ends all of these faults too. */
+/** A cluster whose faults drop packets: connections stay open and fall silent. `heal` clears all of these faults too. */
 export interface ContainerCluster extends TestCluster {
   /** Drops the packets that `from` sends to `to`. Packets in the other direction still arrive. */
   cutLink(from: TestNode | string, to: TestNode | string): Promise<void>;
   /**
    * Drops the packets between your application and these nodes, by default all nodes. The nodes still reach each other. It
-   * replaces an earlier call, so an empty list ends the fault.
+   * replaces an earlier call, so an empty list clears the fault.
    */
   isolateClients(nodes?: TestNode | string | readonly (TestNode | string)[]): Promise<void>;
   /** Freezes the process of a node, as a suspended machine does. */

@@ -1,4 +1,4 @@
-/** The Docker Engine as one cluster uses it. What is created here is removed by `close`, or when this process ends. */
+/** The Docker Engine as one cluster uses it. What is created here is removed by `close`, or when this process exits. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
@@ -77,7 +77,7 @@ export class Engine {
     await this.docker.createVolume({ Name: name, Labels: { [LABEL]: this.scope }, DriverOpts: options });
   }
 
-  /** Returns a container whose start waits for nothing, even if its process ends at once. */
+  /** Returns a container whose start waits for nothing, even if its process exits immediately. */
   newContainer(image: string): GenericContainer {
     const { GenericContainer: Container, Wait } = this.library;
     return (

@@ -53,15 +53,15 @@ export function findProgram(name: string): string | undefined {
   return dirs.map((dir) => path.join(dir, name)).find((file) => existsSync(file));
 }
 
-/** Returns a program for /usr/local/bin, and its shared libraries where it looks for them. Linux only. */
+/** Returns an executable for /usr/local/bin, and its shared libraries where it looks for them. Linux only. */
 export async function programFiles(name: string, file: string): Promise<ImageFiles> {
   return [[`/usr/local/bin/${name}`, file], ...(await libraryFiles(file))];
 }
 
 async function libraryFiles(program: string): Promise<ImageFiles> {
-  // `ldd` fails for a program that is linked statically.
+  // `ldd` fails for an executable that is linked statically.
   const { stdout } = await promisify(execFile)('ldd', [program]).catch(() => ({ stdout: '' }));
-  // A library that the program finds relative to itself, as in conda's packages, moves with the program.
+  // A library that the executable finds relative to itself, as in conda's packages, moves with the program.
   const relative = `${path.dirname(program)}/../`;
   return [...stdout.matchAll(/(\/\S+) \(0x/gu)].map(([, library = '']) => [
     library.replace(relative, '/usr/local/'),

@@ -2,7 +2,7 @@
  * Provides the two images of a cluster. They stay on the engine for later runs.
  *
  *   image   contains                             made from
- *   base    Node.js and the programs for faults  the official Node.js image; without a registry, this machine's programs
+ *   base    Node.js and the tools for faults     the official Node.js image; without a registry, this host's binaries
  *   node    the base and the installed package   the files of the package. The tag is a hash of them
  */
 import { createHash } from 'node:crypto';

@@ -36,7 +36,7 @@ interface Life {
 
 const READY = /"event":"ready"/u;
 const MAX_LOG_LINES = 4_000;
-/** With many clusters on one machine, nodes start slowly. If a node ends instead, that is reported at once. */
+/** With many clusters on one machine, nodes start slowly. If a node exits instead, that is reported immediately. */
 const START_TIMEOUT_MS = 60_000;
 const STOP_TIMEOUT_S = 15;
 const PAUSE_ATTEMPTS = 100;
@@ -70,7 +70,7 @@ export class NodeContainer {
     return { id: this.id, state: this.#state, ...this.#count, exitCode: this.#exitCode };
   }
 
-  /** Resolves when the node is ready, and rejects if it ends. */
+  /** Resolves when the node is ready, and rejects if it exits. */
   async start(): Promise<void> {
     await this.#begin((container) =>
       container.withWaitStrategy(this.#plan.engine.library.Wait.forLogMessage(READY)),
@@ -86,7 +86,7 @@ export class NodeContainer {
     const { container, ended } = this.#living();
     this.#count.kills += 1;
     await container.kill({ signal: 'SIGKILL' });
-    // A killed container only ends when it is resumed. It executes no further instruction.
+    // A killed container only exits when it is resumed. It executes no further instruction.
     if (this.#state === 'paused') await container.unpause().catch(() => {});
     await ended;
   }
@@ -172,7 +172,7 @@ export class NodeContainer {
       });
   }
 
-  /** Never rejects: a container that the engine does not know has ended as well. */
+  /** Never rejects: a container that the engine does not know has exited as well. */
   async #untilEnd(container: EngineContainer): Promise<void> {
     const code = await container.wait().then(
       ({ StatusCode }: { readonly StatusCode: number }) => StatusCode,

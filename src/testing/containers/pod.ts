@@ -1,6 +1,6 @@
 /**
  * The host of a node: a container with the network namespace and the volume, which stay when the node restarts. The
- * programs that make faults run in it.
+ * tools that inject faults run in it.
  */
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
 import type { Engine, Mount } from './engine.ts';
@@ -29,7 +29,7 @@ export interface Pod {
    * it.
    */
   readonly mac: string;
-  /** Runs a program of the base image in the host, as its root. */
+  /** Runs a command of the base image in the host, as its root. */
   readonly run: Run;
 }
 

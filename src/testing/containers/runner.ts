@@ -1,16 +1,16 @@
 /**
- * Runs programs in a container through one process that stays there. The engine's own `exec` for
- * each program would delay every fault, and scenarios measure from the moment at which they ask for it.
+ * Runs commands in a container through one process that stays there. The engine's own `exec` for
+ * each command would delay every fault, and scenarios measure from the moment at which they ask for it.
  */
 import { createInterface } from 'node:readline';
 import { PassThrough } from 'node:stream';
 
 import type { EngineContainer } from './engine.ts';
 
-/** Returns the program's standard output. Rejects with its standard error if it fails. */
+/** Returns the command's standard output. Rejects with its standard error if it fails. */
 export type Run = (program: string, args: readonly string[], input?: string) => Promise<string>;
 
-/** Runs one program at a time. Each request and each response is a line of JSON. */
+/** Runs one command at a time. Each request and each response is a line of JSON. */
 const RUNNER = `
 readline.createInterface({ input: process.stdin }).on('line', (line) => {
   const { program, args, input } = JSON.parse(line);
@@ -18,7 +18,7 @@ readline.createInterface({ input: process.stdin }).on('line', (line) => {
   console.log(JSON.stringify(status === 0 ? { ok: true, text: stdout } : { ok: false, text: stderr ?? error?.message }));
 });`;
 
-/** The process ends with the container. */
+/** The process exits with the container. */
 export async function startRunner(container: EngineContainer): Promise<Run> {
   const streams = { AttachStdin: true, AttachStdout: true, AttachStderr: true };
   const exec = await container.exec({ Cmd: ['node', '--eval', RUNNER], ...streams });

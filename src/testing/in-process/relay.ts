@@ -34,7 +34,7 @@ export class Relay {
     this.#target = target;
   }
 
-  /** Ends all connections, and every new one until the next `forwardTo`. */
+  /** Closes all connections, and every new one until the next `forwardTo`. */
   disconnect(): void {
     this.#target = null;
     for (const socket of this.#sockets) socket.destroy();

@@ -23,7 +23,7 @@ export class ConnectionLimit {
   /**
    * `max` is the connection limit. `graceMs` is a grace period in which a connection can finish its handshake. If the
    * connection that would be evicted is still in its grace period, the new connection is closed instead. Otherwise
-   * hundreds of clients that connect at once would keep evicting each other.
+   * hundreds of clients that connect concurrently would keep evicting each other.
    *
    * The grace period is ignored if the new connection comes from a network (IPv4 address or IPv6 /64) with fewer
    * connections than the busiest network. So one network cannot lock out the others.

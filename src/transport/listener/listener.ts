@@ -202,7 +202,7 @@ export class Listener {
     this.recheckCredentials();
   }
 
-  /** Ends the open requests and connections whose credentials are no longer accepted. */
+  /** Closes the open requests and connections whose credentials are no longer accepted. */
   recheckCredentials(): void {
     for (const socket of this.#http.all()) {
       const request = this.#activeResponses.get(socket)?.req;
@@ -214,7 +214,7 @@ export class Listener {
 
   /**
    * Limits the file descriptors of all connections together, and closes the connections beyond that. Up to an eighth is
-   * kept for new connections and an eighth for HTTP, so that a port full of WebSockets still answers health checks.
+   * kept for new connections and an eighth for HTTP, so that a port full of WebSockets still responds to health checks.
    */
   limitDescriptors(max: number): void {
     const eighth = Math.ceil(max / 8);

@@ -172,7 +172,7 @@ export class Dialer {
 }
 
 /**
- * Describes the error if it suggests that the wrong kind of server answered. That is true of TLS
+ * Describes the error if it suggests that the wrong kind of server responded. That is true of TLS
  * failures, errors of the `ws` library (which have no code) and HTTP parser errors (HPE_…). Returns null for system
  * errors such as ECONNREFUSED, which only mean that the network or the node is down.
  */

@@ -1,7 +1,7 @@
 /**
  * Asks the other nodes to admit this node to their cluster, or to report the current members. This node opens a
  * short-lived connection to every peer, even to peers that would normally dial this node. It sends `joinRequest`, and
- * the peer replies with `admitted` or `reject` and closes the connection. The request is repeated after a pause,
+ * the peer replies with `admitted` or `reject` and closes the connection. The request is retried after a pause,
  * until `stop` is called.
  */
 import type { Membership } from '../../raft/contract/membership.ts';

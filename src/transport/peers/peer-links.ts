@@ -59,7 +59,7 @@ interface PeerState {
  *   process ids in the hellos    counted    cause
  *   A A A A A                    0          one process reconnects
  *   A B C D E                    0          the peer restarts
- *   A B A B                      2          perhaps a delayed hello of A, which has ended
+ *   A B A B                      2          perhaps a delayed hello of A, which has exited
  *   A B A B A                    3          both run
  */
 const MAX_REPLACEMENTS = 2;

@@ -34,7 +34,7 @@ export interface DialedSocket extends FrameSocket {
    */
   on(event: 'connected' | 'open' | 'close', listener: () => void): unknown;
   on(event: 'error', listener: (error: Error) => void): unknown;
-  /** Emitted when the server answers the WebSocket upgrade with a plain HTTP response. */
+  /** Emitted when the server responds to the WebSocket upgrade with a plain HTTP response. */
   on(
     event: 'unexpected-response',
     listener: (request: unknown, response: UnexpectedResponse) => void,

@@ -37,7 +37,7 @@ interface HostLookupState {
   running: { readonly since: number; readonly waiting: LookupCallback[] } | null;
 }
 
-/** A look-up that takes longer counts as unanswered. */
+/** A look-up that takes longer counts as stalled. */
 const SLOW_MS = 1_000;
 /** Above this number of names, those without a running look-up are forgotten. */
 const MAX_NAMES = 1_000;

@@ -34,7 +34,7 @@ export class StaleRetryGuard {
    */
   #inFlight: Map<string, Set<PendingRequest>> | null = null;
   /**
-   * The index of writes in flight (`#inFlight`) is kept until the number of sent requests (`#sends`) exceeds this
+   * The `#inFlight` index is kept until the number of sent requests (`#sends`) exceeds this
    * value. If it were dropped as soon as no retry is pending, each occasional rejection would have to rebuild it.
    */
   #keptUntil = 0;

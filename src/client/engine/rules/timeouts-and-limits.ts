@@ -42,7 +42,7 @@ export const WATCH_REJECTED_MS = 30_000;
 export const DIAL_TIMEOUT_MS = 10_000;
 
 /**
- * Delay before connecting to a newly discovered member. Connecting starts a DNS lookup, and an unanswered lookup keeps
+ * Delay before connecting to a newly discovered member. Connecting starts a DNS lookup, and a pending lookup keeps
  * Node.js from exiting for ten seconds. With the delay, a short-lived application exits before the lookup starts.
  */
 export const DISCOVERY_DELAY_MS = 250;
@@ -54,7 +54,7 @@ export const DISCOVERY_DELAY_MS = 250;
 export const SEED_WAIT_MS = 250;
 
 /**
- * Timeout of the read with which a client checks the revision after an outage. The read is repeated if it times out.
+ * Timeout of the read with which a client checks the revision after an outage. The read is retried if it times out.
  */
 export const REVISION_READ_MS = 5_000;
 
@@ -91,7 +91,7 @@ export function resendAfterMs(leftMs: number): number {
 
 /**
  * If a node has not learned of the newest leader within this time, the client resends that node's requests to another
- * node. Healthy nodes learn of a new leader almost at once, so such a node is probably a partitioned former leader.
+ * node. Healthy nodes learn of a new leader almost immediately, so such a node is probably a partitioned former leader.
  */
 export const OUTDATED_MS = 100;
 
@@ -173,7 +173,7 @@ const DISK_STALL_MS = 750;
 export function maxQueueWaitMs(timeoutMs: number): number {
   return Math.max(timeoutMs / 4, Math.min(timeoutMs / 2, timeoutMs - DISK_STALL_MS));
 }
-/** Maximum total size of the unanswered requests on one connection. This also bounds the socket's send buffer. */
+/** Maximum total size of the pending requests on one connection. This also bounds the socket's send buffer. */
 export const MAX_LINK_BYTES: number = 8 * 1024 * 1024;
 /** The `retryAfterMs` of the OVERLOADED error for a request that is rejected because the client's queue is full. */
 export const OVERLOADED_RETRY_MS = 50;

@@ -112,7 +112,7 @@ export class SessionManager {
   }
 
   /**
-   * The error with which the cluster rejected to open a session. While it is set, writes are sent without a session.
+   * The error with which the cluster rejected a new session. While it is set, writes are sent without a session.
    * Null at all other times.
    */
   get sessionOpenError(): QuorateError | null {
@@ -201,7 +201,7 @@ export class SessionManager {
 
 /**
  * Returns why the cluster rejected a session, or null. A client that may write no key gets no session. Its writes are
- * sent all the same, so that each error and the audit trail name the key.
+ * sent all the same, so that each error and the audit log name the key.
  */
 function sessionRejectionOf(settlement: RequestResult): QuorateError | null {
   if (!settlement.ok) return settlement.error.code === 'PERMISSION_DENIED' ? settlement.error : null;

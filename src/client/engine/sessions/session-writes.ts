@@ -88,7 +88,7 @@ export function settleSequence({ slot, payload }: PendingRequest, { response }: 
  * write's outcome is `unknown`, this function adds information to the error:
  *
  * - With a session: the write's id (`session/sequence`), with which `db.resolve` can look up the outcome.
- * - Without a session: the reason why the cluster rejected to open one, if it did.
+ * - Without a session: the reason why the cluster rejected one, if it did.
  */
 export function settleSequenceAndTagError(
   request: PendingRequest,

@@ -92,7 +92,7 @@ export class NodeConnection {
   /** Upload speed in bytes per millisecond, measured on the last large upload; null before the first measurement. */
   #measuredBytesPerMs: number | null = null;
   #lastReceivedAt: Millis;
-  /** When the unanswered ping is estimated to reach the node; null if no ping is outstanding. */
+  /** When the pending ping is estimated to reach the node; null if no ping is outstanding. */
   #pingedAt: Millis | null = null;
   #lastPingAt: Millis;
   #nonce = 0;
@@ -203,7 +203,7 @@ export class NodeConnection {
     return true;
   }
 
-  /** Whether a ping has been unanswered for `SUSPECT_MS`. A suspect node gets no new requests. */
+  /** Whether a ping has been pending for `SUSPECT_MS`. A suspect node gets no new requests. */
   isSuspect(now: Millis): boolean {
     return this.#pingedAt !== null && now >= this.#pingedAt + SUSPECT_MS;
   }

@@ -95,7 +95,7 @@ export interface PendingRequest {
    */
   sendNumber: number;
   /**
-   * Identifies the writes that can make a retry of this write unsafe: those whose send number (`sendNumber`) is above
+   * Identifies the writes that can make a retry of this write unsafe: those whose `sendNumber` is above
    * this value. If one of them changes the same key first, the retry would undo that change (stale-retry-guard.ts). It
    * is set when this write is rejected or its outcome becomes unknown, and only for a write to one known key. Otherwise
    * it is null.

@@ -58,7 +58,7 @@ export function chooseConnection(request: PendingRequest, routes: UsableConnecti
 }
 
 /**
- * Whether an unanswered request may be resent to another node. A write without a session must stay, because it could be
+ * Whether a pending request may be resent to another node. A write without a session must stay, because it could be
  * applied twice. A write that was sent to the leader stays too, because another node would only forward it there.
  */
 export function mayResendElsewhere(

@@ -1,6 +1,6 @@
 /**
  * Limits the guesses of passwords. Results are cached, because HTTP clients send their password with every request, and
- * etcd's client for Go logs in for every stream. The cache answers however many hashes wait. A client that gets no quick
+ * etcd's client for Go logs in for every stream. The cache responds even if many hashes are queued. A client that gets no quick
  * response learns that its guess is wrong, so each miss costs an attempt, also if it is never hashed:
  *
  *   the user has logged in   a miss costs                              when that is used up

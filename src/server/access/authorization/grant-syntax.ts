@@ -64,7 +64,7 @@ function waitQueueRange(kind: WaitQueueKind, text: string): TextRange | null {
   const pattern = parsePattern(text);
   if (pattern === null || !isUtf8(pattern.key)) return null;
   const name = Buffer.from(pattern.key).toString('utf8');
-  // A prefix of names may be empty, and its keys do not go on with `#`. So a placeholder is appended and cut off again.
+  // A prefix of names may be empty, and its keys do not go on with `#`. So a placeholder is appended and removed again.
   const prefix = pattern.isPrefix
     ? waitQueuePrefix(kind, `${name}.`).subarray(0, -2)
     : waitQueuePrefix(kind, name);

@@ -58,7 +58,7 @@ interface FreshState extends ConnectedPeers {
   readonly knownMember: string | null;
   /** The number of this node's latest poll. Responses to earlier polls are ignored. */
   readonly round: number;
-  /** The nodes that have not answered that poll yet. Empty if no poll is running. */
+  /** The nodes that have not responded to that poll yet. Empty if no poll is running. */
   readonly awaited: readonly string[];
   /** The first rules of the `init` that began that poll; null if it has none. */
   readonly firstRules: string | null;

@@ -28,7 +28,7 @@ export interface InitOptions {
    * bootstrapped with these rules, the request fails with INIT_REJECTED.
    */
   readonly access?: string | undefined;
-  /** Ends the request with ABORTED. */
+  /** Fails the request with ABORTED. */
   readonly signal?: AbortSignal | undefined;
 }
 

@@ -175,14 +175,14 @@ export class ForkDetector {
     return findForkPoint(report.outline, other) === null;
   }
 
-  /** Checks the report with which a peer has answered this node's join request. */
+  /** Checks the report with which a peer has responded to this node's join request. */
   onJoinResponse(name: string, report: LogHistoryMessage): void {
     this.#detectFork(name, report, true);
   }
 
   /**
    * Repeats this node's report to the peers of another history, because one side may have gained or lost its leader.
-   * Also ends the alarms that are over. Call it periodically.
+   * Also clears the alarms that are over. Call it periodically.
    */
   poll(): void {
     for (const [peer, { receiveAndCheckFork: isForked }] of this.#links) if (isForked) this.#sendReport(peer);

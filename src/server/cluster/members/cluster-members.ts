@@ -1,6 +1,6 @@
 /**
  * Tracks the members of the cluster as this node knows them. They come from the genesis record (cluster id and first
- * voters) until the first membership change, and from the log afterwards. This class also answers join requests
+ * voters) until the first membership change, and from the log afterwards. This class also responds to join requests
  * (`joinRequest`), which other nodes send every second:
  *
  *   the asking node                   the response

@@ -1,6 +1,6 @@
 /**
  * Sends join requests, with which a node asks to become a member or learns the current membership (cluster-members.ts
- * answers them). They are sent in these cases:
+ * responds to them). They are sent in these cases:
  *
  *   the data directory is new          from the start until the node is a member
  *   there was no leader for long       the members may have changed: the others may no longer connect to this node,
@@ -201,7 +201,7 @@ export class JoinScheduler {
   #onRejected(peer: string, reason: string, code: ErrorCode): void {
     if (this.#isStopped) return;
     this.#empty.delete(peer);
-    // Any node can answer WRONG_CLUSTER, because the cluster name is compared first. Only members give the other codes.
+    // Any node can return WRONG_CLUSTER, because the cluster name is compared first. Only members give the other codes.
     if (code === 'NOT_BOOTSTRAPPED') this.#empty.set(peer, reason);
     else if (code !== 'WRONG_CLUSTER') this.#effects.onMemberFound(peer);
     if (code === 'MEMBER_REPLACED') return this.#effects.replaced(reason);

@@ -1,12 +1,12 @@
 /**
  * Carries out the administrative requests that only the leader can: changes of members, and the routes with
- * `to: 'leader'`. On the leader, a change waits for the one before it, and is answered when its final membership is
+ * `to: 'leader'`. On the leader, a change waits for the one before it, and is acknowledged when its final membership is
  * committed. A follower forwards the request over its peer connection, so a client cannot name another sender:
  *
  *   the leader                          the follower
  *   has committed it, or rejects it     passes the response on, once its own list of members shows the change
  *   no longer leads, and has not begun  asks the next leader
- *   disconnects, or does not answer     reports the outcome `unknown`, and never sends the request again
+ *   disconnects, or does not respond    reports the outcome `unknown`, and never sends the request again
  *
  * Both nodes check the client's permissions. The node that the client has asked writes the audit record.
  */
@@ -168,7 +168,7 @@ export class LeaderRequests {
       );
     this.#openCount += 1;
     try {
-      // A leader that was replaced without noticing would otherwise answer "nothing to change" from an old membership.
+      // A leader that was replaced without noticing would otherwise respond "nothing to change" from an old membership.
       await this.#node.authorize(open.sender, Math.max(1, this.#remainingMs(open)), open.task);
       return await work();
     } finally {

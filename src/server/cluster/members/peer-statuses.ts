@@ -52,7 +52,7 @@ export function splitBrainKindOf(one: PeerStatus, other: PeerStatus): 'siblings'
   return one.lineage.some((id) => other.lineage.includes(id)) ? 'siblings' : null;
 }
 
-/** Returns the peer status of the node that leads the asking node's cluster, if it has answered. */
+/** Returns the peer status of the node that leads the asking node's cluster, if it has responded. */
 export function leaderIn(poll: PeerPoll): PeerStatus | undefined {
   return runningIn(poll).find((each) => each.leader === each.member);
 }

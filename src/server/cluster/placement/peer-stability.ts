@@ -1,6 +1,6 @@
 /**
  * Records the trouble that this node has seen each peer have, so that votes and leadership move only to peers that are
- * likely to keep them. A voter is stable if, for its waiting time, it was connected, answered, did not lead and failed no
+ * likely to keep them. A voter is stable if, for its waiting time, it was connected, responded, did not lead and failed no
  * transfer. The waiting time doubles with each further failure within an hour, as leader or as the target of a transfer:
  *
  *   failures        0 or 1    2       3       4       5        6        7 or more
@@ -72,7 +72,7 @@ export class PeerStability {
     if (!peer.isJoining) peer.graceUntil = ALWAYS;
   }
 
-  /** Records that the peer does not answer this leader. */
+  /** Records that the peer does not respond to this leader. */
   recordSilence(id: MemberId, now: Millis): void {
     const peer = this.#recordOf(id, now);
     if (peer.connectedAt !== null) peer.troubleAt = now;

@@ -1,9 +1,9 @@
 /**
- * Admission control: decides which requests a node accepts. A node that accepted more than it can answer in time would
+ * Admission control: decides which requests a node accepts. A node that accepted more than it can serve in time would
  * work on requests whose clients have already timed out. So the node rejects the excess immediately, and serves the other
  * requests at full speed.
  *
- * The limit of open (unanswered) requests adapts to latency. If most requests of the last 100 ms used too much of their
+ * The limit of pending requests adapts to latency. If most requests of the last 100 ms used too much of their
  * timeout, the limit is lowered. If requests were rejected although the accepted ones were fast, the limit is raised.
  *
  * The limit is divided among the principals by weight, and each principal's share equally among its
@@ -31,7 +31,7 @@ const SMALL_REQUEST_HEADROOM = 1 / 4;
  */
 const RENEWAL_HEADROOM = 1 / 16;
 /**
- * The maximum total size of the unanswered lease and session renewals on one connection. Renewals have priority, so
+ * The maximum total size of the pending lease and session renewals on one connection. Renewals have priority, so
  * without a limit one connection could delay all other requests. The limit is large enough to renew every lease that
  * can exist; only duplicate renewals can exceed it.
  */
@@ -141,7 +141,7 @@ export class AdmissionControl {
   }
 
   /**
-   * Uses a request's latency to adapt the limit of open requests. Call it when the request is answered. Also call it
+   * Uses a request's latency to adapt the limit of open requests. Call it when the request is completed. Also call it
    * when the request times out, unless the cluster has no leader.
    */
   recordLatency(request: ClientRequest): void {

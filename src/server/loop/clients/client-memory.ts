@@ -155,7 +155,7 @@ export class ClientMemory implements ResponseMemory {
   }
 
   /**
-   * Returns true if there is memory to answer a read of this principal. If not, its reads must wait for
+   * Returns true if there is memory to serve a read of this principal. If not, its reads must wait for
    * `onMemoryFreed`.
    */
   hasBudgetFor(principal: Principal): boolean {

@@ -1,7 +1,7 @@
 /**
  * The node's end of all client connections, whatever their protocol (api/connection.ts). All messages for a client from
  * one event-loop turn are delivered together. A client that does not read its responses gets backpressure: the node
- * stops reading from it, sends it no watch events, and does not answer its reads. So only the results of writes in
+ * stops reading from it, sends it no watch events, and does not serve its reads. So only the results of writes in
  * flight can accumulate. If those results become too large, the client is disconnected.
  */
 import type { ProtocolAdapter, ClientInfo, ApiConnection, ApiResponse } from '../../../api/connection.ts';

@@ -231,7 +231,7 @@ export class ClientConnections {
       this.#closeWithError(connection, ...notMemberRejection(this.#identity.self));
   }
 
-  /** Called after entries were applied, while none is partly applied. Ends the watches that new rules forbid. */
+  /** Called after entries were applied, while none is partly applied. Cancels the watches that new rules forbid. */
   onApplied(): void {
     const { access } = this.#machine;
     if (access !== this.#watchAccess) this.watches.recheckPermissions();
@@ -483,7 +483,7 @@ export class ClientConnections {
     this.#sendFailure(request.connection, request.id, code, message, outcome, details);
   }
 
-  /** Closes a request and records its latency. Returns false if it was closed already and must not be answered. */
+  /** Closes a request and records its latency. Returns false if it was closed already and must not get a response. */
   #settle(request: ClientRequest): boolean {
     if (!this.#requests.settle(request)) return false;
     this.#meters.recordResponse(request.kind, this.#requests.now - request.receivedAt);
@@ -519,7 +519,7 @@ export class ClientConnections {
   }
 
   /**
-   * Writes the audit records of audited writes that are still unanswered. Called when the node's event loop has stopped
+   * Writes the audit records of audited writes that are still pending. Called when the node's event loop has stopped
    * permanently.
    */
   onHalted(): void {

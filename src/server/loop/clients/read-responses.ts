@@ -8,7 +8,7 @@ import type { ClientConnections } from './connections.ts';
 import type { NodeLoopOptions } from '../../runtime/contract/loop-types.ts';
 import type { ReadResponses } from '../reads/state-reads.ts';
 
-/** The result of a read that has already failed. The client never gets it, because a request is answered once. */
+/** The result of a read that has already failed. The client never gets it, because a request gets one response. */
 const NOT_SENT: AnyQueryResult = { type: 'get', records: [] };
 
 export function createReadResponses(

@@ -1,6 +1,6 @@
 /**
  * Selects the client requests that belong in the audit log, and records them. A write is recorded when it is
- * answered, because only then is its outcome known. If the setting `auditWrites` selects no keys, ordinary writes are
+ * completed, because only then is its outcome known. If the setting `auditWrites` selects no keys, ordinary writes are
  * skipped by their operation kind, without being decoded. The writes of the console are always recorded.
  */
 import { decodeChanges } from '../../../kv/access/change-codec.ts';
@@ -44,7 +44,7 @@ type SelectedKeys = Pick<KeyRangeSet, 'overlaps'>;
 
 const ALL_KEYS: SelectedKeys = { overlaps: () => true };
 
-/** The part of a write's audit record that is known before the write is answered. */
+/** The part of a write's audit record that is known before the write is acknowledged. */
 interface PendingAuditRecord extends Omit<AuditRecord, 'outcome'> {
   /**
    * Set if the write revokes a lease that this node does not know. Either the lease does not exist, or this node has
@@ -76,7 +76,7 @@ export class RequestAuditor {
   readonly #machine: Pick<StateMachine, 'leaseOwner' | 'access'>;
   readonly #writes: KeyRangeSet | null;
   readonly #reads: KeyRangeSet | null;
-  /** The audited writes that have not been answered yet. */
+  /** The audited writes that have not been acknowledged yet. */
   readonly #open = new Map<ClientRequest, PendingAuditRecord>();
   #openAdminBytes = 0;
 
@@ -174,7 +174,7 @@ export class RequestAuditor {
     return true;
   }
 
-  /** Records the outcome of an answered write. */
+  /** Records the outcome of a completed write. */
   recordResponse(request: WriteRequest, sender: AuditedSender, response: OperationResponse): void {
     const { revision } = response;
     if (response.type !== 'failure') return this.#writeAuditRecord(request, { outcome: 'applied', revision });
@@ -206,7 +206,7 @@ export class RequestAuditor {
   }
 
   /**
-   * Records all audited writes that are still unanswered. Called when the node's event loop has stopped permanently.
+   * Records all audited writes that are still pending. Called when the node's event loop has stopped permanently.
    */
   recordUnresponsive(): void {
     for (const request of this.#open.keys())

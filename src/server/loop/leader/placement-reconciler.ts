@@ -101,6 +101,6 @@ export class PlacementReconciler {
 }
 
 function hasEntries({ linkUp, match }: PeerStatus, through: LogIndex): boolean {
-  // `match` is 0 until the peer has answered this leader.
+  // `match` is 0 until the peer has responded to this leader.
   return linkUp && match > 0 && match >= through;
 }

@@ -50,7 +50,7 @@ export class TransferRequests {
   #target: MemberId | null = null;
   readonly #pending = new Map<RequestRef, PendingTransfer>();
   /**
-   * Requests for a leadership transfer that the Raft core has finished, but that are not answered yet. The target may
+   * Requests for a leadership transfer that the Raft core has finished, but that are not completed yet. The target may
    * still be running its election, so the response waits until the next leader is known.
    */
   readonly #undecided = new Set<PendingTransfer>();
@@ -104,7 +104,7 @@ export class TransferRequests {
     if (target !== undefined) this.transferTo(target.id, PREFERRED_ZONE_REF, now);
   }
 
-  /** Starts a transfer. If `to` is null, the Raft core chooses any voter that answers. */
+  /** Starts a transfer. If `to` is null, the Raft core chooses any voter that responds. */
   transferTo(to: MemberId | null, ref: RequestRef, now: Millis): void {
     this.#raft.step({ type: 'transfer', ref, to }, now);
     this.#target = this.#raft.status().transferTarget;
@@ -116,7 +116,7 @@ export class TransferRequests {
   }
 
   /**
-   * Returns the voters that can take over immediately, the best first. Those that have answered lately come first. If the
+   * Returns the voters that can take over immediately, the best first. Those that have responded lately come first. If the
    * placement has zones for the leader, stability and then the zone decide next. The longest log decides the rest.
    */
   #successors(now: Millis): readonly PeerStatus[] {

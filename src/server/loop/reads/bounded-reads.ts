@@ -1,8 +1,8 @@
 /**
- * Serves bounded-staleness reads, which accept a state up to a maximum age. Any node answers them if it can prove how
+ * Serves bounded-staleness reads, which accept a state up to a maximum age. Any node serves them if it can prove how
  * old its state is:
  *
- *   ask the leader ──────► it answers: read index i ────► applied ≥ i ────► answer the read
+ *   ask the leader ──────► it returns: read index i ────► applied ≥ i ────► serve the read
  *   └─────────────────── age ───────────────────────────────────────────────┘
  *
  * Index i covers every write that was acknowledged before the node asked the leader. So the age counts from the
@@ -137,7 +137,7 @@ export class BoundedReads {
   }
 
   /**
-   * Rejects the reads that cannot be answered in time. If the process was paused since the last turn, the rejection is
+   * Rejects the reads that cannot be served in time. If the process was paused since the last turn, the rejection is
    * postponed to the next call, because the leader's response may be waiting unread in the socket.
    */
   #rejectOverdueReads(now: Millis, pausedMs: Millis): void {

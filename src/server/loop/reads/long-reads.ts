@@ -26,7 +26,7 @@ const MAX_ENTRIES_BYTES = 16 * 1024 * 1024;
  * seconds, and writes time out after five by default.
  */
 const MAX_APPLY_BLOCK_MS: Millis = 4_000;
-/** A read that finishes within this time is answered immediately. Most read-only transactions are that short. */
+/** A read that finishes within this time is served immediately. Most read-only transactions are that short. */
 const MAX_SHORT_READ_US: Micros = 128;
 
 /** The entries that wait to be applied. */
@@ -141,7 +141,7 @@ export class LongReads {
   }
 
   /**
-   * Runs a read for about `maxUs`, and answers it if it finishes. Returns the cost of both. `responseUs` is null if the
+   * Runs a read for about `maxUs`, and serves it if it finishes. Returns the cost of both. `responseUs` is null if the
    * read is unfinished or its client no longer waits.
    */
   #runSlice(

@@ -1,13 +1,13 @@
 /**
  * The path of a linearizable read from admission to response (ReadIndex, Raft dissertation, section 6.4):
  *
- *   admitted ─► a majority confirms the leader after the read began ─► read index ─► applied ≥ index: answered
+ *   admitted ─► a majority confirms the leader after the read began ─► read index ─► applied ≥ index: served
  *
- * Every node serves linearizable reads. A follower asks the leader for a read index and answers from its own state. All
+ * Every node serves linearizable reads. A follower asks the leader for a read index and responds from its own state. All
  * reads of one event-loop turn share one request, and a follower has one request open at a time. Reads that arrive
  * meanwhile wait for the next request, because a read index is valid only for reads that began before it was requested.
  *
- * `bounded` reads use the same requests to prove how recent the state is (bounded-reads.ts). `local` reads are answered
+ * `bounded` reads use the same requests to prove how recent the state is (bounded-reads.ts). `local` reads are served
  * from the current state.
  */
 import { SequenceMap } from '../../../kv/tables/sequence-map.ts';
@@ -32,7 +32,7 @@ type ReadIndexRequester = { readonly requestedAt: Millis } & (
   | { readonly type: 'peer'; readonly peer: MemberId; readonly link: number | null; readonly batch: number }
 );
 
-/** A read index request that this follower has sent to the leader, and that is not answered yet. */
+/** A read index request that this follower has sent to the leader, and that has no response yet. */
 interface PendingReadIndex {
   readonly peer: MemberId;
   readonly batch: number;
@@ -111,7 +111,7 @@ export class ReadPath {
     return this.#confirmed.length;
   }
 
-  /** When the oldest unanswered request for a read index was made; `NEVER` if there is none. */
+  /** When the oldest pending request for a read index was made; `NEVER` if there is none. */
   get oldestRequestAt(): Millis {
     return Math.min(this.#requesters.values()[0]?.requestedAt ?? NEVER, this.#pending?.requestedAt ?? NEVER);
   }
@@ -234,7 +234,7 @@ export class ReadPath {
 
   /**
    * Requeues the reads of the open read index request. Called when the leader has changed or disconnected, because the
-   * request may never be answered.
+   * request may never get a response.
    */
   requeuePendingReads(): void {
     if (this.#pending !== null) {

@@ -1,5 +1,5 @@
 /**
- * Decides when a read is answered. A thousand reads of 1 MiB each would block the loop until a gigabyte was read and
+ * Decides when a read is served. A thousand reads of 1 MiB each would block the loop until a gigabyte was read and
  * sent. So responses are charged to the scheduler's lane `reads`, and the reads beyond its budget wait here.
  *
  * - A client that consumes its responses gets a limited amount in each turn, round-robin with other clients.
@@ -7,7 +7,7 @@
  * - If the unconsumed responses of one principal use too much memory, the reads of all its connections
  *   wait (clients/client-memory.ts).
  *
- * Reads that need no leader are answered as they arrive, between two turns, and count toward the same limits.
+ * Reads that need no leader are served as they arrive, between two turns, and count toward the same limits.
  *
  * Only requests are queued, never responses. A response is computed from the state once the limits allow sending it.
  */
@@ -29,7 +29,7 @@ export class ResponseThrottle {
   readonly #memory: ResponseMemory;
   readonly #waiting: ReadQueues;
 
-  /** `respond` is called for each waiting read when it may be answered. */
+  /** `respond` is called for each waiting read when it may be served. */
   constructor(lane: Lane, memory: ResponseMemory, respond: (request: ReadRequest) => void) {
     this.#lane = lane;
     this.#memory = memory;

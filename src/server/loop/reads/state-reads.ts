@@ -1,6 +1,6 @@
 /**
  * Serves reads from the current state machine, once the scheduler and memory allow it (response-throttle.ts). A short
- * read is answered immediately, and a long read is computed in steps (long-reads.ts).
+ * read is served immediately, and a long read is computed in steps (long-reads.ts).
  */
 import type { AnyQueryResult } from '../../../kv/contract/operation-and-query-types.ts';
 import type { StateMachine } from '../../../kv/state-machine.ts';
@@ -70,7 +70,7 @@ export class StateReads {
   }
 
   /**
-   * Whether the read may be answered now. A long read (one computed over several event-loop turns) that leaves its
+   * Whether the read may be served now. A long read (one computed over several event-loop turns) that leaves its
    * queue is exempt from the budget of the lane `reads`: it runs in the lane `longReads`.
    */
   #mayRespond(request: ReadRequest): boolean {

@@ -21,7 +21,7 @@ export type RequestFailure = readonly [
   more?: ErrorDetails,
 ];
 
-/** Describes the failure of a request whose checking, reading or answering has thrown an exception. */
+/** Describes the failure of a request whose checking, reading or response has thrown an exception. */
 export function bugFailure(error: unknown, outcome: Outcome = 'not-applied'): RequestFailure {
   const reason = messageOf(error);
   return ['INTERNAL', `request failed due to a bug in Quorate: ${reason}`, outcome];

@@ -1,6 +1,6 @@
 /**
- * Tracks all open (unanswered) requests of this node's clients, with their deadlines and memory. Each request is
- * settled exactly once: it is answered, fails or is abandoned. Queues elsewhere may still hold a settled request, and
+ * Tracks all pending requests of this node's clients, with their deadlines and memory. Each request is
+ * settled exactly once: it succeeds, fails or is abandoned. Queues elsewhere may still hold a settled request, and
  * drop it when they next see it.
  */
 import { type Principal, type PrincipalWeights, quotaWeightOf } from '../../../kv/contract/principal.ts';
@@ -20,7 +20,7 @@ import { MemoryBudget } from '../../scheduling/memory-budget.ts';
 import type { ConnectionId } from '../../runtime/contract/loop-types.ts';
 import { isLeaseQuery } from '../../../kv/contract/query-kinds.ts';
 
-/** The principal of a request, and the connection on which it is answered. */
+/** The principal of a request, and the connection on which its response is sent. */
 export interface RequestOrigin {
   readonly connection: ConnectionId;
   readonly principal: Principal;
@@ -164,7 +164,7 @@ export class RequestTable {
   }
 
   /**
-   * Returns the total size of a connection's unanswered lease and session renewals. Scans all requests of the
+   * Returns the total size of a connection's pending lease and session renewals. Scans all requests of the
    * connection.
    */
   openRenewalBytes(connection: ConnectionId): number {
@@ -201,7 +201,7 @@ export class RequestTable {
     this.#nextDeadline = Math.min(this.#nextDeadline, request.deadline);
   }
 
-  /** Closes a request. Returns true if the request was still open; the code that calls this must then answer it. */
+  /** Closes a request. Returns true if the request was still open; the code that calls this must then respond to it. */
   settle(request: ClientRequest): boolean {
     if (request.settled) return false;
     request.settled = true;
@@ -225,7 +225,7 @@ export class RequestTable {
     if (this.settle(request)) this.#abandoned(request);
   }
 
-  /** Abandons all open requests of a closed connection, without answering them. */
+  /** Abandons all open requests of a closed connection, without responding to them. */
   closeConnection(connection: ConnectionId): void {
     for (const request of this.#open.get(connection)?.values() ?? []) this.#abandon(request);
     this.#open.delete(connection);

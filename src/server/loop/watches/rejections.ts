@@ -1,4 +1,4 @@
-/** The reasons why a node rejects or ends a watch. */
+/** The reasons why a node rejects or cancels a watch. */
 import type { ChangeLog } from '../../../kv/records/change-log.ts';
 import type { StateMachine } from '../../../kv/state-machine.ts';
 import { IMPORTING_MESSAGE } from '../../../wire/failure-to-error.ts';

@@ -122,7 +122,7 @@ export class AppendedWrites {
     this.#callbacks.respond(request, this.#current.term, response);
   }
 
-  /** Called when the current entry is applied and answered. Reports the writes that this entry proves to be lost. */
+  /** Called when the current entry is applied and acknowledged. Reports the writes that this entry proves to be lost. */
   endEntry(): void {
     const { index, term } = this.#current;
     const isFirst = term > this.#appliedTerm;

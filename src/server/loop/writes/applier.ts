@@ -143,7 +143,7 @@ export class Applier {
       const entry = waiting[taken];
       const limitUs = taken < waiting.length * MIN_BACKLOG_FRACTION ? MAX_BACKLOG_US : maxUs;
       if (entry === undefined || spentUs >= limitUs) break;
-      // The reads that `resumed` has answered belong to other lanes.
+      // The reads that `resumed` has served belong to other lanes.
       ({ workUs } = this.#machine);
       this.#beginEntry(entry);
     }

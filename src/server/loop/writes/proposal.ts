@@ -25,7 +25,7 @@ export type ProposalOrigin =
    */
   | { readonly type: 'own'; readonly onAppended: (index: LogIndex | null) => void };
 
-/** A batch of writes that another node has forwarded. The batch is answered in one message, once all have results. */
+/** A batch of writes that another node has forwarded. The batch is acknowledged in one message, once all have results. */
 export interface InboundBatch {
   readonly peer: MemberId;
   /**

@@ -91,7 +91,7 @@ export interface WritePathOptions {
   readonly checkSpace: (request: EncodedRequest) => EncodedRequest | string;
 }
 
-/** The callbacks through which the write path answers clients. */
+/** The callbacks through which the write path responds to clients. */
 export interface WriteResponses {
   respond(request: WriteRequest, term: Term, response: OperationResponse): void;
   failed(request: WriteRequest, code: ErrorCode, message: string, outcome: Outcome): void;

@@ -1,6 +1,6 @@
 /**
- * Forwards writes of this node's clients to the leader, in batches. The leader answers a batch when all of its writes
- * are in the log. The bytes of unanswered batches are limited, because heartbeats and votes use the same connection.
+ * Forwards writes of this node's clients to the leader, in batches. The leader responds to a batch when all of its writes
+ * are in the log. The bytes of pending batches are limited, because heartbeats and votes use the same connection.
  */
 import { quotaWeightOf } from '../../../kv/contract/principal.ts';
 import { SequenceMap } from '../../../kv/tables/sequence-map.ts';
@@ -44,8 +44,8 @@ export class WriteForwarder {
   });
   readonly #batches = new SequenceMap<ForwardedBatch>();
   /**
-   * The bytes of unanswered batches, for each peer. They are counted separately so that a former leader that never
-   * answers does not block forwarding to the new one.
+   * The bytes of pending batches, for each peer. They are counted separately so that a former leader that never
+   * responds does not block forwarding to the new one.
    */
   readonly #inFlightBytes = new Map<MemberId, number>();
   #nextBatch: number;
@@ -60,7 +60,7 @@ export class WriteForwarder {
     this.#options = options;
   }
 
-  /** The number of batches that the leader has not answered. */
+  /** The number of batches that the leader has not acknowledged. */
   get inFlightCount(): number {
     return this.#batches.size;
   }
@@ -100,13 +100,13 @@ export class WriteForwarder {
     this.#inFlightBytes.set(leader, (this.#inFlightBytes.get(leader) ?? 0) + bytes);
   }
 
-  /** Marks a batch as answered and returns its writes, or null if no such batch is open with this peer. */
+  /** Marks a batch as acknowledged and returns its writes, or null if no such batch is open with this peer. */
   completeBatch(peer: MemberId, batch: number): readonly WriteRequest[] | null {
     const sent = this.#batches.get(batch);
     return sent === undefined || sent.peer !== peer ? null : this.#close(batch, sent);
   }
 
-  /** Closes the unanswered batches of a disconnected peer, and returns their writes. */
+  /** Closes the pending batches of a disconnected peer, and returns their writes. */
   abandonBatches(peer: MemberId): readonly WriteRequest[] {
     return this.#batches
       .entries()

@@ -1,7 +1,7 @@
 /**
  * The path of a write from admission to response:
  *
- *   admitted ─┬─ this node leads ────────► proposed ──► appended (term, index, ordinal) ──► applied: answered
+ *   admitted ─┬─ this node leads ────────► proposed ──► appended (term, index, ordinal) ──► applied: completed
  *             ├─ another node leads ─────► forwarded ─► appended                            overwritten: routed again
  *             └─ no reachable leader ────► waiting ───► routed again when that changes
  *
@@ -99,7 +99,7 @@ export class WritePath {
   }
 
   /**
-   * The number of proposals that are not in the log yet, plus the forwarded batches that the leader has not answered.
+   * The number of proposals that are not in the log yet, plus the forwarded batches that the leader has not acknowledged.
    */
   get pendingCount(): number {
     return (
@@ -189,7 +189,7 @@ export class WritePath {
       if (!this.#view.isLeader) return this.#recordForwardResult(inbound, slot, batches.notLeaderResult());
       proposals.push(this.#longWrites.toProposal({ type: 'peer', batch: inbound, slot }, request));
     });
-    // The batch is answered in one message, so all of its writes wait if one does.
+    // The batch is acknowledged in one message, so all of its writes wait if one does.
     const hasPriority = proposals.every((proposal) => proposal.hasPriority);
     for (const proposal of proposals) this.#enqueueProposal({ ...proposal, hasPriority });
   }
@@ -310,7 +310,7 @@ export class WritePath {
   }
 
   /**
-   * Fails the unanswered writes that were forwarded to `peer`, with the outcome `unknown`. Called when the connection
+   * Fails the pending writes that were forwarded to `peer`, with the outcome `unknown`. Called when the connection
    * has closed or the peer's runtime has stopped.
    */
   peerDown(peer: MemberId): void {

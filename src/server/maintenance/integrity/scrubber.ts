@@ -48,7 +48,7 @@ export interface ScrubberOptions {
 }
 
 export interface ScrubStatus {
-  /** The time since the scrubber finished its last pass over the disk; -1 before the first pass has ended. */
+  /** The time since the scrubber finished its last pass over the disk; -1 before the first pass has finished. */
   readonly scrubbedMsAgo: Millis;
   /** The number of bytes that the last pass read. */
   readonly scrubbedBytes: number;

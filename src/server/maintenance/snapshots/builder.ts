@@ -244,7 +244,7 @@ export class SnapshotBuilder {
     return LOG_TO_STATE_RATIO * Math.max(bytes, this.#expectedBytes) <= this.#availableBytes;
   }
 
-  /** Ends a snapshot without a pause. It is still due, so the next review begins another one. */
+  /** Aborts a snapshot without a pause. It is still due, so the next review begins another one. */
   #abandon({ id }: SnapshotInProgress, why: string): void {
     this.#options.explain?.({ about: 'snapshots' }, `aborted snapshot ${id}: ${why}`);
     this.#discardCurrentSnapshot();
@@ -473,7 +473,7 @@ export class SnapshotBuilder {
     else this.#giveUp(error);
   }
 
-  /** Ends the attempt after an error other than a full disk. */
+  /** Aborts the attempt after an error other than a full disk. */
   #giveUp(cause: unknown): void {
     this.#discardCurrentSnapshot();
     const code = QuorateError.is(cause) && cause.code === 'IO_FAILED' ? 'IO_FAILED' : 'INTERNAL';

@@ -5,7 +5,7 @@
  *
  * The chunks go only to the disk, and the node keeps its state and its vote meanwhile. After an interruption the fetch
  * continues where it stopped, with any node that has a snapshot of the same entry. All nodes make their snapshots at
- * the same entries and with the same bytes, and each chunk is checked. A failed fetch is repeated after increasing
+ * the same entries and with the same bytes, and each chunk is checked. A failed fetch is retried after increasing
  * pauses.
  */
 import type { StateMachine } from '../../../kv/index.ts';

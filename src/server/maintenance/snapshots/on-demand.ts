@@ -12,9 +12,9 @@ import { Deferred } from '../../runtime/host/deferred.ts';
 import type { HostClock } from '../../runtime/host/node-host.ts';
 import type { TransferPacer } from '../../scheduling/transfer-pacer.ts';
 
-/** The most snapshots that clients may hold at once. Each may keep an otherwise unneeded snapshot on disk. */
+/** The most snapshots that clients may hold concurrently. Each may keep an otherwise unneeded snapshot on disk. */
 const MAX_PINNED = 4;
-/** The most snapshots that one principal may hold at once, so that other principals can still make backups. */
+/** The most snapshots that one principal may hold concurrently, so that other principals can still make backups. */
 const MAX_PINNED_PER_PRINCIPAL = 2;
 
 export interface PinnedSnapshot {

@@ -90,7 +90,7 @@ export class SnapshotSource {
 
   /**
    * Responds to a peer's request for a snapshot that includes log index `least`. `begun` lists the snapshots that the peer
-   * has partly received; one of those is preferred. If no snapshot is recent enough, answers once the next one is made.
+   * has partly received; one of those is preferred. If no snapshot is recent enough, responds once the next one is made.
    */
   onSnapshotRequest(peer: MemberId, begun: readonly string[], minIndex: LogIndex): void {
     const { store, clock, send, isTrusted, explain } = this.#options;

@@ -18,7 +18,7 @@ export const MAX_PARTS = 16;
 const MAX_QUEUE_DELAY_MS = 25;
 
 /**
- * Controls how many parts of a snapshot are in flight at once. Heartbeats share the connection and queue behind the
+ * Controls how many parts of a snapshot are in flight concurrently. Heartbeats share the connection and queue behind the
  * parts. So a low-bandwidth link needs a small window, while a high-latency link needs a large one to stay busy. The
  * queueing delay tells the two apart: a part's response time minus the shortest response time so far.
  *

@@ -1,8 +1,8 @@
 /**
  * The thresholds for free disk space, as fractions of the reserve (`diskReserveBytes`):
  *
- *   5/4   a shortage ends at this level
- *   1     below this level the node reports a shortage
+ *   5/4   disk pressure clears at this level
+ *   1     below this level the node reports disk pressure
  *   1/2   a normal snapshot must leave this much free
  *   1/4   a node needs this much to start
  *   1/8   below this level the node stops, if the others form a majority without it

@@ -1,10 +1,10 @@
 /**
- * Watches the heap of a node. A node whose memory is nearly full of keys reports a shortage, like a node whose disk is
+ * Watches the heap of a node. A node whose memory is nearly full of keys reports memory pressure, like a node whose disk is
  * full. The leader then rejects writes that increase the amount of data, before a node runs out of memory
  * (pressure-tracker.ts).
  *
  *   used after a collection   0 ────────────── 65 % ────── 75 % ────────── heap limit
- *                                              no longer   short            V8 ends the process
+ *                                              no longer   short            V8 terminates the process
  *                                              short
  */
 import type { Cancel } from '../../../transport/index.ts';
@@ -15,7 +15,7 @@ import type { LoopEvent } from '../../runtime/contract/loop-types.ts';
 /** The interval between heap checks. It is short, because a heap of 256 MiB can fill up within seconds. */
 export const POLL_INTERVAL_MS = 250;
 /**
- * The interval between heap checks while heap usage is close to the level at which the node reports a shortage. The
+ * The interval between heap checks while heap usage is close to the level at which the node reports memory pressure. The
  * interval is very short, because writes could quickly use up the rest of a small heap.
  */
 const FAST_POLL_INTERVAL_MS = 25;
@@ -79,7 +79,7 @@ export class HeapMonitor {
   readonly #poll = (): void => {
     this.start();
     this.#pollsSinceCollection += 1;
-    // Skip the garbage collection if heap usage, garbage included, is below the shortage threshold.
+    // Skip the garbage collection if heap usage, garbage included, is below the pressure threshold.
     if (!this.#isLow && this.#heap.usedBytes() < PRESSURE_START_SHARE * this.#heap.limitBytes) return;
     const { bytes, collections } = this.#heap.lastFullGc();
     if (this.#awaitedSince === null) {

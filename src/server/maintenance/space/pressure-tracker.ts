@@ -1,6 +1,6 @@
 /**
  * Tracks which nodes are low on disk space or memory. A node under pressure notifies all other nodes repeatedly, and
- * once more when the shortage ends. So a new leader knows of all shortages without asking.
+ * once more when the pressure clears. So a new leader knows of all resource pressure without asking.
  *
  *   no majority has enough space   the leader rejects writes that grow the store, before they enter the log
  *   only the leader is low         the leader transfers leadership to a voter that has enough
@@ -87,7 +87,7 @@ export class PressureTracker {
   /** The resources (disk, memory) that this node is low on. */
   readonly #own = new Set<StorageResourceKind>();
   /**
-   * The peers that have reported a shortage of disk space or memory, each with the connection that carried its report.
+   * The peers that have reported disk or memory pressure, each with the connection that carried its report.
    */
   readonly #peersUnderPressure = new Map<MemberId, PeerPressure>();
   /** The disconnected voters, each with the time at which it was first found disconnected. */
@@ -218,7 +218,7 @@ export class PressureTracker {
   }
 
   /**
-   * Forgets the shortage reports of removed members and of peers that have reconnected. A reconnected peer may have
+   * Forgets the pressure reports of removed members and of peers that have reconnected. A reconnected peer may have
    * restarted with a larger disk, and reports again if it is still short.
    */
   #dropStaleReports(): void {

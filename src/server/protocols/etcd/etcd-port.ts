@@ -218,7 +218,7 @@ export class EtcdPort implements EtcdNode {
     };
   }
 
-  /** Tells etcd clients to use other nodes (HTTP/2 GOAWAY). Calls in progress are still answered. */
+  /** Tells etcd clients to use other nodes (HTTP/2 GOAWAY). Calls in progress are still served. */
   sayGoodbye(): void {
     this.#phase = 'draining';
     this.#waiting.closeAll();

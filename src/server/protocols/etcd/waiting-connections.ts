@@ -1,6 +1,6 @@
 /**
- * Holds the new gRPC connections of a node that is not ready, without answering them. A client sends calls only over a
- * connection whose server has answered, so it uses the other nodes meanwhile. If the connection were closed instead,
+ * Holds the new gRPC connections of a node that is not ready, without responding to them. A client sends calls only over a
+ * connection whose server has responded, so it uses the other nodes meanwhile. If the connection were closed instead,
  * the client would wait for up to two minutes before it tried this node again.
  */
 import type { Socket } from 'node:net';

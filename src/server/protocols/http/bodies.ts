@@ -1,6 +1,6 @@
 /**
  * Sends large bodies of HTTP responses with backpressure. A page of values can be six times as large in JSON as in
- * memory, and thousands of pages may be requested at once. So a body is encoded in pieces, each after the previous
+ * memory, and thousands of pages may be requested concurrently. So a body is encoded in pieces, each after the previous
  * piece was flushed. The pieces run in the scheduler's lane `io`, so that other requests and heartbeats are handled in
  * between. Large request bodies are read piece by piece in the same lane.
  */

@@ -23,7 +23,7 @@ export class LocalArchiveDirectory implements ArchiveDirectory {
     await writeFile(this.#pathOf('LOCK'), '', { flag: 'a', mode: 0o600 }).catch(throwIoError);
   }
 
-  /** Rejects with DATA_LOCKED while another job has the directory. The lock ends with the process at the latest. */
+  /** Rejects with DATA_LOCKED while another job has the directory. The lock is released at the latest when the process exits. */
   async lock(): Promise<AsyncDisposable> {
     const release = await takeLock(path.resolve(this.path)).catch((cause: unknown) => {
       if (!QuorateError.is(cause) || cause.code !== 'DATA_LOCKED') throw cause;

@@ -24,7 +24,7 @@ const BLOCK_BYTES = 512;
 
 /** A snapshot's manifest with what only a backup needs. */
 export interface BackupManifest extends SnapshotManifest {
-  /** When the cluster had this state, in milliseconds since 1970. In doubt it is later, so that no key ends early. */
+  /** When the cluster had this state, in milliseconds since 1970. In doubt it is later, so that no key expires early. */
   readonly stateAtMs?: number | undefined;
   /** The clusters that this one has replaced. A backup job that restarts does not return to them. */
   readonly originalClusters?: readonly string[];

@@ -99,7 +99,7 @@ export class LeaderView {
 
   /**
    * Returns the number of the current connection to a peer, or null if there is none. Each connection has a new number.
-   * The node uses the number to answer a peer's request only on the connection on which it arrived. A later connection
+   * The node uses the number to respond to a peer's request only on the connection on which it arrived. A later connection
    * may belong to a restarted peer that reuses the request ids.
    */
   linkIdOf(peer: MemberId): number | null {

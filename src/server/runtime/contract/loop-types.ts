@@ -50,7 +50,7 @@ export type LoopEvent =
   /** A peer has connected. `client` is the address of its client port, as `host:port`. */
   | { readonly type: 'peerUp'; readonly peer: MemberId; readonly client: string }
   /**
-   * The connection to a peer has ended. `closed` is true if the peer or its machine closed it. Otherwise this node
+   * The connection to a peer has closed. `closed` is true if the peer or its machine closed it. Otherwise this node
    * dropped the connection, and the peer may well be running.
    */
   | { readonly type: 'peerDown'; readonly peer: MemberId; readonly closed: boolean }
@@ -61,11 +61,11 @@ export type LoopEvent =
   | { readonly type: 'fetched'; readonly fetch: number; readonly entries: readonly Entry[] }
   /** The log was compacted up to this index. */
   | { readonly type: 'compacted'; readonly base: LogIndex }
-  /** This node is low on disk space or memory, or has enough again. A shortage is reported repeatedly. */
+  /** This node is low on disk space or memory, or has enough again. Pressure is reported repeatedly. */
   | { readonly type: 'space'; readonly of: StorageResourceKind; readonly isLow: boolean }
   /** Proposes a new membership (members/membership-plans.ts). Ignored if this node no longer leads. */
   | { readonly type: 'reconfigure'; readonly membership: Membership }
-  /** Shuts the loop down: it transfers leadership, answers open requests, and then calls `stopped`. */
+  /** Shuts the loop down: it transfers leadership, responds to open requests, and then calls `stopped`. */
   | { readonly type: 'stop' }
   /** Transfers leadership to another node. Fails if that node cannot take over immediately. */
   | ({ readonly type: 'transfer' } & TransferRequest)
@@ -79,7 +79,7 @@ export type LoopEvent =
 /** Accounts for the memory of responses that clients have not read yet (client-memory.ts). */
 export interface ResponseMemory {
   /**
-   * Returns true if there is memory to answer a read of this principal. If not, its reads must wait for
+   * Returns true if there is memory to serve a read of this principal. If not, its reads must wait for
    * `responseMemoryFreed`.
    */
   hasBudgetFor(principal: Principal): boolean;
@@ -138,9 +138,9 @@ export interface NodeLoopOptions {
   readonly limits: NodeLimits;
   /** The size limit of a log entry that batches several requests. A larger request gets an entry of its own. */
   readonly maxEntryBytes: number;
-  /** The lower bound for the adaptive limits of open (unanswered) reads and open writes. See `Admission`. */
+  /** The lower bound for the adaptive limits of pending reads and open writes. See `Admission`. */
   readonly minOpenLimit: number;
-  /** The initial value of the adaptive limits of open (unanswered) reads and open writes. */
+  /** The initial value of the adaptive limits of pending reads and open writes. */
   readonly initialOpenLimit: number;
   readonly maxOpenRequestBytes: number;
   /** The size limit for writes that the leader has proposed but not committed yet. See `WritePath`. */

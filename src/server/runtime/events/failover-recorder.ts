@@ -23,7 +23,7 @@ import type { LeaderView } from '../contract/leader-view.ts';
 import type { Logger } from '../host/logger.ts';
 
 const TIMEOUT_MS = 10_000;
-/** The pause before a failed request is repeated. A follower also gives the leader this long to store its record. */
+/** The pause before a failed request is retried. A follower also gives the leader this long to store its record. */
 const RETRY_MS = 1_000;
 const MAX_ATTEMPTS = 5;
 const MAX_UNSTORED = 16;
@@ -42,7 +42,7 @@ export interface FailoverRecord {
   /** Milliseconds from the start of the outage until the node noticed it. The three times are null if the start is unknown. */
   readonly noticedMs: Millis | null;
   readonly electedMs: Millis | null;
-  /** Milliseconds from the start of the outage until the new leader could answer requests. */
+  /** Milliseconds from the start of the outage until the new leader could serve requests. */
   readonly servedMs: Millis | null;
   /** Present if `quorate recover` has ended the outage. The times then count from when the leader was missed. */
   readonly recovery?: RecoveryRecord;

@@ -84,7 +84,7 @@ export interface NodeHost {
   readonly levels?: VersionRange;
   /** The rate and schedule of the background check for corrupt data on disk. @default SCRUB_PACE */
   readonly scrubPace?: ScrubSchedule;
-  /** A channel on which each answered request is published, as long as the channel has subscribers. */
+  /** A channel on which each completed request is published, as long as the channel has subscribers. */
   readonly requests?: RequestDiagnosticsChannel;
   /** Observes the runtime, for tests and the simulator. */
   readonly tap?: LoopObserver;
@@ -151,7 +151,7 @@ export interface LoopObserver {
   /** Called after the state machine has applied the entry. */
   applied(entry: Entry): void;
   /**
-   * Called when a read is answered from the current state. `ageMs` is the staleness of that state, or -1 if unknown.
+   * Called when a read is served from the current state. `ageMs` is the staleness of that state, or -1 if unknown.
    */
   read(level: ReadLevel, ageMs: Millis): void;
   /** Called at the end of each event-loop turn, before queued messages are sent. */

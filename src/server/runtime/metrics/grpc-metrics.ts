@@ -24,7 +24,7 @@ export class MethodMetrics {
     return this.#begun;
   }
 
-  /** The number of calls that have ended, by their gRPC status code. */
+  /** The number of calls that have finished, by their gRPC status code. */
   get ended(): ReadonlyMap<number, number> {
     return this.#ended;
   }

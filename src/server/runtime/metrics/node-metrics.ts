@@ -11,7 +11,7 @@ export interface RequestDiagnosticsChannel {
   publish(message: RequestEvent): void;
 }
 
-/** The message published for each answered request: its duration, or its error code if it failed. */
+/** The message published for each completed request: its duration, or its error code if it failed. */
 export type RequestEvent =
   | { readonly kind: 'read' | 'write'; readonly ms: Millis }
   | { readonly code: ErrorCode };
@@ -37,7 +37,7 @@ export class NodeMetrics {
 
   /**
    * `preciseNow` is a high-resolution clock for timing the stages of the event loop; without it, all stage times stay
-   * 0. If `channel` has subscribers, a message is published on it for each answered request.
+   * 0. If `channel` has subscribers, a message is published on it for each completed request.
    */
   constructor(preciseNow: () => Millis = () => 0, channel: RequestDiagnosticsChannel | null = null) {
     this.#channel = channel;

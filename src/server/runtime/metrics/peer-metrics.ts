@@ -3,7 +3,7 @@ import type { PeerMessage } from '../../../wire/messages/peer-protocol.ts';
 import { Histogram } from './histogram.ts';
 import type { IncidentLog } from './incident-log.ts';
 
-/** A peer that has restarted answers late while it loads its state and catches up. That is no incident. */
+/** A peer that has restarted responds late while it loads its state and catches up. That is no incident. */
 const CATCH_UP_MS = 60_000;
 
 export interface PeerTraffic {
@@ -14,7 +14,7 @@ export interface PeerTraffic {
   readonly receivedBytes: number;
   /** The messages that were dropped, because there was no connection or its backlog was too large. */
   readonly unsentMessages: number;
-  /** The times from an append to its response. A response names the newest append that it answers, so a slow disk shows only in part. Only a leader measures them. */
+  /** The times from an append to its response. A response names the newest append that it acknowledges, so a slow disk shows only in part. Only a leader measures them. */
   readonly roundTrips: Histogram;
 }
 
