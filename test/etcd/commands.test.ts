@@ -36,13 +36,13 @@ const TESTED = [
   'watch',
 ];
 const OTHERS: Readonly<Record<string, string>> = {
-  auth: 'auth-programs.test.ts runs it',
+  auth: 'auth-clients.test.ts runs it',
   check: 'writes for a minute',
   completion: 'needs no server',
   help: 'needs no server',
   migrate: 'reads the directory of a node of etcd 2',
-  role: 'auth-programs.test.ts runs it',
-  user: 'auth-programs.test.ts runs it',
+  role: 'auth-clients.test.ts runs it',
+  user: 'auth-clients.test.ts runs it',
   version: 'needs no server',
 };
 

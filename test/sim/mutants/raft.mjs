@@ -52,7 +52,7 @@ export const RAFT = [
     file: 'src/raft/replication/follower.ts',
     find: 'recordClusterTime(core, message.term, message.clusterTimeMs);',
     replace: '',
-    detector: { test: 'test/property/sim/quiet-leases.test.ts' },
+    detector: { test: 'test/property/sim/idle-leases.test.ts' },
   },
   {
     name: 'raft-cluster-time-not-in-votes',
@@ -61,7 +61,7 @@ export const RAFT = [
     file: 'src/raft/elections/election.ts',
     find: 'recordClusterTime(core, message.clusterTime.term, message.clusterTime.ms);',
     replace: 'recordClusterTime(core, message.clusterTime.term, 0);',
-    detector: { test: 'test/property/sim/quiet-leases.test.ts' },
+    detector: { test: 'test/property/sim/idle-leases.test.ts' },
   },
   {
     name: 'raft-cluster-time-of-other-term',
@@ -70,7 +70,7 @@ export const RAFT = [
     file: 'src/raft/elections/election.ts',
     find: 'recordClusterTime(core, message.clusterTime.term, message.clusterTime.ms);',
     replace: 'recordClusterTime(core, core.log.lastTerm, message.clusterTime.ms);',
-    detector: { test: 'test/property/sim/quiet-leases.test.ts' },
+    detector: { test: 'test/property/sim/idle-leases.test.ts' },
   },
   {
     name: 'raft-cluster-time-across-writes',

@@ -10,7 +10,7 @@
  *
  *   2,400 ms since the renewal − 800 ms without a leader − 1,000 ms TTL = 600 ms late: allowed
  *
- * test/property/sim/quiet-leases.test.ts checks long leases through failovers in a cluster that writes nothing else.
+ * test/property/sim/idle-leases.test.ts checks long leases through failovers in a cluster that writes nothing else.
  */
 import type { Operation, OperationResponse } from '../../../kv/contract/operation-and-query-types.ts';
 import type { CommittedEntry } from '../../linearizability/index.ts';

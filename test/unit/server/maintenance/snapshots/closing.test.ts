@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { type MemoryDisk, turn } from '../../../storage/memory-disk.ts';
-import { nodeFarBehind, tellUntil } from './far-behind.ts';
-import { LoneNode } from './lone-node.ts';
+import { nodeFarBehind, tellUntil } from './lagging-follower.ts';
+import { LoneNode } from './single-node.ts';
 import { instantDisk } from './snapshot-nodes.ts';
 
 /** Both functions resolve when the disk has received a chunk. */

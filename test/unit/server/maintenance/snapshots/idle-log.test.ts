@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { LoneNode } from './lone-node.ts';
+import { LoneNode } from './single-node.ts';
 
 test('an idle leader learns which log entries were compacted, and offers a snapshot to a follower that lacks them', async () => {
   const node = await LoneNode.leading();

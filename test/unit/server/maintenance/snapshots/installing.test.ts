@@ -3,8 +3,8 @@ import { runInNewContext } from 'node:vm';
 import { expect, test } from 'vitest';
 import type { Message } from '../../../../../src/raft/contract/message.ts';
 import type { MemoryDisk } from '../../../storage/memory-disk.ts';
-import { nodeFarBehind, tellUntil } from './far-behind.ts';
-import { memberNamed } from './lone-node.ts';
+import { nodeFarBehind, tellUntil } from './lagging-follower.ts';
+import { memberNamed } from './single-node.ts';
 import { instantDisk } from './snapshot-nodes.ts';
 import { isRuntimeReady } from '../../../../../src/server/node/describe-node.ts';
 

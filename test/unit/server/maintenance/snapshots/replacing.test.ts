@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { LoneNode } from './lone-node.ts';
+import { LoneNode } from './single-node.ts';
 import { instantDisk } from './snapshot-nodes.ts';
 
 test('a snapshot found corrupt at startup is replaced by one new snapshot that covers all committed entries', async () => {

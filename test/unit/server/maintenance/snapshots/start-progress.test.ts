@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { ManualClock } from '../../../transport/manual-clock.ts';
-import { LoneNode } from './lone-node.ts';
+import { LoneNode } from './single-node.ts';
 import { instantDisk } from './snapshot-nodes.ts';
 
 test('a slow start logs its progress every two seconds, and a fast one logs none', async () => {

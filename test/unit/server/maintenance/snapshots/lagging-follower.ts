@@ -1,7 +1,7 @@
 /** A node of a two-node cluster that needs a snapshot, and the snapshots of the other node. */
 import { expect } from 'vitest';
 import type { PeerMessage } from '../../../../../src/wire/messages/peer-protocol.ts';
-import { LoneNode, memberNamed } from './lone-node.ts';
+import { LoneNode, memberNamed } from './single-node.ts';
 import { instantDisk, SnapshotNode } from './snapshot-nodes.ts';
 
 const [N1, N2] = [memberNamed('n1'), memberNamed('n2')];
