@@ -87,7 +87,7 @@ test.each([
 });
 
 // Guarantees: RECOVERY-8
-test('a leader, an observer, a worker and a cache continue in the successor', SLOW, async () => {
+test('a leader, an observer, a worker and a cache continue in the recovered cluster', SLOW, async () => {
   await using sites = await startSites();
   await using db = await connect(direct(sites, 'a', 'b'), { discover: false });
   const election = db.election('primary');

@@ -1,4 +1,4 @@
-/** Tests nodes whose surroundings are slow, absent or unusual. docs/operate/node-behavior.md has the table. */
+/** Tests nodes in slow, incomplete or unusual host environments. docs/operate/node-behavior.md has the table. */
 import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
