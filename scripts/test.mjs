@@ -30,7 +30,7 @@ const TESTED = TIERS.filter(({ campaign }) => campaign !== true);
 const USAGE = `usage: npm test -- [--full] [--strict] [TIER...]
 
   --full     also the tests tagged "long", and all runs of the property tests (npm run test:full)
-  --strict   a test that is skipped because this machine lacks something fails
+  --strict   fail tests that would be skipped because of a missing prerequisite
   TIER       only these tiers, without types, lint and format: ${TESTED.map(({ name }) => name).join(' ')}
 
 QUORATE_SEED=NUMBER gives the property tests and the mutants other seeds. With --full it also adds

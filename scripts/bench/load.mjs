@@ -25,9 +25,9 @@
  * @property {number} outstanding in a closed loop: so many requests at any time
  * @property {number} clients who share them, each with connections of its own
  * @property {number} perSecond above 0: an open loop, which begins so many whatever comes back
- * @property {number} timeoutMs later answers do not count
+ * @property {number} timeoutMs later responses do not count
  * @property {number} [txnPuts] each request is a transaction that puts so many keys. Only in Go
- * @property {number} earlyMs answers within this time from the start of the load are counted as `early`
+ * @property {number} earlyMs responses within this time from the start of the load are counted as `early`
  * @property {number} warmupMs
  * @property {number} measureMs
  * @property {number} count above 0: end after so many requests
@@ -144,7 +144,7 @@ class Load {
   /** Sends the next request as soon as the last one is answered. @param {Driver} driver */
   async #askAnew(driver) {
     while (!this.#isOver()) {
-      // After an immediate rejection, this lets the event loop read answers. Otherwise the loop would never yield.
+      // After an immediate rejection, this lets the event loop read responses. Otherwise the loop would never yield.
       if (!(await this.#request(driver))) await new Promise((resolve) => setImmediate(resolve));
     }
   }

@@ -50,14 +50,14 @@ const HELP = `npm run bench -- [options]
   --etcd PROGRAM       measures this etcd instead of the newest one of Debian
   --workloads LIST     those with * below; or all
   --repeats N          3
-  --seconds S          of each window: 3
+  --seconds S          measurement duration: 3
   --warm-up S          before each window: 20
   --scale X            size of the workloads that count keys: 1
-  --json FILE          keeps the figures after each workload; with --publish: docs/reference/benchmarks/results.json
-  --from FILE          takes kept figures instead of measuring
-  --rest FILE          takes kept figures for the workloads that are not measured
-  --publish            writes docs/reference/benchmarks.md with its chart, unless others used the machine
-  --even-busy          publishes even if others used the machine
+  --json FILE          saves the results after each workload; with --publish: docs/reference/benchmarks/results.json
+  --from FILE          uses saved results instead of measuring
+  --rest FILE          uses saved results for the workloads that are not measured
+  --publish            writes docs/reference/benchmarks.md with its chart, unless the host was busy
+  --even-busy          publishes even if the host was busy
 
 ${WORKLOADS.map((each) => `  ${DEFAULT_WORKLOADS.includes(each) ? '*' : ' '} ${each.name.padEnd(6)} ${each.about}`).join('\n')}
 `;

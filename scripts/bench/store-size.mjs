@@ -190,7 +190,7 @@ async function startUntilApplied(node, index) {
     async () => !node.alive || (await isDone()) || undefined,
     WAIT_TIMEOUT_MS,
   );
-  if (!node.alive) throw new Error(`${node.id} has ended`);
+  if (!node.alive) throw new Error(`${node.id} exited`);
 }
 
 /**

@@ -1,5 +1,5 @@
 /**
- * Runs the full session audit (src/sim/audits): increments in the simulator while answers are lost and leaders crash.
+ * Runs the full session audit (src/sim/audits): increments in the simulator while responses are lost and leaders crash.
  * Each increment must take effect exactly once, and none may have an unknown result. `node scripts/campaigns/audits.mjs`
  *
  *   --increments N   default 10,000

@@ -4,7 +4,7 @@
  *   --calls N   default 100,000
  *   --seed S    random and printed by default
  *
- * Prints the number of calls. Exits with 1 and prints the requests if answers differ, or if a call gets no response.
+ * Prints the number of calls. Exits with 1 and prints the requests if responses differ, or if a call gets no response.
  * Both servers sync each write, so `TMPDIR=/dev/shm` makes the run faster.
  */
 import { spawnSync } from 'node:child_process';

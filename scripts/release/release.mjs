@@ -63,5 +63,5 @@ async function describeResult(clone) {
 /** @param {string} cwd @param {string} program @param {string[]} args */
 async function show(cwd, program, ...args) {
   const [code] = await once(spawn(program, args, { cwd, stdio: 'inherit' }), 'exit');
-  if (code !== 0) throw new Error(`${[program, ...args].join(' ')} has failed`);
+  if (code !== 0) throw new Error(`${[program, ...args].join(' ')} failed`);
 }

@@ -97,7 +97,7 @@ export function describeResult(result: RaftResult): string {
     case 'rejected':
       return `proposal ${result.ref} rejected: ${result.reason}${result.leader === null ? '' : `, leader ${result.leader}`}`;
     case 'readable':
-      return `read ${result.ref} can be answered at index ${result.index}`;
+      return `read ${result.ref} can be served at index ${result.index}`;
     case 'unreadable':
       return `read ${result.ref} must be retried${result.leader === null ? '' : ` at ${result.leader}`}`;
     case 'transferred':

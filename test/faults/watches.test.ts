@@ -19,7 +19,7 @@ import { testOverTrials } from '../support/trials/trials.ts';
 /** The smallest allowed setting. */
 const SNAPSHOTS_OFTEN = ['--snapshot-log-bytes', '65536'];
 
-function expectTruth({ revisions, watchMismatches, figures }: Outcome): void {
+function expectNoMismatches({ revisions, watchMismatches, figures }: Outcome): void {
   report(`${revisions} revisions; ${JSON.stringify(figures)}`);
   expect(watchMismatches).toEqual([]);
 }
@@ -31,7 +31,7 @@ testOverTrials(
   async (bound) => {
     await using cluster = await startCluster();
     const outcome = await servingNodesFail(cluster, 2);
-    expectTruth(outcome);
+    expectNoMismatches(outcome);
     bound(() => expect(outcome.revisions).toBeGreaterThan(100));
     bound(() => expect(outcome.figures['left a stopped node within, ms']).toBeLessThan(5_000));
   },
@@ -39,17 +39,17 @@ testOverTrials(
 
 test('a paused watch gets all events from history; if that was trimmed, it is notified and continues from the compact revision', async () => {
   await using cluster = await startCluster();
-  expectTruth(await farBehind(cluster, 10));
+  expectNoMismatches(await farBehind(cluster, 10));
 });
 
 test('a node that installs a snapshot sends its watches the changes that it contains', async () => {
   await using cluster = await startCluster({ args: SNAPSHOTS_OFTEN });
-  expectTruth(await snapshotInstalled(cluster));
+  expectNoMismatches(await snapshotInstalled(cluster));
 });
 
 test('of a thousand watches on one node, each receives only its own events, once', async () => {
   await using cluster = await startCluster();
-  expectTruth(await manyWatches(cluster, 10, 100));
+  expectNoMismatches(await manyWatches(cluster, 10, 100));
 });
 
 // Guarantees: WATCH-1

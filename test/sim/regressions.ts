@@ -56,7 +56,7 @@ export const REGRESSIONS: readonly Regression[] = [
     seed: 860_626_862,
     minutes: 0.5,
     snapshots: 'never',
-    found: 'a clog outlasted the trouble: an old hello came through long after, and cut off a healthy link',
+    found: 'a clog outlasted the trouble: an old hello came through long after, and closed a healthy link',
   },
   {
     seed: 40_571_272,
@@ -209,7 +209,7 @@ export const REGRESSIONS: readonly Regression[] = [
       'older-copies',
       'restored-backup',
       'growth',
-      'short-disk',
+      'low-disk',
       'other-version',
       'flood',
       'emptied-directories',

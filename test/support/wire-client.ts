@@ -27,7 +27,7 @@ export async function greetedSocket(address: string): Promise<WebSocket> {
   try {
     await once(socket, 'open');
   } catch (error) {
-    throw new QuorateError('UNAVAILABLE', `${address} does not answer`, { cause: error });
+    throw new QuorateError('UNAVAILABLE', `${address} is not responding`, { cause: error });
   }
   const { min: minProtocol, max: maxProtocol } = CLIENT_PROTOCOL;
   const hello = { type: 'hello', minProtocol, maxProtocol, client: 'test', clusterId: null } as const;
@@ -69,7 +69,8 @@ export class WireClient {
       sequence: 0,
       operation: encodeOperation(operation),
     });
-    if (message.type !== 'writeResponse') throw new Error(`a write was answered with ${message.type}`);
+    if (message.type !== 'writeResponse')
+      throw new Error(`a write received a response of type ${message.type}`);
     return message;
   }
 
@@ -84,7 +85,8 @@ export class WireClient {
       minRevision: 0,
       query,
     });
-    if (message.type !== 'readResponse') throw new Error(`a read was answered with ${message.type}`);
+    if (message.type !== 'readResponse')
+      throw new Error(`a read received a response of type ${message.type}`);
     return message;
   }
 

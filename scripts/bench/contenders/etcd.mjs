@@ -122,9 +122,9 @@ async function ask(port, what, body) {
     body: JSON.stringify(body),
     signal: AbortSignal.timeout(1_000),
   });
-  if (!response.ok) throw new Error(`etcd answers ${response.status}`);
+  if (!response.ok) throw new Error(`etcd returned ${response.status}`);
   const answer = await response.json();
-  if (!isRecord(answer)) throw new Error('etcd did not answer with a JSON object');
+  if (!isRecord(answer)) throw new Error('etcd did not return a JSON object');
   return answer;
 }
 

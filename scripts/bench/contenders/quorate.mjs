@@ -113,7 +113,7 @@ function backupsOf(main, cluster) {
   };
 }
 
-/** Returns false also if the node does not answer. @param {string} address @param {string} route */
+/** Returns false also if the node does not respond. @param {string} address @param {string} route */
 async function isOk(address, route) {
   try {
     const response = await fetch(`http://${address}${route}`, {

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { WebSocket } from 'ws';
 
 /**
- * One message per frame, with answers in order. Measures the cost of the socket alone. @type
+ * One message per frame, with responses in order. Measures the cost of the socket alone. @type
  * {import('../load.mjs').OpenDriver}
  */
 export async function open([target = '']) {

@@ -23,7 +23,7 @@ export function requests({ through, ...order }) {
       { warmupMs, measureMs, ...order },
       pids,
     );
-    if (result.done === 0 || cpu === null) throw new Error(`nothing was answered, ${result.failed} failed`);
+    if (result.done === 0 || cpu === null) throw new Error(`no request succeeded, ${result.failed} failed`);
     return {
       opsPerSecond: result.done / result.seconds,
       ...(order.warmupMs !== 0 &&

@@ -24,7 +24,7 @@ export function putsDuringTransfers(trial) {
           puts += 1;
         } catch {
           failed += 1;
-          // After an immediate rejection, this lets the event loop read answers.
+          // After an immediate rejection, this lets the event loop read responses.
           await sleep(1);
         }
       }

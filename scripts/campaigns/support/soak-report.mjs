@@ -1,4 +1,4 @@
-/** Adds up the accounts of all scenarios of a soak run (test/support/soak/soak-result.ts). */
+/** Adds up the results of all scenarios of a soak run (test/support/soak/soak-result.ts). */
 
 /**
  * @typedef {import('../../../test/support/soak/soak-result.ts').SoakResult} SoakResult

@@ -129,6 +129,7 @@ export class CountingClient {
 }
 
 function responseIn(response: ResponseMessage): OperationResponse {
-  if (response.type !== 'writeResponse') throw new Error(`a write was answered by ${response.type}`);
+  if (response.type !== 'writeResponse')
+    throw new Error(`a write received a response of type ${response.type}`);
   return response.response;
 }

@@ -109,7 +109,7 @@ export const UNKNOWN = -1;
 
 export type RevisionField = 'createRevision' | 'modRevision';
 
-/** Answers the questions that an incomplete state cannot answer. */
+/** Answers the questions that an incomplete state cannot respond. */
 export interface Oracle {
   /** Decides a comparison of a record's revision that is `UNKNOWN`. */
   compare(record: KvRecord, field: RevisionField, operator: Compare['operator'], number: number): boolean;

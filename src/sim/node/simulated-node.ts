@@ -299,7 +299,7 @@ export class SimulatedNode {
       this.#world.note(() => `${this.id} is asked to bootstrap a cluster`);
       const respond = (cluster: string | null, words: string): void => {
         if (!process.self.isAlive) return;
-        this.#world.note(() => `${this.id} answers init: ${words}`);
+        this.#world.note(() => `${this.id} responds to init: ${words}`);
         done(cluster);
       };
       process.running.init(options).then(

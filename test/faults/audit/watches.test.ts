@@ -18,7 +18,7 @@ import type { Outcome } from '../../support/watch-audit/scenarios.ts';
 /** Rarely takes snapshots, because the history is large and a snapshot would only copy it. */
 const SNAPSHOTS_SELDOM = ['--snapshot-log-bytes', String(1024 * 1024 * 1024)];
 
-function expectTruth(what: string, { revisions, watchMismatches, figures }: Outcome): void {
+function expectNoMismatches(what: string, { revisions, watchMismatches, figures }: Outcome): void {
   const shown = Object.entries(figures).map(([name, value]) => `${name}: ${Math.round(value)}`);
   report([what, `${revisions} revisions`, ...shown].join('; '));
   expect(watchMismatches).toEqual([]);
@@ -26,7 +26,7 @@ function expectTruth(what: string, { revisions, watchMismatches, figures }: Outc
 
 test('ten thousand watches on one node receive their events', async () => {
   await using cluster = await startCluster();
-  expectTruth('a crowd', await manyWatches(cluster, 10, 1_000));
+  expectNoMismatches('a crowd', await manyWatches(cluster, 10, 1_000));
 });
 
 test('the effect of watches on the speed of writes', async () => {
@@ -38,15 +38,15 @@ test('the effect of watches on the speed of writes', async () => {
 
 test('a paused node that needs a snapshot serves its watches correctly', async () => {
   await using cluster = await startCluster({ args: ['--snapshot-log-bytes', String(1024 * 1024)] });
-  expectTruth('a snapshot was installed', await snapshotInstalled(cluster));
+  expectNoMismatches('a snapshot was installed', await snapshotInstalled(cluster));
 });
 
 test('a loop is paused while 200 MiB are written and the history is compacted', async () => {
   await using cluster = await startCluster({ args: SNAPSHOTS_SELDOM });
-  expectTruth('far behind', await farBehind(cluster, 200));
+  expectNoMismatches('far behind', await farBehind(cluster, 200));
 });
 
 test('nodes that serve watches are killed and paused ten times each', async () => {
   await using cluster = await startCluster();
-  expectTruth('serving nodes fail', await servingNodesFail(cluster, 10));
+  expectNoMismatches('serving nodes fail', await servingNodesFail(cluster, 10));
 });

@@ -149,7 +149,7 @@ export const ROWS: readonly Row[] = [
   waits(57, 'five times the load, then back', 'a scenario; the benchmark O1 measures it'),
   waits(58, 'a retry storm after an outage', 'a scenario'),
   both(overload),
-  processes(nonsense, PEER_PORTS),
+  processes(malformedInput, PEER_PORTS),
   processes(lorises, PEER_PORTS),
   both(combinedFaults),
   // Additional rows. The original list ends at 62.

@@ -166,7 +166,7 @@ export const RAFT = [
   {
     name: 'raft-large-append-deposes',
     effect:
-      'While a large append is being sent, the leader does not count answers of its followers, and steps down.',
+      'While a large append is being sent, the leader does not count responses from its followers, and steps down.',
     file: 'src/raft/elections/link-events.ts',
     find: 'progress.contactAt = now;',
     replace: '',

@@ -111,7 +111,7 @@ export const SERVER = [
     file: 'src/server/maintenance/space/pressure-tracker.ts',
     find: 'this.#setRejection(null);',
     replace: '',
-    detector: { firstSeed: 3, simulator: { load: 'heavy', kinds: ['short-disk'], extras: 'never' } },
+    detector: { firstSeed: 3, simulator: { load: 'heavy', kinds: ['low-disk'], extras: 'never' } },
   },
   {
     name: 'server-installs-what-it-has',

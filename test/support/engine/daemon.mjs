@@ -37,7 +37,8 @@ export async function findEngine(print) {
   if (process.platform !== 'linux' || process.getuid?.() !== 0) throw new EngineMissing(first.advice);
   if (missingOf(ENGINE_PROGRAMS).length === 0) return null;
   const missing = await provide(ENGINE_PROGRAMS, print);
-  if (missing.length > 0) throw new EngineMissing(`No Docker Engine answers. ${howToInstall(missing)}`);
+  if (missing.length > 0)
+    throw new EngineMissing(`Cannot connect to a Docker Engine. ${howToInstall(missing)}`);
   // Debian starts the service after installation, if the system has services.
   const second = await askEngine();
   return 'host' in second ? second : null;
@@ -58,7 +59,7 @@ async function askEngine() {
     // The client has the same exit code for all failures.
     const advice = /permission denied/iu.test(linesOf(error.said).at(-1) ?? '')
       ? 'This user may not use the Docker Engine. Add the user to the group docker, and log in again.'
-      : 'No Docker Engine answers. Start one that this user may use (see `docker version`).';
+      : 'Cannot connect to a Docker Engine. Start one that this user may use (see `docker version`).';
     return { advice };
   }
 }

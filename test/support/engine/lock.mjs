@@ -50,14 +50,16 @@ function untilReleased(print) {
     const socket = connect(PORT, HOST).setTimeout(GREETING_TIMEOUT_MS);
     const rejectAsLocked = () => {
       reject(
-        new EngineMissing(`The container tests use port ${PORT} as a lock. End the program that has it.`),
+        new EngineMissing(
+          `The container tests use port ${PORT} as a lock. Stop the process that is using it.`,
+        ),
       );
       socket.destroy();
     };
     socket.once('timeout', rejectAsLocked).once('data', (data) => {
       if (String(data) !== GREETING) return rejectAsLocked();
       socket.setTimeout(0);
-      print('waiting for the end of another run on this machine');
+      print('waiting for another run on this host to finish');
     });
     // An error means that the holder has ended, and 'close' follows.
     socket.on('error', () => {}).once('close', () => resolve());

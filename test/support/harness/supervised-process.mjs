@@ -117,7 +117,7 @@ export class SupervisedProcess {
     return await this.#exit;
   }
 
-  /** Pauses the process. Its sockets stay open, so the machine seems to be available, but the node does not answer. */
+  /** Pauses the process. Its sockets stay open, so the machine seems to be available, but the node does not respond. */
   pause() {
     this.signal('SIGSTOP');
     this.#count.pauses += 1;

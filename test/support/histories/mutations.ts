@@ -163,7 +163,7 @@ function reshown(
   return replaced(execution, { ...show.read, outcome: { type: 'ok', output } });
 }
 
-/** Reads with the same query and another answer. */
+/** Reads with the same query and another response. */
 function sameReads(execution: Execution, read: AnsweredRead): AnsweredRead[] {
   return answeredReads(execution).filter(
     (other) =>

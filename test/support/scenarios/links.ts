@@ -173,7 +173,7 @@ function linksAmong(nodes: readonly FaultNode[]): readonly Link[] {
 }
 
 /**
- * Answers per second. TCP retransmits after 200 ms, 400 ms and 800 ms, so one unlucky packet can take most of two
+ * Responses per second. TCP retransmits after 200 ms, 400 ms and 800 ms, so one unlucky packet can take most of two
  * seconds.
  */
 async function throughput(stage: Stage): Promise<number> {

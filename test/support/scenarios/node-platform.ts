@@ -1,4 +1,4 @@
-/** Provides sockets for the SDK's internal driver, because the recorder needs the nodes' complete answers. */
+/** Provides sockets for the SDK's internal driver, because the recorder needs the nodes' complete responses. */
 import { WebSocket } from 'ws';
 
 import { createBasePlatform } from '../../../src/client/requests/platform.ts';

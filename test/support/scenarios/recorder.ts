@@ -95,5 +95,5 @@ function settled(operation: ClientOperation, heard: RecordedResponse, now: numbe
     const outcome: RecordedOutcome<RecordedReadResponse> = { type: 'ok', output: heard.response };
     return { ...operation, returnMs: now, outcome };
   }
-  throw new Error(`a ${operation.type} was answered by ${heard.type}`);
+  throw new Error(`a ${operation.type} received a response of type ${heard.type}`);
 }

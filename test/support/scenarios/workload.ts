@@ -88,7 +88,7 @@ export class Workload {
 /** Of the hundred possible draws, those from here on are reads. */
 const FIRST_READ = 55;
 
-/** Chooses the next operation of one client, using earlier answers. */
+/** Chooses the next operation of one client, using earlier responses. */
 class Script {
   readonly #place: number;
   readonly #from: number;

@@ -98,7 +98,7 @@ export async function snapshotInstalled(cluster: Cluster): Promise<Outcome> {
     return members.some(({ id, linked }) => id === node.id && !linked) ? lastIndex : undefined;
   });
   await waitFor(
-    'the others to let go of what it lacks',
+    'the other nodes to compact the entries that it is missing',
     async () => ((await leader.status()).logBaseIndex > sentIndex ? true : undefined),
     WAIT_TIMEOUT_MS,
   );

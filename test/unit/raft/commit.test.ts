@@ -144,7 +144,7 @@ test('a single voter commits an entry when it is on its own disk, not before', (
         0 A has on disk write #2: append 1@1 noop
         0 A applies 1@1 noop
       300 A proposal 300 appended at 2@1
-      300 A read 9 can be answered at index 1
+      300 A read 9 can be served at index 1
     — the disk catches up
       300 A has on disk write #3: append 2@1 command
       300 A applies 2@1 x"

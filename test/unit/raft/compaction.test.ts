@@ -78,7 +78,7 @@ test('a follower that needs a snapshot still counts for the quorum check and for
       500 C → A term 1: log matches up to 1
       500 A → C term 1: snapshot offer, log begins after 5@1, read barrier 1
       500 C → A term 1: log matches up to 1, read barrier 1
-      500 A read 7 can be answered at index 6"
+      500 A read 7 can be served at index 6"
   `);
   cluster.run(1_500);
   expect(cluster.status('A')).toMatchObject({ role: 'leader', term: 1, committed: 6, last: { index: 7 } });

@@ -29,7 +29,7 @@ test('a leader that steps down explains that no majority has responded', () => {
   const { cluster, reasons } = explained();
   cluster.cut('A-B', 'A-C');
   cluster.run(600);
-  expect(reasons).toContain('this node gives up leadership: no majority has answered for 600 ms');
+  expect(reasons).toContain('this node gives up leadership: no quorum has responded for 600 ms');
 });
 
 test('the explanation for a rejected vote names the last entry of both logs', () => {

@@ -12,7 +12,7 @@ test('a read is served when a quorum has confirmed the leader after the read beg
     "  300 A → B term 1: append after 1@1: no entries, commit 1, read barrier 1
       300 A → C term 1: append after 1@1: no entries, commit 1, read barrier 1
       300 B → A term 1: log matches up to 1, read barrier 1
-      300 A read 1 can be answered at index 1
+      300 A read 1 can be served at index 1
       300 C → A term 1: log matches up to 1, read barrier 1"
   `);
 });
@@ -33,9 +33,9 @@ test('a confirmation of leadership for the newest read also releases all earlier
     "— of 6 messages to B and C only the newest to B arrives
       300 A → B term 1: append after 1@1: no entries, commit 1, read barrier 3
       300 B → A term 1: log matches up to 1, read barrier 3
-      300 A read 1 can be answered at index 1
-      300 A read 2 can be answered at index 1
-      300 A read 3 can be answered at index 1"
+      300 A read 1 can be served at index 1
+      300 A read 2 can be served at index 1
+      300 A read 3 can be served at index 1"
   `);
 });
 
@@ -68,7 +68,7 @@ test('a late heartbeat response for the first attempt of a read does not confirm
       300 A → C term 1: append after 1@1: no entries, commit 1, read barrier 2 (lost)
     — the late responses confirm the first read, not the second
       300 B → A term 1: log matches up to 1, read barrier 1
-      300 A read 1 can be answered at index 1
+      300 A read 1 can be served at index 1
       300 C → A term 1: log matches up to 1, read barrier 1"
   `);
   expect(cluster.status('A').readsPending).toBe(1);
@@ -98,7 +98,7 @@ test('a read on a new leader waits until the no-op of its term is committed', ()
     — B has confirmed the leader, but the no-op is only on the disk of A
       310 B has on disk write #2: append 1@1 noop
       310 B → A term 1: log matches up to 1, read barrier 1
-      310 A read 1 can be answered at index 1
+      310 A read 1 can be served at index 1
       310 A applies 1@1 noop
       310 A → B term 1: append after 1@1: no entries, commit 1, read barrier 1
       310 B applies 1@1 noop"
@@ -118,7 +118,7 @@ test('a read does not wait for the disks of the followers', () => {
       300 A → B term 1: append after 1@1: 2@1 command, commit 1, read barrier 1
       300 A → C term 1: append after 1@1: 2@1 command, commit 1, read barrier 1
       300 B → A term 1: log matches up to 1, read barrier 1
-      300 A read 2 can be answered at index 1
+      300 A read 2 can be served at index 1
       300 C → A term 1: log matches up to 1, read barrier 1"
   `);
 });
@@ -134,7 +134,7 @@ test('a follower refers readers to the leader, and a single voter responds immed
   alone.input('A', { type: 'read', ref: 2 });
   expect(`${cluster.story()}\n${alone.story()}`).toMatchInlineSnapshot(`
     "  300 B read 1 must be retried at A
-      300 A read 2 can be answered at index 1"
+      300 A read 2 can be served at index 1"
   `);
 });
 
@@ -183,7 +183,7 @@ test('for a read, the leader asks only a quorum of recently responsive nodes, an
       300 A → D term 1: append after 1@1: no entries, commit 1, read barrier 1
       300 C → A term 1: log matches up to 1, read barrier 1
       300 D → A term 1: log matches up to 1, read barrier 1
-      300 A read 1 can be answered at index 1
+      300 A read 1 can be served at index 1
     — C is paused, and another read comes before anybody can know it
       300 C is stopped
       300 A → C term 1: append after 1@1: no entries, commit 1, read barrier 2
@@ -192,13 +192,13 @@ test('for a read, the leader asks only a quorum of recently responsive nodes, an
       305 A → B term 1: append after 1@1: no entries, commit 1, read barrier 2
       305 A → E term 1: append after 1@1: no entries, commit 1, read barrier 2
       305 B → A term 1: log matches up to 1, read barrier 2
-      305 A read 2 can be answered at index 1
+      305 A read 2 can be served at index 1
       305 E → A term 1: log matches up to 1, read barrier 2
     — C is asked no more
       310 A → D term 1: append after 1@1: no entries, commit 1, read barrier 3
       310 A → E term 1: append after 1@1: no entries, commit 1, read barrier 3
       310 D → A term 1: log matches up to 1, read barrier 3
       310 E → A term 1: log matches up to 1, read barrier 3
-      310 A read 3 can be answered at index 1"
+      310 A read 3 can be served at index 1"
   `);
 });

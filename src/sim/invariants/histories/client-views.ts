@@ -45,7 +45,7 @@ export class MonotonicClientViews {
     const isCurrent = operation.type === 'write' || operation.level === 'linearizable';
     const isElsewhere = this.#originOf(seen) !== this.#originOf(revision);
     if (isElsewhere || (isCurrent && revision < seen)) {
-      const detail = `${client} had seen revision ${seen}, and its ${operation.type} is answered with revision ${revision}`;
+      const detail = `${client} had seen revision ${seen}, and its ${operation.type} returned revision ${revision}`;
       throw new InvariantViolation(
         INVARIANT,
         null,

@@ -20,7 +20,7 @@ export const NEW_LEASE_IDS = 'a restored cluster repeats no lease id';
 // Guarantees: RESTORE-2, RECOVERY-7
 export const NO_OLD_TOKEN = 'a restored cluster accepts no earlier token';
 // Guarantees: RESTORE-2
-export const NO_EARLY_EXPIRY = 'a restored cluster ends no lease early';
+export const NO_EARLY_EXPIRY = 'a restored cluster expires no lease early';
 
 // Guarantees: TTL-5
 export const KEY_TTLS_PRESERVED = 'a restored cluster gives each key the time that it had left';
@@ -69,7 +69,7 @@ export class RestoreInvariants {
   onLeaseEnded(lease: bigint, dueMs: number): void {
     const earlyMs = dueMs - this.#now();
     if (earlyMs > 0 && !this.#revoked.has(lease))
-      this.#fail(NO_EARLY_EXPIRY, `lease ${lease} has ended ${earlyMs.toFixed(1)} ms early`);
+      this.#fail(NO_EARLY_EXPIRY, `lease ${lease} expired ${earlyMs.toFixed(1)} ms early`);
   }
 
   /** Compares a key from the backup with what the restored cluster has now. `sinceMs` is when its time began to run. */
@@ -77,7 +77,7 @@ export class RestoreInvariants {
     const key = Buffer.from(saved.key).toString();
     const earlyMs = sinceMs + (saved.remainingMs ?? 0) - this.#now();
     if (found === null && earlyMs > 0)
-      this.#fail(KEY_TTLS_PRESERVED, `${key} has ended ${earlyMs.toFixed(1)} ms early`);
+      this.#fail(KEY_TTLS_PRESERVED, `${key} expired ${earlyMs.toFixed(1)} ms early`);
     if (found !== null && found.deadlineMs !== saved.deadlineMs)
       this.#fail(KEY_TTLS_PRESERVED, `${key} has the deadline ${found.deadlineMs}, not ${saved.deadlineMs}`);
   }

@@ -59,7 +59,7 @@ export function checkReplicas(
     if (eventCount >= promised) continue;
     const detail = `it holds ${eventCount} events, where its history from revision ${compactRevision} on has ${promised}`;
     // Guarantees: DATA-4, READ-4
-    throw new InvariantViolation('history is kept', node, nowMs, detail);
+    throw new InvariantViolation('history is retained', node, nowMs, detail);
   }
 }
 

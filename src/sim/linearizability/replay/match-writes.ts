@@ -116,7 +116,7 @@ function reportMismatch(
   const slot = isOwnChange ? change : noOps.get(noOpKey(write.operation, response))?.shift();
   if (slot !== undefined) {
     slot.owner = write;
-    findings.add('response as replayed', `the replay answers ${describeResponse(slot.response)} to ${own}`, [
+    findings.add('response as replayed', `the replay returns ${describeResponse(slot.response)} for ${own}`, [
       write.callId,
     ]);
   } else if (change?.owner && change.response.type === response.type) {

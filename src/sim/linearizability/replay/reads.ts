@@ -82,7 +82,7 @@ function queryMatches(state: ModelState, query: Query, received: QueryResult): b
 export function checkReadLevel({ read, response }: CompletedRead, findings: ViolationCollector): void {
   const own = (): string => describeOperation(read);
   if (isLinearizable(read.level) && !isLinearizable(response.level)) {
-    findings.add('read contract', `answered at a weaker level than requested: ${own()}`, [read.callId]);
+    findings.add('read contract', `served at a weaker level than requested: ${own()}`, [read.callId]);
   }
   if (response.revision < read.minRevision) {
     findings.add('read contract', `older than the minimum revision ${read.minRevision}: ${own()}`, [

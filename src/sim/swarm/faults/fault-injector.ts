@@ -168,7 +168,7 @@ export class SimulatedFaultInjector {
         if (this.#targets.members().includes(node)) return false;
         active.cleanups.push(keepRequestingMemberChange(node, this.#targets, 'add'));
         return true;
-      case 'short disk':
+      case 'low disk':
         return node.freeBytes !== null;
       case 'other members':
         active.cleanups.push(keepRequestingMemberChange(node, this.#targets));
@@ -187,7 +187,7 @@ export class SimulatedFaultInjector {
       case 'slow links':
       case 'late copies':
       case 'lost responses':
-      case 'deaf clients':
+      case 'stalled clients':
       case 'flood':
       case 'lossy network':
       case 'emptied directories':

@@ -68,9 +68,9 @@ export function drawFaultSpec(
       return { kind, percent: draws.pick([5, 30, 60]) };
     case 'resets':
       return { kind, target, everyMs: draws.pick([20, 100, 400]) };
-    case 'deaf clients':
+    case 'stalled clients':
       return { kind, machines: [0, 1, 2, 3, 4, 5].filter(() => draws.chance(50)) };
-    case 'short disk':
+    case 'low disk':
       return { kind, target, companions: draws.below(size), share: draws.pick([0.9, 0.9, 0.4, 0.2, 0.1]) };
     case 'copied directory':
       return { kind, target, of: draws.pick(['itself', 'itself', 'itself', 'another']) };

@@ -11,7 +11,7 @@ export function waitsForEvent(spec: FaultSpec): boolean {
 }
 
 /**
- * Whether the fault affects the node `target`. Most faults affect only their target, `node`. A 'short disk' fault (low
+ * Whether the fault affects the node `target`. Most faults affect only their target, `node`. A 'low disk' fault (low
  * disk space) also affects the first `spec.companions` other nodes in `nodes`.
  */
 export function affectsNode<Node>(
@@ -19,7 +19,7 @@ export function affectsNode<Node>(
   target: Node,
   nodes: readonly Node[],
 ): boolean {
-  if (spec.kind !== 'short disk' || target === node) return target === node;
+  if (spec.kind !== 'low disk' || target === node) return target === node;
   return nodes.filter((each) => each !== node).indexOf(target) < spec.companions;
 }
 
@@ -56,7 +56,7 @@ export function floodEveryMs(specs: readonly FaultSpec[]): number | null {
  * free. Returns null if no fault limits disk space.
  */
 export function freeSpaceShare(specs: readonly FaultSpec[]): number | null {
-  const shares = specs.flatMap((spec) => (spec.kind === 'short disk' ? [spec.share] : []));
+  const shares = specs.flatMap((spec) => (spec.kind === 'low disk' ? [spec.share] : []));
   return shares.length === 0 ? null : Math.min(...shares);
 }
 
@@ -68,7 +68,7 @@ const SPACE_REPORT_MS = 2_500;
 
 /** Returns for how many milliseconds the effects of a fault may continue after the fault has ended. */
 export function lingeringEffectMs(spec: FaultSpec): number {
-  if (spec.kind === 'short disk') return SPACE_REPORT_MS;
+  if (spec.kind === 'low disk') return SPACE_REPORT_MS;
   return 'lateMs' in spec ? spec.lateMs : (diskFaultsOf(spec).slowSyncMs?.maxMs ?? 0);
 }
 

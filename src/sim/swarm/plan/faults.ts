@@ -160,13 +160,13 @@ export type FaultSpec =
    * Some clients stay connected but receive nothing. `machines` has the indexes of their machines. Client machines are
    * numbered first, then watcher machines.
    */
-  | { readonly kind: 'deaf clients'; readonly machines: readonly number[] }
+  | { readonly kind: 'stalled clients'; readonly machines: readonly number[] }
   /**
    * The node and `companions` other nodes run low on disk space. The free space that their disks report is `share`
    * times the configured reserve (the space that a node must keep free).
    */
   | {
-      readonly kind: 'short disk';
+      readonly kind: 'low disk';
       readonly target: FaultTarget;
       readonly companions: number;
       readonly share: number;
@@ -268,8 +268,8 @@ export const FAULT_KINDS: readonly FaultKind[] = [
   'left behind',
   'resets',
   'copied directory',
-  'deaf clients',
-  'short disk',
+  'stalled clients',
+  'low disk',
   'lying disk',
   'flood',
   'broken transfer',

@@ -34,7 +34,7 @@ export const NOT_HEAVY: HeavyLoad = {
 };
 
 /** The kinds of faults that have an effect only under a heavy load. */
-export const HEAVY_KINDS: readonly FaultKind[] = ['deaf clients', 'short disk'];
+export const HEAVY_KINDS: readonly FaultKind[] = ['stalled clients', 'low disk'];
 
 export function drawHeavyLoad(draws: RandomStream): HeavyLoad {
   return {

@@ -64,7 +64,7 @@ export function blockedLinks(spec: FaultSpec, self: HostName, hosts: HostNames):
       return nonRingLinks(hosts);
     case 'one-way':
       return toDirectedLinks(spec.pairs, hosts);
-    case 'deaf clients': {
+    case 'stalled clients': {
       const deaf = [...hosts.clients, ...hosts.watchers].filter((_, i) => spec.machines.includes(i));
       return deaf.flatMap((to) => hosts.nodes.map((from) => ({ from, to })));
     }
@@ -87,7 +87,7 @@ export function blockedLinks(spec: FaultSpec, self: HostName, hosts: HostNames):
     case 'lost responses':
     case 'resets':
     case 'copied directory':
-    case 'short disk':
+    case 'low disk':
     case 'lying disk':
     case 'flood':
     case 'broken transfer':

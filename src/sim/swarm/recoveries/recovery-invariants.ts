@@ -148,22 +148,22 @@ export class RecoveryInvariants {
     bootstrapping.isLossless = isLossless;
     const last = old.checks.archive.committed.at(-1)?.entry;
     if (isLossless && last !== undefined && !contains(log, last.index, last.term))
-      this.fail(LOSSLESS, `${initialMember} lacks entry ${last.index}`);
+      this.fail(LOSSLESS, `${initialMember} is missing entry ${last.index}`);
     const kept = keysOfState(machine);
     for (const key of kept) recoveredCluster.keys.set(key, 0);
     const heldIndex = lastIndexHeld(bootstrapping);
     if ((recoveredCluster.recoveryOrigin?.revision ?? 0) < (old.ofLeadersTerm.get(heldIndex) ?? 0))
-      this.fail(KEEPS_SURVIVORS_WRITES, `${initialMember} lacks the revision of entry ${heldIndex}`);
+      this.fail(KEEPS_SURVIVORS_WRITES, `${initialMember} is missing the revision of entry ${heldIndex}`);
     for (const [key, index] of old.keys)
       if (!kept.has(key) && (isLossless || index <= heldIndex))
         this.fail(
           isLossless ? LOSSLESS : KEEPS_SURVIVORS_WRITES,
-          `${initialMember} lacks ${key} of entry ${index}`,
+          `${initialMember} is missing ${key} of entry ${index}`,
         );
     const untilMs = (completeUntilMs ?? 0) - BEGIN_MS - maxClockLossMs(this.#plan, 0, this.#now());
     for (const [key, atMs] of old.acknowledged) {
       if (kept.has(key)) recoveredCluster.acknowledged.set(key, atMs);
-      else if (atMs < untilMs) this.fail(WITHIN_AGE, `${initialMember} lacks ${key}`);
+      else if (atMs < untilMs) this.fail(WITHIN_AGE, `${initialMember} is missing ${key}`);
     }
   }
 

@@ -146,7 +146,7 @@ export class CallRecorder {
         outcome: { type: 'ok', output },
       });
     } else {
-      throw new Error(`a ${request.type} was answered by ${response.type}`);
+      throw new Error(`a ${request.type} received a response of type ${response.type}`);
     }
     return response;
   }
@@ -208,7 +208,7 @@ export class CallRecorder {
 
   #checkStalenessBound({ level }: Extract<WorkloadRequest, { type: 'read' }>, ageMs: number): void {
     if (typeof level === 'string' || (ageMs >= 0 && ageMs <= level.maxStalenessMs)) return;
-    const detail = `a read that allowed ${level.maxStalenessMs} ms was answered with an age of ${ageMs}`;
+    const detail = `a read that allowed ${level.maxStalenessMs} ms was served with a staleness of ${ageMs}`;
     throw new InvariantViolation(
       // Guarantees: READ-2, READ-6, PARTITION-4
       'a bounded read keeps its bound',

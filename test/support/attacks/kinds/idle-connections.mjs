@@ -12,7 +12,7 @@ export const attack = {
     await occupy(leader.peer, size.peers, localAddress);
     for (let check = 0; check < size.checks && !signal.aborted; check += 1) {
       const [response] = await once(get(`http://${leader.client}/livez`, { agent: false }), 'response');
-      if (response.statusCode !== 200) throw new Error(`/livez is answered with ${response.statusCode}`);
+      if (response.statusCode !== 200) throw new Error(`/livez returned ${response.statusCode}`);
       response.resume();
     }
   },

@@ -12,7 +12,7 @@ const HEADERS = { ':method': 'POST', ':path': '/etcdserverpb.KV/Range', 'content
 
 /** @type {import('../attack.mjs').Attack} */
 export const attack = {
-  title: 'answers to etcd clients that never read them',
+  title: 'responses to etcd clients that never read them',
   full: { connections: 10, gets: 500 },
   small: { connections: 4, gets: 100 },
   async run({ cluster, leader, size, localAddress, signal }) {

@@ -9,7 +9,7 @@ const LINGER_MS = 2_000;
 
 /** @type {import('../attack.mjs').Attack} */
 export const attack = {
-  title: 'HTTP answers that their client never reads',
+  title: 'HTTP responses that their client never reads',
   full: { gets: 2_500 },
   small: { gets: 200 },
   async run({ cluster, leader, size, localAddress, signal }) {

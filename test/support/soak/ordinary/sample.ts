@@ -18,7 +18,7 @@ const DOCUMENTED = {
   logMib: 2 * 64,
 };
 
-/** Leaves out a process that is down or does not answer. `evaluate` notices if that lasts. */
+/** Leaves out a process that is down or does not respond. `evaluate` notices if that lasts. */
 export async function sample(
   { cluster, programs, archive, archiveDirectory }: Deployment,
   results: Results,

@@ -59,7 +59,7 @@ test('a node that removed history above the compaction compact revision is a vio
   const history = { ...machine.history, compactRevision: 4, eventCount: 2 };
   const robbed = { appliedIndex: machine.appliedIndex, history };
   expect(() => checkReplicas(log, [{ node, machine: robbed }], 0)).toThrow(
-    'history is kept is broken by n1 at 0.0 ms: it holds 2 events, where its history from revision 4 on has 3',
+    'history is retained is broken by n1 at 0.0 ms: it holds 2 events, where its history from revision 4 on has 3',
   );
   const behind = { ...robbed, appliedIndex: machine.appliedIndex - 1 };
   expect(() => checkReplicas(log, [{ node, machine: behind }], 0)).not.toThrow();
