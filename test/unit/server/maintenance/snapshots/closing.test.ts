@@ -1,19 +1,19 @@
 import { expect, test } from 'vitest';
 import { type MemoryDisk, turn } from '../../../storage/memory-disk.ts';
-import { nodeFarBehind, tellUntil } from './lagging-follower.ts';
-import { LoneNode } from './single-node.ts';
+import { laggingFollower, tellUntil } from './lagging-follower.ts';
+import { SingleNode } from './single-node.ts';
 import { instantDisk } from './snapshot-nodes.ts';
 
 /** Both functions resolve when the disk has received a chunk. */
 const CASES = {
   'it makes': async (disk: MemoryDisk, hasBegun: () => boolean) => {
-    const node = await LoneNode.leading(disk);
+    const node = await SingleNode.leading(disk);
     await node.writeMuch();
     await node.until(hasBegun);
     return node;
   },
   'it fetches': async (disk: MemoryDisk, hasBegun: () => boolean) => {
-    const behind = await nodeFarBehind(disk);
+    const behind = await laggingFollower(disk);
     await tellUntil(behind, hasBegun);
     return behind.node;
   },

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { LoneNode } from './single-node.ts';
+import { SingleNode } from './single-node.ts';
 
 test('an idle leader learns which log entries were compacted, and offers a snapshot to a follower that lacks them', async () => {
-  const node = await LoneNode.leading();
+  const node = await SingleNode.leading();
   const { snapshots } = node.directory;
   for (const count of [1, 2]) {
     await node.put('value');

@@ -3,13 +3,13 @@ import { runInNewContext } from 'node:vm';
 import { expect, test } from 'vitest';
 import type { Message } from '../../../../../src/raft/contract/message.ts';
 import type { MemoryDisk } from '../../../storage/memory-disk.ts';
-import { nodeFarBehind, tellUntil } from './lagging-follower.ts';
+import { laggingFollower, tellUntil } from './lagging-follower.ts';
 import { memberNamed } from './single-node.ts';
 import { instantDisk } from './snapshot-nodes.ts';
 import { isRuntimeReady } from '../../../../../src/server/node/describe-node.ts';
 
 test('a node that lagged far behind continues from the snapshot, and its clients are disconnected', async () => {
-  const behind = await nodeFarBehind();
+  const behind = await laggingFollower();
   const { node, leader } = behind;
   const before = node.runtime;
   behind.tell();
@@ -28,7 +28,7 @@ test('a node has released its old state when it builds the fetched one', async (
   setFlagsFromString('--expose-gc');
   const collect: () => void = runInNewContext('gc');
   const disk = instantDisk();
-  const behind = await nodeFarBehind(disk);
+  const behind = await laggingFollower(disk);
   const { node } = behind;
   const old = new WeakRef(node.runtime.machine);
   const kept: boolean[] = [];
@@ -45,7 +45,7 @@ test('a node has released its old state when it builds the fetched one', async (
 
 // Guarantees: MEMBER-6
 test('a fetched snapshot with a wrong digest leaves the node with its own snapshot, and is retried after a pause', async () => {
-  const behind = await nodeFarBehind();
+  const behind = await laggingFollower();
   const { node, leader } = behind;
   await tellUntil(behind, () => node.life.runtime?.machine.appliedIndex === 20);
   const [own, digest] = [node.directory.snapshots.manifests, leader.machine.digest()];
@@ -61,7 +61,7 @@ test('a fetched snapshot with a wrong digest leaves the node with its own snapsh
 });
 
 test('a node that has installed a snapshot is not ready before it knows the current commit index of the leader', async () => {
-  const behind = await nodeFarBehind();
+  const behind = await laggingFollower();
   const { node } = behind;
   const before = node.runtime;
   await tellUntil(behind, () => node.life.runtime !== null && node.life.runtime !== before);
@@ -77,7 +77,7 @@ test('a node that has installed a snapshot is not ready before it knows the curr
 });
 
 test('if the disk has corrupted a snapshot, it is fetched again, and the node keeps its old state until then', async () => {
-  const behind = await nodeFarBehind(corruptingDisk());
+  const behind = await laggingFollower(corruptingDisk());
   const { node, leader } = behind;
   await tellUntil(behind, () => node.life.runtime?.machine.digest() === leader.machine.digest());
   expect(node.failures).toEqual([]);
@@ -86,7 +86,7 @@ test('if the disk has corrupted a snapshot, it is fetched again, and the node ke
 });
 
 test('a node whose log conflicts with a fetched snapshot uses the snapshot only once it has discarded that log', async () => {
-  const behind = await nodeFarBehind(corruptingDisk());
+  const behind = await laggingFollower(corruptingDisk());
   const { node } = behind;
   const [from, to] = [memberNamed('n2'), memberNamed('n1')];
   const say = (message: Message): void =>
@@ -140,7 +140,7 @@ function corruptingDisk(): MemoryDisk {
 
 test('a node that continues from a snapshot deletes the one before it', async () => {
   const disk = instantDisk();
-  const behind = await nodeFarBehind(disk);
+  const behind = await laggingFollower(disk);
   const { node, leader } = behind;
   await tellUntil(behind, () => node.life.runtime?.machine.appliedIndex === 20);
   leader.write(20);
@@ -152,7 +152,7 @@ test('a node that continues from a snapshot deletes the one before it', async ()
 
 test('a node that finds its log corrupt while installing a snapshot reports data loss and does not crash', async () => {
   const disk = instantDisk();
-  const behind = await nodeFarBehind(disk);
+  const behind = await laggingFollower(disk);
   const { node } = behind;
   const replace = disk.fileEngine.replace.bind(disk.fileEngine);
   disk.fileEngine.replace = (name, content) => {

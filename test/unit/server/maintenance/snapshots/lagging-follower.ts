@@ -1,22 +1,22 @@
 /** A node of a two-node cluster that needs a snapshot, and the snapshots of the other node. */
 import { expect } from 'vitest';
 import type { PeerMessage } from '../../../../../src/wire/messages/peer-protocol.ts';
-import { LoneNode, memberNamed } from './single-node.ts';
+import { SingleNode, memberNamed } from './single-node.ts';
 import { instantDisk, SnapshotNode } from './snapshot-nodes.ts';
 
 const [N1, N2] = [memberNamed('n1'), memberNamed('n2')];
 const HEARTBEAT_MS = 50;
 
 export interface Behind {
-  readonly node: LoneNode;
+  readonly node: SingleNode;
   readonly leader: SnapshotNode;
   /** Reports again that the log begins after the snapshot. */
   readonly tell: () => void;
 }
 
 /** n2 leads a cluster of two in this term, and has compacted entries that n1 lacks. */
-export async function nodeFarBehind(disk = instantDisk(), term = 1): Promise<Behind> {
-  const node = await LoneNode.open(['n1', 'n2'], disk);
+export async function laggingFollower(disk = instantDisk(), term = 1): Promise<Behind> {
+  const node = await SingleNode.open(['n1', 'n2'], disk);
   const post = (message: PeerMessage): void =>
     node.life.post({ type: 'peerMessages', peer: N2, messages: [message] });
   const leader = new SnapshotNode('n2', node.clock, instantDisk(), (_to, message) => post(message));

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { LoneNode } from './single-node.ts';
+import { SingleNode } from './single-node.ts';
 import { instantDisk } from './snapshot-nodes.ts';
 
 test('a snapshot found corrupt at startup is replaced by one new snapshot that covers all committed entries', async () => {
   const disk = instantDisk();
-  const before = await LoneNode.leading(disk);
+  const before = await SingleNode.leading(disk);
   await before.put('in the snapshot');
   const taking = before.runtime.takeSnapshot('node');
   await before.until(() => before.directory.snapshots.manifests.length === 1);
@@ -16,7 +16,7 @@ test('a snapshot found corrupt at startup is replaced by one new snapshot that c
   await before.directory.close();
   disk.overwriteNow(`snapshots/${held.manifest.id}`, 9, Uint8Array.of(0xff));
 
-  const node = await LoneNode.leading(disk);
+  const node = await SingleNode.leading(disk);
   await node.until(() => !node.directory.snapshots.hasLostSnapshot);
   await node.run(1_000);
   const made = node.directory.snapshots.manifests.map(({ last }) => last.index);

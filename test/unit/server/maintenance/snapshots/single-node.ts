@@ -42,7 +42,7 @@ function genesisOf(voters: readonly string[]): Genesis {
 /** The smallest allowed value. */
 const SNAPSHOT_LOG_BYTES = 64 * 1_024;
 
-export class LoneNode {
+export class SingleNode {
   readonly clock: ManualClock;
   readonly directory: DataDirectory;
   readonly life: RuntimeLifecycle;
@@ -109,8 +109,8 @@ export class LoneNode {
   }
 
   /** Returns a one-node cluster whose node is already the leader. */
-  static async leading(disk: MemoryDisk = instantDisk()): Promise<LoneNode> {
-    const node = await LoneNode.open(['n1'], disk);
+  static async leading(disk: MemoryDisk = instantDisk()): Promise<SingleNode> {
+    const node = await SingleNode.open(['n1'], disk);
     await node.until(() => node.life.runtime?.loop.view.isLeader === true);
     return node;
   }
@@ -119,7 +119,7 @@ export class LoneNode {
     voters: readonly string[],
     disk: MemoryDisk,
     clock = new ManualClock(),
-  ): Promise<LoneNode> {
+  ): Promise<SingleNode> {
     const directory = await openDataDirectory({
       path: '/data',
       nodeId: 'n1',
@@ -130,7 +130,7 @@ export class LoneNode {
     });
     const genesis = genesisOf(voters);
     await directory.saveGenesis(genesis);
-    const node = new LoneNode(directory, genesis, clock);
+    const node = new SingleNode(directory, genesis, clock);
     node.life.open();
     await node.until(() => node.life.runtime !== null);
     return node;

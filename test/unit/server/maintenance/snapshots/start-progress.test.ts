@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
 import { ManualClock } from '../../../transport/manual-clock.ts';
-import { LoneNode } from './single-node.ts';
+import { SingleNode } from './single-node.ts';
 import { instantDisk } from './snapshot-nodes.ts';
 
 test('a slow start logs its progress every two seconds, and a fast one logs none', async () => {
   const disk = instantDisk();
-  const first = await LoneNode.leading(disk);
+  const first = await SingleNode.leading(disk);
   await first.writeMuch();
   await first.until(() => first.said.includes('created a snapshot'));
   await first.run(2_100);
@@ -20,7 +20,7 @@ test('a slow start logs its progress every two seconds, and a fast one logs none
     if (offset === 5 * length) await new Promise<void>((resolve) => void clock.schedule(4_500, resolve));
     return await readPart(name, offset, length);
   };
-  const node = await LoneNode.open(['n1'], disk, clock);
+  const node = await SingleNode.open(['n1'], disk, clock);
   await node.run(2_100);
   const loading: unknown = expect.stringMatching(/^starting: loading the snapshot, \d+ %$/u);
   expect(node.said.filter((line) => line.startsWith('starting'))).toEqual([loading, loading]);
