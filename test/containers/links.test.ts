@@ -6,8 +6,8 @@
 import { expect, test } from 'vitest';
 
 import { Cluster } from '../support/harness/cluster.mjs';
-import type { FaultNode, Proof } from '../support/faults/vocabulary.ts';
-import { link } from '../support/faults/vocabulary.ts';
+import type { FaultNode, Proof } from '../support/faults/faultable-cluster.ts';
+import { link } from '../support/faults/faultable-cluster.ts';
 import { report } from '../support/report.ts';
 import { Containers } from './support/cluster.ts';
 import { BURST_BYTES } from '../../src/testing/containers/packet-filter.ts';

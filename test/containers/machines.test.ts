@@ -10,7 +10,7 @@ import { expect, test } from 'vitest';
 import type { Cluster } from '../support/harness/cluster.mjs';
 import { QuorateError } from '../../src/client/index.ts';
 import { waitFor } from '../support/harness/wait-for.mjs';
-import type { FaultNode, NodeProof } from '../support/faults/vocabulary.ts';
+import type { FaultNode, NodeProof } from '../support/faults/faultable-cluster.ts';
 import { startCluster } from './support/cluster.ts';
 import type { Containers } from './support/cluster.ts';
 

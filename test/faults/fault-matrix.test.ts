@@ -5,7 +5,7 @@
 import { Cluster } from '../support/harness/cluster.mjs';
 import { ROWS } from './matrix/rows.ts';
 import { withFaults } from '../support/faults/with-faults.ts';
-import type { FaultName } from '../support/faults/vocabulary.ts';
+import type { FaultName } from '../support/faults/faultable-cluster.ts';
 import { testScenario } from '../support/scenarios/scenario-test.ts';
 
 /**

@@ -1,5 +1,5 @@
-import { able, unable } from '../../support/faults/vocabulary.ts';
-import type { Capabilities, Capability } from '../../support/faults/vocabulary.ts';
+import { able, unable } from '../../support/faults/faultable-cluster.ts';
+import type { Capabilities, Capability } from '../../support/faults/faultable-cluster.ts';
 
 /** `machine` tells whether faults of the machine can be simulated, and `fillDisk` whether disks can become full. */
 export function containerCapabilities(machine: Capability, fillDisk: Capability = able): Capabilities {

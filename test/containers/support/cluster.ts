@@ -10,7 +10,7 @@ import type { Backend, Faults } from '../../support/harness/backend.ts';
 import { Cluster } from '../../support/harness/cluster.mjs';
 import { initWhile, readStatus, STATUS_UNDER_FAULTS_TIMEOUT_MS } from '../../support/harness/status.mjs';
 import { clusterOfTest, type Status } from '../../support/cluster.ts';
-import { able, type FaultNode, unable } from '../../support/faults/vocabulary.ts';
+import { able, type FaultNode, unable } from '../../support/faults/faultable-cluster.ts';
 import { containerCapabilities } from './capabilities.ts';
 import { diskOptions } from './disk.ts';
 import { ContainerHost } from './host.ts';

@@ -5,8 +5,8 @@ import { containerCapabilities } from '../../containers/support/capabilities.ts'
 import { startInContainers } from '../../containers/support/cluster.ts';
 import { processCapabilities } from '../../support/faults/process-capabilities.ts';
 import { withFaults } from '../../support/faults/with-faults.ts';
-import { able } from '../../support/faults/vocabulary.ts';
-import type { Capabilities } from '../../support/faults/vocabulary.ts';
+import { able } from '../../support/faults/faultable-cluster.ts';
+import type { Capabilities } from '../../support/faults/faultable-cluster.ts';
 import { publishMatrix } from '../../support/scenarios/publish.ts';
 import type { RunnableRow } from '../../support/scenarios/publish.ts';
 import { addResults, CLUSTERS } from '../../support/scenarios/results.ts';

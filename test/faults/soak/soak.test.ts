@@ -7,7 +7,7 @@ import { startInContainers } from '../../containers/support/cluster.ts';
 import { containerCapabilities } from '../../containers/support/capabilities.ts';
 import { processCapabilities } from '../../support/faults/process-capabilities.ts';
 import { withFaults } from '../../support/faults/with-faults.ts';
-import { able } from '../../support/faults/vocabulary.ts';
+import { able } from '../../support/faults/faultable-cluster.ts';
 import { reportLines } from '../../support/scenarios/report-lines.ts';
 import { runScenario } from '../../support/scenarios/run-scenario.ts';
 import type { StartCluster } from '../../support/scenarios/scenario.ts';

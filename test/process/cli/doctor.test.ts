@@ -7,7 +7,7 @@ import { startArgs } from '../../support/harness/local-node.mjs';
 import { waitFor } from '../../support/harness/wait-for.mjs';
 import { type LocalNode, planCluster, startCluster } from '../../support/cluster.ts';
 import { withFaults } from '../../support/faults/with-faults.ts';
-import { link } from '../../support/faults/vocabulary.ts';
+import { link } from '../../support/faults/faultable-cluster.ts';
 import { PutLoad } from '../../support/put-load.ts';
 import { quorate } from './cli-process.ts';
 

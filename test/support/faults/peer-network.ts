@@ -7,7 +7,7 @@
 import { DROP, HOLD, Lane, PASS } from './lane.ts';
 import type { Condition } from './lane.ts';
 import { LinkProxy } from './link-proxy.ts';
-import type { FaultNode, FlapTimes, Link, LinkProof } from './vocabulary.ts';
+import type { FaultNode, FlapTimes, Link, LinkProof } from './faultable-cluster.ts';
 
 /** The name of the other end of client connections. */
 export const CLIENTS = 'clients';

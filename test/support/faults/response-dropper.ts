@@ -4,7 +4,7 @@
  */
 import { Lane } from './lane.ts';
 import { LinkProxy } from './link-proxy.ts';
-import type { FaultNode } from './vocabulary.ts';
+import type { FaultNode } from './faultable-cluster.ts';
 
 export class ResponseDropper implements AsyncDisposable {
   readonly #proxies: readonly LinkProxy[];

@@ -9,7 +9,7 @@ import { Machine } from './machine.ts';
 import { CLIENTS, PeerNetwork } from './peer-network.ts';
 import type { NodeAddress } from './peer-network.ts';
 import { processCapabilities, SHARE_A_DISK } from './process-capabilities.ts';
-import { able, unable } from './vocabulary.ts';
+import { able, unable } from './faultable-cluster.ts';
 
 export interface FaultOptions extends Pick<ProcessOptions, 'nodes' | 'name' | 'args' | 'main' | 'zones'> {
   /** @default false: they share that of this machine */

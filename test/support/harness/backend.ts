@@ -1,6 +1,13 @@
 /** What a `Cluster` needs from its back end. This file has only types, so Node never loads it. */
 import type { Machine } from '../faults/machine.ts';
-import type { Capabilities, FaultNode, FlapTimes, Link, LinkProof, NodeProof } from '../faults/vocabulary.ts';
+import type {
+  Capabilities,
+  FaultNode,
+  FlapTimes,
+  Link,
+  LinkProof,
+  NodeProof,
+} from '../faults/faultable-cluster.ts';
 import type { Reachability } from './shapes.mjs';
 import type { Status } from './status.mjs';
 

@@ -10,7 +10,7 @@ import { tailOf } from './supervised-process.mjs';
  * @typedef {import('./backend.ts').FaultNode} FaultNode
  * @typedef {import('./backend.ts').Link} Link
  * @typedef {import('./processes.mjs').ProcessOptions} ProcessOptions
- * @typedef {import('../faults/vocabulary.ts').FaultableCluster} FaultableCluster
+ * @typedef {import('../faults/faultable-cluster.ts').FaultableCluster} FaultableCluster
  * @typedef {NonNullable<Parameters<typeof connect>[1]> & { readonly only?: readonly FaultNode[] }} ConnectOptions
  */
 

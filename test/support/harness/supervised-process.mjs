@@ -56,7 +56,7 @@ export class SupervisedProcess {
     return this.#exit;
   }
 
-  /** @returns {import('../faults/vocabulary.ts').NodeProof} */
+  /** @returns {import('../faults/faultable-cluster.ts').NodeProof} */
   get proof() {
     const running = this.#paused ? 'paused' : 'running';
     return { id: this.id, state: this.alive ? running : 'down', ...this.#count, exitCode: this.#exitCode };

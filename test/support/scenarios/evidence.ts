@@ -3,7 +3,7 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 
-import type { FaultableCluster } from '../faults/vocabulary.ts';
+import type { FaultableCluster } from '../faults/faultable-cluster.ts';
 import type { LeaderTrace } from './leader-trace.ts';
 import type { Recorder } from './recorder.ts';
 import { faultsIn, type Report } from './scenario.ts';

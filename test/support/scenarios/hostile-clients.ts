@@ -1,7 +1,7 @@
 /** Rows 59, 60 and 62: clients that exceed the limits, connections that send invalid data, and all faults at once. */
 import { CLIENT_SUBPROTOCOL, PEER_SUBPROTOCOL } from '../../../src/wire/versions.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
-import { link } from '../faults/vocabulary.ts';
+import { link } from '../faults/faultable-cluster.ts';
 import { ATTACKS } from '../hostile.ts';
 import { MIB, residentBytes } from './memory.ts';
 import { processesOf } from './operators.ts';

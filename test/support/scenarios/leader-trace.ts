@@ -1,6 +1,6 @@
 /** Records the leader of each term by polling the nodes' `/v1/status`. */
 import type { Status } from '../cluster.ts';
-import type { FaultableCluster, FaultNode } from '../faults/vocabulary.ts';
+import type { FaultableCluster, FaultNode } from '../faults/faultable-cluster.ts';
 
 const POLL_MS = 50;
 

@@ -1,5 +1,5 @@
 /** Rows about leases, which must end neither early nor late when leaders fail or clocks are wrong. */
-import type { FaultNode } from '../faults/vocabulary.ts';
+import type { FaultNode } from '../faults/faultable-cluster.ts';
 import { MAX_LATE_MS, LeaseAudit, putWith } from './lease-audit.ts';
 import { E_MS } from './scenario.ts';
 import type { Scenario } from './scenario.ts';

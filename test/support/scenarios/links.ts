@@ -1,6 +1,6 @@
 /** Rows 21 to 25: links that work badly. */
-import type { FaultNode, Link } from '../faults/vocabulary.ts';
-import { link } from '../faults/vocabulary.ts';
+import type { FaultNode, Link } from '../faults/faultable-cluster.ts';
+import { link } from '../faults/faultable-cluster.ts';
 import { E_MS } from './scenario.ts';
 import type { Scenario } from './scenario.ts';
 import type { Stage } from './stage.ts';

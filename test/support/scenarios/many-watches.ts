@@ -2,7 +2,7 @@
 import type { LocalNode } from '../cluster.ts';
 import { percentile } from '../trials/figures.mjs';
 import { waitFor } from '../harness/wait-for.mjs';
-import type { FaultNode } from '../faults/vocabulary.ts';
+import type { FaultNode } from '../faults/faultable-cluster.ts';
 import { WatcherPool } from '../watch-audit/watcher-pool.ts';
 import { StalledClient } from '../watch-audit/stalled-client.ts';
 import { MIB, residentBytes } from './memory.ts';

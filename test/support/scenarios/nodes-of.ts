@@ -1,4 +1,4 @@
-import type { FaultNode } from '../faults/vocabulary.ts';
+import type { FaultNode } from '../faults/faultable-cluster.ts';
 
 /** A tuple with this number of nodes, so that destructuring needs no check for undefined. */
 export type NodesOf<Count extends number> = Count extends 1

@@ -9,7 +9,7 @@ import path from 'node:path';
 import { Cluster } from '../harness/cluster.mjs';
 import { Processes } from '../harness/processes.mjs';
 import { waitFor } from '../harness/wait-for.mjs';
-import type { FaultNode } from '../faults/vocabulary.ts';
+import type { FaultNode } from '../faults/faultable-cluster.ts';
 import type { Scenario } from './scenario.ts';
 import type { Stage } from './stage.ts';
 

@@ -1,5 +1,5 @@
 /** Adds up the counters of a proof. */
-import type { FaultNode, Proof } from '../faults/vocabulary.ts';
+import type { FaultNode, Proof } from '../faults/faultable-cluster.ts';
 
 export function slowedBytes(proof: Proof): number {
   return proof.links.reduce((total, each) => total + each.slowedBytes, 0);

@@ -9,7 +9,7 @@ import { resolvePayload } from '../../../src/client/engine/rules/request-payload
 import { parseWriteId } from '../../../src/client/requests/resolve-write.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
-import type { FaultNode } from '../faults/vocabulary.ts';
+import type { FaultNode } from '../faults/faultable-cluster.ts';
 import { nodePlatform } from './node-platform.ts';
 import type { RecordedRequest, RecordedResponse, Recorder } from './recorder.ts';
 

@@ -1,7 +1,7 @@
 /** Runs one scenario on a new cluster and checks the outcome. */
 import { waitFor } from '../harness/wait-for.mjs';
 import type { Status } from '../cluster.ts';
-import type { FaultableCluster } from '../faults/vocabulary.ts';
+import type { FaultableCluster } from '../faults/faultable-cluster.ts';
 import { keepEvidence } from './evidence.ts';
 import { TimerLag } from './timer-lag.ts';
 import { LeaderTrace } from './leader-trace.ts';

@@ -1,5 +1,5 @@
 /** The types of scenarios and of their reports. */
-import type { FaultableCluster, FaultName } from '../faults/vocabulary.ts';
+import type { FaultableCluster, FaultName } from '../faults/faultable-cluster.ts';
 import type { Stage } from './stage.ts';
 import type { WorkloadOptions } from './workload.ts';
 

@@ -1,6 +1,6 @@
 /** The environment of a scenario: the cluster, the clients' history, and the measurements. */
 import { waitFor } from '../harness/wait-for.mjs';
-import type { FaultableCluster, FaultNode, Proof } from '../faults/vocabulary.ts';
+import type { FaultableCluster, FaultNode, Proof } from '../faults/faultable-cluster.ts';
 import type { TimerLag } from './timer-lag.ts';
 import type { LeaderTrace } from './leader-trace.ts';
 import { isAcknowledgedWrite, hasResponse } from './recorder.ts';

@@ -6,7 +6,7 @@ import type { CommittedLog } from '../../../src/sim/linearizability/index.ts';
 import { replayRevisions } from '../../../src/sim/invariants/service/watches.ts';
 import { STATE_LIMITS } from '../../../src/kv/cost/limits.ts';
 import type { Database } from '../cluster.ts';
-import type { FaultableCluster, FaultNode } from '../faults/vocabulary.ts';
+import type { FaultableCluster, FaultNode } from '../faults/faultable-cluster.ts';
 import { RecordingWatcher } from '../watch-audit/follower.ts';
 import type { WatchTarget } from '../watch-audit/follower.ts';
 import { shortened } from '../watch-audit/shortened.ts';

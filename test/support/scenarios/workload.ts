@@ -6,7 +6,7 @@
  */
 import type { Bytes, Condition, Operation } from '../../../src/kv/contract/operation-and-query-types.ts';
 import { prefixRange } from '../../../src/wire/keys/ranges.ts';
-import type { FaultableCluster } from '../faults/vocabulary.ts';
+import type { FaultableCluster } from '../faults/faultable-cluster.ts';
 import type { RecordedRequest, RecordedResponse, Recorder } from './recorder.ts';
 import { RecordingClient } from './recording-client.ts';
 

@@ -1,7 +1,7 @@
 /** The faults of a soak run: how each is drawn and caused, and which counter proves it. */
 import type { RandomStream } from '../../../src/sim/kernel/random.ts';
-import type { FaultableCluster, FaultName, FaultNode, Proof } from '../faults/vocabulary.ts';
-import { link } from '../faults/vocabulary.ts';
+import type { FaultableCluster, FaultName, FaultNode, Proof } from '../faults/faultable-cluster.ts';
+import { link } from '../faults/faultable-cluster.ts';
 
 const HOUR_MS = 3_600_000;
 

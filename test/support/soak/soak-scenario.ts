@@ -1,5 +1,5 @@
 /** Runs a generated plan as a scenario, and counts which faults had an effect. */
-import type { FaultNode, Proof } from '../faults/vocabulary.ts';
+import type { FaultNode, Proof } from '../faults/faultable-cluster.ts';
 import type { Scenario } from '../scenarios/scenario.ts';
 import type { Stage } from '../scenarios/stage.ts';
 import { faultOf, traceIn } from './faults.ts';
