@@ -7,8 +7,8 @@ import { replayRevisions } from '../../../src/sim/invariants/service/watches.ts'
 import { STATE_LIMITS } from '../../../src/kv/cost/limits.ts';
 import type { Database } from '../cluster.ts';
 import type { FaultableCluster, FaultNode } from '../faults/faultable-cluster.ts';
-import { RecordingWatcher } from '../watch-audit/follower.ts';
-import type { WatchTarget } from '../watch-audit/follower.ts';
+import { RecordingWatcher } from '../watch-audit/recording-watcher.ts';
+import type { WatchTarget } from '../watch-audit/recording-watcher.ts';
 import { shortened } from '../watch-audit/shortened.ts';
 import { watchMismatches } from '../watch-audit/mismatches.ts';
 

@@ -4,7 +4,7 @@ import { waitFor } from '../harness/wait-for.mjs';
 import type { Cluster, Database, LocalNode } from '../cluster.ts';
 import { MIB, residentBytes } from '../scenarios/memory.ts';
 import { WatcherPool } from './watcher-pool.ts';
-import { RecordingWatcher } from './follower.ts';
+import { RecordingWatcher } from './recording-watcher.ts';
 import { watchMismatches } from './mismatches.ts';
 import { Writers } from './writers.ts';
 
