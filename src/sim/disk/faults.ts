@@ -132,7 +132,7 @@ export class DiskRandomStreams {
     this.misdirected = stream('misdirected');
     this.target = stream('target');
     this.crash = stream('crash');
-    this.corruption = stream('corruption');
+    this.corruption = stream('damage');
   }
 }
 

@@ -57,8 +57,7 @@ export function drawLifecycleFaults(
     return (wanted?.includes(kind) ?? isDrawn) ? [{ kind, draws }] : [];
   });
   const grows = chosen.some(({ kind }) => kind === 'growth');
-  const initialMembers =
-    shape.initialMembers ?? (grows && source.stream('initialMembers').chance(60) ? 1 : size);
+  const initialMembers = shape.initialMembers ?? (grows && source.stream('founders').chance(60) ? 1 : size);
   const grown = grows && initialMembers === size ? size + SPARES : size;
   const faults = chosen.flatMap(({ kind, draws }): readonly ScheduledFault[] => {
     if (kind === 'growth')
