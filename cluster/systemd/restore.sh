@@ -30,7 +30,7 @@ on_all() {
   for member in $members; do on "$member" "$1" </dev/null; done
 }
 
-case ${1--} in -*) fail "usage: restore.sh FILE|DIRECTORY [--revision N | --time TIME] [--history ID] [--keep-times]" ;; esac
+case ${1--} in -*) fail "usage: restore.sh FILE|DIRECTORY [--revision N | --time TIME] [--history ID] [--preserve-ttls]" ;; esac
 directory=$(cd "$(dirname "$0")" && pwd)
 members=
 endpoints=

@@ -22,9 +22,9 @@ import { failOnLateWrites } from './late-writes.ts';
 import { type MigrationResult, showKey } from './reporter.ts';
 import { RunningRules } from './running-rules.ts';
 
-/** The import finishes when `isAllowed` holds and etcd has had no write for `quietMs`. */
+/** The import finishes when `isAllowed` holds and etcd has had no write for `idleMs`. */
 export interface Cutover {
-  readonly quietMs: number;
+  readonly idleMs: number;
   /** Called once, when the copy has caught up and the end was rehearsed. */
   onCaughtUp(): void;
   isAllowed(): boolean;
@@ -98,7 +98,7 @@ export class ClusterImport {
       const askedAtMs = performance.now();
       await this.#catchUp();
       const { atMs, key } = this.#lastWrite;
-      if (cutover.isAllowed() && askedAtMs - atMs >= cutover.quietMs) {
+      if (cutover.isAllowed() && askedAtMs - atMs >= cutover.idleMs) {
         const result = await this.#tryToFinish();
         if (result !== null) return result;
       }

@@ -133,7 +133,7 @@ test('an import follows a running etcd through a compaction and the loss of the 
   expect(await target('get new --rev=19')).toBe('new\n2\n');
   await using watch = new Running(argsOf(cluster, 'watch a --from 19 -o json'));
   await watch.prints(/"value":"4"/u);
-  expect(await run(cluster, `import etcd --from ${etcd.client} --when-quiet 1s`)).toMatchObject({
+  expect(await run(cluster, `import etcd --from ${etcd.client} --idle-timeout 1s`)).toMatchObject({
     code: 4,
     err: expect.stringMatching(/IMPORT_REJECTED.*is not empty/u),
   });
@@ -161,7 +161,7 @@ test('an interrupted import rejects clients after a restart, and can be given up
   expect((await run(cluster, 'import abort')).out).toContain('import aborted');
   expect(await contentOf(ctlOf(node.client))).toBe('"Revision" : 2\n"More" : false\n"Count" : 0\n');
 
-  expect(await run(cluster, `${from} --from-user root:pw --when-quiet 1s`)).toMatchObject({ code: 0 });
+  expect(await run(cluster, `${from} --from-user root:pw --idle-timeout 1s`)).toMatchObject({ code: 0 });
   const as = (user: string): Ctl => ctlOf(node.client, `--user=${user}:pw`);
   expect(await contentOf(as('root'))).toBe(await importedContentOf(ctlOf(etcd.client, '--user=root:pw')));
   await expect(ctlOf(node.client)('get a')).rejects.toThrow('user name is empty');
@@ -234,7 +234,7 @@ test('keys keep their leases if lists leave them out, as those of etcd 3.7 do', 
     withLists((kv) => ({ ...kv, lease: 0n })),
   );
   const source = await fill(etcd);
-  expect(await run(cluster, `import etcd --from ${proxy.client} --when-quiet 100ms`)).toMatchObject({
+  expect(await run(cluster, `import etcd --from ${proxy.client} --idle-timeout 100ms`)).toMatchObject({
     code: 0,
   });
   expect(await contentOf(ctlOf(cluster.nodes[0]?.client))).toBe(await importedContentOf(source));
@@ -250,7 +250,7 @@ test.each<[string, Alterations, string[], string]>([
   using proxy = await EtcdProxy.start(etcd.client, alterations);
   await post(etcd, 'kv/put', { key: btoa('a') });
   for (let count = 0; count < 40; count += 1) await post(etcd, 'auth/role/add', { name: `role${count}` });
-  const { err } = await run(cluster, `import etcd --from ${proxy.client} --when-quiet 100ms`);
+  const { err } = await run(cluster, `import etcd --from ${proxy.client} --idle-timeout 100ms`);
   expect(err).not.toContain('Stop the writers');
   expect(err).toContain(advice);
 });
@@ -322,7 +322,9 @@ test('a role with two permissions for the same range keeps both permissions', as
     await source(`role grant-permission app ${words}`);
   const both = /KV Read:[^]*\[a, b\)[^]*KV Write:[^]*\[a, b\)/u;
   expect(await source('role get app')).toMatch(both);
-  expect(await run(cluster, `import etcd --from ${etcd.client} --when-quiet 1s`)).toMatchObject({ code: 0 });
+  expect(await run(cluster, `import etcd --from ${etcd.client} --idle-timeout 1s`)).toMatchObject({
+    code: 0,
+  });
   expect(await ctlOf(cluster.nodes[0]?.client)('role get app')).toMatch(both);
 });
 
@@ -331,9 +333,9 @@ test('a write to etcd just after the import makes the command fail and name the 
   await using cluster = await startCluster({ nodes: 1 });
   await ctlOf(etcd.client)('put a 1');
   expect((await run(cluster, `import etcd --from ${etcd.client}`)).err).toMatch(
-    /standard input was closed[^]*--when-quiet/u,
+    /standard input was closed[^]*--idle-timeout/u,
   );
-  await using command = new Running(argsOf(cluster, `import etcd --from ${etcd.client} --when-quiet 1s`));
+  await using command = new Running(argsOf(cluster, `import etcd --from ${etcd.client} --idle-timeout 1s`));
   await command.logs(/is serving clients/u);
   await post(etcd, 'kv/put', { key: btoa('late') });
   expect(await command.ended).toMatchObject({
@@ -404,7 +406,7 @@ test('both ways work with TLS and passwords, and a certificate must fit the addr
   const login = (side: string, password = 'pw'): string =>
     `${own} --${side}-ca ${certs}/client/ca.crt --${side}-cert ${certs}/client/tls.crt --${side}-key ${certs}/client/tls.key --${side}-user root:${password}`;
   const importFrom = (words: string): Promise<Ended> =>
-    run(cluster, `import etcd --when-quiet 1s --from ${words}`);
+    run(cluster, `import etcd --idle-timeout 1s --from ${words}`);
 
   expect((await importFrom(`${from} ${own}`)).err).toMatch(/unable to verify|self-signed/u);
   expect((await importFrom(`${unnamed} ${login('from')}`)).err).toContain('IP: 127.0.0.2 is not in');
@@ -427,6 +429,6 @@ test('an import skips an unresponsive endpoint, and reads a page of more than 4 
   for (const key of 'abcdefgh')
     await post(etcd, 'kv/put', { key: btoa(key), value: btoa('x'.repeat(700_000)) });
   expect(
-    await run(cluster, `import etcd --from ${silent.client},${etcd.client} --when-quiet 1s`),
+    await run(cluster, `import etcd --from ${silent.client},${etcd.client} --idle-timeout 1s`),
   ).toMatchObject({ code: 0, out: expect.stringContaining('8 keys') });
 });

@@ -33,9 +33,9 @@ test.each([
   ['get a --endpoints quorate://LOGIN@TLS', 'port requires TLS'],
   ['status --endpoints TLS --user LOGIN', 'port requires TLS'],
   ['access enable --endpoints TLS --user LOGIN', 'port requires TLS'],
-  ['import etcd --when-quiet 1s --from ETCD --endpoints TLS --user LOGIN', 'port requires TLS'],
+  ['import etcd --idle-timeout 1s --from ETCD --endpoints TLS --user LOGIN', 'port requires TLS'],
   ['export etcd --to ETCD --endpoints TLS --user LOGIN', 'port requires TLS'],
-  ['import etcd --when-quiet 1s --from TLS --from-user LOGIN --endpoints PLAIN', 'certificates'],
+  ['import etcd --idle-timeout 1s --from TLS --from-user LOGIN --endpoints PLAIN', 'certificates'],
   ['export etcd --to TLS --to-user LOGIN --endpoints PLAIN', 'certificates'],
 ])('%s sends no password to the node with TLS', async (line, advice) => {
   let sent = '';

@@ -102,7 +102,7 @@ export class NodeProcess {
 
   #spawn(env: NodeJS.ProcessEnv): SpawnedProcess {
     const log = openSync(this.logFile, 'a', 0o600);
-    const listen = ['--client', this.client, '--peer', this.peer, '--die-with-parent'];
+    const listen = ['--client', this.client, '--peer', this.peer, '--exit-with-parent'];
     // The node gets its own process group, so that Ctrl-C reaches only the demo, which then stops its nodes in order.
     const child = spawn(process.execPath, [ONE_V8_THREAD, MAIN_SCRIPT, 'start', ...this.#args, ...listen], {
       stdio: ['ignore', 'pipe', log, 'pipe'],

@@ -27,7 +27,7 @@ import { rejectOtherDataDirectory, rejectOtherKind } from '../../wire/snapshots/
 
 interface ImportFlags extends EtcdFlags<'from'> {
   readonly fromSnapshot?: string;
-  readonly whenQuiet?: number;
+  readonly idleTimeout?: number;
   readonly skipUsers?: boolean;
 }
 
@@ -35,10 +35,10 @@ interface ImportFlags extends EtcdFlags<'from'> {
 const QUIET_AFTER_ENTER_MS = 1_000;
 
 export async function importEtcd(context: MigrationContext, flags: ImportFlags): Promise<void> {
-  const { from, fromSnapshot, whenQuiet, skipUsers = false } = flags;
+  const { from, fromSnapshot, idleTimeout, skipUsers = false } = flags;
   if ((from === undefined) === (fromSnapshot === undefined))
     throw invalid('specify either --from or --from-snapshot');
-  if (from === undefined && whenQuiet !== undefined) throw invalid('--when-quiet requires --from');
+  if (from === undefined && idleTimeout !== undefined) throw invalid('--idle-timeout requires --from');
   const channel = new ImportChannel(context);
   using reporter = new ProgressLine(context.io.stderr);
   const writer = new ImportWriter(
@@ -104,20 +104,20 @@ async function openFile(name: string): Promise<FileHandle> {
 
 async function fromCluster(job: ImportJob, flags: ImportFlags, io: Io): Promise<MigrationResult> {
   using client = new EtcdClient(etcdAddressOf('from', flags), job.signal);
-  const { whenQuiet: quietMs } = flags;
-  using enter = quietMs === undefined ? new EnterCutover(io.stdin, job.reporter) : null;
+  const { idleTimeout: idleMs } = flags;
+  using enter = idleMs === undefined ? new EnterCutover(io.stdin, job.reporter) : null;
   const onCaughtUp = (): void =>
     job.reporter.notice(
-      `Copied. Stop the writers; the import finishes after ${(quietMs ?? 0) / 1_000} s without a write.`,
+      `Copied. Stop the writers; the import finishes after ${(idleMs ?? 0) / 1_000} s without a write.`,
     );
   return await new ClusterImport(job, client).run(
-    enter ?? { quietMs: quietMs ?? 0, onCaughtUp, isAllowed: () => true },
+    enter ?? { idleMs: idleMs ?? 0, onCaughtUp, isAllowed: () => true },
   );
 }
 
 /** Allows the end of the import when a line arrives on standard input. */
 class EnterCutover implements Cutover, Disposable {
-  readonly quietMs = QUIET_AFTER_ENTER_MS;
+  readonly idleMs = QUIET_AFTER_ENTER_MS;
   readonly #stdin: Io['stdin'];
   readonly #reporter: Reporter;
   #state: 'copying' | 'asked' | 'allowed' | 'closed' = 'copying';
@@ -141,7 +141,7 @@ class EnterCutover implements Cutover, Disposable {
   isAllowed(): boolean {
     if (this.#state !== 'closed') return this.#state === 'allowed';
     const hint =
-      'without a terminal, use --when-quiet, or write a line to standard input when the writers have stopped';
+      'without a terminal, use --idle-timeout, or write a line to standard input when the writers have stopped';
     throw new QuorateError('INVALID_ARGUMENT', 'standard input was closed before the cutover was confirmed', {
       details: { hint },
     });

@@ -15,7 +15,7 @@ this cluster. The command only reads from etcd, and cannot detect writes made af
 Examples:
   quorate import etcd --from http://10.0.0.1:2379,http://10.0.0.2:2379
   quorate import etcd --from https://10.0.0.1:2379 --from-ca ca.crt --from-cert client.crt --from-key client.key
-  QUORATE_FROM_USER=root:PASSWORD quorate import etcd --from http://10.0.0.1:2379 --when-quiet 10s
+  QUORATE_FROM_USER=root:PASSWORD quorate import etcd --from http://10.0.0.1:2379 --idle-timeout 10s
   quorate import etcd --from-snapshot etcd.db`;
 
 const EXPORT_HELP = `
@@ -59,7 +59,7 @@ export function addMigrationCommands(
     )
     .addOption(
       flagWithoutEnv(
-        '--when-quiet <TIME>',
+        '--idle-timeout <TIME>',
         'finish after this long without an etcd write, instead of on Enter',
         parseDuration,
       ),

@@ -225,7 +225,7 @@ function addRestoreCommand(parent: Command, io: Io, interruptible: RunInterrupti
       ),
     )
     .addOption(
-      flagWithoutEnv('--keep-times', 'do not subtract the backup age from remaining TTLs and job delays'),
+      flagWithoutEnv('--preserve-ttls', 'do not subtract the backup age from remaining TTLs and job delays'),
     )
     .addOption(
       flagWithoutEnv('--cluster <NAME>', 'name of the new cluster, as for quorate start').default('restored'),
@@ -302,7 +302,7 @@ A restore preserves every key with its value, revisions and version. These chang
   tokens      from before the restore are rejected with FENCED
   history     begins at the restore; reads and watches of older revisions fail with COMPACTED
   TTLs        remaining TTLs and job delays are reduced by the age of the backup,
-              unless --keep-times is given. Expired keys are deleted
+              unless --preserve-ttls is given. Expired keys are deleted
   leases      restart with their full TTL, and cannot be renewed. On expiry, their keys are deleted and
               their locks are released. To keep such a key, put it again with a new lease or none
   sessions    are closed; clients of the old cluster must reconnect

@@ -88,7 +88,7 @@ export async function restoreSnapshot(
   flags: RestoreFlags,
   interrupt: AbortSignal,
 ): Promise<void> {
-  const { peers: members, data, dir: output = data, cluster, bumpRevision, keepTimes: keepsTimes } = flags;
+  const { peers: members, data, dir: output = data, cluster, bumpRevision, preserveTtls } = flags;
   if (output === undefined) throw new QuorateError('INVALID_ARGUMENT', '--dir or --data is required');
   const clusterName = parseFlagValue('--cluster', name, cluster);
   const parsedMembers = parseFlagValue('--peers', peers, members);
@@ -100,7 +100,7 @@ export async function restoreSnapshot(
     clusterName,
     members: parsedMembers,
     bumpRevision,
-    keepsTimes,
+    preserveTtls,
     interrupt,
     progress: (text: string) => line.progress(text),
   };
@@ -143,14 +143,14 @@ export async function restoreSnapshot(
     io.stderr.write(`For standalone mode, use --standalone instead of --peers ${members}.\n`);
 }
 
-function describeAge({ ageMs, due }: NewCluster, { keepTimes }: RestoreFlags): string {
+function describeAge({ ageMs, due }: NewCluster, { preserveTtls }: RestoreFlags): string {
   const age =
     ageMs === undefined ? 'The backup age is unknown' : `The backup is ${formatDuration(ageMs)} old`;
-  if (ageMs === undefined || keepTimes === true)
+  if (ageMs === undefined || preserveTtls === true)
     return `${age}. Remaining TTLs and job delays are preserved.\n`;
   return (
     `${age}. Remaining TTLs and job delays are reduced by this age (keys expired: ${due.keys}, jobs due: ${due.jobs}).` +
-    `${due.keys + due.jobs === 0 ? '' : ' To preserve them, restore again with --keep-times.'}\n`
+    `${due.keys + due.jobs === 0 ? '' : ' To preserve them, restore again with --preserve-ttls.'}\n`
   );
 }
 
@@ -183,7 +183,7 @@ export interface RestoreFlags {
   readonly bumpRevision?: number;
   readonly revision?: number;
   readonly history?: string;
-  readonly keepTimes?: boolean;
+  readonly preserveTtls?: boolean;
   /** Milliseconds since 1970. */
   readonly time?: number;
   readonly output?: OutputFormat;

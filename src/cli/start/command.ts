@@ -39,10 +39,10 @@ export function addStartCommand(parent: Command, io: Io, setExitCode: (code: Exi
     );
   addSettingFlags(command);
   command
-    .addOption(new Option('--die-with-parent', 'stop when file descriptor 3 is closed').hideHelp())
+    .addOption(new Option('--exit-with-parent', 'stop when file descriptor 3 is closed').hideHelp())
     .addHelpText('after', START_HELP)
     .action(async (flags: Readonly<Record<string, unknown>>) => {
-      const { dieWithParent = false, config: _config, ...settingFlags } = flags;
+      const { exitWithParent = false, config: _config, ...settingFlags } = flags;
       const [{ runStart }, { commandLineOf }, { createNextSettingsReader }, { findOwnUnit }] =
         await Promise.all([
           import('./start.ts'),
@@ -60,7 +60,7 @@ export function addStartCommand(parent: Command, io: Io, setExitCode: (code: Exi
       });
       setExitCode(
         await runStart(input, io, {
-          dieWithParent: dieWithParent === true,
+          exitWithParent: exitWithParent === true,
           commandLine: commandLineOf(command),
           readNextSettings,
         }),

@@ -27,7 +27,7 @@ const LOG_FLUSH_MS = 1_000;
 
 export interface StartCommandOptions {
   /** If true, the node exits when its parent process does. File descriptor 3 must be a pipe from the parent. */
-  readonly dieWithParent: boolean;
+  readonly exitWithParent: boolean;
   /** The command line that started the node. */
   readonly commandLine: string;
   readonly readNextSettings: () => Promise<NodeSettings>;
@@ -56,7 +56,7 @@ async function runNode(
   log: Logger,
   options: StartCommandOptions,
 ): Promise<ExitCode> {
-  const parent = options.dieWithParent ? new ParentPipe() : null;
+  const parent = options.exitWithParent ? new ParentPipe() : null;
   tuneV8(divideMemory(settings.memoryBytes).garbage);
   warnAboutSettings(settings, log);
   ignoreStdoutErrors(io, log);

@@ -82,16 +82,22 @@ test(
     await waitFor('the end of the time to live', () => Date.now() > dueAtMs || undefined);
     await quorate(['snapshot', 'save', offline, '--data', node.dataDir]);
 
-    const sources = [[file], [dir], [dir, '--revision', String(revision)], [offline], [file, '--keep-times']];
+    const sources = [
+      [file],
+      [dir],
+      [dir, '--revision', String(revision)],
+      [offline],
+      [file, '--preserve-ttls'],
+    ];
     for (const [place, [source = '', ...flags]] of sources.entries()) {
       const { restore, ...planned } = await planRestored(source, cluster, `restored-${place}`);
       await using fresh = planned.fresh;
       const { err } = await quorate([...restore, ...flags]);
       await fresh.startAll();
       const next = await fresh.connect();
-      const keepsTimes = flags.includes('--keep-times');
-      expect((await next.get('short')) !== undefined, err).toBe(keepsTimes);
-      if (keepsTimes) continue;
+      const preserveTtls = flags.includes('--preserve-ttls');
+      expect((await next.get('short')) !== undefined, err).toBe(preserveTtls);
+      if (preserveTtls) continue;
       expect(err).toContain('keys expired: 1, jobs due: 1');
       expect((await next.get('long'))?.remainingMs).toBeLessThan(3_600_000 - TTL_MS);
     }

@@ -73,7 +73,7 @@ test('the other commands require their CommonJS packages instead of importing th
 });
 
 test('only the commands of the migration load the library for gRPC', async () => {
-  const lines = ['status', 'import etcd --from 127.0.0.1:1 --when-quiet 1s'];
+  const lines = ['status', 'import etcd --from 127.0.0.1:1 --idle-timeout 1s'];
   const runs = await Promise.all(lines.map((line) => scriptsOf(...line.split(' '))));
   expect(runs.map(({ urls }) => urls.some((url) => url.includes('/@grpc/')))).toEqual([false, true]);
 });

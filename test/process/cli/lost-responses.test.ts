@@ -62,7 +62,7 @@ const CHANGING: Readonly<Record<string, Case>> = {
   'access revoke': { args: 'serial=1F --yes' },
   'snapshot save': { args: async ({ cluster }) => path.join(cluster.backend.dir, 'backup') },
   'import keys': { args: '-', input: '{"key":"a","value":"1"}\n' },
-  'import etcd': { args: async () => `--from http://${await startSource()} --when-quiet 100ms` },
+  'import etcd': { args: async () => `--from http://${await startSource()} --idle-timeout 100ms` },
   'import abort': {},
   'export etcd': {
     // The target must be empty, and have a higher revision than the source.

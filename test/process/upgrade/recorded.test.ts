@@ -70,8 +70,8 @@ describe.each(VERSIONS)('the files recorded from version %s', (version) => {
         kind === 'a backup'
           ? at('backup.snapshot')
           : await unpack(at('archive.tar.gz'), await temporaryDirectory());
-      // Without --keep-times, keys would expire as the recording gets older.
-      const flags = ['--keep-times', '--cluster', 'restored', '--peers', peers, '--dir', output];
+      // Without --preserve-ttls, keys would expire as the recording gets older.
+      const flags = ['--preserve-ttls', '--cluster', 'restored', '--peers', peers, '--dir', output];
       const restored = await quorate(['snapshot', 'restore', source, ...flags]);
       expect(restored, restored.err).toMatchObject({ code: 0 });
       await cp(path.join(output, 'n1'), cluster.nodes[0]?.dataDir ?? '', { recursive: true });

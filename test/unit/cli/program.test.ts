@@ -231,7 +231,7 @@ describe('settings of a node', () => {
     expect(code).toBe(0);
     expect(out).toContain('--min-election-timeout-ms');
     expect(out.replaceAll(/\s+/g, ' ')).toContain('[QUORATE_MIN_ELECTION_TIMEOUT_MS]');
-    expect(out).not.toContain('die-with-parent');
+    expect(out).not.toContain('exit-with-parent');
     expect(out.replaceAll(/\s+/g, ' ')).toContain(
       'Keep it when the node moves to another host or loses its data',
     );

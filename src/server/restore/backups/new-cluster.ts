@@ -31,7 +31,7 @@ export interface LoadedSnapshot extends LoadedBackup {
 /** Loads a backup from something else than a single file. */
 export type BackupSource<T = LoadedBackup> = (options: StateOptions) => Promise<T>;
 
-export interface NewClusterOptions extends Pick<RestoreOptions, 'keepsTimes' | 'progress'> {
+export interface NewClusterOptions extends Pick<RestoreOptions, 'preserveTtls' | 'progress'> {
   /** The path of a backup file, or another source. */
   readonly backup: string | BackupSource;
   /** The directory of member `n1` will be `<output>/n1`. */

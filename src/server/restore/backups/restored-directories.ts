@@ -32,7 +32,7 @@ export interface RestoreOptions {
   /** The manifest of the backup. */
   readonly manifest: Pick<BackupManifest, 'last' | 'membership' | 'stateAtMs'>;
   /** Expiring keys and delayed jobs keep the time that they had left, however old the backup is. */
-  readonly keepsTimes?: boolean | undefined;
+  readonly preserveTtls?: boolean | undefined;
   /** The highest revision that the old cluster is known to have issued, if that is above the state's. */
   readonly issuedRevision?: Revision;
   readonly clusterName: string;
@@ -79,7 +79,7 @@ export async function restoreIntoDirectories(
   };
   const ageMs = ageOfBackup(restore.manifest.stateAtMs, restore.timeOfDayMs);
   const due = machine.beginNewCluster({
-    ageMs: restore.keepsTimes === true ? undefined : ageMs,
+    ageMs: restore.preserveTtls === true ? undefined : ageMs,
     revision: firstRevision(Math.max(machine.revision, restore.issuedRevision ?? 0), restore),
     clusterId,
   });
