@@ -36,7 +36,7 @@ export async function dryRunFinish(job: ImportJob, revision: Revision, rules: Et
 /** The rules are the only part of the last operation that can be too large. */
 function throwFinishError(error: unknown): never {
   if (!QuorateError.is(error) || !error.code.endsWith('_TOO_LARGE')) throw error;
-  throw rulesError(`they are sent as one value, and ${error.message}`);
+  throw rulesError(`the access rules must fit in a single value: ${error.message}`);
 }
 
 export async function finishImport(

@@ -172,7 +172,7 @@ function withLargestRecord(error: unknown, records: readonly KvRecord[]): unknow
   if (largest === undefined) return error;
   const hint =
     largest.key.length > DEFAULT_LIMITS.maxKeyBytes
-      ? 'keys are limited to 32 KiB: rename or delete this one in etcd'
+      ? 'keys are limited to 32 KiB: rename or delete the key in etcd'
       : 'raise the limit on all nodes (docs/reference/limits.md), or delete the key in etcd';
   return new QuorateError(error.code, `${showKey(largest.key)}: ${error.message}`, { details: { hint } });
 }

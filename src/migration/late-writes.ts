@@ -32,7 +32,7 @@ export async function failOnLateWrites(
           keys.add(showKey(key));
       }
     });
-    if (reached === null) keys.add('keys whose history is compacted');
+    if (reached === null) keys.add('unknown keys (history compacted)');
   } catch (error) {
     if (!QuorateError.is(error) || error.code !== 'UNAVAILABLE') throw error;
     reporter.notice(`failed to check the source for writes after revision ${revision}: ${error.message}`);

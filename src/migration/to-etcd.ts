@@ -110,7 +110,7 @@ export class EtcdExport {
     const count = dirs.filter((dir) => dir === 'delayed' || dir === 'running').length;
     if (count === 0) return;
     this.#reporter.notice(
-      `delayed or running jobs: ${count}. etcd has no queues, so only the payload of such a job remains there after ` +
+      `delayed or running jobs: ${count}. etcd has no queues, so only a job's payload is retained after ` +
         'its delay or timeout. To keep the jobs, run quorate snapshot save FILE.',
     );
   }

@@ -103,7 +103,7 @@ export async function revokeTokens(context: AccessContext, names: readonly strin
         id === name || id === tokenIdOf(hashToken(name)) || user === requireName(name) ? id : [],
       );
       if (found.length > 0) return found;
-      const details = { hint: 'run quorate access token list to list tokens' };
+      const details = { hint: 'run quorate access token list to find token IDs' };
       throw new QuorateError('NOT_FOUND', `no token matches argument ${at + 1}`, { details });
     });
     return [...new Set(ids)].map((id) => ({ type: 'revokeToken', id }));
@@ -147,7 +147,7 @@ async function certificateOf(argument: string): Promise<NamedCertificate> {
   const serial = argument.length >= MIN_BARE_SERIAL_LENGTH ? parseSerial(argument) : null;
   if (serial !== null) return { serial, about: '' };
   const details = {
-    hint: 'list serial numbers with quorate certs --dir DIR --serials NAME; specify a short one as serial=1F',
+    hint: 'list serial numbers with quorate certs --dir DIR --serials NAME; prefix short serial numbers with serial=, as in serial=1F',
   };
   throw new QuorateError('INVALID_ARGUMENT', `${argument} is not a file, a directory or a serial number`, {
     details,

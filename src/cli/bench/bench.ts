@@ -43,7 +43,7 @@ export async function runBench(
   if (keys * valueBytes > MAX_DATA_BYTES)
     throw new QuorateError(
       'INVALID_ARGUMENT',
-      `--keys times --value-bytes must not exceed ${MAX_DATA_BYTES} bytes`,
+      `total data size (--keys * --value-bytes) must not exceed ${MAX_DATA_BYTES} bytes`,
     );
   const prefix = `${flags.prefix}${randomBytes(8).toString('hex')}/`;
   const value = randomBytes(valueBytes);

@@ -15,7 +15,7 @@ export function addCompletionCommands(program: Command, io: Io): void {
     .action((shell: keyof typeof SCRIPTS) => void io.stdout.write(SCRIPTS[shell]));
   program
     .command('complete-words', { hidden: true })
-    .argument('[WORD...]', 'the words after quorate; the last is the one to complete')
+    .argument('[WORD...]', 'command-line arguments; the last one is completed')
     .action((words: readonly string[]) => {
       const found = candidatesFor(program, words, io.env);
       const lines = found === 'files' ? [':files'] : found.map(({ word, about }) => `${word}\t${about}`);

@@ -26,7 +26,7 @@ export function addDemoCommand(parent: Command, io: Io, setExitCode: (code: Exit
     .addOption(
       flagWithoutEnv(
         '--port <PORT>',
-        'node i (from 0) uses PORT + 10 i for clients and the next port for peers; default 7400',
+        'first client port, incremented by 10 per node; peer ports are one higher; default 7400',
         integerParser(1, 65_535),
       ),
     )

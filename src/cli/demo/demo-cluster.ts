@@ -139,7 +139,7 @@ export class DemoCluster {
 
   async #leader(): Promise<NodeProcess> {
     const { leader } = await this.fetchReport();
-    if (leader === null) throw new QuorateError('NO_QUORUM', 'there is no leader at the moment');
+    if (leader === null) throw new QuorateError('NO_QUORUM', 'the cluster currently has no leader');
     const found = this.nodes.find((node) => node.id === leader);
     if (found !== undefined) return found;
     throw new QuorateError('INVALID_ARGUMENT', `the leader ${leader} was not started by this demo`, {

@@ -215,7 +215,7 @@ export async function restartNode<Node extends Pick<NodeProcess, 'id' | 'alive' 
     const poll = (): void => {
       if (!cluster.hasMajority) resolve(`${node.id} is running and waiting for quorum`);
     };
-    const giveUp = (): void => resolve(`${node.id} is running, but not ready yet; run doctor to see why`);
+    const giveUp = (): void => resolve(`${node.id} is running, but not ready yet; run doctor for details`);
     timers.push(setInterval(poll, withoutMajorityMs), setTimeout(giveUp, maxMs));
   });
   try {

@@ -78,7 +78,7 @@ async function injectAndMeasure(
     const { atMs, ...facts } = await nodeClient(connection).call('drill', faultRequest, {
       node: leader.client,
     });
-    if (atMs === null) throw new Error('only a dry run has no record');
+    if (atMs === null) throw new Error('drill record is missing');
     hasInjected = true;
     const faultAt = performance.now();
     const end = new AbortController();

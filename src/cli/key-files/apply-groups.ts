@@ -71,7 +71,7 @@ export async function applyGroups(
 export function requireNoConflicts({ conflicts }: GroupCounts, report: string | null): void {
   if (conflicts === 0) return;
   const hint =
-    'quorate import applies only the other groups. To force a group and overwrite the current values, copy its lines to a new file, remove "conflict" and "ifUnchanged", and import that file';
+    'quorate import skips conflicting groups. To force a group and overwrite the current values, copy its lines to a new file, remove "conflict" and "ifUnchanged", and import that file';
   throw new QuorateError(
     'CONFLICT',
     `groups of lost writes that cannot be re-applied: ${conflicts}; see ${report ?? 'the lines above'}`,
@@ -126,7 +126,7 @@ async function findConflict(db: Db, group: GroupLine): Promise<string | null> {
   const marker = { key: markerOf(group), modRevision: 0 };
   const change = await findChange(db, marker, mayHaveExpired ? sinceRevision : Infinity);
   if (change !== null) return `the group may have been imported before: its marker key ${change}`;
-  return succeeded ? null : 'a job that the group completes is running';
+  return succeeded ? null : 'cannot complete a job that is currently running';
 }
 
 /** Reads the key's history, because a comparison cannot detect that a key was created and deleted again. */
@@ -141,7 +141,7 @@ async function findChange(
     return 'has changed in the cluster';
   const isUnknown = modRevision === 0 && compactRevision > sinceRevision + 1;
   return isUnknown
-    ? 'is absent, but may have been created and deleted in compacted history; remove sinceRevision to accept that'
+    ? 'is absent, but may have been created and deleted in compacted history; remove sinceRevision to skip this check'
     : null;
 }
 

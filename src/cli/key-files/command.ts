@@ -65,9 +65,9 @@ export function addImportKeysCommand(parent: Command, io: Io, run: RunWithClient
 }
 
 const LOST_HELP = `
-With --lost, revisions that share a key form a group, including deletes and jobs. FILE contains all groups. Those that
-cannot be re-applied are also listed in FILE.conflicts, and the exit code is then 4. Neither file may exist yet.
-The node may be running.`;
+With --lost, lost writes (puts, deletes and jobs) are grouped by the keys their revisions modify. FILE contains all
+groups. Conflicting groups are also written to FILE.conflicts (exit code 4). The command fails if either file exists.
+The node does not need to be stopped.`;
 
 const EXPORT_EXAMPLES = `
 Examples:
@@ -79,7 +79,7 @@ const IMPORT_EXAMPLES = `
 Each line is {"key": K, "value": V}, with "remainingMs": N if the key expires. K and V are strings or {"b64": "…"}.
 
 A file from export --lost has groups of puts, deletes and jobs. Each group is applied atomically, and only if its keys
-are unchanged. FILE.conflicts is replaced with the other groups; if there are any, the exit code is 4.
+are unchanged. Conflicting groups are written to FILE.conflicts, replacing its contents, and the exit code is 4.
 
 Examples:
   quorate import config.jsonl

@@ -21,7 +21,7 @@ const MAX_GROUP_WRITES = 10_000;
 const DIFFERENCES = {
   lost: 'this write is missing from the cluster',
   deleted: 'this delete is missing from the cluster',
-  conflict: 'the cluster may have changed this key too',
+  conflict: 'this key may also have been modified in the cluster',
 } as const;
 
 /** Writes the export and the conflict report. Then rejects with CORRUPT if the directory is corrupt, or with CONFLICT. */

@@ -35,8 +35,9 @@ export async function importKeys(
   const check = (line: KeyLine | GroupLine): void => {
     const isGroup = 'group' in line;
     hasGroups ??= isGroup;
-    if (isGroup !== hasGroups) throw new Error('keys and groups of lost writes must be imported separately');
-    if (isGroup && flags.ifAbsent === true) throw new Error('--if-absent would split a group of lost writes');
+    if (isGroup !== hasGroups) throw new Error('cannot mix output of export and export --lost in one import');
+    if (isGroup && flags.ifAbsent === true)
+      throw new Error('--if-absent cannot be used with output of export --lost');
     if (isGroup || limits === null) return;
     const { key, value } = line;
     checkSize('the key', key.length, limits.maxKeyBytes);
@@ -63,7 +64,7 @@ export async function importKeys(
       const maxBytes = Math.min(MAX_BATCH_BYTES, limits?.maxRequestBytes ?? MAX_BATCH_BYTES) - PUT_BYTES;
       for await (const batch of toBatches(lines, maxBytes)) imported += await putBatch(db, batch, flags);
     } catch (error) {
-      printNotice(`the import stopped after ${imported} of ${total} keys; it is safe to run it again`);
+      printNotice(`the import stopped after ${imported} of ${total} keys; it is safe to rerun`);
       throw imported > 0 && isNotApplied(error) ? withOutcome(error, 'unknown') : error;
     }
     const skipped = total - imported;
@@ -81,7 +82,7 @@ async function importGroups(
     for await (const line of lines) if ('group' in line) yield line;
   }
   const counts = await applyGroups(context, groups(), { report, isDryRun: false }).catch((error: unknown) => {
-    context.printNotice('the import stopped; it is safe to run it again');
+    context.printNotice('the import stopped; it is safe to rerun');
     throw error;
   });
   const { applied, skipped, conflicts } = counts;

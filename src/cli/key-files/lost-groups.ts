@@ -119,9 +119,7 @@ export function reconstruct(
   }
   for (const job of newJobs) writes.push(...pushOf(state, job, dedupKeys.get(job)));
   const hasDeadJob = [...newJobs].some((job) => state.get(jobKey(job, 'dead')) !== null);
-  const conflict = hasDeadJob
-    ? 'a job is in the dead-letter queue, and a push would run it again'
-    : undefined;
+  const conflict = hasDeadJob ? 'importing a dead-letter job would run it again' : undefined;
   return { conflict, writes, expected };
 }
 

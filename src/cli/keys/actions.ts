@@ -175,7 +175,7 @@ function putOptions({
 function readOptions({ level, maxStaleness, minRevision, revision }: ReadFlags): ReadOptions {
   const meant = level ?? (maxStaleness === undefined ? undefined : 'bounded');
   if ((meant === 'bounded') !== (maxStaleness !== undefined)) {
-    const message = '--level bounded requires --max-staleness, and no other level accepts it';
+    const message = '--max-staleness is required for --level bounded and invalid for other levels';
     throw new QuorateError('INVALID_ARGUMENT', message);
   }
   return { level: meant, maxStalenessMs: maxStaleness, minRevision, atRevision: revision };

@@ -33,7 +33,7 @@ export function addPutCommand(parent: Command, run: RunWithClient): Command {
     .addOption(
       flagWithoutEnv(
         '--if-version <N>',
-        'only if the key has this version: the number of writes since it was created',
+        'only if the key is at version N (writes since creation)',
         integerParser(1),
       ),
     )

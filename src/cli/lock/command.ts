@@ -75,7 +75,7 @@ const TERMINATION_HELP =
   'cases quorate exits with code 8.';
 
 const PLATFORM_HELP = `
-Which processes quorate signals and waits for depends on the platform:
+quorate signals and waits for the following processes:
   Linux        the command and its child processes
   other Unix   the same, but only the command if standard input is a terminal; add < /dev/null to include the children
   Windows      only the command
@@ -88,7 +88,7 @@ const LOCK_EXAMPLES = `${PLATFORM_HELP}
 Examples:
   quorate lock nightly -- ./backup.sh --all
   quorate lock nightly -- sh -c './backup.sh && quorate put nightly/done yes --fence "$QUORATE_FENCE"'
-  quorate lock nightly --timeout 1s -- ./backup.sh      # give up if the lock is not free within 1 s
+  quorate lock nightly --timeout 1s -- ./backup.sh      # fail if the lock is not acquired within 1 s
   quorate locks --name nightly                          # show the holder and the waiting clients`;
 
 const ELECT_EXAMPLES = `${PLATFORM_HELP}

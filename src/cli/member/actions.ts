@@ -272,7 +272,7 @@ async function printJoinInstructions(
   id: string,
 ): Promise<void> {
   const ids = members.map((member) => member.id);
-  const sentence = `${id} can now join: start it like any other node, with itself and some of the members in its --peers`;
+  const sentence = `${id} can now join: start it with --peers listing the node and some existing members`;
   await out.printOne({ json: { id, members: ids }, raw: ids.join(','), cells: [sentence] });
 }
 

@@ -7,7 +7,7 @@ import type { NoticePrinter } from './actions.ts';
 const ABOUT = `
 A member is identified by its name (--id). A node whose data is lost, corrupt or an older copy, or that has moved to
 another host, rejoins automatically: start it as usual. Only a new or previously removed name needs member add.
-When you add or remove a member, you need not change --peers on the other nodes.
+Membership changes do not require updating --peers on the other nodes.
 
 Examples:
   quorate member add n4        # on any host, before or after starting n4; n4 votes once it has caught up
@@ -33,7 +33,7 @@ export function addMemberCommands(parent: Command, io: Io): Command {
   addClientFlags(member.command('list').alias('ls'))
     .summary('List members and their addresses')
     .description(
-      'List the committed members, and those that were added and have not joined yet. Without a leader, print ' +
+      'List the committed members and those pending a join. Without a leader, print ' +
         'the most recent list available from a voter, with a warning.',
     )
     .action(async (_flags: object, command: Command) => {
@@ -48,14 +48,11 @@ export function addMemberCommands(parent: Command, io: Io): Command {
   addClientFlags(member.command('add'))
     .summary('Add a member')
     .description(
-      'Add a node by its name, or with --peer by its address. If the named node is running, wait until it is a voter, or an up-to-date replica. ' +
-        '--timeout limits each wait for the cluster, not the catch-up time.',
+      'Add a node by name, or by address with --peer. If the named node is running, wait until it is a voter, or an up-to-date replica. ' +
+        '--timeout applies to each step, but not to catch-up.',
     )
     .argument('[ID]', 'node name (--id)')
-    .option(
-      '--peer <HOST:PORT>',
-      'instead of ID: add the first node with this peer address, without waiting for it',
-    )
+    .option('--peer <HOST:PORT>', 'add by peer address instead of ID; does not wait for the node to join')
     .option('--replica', 'add a non-voting member; see member promote')
     .action(
       async (id: string | undefined, { peer, replica: isReplica = false }: AddFlags, command: Command) => {
@@ -104,7 +101,7 @@ export function addMemberCommands(parent: Command, io: Io): Command {
   addClientFlags(member.command('remove'))
     .summary('Remove a member')
     .description(
-      'Remove a node, running or not. It stops serving requests. Rejected if the cluster would lose quorum, ' +
+      'Remove a running or stopped node. The node stops serving requests. Rejected if the cluster would lose quorum, ' +
         'or if its zone would have too few members for the placement.',
     )
     .argument('<ID>', MEMBER_ID)

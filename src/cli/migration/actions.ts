@@ -90,7 +90,7 @@ function rejectUnclosedMember(database: string): void {
   if (spare === undefined) return;
   const message = `${database} may be missing recent writes: ${spare} indicates that etcd is running or was killed`;
   const hint =
-    'start etcd (with --force-new-cluster after quorum loss), and use --from URL. To accept the loss, import a copy of this one file';
+    'start etcd (with --force-new-cluster after quorum loss), and use --from URL. To accept the loss, copy the file to another directory and import it';
   throw new QuorateError('IMPORT_REJECTED', message, { details: { hint } });
 }
 
@@ -108,7 +108,7 @@ async function fromCluster(job: ImportJob, flags: ImportFlags, io: Io): Promise<
   using enter = idleMs === undefined ? new EnterCutover(io.stdin, job.reporter) : null;
   const onCaughtUp = (): void =>
     job.reporter.notice(
-      `Copied. Stop the writers; the import finishes after ${(idleMs ?? 0) / 1_000} s without a write.`,
+      `Initial copy complete. Stop the writers; the import finishes after ${(idleMs ?? 0) / 1_000} s without a write.`,
     );
   return await new ClusterImport(job, client).run(
     enter ?? { idleMs: idleMs ?? 0, onCaughtUp, isAllowed: () => true },
@@ -135,7 +135,7 @@ class EnterCutover implements Cutover, Disposable {
 
   onCaughtUp(): void {
     if (this.#state === 'copying') this.#state = 'asked';
-    this.#reporter.notice('Copied. Stop the writers, then press Enter.');
+    this.#reporter.notice('Initial copy complete. Stop the writers, then press Enter.');
   }
 
   isAllowed(): boolean {

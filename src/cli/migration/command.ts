@@ -60,7 +60,7 @@ export function addMigrationCommands(
     .addOption(
       flagWithoutEnv(
         '--idle-timeout <TIME>',
-        'finish after this long without an etcd write, instead of on Enter',
+        'finish automatically once etcd has had no writes for TIME',
         parseDuration,
       ),
     )

@@ -38,7 +38,7 @@ export async function showPlacement(context: PlacementContext): Promise<void> {
   const report = await fetchReport(context);
   const statuses = statusesOf(report.nodes).toSorted((one, other) => other.membersIndex - one.membersIndex);
   const status = leaderStatusOf(report) ?? statuses[0];
-  if (status === undefined) throw new Error('a report must have at least one status');
+  if (status === undefined) throw new Error('report contains no node status');
   if (report.leader === null)
     context.warn(`warning: no leader is reachable; showing the local state of ${status.id}`);
   const lack = status.placement === null ? null : describeMismatch(status, status.placement);

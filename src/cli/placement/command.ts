@@ -24,11 +24,11 @@ export function addPlacementCommands(
   const placement = parent
     .command('placement')
     .summary('Manage voter and leader placement across zones')
-    .description('Show or change how many voters each zone has. Without a placement, every member votes.')
+    .description('Show or change the number of voters per zone. Without a placement, every member votes.')
     .addHelpText('after', ABOUT);
   addDefaultCommand(placement, 'show')
     .summary('Show the placement and the impact of zone failures (default)')
-    .description('Show the placement, the voters and replicas of each zone, and the impact of losing it.')
+    .description('Show the placement, the voters and replicas per zone, and the impact of each zone failure.')
     .action(async (_flags: object, command: Command) => {
       await run(command, (await import('./actions.ts')).showPlacement);
     });
@@ -36,15 +36,15 @@ export function addPlacementCommands(
     .command('set')
     .summary('Set the placement')
     .description(
-      'Replace the whole placement, and wait until the voters match it, at most 10s longer than --timeout. Clients keep ' +
-        'their sessions, locks and watches. Rejected if a zone has too few members, or too few that are connected.',
+      'Replace the placement and wait for it to take effect, for up to --timeout plus 10s. Clients keep ' +
+        'their sessions, locks and watches. Rejected if a zone has too few connected members.',
     )
     .addOption(flagWithoutEnv('--voters <ZONE=N,…>', 'number of voters per zone').makeOptionMandatory())
     .addOption(flagWithoutEnv('--leader <ZONE,…>', 'leader zones, in order of preference; default: any'))
     .addOption(
       flagWithoutEnv(
         '--replace-after <TIME>',
-        `replace a voter with a replica after it is unresponsive for this long; default ${DEFAULT_REPLACE_AFTER_MS / 1_000}s`,
+        `delay before an unresponsive voter is replaced by a replica; default ${DEFAULT_REPLACE_AFTER_MS / 1_000}s`,
         requireUnit,
       ),
     )

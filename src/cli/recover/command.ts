@@ -17,7 +17,10 @@ interface RecoverFlags {
 export function addRecoverCommand(parent: Command, io: Io): Command {
   const command = addEndpointsFlag(parent.command('recover'))
     .addOption(
-      flagWithoutEnv('--dry-run', 'only show the survivors, the newest log, and whether writes can be lost'),
+      flagWithoutEnv(
+        '--dry-run',
+        'show the surviving nodes, newest log and risk of data loss without recovering',
+      ),
     )
     .addOption(flagWithoutEnv('--accept-loss', 'proceed even if acknowledged writes may be lost'))
     .addOption(
@@ -39,8 +42,8 @@ export function addRecoverCommand(parent: Command, io: Io): Command {
   return addOutputFlag(command)
     .summary('Recover the cluster from the surviving nodes after quorum loss')
     .description(
-      'Recover the cluster from the surviving nodes after quorum loss. They must be running. The one ' +
-        'with the newest log bootstraps a recovered cluster, and the others join it. Clients follow without a restart. ' +
+      'Recover the cluster from the surviving nodes after quorum loss. The survivors must be running. The node ' +
+        'with the newest log bootstraps a recovered cluster, and the others join it. Clients reconnect automatically. ' +
         'The command and the survivors first poll all members. If they find a leader or a quorum, recovery is always rejected. ' +
         'If interrupted, rerun the command.',
     )
@@ -65,9 +68,9 @@ export function addRecoverCommand(parent: Command, io: Io): Command {
 const RECOVER_HELP = `
 If the lost nodes can be restarted, do that instead: the cluster then resumes automatically without data loss.
 
-Shut down the other nodes first: if they form a quorum that is partitioned from this command and the survivors, they run as a majority where neither this command nor a survivor reaches them, they
-accept writes that will be lost. If half of the voters are missing, confirm with --without that they are shut down,
-because they could be recovered too. If more are missing, writes may be lost, and --accept-loss confirms both.
+Shut down the other nodes first: if they form a quorum that is partitioned from this command and the survivors, they
+accept writes that will be lost. If half of the voters are missing, confirm their shutdown with --without, to prevent
+a split brain. If more are missing, writes may be lost: --accept-loss is required, and also confirms their shutdown.
 
 All locks, leases, sessions and watches are terminated, and old fencing tokens are rejected. An old node stops on contacting
 the recovered cluster, and moves its data to lost/ in its data directory; re-add it with quorate member add.

@@ -11,7 +11,7 @@ export function addSessionCommands(parent: Command, run: RunWithClient): readonl
     .summary('List and close client sessions')
     .description(
       'Manage sessions. A client opens a session with its first write, so that each write takes effect at most once. ' +
-        'A principal can hold no more sessions than remain free, so a single principal gets half of the limit by default.',
+        'By default, a principal can use at most half of the session slots not used by others.',
     )
     .addHelpText('after', SESSION_EXAMPLES);
   return [
@@ -30,7 +30,7 @@ export function addSessionCommands(parent: Command, run: RunWithClient): readonl
       .command('close')
       .summary('Close a session; the client opens a new one on its next write')
       .argument('[ID]', '', parseSessionId)
-      .addOption(principalFlag('all sessions of this principal'))
+      .addOption(principalFlag('close all sessions owned by this principal'))
       .action(async (id: bigint | undefined, { principal }: PrincipalFlag, command: Command) => {
         const which = selectItemOrPrincipal(command, id, principal, 'session ID');
         await run(command, async ({ db, out }) => {

@@ -16,7 +16,7 @@ export function addSimCommand(parent: Command, io: Io, setExitCode: (code: ExitC
     .command('sim')
     .summary('Simulate clusters under faults and check invariants')
     .description(
-      'Run whole clusters in this process: real nodes, real clients, and a simulated clock, network and disk. A seed ' +
+      'Run nodes and clients in a single process with a simulated clock, network and disk. A seed ' +
         'determines the cluster size, timing and faults, and always produces the same run. Each run is checked ' +
         'against Raft invariants and client-visible guarantees. Writes no files and opens no ports.',
     )
@@ -54,7 +54,7 @@ export function addSimCommand(parent: Command, io: Io, setExitCode: (code: ExitC
     .addOption(
       flagWithoutEnv(
         '--reads <LEVELS>',
-        'read levels: plain (linearizable and local) or every (also bounded); default: chosen by the seed',
+        'read levels: "plain" for linearizable and local, or "every" to add bounded; default: chosen by the seed',
         choiceParser('every', 'plain'),
       ),
     )
@@ -82,14 +82,14 @@ export function addSimCommand(parent: Command, io: Io, setExitCode: (code: ExitC
     .addOption(
       flagWithoutEnv(
         '--protocols <WHICH>',
-        'all adds clients of the HTTP and etcd APIs; default websocket',
+        'client protocols: websocket, or all to include HTTP and etcd; default websocket',
         choiceParser('all', 'websocket'),
       ),
     )
     .addOption(
       flagWithoutEnv(
         '--expiry <WHEN>',
-        'often adds clients that write keys with a TTL; default never',
+        'whether some clients write keys with a TTL: often or never; default never',
         choiceParser('often', 'never'),
       ),
     )
@@ -97,21 +97,21 @@ export function addSimCommand(parent: Command, io: Io, setExitCode: (code: ExitC
     .addOption(
       flagWithoutEnv(
         '--only <INDEXES>',
-        'inject only these faults of the seed: numbers like 3,9, or none',
+        'indexes of the faults to inject, such as 3,9, or none',
         parseFaultIndexes,
       ),
     )
     .addOption(
       flagWithoutEnv(
         '--until <TIME>',
-        'stop starting seeds after this much real time: 90s, 10m, 2h',
+        'wall-clock time limit for starting new runs, such as 90s, 10m or 2h',
         parseWallTime,
       ),
     )
     .addOption(flagWithoutEnv('--twice', 'run every seed twice, and check that the runs are identical'))
     .addOption(flagWithoutEnv('--fail-fast', 'stop at the first seed that violates an invariant'))
     .addOption(flagWithoutEnv('--trace', 'print the events of every run on standard error'))
-    .addOption(flagWithoutEnv('--profile', 'report where CPU time is spent'));
+    .addOption(flagWithoutEnv('--profile', 'print a CPU profile'));
   return addOutputFlag(command)
     .addHelpText('after', SIM_HELP)
     .action(async () => {

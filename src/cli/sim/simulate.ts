@@ -117,7 +117,7 @@ class SeedRunner {
     if (this.#flags.twice === true) {
       const { hash } = await runPlan(plan);
       if (hash !== result.hash)
-        throw new Error(`runs of one seed must be identical: their hashes are ${result.hash} and ${hash}`);
+        throw new Error(`nondeterministic run: the same seed produced hashes ${result.hash} and ${hash}`);
     }
     this.#tally.add(result);
     if (this.#out.format === 'json') await this.#printJsonLine({ type: 'seed', ...result });
@@ -128,7 +128,7 @@ class SeedRunner {
     const what = error instanceof Error ? error.message.split('\n', 1)[0] : String(error);
     this.#progress.printNotice(`seed ${plan.seed} failed: ${what}`);
     this.#progress.printNotice(
-      `searching for the faults that cause it; full run: ${replayCommand(plan.seed, null, this.#flags)}`,
+      `minimizing the fault set; full run: ${replayCommand(plan.seed, null, this.#flags)}`,
     );
     const report = await minimizeFailure(plan, faultIndexes, error, this.#flags, {
       isStopped: () => this.#isStopping,

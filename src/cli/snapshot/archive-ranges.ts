@@ -28,7 +28,7 @@ export async function verifyArchive(out: Output, dir: string, interrupt: AbortSi
   const columns = ['FROM REVISION', 'TO REVISION', 'FROM TIME', 'TO TIME', 'CLUSTER', 'SNAPSHOTS'];
   await out.printMany(columns, ranges.map(toRow), Number.POSITIVE_INFINITY);
   const hint =
-    ranges.length === 0 ? 'nothing can be restored from it' : 'the printed ranges can still be restored';
+    ranges.length === 0 ? 'the archive has no restorable ranges' : 'the printed ranges can still be restored';
   const corruption = corruptionError(catalog.corruption, hint);
   if (corruption !== null) throw corruption;
   if (ranges.length > 0) return;

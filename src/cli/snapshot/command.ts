@@ -84,8 +84,7 @@ function addSaveCommand(parent: Command, io: Io, interruptible: RunInterruptible
     .addOption(
       envFlag(
         '--timeout <TIME>',
-        'switch to another node if a node sends nothing for this long. For the download itself, values below 3s are ' +
-          'raised to 3s; default 5s',
+        'idle timeout before switching to another node ' + '(at least 3s while downloading); default 5s',
         parseDuration,
       ),
     )
@@ -106,7 +105,7 @@ function addSaveCommand(parent: Command, io: Io, interruptible: RunInterruptible
     .addOption(
       flagWithoutEnv(
         '--every <TIME>',
-        'keep running, and save a snapshot at this interval, such as 30m, 6h or 1d; FILE is then an existing directory',
+        'save snapshots periodically at this interval, such as 30m, 6h or 1d; FILE must be an existing directory',
         parseInterval,
       ),
     )
@@ -170,7 +169,7 @@ function addVerifyCommand(parent: Command, io: Io, interruptible: RunInterruptib
     .command('verify')
     .summary('Verify a snapshot file, or list the restorable ranges of an archive')
     .description(
-      'Check every byte of a snapshot file, and that its state matches its digest. If the file is corrupt, list ' +
+      'Verify the checksums and state digest of a snapshot file. If the file is corrupt, list ' +
         'the corrupt chunks and exit with code 7. Needs memory for all keys, but not for their values.\n\n' +
         'For a directory, verify the checksums of all its snapshots and log files, and print the ranges of revisions and ' +
         'times that can be restored. Ranges are separated by gaps. If a file is corrupt or missing, exit with code 7.',
@@ -257,7 +256,7 @@ const ACCEPT_LOSS_HELP = 'with --data: continue even if acknowledged writes may 
 const SOURCE_HELP = 'snapshot file, directory from save --every, or - for standard input';
 
 const EXAMPLES = `
-Backup and restore in three commands:
+Example:
   quorate snapshot save monday.snapshot &&
   quorate snapshot verify monday.snapshot &&
   quorate snapshot restore monday.snapshot --dir restored \\
@@ -265,7 +264,7 @@ Backup and restore in three commands:
 
 const SAVE_HELP = `
 To encrypt, compress or upload a snapshot, write it to standard output. If the command fails, its exit code is nonzero,
-and verify and restore reject the partial output. A shell reports that code only with pipefail:
+and verify and restore reject the partial output. Enable pipefail to detect failures in a pipeline:
   set -o pipefail
   quorate snapshot save - | gpg --encrypt --recipient ops >monday.snapshot.gpg &&
   gpg --decrypt monday.snapshot.gpg | quorate snapshot verify -
@@ -286,17 +285,17 @@ After quorum loss, save with --local, and use quorate recover. If no node with d
 create a new cluster from the data directory of a stopped node:
   quorate snapshot save rescued.snapshot --data /var/lib/quorate &&
   quorate snapshot restore rescued.snapshot …
-This snapshot contains every write that the node had, including writes that it did not yet know to be committed. Writes
+This snapshot contains all writes stored on the node, including possibly uncommitted writes. Writes
 that the other nodes committed without it are missing. The command prints the last term and index: if several data
 directories remain, restore the one with the highest term, then the highest index. From a corrupt directory, the command
 salvages the longest consistent prefix. If acknowledged writes may be lost, it exits with code 7 unless --accept-loss is given.`;
 
 const RESTORE_HELP = `
 From a directory, the newest state is restored unless --revision or --time is given. quorate snapshot verify lists the
-restorable ranges; a target in a gap is rejected. With one of these flags, a snapshot file is restored with the log files
-next to it. If the directory has several clusters, as after a recovery, specify --history or an unambiguous revision.
+restorable ranges; a target in a gap is rejected. With either flag, a snapshot file is restored using the log files in
+its directory. If the directory has several clusters, as after a recovery, specify --history or an unambiguous revision.
 
-A restore preserves every key with its value, revisions and version. These change:
+A restore preserves every key with its value, revisions and version. The following are affected:
   revisions   begin at the number of microseconds since 2026, above any revision that the old cluster or an earlier
               restore has issued. The system clock must be correct
   tokens      from before the restore are rejected with FENCED

@@ -51,7 +51,7 @@ export async function restoreDataDirectory(
       return loaded;
     }
     const salvaged = await salvageState(directory, state, interrupt);
-    const consent = `run this, and then start the node:\n  ${rescueCommand(output, clusterName, members)} --accept-loss`;
+    const consent = `run the following command, then start the node:\n  ${rescueCommand(output, clusterName, members)} --accept-loss`;
     if (!options.acceptLoss) requireNoLoss(salvaged, consent);
     notices = describeLosses(salvaged);
     return { machine: salvaged.machine, manifest: salvaged.origin };

@@ -37,7 +37,7 @@ export async function saveFromDataDirectory(
   let description = '';
   await saveAtomically(out, file, async (beside) => {
     if (await isInsideDirectory(data, beside))
-      throw invalidTargetError(file, `it is in ${data}, which this command must not change`);
+      throw invalidTargetError(file, `the path is inside the source data directory ${data}`);
     return await withScratchFile(path.dirname(beside), async (options) => {
       const copy = await salvageDataDirectory(source, options, stderr);
       try {

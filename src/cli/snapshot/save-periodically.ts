@@ -69,7 +69,7 @@ async function rejectOtherFormats(dir: LocalArchiveDirectory): Promise<void> {
   const { corruption } = await readCatalog(dir, { check: 'summaries' });
   const other = corruption.find(({ error }) => error.code === 'FORMAT_UNSUPPORTED');
   if (other === undefined) return;
-  throw withHint(other.error, 'use an empty directory, or run the version of Quorate that wrote this one');
+  throw withHint(other.error, 'use an empty directory, or run the Quorate version that created this archive');
 }
 
 function throwUnusableDirectory(dir: string): (cause: Error) => never {

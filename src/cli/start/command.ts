@@ -39,7 +39,9 @@ export function addStartCommand(parent: Command, io: Io, setExitCode: (code: Exi
     );
   addSettingFlags(command);
   command
-    .addOption(new Option('--exit-with-parent', 'stop when file descriptor 3 is closed').hideHelp())
+    .addOption(
+      new Option('--exit-with-parent', 'exit when the parent process closes file descriptor 3').hideHelp(),
+    )
     .addHelpText('after', START_HELP)
     .action(async (flags: Readonly<Record<string, unknown>>) => {
       const { exitWithParent = false, config: _config, ...settingFlags } = flags;
@@ -84,7 +86,7 @@ export function addConfigCommands(parent: Command, io: Io): Command {
   const print = config
     .command('print')
     .summary('Print every setting with its value and source')
-    .description('Print every setting of a node with its value and source, without starting the node.');
+    .description('Print every node setting with its value and source, without starting the node.');
   addSettingFlags(addOutputFlag(print))
     .addHelpText(
       'after',
@@ -144,8 +146,8 @@ override variables, and variables override the file. Exit codes: 0 stopped, 1 fa
 (ADDRESS_IN_USE, DATA_LOCKED, DATA_DIR_UNUSABLE, WRONG_CLUSTER, …), 2 invalid settings, 4 another
 process runs as this node (MEMBER_RUNNING), 7 disk failure or corrupt data (IO_FAILED, CORRUPT).
 
-If the node's address, a host name, its certificates or another file is unavailable, it
-retries for a minute (not on a terminal), and then exits with 1 (RESOURCE_UNAVAILABLE).
+If a listen address, host name, certificate or other required file is unavailable, the node
+retries for one minute, unless run interactively, then exits with code 1 (RESOURCE_UNAVAILABLE).
 
 A node with an empty data directory waits. For a new cluster, start all its nodes and run quorate
 init once. With --standalone, the node instead bootstraps a permanent single-node cluster.

@@ -35,7 +35,7 @@ function certsCommandHint({ id, peers, tls = null }: NodeSettings): string {
   const output = isMadeThere ? path.dirname(tls) : 'certs';
   const command = `quorate certs --dir ${shellQuote(output)} --peers ${shellQuote(own.join())}`;
   const copy = isMadeThere || tls === null ? '' : ` && cp ${output}/${id}/* ${shellQuote(tls)}`;
-  return `to issue a certificate for ${id}, run this where ${output} has the cluster's ca.key:\n  ${command}${copy}`;
+  return `to issue a certificate for ${id}, run the following command (${output} must contain the cluster's ca.key):\n  ${command}${copy}`;
 }
 
 function dataRecoveryHint(settings: NodeSettings, commandLine: string): string {

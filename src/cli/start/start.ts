@@ -182,7 +182,7 @@ function warnAboutSettings(settings: NodeSettings, log: Logger): void {
   if (settings.peers.length % 2 === 0) {
     log.warn(
       { members: settings.peers.length },
-      'with an even number of members, the cluster tolerates no more failures than with one member fewer',
+      'an even number of members does not improve fault tolerance; an odd number is recommended',
     );
   }
 }

@@ -18,7 +18,7 @@ export function addStatusCommand(parent: Command, io: Io, setExitCode: (code: Ex
     .addOption(
       flagWithoutEnv(
         '--check',
-        'exit code 7 unless all members are running, vote (unless they are replicas), have disk space, agree on a leader and can restart',
+        'exit code 7 unless all members are running and voting (except replicas), have disk space, agree on a leader and can restart',
       ),
     )
     .addHelpText(

@@ -17,7 +17,7 @@ export function formatError(error: QuorateError, json: boolean, color = false, c
     return `${toPrintableJson({ code, message, outcome, retryable, ...facts, hint })}\n`;
   }
   const lines = [`${colorize(color, 'red', `error[${code}]:`)} ${escapeKeepingNewlines(message)}`];
-  if (outcome === 'unknown' && code !== 'INTERNAL') lines.push('it is unknown whether this took effect');
+  if (outcome === 'unknown' && code !== 'INTERNAL') lines.push('the outcome of the operation is unknown');
   const hint = hintOf(error, clusterFlags);
   if (hint !== undefined) lines.push(`${colorize(color, 'cyan', 'hint:')} ${escapeKeepingNewlines(hint)}`);
   return `${lines.join('\n')}\n`;
@@ -33,7 +33,7 @@ function hintOf(
 ): string | undefined {
   if (operation === undefined) return hint ?? HINTS[code];
   const command = `quorate resolve ${operation}${clusterFlags}`;
-  return `within a minute, run ${command} to learn whether the write took effect, and to cancel it if not`;
+  return `within a minute, run ${command} to check whether the write took effect and cancel it otherwise`;
 }
 
 const UNAVAILABLE_HINT =

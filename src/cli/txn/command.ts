@@ -9,7 +9,7 @@ export function addTxnCommand(parent: Command, run: RunWithClient): Command {
     .summary('Run an atomic, conditional transaction')
     .description(
       'Run a transaction, read as JSON from FILE or standard input. If every condition in "when" holds, the steps ' +
-        'in "do" run as one revision; if not, the steps in "otherwise" do. Without "otherwise", a failed condition ' +
+        'in "do" run as one revision; if not, the steps in "otherwise" run. Without "otherwise", a failed condition ' +
         'is a conflict (exit code 4).',
     )
     .argument('[FILE]', 'transaction file; omit or use - for standard input')
@@ -75,13 +75,13 @@ Examples:
   quorate resolve 27262976/1`;
 
 const TXN_HELP = `
-Compares   {"key": K | "prefix": P | "start": K, "end": K,  "operator": "=" | "!=" | "<" | ">",  and one of
+Conditions {"key": K | "prefix": P | "start": K, "end": K,  "operator": "=" | "!=" | "<" | ">",  and one of
             "value": V, "version": N, "createRevision": N, "modRevision": N, "lease": "N"}
             the default operator is "="; a key that does not exist has version 0
 Steps      {"put": K, "value": V}   {"delete": K or {"prefix": P}}   {"increment": K, "by": "N"}
             {"get": K}   {"getMany": [K]}   {"scan": {"prefix": P}}   {"count": {"prefix": P}}   {"txn": {…}}
             a step takes the options of its command, named as in the SDK: ifAbsent, ifRevision, ttlMs, limit, …
-Fences     in a put, delete or increment step, "fence": "$QUORATE_FENCE" works like --fence; so does
+Fences     in a put, delete or increment step, "fence": "$QUORATE_FENCE" is equivalent to --fence, as is
             "fence": {"lock": L, "token": N}
 Bytes      a string, or {"b64": "…"}; 64-bit numbers are strings of digits
 

@@ -19,7 +19,11 @@ export function addWatchCommand(parent: Command, run: RunWithClient): Command {
     .addOption(flagWithoutEnv('--from <N>', 'start revision; default: only new changes', integerParser(1)))
     .addOption(flagWithoutEnv('--snapshot', 'first print the existing keys, then their changes'))
     .addOption(
-      flagWithoutEnv('--filter <WHICH>', 'only puts or only deletes', choiceParser('puts', 'deletes')),
+      flagWithoutEnv(
+        '--filter <WHICH>',
+        'filter by event type: puts or deletes',
+        choiceParser('puts', 'deletes'),
+      ),
     )
     .addOption(flagWithoutEnv('--previous', 'also print the previous value'))
     .addOption(flagWithoutEnv('--limit <N>', 'stop after this many revisions', integerParser(1)))

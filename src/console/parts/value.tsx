@@ -87,7 +87,11 @@ function compare(before: Uint8Array | undefined, after: Uint8Array | undefined):
     const isSame =
       before?.length === after?.length && before?.every((byte, at) => byte === after?.[at]) !== false;
     return [
-      note(isSame ? 'No changes.' : 'The values differ only in whitespace, or beyond the comparison limit.'),
+      note(
+        isSame
+          ? 'No changes.'
+          : 'The values differ only in whitespace, or in content that is too large to compare.',
+      ),
     ];
   }
   const changes = diffLines(old, next, { timeout: DIFF.timeoutMs });

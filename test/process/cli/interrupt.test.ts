@@ -132,6 +132,6 @@ test.for([
   await using command = new Running(`${line} --endpoints 127.0.0.1:${port} --timeout 60s`.split(' '));
   expect(await command.ended).toMatchObject({
     code: 130,
-    err: expect.stringContaining(`it is unknown whether this took effect\nhint: ${hint}`),
+    err: expect.stringContaining(`the outcome of the operation is unknown\nhint: ${hint}`),
   });
 });

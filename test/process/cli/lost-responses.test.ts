@@ -127,7 +127,7 @@ for (const [command, each] of Object.entries(CHANGING)) {
       else
         expect({ code, err }).toEqual({
           code: EXIT.unknown,
-          err: expect.stringContaining('it is unknown whether this took effect'),
+          err: expect.stringContaining('the outcome of the operation is unknown'),
         });
     }
   });

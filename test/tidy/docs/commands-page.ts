@@ -8,7 +8,7 @@ import { fakeIo } from '../../unit/cli/fake-io.ts';
 
 const INTRODUCTION = `# Commands
 
-Every command, as \`quorate COMMAND --help\` describes it. [The command line](../guide/cli.md) explains contexts, output, export and completion.`;
+This reference is generated from \`quorate COMMAND --help\`. See [The command line](../guide/cli.md) for contexts, output, export and completion.`;
 
 export function commandsPage(): string {
   const program = buildProgram(fakeIo(), () => {});
@@ -19,10 +19,10 @@ export function commandsPage(): string {
   const flags = shared.map(({ flags: name, description }) => `| \`${name}\` | ${description} |`);
   return `${[
     INTRODUCTION,
-    ['| command | does |', '|---|---|', ...rows].join('\n'),
+    ['| Command | Description |', '|---|---|', ...rows].join('\n'),
     '## Shared options',
-    'Each section says which of them its command has. A variable is in brackets.',
-    ['| option | meaning |', '|---|---|', ...flags].join('\n'),
+    'Each command lists the shared options it supports. Environment variables are shown in brackets.',
+    ['| Option | Description |', '|---|---|', ...flags].join('\n'),
     ...visibleCommands(program).flatMap((command) => sections(command, [command.name()], shared)),
   ].join('\n\n')}\n`;
 }
@@ -52,7 +52,7 @@ function sections(command: Command, path: readonly string[], shared: readonly Op
     `${'#'.repeat(path.length + 1)} ${path.join(' ')}`,
     `\`\`\`text\n${help.trimEnd().replaceAll(/ +$/gmu, '')}\n\`\`\``,
     ...(common.length === 0 ? [] : [`Shared options: ${common.length === shared.length ? 'all' : names}.`]),
-    ...(settings.length === 0 ? [] : ['It also has an option for each [setting](settings.md).']),
+    ...(settings.length === 0 ? [] : ['Every [setting](settings.md) is also available as an option.']),
     ...visibleCommands(command).flatMap((each) => sections(each, [...path, each.name()], shared)),
   ];
 }

@@ -141,5 +141,5 @@ test('restart waits a limited time for the node to be ready, and says why if it 
     await restartNode({ hasMajority, restart }, node, wait);
   expect(await text(true, () => Promise.resolve())).toBe('n1 is running again');
   expect(await text(false, never)).toBe('n1 is running and waiting for quorum');
-  expect(await text(true, never)).toBe('n1 is running, but not ready yet; run doctor to see why');
+  expect(await text(true, never)).toBe('n1 is running, but not ready yet; run doctor for details');
 });

@@ -144,7 +144,7 @@ describe('a failure', () => {
 
   test('says if the result is unknown', () => {
     const error = new QuorateError('TIMEOUT', 'no response within 3 s', { outcome: 'unknown' });
-    expect(formatError(error, false)).toContain('it is unknown whether this took effect');
+    expect(formatError(error, false)).toContain('the outcome of the operation is unknown');
   });
 
   test.each([

@@ -58,10 +58,14 @@ describe('usage errors exit with 2, and standard error contains the mistake and 
     ['get k --endpoints', 'argument missing', 'quorate get --help'],
     ['increment k 1.5', 'it must be a signed 64-bit integer', 'quorate increment --help'],
     ['increment k 9223372036854775808', 'it must be a signed 64-bit integer', 'quorate increment --help'],
-    ['get k --level bounded', '--level bounded requires --max-staleness, and no other level accepts it', ''],
+    [
+      'get k --level bounded',
+      '--max-staleness is required for --level bounded and invalid for other levels',
+      '',
+    ],
     [
       'scan --level local --max-staleness 1s',
-      '--level bounded requires --max-staleness, and no other level accepts it',
+      '--max-staleness is required for --level bounded and invalid for other levels',
       '',
     ],
     ['resolve 5', 'OPERATION is "5": it must be SESSION/SEQUENCE', 'quorate resolve --help'],

@@ -15,7 +15,7 @@ async function unheard(store: StoreNode, line: string): Promise<string> {
   const lost = await quorate(store, `${line} --timeout 800ms`);
   store.responds = () => true;
   expect(lost.code).toBe(6);
-  expect(lost.err).toContain('it is unknown whether this took effect');
+  expect(lost.err).toContain('the outcome of the operation is unknown');
   return /quorate resolve (\d+\/\d+)/.exec(lost.err)?.[1] ?? '';
 }
 
