@@ -246,7 +246,8 @@ async function readText(body: AsyncIterable<Uint8Array>): Promise<string> {
   let [text, bytes] = ['', 0];
   for await (const piece of body) {
     bytes += piece.length;
-    if (bytes > MAX_BODY_BYTES) throw new Error('the response is too large for a Quorate node');
+    if (bytes > MAX_BODY_BYTES)
+      throw new Error('response size limit exceeded; the endpoint may not be a Quorate node');
     text += decoder.decode(piece, { stream: true });
   }
   return text + decoder.decode();

@@ -69,7 +69,7 @@ export function checkInitialized({ nodes }: ClusterReport): readonly Finding[] {
   );
   const what =
     `not bootstrapped: ${ids.join(', ')}${down.length === 0 ? '' : `; not reachable: ${down.join(', ')}`}. ` +
-    'For a new cluster, run quorate init once. If they have lost their data, do not run it: start the other members, or restore a backup';
+    'For a new cluster, run quorate init once. After data loss, do not run init: start the other members, or restore a backup';
   const waiting: Finding = { cause: 'not-bootstrapped', nodes: ids, what, command: null };
   // Nodes with different lists do not connect, so the observer may know only one side. That side reports the handshake.
   const difference =

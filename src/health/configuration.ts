@@ -88,7 +88,7 @@ export function checkBackupDirectory({ responding, unreachable }: ClusterFacts):
   const finding = { cause: 'backup-failing', nodes: [], command: null } as const;
   const [code] = responding.flatMap(({ status }) => status.backupFailure ?? []);
   if (code !== undefined) {
-    const what = `the backup job cannot write to its directory, or files are missing from it (${code}): check the job's log and disk`;
+    const what = `the backup job reports an unwritable directory or missing files (${code}): check the job's log and disk`;
     return [{ ...finding, what }];
   }
   const idleMs = Math.min(...responding.map(({ status }) => status.archiveMsAgo ?? Infinity));

@@ -60,7 +60,7 @@ const TABLE = {
   'state-diverged': {
     level: 'critical',
     check: 'fails',
-    meaning: 'Node states have diverged, and no majority agrees on one.',
+    meaning: 'Node states have diverged, and no state has a majority.',
   },
   'node-duplicate': {
     level: 'critical',
@@ -132,7 +132,11 @@ const TABLE = {
     check: 'fails',
     meaning: 'A node has missing or inconsistent data, and is resyncing from its peers.',
   },
-  'node-starting': { level: 'warning', check: 'fails', meaning: 'A node has been starting for a long time.' },
+  'node-starting': {
+    level: 'warning',
+    check: 'fails',
+    meaning: 'Node startup is taking longer than expected.',
+  },
   'start-blocked': {
     level: 'warning',
     check: 'fails',
@@ -229,7 +233,8 @@ const TABLE = {
   'memory-high': { level: 'warning', meaning: 'Heap usage on a node is approaching the limit.' },
   'disk-filling': {
     level: 'warning',
-    meaning: 'A disk is near its reserve, or would reach it within a day at the rate of the last six hours.',
+    meaning:
+      'Free disk space is near the reserve, or is projected to reach it within a day (six-hour trend).',
   },
   'quota-reached': {
     level: 'warning',
@@ -248,14 +253,14 @@ const TABLE = {
     level: 'warning',
     meaning: 'The system clock of a node is out of sync with the other nodes.',
   },
-  'config-mismatch': { level: 'warning', meaning: 'A setting that should be the same on all nodes differs.' },
+  'config-mismatch': { level: 'warning', meaning: 'A cluster-wide setting differs between nodes.' },
   'single-host': {
     level: 'warning',
     meaning: 'The failure of a single host would cause quorum loss.',
   },
   'nodejs-unsupported': {
     level: 'warning',
-    meaning: 'Some runtime hooks, such as port protections, do not work on the Node.js version in use.',
+    meaning: 'The Node.js version does not support some runtime hooks, such as those that harden listeners.',
   },
   'node-joining': {
     level: 'note',

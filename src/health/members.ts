@@ -82,7 +82,7 @@ function absentMemberFinding(facts: ClusterFacts, node: UnreachableNode): Findin
     return { cause: 'split-brain', nodes, what, command: null };
   }
   if (linkedBy.length > 0) {
-    const what = `${id} is not reachable from here${at} (${error}), but it is ${id === facts.leader ? 'the leader' : 'running'} and is connected to ${linkedBy.join(', ')}`;
+    const what = `${id} is not reachable from this client${at} (${error}), but it is ${id === facts.leader ? 'the leader' : 'running'} and is connected to ${linkedBy.join(', ')}`;
     return { cause: 'node-unreachable', nodes, what, command: probeCommand(client) };
   }
   // Only connected nodes know a member's client address, so the observer may be unable to ask a node that runs.
@@ -265,6 +265,6 @@ export function checkStateIntegrity({ responding }: ClusterFacts): readonly Find
   const [undecided] = responding.flatMap(({ status }) => status.integrity.undecided ?? []);
   if (undecided === undefined) return [];
   // A running node does not back up a state that may be wrong.
-  const what = `${undecided}. Stop each node, run quorate snapshot save with --data set to its data directory, and decide which file to restore`;
+  const what = `${undecided}. Stop each node, run quorate snapshot save with --data set to its data directory, and choose a snapshot to restore`;
   return [{ cause: 'state-diverged', nodes: [], what, command: null }];
 }

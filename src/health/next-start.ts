@@ -17,7 +17,7 @@ export function checkNextStart({ report }: ClusterFacts): readonly Finding[] {
   });
   const unchecked = report.nodes.flatMap(({ id, startCheckError }): readonly Finding[] => {
     if (startCheckError === undefined) return [];
-    const what = `${id} failed to run its startup checks (${startCheckError}). A timeout may indicate a hung disk or DNS lookup; if the node is just busy, increase --timeout`;
+    const what = `${id} failed to run its startup checks (${startCheckError}). A timeout may indicate a hung disk or DNS lookup; if the node is under heavy load, increase --timeout`;
     return [{ cause: 'start-unchecked', nodes: [id], what, command: null }];
   });
   return [...blocked, ...unchecked];

@@ -40,8 +40,8 @@ export function describeQuorumLoss(facts: ClusterFacts): Pick<Finding, 'what' | 
   if (usable.length === 0) {
     const next =
       unreachable.length > 0
-        ? `Start ${unreachable.join(', ')}, which may have the last copy`
-        : 'They have discovered another member: start it, or add it to --endpoints. If no member has data, restore a backup';
+        ? `Start ${unreachable.join(', ')}, which may have the only remaining copy of the data`
+        : 'Another member was discovered: start it, or add it to --endpoints. If no member has data, restore a backup';
     const what = `no quorum, writes are unavailable: ${fact}. ${first}. ${next}`;
     return { what, command: null };
   }
@@ -71,5 +71,5 @@ export function unreachableVotersHint(facts: ClusterFacts): string {
     gone.length >= facts.needed
       ? ' If they are only partitioned from this client, they may still be serving.'
       : '';
-  return `. Bring ${gone.join(', ')} back online, and the cluster will resume automatically.${doubt} Only if they are permanently lost, see quorate recover --dry-run`;
+  return `. Bring ${gone.join(', ')} back online, and the cluster will resume automatically.${doubt} If they are permanently lost, see quorate recover --dry-run`;
 }

@@ -64,7 +64,7 @@ function checkElections(select: Select): readonly Finding[] {
   const lost = mostCompleteReport(select('failover'));
   if (sumOf(lost) >= threshold('repeats')) {
     const leaders = lost.map(({ peer, count }) => `${peer} ${times(count)}`).join(', ');
-    const what = `the leader was lost ${times(sumOf(lost))} ${period(lost)}: ${leaders}. The longest election took ${longest(lost)}. Unless another finding explains this, check for packet loss or election timeouts that are too short for this network`;
+    const what = `the leader was lost ${times(sumOf(lost))} ${period(lost)}: ${leaders}. The longest election took ${longest(lost)}. If no other cause is reported, check for packet loss or election timeouts that are too short for this network`;
     return [{ cause: 'elections-frequent', nodes: [], what, command: 'quorate report' }];
   }
   const changes = mostCompleteReport(select('leader-change'));
@@ -76,7 +76,7 @@ function checkElections(select: Select): readonly Finding[] {
 function checkCommitTimes(select: Select): readonly Finding[] {
   const slow = select('slow-commit');
   if (sumOf(slow) < threshold('slowSeconds')) return [];
-  const what = `commits were slow for ${sumOf(slow)} s ${period(slow)}: the leader waited up to ${longest(slow)} for a quorum. Unless another finding points to a disk or process, check for packet loss or insufficient bandwidth between the voters`;
+  const what = `commits were slow for ${sumOf(slow)} s ${period(slow)}: the leader waited up to ${longest(slow)} for a quorum. If no disk or process problem is reported, check for packet loss or insufficient bandwidth between the voters`;
   return [{ cause: 'commits-slow', nodes: [], what, command: null }];
 }
 

@@ -76,7 +76,7 @@ export function checkDuplicateNodes({ report }: ClusterFacts): readonly Finding[
       .find((member) => member.id === id)?.peer;
     const which =
       address === undefined
-        ? `whose peer address is not ${own ?? 'that of the member'}${copyAt === undefined ? '' : ` (it responds at ${copyAt})`}`
+        ? `whose peer address is not ${own ?? 'the registered address'}${copyAt === undefined ? '' : ` (it responds at ${copyAt})`}`
         : `with the peer address ${address}`;
     const what = `two processes are running as ${id}, one of them with a copy of its data: stop the one ${which}, and prevent it from restarting. This finding may take a minute to clear`;
     return [{ cause: 'node-duplicate', nodes: [id], what, command: null }];

@@ -65,7 +65,7 @@ export function checkDiskSpace(facts: ClusterFacts): readonly Finding[] {
       nodes,
       (status) => `${formatFreeSpace(status)} left, needs ${formatNeededSpace(status)}`,
     );
-    const what = `writes that grow the store are rejected: low disk space on ${listed}. Free up space, or lower --disk-reserve-bytes if it is too high. Only if the data directory itself fills the disk, delete keys and discard all history with quorate compact`;
+    const what = `writes that grow the store are rejected: low disk space on ${listed}. Free up space, or lower --disk-reserve-bytes if it is too high. As a last resort, if the data directory fills the disk, delete keys and discard all history with quorate compact`;
     return [
       { cause: 'disk-full', nodes, what, command: withHostComment(nodes.join(', '), 'df -h') },
       ...checkCorruptFiles(facts),
@@ -158,7 +158,7 @@ function checkDiskFilling(nodes: readonly RespondingNode[]): readonly Finding[] 
     const { freeBytes, projectedFreeBytes, reserveBytes } = status;
     const isNear = (freeBytes ?? Infinity) < threshold('fillingReserves') * reserveBytes;
     if (!isNear && (projectedFreeBytes ?? Infinity) >= reserveBytes) return [];
-    const relation = isNear ? 'near' : 'and at the rate of the last six hours less than a day from';
+    const relation = isNear ? 'near' : 'projected (six-hour trend) to fall within a day to';
     const what = `the disk on ${id} is filling up: ${formatFreeSpace(status)} left, ${relation} its reserve of ${formatSize(reserveBytes)}`;
     return [
       {

@@ -80,7 +80,7 @@ export class Drills {
     const atMs = faults.wallNow();
     const record = { kind: 'drill', atMs, details, minGapMs: MIN_DRILL_INTERVAL_MS } as const;
     if (!(await writeToEventLog(this.#node.client, record, TIMEOUT_MS)))
-      throw drillRejectedError('another drill has just started');
+      throw drillRejectedError('another drill is already in progress');
     // Check again that this node is the leader. The successful write of the drill's record does not prove that, because
     // the write may have been forwarded to a new leader.
     this.#requireAllowed();
@@ -99,7 +99,7 @@ export class Drills {
     const status = this.#node.status();
     if (faults === undefined) {
       throw drillRejectedError(`drills are disabled on ${status.id}`, {
-        hint: 'start the nodes with --drills if a few seconds without a leader are acceptable',
+        hint: 'start the nodes with --drills to enable them; a drill causes a few seconds of downtime',
       });
     }
     if (faults.now() < this.#faultEndsAt) throw drillRejectedError(`a drill is in progress on ${status.id}`);

@@ -63,7 +63,7 @@ function checkPeerAddresses(
   const given = peers.map(({ id }) => id);
   const missing = genesis.voters.filter(({ id }) => !given.includes(id)).map(({ id }) => id);
   if (missing.length === 0) return null;
-  const message = `peers lists ${given.join(', ')}, but the cluster also has ${missing.join(', ')}`;
+  const message = `setting "peers" is missing cluster members: ${missing.join(', ')} (configured: ${given.join(', ')})`;
   const hint =
     'editing peers does not change membership: add the missing addresses; ' +
     'to change membership, see quorate member --help';

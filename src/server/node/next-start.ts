@@ -60,10 +60,10 @@ export async function findStartProblems(
 function hintOf(error: unknown, run: CurrentRun): string | null {
   const hint = QuorateError.is(error) ? (error.details.hint ?? null) : null;
   if (hint === CERTS_HINT)
-    return 'Install a matching set of files, or restore the previous ones; no restart is required.';
+    return 'Install a matching set of TLS files, or restore the previous files; no restart is required.';
   if (!isDataLoss(error)) return hint;
   return run.directory()?.hasOtherVoters === true
-    ? 'Save a backup. Then restart only this node, which fetches the data from a majority of the others.'
+    ? 'Save a backup. Then restart only this node, which will resync from a quorum of its peers.'
     : 'No other node has this data: save a backup while the node is still running, and restore it.';
 }
 
@@ -96,7 +96,7 @@ async function checkFreeSpace(
   if (freeBytes === null || !isDiskLow(freeBytes, diskReserveBytes, false)) return;
   throw new QuorateError(
     'NO_SPACE',
-    `with diskReserveBytes ${diskReserveBytes} it would be low on disk space: ${freeBytes} bytes are free`,
+    `with diskReserveBytes ${diskReserveBytes} the node would be low on disk space: ${freeBytes} bytes are free`,
   );
 }
 

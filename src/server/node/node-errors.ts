@@ -16,7 +16,9 @@ export function toLoopError(error: unknown): QuorateError {
   // Return it unchanged; only other errors are reported as bugs.
   if (QuorateError.is(error)) return error;
   const message = messageOf(error);
-  return new QuorateError('INTERNAL', `a bug in Quorate stopped the node: ${message}`, { cause: error });
+  return new QuorateError('INTERNAL', `the node stopped due to a bug in Quorate: ${message}`, {
+    cause: error,
+  });
 }
 
 /**

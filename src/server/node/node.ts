@@ -64,7 +64,7 @@ import {
 } from './node-state.ts';
 
 const WITHOUT_STATE =
-  'it is replaying its log (which may require a leader), is catching up after joining, or was removed';
+  'the node is replaying its log (which may require a leader), is still joining, or has been removed';
 
 export class RunningNode {
   readonly id: string;

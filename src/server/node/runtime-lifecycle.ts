@@ -73,7 +73,9 @@ export class RuntimeLifecycle {
       save: (remembered) => directory.savePeerWriteCounts(remembered),
       send: (peer, message) => this.#send(peer, message),
       onOlderCopy: (by, writes) =>
-        this.#onLogRegression(`${nodeNameOf(by)} has seen ${writes} writes to this log, which now has fewer`),
+        this.#onLogRegression(
+          `${nodeNameOf(by)} previously observed ${writes} log writes on this node, more than the log now contains`,
+        ),
       failed: (error) => node.failed(error),
     });
     this.#installer = new SnapshotInstaller({
@@ -282,7 +284,7 @@ export class RuntimeLifecycle {
         agreedIndex: () => this.#guard.status.agreedIndex,
         logRegressed: (by) =>
           this.#onLogRegression(
-            `${nodeNameOf(by)} has entries that this node acknowledged but has since lost`,
+            `${nodeNameOf(by)} has acknowledged entries that are missing from this node's log`,
           ),
       },
       host: this.#host,

@@ -51,7 +51,7 @@ export interface EmbeddedNode extends AsyncDisposable {
  */
 export async function startNode(options: NodeOptions): Promise<EmbeddedNode> {
   if (typeof options !== 'object' || options === null) {
-    const message = `the options of startNode are ${inspect(options)}; allowed: an object`;
+    const message = `startNode options must be an object, got ${inspect(options)}`;
     const hint = "for example startNode({ id: 'n1', data: './data' })";
     throw new QuorateError('CONFIG_INVALID', message, { details: { hint } });
   }

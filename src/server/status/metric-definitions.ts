@@ -103,7 +103,7 @@ export const OWN_METRICS: readonly MetricDefinition[] = [
   {
     name: 'quorate_table_max_principal_rows',
     type: 'gauge',
-    help: 'Most rows held by one principal, by table. A principal may hold at most as many rows as are still free.',
+    help: 'Most rows held by one principal, by table. The quota is half of the rows not held by other principals.',
     value: ({ status }) => tableSamples(status, ({ largest }) => largest?.count ?? 0),
   },
   {
@@ -155,7 +155,7 @@ export const OWN_METRICS: readonly MetricDefinition[] = [
   {
     name: 'quorate_log_write_duration_seconds',
     type: 'histogram',
-    help: 'Duration of log writes, including the sync. High values mean a slow disk.',
+    help: 'Duration of log writes, including the sync. High values indicate a slow disk.',
     value: ({ meters }) => histogramSamples(meters.logWrites),
   },
   gauge('quorate_requests_in_flight', 'Requests in progress.', ({ openRequests }) => openRequests),
@@ -193,7 +193,7 @@ export const OWN_METRICS: readonly MetricDefinition[] = [
   },
   gauge(
     'quorate_disk_reserve_bytes',
-    'Free space below which the node reports low disk space. 0: free space is not monitored.',
+    'Free space below which the node reports low disk space; 0 if monitoring is disabled.',
     ({ reserveBytes }) => reserveBytes,
   ),
   {
@@ -218,7 +218,7 @@ export const OWN_METRICS: readonly MetricDefinition[] = [
   {
     name: 'quorate_heap_live_bytes',
     type: 'gauge',
-    help: 'Size of the heap after the last full garbage collection, or at startup. Mostly keys.',
+    help: 'Heap usage after the last full garbage collection, or at startup. Consists mainly of keys.',
     value: ({ status: { heap } }) => (heap === null ? [] : heap.liveBytes),
   },
   {
@@ -238,7 +238,7 @@ export const OWN_METRICS: readonly MetricDefinition[] = [
   gauge('quorate_values_memory_bytes', 'Size of values in memory.', ({ values }) => values.memoryBytes),
   gauge(
     'quorate_values_memory_budget_bytes',
-    'The limit for values in memory. 0: all values stay in memory.',
+    'Memory limit for values; 0 if unlimited.',
     ({ values }) => values.budgetBytes,
   ),
   gauge('quorate_values_disk_bytes', 'Size of values on disk.', ({ values }) => values.coldBytes),
@@ -253,7 +253,7 @@ export const OWN_METRICS: readonly MetricDefinition[] = [
   },
   gauge(
     'quorate_integrity_agreed_index',
-    'The last compared entry at which a majority had the same state as this node.',
+    'Last log index at which the state digest of this node matched the majority.',
     ({ integrity }) => integrity.agreedIndex,
   ),
   gauge(
@@ -289,7 +289,7 @@ export const OWN_METRICS: readonly MetricDefinition[] = [
   {
     name: 'quorate_last_backup_timestamp_seconds',
     type: 'gauge',
-    help: 'Unix time of the last backup from any node; 0 for never.',
+    help: 'Unix time of the last backup from any node; 0 if none.',
     value: ({ lastBackupAt }) => lastBackupAt / 1_000,
   },
   {
@@ -313,7 +313,7 @@ export const OWN_METRICS: readonly MetricDefinition[] = [
   {
     name: 'quorate_last_drill_timestamp_seconds',
     type: 'gauge',
-    help: 'Unix time at which the last drill began, 0 for never.',
+    help: 'Unix time of the last drill start; 0 if none.',
     value: ({ lastDrillAt }) => lastDrillAt / 1_000,
   },
   {
@@ -343,7 +343,7 @@ export const OWN_METRICS: readonly MetricDefinition[] = [
   {
     name: 'process_start_time_seconds',
     type: 'gauge',
-    help: 'When the process started, as Unix time.',
+    help: 'Process start time, as Unix time.',
     value: ({ process }) => process.startedAtSeconds,
   },
   {
@@ -367,7 +367,7 @@ export const OWN_METRICS: readonly MetricDefinition[] = [
   {
     name: 'nodejs_event_loop_busy_seconds_total',
     type: 'counter',
-    help: 'Time in which the event loop was busy. Its rate is the utilization, from 0 to 1.',
+    help: 'Total event loop busy time. Its rate is the utilization, from 0 to 1.',
     value: ({ process }) => process.loopBusySeconds,
   },
   {

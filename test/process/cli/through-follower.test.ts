@@ -98,7 +98,7 @@ test('with only a follower in reach, drill refuses to begin, and member remove c
   await using cluster = await startCluster({ args });
   const follower = await followerOf(cluster);
   const drill = await quorate(['drill', 'leader-pause', '--endpoints', follower.client]);
-  expect(drill.err).toMatch(/^error\[DRILL_REJECTED\].* is not reachable from here/u);
+  expect(drill.err).toMatch(/^error\[DRILL_REJECTED\].* is not reachable from this client/u);
   const others = cluster.nodes.flatMap(({ id }) => (id === follower.id ? [] : id));
   expect(await run(follower, `member remove ${follower.id}`)).toBe(others.join());
 });

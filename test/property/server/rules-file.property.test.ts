@@ -94,7 +94,7 @@ test('a file that does not mention credentials keeps passwords, tokens and revoc
 });
 
 test.each([
-  ['cert:app read a', '1:1: a line cannot begin with "cert:app"'],
+  ['cert:app read a', '1:1: unknown directive "cert:app"'],
   ['user app read', '1:10: unexpected end of line, expected a key'],
   ['user app role raeder\nrole reader read *', '1:15: role "raeder" is not defined'],
   ['user ops observe\nrole ops all', '1:10: a role named ops also exists'],

@@ -197,7 +197,7 @@ describe('the status of a cluster', () => {
   test('shows a leader that exists but cannot be reached from here', () => {
     const outside = heard(['n2'], []);
     expect(unhealthyReason(outside)).toMatch(
-      /^n1 is not reachable from here.*; n3 is not reachable from here/u,
+      /^n1 is not reachable from this client.*; n3 is not reachable from this client/u,
     );
     expect(diagnose(outside).leader).toBe('n1');
     expect(writeRejectionReason(outside)).toBeNull();

@@ -647,7 +647,7 @@ describe('the output of the doctor', () => {
   test('says of a leader that only the other nodes reach that it leads', async () => {
     expect(await printed('table', { n1: GONE })).toBe(
       '2 of 3 nodes responding, leader n1 (unreachable from this host): no problems.\n' +
-        'note      n1 is not reachable from here at 10.0.0.1:7400 (ECONNREFUSED), but it is the leader and is connected to n2, n3\n' +
+        'note      n1 is not reachable from this client at 10.0.0.1:7400 (ECONNREFUSED), but it is the leader and is connected to n2, n3\n' +
         '          nc -vz 10.0.0.1 7400\n',
     );
   });

@@ -101,7 +101,7 @@ describe('a frame', () => {
       'n3    down      -    -        -         -       -       -        -     -       10.0.0.3:7400',
       'all                  3        2',
       '',
-      'note      n3 is not reachable from here at 10.0.0.3:7400 (ECONNREFUSED), but it is running and is connected to n1, n2',
+      'note      n3 is not reachable from this client at 10.0.0.3:7400 (ECONNREFUSED), but it is running and is connected to n1, n2',
       '          nc -vz 10.0.0.3 7400',
       '',
       'LEADERS',

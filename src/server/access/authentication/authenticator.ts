@@ -130,7 +130,7 @@ export class Authenticator implements Authentication {
   #identifyCertificate({ certificate, address, isBootstrapping = false }: Presented): Identity | string {
     if (certificate.kind !== 'valid') return describeCertificateProblem(certificate);
     const { name, node, serials, isFromPeerCa, expiresAt } = certificate;
-    if (name === null) return 'the certificate identifies no user: it has no common name or URI SAN';
+    if (name === null) return 'the certificate has no common name or URI SAN to identify the user';
     const isNode =
       node !== null && (certificate.isMarkedAsNode === true || this.#parts.isNodeName?.(node) === true);
     if (isNode && !isBootstrapping)

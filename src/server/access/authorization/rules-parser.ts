@@ -111,7 +111,7 @@ class Parser implements RulesFile {
       this.revokedSerials.add(words.take('a serial number in hexadecimal', parseSerial));
     else if (kind === 'auth') this.isEnabled = takeSwitch(words);
     else if (kind === 'anonymous') this.allowsAnonymous = takeSwitch(words);
-    else throw words.error(`a line cannot begin with "${kind}"; ${suggest(kind, LINE_KINDS)}`);
+    else throw words.error(`unknown directive "${kind}"; ${suggest(kind, LINE_KINDS)}`);
     if (!words.isAtEnd) words.take('the end of the line', () => null);
   }
 

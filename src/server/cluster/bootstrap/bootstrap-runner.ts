@@ -21,7 +21,7 @@ export interface InitFailureReason {
 
 const EMPTY_NODE_ADVICE =
   'this node has no data. For a new cluster, run quorate init once. ' +
-  'If this node has lost its data, do not run it: the node rejoins when it reaches the other members';
+  'After data loss, do not run init: the node rejoins automatically once it connects to its peers';
 
 export interface BootstrapEffects {
   /** Returns why the connection to a peer has failed; null if the peer has not responded at all. */
@@ -143,7 +143,7 @@ export class BootstrapRunner {
       case 'cluster': {
         const fact =
           named === by
-            ? `${by} belongs to a cluster, or did until it lost its data`
+            ? `${by} is a current or former member of an existing cluster`
             : `${by} was contacted by ${named}, which belongs to an existing cluster`;
         return { isFinal: true, message: fact };
       }
@@ -156,7 +156,7 @@ export class BootstrapRunner {
       case 'young':
         return {
           isFinal: false,
-          message: `${by} has only just started, and an existing cluster may not have reached it yet`,
+          message: `${by} started too recently to rule out an existing cluster`,
         };
     }
   }

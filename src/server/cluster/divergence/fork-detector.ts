@@ -23,7 +23,7 @@ const ALARM_MS: Millis = 10_000;
 const UNDECIDED: PeerMessage = {
   type: 'reject',
   code: 'NO_QUORUM',
-  message: 'this node cannot check for a forked history yet',
+  message: 'this node cannot check for log divergence yet',
 };
 
 export interface Fork {
@@ -241,11 +241,11 @@ function describeFork(self: string, facts: Omit<Fork, 'message'>): Fork {
   const what = `the history has forked at index ${index}, because a node was started from an outdated copy of its data`;
   const message =
     stopped === null
-      ? `${what}. The logs of ${self} and ${peer} diverge from that index, and the nodes ignore each other. ` +
-        'Once one side elects a leader, the other stops and logs recovery instructions'
+      ? `${what}. The logs of ${self} and ${peer} diverge from that index, and replication between them is suspended. ` +
+        'When one group of nodes elects a leader, the other stops and logs recovery instructions'
       : `${what}. ${stopped} has stopped serving and preserves its data, which may contain acknowledged writes missing from the other nodes. ` +
         `Stop the process and back it up: quorate snapshot save ${stopped}.snapshot --data DIR. If that succeeds, either move the contents of DIR aside and ` +
         `start ${stopped}, which discards those writes and requires the others to have a quorum; or back up the others and restore that file on all nodes, which ` +
-        'discards theirs (docs/operate/troubleshoot.md#the-history-has-forked)';
+        'discards their divergent writes (docs/operate/troubleshoot.md#the-history-has-forked)';
   return { ...facts, message };
 }

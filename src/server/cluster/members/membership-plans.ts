@@ -79,7 +79,7 @@ export function planJoin(joiner: JoiningNode, context: MembershipContext): Membe
     return notAMemberMessage(name) + describeUnclaimed(membership, joiner.address);
   if (present.some(isUp)) return `${name} is already running with another data directory`;
   if (present.some((id) => id !== joiner.replaces && disconnectedMs(id) < REPLACE_AFTER_MS))
-    return `the previous ${name} may still return with its data; it will be replaced after ${REPLACE_AFTER_MS / 1_000} s`;
+    return `the previous ${name} may still reconnect; it will be replaced after ${REPLACE_AFTER_MS / 1_000} s`;
   const { id, address, zone = null } = joiner;
   if (!isReachable(address, addressesExcept(name, roster)))
     return `${name} advertises ${address}, which is unreachable from other hosts; set its address in --peers`;

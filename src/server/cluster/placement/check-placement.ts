@@ -53,7 +53,8 @@ function splitList(text: string): readonly string[] {
 
 function parseZoneCount(text: string): ZoneCount {
   const [, zone, digits] = /^(.*)=(\d+)$/u.exec(text) ?? [];
-  if (!isName(zone)) throw invalid(`"${text}" is not ZONE=NUMBER; expected a list such as a=2,b=2,c=1`);
+  if (!isName(zone))
+    throw invalid(`"${text}" is not in ZONE=NUMBER format; expected a list such as a=2,b=2,c=1`);
   const count = Number(digits);
   if (count >= 1 && count <= MAX_MEMBERS) return { zone, count };
   throw invalid(`"${text}": a zone must have 1 to ${MAX_MEMBERS} voters; omit zones that have only replicas`);

@@ -47,6 +47,6 @@ export function respondToHello(
 
 /** Returns the error for all new clients of a node that is not a member of its cluster. */
 export function notMemberRejection(self: MemberId): HelloRejection {
-  const message = `${nodeNameOf(self)} is not a member according to its log: it is still catching up after joining, or it was removed`;
+  const message = `${nodeNameOf(self)} is not a member: it is still joining or has been removed`;
   return ['NO_QUORUM', message];
 }

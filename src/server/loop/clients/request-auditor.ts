@@ -291,7 +291,7 @@ function isDenial(code: string): code is 'PERMISSION_DENIED' | 'UNAUTHENTICATED'
 
 function decodeWrite({ operation }: WriteRequest): Operation {
   const decoded = decodeOperationWithAck(operation, ANY_SIZE);
-  if (!decoded.ok) throw new Error(`a write that passed validation cannot be decoded: ${decoded.message}`);
+  if (!decoded.ok) throw new Error(`failed to decode a validated write: ${decoded.message}`);
   return decoded.value.operation;
 }
 

@@ -161,7 +161,7 @@ export class TransferRequests {
     const [best] = this.#successors(now);
     return (
       best ??
-      `no node can take over: ${voters.map((peer) => this.#whyCannotTakeOver(peer, status, now)).join(', ')}`
+      `no eligible transfer target: ${voters.map((peer) => this.#whyCannotTakeOver(peer, status, now)).join(', ')}`
     );
   }
 
@@ -200,7 +200,7 @@ export class TransferRequests {
         respond({
           ok: false,
           code: 'TIMEOUT',
-          reason: `${nodeNameOf(target)} did not take over within ${now - since} ms; the leader is ${nodeNameOf(leader)}`,
+          reason: `${nodeNameOf(target)} did not become leader within ${now - since} ms; the leader is ${nodeNameOf(leader)}`,
         });
     }
     this.#undecided.clear();

@@ -137,8 +137,7 @@ export class AppendedWrites {
     this.#byIndex.delete(index);
     for (const { term: appendedIn, by, waiters } of groups) {
       if (appendedIn !== term || waiters.size === 0) continue;
-      if (by === null)
-        throw new Error(`applied entry ${index} is missing a write that this node appended to it`);
+      if (by === null) throw new Error(`applied entry ${index} is missing a locally appended write`);
       this.#callbacks.missingFromEntry([...waiters.values()], by);
     }
     return requestsOf(groups.filter((group) => group.term !== term));

@@ -35,8 +35,8 @@ import type { InboundBatch, Proposal } from './proposal.ts';
 import { NEVER, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';
 
 const OVERLOADED = 'the leader has too many uncommitted writes';
-const POSITION_TOO_LATE = "the write's entry was applied before the leader reported its position";
-const POSITION_WRONG = 'the leader reported a write position that does not exist in the entry';
+const POSITION_TOO_LATE = 'the log entry was applied before the leader acknowledged the forwarded write';
+const POSITION_WRONG = 'the leader returned an out-of-range write position';
 
 interface WritePathParts {
   readonly raft: Raft;

@@ -200,7 +200,7 @@ export class SnapshotBuilder {
     if (machine.appliedIndex < committedAtStart) return;
     if (this.#current !== null && this.#pinsTooMuchMemory(this.#current)) {
       this.#restarts += 1;
-      return this.#abandon(this.#current, 'it retains compacted keys under memory pressure');
+      return this.#abandon(this.#current, 'releasing compacted keys to relieve memory pressure');
     }
     if (this.#current !== null && this.#onlyDelaysBackup(this.#current))
       this.#abandon(this.#current, 'a backup requires a newer snapshot');
@@ -263,7 +263,7 @@ export class SnapshotBuilder {
     if (store.hasLostSnapshot) return 'a previous snapshot is corrupt';
     if (isAwaited(machine.appliedIndex)) return 'requested by a peer or client';
     if (this.#failure !== null) return 'the last attempt failed';
-    if (isLowOnDisk() && !this.#isDueByLogGrowth) return 'it may free disk space';
+    if (isLowOnDisk() && !this.#isDueByLogGrowth) return 'reclaiming disk space';
     const { bytes, replayMs } = this.#log;
     const [moreBytes, moreMs] = [bytes - this.#logBefore.bytes, replayMs - this.#logBefore.replayMs];
     return `${moreBytes} bytes applied since the last snapshot; estimated replay time ${Math.round(moreMs)} ms`;

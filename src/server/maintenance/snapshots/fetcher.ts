@@ -250,7 +250,7 @@ export class SnapshotFetcher {
   /** Throws NO_SPACE unless the disk has room for `bytes` more bytes of the snapshot. */
   #requireSpace(bytes: number): void {
     if (bytes <= this.#options.availableBytes()) return;
-    throw new QuorateError('NO_SPACE', `another ${bytes} bytes would use reserved disk space`);
+    throw new QuorateError('NO_SPACE', `writing ${bytes} more bytes would use reserved disk space`);
   }
 
   /**

@@ -156,7 +156,7 @@ export class SnapshotSource {
       return bytes;
     } catch (error) {
       if (!QuorateError.is(error) || error.code !== 'CORRUPT') throw error;
-      warn(`${error.message}; it is no longer used`);
+      warn(`${error.message}; the snapshot will not be used`);
       store.markCorrupt(manifest);
       return null;
     }

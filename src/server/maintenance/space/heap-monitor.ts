@@ -99,7 +99,7 @@ export class HeapMonitor {
     const wasLow = this.#isLow;
     this.#isLow = bytes >= limitBytes * (wasLow ? LOW_SPACE_CLEAR_FACTOR : PRESSURE_START_SHARE);
     if (this.#isLow && !wasLow) {
-      this.#log.warn({ heapBytes: bytes, limitBytes }, 'memory pressure: little heap left for new keys');
+      this.#log.warn({ heapBytes: bytes, limitBytes }, 'memory pressure: heap usage is near the limit');
     } else if (wasLow && !this.#isLow) {
       this.#log.info({ heapBytes: bytes, limitBytes }, 'memory pressure cleared');
     }

@@ -21,7 +21,7 @@ export function chooseHistory(dir: string, whole: Catalog, chosen: string | unde
   });
   if (ends.length === 1) return catalog;
   throw choiceError(
-    `${dir} has ${ends.length} histories of one cluster, which was started on an older copy of its data`,
+    `${dir} has ${ends.length} divergent histories, because the cluster was restarted from outdated data`,
     ends.map(
       ({ first, snapshots, lastRevision }) =>
         `${path.join(dir, (snapshots.at(-1) ?? first).name)} --revision ${lastRevision} instead of the directory`,

@@ -260,6 +260,6 @@ function reasonOfGap(
     return new QuorateError('COMPACTED', `the nodes have compacted their logs past index ${last.index}`);
   return new QuorateError(
     'HISTORY_FORKED',
-    `the cluster no longer has the archive's entry at index ${last.index}`,
+    `the cluster's log no longer contains the archived entry at index ${last.index}`,
   );
 }

@@ -73,7 +73,7 @@ export async function loadRestorePoint(
     // Another snapshot may lead around the corruption. If not, the error can say what is still restorable.
     const catalog = await readCatalog(dir, { ...options, check: 'every byte' });
     const point = await loadFromCatalog(dir, catalog, options);
-    options.warn(`${error.message}; the restore did not need it`);
+    options.warn(`${error.message}; the restore is not affected`);
     return point;
   }
 }
@@ -153,7 +153,7 @@ async function replay(
     if (!isDone() && machine.appliedIndex < file.last.index) throw corruption;
   }
   if (machine.revision >= minRevision) return;
-  const message = `the log in ${dir.path} replays to revision ${machine.revision}, but the cluster had ${minRevision}`;
+  const message = `the log in ${dir.path} replays to revision ${machine.revision}; expected at least ${minRevision}`;
   throw new QuorateError('CORRUPT', message, {
     details: { hint: 'restore an earlier revision, or a snapshot file' },
   });
@@ -225,7 +225,7 @@ async function planRestore(
 /** Returns the newest of the ranges that have a target. Throws if they may have different records there. */
 function onlyHistory(ranges: readonly ArchiveRange[]): ArchiveRange | undefined {
   if (ranges.every((range, place) => mayFollow(range, ranges[place - 1]))) return ranges.at(-1);
-  const hint = `instead of the directory, specify the first snapshot of one of them: ${describeRanges(ranges)}`;
+  const hint = `specify the first snapshot of one history instead of the directory: ${describeRanges(ranges)}`;
   throw new QuorateError('INVALID_ARGUMENT', 'the restore target matches multiple clusters or histories', {
     details: { hint },
   });

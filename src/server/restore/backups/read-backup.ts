@@ -154,6 +154,6 @@ function formatList(corruption: readonly string[]): string {
 }
 
 function corruptBackupError(path: string, what: string): QuorateError {
-  const hint = 'Nothing can be restored from it; use another snapshot file.';
+  const hint = 'The snapshot cannot be restored; use another snapshot file.';
   return new QuorateError('CORRUPT', `${path} ${what}`, { details: { hint } });
 }

@@ -66,7 +66,7 @@ export const WITHOUT_VALUES: StateOptions = {
       cold: {
         write: () => 0,
         read: () => {
-          throw new Error('cannot read a value: this command loaded the state without its values');
+          throw new Error('cannot read a value: the state was loaded in keys-only mode');
         },
         canShrink: false,
         shrink: () => {},

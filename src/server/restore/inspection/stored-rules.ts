@@ -34,7 +34,7 @@ export async function keepStoredRules(
   if (file === null)
     return [`${ACCESS_FILE} not found: if the missing writes changed access rules, reapply those changes`];
   const hint =
-    'to continue with older rules or none, block untrusted clients, delete that file and rerun the command. Then check the rules with quorate access';
+    'to continue without the current rules, block untrusted clients, delete that file and rerun the command. Then check the rules with quorate access';
   const message = `${path.join(dir, ACCESS_FILE)} is corrupt, so the current access rules are unknown`;
   throw new QuorateError('CORRUPT', message, { details: { hint } });
 }

@@ -204,7 +204,7 @@ class Recovery {
     if (lost !== undefined) throw lostSurvivorError(clusterId, lost);
     const unresponsive = missing.length === 0 ? '' : `. No response from ${missing.join(', ')}`;
     return await this.#wait(
-      `cluster ${clusterId} is serving; waiting for ${members.join(', ')} to become voters. Until then a write may be on one disk only${unresponsive}`,
+      `cluster ${clusterId} is serving; waiting for ${members.join(', ')} to become voters. Until then, writes may not be replicated${unresponsive}`,
     );
   }
 
@@ -333,7 +333,7 @@ function requireKnownNames(without: readonly string[], found: readonly NodeRespo
 function requireOtherHalfOff({ otherHalf }: Assessment, { without }: RecoveryOptions): void {
   if (otherHalf.every((name) => without.includes(name))) return;
   throw rejection(
-    `the other half of the voters (${otherHalf.join(', ')}) may only be partitioned, and could be recovered too: two clusters would then grant the same locks`,
+    `the other half of the voters (${otherHalf.join(', ')}) may still be running behind a partition; recovering both halves would cause split brain`,
     `make sure that those nodes are shut down, and confirm with --without ${[...new Set([...without, ...otherHalf])].join(',')}`,
   );
 }
@@ -351,16 +351,16 @@ function noDataError({ recoveryOrigin, clusterId }: Assessment): QuorateError {
 
 function lossError({ survivors }: Assessment): QuorateError {
   return rejection(
-    `acknowledged writes may be lost: the survivors (${namesOf(survivors)}) are not guaranteed to have all of them`,
-    'start more of the voters if you can. Otherwise make sure that the other nodes are shut down, and confirm with --accept-loss',
+    `acknowledged writes may be lost: the survivors (${namesOf(survivors)}) may have incomplete logs`,
+    'start more voters if possible. Otherwise make sure that the other nodes are shut down, and confirm with --accept-loss',
   );
 }
 
 /** The recovered cluster would wait for the node for ever. With a placement, the other survivors get no vote until then. */
 function lostSurvivorError(clusterId: string, name: string): QuorateError {
   return rejection(
-    `the recovered cluster ${clusterId} is already serving, and is waiting for ${name}: a write may be on one disk only`,
-    `run quorate member remove ${name}. If quorate placement shows a placement, first set one that does not need ${name}`,
+    `the recovered cluster ${clusterId} is already serving, and is waiting for ${name}: writes may not be replicated`,
+    `run quorate member remove ${name}. If a placement is configured, first update it to not require ${name}`,
   );
 }
 

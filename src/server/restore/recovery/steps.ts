@@ -74,7 +74,7 @@ export type RecoveryRequest = v.InferOutput<typeof requestSchema>;
 export function notNeededError(blocker: string): QuorateError {
   const hint =
     'run quorate doctor with all nodes in --endpoints. A retired node rejoins automatically once it ' +
-    'reaches the leader. No flag overrides this: to abandon the running nodes and their newer writes, stop them first';
+    'reaches the leader. This check cannot be overridden. To discard the running nodes and their newer writes, stop them first';
   return new QuorateError('RECOVERY_REJECTED', `the cluster does not need recovery: ${blocker}`, {
     details: { hint },
   });

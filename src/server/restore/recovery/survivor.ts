@@ -281,7 +281,7 @@ function describeNextSteps(nodeId: string, retired: NonNullable<IdentityRecord['
   const condition =
     initialMember === nodeId
       ? ''
-      : `, once ${initialMember}, which may have bootstrapped a recovered cluster, responds or is removed with quorate member remove ${initialMember}`;
+      : `, after ${initialMember} responds or is removed with quorate member remove ${initialMember} (it may have bootstrapped a recovered cluster)`;
   return `If that command was interrupted, rerun it. If the cluster becomes available again, ${nodeId} rejoins automatically${condition}`;
 }
 

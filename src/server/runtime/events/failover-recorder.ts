@@ -145,7 +145,7 @@ export class FailoverRecorder {
     this.#idleUntil = Infinity;
     clock.schedule(0, () => {
       work().then(pause, (error: unknown) => {
-        log.debug({ err: error }, 'an outage cannot be recorded yet');
+        log.debug({ err: error }, 'failed to record an outage; will retry');
         pause(RETRY_MS);
       });
     });

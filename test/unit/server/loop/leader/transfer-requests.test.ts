@@ -62,7 +62,7 @@ describe('a leader that is asked to transfer its leadership', () => {
     const told = ask(fixture, 'n2', 610);
     for (let now = 650; now <= 1_250; now += HEARTBEAT_MS) fixture.acknowledge(1, now);
     expect(told).toEqual([
-      { ok: false, code: 'TIMEOUT', reason: 'n2 did not take over within 640 ms; the leader is n1' },
+      { ok: false, code: 'TIMEOUT', reason: 'n2 did not become leader within 640 ms; the leader is n1' },
     ]);
   });
 
@@ -115,12 +115,12 @@ describe('a transfer is rejected, and writes continue,', () => {
     expect(other.raft.status().transferTarget).toBe('n3');
   });
 
-  test('while no node can take over, with a reason for each node', () => {
+  test('while no eligible transfer target, with a reason for each node', () => {
     const fixture = leader();
     fixture.hear({ type: 'space', of: 'disk', isLow: true }, 610, N3);
     fixture.loop.step({ type: 'peerDown', peer: N2, closed: true }, 610);
     expect(rejection(fixture, null, 610)).toBe(
-      'no node can take over: n2 is not reachable from n1, n3 is low on disk space or memory',
+      'no eligible transfer target: n2 is not reachable from n1, n3 is low on disk space or memory',
     );
   });
 

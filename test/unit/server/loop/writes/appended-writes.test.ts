@@ -102,9 +102,7 @@ describe('pending writes whose log position is known', () => {
     apply(appended, 5, 1, 2);
     expect(told).toEqual(['2 answered 2 in term 1', '1 misplaced by n2']);
     appended.add(write(3), 1, 6, 2, null);
-    expect(() => apply(appended, 6, 1, 2)).toThrow(
-      'applied entry 6 is missing a write that this node appended to it',
-    );
+    expect(() => apply(appended, 6, 1, 2)).toThrow('applied entry 6 is missing a locally appended write');
   });
 
   it('are removed after they time out, even while no entry is applied', () => {
