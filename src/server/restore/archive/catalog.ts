@@ -13,7 +13,7 @@ import type { Lineage } from '../../../wire/names/lineage.ts';
 import { type ArchiveDirectory, filesOfKind } from './archive-directory.ts';
 import {
   type ArchiveMark,
-  closedName,
+  finalizedLogFileName,
   containsPosition,
   type LogSummary,
   readFooter,
@@ -93,7 +93,7 @@ export async function readCatalog(dir: ArchiveDirectory, options: CatalogOptions
   for (const name of filesOfKind(names, 'log', 'log.open')) {
     interrupt?.throwIfAborted();
     // A copy of the directory may have a file under both of its names.
-    if (!closed.has(name) && closed.has(closedName(name))) continue;
+    if (!closed.has(name) && closed.has(finalizedLogFileName(name))) continue;
     try {
       const footer = check === 'summaries' ? await readFooter(dir, name) : null;
       const content = footer === null ? await readLogFile(dir, name) : { summary: footer, corruption: null };

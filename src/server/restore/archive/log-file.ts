@@ -100,27 +100,27 @@ export function encodeFooter(summary: LogSummary): Uint8Array {
 }
 
 /** Returns the name that a log file has once it is closed. */
-export function closedName(name: string): string {
+export function finalizedLogFileName(name: string): string {
   return archiveFileName('log', timeOfFile(name));
 }
 
 /** Reads and checks a whole log file. Returns null if it does not exist. */
 export async function readLogFile(dir: ArchiveDirectory, name: string): Promise<LogFileContent | null> {
   const bytes = await dir.read(name);
-  const isClosed = name === closedName(name);
+  const isClosed = name === finalizedLogFileName(name);
   if (bytes !== null) return parseLogFile(bytes, name);
   // The job may have closed the file since the directory was listed.
-  return isClosed ? null : await readLogFile(dir, closedName(name));
+  return isClosed ? null : await readLogFile(dir, finalizedLogFileName(name));
 }
 
 /** Reads only the summary of a closed file. Returns null if that is not enough to know it. */
 export async function readFooter(dir: ArchiveDirectory, name: string): Promise<LogSummary | null> {
-  const end = name === closedName(name) ? await dir.read(name, USUAL_FOOTER_BYTES) : null;
+  const end = name === finalizedLogFileName(name) ? await dir.read(name, USUAL_FOOTER_BYTES) : null;
   return end === null ? null : decodeFooter(end);
 }
 
 function parseLogFile(file: Uint8Array, name: string): LogFileContent {
-  const isClosed = name === closedName(name);
+  const isClosed = name === finalizedLogFileName(name);
   const pages: LogPage[] = [];
   let summary: LogSummary | null = null;
   let at = 0;

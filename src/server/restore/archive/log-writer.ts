@@ -1,7 +1,13 @@
 /** Appends pages to the log files of an archive. After any error the writer must be replaced by a new one. */
 import { type ArchiveDirectory, archiveFileName, filesOfKind, timeOfFile } from './archive-directory.ts';
 import { corruptFile } from './catalog.ts';
-import { closedName, encodeFooter, type LogSummary, readLogFile, summaryWithPage } from './log-file.ts';
+import {
+  finalizedLogFileName,
+  encodeFooter,
+  type LogSummary,
+  readLogFile,
+  summaryWithPage,
+} from './log-file.ts';
 import { encodeLogPage, type LogPage } from './log-page.ts';
 
 /** A file is closed at this age or size. A tool that uploads only closed files lags by that much. */
@@ -41,7 +47,7 @@ export class LogWriter {
   ): Promise<LogWriter> {
     const names = await dir.list();
     for (const name of filesOfKind(names, 'log.open')) {
-      if (!names.includes(closedName(name))) await closeAbandonedFile(dir, name, onCorruption);
+      if (!names.includes(finalizedLogFileName(name))) await closeAbandonedFile(dir, name, onCorruption);
       await dir.remove([name]);
     }
     const newest = filesOfKind(names, 'log', 'log.open').at(-1);
@@ -76,7 +82,7 @@ export class LogWriter {
     const { name, summary } = this.#file;
     await this.#assertUnchanged(this.#file);
     await this.#dir.append(name, encodeFooter(summary));
-    await this.#dir.rename(name, closedName(name));
+    await this.#dir.rename(name, finalizedLogFileName(name));
     this.#file = null;
   }
 
@@ -99,7 +105,7 @@ async function closeAbandonedFile(
   const content = await readLogFile(dir, name);
   if (content === null) return;
   if (content.summary !== null) {
-    const temporary = `${closedName(name)}.new`;
+    const temporary = `${finalizedLogFileName(name)}.new`;
     await dir.remove([temporary]);
     try {
       await dir.append(temporary, Buffer.concat([content.pageBytes, encodeFooter(content.summary)]));
@@ -107,7 +113,7 @@ async function closeAbandonedFile(
       await dir.remove([temporary]);
       throw error;
     }
-    await dir.rename(temporary, closedName(name));
+    await dir.rename(temporary, finalizedLogFileName(name));
   }
   if (content.corruption !== null) onCorruption(`${name} ${content.corruption}`);
 }

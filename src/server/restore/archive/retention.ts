@@ -1,7 +1,7 @@
 /** Deletes the old files of an archive. */
 import { type ArchiveDirectory, timeOfFile } from './archive-directory.ts';
 import { type Catalog, findRanges, mayInclude, readCatalog, type SnapshotInfo } from './catalog.ts';
-import { closedName } from './log-file.ts';
+import { finalizedLogFileName } from './log-file.ts';
 
 /** Matches the temporary file that remains when the process is killed during a save. */
 const UNFINISHED = /^quorate-.+\.snapshot\.[0-9a-f]{8}\.new$/;
@@ -34,7 +34,8 @@ export async function deleteOldFiles(
     ...own.filter((each) => !surplus.includes(each)).map(({ last }) => last.index),
   );
   const unneeded = logs.filter(
-    ({ name, last }) => name === closedName(name) && last.clusterId === clusterId && last.index < firstNeeded,
+    ({ name, last }) =>
+      name === finalizedLogFileName(name) && last.clusterId === clusterId && last.index < firstNeeded,
   );
   const unfinished = (await dir.list()).filter(
     (name) => UNFINISHED.test(name) && timeOfFile(name) < unfinishedBeforeMs,
