@@ -42,7 +42,7 @@ export interface LeaderTasks {
   readonly handle: (call: RouteCall, sender: Sender) => Promise<string>;
 }
 
-export interface LeaderRequestNode extends LeaderTasks {
+export interface LeaderRequestDeps extends LeaderTasks {
   readonly clock: Pick<HostClock, 'now'>;
   /** Returns null while the Raft core is not running. */
   runtime(): LeaderRequestRuntime | null;
@@ -66,7 +66,7 @@ interface ForwardedRequest {
 }
 
 export class LeaderRequests {
-  readonly #node: LeaderRequestNode;
+  readonly #node: LeaderRequestDeps;
   /** The requests that this node has forwarded, by their ids. */
   readonly #forwarded = new Map<string, ForwardedRequest>();
   #openCount = 0;
@@ -74,7 +74,7 @@ export class LeaderRequests {
   /** Resolves at the next call of `poll`; null while no request waits. */
   #nextPoll: Deferred<void> | null = null;
 
-  constructor(node: LeaderRequestNode) {
+  constructor(node: LeaderRequestDeps) {
     this.#node = node;
   }
 

@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 
 import type { MemberId } from '../../../../src/raft/contract/types.ts';
 import {
-  type LeaderRequestNode,
+  type LeaderRequestDeps,
   LeaderRequests,
 } from '../../../../src/server/cluster/members/leader-requests.ts';
 import { LeaderView } from '../../../../src/server/runtime/contract/leader-view.ts';
@@ -23,7 +23,7 @@ function unused(): never {
 }
 
 /** Returns the node n3, which is connected to n1 and n2. */
-function createNode(leader: MemberId, authorize: LeaderRequestNode['authorize'] = () => Promise.resolve()) {
+function createNode(leader: MemberId, authorize: LeaderRequestDeps['authorize'] = () => Promise.resolve()) {
   const view = new LeaderView(n3, 0);
   const runtime = { raft: { status: unused, membershipAt: unused }, loop: { view } };
   const sent: (readonly [MemberId, PeerMessage])[] = [];
@@ -88,7 +88,7 @@ test('a follower does not pass on what another node has passed to it', async () 
   expect(sent).toMatchObject([[n2, { result: { type: 'notLeader' } }]]);
 });
 
-const deny: LeaderRequestNode['authorize'] = ({ principal, credential }) =>
+const deny: LeaderRequestDeps['authorize'] = ({ principal, credential }) =>
   Promise.reject(new QuorateError('PERMISSION_DENIED', `${principal} ${credential}`));
 
 test('the leader checks the permissions of the client whose change a follower has forwarded', async () => {
