@@ -13,7 +13,7 @@ import {
   withOutcome,
 } from './failures.ts';
 import { formatQuery, MAX_TIMEOUT_MS, type ParamsInput } from './params.ts';
-import { groupOf, isChange, type Route } from './route.ts';
+import { groupOf, isMutation, type Route } from './route.ts';
 import { type ResponseOf, ROUTES, type RouteName, type Routes } from './routes.ts';
 import type { NodeStatus } from './status.ts';
 
@@ -118,7 +118,7 @@ export class AdminClient {
       } catch (error) {
         if (!QuorateError.is(error) || error.outcome === 'applied') throw error;
         this.#responder = null;
-        mayBeApplied ||= error.outcome === 'unknown' && isChange(route, params);
+        mayBeApplied ||= error.outcome === 'unknown' && isMutation(route, params);
         const mayRetry = isTransient(error) && (!mayBeApplied || route.isRepeatable?.(params) === true);
         if (!mayRetry || signal?.aborted === true || performance.now() >= giveUpAt)
           throw mayBeApplied
@@ -206,7 +206,7 @@ export class AdminClient {
     const timed = isTimed ? { timeoutMs: Math.min(Math.ceil(timeoutMs), MAX_TIMEOUT_MS), ...params } : params;
     const timeout = AbortSignal.timeout(Math.ceil(timeoutMs) + (isTimed ? RESPONSE_MARGIN_MS : 0));
     const end = signal === undefined ? timeout : AbortSignal.any([signal, timeout]);
-    if (isChange(route, params)) this.#onChange?.(route.unknownHint);
+    if (isMutation(route, params)) this.#onChange?.(route.unknownHint);
     try {
       const text = await readText(await this.#open(route, timed, { node, body, signal: end }));
       return parseResponse(route, node, text);

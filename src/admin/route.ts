@@ -76,7 +76,7 @@ export function isRelayable(row: Route): boolean {
   return groupOf(row) === 'Observe' && 'node' in row.params;
 }
 
-export function isChange(row: Route, params: object): boolean {
+export function isMutation(row: Route, params: object): boolean {
   if (row.method === 'GET' || row.isReadOnly?.(params) === true) return false;
   return !('dryRun' in params && params.dryRun === true);
 }

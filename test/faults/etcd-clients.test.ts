@@ -68,7 +68,7 @@ test('every response to clients of etcd is possible while leaders fail, and a wa
   end.abort();
   await Promise.all(work);
 
-  const changed = history().filter(isChange).map(revisionOf);
+  const changed = history().filter(isMutation).map(revisionOf);
   const last = Math.max(...changed);
   await waitFor('the watch has reported everything', () => (followed.revision >= last ? true : undefined));
   expect(changed.filter((revision) => !followed.reported.has(revision))).toEqual([]);
@@ -105,7 +105,7 @@ function revisionOf({ outcome }: ClientOperation): number {
 }
 
 /** Whether the operation has certainly changed a key. */
-function isChange({ outcome }: ClientOperation): boolean {
+function isMutation({ outcome }: ClientOperation): boolean {
   if (outcome.type !== 'ok' || !('type' in outcome.output)) return false;
   const response = outcome.output;
   return (

@@ -3,7 +3,7 @@
  * writes the audit record. The node that the client has asked writes that record, because it knows the client's address.
  */
 import { formatQuery, invalidArgumentError, parseQuery } from '../../admin/params.ts';
-import { isChange, isRelayable, type Route } from '../../admin/route.ts';
+import { isMutation, isRelayable, type Route } from '../../admin/route.ts';
 import { ROUTES } from '../../admin/routes.ts';
 import { DEFAULT_TIMEOUT_MS } from '../../wire/defaults.ts';
 import type { RouteCall } from '../../wire/messages/peer-protocol.ts';
@@ -44,7 +44,7 @@ export async function callRoute(
     return JSON.parse(await admin.node.leaderRequests().callRoute(call, caller, timeoutMs));
   };
   const target = route.auditTarget === undefined ? describeQuery(query) : route.auditTarget(params);
-  if (target === null || !isChange(route, params)) return await run();
+  if (target === null || !isMutation(route, params)) return await run();
   return await admin.runAudited(caller, operationOf(route, query), target, run);
 }
 

@@ -148,9 +148,9 @@ const MODEL: OperationModels<OpName> = {
       if (number === null) return { code: 'NOT_A_COUNTER' };
       const value = number + by;
       if (!isInt64(value)) return { code: 'COUNTER_OVERFLOW', value: number };
-      const isChange = current === null || by !== 0n;
+      const isMutation = current === null || by !== 0n;
       const deadlineMs = current === null ? deadlineAfter(before, ttlMs) : current.deadlineMs;
-      const state = isChange
+      const state = isMutation
         ? withRecord(before, key, textBytes(String(value)), current?.lease ?? NO_LEASE, deadlineMs)
         : before;
       const left = deadlineMs !== undefined && { remainingMs: Math.max(0, deadlineMs - state.clusterTimeMs) };

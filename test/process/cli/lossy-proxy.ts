@@ -41,10 +41,10 @@ export async function startLossyProxy(address: string, node: string, loses: Lose
 
 function passHttp(asked: IncomingMessage, response: ServerResponse, node: string, loses: Loses): void {
   const { method, headers, url = '' } = asked;
-  const isChange = method !== 'GET' && !/dryRun|step=survey/u.test(url);
+  const isMutation = method !== 'GET' && !/dryRun|step=survey/u.test(url);
   const kind = url.replace(/(?:timeoutMs|request)=[^&]*/u, '');
   const passed = request(`http://${node}${url}`, { method, headers, agent: false }, (answer) => {
-    if (isChange && answer.statusCode === 200 && loses(kind))
+    if (isMutation && answer.statusCode === 200 && loses(kind))
       answer.resume().on('end', () => response.destroy());
     else answer.pipe(response.writeHead(answer.statusCode ?? 502, answer.headers));
   });
