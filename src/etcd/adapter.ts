@@ -44,7 +44,7 @@ const RESPONSE_TIMEOUT_MS = 300_000;
  * The only path of the JSON gateway that a web page may use without `ADMIN_REQUEST_HEADER`, as it may use `GET /v1/kv`.
  */
 const BROWSER_ALLOWED_PATH = '/kv/range';
-const CROSS_ORIGIN_MESSAGE = `a request with an Origin requires the header "${ADMIN_REQUEST_HEADER}: 1", which web pages cannot add`;
+const CROSS_ORIGIN_MESSAGE = `a request with an Origin requires the header "${ADMIN_REQUEST_HEADER}: 1" (CSRF protection)`;
 
 /** The adapter charges its time to this principal if several clients share one connection. It is never paused. */
 const SHARED_PRINCIPAL: Principal = 'node';

@@ -271,7 +271,7 @@ class KvStateMachine implements StateMachine {
     const index = this.appliedIndex;
     const tally = new Tally();
     for (;;) {
-      invariant(index === this.appliedIndex, 'no entry may be applied while a query runs in steps');
+      invariant(index === this.appliedIndex, 'cannot apply an entry during an incremental query');
       const { done, value } = this.#state.meter.step(work, tally);
       if (done === true) return value;
       yield;

@@ -89,14 +89,14 @@ export class StateRestorer {
     }
     invariant(
       sessions.find(row.session) !== null,
-      'a stored response in a snapshot must follow the row of its session',
+      'invalid snapshot: stored response must follow its session row',
     );
     sessions.storeResponse(row.session, row.sequence, row.response);
   }
 
   #replayHistoryRow(row: TableRows['history']): void {
     const { records } = this.#state.tables;
-    invariant(row.revision >= this.#revision, 'the history rows of a snapshot must be in revision order');
+    invariant(row.revision >= this.#revision, 'snapshot history rows must be in revision order');
     this.#revision = row.revision;
     const text = keyToLatin1(row.key);
     if (row.type === 'delete') {
@@ -123,7 +123,7 @@ export class StateRestorer {
   finish(): StateMachine {
     const { leases, history } = this.#state.tables;
     const scalars = this.#scalars;
-    invariant(scalars !== null, 'a snapshot must have a scalars row');
+    invariant(scalars !== null, 'snapshot metadata row is missing');
     // Check that no history is missing: replaying the snapshot's changes must end at the snapshot's revision. A
     // snapshot whose history is fully compacted has no changes and is exempt. This occurs after a restore from a
     // backup.
@@ -131,7 +131,7 @@ export class StateRestorer {
       this.#revision === EMPTY_STORE_REVISION && scalars.compactRevision >= scalars.revision;
     invariant(
       hasNoHistory || scalars.revision === this.#revision,
-      'the history of a snapshot must end at its revision',
+      'snapshot history must end at the snapshot revision',
     );
     for (const [id] of this.#endedLeases) leases.remove(id);
     if (scalars.compactRevision > history.compactRevision) history.compact(scalars.compactRevision);

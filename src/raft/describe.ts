@@ -68,7 +68,7 @@ export function describeWrite(write: LogWrite): string {
     const { term, votedFor } = write.hardState;
     parts.push(`term ${term}, ${votedFor === null ? 'no vote' : `vote for ${votedFor}`}`);
   }
-  if (write.truncateFrom !== null) parts.push(`cut from ${write.truncateFrom}`);
+  if (write.truncateFrom !== null) parts.push(`truncate from ${write.truncateFrom}`);
   if (write.append.length > 0) parts.push(`append ${describeEntryRange(write.append)}`);
   return `write #${write.seq}: ${parts.join('; ')}`;
 }

@@ -163,7 +163,7 @@ function becomeFollowerInNewTerm(
 ): void {
   core.options.explain?.(
     { about: 'election', term, peer },
-    `term ${core.term} is over${core.role.kind === 'leader' ? ', and this node no longer leads' : ''}: the peer is in term ${term} (${type})`,
+    `leaving term ${core.term}${core.role.kind === 'leader' ? ' and stepping down' : ''}: peer has higher term ${term} (${type})`,
   );
   // A rejected pre-vote tells of an old election, not of a split vote. It is no reason to yield once more (election.ts).
   if (type === 'preVoteResponse' && core.yieldedInTerm === core.term) core.yieldedInTerm = term;
@@ -175,7 +175,7 @@ function shouldIgnoreCandidate(core: RaftState, { type, term, from: peer }: Mess
   if (reason === null) return false;
   core.options.explain?.(
     { about: 'election', term, peer },
-    `${type === 'vote' ? 'vote request' : 'request for entries'} ignored: ${reason}`,
+    `${type === 'vote' ? 'vote request' : 'log pull request'} ignored: ${reason}`,
   );
   return true;
 }

@@ -198,7 +198,7 @@ async function assertNoEarlierCluster(
   const identity = await readIdentity(handle, nodeId, levels);
   if (identity !== null && (identity.genesis !== null || identity.replaces !== null)) return;
   throw corruptError(
-    `${handle.path} has lost its cluster identity but still contains ${evidence}, so no new cluster is bootstrapped`,
+    `${handle.path} has lost its cluster identity but still contains ${evidence}; refusing to bootstrap a new cluster`,
   );
 }
 
@@ -381,7 +381,7 @@ export class DataDirectory {
     // The snapshot is about to become the only copy of the data.
     if (!(await this.#snapshots.isIntact(snapshot)))
       throw ioError(
-        `${this.#parts.handle.path} has not stored the first snapshot of the recovered cluster`,
+        `${this.#parts.handle.path} is missing the initial snapshot for the recovered cluster`,
         new Error('verification failed after writing'),
       );
     const first = { index: last.index, membership };
@@ -561,7 +561,7 @@ export class DataDirectory {
       if ((await this.#engine.isAt?.(`${next.path}/${LOG_DIRECTORY}`)) === false) {
         if (next.path === own.path) throw deletedError(`${own.path}, or its log,`);
         const hint = 'Correct the data setting, or move the directory while the node is stopped.';
-        throw unusableDirectoryError(next.path, `is not the directory in use, which is ${own.path}`, hint);
+        throw unusableDirectoryError(next.path, `does not match the active data directory ${own.path}`, hint);
       }
       await assertKnownFormats(next, (await next.list()) ?? []);
       const found = await readIdentity(next, nodeId, this.#parts.options.levels);

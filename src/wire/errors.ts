@@ -90,7 +90,8 @@ export const ERROR_MEANINGS = {
   LOCK_LOST: 'The lock or leadership was lost while the withLock callback or the command was running.',
   DRILL_REJECTED:
     'The cluster is not healthy enough for a drill, or drills are disabled on this node (CLI and HTTP only).',
-  INIT_REJECTED: 'Bootstrap was rejected because an empty node detected an existing cluster (init only).',
+  INIT_REJECTED:
+    'Bootstrap was rejected because an uninitialized node detected an existing cluster (init only).',
   RECOVERY_REJECTED:
     'Recovery was rejected: the cluster does not need it, or writes could be lost (recover only).',
   NOT_BOOTSTRAPPED:
@@ -154,7 +155,7 @@ export const ERROR_MEANINGS = {
   DATA_DIR_UNUSABLE: 'The directory is not writable or is not a Quorate data directory.',
   FORMAT_UNSUPPORTED:
     'This version of Quorate does not support the on-disk format or the message format used by a peer.',
-  CORRUPT: 'Stored data is corrupt: a checksum or another check failed. It is not used.',
+  CORRUPT: 'Stored data failed a checksum or integrity check and cannot be used.',
   REPAIRING: 'The node may have lost acknowledged data. It does not vote or serve requests until it rejoins.',
   IO_FAILED: 'A disk read or write failed. A node exits if the failure affects its Raft log.',
   FRAME_INVALID: 'A frame was malformed or too large, so the connection was closed.',

@@ -45,7 +45,7 @@ export function errorFromFailure(failure: Failure): QuorateError {
     case 'RESULT_TOO_LARGE': {
       const { limit } = failure;
       const hint =
-        'read fewer keys per request, or use a scan. A limit below 8 MiB is the remaining response ' +
+        'read fewer keys per request, or use a scan. Limits below 8 MiB reflect the remaining response ' +
         'quota for this user: see quorate session list';
       return new QuorateError('RESULT_TOO_LARGE', `the result exceeds ${limit} bytes`, {
         details: { limit, hint },
@@ -69,12 +69,12 @@ export function errorFromFailure(failure: Failure): QuorateError {
     case 'TOO_MANY_FENCES':
       return quotaError(failure);
     case 'SESSION_EXPIRED': {
-      const hint = 'read the key: the write may have been applied';
+      const hint = 'the write may have been applied; read the key to check';
       const message = 'the session has expired or was closed';
       return new QuorateError('SESSION_EXPIRED', message, { details: { hint } });
     }
     case 'SESSION_NOT_OWNED': {
-      const hint = 'use the credentials that opened it';
+      const hint = 'use the credentials that opened the session';
       const message = `the session belongs to ${failure.owner}`;
       return new QuorateError('SESSION_NOT_OWNED', message, { details: { hint } });
     }

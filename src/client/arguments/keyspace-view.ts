@@ -106,7 +106,7 @@ export class KeyspaceView<In, Out> {
     if (this.#prefix?.length && typeof target === 'string' && parseWaitQueue(target)?.kind === 'queue')
       throw new QuorateError(
         'INVALID_ARGUMENT',
-        'job keys are not namespaced; use the root client, directly or through "in"',
+        'job keys are not namespaced; use the root client, or pass it as the "in" option',
       );
     return keyOrRangeToWire(target, this.#limits().maxKeyBytes, this.#prefix);
   }

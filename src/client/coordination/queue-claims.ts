@@ -94,7 +94,7 @@ export class QueueClaims<Out> {
     const isBlocked = response.isBlocked && wanted > 0;
     for (const [at, { claim }] of sent.entries()) {
       this.held.delete(claim);
-      claim.settle(rejected.includes(at) ? new QuorateError('FENCED', 'its claim was deleted') : null);
+      claim.settle(rejected.includes(at) ? new QuorateError('FENCED', 'the job claim was deleted') : null);
     }
     const restUntil = isIdle ? Infinity : isBlocked ? this.#driver.now() + PAUSE_MS : 0;
     this.last = { revision, isIdle, isBlocked, restUntil };

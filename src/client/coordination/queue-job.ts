@@ -10,7 +10,7 @@ import { printAs } from '../arguments/print.ts';
 import type { RequestSender } from '../requests/request-sender.ts';
 import type { AttemptEnd, Claim } from './queue-claim.ts';
 
-const RELEASED = 'the worker left the job without calling done(); to record a reason, call job.fail(error)';
+const RELEASED = 'the job was released without calling done(); to record a reason, call job.fail(error)';
 
 abstract class JobData<Out> {
   /** Identifies the job in its queue: the revision of its push, such as `42`, or `42-1` for a further push in it. */

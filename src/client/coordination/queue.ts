@@ -65,7 +65,7 @@ export class Queue<In = Value, Out = Decoded<In>> {
     checkOptionNames('push', options);
     if (options.dedupId === undefined && this.#calls.driver.transactScope?.isInside() === true) {
       const message =
-        'queue.push inside transact would add a job in each attempt; use tx.push(queue, value), or a dedupId';
+        'queue.push inside transact would duplicate the job on retry; use tx.push(queue, value), or a dedupId';
       throw new QuorateError('INVALID_ARGUMENT', message);
     }
     const push = toPush(this.#target, value, options);

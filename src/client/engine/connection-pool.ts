@@ -267,7 +267,7 @@ export class ConnectionPool {
         this.#endpoints.delete(endpoint.address);
         break;
       case 'dialing':
-        this.drop(phase.connection, new QuorateError('UNAVAILABLE', 'it is no longer a member'), now);
+        this.drop(phase.connection, new QuorateError('UNAVAILABLE', 'the node is no longer a member'), now);
         break;
       case 'open':
         // This node is no longer a member. Stop using it only once the client is connected to another usable node.

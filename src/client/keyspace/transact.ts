@@ -227,7 +227,10 @@ export class Transaction<In = Value, Out = Decoded<In>> {
   #bufferedEntry(key: string, write: BufferedWrite): Entry<Out> | undefined {
     if (write.type === 'delete') return undefined;
     if (write.type === 'increment') {
-      throw new QuorateError('INVALID_ARGUMENT', `read "${key}" before you increment it`);
+      throw new QuorateError(
+        'INVALID_ARGUMENT',
+        `cannot read "${key}" after incrementing it in the same transaction`,
+      );
     }
     const { lease, ttlMs } = toLifetimeFields(write.options);
     const unwritten = { createRevision: 0, modRevision: 0, version: 0 };

@@ -84,7 +84,7 @@ export function viewOf(part: TxnStep<unknown> | TxnCompare<unknown>, outer: AnyV
 }
 
 function toCompare(compare: TxnCompare<unknown>, outer: AnyView): Compare {
-  checkNoUnknownFields('a compare', compare, ['key', ...RANGE_FIELDS, ...OPERANDS, 'operator', 'in']);
+  checkNoUnknownFields('a comparison', compare, ['key', ...RANGE_FIELDS, ...OPERANDS, 'operator', 'in']);
   const view = viewOf(compare, outer);
   const operator = compare.operator ?? '=';
   if (!OPERATORS.has(operator)) throw invalidArgument('operator must be =, !=, < or >');
@@ -93,9 +93,9 @@ function toCompare(compare: TxnCompare<unknown>, outer: AnyView): Compare {
 
 function toCompareTarget(compare: KeyCompare<unknown>, view: AnyView): KeyRange {
   const named = ['key', 'prefix', 'start'].filter((field) => field in compare);
-  if (named.length !== 1) throw invalidArgument('a compare requires one of key, prefix, start');
+  if (named.length !== 1) throw invalidArgument('a comparison requires one of key, prefix, start');
   if (Object.hasOwn(compare, 'end') && named[0] !== 'start')
-    throw invalidArgument('a compare with end requires start');
+    throw invalidArgument('a comparison with end requires start');
   if ('key' in compare) return { start: view.key(compare.key), end: null };
   if ('prefix' in compare) return view.range({ prefix: compare.prefix });
   return view.range({ start: compare.start, end: compare.end });
@@ -103,7 +103,7 @@ function toCompareTarget(compare: KeyCompare<unknown>, view: AnyView): KeyRange 
 
 function operandOf(compare: KeyCompare<unknown>, view: AnyView): Operand {
   if (OPERANDS.filter((operand) => operand in compare).length !== 1) {
-    throw invalidArgument(`a compare requires one of ${OPERANDS.join(', ')}`);
+    throw invalidArgument(`a comparison requires one of ${OPERANDS.join(', ')}`);
   }
   // Copy the value: a read-only transaction is encoded again for each attempt, and the caller may change the bytes.
   if ('value' in compare) return { type: 'value', value: new Uint8Array(view.value(compare.value)) };

@@ -47,7 +47,7 @@ export function parseWriteId(operation: unknown): WriteId {
   if (match !== null) return { session: BigInt(match[1] ?? ''), sequence: Number(match[2]) };
   // If the write failed because its session is gone, rethrow that error: the outcome can no longer be looked up.
   if (QuorateError.is(operation) && isSessionGone(operation)) throw operation;
-  const message = 'only an error with details.operation can be resolved';
+  const message = 'resolve() requires an error with details.operation';
   throw new QuorateError('INVALID_ARGUMENT', message);
 }
 

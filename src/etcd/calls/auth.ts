@@ -28,14 +28,14 @@ const UNUSED_NAME = '%41';
 
 /** A reason without a row has no equivalent in etcd. */
 const ERRORS_BY_REASON: ReadonlyMap<unknown, ErrorName> = new Map<ChangeRejectionReason, ErrorName>([
-  ['the user exists', 'userExists'],
+  ['user already exists', 'userExists'],
   ['no such user', 'userNotFound'],
-  ['the role exists', 'roleExists'],
+  ['role already exists', 'roleExists'],
   ['no such role', 'roleNotFound'],
-  ['the user does not have the role', 'roleNotGranted'],
-  ['the role does not have the permission', 'permissionNotGranted'],
-  ['the user root does not exist', 'noRootUser'],
-  ['the user root does not have the role root', 'noRootRole'],
+  ['role is not granted to the user', 'roleNotGranted'],
+  ['permission is not granted to the role', 'permissionNotGranted'],
+  ['root user does not exist', 'noRootUser'],
+  ['root user does not have the root role', 'noRootRole'],
   ['root is required while authentication is enabled', 'invalidAuthManagement'],
 ]);
 

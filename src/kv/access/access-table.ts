@@ -38,7 +38,7 @@ export class AccessTable {
     const { rules, revision } = this.#current;
     this.#meter.charge(COST_US.accessChange + COST_US.accessByte * bytes.length);
     const changes = decodeChanges(bytes);
-    if (changes === null) return { reason: 'the changes are malformed', subject: '' };
+    if (changes === null) return { reason: 'malformed access rule changes', subject: '' };
     if (ifRevision !== 0 && ifRevision !== revision)
       return { reason: 'the access rules were modified concurrently', subject: '' };
     if (changes.length === 0) return null;
@@ -55,7 +55,10 @@ export class AccessTable {
     // A full table must not keep a stolen certificate valid.
     const maxBytes = MAX_ACCESS_BYTES * (changes.every(({ type }) => type === 'revokeCertificate') ? 2 : 1);
     if (totals.bytes > Math.max(maxBytes, this.#totals.bytes))
-      return { reason: 'the rules would be too large', subject: `the limit is ${MAX_ACCESS_BYTES} bytes` };
+      return {
+        reason: 'access rules exceed the size limit',
+        subject: `the limit is ${MAX_ACCESS_BYTES} bytes`,
+      };
     // The next check of permissions merges all grants of a changed role again (permissions.ts).
     for (const role of new Set(changes.filter((each) => 'grant' in each).map((each) => each.role)))
       this.#meter.charge(COST_US.row * (changed.roles.get(role)?.size ?? 0));
@@ -80,7 +83,7 @@ export class AccessTable {
     const changes = decodeChanges(row.changes);
     const totals = new ItemTotals(this.#totals);
     const rules = changes === null ? null : applyChanges(this.#current.rules, changes, totals.onItem);
-    invariant(rules !== null && !('reason' in rules), 'the access rules of a snapshot must be valid');
+    invariant(rules !== null && !('reason' in rules), 'invalid access rules in snapshot');
     this.#set(new AccessState(rules, row.revision, totals.bytes), totals);
   }
 

@@ -18,22 +18,22 @@ export type AccessChange =
 
 /** Why a list of changes has no effect. The text is part of the error's message. */
 export type ChangeRejectionReason =
-  | 'the user exists'
+  | 'user already exists'
   | 'no such user'
-  | 'the role exists'
+  | 'role already exists'
   | 'no such role'
-  | 'the user does not have the role'
-  | 'the role does not have the permission'
+  | 'role is not granted to the user'
+  | 'permission is not granted to the role'
   | 'the user has too many roles'
-  | 'the token exists'
+  | 'token already exists'
   | 'no such token'
-  | 'the user root does not exist'
-  | 'the user root does not have the role root'
+  | 'root user does not exist'
+  | 'root user does not have the root role'
   | 'root is required while authentication is enabled'
   | 'without TLS, a user with all permissions needs a password'
-  | 'the rules would be too large'
+  | 'access rules exceed the size limit'
   | 'the access rules were modified concurrently'
-  | 'the changes are malformed';
+  | 'malformed access rule changes';
 
 export interface ChangeRejection {
   readonly reason: ChangeRejectionReason;

@@ -44,7 +44,7 @@ export function applyChanges(
 function draftOf(rules: AccessRules): Draft {
   const draft = new Draft(null, () => {});
   for (const change of differenceOf(NO_RULES, rules))
-    invariant(draft.apply(change) === null, 'access rules must name only users and roles that exist');
+    invariant(draft.apply(change) === null, 'access rules refer to an unknown user or role');
   return draft;
 }
 
@@ -138,7 +138,7 @@ class Draft implements AccessRules {
 
   #setUser({ type, user, passwordHash }: ChangeOf<'addUser' | 'setPassword'>): ChangeRejection | null {
     const present = this.users.get(user);
-    if (type === 'addUser' && present !== undefined) return rejected('the user exists', user);
+    if (type === 'addUser' && present !== undefined) return rejected('user already exists', user);
     if (type === 'setPassword' && present === undefined) return rejected('no such user', user);
     if (present !== undefined)
       this.#onItem(-1, { type: 'addUser', user, passwordHash: present.passwordHash });
@@ -178,7 +178,7 @@ class Draft implements AccessRules {
     if (present === undefined) return rejected('no such user', user);
     const { passwordHash, roles } = present;
     const position = roles.indexOf(role);
-    if (position < 0) return rejected('the user does not have the role', role);
+    if (position < 0) return rejected('role is not granted to the user', role);
     this.users = this.users.with(user, { passwordHash, roles: roles.toSpliced(position, 1) });
     this.#usersOfRole = withoutPair(this.#usersOfRole, role, user);
     this.#onItem(-1, { type: 'grantRole', user, role });
@@ -186,7 +186,7 @@ class Draft implements AccessRules {
   }
 
   #addRole(role: string): ChangeRejection | null {
-    if (this.roles.has(role)) return rejected('the role exists', role);
+    if (this.roles.has(role)) return rejected('role already exists', role);
     this.roles = this.roles.with(role, NO_GRANTS);
     this.#onItem(1, { type: 'addRole', role });
     return null;
@@ -209,7 +209,7 @@ class Draft implements AccessRules {
     const target = targetOf(grant);
     const present = grants.get(target);
     if (present !== undefined) this.#onItem(-1, { type: 'grant', role, grant: present });
-    else if (type === 'revoke') return rejected('the role does not have the permission', role);
+    else if (type === 'revoke') return rejected('permission is not granted to the role', role);
     this.roles = this.roles.with(
       role,
       type === 'grant' ? grants.with(target, grant) : grants.without(target),
@@ -221,7 +221,7 @@ class Draft implements AccessRules {
   #addToken({ hash, user, expiresAtMs }: AccessToken): ChangeRejection | null {
     if (!this.users.has(user)) return rejected('no such user', user);
     const id = tokenIdOf(hash);
-    if (this.tokens.has(id)) return rejected('the token exists', id);
+    if (this.tokens.has(id)) return rejected('token already exists', id);
     const token = { hash, user, expiresAtMs };
     this.tokens = this.tokens.with(id, token);
     this.#tokensOfUser = withPair(this.#tokensOfUser, user, id);
@@ -247,9 +247,9 @@ class Draft implements AccessRules {
 
   #setEnabled({ isOn }: { readonly isOn: boolean }): ChangeRejection | null {
     const root = this.users.get(ROOT);
-    if (isOn && root === undefined) return rejected('the user root does not exist', '');
+    if (isOn && root === undefined) return rejected('root user does not exist', '');
     if (isOn && root?.roles.includes(ROOT) !== true)
-      return rejected('the user root does not have the role root', '');
+      return rejected('root user does not have the root role', '');
     return this.#setFlag('isEnabled', { isOn }, { type: 'setEnabled', isOn: true });
   }
 

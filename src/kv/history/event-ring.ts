@@ -233,7 +233,7 @@ export class EventRing implements ValueOwnerTable {
   moveValue(number: EventNumber): void {
     const { before } = this.#pageOf(number);
     const slot = this.#slotInPage(number);
-    invariant(before !== null, 'an event whose value is moved must have a previous record');
+    invariant(before !== null, 'cannot move event value: previous record is missing');
     before.blocks[slot] = moveValue(before.rows, slot * ROW_BYTES, this.#values, this.blockOf(number));
   }
 
@@ -295,7 +295,7 @@ export class EventRing implements ValueOwnerTable {
   restorePreviousRecord(rows: RecordRows, row: RowNumber): void {
     const { before } = this.#pageOf(this.#next - 1);
     const slot = this.#slotInPage(this.#next - 1);
-    invariant(before !== null, 'an update or delete to roll back must have a previous record');
+    invariant(before !== null, 'cannot roll back event: previous record is missing');
     rows.restoreFrom(row, before.rows, slot * ROW_BYTES, before.blocks[slot] ?? NO_BLOCK);
   }
 
@@ -305,7 +305,7 @@ export class EventRing implements ValueOwnerTable {
    * record owns it again.
    */
   removeLast(): void {
-    invariant(this.#front < this.#next, 'cannot roll back an event of an empty history');
+    invariant(this.#front < this.#next, 'cannot roll back event: history is empty');
     this.#appendedBytes -= this.bytesFrom(this.#next - 1);
     this.#next -= 1;
     this.listener?.onRollBack(this.previous(this.#next));

@@ -219,7 +219,7 @@ export class KeyHistory {
   unpinBefore(before: EventNumber): void {
     invariant(
       this.#pinnedFrom !== null && before >= this.#pinnedFrom,
-      'the pinned start of the history must only move forward',
+      'the pinned history position must not decrease',
     );
     this.#pinnedFrom = before;
   }

@@ -90,7 +90,7 @@ export class KeyEventIndex implements HistoryEventListener {
 
   #nextEventOffsetAt(at: number): number {
     const to = this.#nextOfKey[at];
-    invariant(to !== undefined, 'the event must be in the range that the event index covers');
+    invariant(to !== undefined, 'event is outside the indexed range');
     return to;
   }
 }

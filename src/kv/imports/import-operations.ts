@@ -66,7 +66,7 @@ function* applyBatch(state: ImportState, batch: OperationOf<'importBatch'>): Ste
   if (running === null) return rejection(state, NOT_RUNNING);
   if (batch.number <= running.batchCount) return response;
   if (batch.number > running.batchCount + 1)
-    return rejection(state, `batch ${running.batchCount + 1} of the import is missing`);
+    return rejection(state, `import batch ${running.batchCount + 1} is missing`);
   const added = new Set(batch.leases.map(({ id }) => id).filter((id) => leases.find(id) === null));
   const { maxRows } = leases.quotas;
   if (leases.size + added.size > maxRows)
@@ -77,7 +77,8 @@ function* applyBatch(state: ImportState, batch: OperationOf<'importBatch'>): Ste
   const orphan = batch.records.find(
     ({ lease }) => lease !== NO_LEASE && !added.has(lease) && leases.find(lease) === null,
   );
-  if (orphan !== undefined) return rejection(state, `lease ${orphan.lease} of a record was not imported`);
+  if (orphan !== undefined)
+    return rejection(state, `a key refers to lease ${orphan.lease}, which was not imported`);
   let { revision } = running;
   for (const lease of batch.leases) {
     leases.import({ ...lease, deadlineMs: NO_DEADLINE_MS, isInherited: false, isShared: true });
@@ -111,9 +112,9 @@ function* finishImport(state: ImportState, finish: OperationOf<'importFinish'>):
   const running = runningImport(state, id);
   if (running === null) return rejection(state, NOT_RUNNING);
   if (revision < running.revision)
-    return rejection(state, `a record has the revision ${running.revision}, which is above ${revision}`);
+    return rejection(state, `imported revision ${running.revision} exceeds the final revision ${revision}`);
   if (leaseCount !== leases.size || keyToLatin1(finish.digest) !== records.digest.toHex())
-    return rejection(state, 'the keys or leases of the cluster differ from those of the source');
+    return rejection(state, 'imported keys or leases do not match the source');
   const rejected = access.change({ type: 'accessChange', ifRevision, changes });
   if (rejected !== null)
     return {

@@ -134,7 +134,7 @@ export class LeaseTable {
     const row = this.#requireRow(id);
     invariant(
       this.#lastRemoved.keys.size === 0,
-      'the keys of a removed lease must be deleted before the next is removed',
+      'cannot remove lease: the previously removed lease still has keys',
     );
     this.#lastRemoved = row;
     this.captured.copyBeforeChange(row);
@@ -156,7 +156,7 @@ export class LeaseTable {
   /** Returns the key set of the lease, which the caller must update to match. */
   #addWeight(id: bigint, weight: number): OrderedKeys {
     const lease = this.#rows.get(id) ?? this.#lastRemoved;
-    invariant(lease.id === id, 'the lease of a key must exist, or be the one that was just removed');
+    invariant(lease.id === id, 'key refers to an unknown lease');
     lease.weight += weight;
     this.weight += weight;
     return lease.keys;
@@ -191,7 +191,7 @@ export class LeaseTable {
 
   #requireRow(id: bigint): LeaseRow {
     const row = this.#rows.get(id);
-    invariant(row !== undefined, 'a lease to change must exist');
+    invariant(row !== undefined, 'cannot update lease: lease not found');
     return row;
   }
 

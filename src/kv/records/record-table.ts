@@ -188,7 +188,7 @@ export class RecordTable {
   ): void {
     const modRevision = revision;
     if (row === undefined) {
-      invariant(value !== 'keep', 'a key whose value is kept must exist');
+      invariant(value !== 'keep', 'cannot preserve value: key not found');
       const created = { key, value, createRevision: revision, modRevision, version: 1, lease };
       this.#insert(text, withDeadline(created, deadlineMs), revision);
       return;

@@ -188,7 +188,7 @@ export class ValueBlocks {
   #sharedValue(number: BlockNumber): SharedValue | null {
     if (number < FIRST_SHARED) return null;
     const shared = this.#shared[number - FIRST_SHARED] ?? null;
-    invariant(shared !== null, 'a shared value must exist while it has an owner');
+    invariant(shared !== null, 'referenced shared value not found');
     return shared;
   }
 
@@ -237,7 +237,7 @@ export class ValueBlocks {
     for (const number of this.#inMemory) {
       if (this.#memoryBytes <= this.#budgetBytes || spilledBytes >= 2 * addedBytes) return;
       const block = this.#requireBlock(number);
-      invariant(block.content !== null, 'a value block that is listed as in memory must have content');
+      invariant(block.content !== null, 'in-memory value block has no data');
       const handle = cold.write(new Uint8Array(block.content, 0, block.filledBytes));
       this.#spillAboveBytes =
         handle === null ? this.#memoryBytes + BLOCKS_BETWEEN_TRIES * this.#blockBytes : this.#budgetBytes;
@@ -262,7 +262,7 @@ export class ValueBlocks {
       this.#memoryReads += 1;
       return new Uint8Array(content, offset, length);
     }
-    invariant(this.#cold !== null, 'a value block on disk needs a cold block store');
+    invariant(this.#cold !== null, 'cannot read value block from disk: no block store configured');
     this.#coldReads += 1;
     this.#meter.charge(COST_US.coldRead + COST_US.valueByte * length);
     return this.#cold.read(cold, offset, length);
@@ -358,10 +358,7 @@ export class ValueBlocks {
 
   #requireBlock(number: BlockNumber): ValueBlock {
     const block = this.#blocks[this.#sharedValue(number)?.block ?? number];
-    invariant(
-      block !== undefined && block !== null,
-      'the block number of a value must refer to an allocated block',
-    );
+    invariant(block !== undefined && block !== null, 'value refers to an unallocated block');
     return block;
   }
 }

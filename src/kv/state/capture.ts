@@ -78,7 +78,7 @@ export class CopyOnWriteCapture implements StateCapture {
   }
 
   *pages(maxCost: number = DEFAULT_PAGE_COST): Generator<readonly StateRow[]> {
-    invariant(!this.#hasStarted, 'the rows of a state capture may be read only once');
+    invariant(!this.#hasStarted, 'state snapshot can be read only once');
     this.#hasStarted = true;
     const { appliedIndex, clusterTimeMs, revision, compactRevision } = this;
     const origin = this.#origin;
@@ -109,7 +109,7 @@ export class CopyOnWriteCapture implements StateCapture {
           this.#unfinished.advance(PAGE_US);
           yield [];
         }
-        invariant(!this.#isReleased, 'a state capture must not be read after its release');
+        invariant(!this.#isReleased, 'state snapshot was read after its release');
       }
     }
   }

@@ -81,10 +81,7 @@ export class CapturedHistory {
   *#storedKeys(): Generator<readonly string[]> {
     yield* this.#records.keyPages();
     yield this.#history.deletedKeysInMemory(ALL_KEYS, Number.POSITIVE_INFINITY);
-    invariant(
-      this.#history.events.next === this.#boundary,
-      'records must not change while they are read as stored',
-    );
+    invariant(this.#history.events.next === this.#boundary, 'records were modified during iteration');
   }
 
   /**

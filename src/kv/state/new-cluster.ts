@@ -55,7 +55,7 @@ export function resetStateForNewCluster(
   const clusterTimeMs = state.clusterTimeMs + (ageMs ?? 0);
   invariant(
     revision > state.revision && revision <= MAX_FIRST_REVISION,
-    'the first revision of a new cluster must be above that of the backup, and at most 8e15',
+    'the initial revision must be greater than the backup revision and at most 8e15',
   );
   // The new log begins behind a snapshot, and a snapshot covers at least one entry.
   const appliedIndex = Math.max(1, state.appliedIndex);

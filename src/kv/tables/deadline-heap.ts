@@ -110,7 +110,7 @@ export class DeadlineHeap {
 
   #entryAt(at: number): DeadlineEntry {
     const entry = this.#heap[at];
-    invariant(entry !== undefined, 'the deadline heap must have an entry at every index below its length');
+    invariant(entry !== undefined, 'deadline heap index out of bounds');
     return entry;
   }
 }

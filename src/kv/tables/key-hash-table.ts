@@ -49,7 +49,7 @@ export class KeyHashTable {
    * key for as long as the key is in the table.
    */
   add(text: string, item: number): void {
-    invariant(item >= 0 && item <= MAX_ITEM, 'a number in the key hash table must be from 0 to 2^32 - 2');
+    invariant(item >= 0 && item <= MAX_ITEM, 'key hash table values must be from 0 to 2^32 - 2');
     const hash = this.#hash(text);
     this.#shard(hash).add(hash, item);
   }
@@ -96,7 +96,7 @@ class HashShard {
 
   delete(hash: number, text: string): void {
     const at = this.#probeForKey(hash, text);
-    invariant(this.#cells[at + 1] !== FREE, 'a key to delete must be in the key hash table');
+    invariant(this.#cells[at + 1] !== FREE, 'cannot delete key: not found in the hash table');
     this.#freeSlot(at);
     this.#count -= 1;
     if (this.#slotCount > MIN_SLOTS && this.#count < this.#slotCount * MIN_LOAD_FACTOR)

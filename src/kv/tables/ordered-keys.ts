@@ -70,7 +70,7 @@ export class OrderedKeys {
     const number = this.#chunkFor(key);
     const chunk = this.#chunks[number] ?? [];
     const at = lowerBound(chunk, key);
-    invariant(chunk[at] === key, 'a key to remove must be in the ordered key set');
+    invariant(chunk[at] === key, 'cannot remove key: not found in the ordered key set');
     chunk.splice(at, 1);
     this.#size -= 1;
     if (chunk.length === 0) this.#chunks.splice(number, 1);
@@ -180,7 +180,7 @@ export class OrderedKeys {
   #insertInto(number: number, key: string): void {
     const chunk = this.#chunks[number] ?? [];
     const at = lowerBound(chunk, key);
-    invariant(chunk[at] !== key, 'a key to insert must not be in the ordered key set already');
+    invariant(chunk[at] !== key, 'duplicate key in the ordered key set');
     chunk.splice(at, 0, key);
     if (chunk.length <= this.#maxChunkKeys) return;
     this.#chunks.splice(number + 1, 0, chunk.splice(chunk.length >>> 1));

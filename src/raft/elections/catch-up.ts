@@ -63,7 +63,7 @@ export function tryPullMissingEntries(core: RaftState, role: PreCandidate): bool
   if (from === undefined || goal === undefined) return false;
   core.options.explain?.(
     { about: 'election', term: core.term, peer: from },
-    'asks the peer for entries: this node alone reaches a majority, and its log is too old to win',
+    'pulling entries from peer: only this node can reach a quorum, but its log is out of date',
   );
   sendPull(core, { from, goal, after: core.log.last, pulled: [] });
   return true;
@@ -131,7 +131,7 @@ export function storePulledEntries(core: RaftState, entries: readonly Entry[], n
   storeEntries(core, entries);
   invariant(
     core.log.isAtLeastAsNewAs(last),
-    'without a leader, the log must not become less up to date (Raft §5.4.1)',
+    'the log must not regress while there is no leader (Raft §5.4.1)',
   );
 }
 

@@ -36,11 +36,11 @@ export function onElectionTimer(core: RaftState, now: Millis): void {
   if (obstacle !== null) {
     // A voter forgets a silent leader when it campaigns. A learner may stay one for good, so it forgets the leader here.
     if (peer !== null && !mayBeVoter(core)) becomeFollower(core, term, null, now);
-    return explain?.({ about: 'election', term, peer }, `no election: ${obstacle}`);
+    return explain?.({ about: 'election', term, peer }, `cannot start election: ${obstacle}`);
   }
   explain?.(
     { about: 'election', term, peer },
-    `pre-vote begins: ${describeCampaignReason(core, reason, now)}`,
+    `starting pre-vote: ${describeCampaignReason(core, reason, now)}`,
   );
   if (reason !== 'startup') core.leaderlessRounds += 1;
   becomePreCandidate(core, now);
@@ -51,16 +51,16 @@ function describeCampaignReason(core: RaftState, reason: Campaign['reason'], now
   const silentMs = now - core.leaderContactAt;
   switch (reason) {
     case 'startup':
-      return 'a majority is connected, and no leader was heard since the start';
+      return 'quorum connected, but no leader contact since startup';
     case 'disconnected':
-      return `the connection to the leader, last heard ${silentMs} ms ago, is closed`;
+      return `connection closed, last leader contact ${silentMs} ms ago`;
     case 'yielded':
-      return 'this node let others go first, and none has become the leader';
+      return 'no leader elected after yielding to other candidates';
     case 'firstTimeout':
     case 'timeout':
       return core.leader === null
-        ? `there is no leader, attempt ${core.leaderlessRounds + 1}`
-        : `the leader was last heard ${silentMs} ms ago`;
+        ? `no leader, attempt ${core.leaderlessRounds + 1}`
+        : `last leader contact ${silentMs} ms ago`;
   }
 }
 
@@ -75,7 +75,7 @@ function reasonNotToCampaign(core: RaftState, now: Millis): string | null {
   if (!mayBeVoter(core)) return 'this node is not a voter';
   const oldest = core.writes.oldestIssuedAt;
   if (oldest === null || now - oldest < core.options.maxElectionTimeoutMs) return null;
-  return `the disk has not finished a write for ${now - oldest} ms`;
+  return `disk write pending for ${now - oldest} ms`;
 }
 
 function mayBeVoter({ log, committed, id }: RaftState): boolean {
@@ -88,7 +88,7 @@ function mayBeVoter({ log, committed, id }: RaftState): boolean {
  */
 function reasonToAwaitVoteWrite(core: RaftState): string | null {
   const isUnderWay = core.leader === null && core.votedFor !== null && !isVoteDurable(core, core.votedFor);
-  return isUnderWay ? 'the vote of this node is not on disk yet' : null;
+  return isUnderWay ? 'vote is not persisted yet' : null;
 }
 
 /**
@@ -110,16 +110,16 @@ function extendTimeoutIfVotersSilent(core: RaftState, role: Candidate, now: Mill
  * - The leader's messages have been arriving late for several election timeouts, so they may be stale.
  */
 export function reasonToKeepLeader(core: RaftState, candidate: MemberId, now: Millis): string | null {
-  if (core.role.kind === 'leader') return 'this node leads';
+  if (core.role.kind === 'leader') return 'this node is the leader';
   if (core.leader === null || core.leader === candidate || core.linksDown.has(core.leader)) return null;
-  if (now < core.graceUntil) return 'this process was held up, and has messages of the leader to read';
+  if (now < core.graceUntil) return 'process was paused; leader messages are pending';
   const { minElectionTimeoutMs, maxElectionTimeoutMs } = core.options;
   const isLate =
     core.role.kind === 'follower' &&
     now - core.role.lastOnTime.receivedAt >= LATE_ELECTION_TIMEOUTS * maxElectionTimeoutMs;
   const silentMs = now - core.leaderContactAt;
   if (isLate || silentMs >= minElectionTimeoutMs * core.heartbeatGaps.timeoutMultiplier(now)) return null;
-  return `the leader was heard ${silentMs} ms ago`;
+  return `leader is active, last contact ${silentMs} ms ago`;
 }
 
 /**
@@ -129,7 +129,7 @@ export function reasonToKeepLeader(core: RaftState, candidate: MemberId, now: Mi
 export function onPreVote(core: RaftState, message: PreVote, now: Millis): void {
   const { term, from: peer } = message;
   const leaderReason =
-    term > core.term ? reasonToKeepLeader(core, peer, now) : `this node is in term ${core.term} already`;
+    term > core.term ? reasonToKeepLeader(core, peer, now) : `already in term ${core.term}`;
   const mayHelp = leaderReason === null;
   const rejection = leaderReason ?? reasonCandidateLogIsStale(core, message.last);
   const granted = rejection === null;
@@ -150,7 +150,7 @@ export function onPreVote(core: RaftState, message: PreVote, now: Millis): void 
   // instead of in the next round, because the sender may have missed this round's first request.
   if (mayHelp && !granted && core.role.kind === 'preCandidate') requestPreVote(core, message.from);
   if (!granted || !shouldAbandonPreVoteFor(core, peer)) return;
-  core.options.explain?.({ about: 'election', term, peer }, 'pre-vote withdrawn: the peer goes first');
+  core.options.explain?.({ about: 'election', term, peer }, 'pre-vote withdrawn: peer has priority');
   becomeFollower(core, core.term, null, now);
   core.yieldedInTerm = core.term;
   // Wait one extra election timeout. The other candidate needs one round trip for its pre-vote and another for the
@@ -184,7 +184,7 @@ export function onPreVoteResponse(core: RaftState, message: PreVoteResponse, now
 function reasonCandidateLogIsStale({ log }: RaftState, theirs: LogPosition): string | null {
   if (log.isCandidateUpToDate(theirs)) return null;
   const { index, term } = log.last;
-  return `its log ends at entry ${theirs.index} of term ${theirs.term}, this node's at entry ${index} of term ${term}`;
+  return `candidate log (index ${theirs.index}, term ${theirs.term}) is behind local log (index ${index}, term ${term})`;
 }
 
 /**
@@ -212,10 +212,10 @@ export function onVote(core: RaftState, message: Vote, now: Millis): void {
 
 /** Returns why this node's vote in this term is not available to `candidate`, or null if it is available. */
 function reasonVoteIsUnavailable({ role, votedFor, leader }: RaftState, candidate: MemberId): string | null {
-  if (role.kind === 'candidate') return 'this node is a candidate itself';
-  if (role.kind === 'leader') return 'this node leads';
-  if (votedFor === null) return leader === null ? null : 'this term has a leader';
-  return votedFor === candidate ? null : 'this node has voted for another candidate';
+  if (role.kind === 'candidate') return 'this node is also a candidate';
+  if (role.kind === 'leader') return 'this node is the leader';
+  if (votedFor === null) return leader === null ? null : 'a leader is already elected in this term';
+  return votedFor === candidate ? null : 'already voted for another candidate';
 }
 
 function rejectVote(core: RaftState, to: MemberId): void {
@@ -259,7 +259,7 @@ export function onTimeoutNow(core: RaftState, message: TimeoutNow, now: Millis):
   if (obstacle === null) return void becomeCandidate(core, 'transfer', [], now);
   core.options.explain?.(
     { about: 'election', term: core.term, peer: message.from },
-    `leadership not taken over: ${obstacle}`,
+    `leadership transfer ignored: ${obstacle}`,
   );
 }
 
@@ -294,7 +294,7 @@ function advanceOnPreVoteTally(core: RaftState, now: Millis): void {
   if (result === 'won') becomeCandidate(core, 'election', grantingPeers(core, votes), now);
   else if (tryPullMissingEntries(core, core.role)) return;
   else if (result === 'lost') {
-    core.options.explain?.({ about: 'election', term: core.term }, 'pre-vote lost: too many voters rejected');
+    core.options.explain?.({ about: 'election', term: core.term }, 'pre-vote lost: too many rejections');
     becomeFollower(core, core.term, null, now);
   }
 }
@@ -308,7 +308,7 @@ function advanceOnVoteTally(core: RaftState, role: Candidate, now: Millis): void
   if (result === 'pending') return;
   core.options.explain?.(
     { about: 'election', term: core.term },
-    result === 'won' ? 'election won' : 'election lost: too many voters rejected',
+    result === 'won' ? 'election won' : 'election lost: too many rejections',
   );
   if (result === 'won') becomeLeader(core, now);
   else becomeFollower(core, core.term, null, now);

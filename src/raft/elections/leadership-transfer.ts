@@ -29,7 +29,7 @@ export function transferLeadership(core: RaftState, ref: RequestRef, to: MemberI
 function beginTransfer(core: RaftState, to: MemberId, refs: RequestRef[], now: Millis): void {
   core.options.explain?.(
     { about: 'election', term: core.term, peer: to },
-    'leadership transfer begins: writes wait until the peer leads',
+    'starting leadership transfer: writes are paused until it completes',
   );
   core.transfer = {
     to,
@@ -90,7 +90,7 @@ function endTransfer(core: RaftState, ok: boolean): void {
   const { to: peer = null, refs = [] } = core.transfer ?? {};
   core.options.explain?.(
     { about: 'election', term: core.term, peer },
-    ok ? 'leadership transfer done' : 'leadership transfer failed: the peer does not lead',
+    ok ? 'leadership transfer completed' : 'leadership transfer failed: target did not become leader',
   );
   core.transfer = null;
   reportTransferResult(core, refs, ok);
@@ -106,15 +106,15 @@ function reportTransferResult(core: RaftState, refs: readonly RequestRef[], ok: 
  * transfer. If the transfer fails, it steps down and delays its own next election by one election timeout.
  */
 export function stepDownIfRemovedOrStalled(core: RaftState, leader: Leader, now: Millis): void {
-  if (isRemovalCommitted(core)) transferOrStepDown(core, leader, now, 'it is no longer a member');
+  if (isRemovalCommitted(core)) transferOrStepDown(core, leader, now, 'removed from the cluster');
   else if (now >= leaderStallDeadline(core, leader))
-    transferOrStepDown(core, leader, now, 'its disk or its oldest uncommitted entry has made no progress');
+    transferOrStepDown(core, leader, now, 'disk writes or commits are stalled');
   else leader.isSteppingDown = false;
 }
 
 function transferOrStepDown(core: RaftState, leader: Leader, now: Millis, reason: string): void {
   if (core.transfer !== null) return;
-  core.options.explain?.({ about: 'election', term: core.term }, `this node gives up leadership: ${reason}`);
+  core.options.explain?.({ about: 'election', term: core.term }, `stepping down: ${reason}`);
   const successor = leader.isSteppingDown ? null : bestTransferTarget(core, leader, now);
   if (successor === null) {
     becomeFollower(core, core.term, null, now);

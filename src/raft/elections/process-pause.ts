@@ -32,6 +32,6 @@ export function onProcessPaused(core: RaftState, pausedMs: Millis, now: Millis):
   postponeElectionTimeout(core, core.graceUntil);
   core.options.explain?.(
     { about: 'election', term: core.term },
-    `this process was held up for ${pausedMs} ms: it ignores election timeouts for ${graceMs} ms`,
+    `process was paused for ${pausedMs} ms; ignoring election timeouts for ${graceMs} ms`,
   );
 }

@@ -89,7 +89,7 @@ export function becomeCandidate(
   core.term += 1;
   core.options.explain?.(
     { about: 'election', term: core.term },
-    `election begins: ${reason === 'transfer' ? 'the leader transfers to this node' : 'a majority granted the pre-vote'}`,
+    `starting election: ${reason === 'transfer' ? 'leadership transfer requested' : 'a majority granted the pre-vote'}`,
   );
   if (reason === 'transfer') core.transferTerm = core.term;
   core.votedFor = core.id;
@@ -120,7 +120,7 @@ export function becomeLeader(core: RaftState, now: Millis): Leader {
   const voteMs = cappedRoundTripMs(core, core.role.voteDurableAt, now);
   invariant(
     durable.term === core.term && durable.votedFor === core.id,
-    'the vote of a leader for itself must be durable',
+    'a leader must have persisted its own vote',
   );
   const noopIndex = core.log.lastIndex + 1;
   const inheritedMs = knownClusterTimeMs(core);

@@ -18,7 +18,7 @@ export function checkCheapStateInvariants(core: RaftState): void {
   invariant(log.lastTerm <= core.term, 'the term of the last entry must not exceed the current term');
   invariant(
     (core.role.kind === 'leader') === (core.leader === core.id),
-    'a node must name itself as leader exactly when its role is leader',
+    'leader ID must equal the local ID if and only if the role is leader',
   );
   if (core.role.kind === 'leader') checkLeaderInvariants(core, core.role);
   if (core.role.kind === 'candidate')
@@ -27,9 +27,9 @@ export function checkCheapStateInvariants(core: RaftState): void {
 
 function checkLeaderInvariants(core: RaftState, leader: Leader): void {
   const { durable } = core.writes;
-  invariant(durable.term === core.term, 'the term of a leader must be durable');
-  invariant(durable.votedFor === core.id, 'the vote of a leader for itself must be durable');
-  invariant(leader.noopIndex <= core.log.lastIndex, 'the log of a leader must contain its no-op entry');
+  invariant(durable.term === core.term, 'a leader must have persisted its term');
+  invariant(durable.votedFor === core.id, 'a leader must have persisted its own vote');
+  invariant(leader.noopIndex <= core.log.lastIndex, 'a leader must have appended its no-op entry');
 }
 
 /** Checks the expensive invariants of the current state. */
@@ -39,7 +39,7 @@ export function checkExpensiveStateInvariants(core: RaftState): void {
   if (core.role.kind === 'follower') {
     invariant(
       core.role.accepted <= core.log.lastIndex,
-      'the accepted index of a follower must not exceed its last index',
+      'follower accepted index must not exceed its last index',
     );
     invariant(
       core.role.acked <= core.role.accepted,
@@ -53,11 +53,11 @@ function checkEntryCacheInvariants(core: RaftState): void {
   invariant(log.tailFirst <= log.lastIndex + 1, 'the entry cache must not start beyond the end of the log');
   if (log.tailFirst > log.lastIndex) return;
   const tail = log.slice(log.tailFirst, log.lastIndex, Number.POSITIVE_INFINITY);
-  invariant(tail.length === log.lastIndex - log.tailFirst + 1, 'the entry cache must have no gap');
+  invariant(tail.length === log.lastIndex - log.tailFirst + 1, 'the entry cache must be contiguous');
   let index = log.tailFirst;
   for (const entry of tail) {
     invariant(entry.index === index, 'each cached entry must be stored at its own index');
-    invariant(entry.term === log.termAt(index), 'the term of each cached entry must match its term run');
+    invariant(entry.term === log.termAt(index), 'cached entry term must match the log term at its index');
     index += 1;
   }
 }
@@ -74,12 +74,9 @@ function checkPeerProgressInvariants(core: RaftState, leader: Leader): void {
     'a leader must not track the progress of removed members',
   );
   for (const peer of leader.peers.values()) {
-    invariant(peer.match < peer.next, 'the next index of a peer must exceed its match index');
-    invariant(
-      peer.next <= core.log.lastIndex + 1,
-      'the next index of a peer must not exceed the last index plus one',
-    );
-    invariant(peer.match <= core.log.lastIndex, 'the match index of a peer must not exceed the last index');
+    invariant(peer.match < peer.next, 'peer next index must exceed its match index');
+    invariant(peer.next <= core.log.lastIndex + 1, 'peer next index must not exceed the last index plus one');
+    invariant(peer.match <= core.log.lastIndex, 'peer match index must not exceed the last index');
     // A peer cannot have confirmed a ReadIndex round (`peer.readSeq`) that this leader has not started. Comparing with
     // `peer.readSeqSent` would be too strict, because that field restarts at 0 if the peer is removed and added again.
     invariant(

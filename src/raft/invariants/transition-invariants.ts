@@ -51,7 +51,7 @@ export function checkTransition(before: PreviousState, core: RaftState): void {
   );
   invariant(
     core.leader !== null || core.log.isAtLeastAsNewAs({ index: before.lastIndex, term: before.lastTerm }),
-    'without a leader, the log must not become less up to date (Raft §5.4.1)',
+    'the log must not regress while there is no leader (Raft §5.4.1)',
   );
   if (core.term === before.term) checkInvariantsWithinTerm(before, core);
 }

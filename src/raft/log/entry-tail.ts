@@ -47,7 +47,7 @@ export class EntryTail {
   }
 
   push(entry: Entry): void {
-    invariant(entry.index === this.end, 'a cached entry must follow the previous one without a gap');
+    invariant(entry.index === this.end, 'cached entries must be contiguous');
     this.#entries.push(entry);
     this.#bytes += entryBytes(entry);
   }
@@ -72,7 +72,7 @@ export class EntryTail {
   truncateFrom(index: LogIndex): void {
     while (this.end > Math.max(index, this.#first)) {
       const entry = this.#entries.pop();
-      invariant(entry !== undefined, 'the entry cache must not be empty while it is truncated');
+      invariant(entry !== undefined, 'cannot truncate an empty entry cache');
       this.#bytes -= entryBytes(entry);
     }
     if (index < this.#first) this.#first = index;

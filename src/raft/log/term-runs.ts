@@ -26,10 +26,10 @@ export class TermRuns {
   /** `runs` are the term runs of the entries up to `lastIndex`. They must cover at least the entries after `base`. */
   constructor(base: LogPosition, runs: readonly TermRun[], lastIndex: LogIndex) {
     const [first] = runs;
-    invariant(first !== undefined || lastIndex === base.index, 'a log with entries must have term runs');
+    invariant(first !== undefined || lastIndex === base.index, 'a non-empty log must have term ranges');
     invariant(
       first === undefined || first.from <= base.index + 1,
-      'the first term run must start at or before the first entry',
+      'the first term range must start at or before the first entry',
     );
     // If no run contains the base, add one. Merge it with `runs[0]` if both have the same term.
     this.#runs =
@@ -40,16 +40,16 @@ export class TermRuns {
     for (const run of this.#runs) {
       invariant(
         run.from > previous.from && run.term > previous.term,
-        'the indexes and terms of term runs must increase strictly',
+        'term ranges must be strictly increasing',
       );
       previous = run;
     }
-    invariant(previous.from <= lastIndex, 'the last term run must start at or before the last index');
+    invariant(previous.from <= lastIndex, 'the last term range must start at or before the last index');
     this.#baseIndex = base.index;
     this.#lastIndex = lastIndex;
     invariant(
       this.termAt(base.index) === base.term,
-      'the term of the last compacted entry must match its term run',
+      'the term of the last compacted entry must match its term range',
     );
   }
 
@@ -119,7 +119,7 @@ export class TermRuns {
 
   /** Moves the base to index `base`, and discards the runs before it that exceed `MAX_TERM_RUNS`. */
   compact(base: LogIndex): void {
-    invariant(this.termAt(base) !== null, 'the index to compact through must be in the log');
+    invariant(this.termAt(base) !== null, 'the compaction index must be in the log');
     this.#baseIndex = base;
     this.#runs.splice(0, this.#positionOfRunContaining(base) + 1 - MAX_TERM_RUNS);
   }
@@ -131,7 +131,7 @@ export class TermRuns {
 
   #runAtPosition(position: number): TermRun {
     const run = this.#runs[position];
-    invariant(run !== undefined, 'the requested term run must exist');
+    invariant(run !== undefined, 'term range not found');
     return run;
   }
 
@@ -155,7 +155,7 @@ function findLastRun(runs: readonly TermRun[], end: number, holds: (run: TermRun
   while (high - low > 1) {
     const middle = (low + high) >> 1;
     const run = runs[middle];
-    invariant(run !== undefined, 'the binary search must stay inside the term runs');
+    invariant(run !== undefined, 'term range index out of bounds');
     if (holds(run)) low = middle;
     else high = middle;
   }

@@ -66,8 +66,8 @@ export function onEntriesFetchedForApply(core: RaftState, entries: readonly Entr
   if (last === undefined) return;
   invariant(
     entries[0]?.index === core.applying + 1,
-    'storage must return entries from the requested index on',
+    'storage must return entries starting at the requested index',
   );
-  invariant(last.index === core.applying + entries.length, 'storage must return entries without a gap');
+  invariant(last.index === core.applying + entries.length, 'storage must return contiguous entries');
   invariant(last.index <= lastApplicableIndex(core), 'storage must return only the requested entries');
 }

@@ -26,7 +26,7 @@ export function checkQuorum(core: RaftState, leader: Leader, now: Millis): void 
   if (now < leader.quorumDeadline) return;
   core.options.explain?.(
     { about: 'election', term: core.term },
-    `this node gives up leadership: no quorum has responded for ${now - lastQuorumContactAt(core, leader, now)} ms`,
+    `stepping down: no quorum has responded for ${now - lastQuorumContactAt(core, leader, now)} ms`,
   );
   becomeFollower(core, core.term, null, now);
 }

@@ -13,7 +13,7 @@ import {
  * peers fetches its data again automatically (data-loss.ts).
  */
 const DATA_LOSS_HINT =
-  'No other node has this data, so keep this directory. Replace it with a copy, or use quorate snapshot restore --data to salvage it or restore a backup.';
+  'No other node has this data; do not delete the directory. Restore it from a copy, or use quorate snapshot restore --data to salvage it or restore a backup.';
 
 export function corruptError(message: string, cause?: unknown): QuorateError {
   return new QuorateError('CORRUPT', message, { details: { hint: DATA_LOSS_HINT }, cause });
@@ -62,8 +62,8 @@ export function lockedError(path: string, cause?: unknown): QuorateError {
 /** Returns the error for a file or directory of an open data directory that is no longer at its path. */
 export function deletedError(path: string, cause?: unknown): QuorateError {
   const hint =
-    'If it was moved, move it back. Otherwise restart only this node, which then fetches the data from a majority of the others. ' +
-    'If they have lost it too, first export the keys from a running node.';
+    'If it was moved, move it back. Otherwise restart only this node to resync it from the remaining quorum. ' +
+    'If the other nodes also lost their data, first export the keys from a running node.';
   return unusableDirectoryError(
     path,
     'was deleted, moved or replaced while the node was running',

@@ -137,7 +137,7 @@ export function toUnusableDirectoryError(dir: string, error: unknown): Error {
   if (QuorateError.is(wrapped)) return wrapped;
   const code = errorCodeOf(error);
   const hint =
-    'This user must be able to create the directory (--data), and to read and write all files in it: check their owner.';
+    'Check ownership and permissions: the current user must be able to create, read and write the data directory (--data).';
   return unusableDirectoryError(
     dir,
     `cannot be used as a data directory (${code ?? String(error)})`,

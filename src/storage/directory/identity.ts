@@ -203,7 +203,7 @@ export function decodeIdentity(record: Uint8Array, path: string): IdentityRecord
   if (state.kind === 'unsupported') throw unsupportedFormatError(path, state.version, DIRECTORY_VERSION);
   const stored = state.kind === 'valid' ? parseChecksummedJson(record) : null;
   const identity: unknown = { ...DEFAULTS, ...stored };
-  if (!v.is(identitySchema, identity)) throw corruptError(`the identity file of ${path} failed verification`);
+  if (!v.is(identitySchema, identity)) throw corruptError(`the identity file in ${path} failed verification`);
   return identity;
 }
 

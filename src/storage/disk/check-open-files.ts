@@ -37,7 +37,7 @@ export async function checkPermissions(handle: DirectoryHandle): Promise<void> {
     if (result.status === 'fulfilled' || errorCodeOf(result.reason) === 'ENOENT') continue;
     throw unusableDirectoryError(
       path.join(handle.path, own[place] ?? ''),
-      `cannot be used by this user (${errorCodeOf(result.reason)})`,
+      `is not accessible to the current user (${errorCodeOf(result.reason)})`,
       'Restore its owner, mode and attributes.',
     );
   }
@@ -51,10 +51,10 @@ export async function checkContents(handle: DirectoryHandle, snapshots: Snapshot
   const watermark = slots === null ? null : decodeWatermarkFile(slots).newest;
   if (watermark === null) throw dataLossError(`${handle.path}/${WATERMARK_FILE} is missing or corrupt`);
   if (watermark.writes > 0 && (await handle.inspectLog()).kind === 'empty')
-    throw dataLossError(`the log of ${handle.path} was emptied`);
+    throw dataLossError(`the log in ${handle.path} is unexpectedly empty`);
   for (const manifest of snapshots.manifests) {
     if (!(await snapshots.isManifestIntact(manifest)))
-      throw corruptError(`snapshot ${manifest.id} of ${handle.path} is missing or corrupt`);
+      throw corruptError(`snapshot ${manifest.id} in ${handle.path} is missing or corrupt`);
     for (const chunk of new Set([0, manifest.chunks.length - 1])) await snapshots.read(manifest.id, chunk);
   }
 }

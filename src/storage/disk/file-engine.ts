@@ -148,7 +148,7 @@ function writeAll(
 ): void {
   write(descriptor, content, 0, content.length, offset, (error, written) => {
     if (error !== null || written === content.length) done(error);
-    else if (written === 0) done(new Error('the disk accepted no bytes and reported no error'));
+    else if (written === 0) done(new Error('short write: 0 bytes written'));
     else writeAll(descriptor, offset + written, content.subarray(written), done);
   });
 }

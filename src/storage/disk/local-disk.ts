@@ -110,8 +110,8 @@ class LocalDirectory implements DirectoryHandle {
       if (!isUnsupported(error)) throw error;
       // A Kubernetes volume with `fsGroup` belongs to root. The node creates its own files and directories private.
       return [
-        `${this.path} is accessible to other users (mode ${mode.toString(8)}), and this user cannot change that; ` +
-          'the files that the node creates in it are private',
+        `${this.path} is accessible to other users (mode ${mode.toString(8)}), and its permissions could not be changed; ` +
+          'new files are created with owner-only permissions',
       ];
     }
     return [`${this.path} was accessible to other users (mode ${mode.toString(8)}); changed to 700`];
@@ -140,7 +140,7 @@ class LocalDirectory implements DirectoryHandle {
   async #verifyAndReplayLog(options: OpenEngineOptions): Promise<void> {
     // Check for LevelDB's CURRENT file first, because a failed open would leave an empty directory behind.
     if ((await this.files.read(`${LOG_DIRECTORY}/CURRENT`)) === null)
-      throw corruptError(`the log of ${this.path} is missing or has no CURRENT file`);
+      throw corruptError(`the log in ${this.path} is missing or has no CURRENT file`);
     await assertNotOpen(this.#log);
     await mkdir(this.#replayDirectory, PRIVATE_DIRECTORY_MODE).catch((error: unknown) => {
       if (errorCodeOf(error) !== 'EEXIST') throw error;

@@ -52,10 +52,10 @@ export async function takeLock(log: string, scratch?: string): Promise<() => Pro
  * tell whether a node is using the data directory.
  */
 function lockPermissionError(dir: string, error: unknown): QuorateError {
-  const hint = 'Run this as the user that the node runs as, or on a copy of the directory.';
+  const hint = 'Run the command as the directory owner, or on a copy of the directory.';
   return unusableDirectoryError(
     dir,
-    'cannot be locked by this user, so a node could use it at the same time',
+    'cannot be locked by the current user to prevent concurrent access',
     hint,
     error,
   );
@@ -68,12 +68,7 @@ function lockPermissionError(dir: string, error: unknown): QuorateError {
 function tempDirectoryError(dir: string, error: unknown): QuorateError {
   const why = messageOf(error);
   const hint = 'Set TMPDIR to a directory with free space, such as /dev/shm.';
-  return unusableDirectoryError(
-    dir,
-    `cannot store the temporary files for the data directory lock: ${why}`,
-    hint,
-    error,
-  );
+  return unusableDirectoryError(dir, `cannot be used for temporary lock files: ${why}`, hint, error);
 }
 
 async function lockViaSymlink(scratch: string, lock: string): Promise<() => Promise<void>> {

@@ -24,6 +24,6 @@ export function throwOrWarnOnCorruption(
 ): void {
   const where = `${LOG_DIRECTORY}/${corruption.file}, at byte ${corruption.offset}: ${corruption.what}`;
   if (onHarmlessCorruption === undefined || !isBloomFilterCorruption(corruption))
-    throw corruptError(`the log of ${dir} cannot be used: ${where}`);
-  onHarmlessCorruption(`${where}; Quorate still uses the file, because it does not read filters`);
+    throw corruptError(`the log in ${dir} cannot be used: ${where}`);
+  onHarmlessCorruption(`${where}; ignored, because filter blocks are not used`);
 }

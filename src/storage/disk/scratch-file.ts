@@ -233,7 +233,7 @@ export class ScratchFile implements ColdBlockStore {
    * discard its log, which is not affected.
    */
   #checksumError(): QuorateError {
-    const message = `the scratch file ${this.#path} returned data that differs from what was written`;
+    const message = `the scratch file ${this.#path} is corrupt: read verification failed`;
     const hint = 'No durable data is lost. Restart the node, and check its disk and memory for faults.';
     return new QuorateError('IO_FAILED', message, { outcome: 'not-applied', details: { hint } });
   }

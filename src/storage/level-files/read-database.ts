@@ -350,7 +350,6 @@ function readWriteBatch(record: Uint8Array): readonly KeyVersion[] {
     const key = cursor.string();
     versions.push({ key, sequence: first + versions.length, value: kind === PUT ? cursor.string() : null });
   }
-  if (versions.length !== count)
-    throw new MalformedBytesError('the number of changes in a batch differs from its header');
+  if (versions.length !== count) throw new MalformedBytesError('write batch count does not match its header');
   return versions;
 }

@@ -43,6 +43,6 @@ function literalLength(tag: number, input: ByteCursor): number {
 /** Copies byte by byte, because source and target may overlap. */
 function copyBackReference(output: Uint8Array, at: number, distance: number, size: number): void {
   if (distance === 0 || distance > at)
-    throw new MalformedBytesError('a copy in a compressed block refers to bytes before the block');
+    throw new MalformedBytesError('invalid copy offset in compressed block');
   for (let target = at; target < at + size; target += 1) output[target] = output[target - distance] ?? 0;
 }

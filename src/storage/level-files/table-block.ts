@@ -42,7 +42,7 @@ export function hasValidChecksum(file: Uint8Array, { offset, bytes }: BlockHandl
 export function readBlock(file: Uint8Array, handle: BlockHandle): TableBlock {
   const { offset, bytes } = handle;
   const isValid = tryParse(() => hasValidChecksum(file, handle));
-  if (isValid === null) return { records: [], corruption: 'lies beyond the end of the file' };
+  if (isValid === null) return { records: [], corruption: 'extends past the end of the file' };
   const stored = file.subarray(offset, offset + bytes);
   const content = tryParse(() => (file[offset + bytes] === SNAPPY ? decompressSnappy(stored) : stored));
   const records: TableBlock['records'][number][] = [];
@@ -57,7 +57,7 @@ export function readBlock(file: Uint8Array, handle: BlockHandle): TableBlock {
 function parseRecords(content: Uint8Array, records: TableBlock['records'][number][]): number {
   const restartCount = new ByteCursor(content, Math.max(0, content.length - 4)).littleEndianUint(4);
   const end = content.length - 4 * (restartCount + 1);
-  if (end < 0) throw new MalformedBytesError('a block is shorter than its list of restart points');
+  if (end < 0) throw new MalformedBytesError('invalid restart point count in block');
   const cursor = new ByteCursor(content.subarray(0, end));
   let key: Uint8Array = new Uint8Array(0);
   while (!cursor.isAtEnd) {

@@ -66,7 +66,7 @@ export async function openLog(options: OpenLogOptions): Promise<DurableLog> {
   const rejection = findRecoveryError({ slots, state: found, scan, start });
   if (rejection !== null) throw rejection;
   if (slots?.unreadable === 1)
-    options.warn('one slot of the watermark file is unreadable; the other one is used');
+    options.warn('one watermark file slot is unreadable; using the redundant slot');
 
   const log: LogOnDisk = {
     engine,
@@ -206,7 +206,7 @@ async function findSnapshotAheadOfLog(
     snapshots.markCorrupt(manifest);
   }
   if (log.base.index > 0)
-    throw snapshots.readError ?? dataLossError('the snapshot that precedes the log is missing');
+    throw snapshots.readError ?? dataLossError('the base snapshot for the log is missing');
   return null;
 }
 

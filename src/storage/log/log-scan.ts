@@ -103,7 +103,7 @@ class LogScanner {
     const { writes, end } = found.state;
     if (end.index > this.end.index) return this.#missingEntriesReason(end.index);
     if (!isSameChainPoint(end, this.end))
-      return corruptionStopReason(`the log up to index ${end.index} differs from what was written`);
+      return corruptionStopReason(`the log up to index ${end.index} has a hash mismatch`);
     if (writes <= this.#writes) {
       return {
         kind: 'gap',
@@ -125,7 +125,7 @@ class LogScanner {
       return corruptionStopReason(`the block at index ${first} is out of order`);
     if (first > this.end.index + 1) return this.#missingEntriesReason(first - 1);
     if (!isSameChainPoint(block.previous, this.end)) {
-      return corruptionStopReason(`the block at index ${first} does not chain to the previous block`);
+      return corruptionStopReason(`the block at index ${first} breaks the hash chain`);
     }
     this.#recordVerifiedBlock(block);
     return null;

@@ -187,7 +187,7 @@ export class DurableLog implements LogStore {
   }
 
   compact(through: LogIndex, onCompacted: (base: LogIndex) => void): void {
-    assert(through <= this.#state.end.index, 'the index to compact through must not exceed the last index');
+    assert(through <= this.#state.end.index, 'the compaction index must not exceed the last index');
     this.#onCompacted = onCompacted;
     this.#compaction.allowCompactionThrough(
       through,
@@ -361,7 +361,7 @@ function totalValueBytes(records: readonly EngineRecord[]): number {
  */
 function assertWriteContinuesLog({ truncateFrom, append, hardState }: LogWrite, state: StateRecord): void {
   const end = Math.min(state.end.index, (truncateFrom ?? Infinity) - 1);
-  assert.equal(append[0]?.index ?? end + 1, end + 1, 'an append must continue the log without a gap');
+  assert.equal(append[0]?.index ?? end + 1, end + 1, 'appended entries must be contiguous with the log');
   const term = (hardState ?? state.hardState).term;
   assert(
     (append.at(-1)?.term ?? 0) <= term,

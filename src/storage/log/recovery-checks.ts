@@ -79,14 +79,14 @@ const RULES: readonly RecoveryRule[] = [
     matches: ({ scan, requiredIndex }) => scan.end.index < requiredIndex || scan.stop.kind === 'gap',
     rejection: ({ scan, requiredIndex }) =>
       dataLossError(
-        `log ends at index ${scan.end.index}, but must reach ${requiredIndex}${describeGap(scan)}`,
+        `log ends at index ${scan.end.index}, expected at least ${requiredIndex}${describeGap(scan)}`,
       ),
   },
   {
     matches: ({ scan, watermark, record }) =>
       !matchesScannedHashChain(scan, watermark?.end) || !matchesScannedHashChain(scan, record?.end),
     rejection: ({ requiredIndex }) =>
-      corruptError(`the log up to index ${requiredIndex} differs from the one that was written here`),
+      corruptError(`the log up to index ${requiredIndex} does not match the stored hash`),
   },
   {
     matches: ({ start, record }) => record !== null && Buffer.compare(record.origin, start.hash) !== 0,
@@ -95,7 +95,7 @@ const RULES: readonly RecoveryRule[] = [
   {
     matches: ({ scan, record }) => scan.end.term > (record?.hardState.term ?? 0),
     rejection: ({ scan, record }) =>
-      corruptError(`the log reaches term ${scan.end.term}, but the saved term is ${record?.hardState.term}`),
+      corruptError(`last log term ${scan.end.term} exceeds the persisted term ${record?.hardState.term}`),
   },
 ];
 

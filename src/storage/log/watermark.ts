@@ -146,12 +146,12 @@ export class DurableWatermark {
       fn();
       return;
     }
-    assert.equal(this.#afterWriting, null, 'only one batch or close may wait for the watermark at a time');
+    assert.equal(this.#afterWriting, null, 'concurrent waits for a watermark write are not allowed');
     this.#afterWriting = fn;
   }
 
   #writeWatermarkFile(done: () => void): void {
-    assert.equal(this.#writing, null, 'writes of the watermark file must not overlap');
+    assert.equal(this.#writing, null, 'watermark writes must not overlap');
     const next: Watermark = { sequence: this.#written.sequence + 1, ...this.#durable };
     this.#writing = next;
     const covered = this.#unrecorded;

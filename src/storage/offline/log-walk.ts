@@ -61,7 +61,10 @@ function decodeBlockToItems(
     : [];
   const decoded = decodeBlock(value);
   if (decoded.kind === 'unsupported') {
-    return { pieces: [...pieces, corruptionItem(first, `a block of format ${decoded.version}`)], end: null };
+    return {
+      pieces: [...pieces, corruptionItem(first, `unsupported block format ${decoded.version}`)],
+      end: null,
+    };
   }
   if (decoded.kind === 'corrupt' || decoded.block.previous.index + 1 !== first) {
     const what = `the block of ${value.length} bytes at this index failed verification`;
@@ -69,7 +72,7 @@ function decodeBlockToItems(
   }
   const { previous, entries, end } = decoded.block;
   if (before !== null && !gap && !isSameChainPoint(before, previous)) {
-    pieces.push(corruptionItem(first, 'the block at this index does not chain to the previous block'));
+    pieces.push(corruptionItem(first, 'the block at this index breaks the hash chain'));
   }
   return { pieces: [...pieces, ...entries.map((entry) => ({ kind: 'entry', entry }) as const)], end };
 }

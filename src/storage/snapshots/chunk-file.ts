@@ -20,7 +20,7 @@ export class ChunkFile {
   }
 
   write(position: number, chunk: Uint8Array, done: ChunkCallback): void {
-    assert(!this.#isBusy, 'writes of snapshot chunks must not overlap');
+    assert(!this.#isBusy, 'snapshot chunk writes must not overlap');
     this.#isBusy = true;
     const written = (error: Error | null): void => {
       this.#isBusy = false;

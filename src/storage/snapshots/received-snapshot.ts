@@ -37,7 +37,7 @@ export class ReceivedSnapshot implements IncomingSnapshot {
 
   write(chunk: Uint8Array, done: (error: Error | null) => void): void {
     const { id, chunks } = this.manifest;
-    assert(this.#next < chunks.length, 'cannot write a chunk: the snapshot already has all its chunks');
+    assert(this.#next < chunks.length, 'cannot write a chunk: the snapshot is already complete');
     if (!isValidChunk(this.manifest, this.#next, chunk, this.#options.chunkBytes)) {
       done(new QuorateError('CORRUPT', `chunk ${this.#next} of snapshot ${id} does not match its manifest`));
       return;

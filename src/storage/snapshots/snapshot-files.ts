@@ -136,7 +136,7 @@ export class SnapshotFiles implements SnapshotStore {
 
   async receive(manifest: SnapshotManifest): Promise<IncomingSnapshot> {
     if (!isManifest(manifest, this.chunkBytes)) {
-      throw new QuorateError('CORRUPT', 'the manifest of an offered snapshot is invalid');
+      throw new QuorateError('CORRUPT', 'received an invalid snapshot manifest');
     }
     this.#receiving = { id: manifest.id };
     this.#unfinished.add(manifest.id);
@@ -245,7 +245,10 @@ export class SnapshotFiles implements SnapshotStore {
   async #commitManifest(manifest: SnapshotManifest): Promise<void> {
     const { id } = manifest;
     const receiving = this.#receiving;
-    assert(id === this.#creatingId || id === receiving?.id, `snapshot ${id} was replaced by another one`);
+    assert(
+      id === this.#creatingId || id === receiving?.id,
+      `snapshot ${id} was replaced by another snapshot`,
+    );
     await this.#files.replace(snapshotManifestPath(id), encodeManifest(manifest)).catch((error: Error) => {
       throw nonessentialWriteError(`the manifest of snapshot ${id} could not be written`, error);
     });

@@ -181,7 +181,9 @@ export class Cluster<M extends Member> {
   async cutLink(from: M, to: M): Promise<void> {
     if (from === to) {
       const hint = "specify the sender and the receiver: cutLink('n1', 'n2')";
-      throw new QuorateError('INVALID_ARGUMENT', `${from.id} has no link to itself`, { details: { hint } });
+      throw new QuorateError('INVALID_ARGUMENT', `sender and receiver must differ, but both are ${from.id}`, {
+        details: { hint },
+      });
     }
     this.#cutLinks = [...this.#cutLinks, { from: from.id, to: to.id }];
     await this.#backend.setLinks(this.#hears);

@@ -129,7 +129,7 @@ function checkCrossSiteEmbedding(headers: IncomingHttpHeaders): HttpRejection | 
   return {
     status: 403,
     code: 'INVALID_ARGUMENT',
-    message: 'cross-origin pages may link to this node, but not embed its responses',
+    message: 'cross-origin embedding is not allowed',
   };
 }
 

@@ -30,7 +30,7 @@ const UNTIMED_PIECES = 64;
 const SMALL_CHUNKS: HttpRejection = {
   status: 400,
   code: 'INVALID_ARGUMENT',
-  message: 'the body has too many small chunks; send larger ones, or a Content-Length',
+  message: 'the body has too many small chunks; use larger chunks or set Content-Length',
 };
 
 interface ChunkGuardOptions {

@@ -202,7 +202,7 @@ export class PeerLink {
 
   #onFrame(data: unknown, isBinary: boolean): void {
     if (this.#phase.name === 'ended') return;
-    if (!isBinary || !isBytes(data)) return this.#closeAsInvalid('a text frame');
+    if (!isBinary || !isBytes(data)) return this.#closeAsInvalid('unexpected text frame');
     if (this.#phase.name === 'greeting') {
       this.#maxResponseHeartbeats = handshakeTimeoutHeartbeats(this.#owner.tuning, this.#missedHeartbeats);
     }
@@ -217,7 +217,7 @@ export class PeerLink {
     if (!decoded.ok) return this.#onUndecodableFrame(frame, decoded.reason);
     const messages = decoded.value;
     // Reject empty frames. Otherwise a sender could use them to keep resetting the handshake timeout.
-    if (messages.length === 0) return this.#closeAsInvalid('a frame without a message');
+    if (messages.length === 0) return this.#closeAsInvalid('empty frame');
     if (arrival === 'in pieces' && messages.some(isPiece))
       return this.#closeAsInvalid('a nested frame fragment');
     this.counters.messagesReceived += messages.length;
@@ -249,7 +249,7 @@ export class PeerLink {
       this.#respondAndClose(this.#owner.handlePeerStatus(this, message));
     else if (this.#phase.name === 'greeting' && message.type === 'hello') this.#onHello(message);
     else if (this.#phase.name === 'confirming' && message.type !== 'hello') this.#becomeUp(this.#phase.hello);
-    else this.#closeAsInvalid(`${message.type} while ${this.#phase.name}`);
+    else this.#closeAsInvalid(`unexpected ${message.type} message in state ${this.#phase.name}`);
     return this.#hasEnded() ? 'ended' : 'continue';
   }
 
@@ -292,7 +292,7 @@ export class PeerLink {
     if (payload.length === messages.length) return;
     for (const message of messages) {
       if (message.type === 'reject') return this.#onRejectedByPeer(message);
-      if (message.type === 'hello') return this.#closeAsInvalid('a second hello');
+      if (message.type === 'hello') return this.#closeAsInvalid('duplicate handshake');
       if (isPiece(message)) this.#onPiece(message);
     }
   }
@@ -300,7 +300,7 @@ export class PeerLink {
   #onPiece(piece: FramePiece): void {
     const frame = this.#partial.add(piece);
     if (frame === 'too large' || frame === 'too fragmented')
-      this.#closeAsInvalid(`a multipart frame that is ${frame}`);
+      this.#closeAsInvalid(`multipart frame is ${frame}`);
     else if (frame !== 'incomplete') this.#decodeAndHandleFrame(frame, 'in pieces');
   }
 

@@ -409,7 +409,7 @@ export class PeerLinks {
    */
   #requirePeerState(id: string): PeerState {
     const slot = this.#slots.get(id);
-    if (slot === undefined) throw new Error(`accepted a hello from ${id}, which is not a known peer`);
+    if (slot === undefined) throw new Error(`accepted a handshake from unknown peer ${id}`);
     return slot;
   }
 

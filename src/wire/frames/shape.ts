@@ -200,7 +200,7 @@ export function taggedUnionShape<D extends string, U extends Discriminated<D>>(
   );
   const byKind = new Map(rows.map((row) => [row.kind, row]));
   const byTag = new Map(rows.map((row) => [row.tag, row]));
-  if (byTag.size !== rows.length) throw new Error('two messages share a tag');
+  if (byTag.size !== rows.length) throw new Error('duplicate message tag');
   return {
     toWire: (value) => {
       const row = byKind.get(value[by]);

@@ -156,12 +156,12 @@ export function decodeEnvelope(data: Uint8Array): Envelope {
   let at = start;
   for (let ordinal = 0; ordinal < count; ordinal += 1) {
     const sender = principals[view.getUint32(at + 16)];
-    if (sender === undefined) throw new Error(`request ${ordinal} of an envelope has no principal`);
+    if (sender === undefined) throw new Error(`batched request ${ordinal} has no principal`);
     const operationAt = at + REQUEST_HEADER_BYTES;
     const end = operationAt + view.getUint32(at + 20);
-    if (end > data.length) throw new Error(`request ${ordinal} of an envelope is truncated`);
+    if (end > data.length) throw new Error(`batched request ${ordinal} is truncated`);
     const decoded = decodeOperationWithAck(data, ANY_SIZE, operationAt, end);
-    if (!decoded.ok) throw new Error(`request ${ordinal} of an envelope: ${decoded.message}`);
+    if (!decoded.ok) throw new Error(`batched request ${ordinal}: ${decoded.message}`);
     const { ackDistance, operation } = decoded.value;
     const sequence = readUint53OrThrow(view, at + 8);
     requests.push({
@@ -175,7 +175,7 @@ export function decodeEnvelope(data: Uint8Array): Envelope {
     });
     at = end;
   }
-  if (at !== data.length) throw new Error('unexpected bytes after the last request of an envelope');
+  if (at !== data.length) throw new Error('unexpected bytes after the last batched request');
   return { clusterTimeMs: readUint53OrThrow(view, TIME_OFFSET), requests };
 }
 
@@ -193,7 +193,7 @@ function decodePrincipals(
     const text = readUtf8(data, from, at);
     const space = text.indexOf(' ');
     const principal = space < 0 ? text : text.slice(0, space);
-    if (!isPrincipal(principal)) throw new Error(`principal ${principals.length} of an envelope is invalid`);
+    if (!isPrincipal(principal)) throw new Error(`invalid principal ${principals.length} in request batch`);
     principals.push({ principal, credential: space < 0 ? '' : text.slice(space + 1), weight });
   }
   return { principals, end: at };
@@ -206,13 +206,12 @@ export function peekClusterTime(data: Uint8Array): number {
 
 function readUint53OrThrow(view: DataView, at: number): number {
   const value = getUint53(view, at);
-  if (value < 0) throw new Error(`the number at offset ${at} of an envelope is 2^53 or larger`);
+  if (value < 0) throw new Error(`integer overflow at offset ${at} in request batch`);
   return value;
 }
 
 function validateHeaderAndGetView(data: Uint8Array): DataView {
-  if (data.length < HEADER_BYTES)
-    throw new Error(`an envelope of ${data.length} bytes is shorter than its header`);
+  if (data.length < HEADER_BYTES) throw new Error(`request batch header is truncated (${data.length} bytes)`);
   const view = new DataView(data.buffer, data.byteOffset, data.byteLength);
   const format = view.getUint8(0);
   if (format !== ENVELOPE_FORMAT) throw new Error(`unknown envelope format ${format}`);

@@ -38,9 +38,7 @@ export function encodeMembership(membership: Membership): Uint8Array {
   for (const ids of [voters, outgoing, learners]) writeStringList(bytes, ids.length, ids);
   if (roster === undefined) {
     if (invited.length > 0 || level !== undefined || placement !== undefined || registrations.length > 0)
-      throw new Error(
-        'a membership without a roster cannot store invited names, a feature level, a placement or registrations',
-      );
+      throw new Error('invitations, feature level, placement and registrations require a member list');
     return Uint8Array.from(bytes);
   }
   const texts = roster.flatMap(({ id, address }) => [id, address]);

@@ -66,7 +66,7 @@ const placementShape: Shape<Placement> = {
   read: (from) => {
     const placement = placementFields.read(from);
     if (isWellFormedPlacement(placement)) return placement;
-    throw new SchemaMismatchError('a placement must list zones with voters, in order');
+    throw new SchemaMismatchError('placement zones must be sorted and have voters');
   },
 };
 
@@ -104,9 +104,7 @@ export const membership: Shape<Membership> = {
   read: (from) => {
     const length = from.enterList();
     if (length !== 3 && (length < 5 || length > 8))
-      throw new SchemaMismatchError(
-        'a membership must have 3 lists, or 5 lists and at most a feature level, zones and registrations',
-      );
+      throw new SchemaMismatchError('invalid membership: unexpected number of fields');
     const lists = { voters: ids.read(from), outgoing: ids.read(from), learners: ids.read(from) };
     const listed =
       length === 3
@@ -126,14 +124,14 @@ function withZones(value: Membership, { zones, placement }: ReturnType<typeof zo
   const records = addresses.map(({ id, address }, at) => memberRecord(id, address, zones[at] ?? null));
   const zoned = { ...value, roster: records, ...(placement === null ? {} : { placement }) };
   if (zones.length !== addresses.length || !usesZones(zoned))
-    throw new SchemaMismatchError('zones must be in use, and be listed for each member of the roster');
+    throw new SchemaMismatchError('invalid membership: zone list is empty or does not match the member list');
   return zoned;
 }
 
 function readRegistrations(from: Parameters<typeof registrationList.read>[0]): readonly Registration[] {
   const registrations = registrationList.read(from);
   if (registrations.length > 0 && areWellFormedRegistrations(registrations)) return registrations;
-  throw new SchemaMismatchError('registrations must be in use, valid and in order');
+  throw new SchemaMismatchError('registrations must be non-empty, valid and sorted');
 }
 
 function withInvitedNodeNames(value: Membership, names: readonly string[]): Membership {

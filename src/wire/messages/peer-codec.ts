@@ -169,7 +169,7 @@ const genesis: Shape<Genesis> = {
   ],
   read: (from) => {
     const length = from.enterList();
-    if (length < 3 || length > 5) throw new SchemaMismatchError('a genesis record must have 3 to 5 fields');
+    if (length < 3 || length > 5) throw new SchemaMismatchError('a bootstrap record must have 3 to 5 fields');
     const bootstrapping = {
       clusterId: hexId.read(from),
       clusterName: name.read(from),
@@ -310,7 +310,7 @@ const terms: Shape<readonly TermRun[]> = {
   read: (from) => {
     const value = runs.read(from);
     if (isAscending(value.map((run) => run.from)) && isAscending(value.map((run) => run.term))) return value;
-    throw new SchemaMismatchError('term runs are not in order');
+    throw new SchemaMismatchError('term ranges are not in order');
   },
 };
 

@@ -162,7 +162,7 @@ export function decodeReadTxn(encoded: Uint8Array): ReadTxn {
       cause: new QuorateError(decoded.code, decoded.message),
     });
   if (decoded.value.type === 'txn' && isReadOnly(decoded.value)) return decoded.value;
-  throw new SchemaMismatchError('expected a transaction that only reads');
+  throw new SchemaMismatchError('expected a read-only transaction');
 }
 const TAG_TXN = 4;
 

@@ -28,7 +28,7 @@ export function prependSessionAck(ackDistance: number, operation: Uint8Array): U
   if (!Number.isInteger(ackDistance) || ackDistance < 1 || ackDistance > MAX_ACK_DISTANCE) {
     throw new QuorateError(
       'INVALID_ARGUMENT',
-      `the acknowledged sequence must be 1 to ${MAX_ACK_DISTANCE} below that of the request, not ${ackDistance}`,
+      `acknowledged sequence offset must be from 1 to ${MAX_ACK_DISTANCE}, not ${ackDistance}`,
     );
   }
   const bytes = allocate(HEADER_BYTES + operation.length);

@@ -160,7 +160,7 @@ function readCompare(source: TxnDecodeContext): Decoded<Compare> {
   const operator = enumNameOfCode(OPERATOR, reader.byte());
   const flags = reader.byte();
   if (what === null || operator === null || (flags | FLAG_RANGE) !== FLAG_RANGE) {
-    return decodeFailure('INVALID_ARGUMENT', 'a compare has an unknown field, operator or flag');
+    return decodeFailure('INVALID_ARGUMENT', 'unknown field, operator or flag in comparison');
   }
   const target = readRange(source, (flags & FLAG_RANGE) !== 0);
   if (!target.ok) return target;

@@ -123,7 +123,7 @@ const KINDS = {
   variables: {
     is: 'an environment file',
     begins: { text: /^(?:(?:#.*)?\r?\n)*(?:export )?[A-Za-z_][\w.]*=/u },
-    hint: `settings (QUORATE_…) belong in the environment of the node. To store the variables, ${AS_LINES}`,
+    hint: `set QUORATE_… variables in the node environment. To import the variables as keys, ${AS_LINES}`,
   },
 } satisfies Record<string, FileKind>;
 

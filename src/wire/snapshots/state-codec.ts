@@ -119,7 +119,7 @@ export class StateRowReader {
       case 'row': {
         const row = decodeRow(piece);
         if ((row.type === 'scalars') === this.#hasScalars) {
-          throw corruptSnapshotError('the scalars row must be first and occur only once');
+          throw corruptSnapshotError('the metadata row must be first and occur only once');
         }
         this.#hasScalars = true;
         this.#expect('length', LENGTH_BYTES);
@@ -277,7 +277,7 @@ function decodeResponse(frame: Uint8Array): OperationResponse | null {
 
 function readCount(reader: ByteReader): number {
   const value = reader.uint53();
-  if (value < 0) throw corruptSnapshotError('a number is 2^53 or larger');
+  if (value < 0) throw corruptSnapshotError('integer exceeds 2^53 - 1');
   return value;
 }
 

@@ -203,5 +203,5 @@ function kindOf(row: StateRow): number {
 
 /** A snapshot that could not be loaded must not be written, because the node would then delete the log before it. */
 function unwritable(what: string): QuorateError {
-  return new QuorateError('INTERNAL', `a snapshot cannot hold ${what}`);
+  return new QuorateError('INTERNAL', `cannot encode ${what} in a snapshot`);
 }

@@ -20,7 +20,7 @@ test('after the leader was killed, the logs contain the reason of the election a
   await db.put('a', '2');
   expect(reasons(follower, 'writes', old)).toContain('writes forwarded to the leader');
   expect(reasons(next, 'election', old)).toMatch(
-    /pre-vote begins: the (?:connection to the leader, last heard|leader was last heard) \d+ ms ago/u,
+    /starting pre-vote: (?:connection closed, )?last leader contact \d+ ms ago/u,
   );
   expect(reasons(next, 'election', voter)).toContain('\nvote granted by the peer');
   expect(reasons(voter, 'election', next)).toMatch(/^pre-vote granted\n(?:.*\n)*vote granted$/mu);

@@ -364,7 +364,7 @@ test('a node uses a volume and an audit file that belong to another user and to 
   for (let start = 0; start < 2; start += 1) {
     await using node = new Running([...there.args, '--audit-file', audit], {}, MAIN, withoutPrivileges);
     await initWhile(there, node.prints(READY));
-    await node.logs(/is accessible to other users \(mode 775\), and this user cannot change that/u);
+    await node.logs(/is accessible to other users \(mode 775\), and its permissions could not be changed/u);
     await takesWrite(there.client);
   }
   for (const name of ['log', 'quorate.identity', 'quorate.watermark'])

@@ -111,14 +111,14 @@ test('with TLS a write needs a login, unless the rules allow anonymous clients',
 });
 
 test.each<[Operation, string]>([
-  [change({ type: 'addRole', role: 'new' }, { type: 'addRole', role: 'writer' }), 'the role exists'],
+  [change({ type: 'addRole', role: 'new' }, { type: 'addRole', role: 'writer' }), 'role already exists'],
   [change({ type: 'deleteUser', user: 'root' }), 'root is required while authentication is enabled'],
   [
     change({ type: 'setPassword', user: 'root', passwordHash: null }),
     'without TLS, a user with all permissions needs a password',
   ],
-  [change({ type: 'addUser', user: 'bob', passwordHash: 'runner2' }), 'the changes are malformed'],
-  [{ type: 'accessChange', ifRevision: 0, changes: bytes('[null]') }, 'the changes are malformed'],
+  [change({ type: 'addUser', user: 'bob', passwordHash: 'runner2' }), 'malformed access rule changes'],
+  [{ type: 'accessChange', ifRevision: 0, changes: bytes('[null]') }, 'malformed access rule changes'],
   [
     { type: 'accessChange', ifRevision: 1, changes: bytes('[]') },
     'the access rules were modified concurrently',
@@ -129,7 +129,7 @@ test.each<[Operation, string]>([
       role: 'writer',
       grant: { permission: 'read', keys: { start: 'a'.repeat(3 << 20), end: null } },
     }),
-    'the rules would be too large',
+    'access rules exceed the size limit',
   ],
 ])('a rejected list changes nothing (%#)', (operation, reason) => {
   const store = secured();

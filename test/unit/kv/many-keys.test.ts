@@ -26,8 +26,8 @@ test('20,000 keys that were put in mixed order are scanned in sorted order, and 
 test('the key index throws if an existing key is inserted or a missing key is removed', () => {
   const keys = new OrderedKeys(new Meter());
   keys.insert('a');
-  expect(() => keys.insert('a')).toThrow('a key to insert must not be in the ordered key set already');
-  expect(() => keys.remove('b')).toThrow('a key to remove must be in the ordered key set');
+  expect(() => keys.insert('a')).toThrow('duplicate key in the ordered key set');
+  expect(() => keys.remove('b')).toThrow('cannot remove key: not found in the ordered key set');
   expect(keys.size).toBe(1);
 });
 

@@ -38,7 +38,7 @@ test('the value of a released row can no longer be read, and the next allocation
   rows.write(rows.allocate(''), record(2), HASH, 0);
   rows.releaseValue(row);
   rows.release(row);
-  expect(() => rows.value(row)).toThrow('the block number of a value must refer to an allocated block');
+  expect(() => rows.value(row)).toThrow('value refers to an unallocated block');
   expect(rows.allocate('')).toBe(row);
 });
 

@@ -273,16 +273,16 @@ describe('restoring a snapshot fails on invalid rows:', () => {
   const sound: readonly StateRow[] = [scalars, written(2, 'a'), written(3, 'b')];
 
   test.each<[string, readonly StateRow[], string]>([
-    ['none at all', [], 'a snapshot must have a scalars row'],
+    ['none at all', [], 'snapshot metadata row is missing'],
     [
       'history that ends before the present',
       sound.slice(0, 2),
-      'the history of a snapshot must end at its revision',
+      'snapshot history must end at the snapshot revision',
     ],
     [
       'history out of order',
       [scalars, written(3, 'b'), written(2, 'a')],
-      'the history rows of a snapshot must be in revision order',
+      'snapshot history rows must be in revision order',
     ],
     [
       'a deletion of what is not there',
@@ -292,7 +292,7 @@ describe('restoring a snapshot fails on invalid rows:', () => {
     [
       'a response without its session',
       [scalars, { type: 'storedResponse', session: 7n, sequence: 1, response: null }],
-      'a stored response in a snapshot must follow the row of its session',
+      'invalid snapshot: stored response must follow its session row',
     ],
   ])('%s', (_, rows, invariant) => {
     expect(restored(sound).revision).toBe(3);

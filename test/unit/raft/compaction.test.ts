@@ -230,7 +230,7 @@ test('a follower whose log conflicts only after the compacted entries is repaire
       350 C → A term 4: log matches up to 3
       350 A → C term 4: append after 3@1: 4@3 command, commit 5
       350 A → C term 4: append after 4@3: 5@4 noop, commit 5
-      350 C has on disk write #2: cut from 4; append 4@3 command
+      350 C has on disk write #2: truncate from 4; append 4@3 command
       350 C has on disk write #3: append 5@4 noop
       350 C → A term 4: log matches up to 5
       400 A → C term 4: append after 5@4: no entries, commit 5"

@@ -78,7 +78,7 @@ test('a node replaces its conflicting entries with those fetched from a voter in
       600 B → A term 3: pull response after 3@1: 4@1 command
       600 A → B term 3: pull request for entries after 4@1
       600 B → A term 3: pull response after 4@1: 5@3 command
-      600 A has on disk write #2: term 4, no vote; cut from 3; append 3@1 command … 5@3 command
+      600 A has on disk write #2: term 4, no vote; truncate from 3; append 3@1 command … 5@3 command
       600 A has on disk write #3: term 5, vote for A
       600 A has on disk write #4: append 6@5 noop"
   `);

@@ -18,8 +18,8 @@ test('the explanation for a rejected pre-vote says how long ago the leader was h
   cluster.run(500);
   expect(reasons).toMatchInlineSnapshot(`
     [
-      "[A] pre-vote begins: the leader was last heard 500 ms ago",
-      "[C] pre-vote rejected: the leader was heard 0 ms ago",
+      "[A] starting pre-vote: last leader contact 500 ms ago",
+      "[C] pre-vote rejected: leader is active, last contact 0 ms ago",
       "[B] pre-vote rejected by the peer",
     ]
   `);
@@ -29,7 +29,7 @@ test('a leader that steps down explains that no majority has responded', () => {
   const { cluster, reasons } = explained();
   cluster.cut('A-B', 'A-C');
   cluster.run(600);
-  expect(reasons).toContain('this node gives up leadership: no quorum has responded for 600 ms');
+  expect(reasons).toContain('stepping down: no quorum has responded for 600 ms');
 });
 
 test('the explanation for a rejected vote names the last entry of both logs', () => {
@@ -42,8 +42,8 @@ test('the explanation for a rejected vote names the last entry of both logs', ()
   cluster.deliver({ type: 'vote', from, to, term: 2, last: { index: 1, term: 1 }, reason: 'election' });
   expect(reasons).toMatchInlineSnapshot(`
     [
-      "[C] term 1 is over: the peer is in term 2 (vote)",
-      "[C] vote rejected: its log ends at entry 1 of term 1, this node's at entry 2 of term 1",
+      "[C] leaving term 1: peer has higher term 2 (vote)",
+      "[C] vote rejected: candidate log (index 1, term 1) is behind local log (index 2, term 1)",
     ]
   `);
 });

@@ -23,7 +23,7 @@ test('an old leader removes its uncommitted entries and takes those of the new l
      1050 B → A term 2: append after 3@2: 4@2 command, commit 4
      1050 A → B term 2: log does not match at 3, try 3@1
      1050 B → A term 2: append after 2@1: 3@2 noop … 4@2 command, commit 4
-     1050 A has on disk write #6: cut from 3; append 3@2 noop … 4@2 command
+     1050 A has on disk write #6: truncate from 3; append 3@2 noop … 4@2 command
      1050 A applies 3@2 noop
      1050 A applies 4@2 b
      1050 A → B term 2: log matches up to 4
@@ -58,7 +58,7 @@ test('a follower with conflicting entries of two terms is repaired after two rej
       300 A reads 3 to 8 from disk
       300 A → C term 5: append after 2@1: 3@1 command … 8@4 command, commit 9
       300 A → C term 5: append after 8@4: 9@5 noop, commit 9
-      300 C has on disk write #2: cut from 3; append 3@1 command … 8@4 command
+      300 C has on disk write #2: truncate from 3; append 3@1 command … 8@4 command
       300 C has on disk write #3: append 9@5 noop
       300 C applies 3@1 e3
       300 C applies 4@1 e4

@@ -155,7 +155,7 @@ describe('a stream is rejected', () => {
       'without scalars',
       '04 0000000c 07 000000000000012c 0001 61',
       'CORRUPT',
-      'the scalars row must be first and occur only once',
+      'the metadata row must be first and occur only once',
     ],
     ['with two of them', SCALARS + SCALARS.slice(3), 'CORRUPT', 'must be first and occur only once'],
     ['with an empty row', `${SCALARS} 00000000`, 'CORRUPT', 'invalid row length 0,'],

@@ -136,7 +136,7 @@ export function connectionLostError(
 export function noResponseError(request: PendingRequest, link: NodeConnection, now: Millis): QuorateError {
   const outcome = outcomeIfFailedNow(request);
   const waitedMs = Math.round(now - request.submittedAt);
-  const effect = outcome === 'unknown' ? '; the write may have been applied, or may still be' : '';
+  const effect = outcome === 'unknown' ? '; the write may have been applied, or may be applied later' : '';
   return new QuorateError('TIMEOUT', `${link.nodeId} did not respond within ${waitedMs} ms${effect}`, {
     outcome,
   });

@@ -46,7 +46,7 @@ export class RevisionRollbackDetector {
     if (revision >= seenBefore || !(isWritten || response.level === 'linearizable')) return true;
     const message = `the cluster has lost writes: ${nodeId} is at revision ${revision}, but this client has seen ${seenBefore}`;
     const hint =
-      'were data directories replaced by older copies? Create a new client to accept the current state';
+      'data directories may have been replaced by older copies. Create a new client to accept the current state';
     this.fork = new QuorateError('HISTORY_FORKED', message, { details: { revision, hint } });
     return false;
   }

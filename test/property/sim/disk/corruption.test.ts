@@ -151,7 +151,7 @@ describe('corruption of a closed directory', () => {
     await life.write({ cut: 0, sizes: [8], newTerm: false });
     await life.rest();
     life.crash('exit');
-    await expect(life.open()).rejects.toThrow('does not chain to the previous block');
+    await expect(life.open()).rejects.toThrow('breaks the hash chain');
   });
 
   it('is detected if a truncation was lost and the truncated entry exists again', async () => {

@@ -12,7 +12,7 @@ test('if a data directory is not writable, the error suggests running as the use
   vi.mocked(access).mockRejectedValueOnce(rejection);
   await expect(openOfflineDirectory(tmpdir())).rejects.toMatchObject({
     code: 'DATA_DIR_UNUSABLE',
-    details: { hint: 'Run this as the user that the node runs as, or on a copy of the directory.' },
+    details: { hint: 'Run the command as the directory owner, or on a copy of the directory.' },
   });
 });
 
