@@ -125,12 +125,12 @@ export function displayStateOf(report: ClusterReport, { id, status }: NodeReport
   if (!isStableRole(part) && status?.role !== 'leader') return part;
   if (status === null) return 'down';
   if (status.phase !== 'serving') return status.phase;
-  if (isDeposed(report, status)) return 'deposed';
+  if (isStaleLeader(report, status)) return 'stale-leader';
   return part === 'replica' && status.role !== 'leader' ? part : status.role;
 }
 
 /** Whether the node reports that it leads, although a member of its cluster has a newer term. */
-function isDeposed({ nodes }: ClusterReport, { role, term, clusterId, members }: NodeStatus): boolean {
+function isStaleLeader({ nodes }: ClusterReport, { role, term, clusterId, members }: NodeStatus): boolean {
   const isNewer = (other: NodeStatus): boolean =>
     other.term > term && other.clusterId === clusterId && members.some(({ id }) => id === other.id);
   return role === 'leader' && statusesOf(nodes).some(isNewer);

@@ -91,7 +91,7 @@ function toNodeRow(report: ClusterReport, node: NodeReport, color: boolean): Out
     json:
       status === null
         ? { id, client, reachable: false, error }
-        : { ...status, ...(state === 'deposed' && { role: state }), client, reachable: true },
+        : { ...status, ...(state === 'stale-leader' && { role: state }), client, reachable: true },
     raw: [...plain, client].join('\t'),
     cells,
   };

@@ -96,9 +96,11 @@ export function addMigrationCommands(
 function addEtcdFlags(command: Command, side: 'from' | 'to'): Command {
   return command
     .addOption(flagWithoutEnv(`--${side} <URL,…>`, 'etcd client URLs'))
-    .addOption(flagWithoutEnv(`--${side}-ca <FILE>`, "etcdctl's --cacert", parseFilePath))
-    .addOption(flagWithoutEnv(`--${side}-cert <FILE>`, "etcdctl's --cert", parseFilePath))
-    .addOption(flagWithoutEnv(`--${side}-key <FILE>`, "etcdctl's --key", parseFilePath))
+    .addOption(flagWithoutEnv(`--${side}-ca <FILE>`, 'etcd CA certificate (etcdctl --cacert)', parseFilePath))
+    .addOption(
+      flagWithoutEnv(`--${side}-cert <FILE>`, 'etcd client certificate (etcdctl --cert)', parseFilePath),
+    )
+    .addOption(flagWithoutEnv(`--${side}-key <FILE>`, 'etcd client key (etcdctl --key)', parseFilePath))
     .addOption(
       envFlag(
         `--${side}-user <NAME:PASSWORD>`,

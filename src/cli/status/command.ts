@@ -11,7 +11,7 @@ export function addStatusCommand(parent: Command, io: Io, setExitCode: (code: Ex
     .summary('Show the status of all nodes')
     .description(
       'Show the state of every member and the findings of quorate doctor, even if the cluster has no quorum. ' +
-        'A leader that has not noticed a newer term yet is shown as deposed. ' +
+        'A leader with an outdated term is shown as stale-leader. ' +
         'Exit code 0 if at least one node responds, 5 if none does, 7 if the nodes belong to different clusters. ' +
         'One reachable endpoint is enough to discover the others.',
     )

@@ -63,7 +63,7 @@ function LocksOfKind({ kind, title, prefix, after }: KindProps): VNode {
       body: (
         <>
           <p>
-            <Who who={who} /> will lose it, and{' '}
+            <Who who={who} /> will no longer hold the {kind}, and{' '}
             {waiting[0] === undefined ? (
               'it will become available'
             ) : (
@@ -74,8 +74,8 @@ function LocksOfKind({ kind, title, prefix, after }: KindProps): VNode {
             .
           </p>
           <p>
-            Writes with fencing token {token} will be rejected. If the holder is still running, its other work
-            may continue.
+            Writes with fencing token {token} will be rejected. If the holder is still running, its unfenced
+            operations are not blocked.
           </p>
         </>
       ),

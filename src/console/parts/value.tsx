@@ -62,7 +62,7 @@ const SIGNS = { added: '+', removed: '−', same: ' ', skipped: '⋯' } as const
 export function Diff({ before, after }: Readonly<Record<'before' | 'after', Uint8Array | undefined>>): VNode {
   return useMemo(
     () => (
-      <div class="diff" tabindex={0} role="group" aria-label="Difference">
+      <div class="diff" tabindex={0} role="group" aria-label="Diff">
         {compare(before, after).map(({ kind, text, from }) => (
           <div class={kind}>
             <b>{SIGNS[kind]}</b>

@@ -99,7 +99,7 @@ function stateBadgeOf(
 ): { readonly kind: string; readonly name: string } {
   if (!isStableRole(role) && id !== leader) return { kind: 'plain', name: capitalized(role) };
   if (condition === 'down') return { kind: 'bad', name: 'Down' };
-  if (condition === 'responding' && report?.phase === 'forked') return { kind: 'bad', name: 'Forked' };
+  if (condition === 'responding' && report?.phase === 'forked') return { kind: 'bad', name: 'Diverged' };
   if (id === leader) return { kind: 'leader', name: 'Leader' };
   if (condition === 'hidden') return { kind: 'plain', name: 'Running' };
   if (condition === 'unknown' || report === null) return { kind: 'plain', name: 'Connecting' };
@@ -111,7 +111,7 @@ function stateBadgeOf(
 /** Returns the state of a node other than the leader of the newest term. */
 function stateLabelOf({ phase, role, isCatchingUp, leader }: NodeStatus): string {
   if (phase !== 'serving') return capitalized(phase);
-  if (role === 'leader') return 'Deposed';
+  if (role === 'leader') return 'Stale leader';
   if (leader === null) return 'No leader';
   return isCatchingUp ? 'Catching up' : 'Follower';
 }

@@ -262,7 +262,7 @@ test('the outcome of init is unknown if another node crashes while storing the c
   await n1.kill9();
   expect(await init.ended).toMatchObject({
     code: 6,
-    err: expect.stringMatching(/n2 is not connected to n1.*\nit is unknown whether/u),
+    err: expect.stringMatching(/n2 is not connected to n1.*\nthe outcome of the operation is unknown/u),
   });
   await cluster.stallSync(n1, 0);
   n1.launch();

@@ -86,7 +86,7 @@ describe('the status of a cluster', () => {
         await printStatus(out, clusterReportOf(nodes), { findings: [], zones: [] });
         return io.said.out().match(/(?<=\s|"role":")(?:leader|deposed|follower)/gu);
       };
-      expect(await statesWith({})).toEqual(['deposed', 'leader', 'follower']);
+      expect(await statesWith({})).toEqual(['stale-leader', 'leader', 'follower']);
       expect(await statesWith({ clusterId: 'another' })).toEqual(['leader', 'leader', 'follower']);
     },
   );

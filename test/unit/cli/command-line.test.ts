@@ -162,7 +162,7 @@ describe('export and import', () => {
     ['unknown field "ttl"', '{"key":"a","value":"","ttl":1}'],
     ['remainingMs must be', '{"key":"a","value":"","remainingMs":-1}'],
     ['cannot be empty', '{"key":"","value":""}'],
-    ['imported separately', '{"group":"g","writes":[{"delete":"a"}]}'],
+    ['cannot mix output of export and export --lost', '{"group":"g","writes":[{"delete":"a"}]}'],
     ['field at writes.0', '{"group":"g","writes":[{"push":"q","value":"","delay":1}]}'],
     ['is truncated', '{"format":"quorate-keys-1"}\n{"key":"a","value":""}'],
     ['exceeds the cluster limit', `{"key":"a","value":"${'x'.repeat(2 ** 21)}"}`],

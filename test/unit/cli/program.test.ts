@@ -95,7 +95,7 @@ describe('usage errors exit with 2, and standard error contains the mistake and 
   // `d/\xe8` and `d/\xe9` reach a program as the same text.
   test.each([
     ['put d/\uFFFD x', 'key', 'binary key, use txn'],
-    ['put d \uFFFD', 'value', 'reads standard input'],
+    ['put d \uFFFD', 'value', 'use standard input'],
     ['get \uFFFD', 'key', 'binary key, use txn'],
     ['increment \uFFFD', 'key', 'binary key, use txn'],
     ['delete \uFFFD', 'key', 'binary key, use txn'],

@@ -34,7 +34,7 @@ test('the suggested resolve command contains the --endpoints of the original com
     const io = fakeIo();
     expect(await runCli(`put a 1 --timeout 800ms ${flag}`.split(' '), io)).toBe(6);
     expect(io.said.err()).toMatch(
-      new RegExp(`quorate resolve \\d+/\\d+ --endpoints ${store.node.url} to learn whether`, 'u'),
+      new RegExp(`quorate resolve \\d+/\\d+ --endpoints ${store.node.url} to check whether`, 'u'),
     );
   }
 });
