@@ -16,7 +16,7 @@ import {
   type LockOptions,
   type CoordinationContext,
 } from './lock-handle.ts';
-import { namedError, withNameInError } from './named-errors.ts';
+import { namedError, withErrorContext } from './named-errors.ts';
 import { WaitDeadline } from './wait-deadline.ts';
 import { waitQueuePrefixText, sequentialKeyText, enqueueAndWaitUntilFirst } from './wait-queue.ts';
 import { isTransient } from '../engine/rules/retry-policy.ts';
@@ -154,7 +154,7 @@ export class Election<In = Value, Out = Decoded<In>> {
   /** Returns the current leader; undefined if there is none. */
   async leader(options: ReadOptions = {}): Promise<Entry<Out> | undefined> {
     checkOptionNames('read', options);
-    return await withNameInError(this.#waitQueue, this.#firstCandidate(options));
+    return await withErrorContext(this.#waitQueue, this.#firstCandidate(options));
   }
 
   async #firstCandidate(options: ReadOptions): Promise<Entry<Out> | undefined> {
@@ -209,7 +209,7 @@ export class Leadership<In = Value> extends LockHandle {
   async proclaim(value: In, options: CallOptions = {}): Promise<void> {
     const sequentialKey = sequentialKeyText(this.waitQueue, this.token);
     const written = this.#values.put(sequentialKey, value, { ...options, keepLease: true, fence: this });
-    await withNameInError(this.waitQueue, written);
+    await withErrorContext(this.waitQueue, written);
   }
 
   /** Gives up the leadership. An alias of `release`. */

@@ -9,7 +9,7 @@ import type { KeyspaceView } from '../arguments/keyspace-view.ts';
 import type { CallOptions } from '../arguments/options.ts';
 import type { CoordinationContext } from './lock-handle.ts';
 import { type LockContender, toContender } from './lock-status.ts';
-import { withNameInError } from './named-errors.ts';
+import { withErrorContext } from './named-errors.ts';
 import { type QueueCounts, QueueStore } from './queue-store.ts';
 import { sequentialKeyText, waitQueuePrefixText } from './wait-queue.ts';
 
@@ -141,7 +141,7 @@ export async function forceRelease(
   );
   const fence = { waitQueue: kind === 'semaphore' ? key : prefix, token };
   try {
-    return (await withNameInError(prefix, store.delete(key, { ...options, fence }))).deleted > 0;
+    return (await withErrorContext(prefix, store.delete(key, { ...options, fence }))).deleted > 0;
   } catch (error) {
     if (QuorateError.is(error) && error.code === 'FENCED') return false;
     throw error;

@@ -9,7 +9,7 @@ import type { Lease } from '../leases/lease.ts';
 import type { Leases } from '../leases/leases.ts';
 import type { Value } from '../arguments/values.ts';
 import type { LockKeyMonitor } from './lock-key-monitor.ts';
-import { namedError, withNameInError } from './named-errors.ts';
+import { namedError, withErrorContext } from './named-errors.ts';
 import { WaitDeadline, type WaitOptions } from './wait-deadline.ts';
 import { isTransient } from '../engine/rules/retry-policy.ts';
 
@@ -147,7 +147,7 @@ export async function acquireWithLease<T>(
   const { ttlMs = TTL_MS, who = context.who } = options;
   if (typeof who !== 'string') throw new QuorateError('INVALID_ARGUMENT', '"who" must be a string');
   const deadline = new WaitDeadline(context.calls, waitQueue, options);
-  return await withNameInError(
+  return await withErrorContext(
     waitQueue,
     attemptUntilDone(context, ttlMs, deadline, (lease) => attempt({ lease, deadline, who })),
   );

@@ -4,7 +4,7 @@ import type { Entry } from '../arguments/entry.ts';
 import type { CallOptions } from '../arguments/options.ts';
 import { withBigintJson } from '../arguments/bigint-json.ts';
 import type { CoordinationContext } from './lock-handle.ts';
-import { withNameInError } from './named-errors.ts';
+import { withErrorContext } from './named-errors.ts';
 import { waitQueuePrefixText } from './wait-queue.ts';
 
 export interface LockContender {
@@ -32,7 +32,7 @@ export async function lockStatus(
 ): Promise<LockStatus> {
   checkOptionNames('call', options);
   const prefix = waitQueuePrefixText('lock', name);
-  return await withNameInError(prefix, readStatus(context, prefix, options));
+  return await withErrorContext(prefix, readStatus(context, prefix, options));
 }
 
 async function readStatus(

@@ -3,7 +3,7 @@ import { QuorateError } from '../../wire/errors.ts';
 import { describeWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
 
 /** If `work` fails, its error begins with the name, such as `lock "nightly": …`. `waitQueue` is the lock's key prefix. */
-export async function withNameInError<T>(waitQueue: string, work: Promise<T>): Promise<T> {
+export async function withErrorContext<T>(waitQueue: string, work: Promise<T>): Promise<T> {
   try {
     return await work;
   } catch (error) {

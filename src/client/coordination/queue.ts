@@ -19,7 +19,7 @@ import { alreadyAbortedError } from '../engine/state/request-errors.ts';
 import { CLEANUP_LIMITS, type RequestSender } from '../requests/request-sender.ts';
 import { type PushResult, toPushResult, writeResponseOf } from '../requests/responses.ts';
 import type { CoordinationContext, LockOptions } from './lock-handle.ts';
-import { namedError, withNameInError } from './named-errors.ts';
+import { namedError, withErrorContext } from './named-errors.ts';
 import type { Job, JobInfo } from './queue-job.ts';
 import { type QueueCounts, QueueStore } from './queue-store.ts';
 import { type JobHandler, QueueWorker, type WorkOptions } from './queue-worker.ts';
@@ -172,7 +172,7 @@ export class Queue<In = Value, Out = Decoded<In>> {
   }
 
   #named<T>(work: Promise<T>): Promise<T> {
-    return withNameInError(this.#store.prefix, work);
+    return withErrorContext(this.#store.prefix, work);
   }
 }
 

@@ -91,7 +91,7 @@ export function wrongNodeError(path: string, owner: string, requested: string): 
  * Returns the error for a failed write of a nonessential file, such as a new snapshot. If the disk is full, the code is
  * NO_SPACE: existing data is intact, and the caller may retry. Otherwise the code is IO_FAILED.
  */
-export function nonessentialWriteError(what: string, cause: Error): QuorateError {
+export function noncriticalWriteError(what: string, cause: Error): QuorateError {
   const code = 'code' in cause ? cause.code : undefined;
   if (code !== 'ENOSPC' && code !== 'EDQUOT') return ioError(what, cause);
   return new QuorateError('NO_SPACE', `${what}: the disk is full`, { cause });

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { callbackify } from 'node:util';
 import type { FileEngine } from '../contract/interfaces.ts';
-import { nonessentialWriteError } from '../contract/errors.ts';
+import { noncriticalWriteError } from '../contract/errors.ts';
 import { snapshotDataPath } from './manifest.ts';
 
 type ChunkCallback = (error: Error | null) => void;
@@ -24,9 +24,7 @@ export class ChunkFile {
     this.#isBusy = true;
     const written = (error: Error | null): void => {
       this.#isBusy = false;
-      done(
-        error === null ? null : nonessentialWriteError(`snapshot ${this.#id} could not be written`, error),
-      );
+      done(error === null ? null : noncriticalWriteError(`snapshot ${this.#id} could not be written`, error));
     };
     const name = snapshotDataPath(this.#id);
     // The first chunk creates the file, and replaces what an earlier attempt may have left.

@@ -10,7 +10,7 @@ import { crc32 } from 'node:zlib';
 import type { LogIndex } from '../../raft/contract/types.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { isError } from '../../wire/thrown.ts';
-import { corruptError, ioError, nonessentialWriteError } from '../contract/errors.ts';
+import { corruptError, ioError, noncriticalWriteError } from '../contract/errors.ts';
 import type { DirectoryHandle } from '../contract/interfaces.ts';
 import { ChunkFile } from './chunk-file.ts';
 import type {
@@ -250,7 +250,7 @@ export class SnapshotFiles implements SnapshotStore {
       `snapshot ${id} was replaced by another snapshot`,
     );
     await this.#files.replace(snapshotManifestPath(id), encodeManifest(manifest)).catch((error: Error) => {
-      throw nonessentialWriteError(`the manifest of snapshot ${id} could not be written`, error);
+      throw noncriticalWriteError(`the manifest of snapshot ${id} could not be written`, error);
     });
     this.#addManifest(manifest);
     this.#unfinished.delete(id);

@@ -6,7 +6,7 @@ import { runCli } from '../../../src/cli/program.ts';
 import { writeSnapshotFile } from '../../../src/cli/snapshot/snapshot-file.ts';
 import { encodeStateAsBackup } from '../../../src/server/restore/backups/backup-of-state.ts';
 import { restoreNewCluster } from '../../../src/server/restore/backups/new-cluster.ts';
-import { nonessentialWriteError } from '../../../src/storage/contract/errors.ts';
+import { noncriticalWriteError } from '../../../src/storage/contract/errors.ts';
 import { SnapshotFiles } from '../../../src/storage/snapshots/snapshot-files.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
 import { survivor } from '../server/restore/inspection/survivor.ts';
@@ -61,7 +61,7 @@ test.each([
 
 function diskIsFull(): never {
   const cause = Object.assign(new Error('no space left on device'), { code: 'ENOSPC' });
-  throw nonessentialWriteError('it could not be written', cause);
+  throw noncriticalWriteError('it could not be written', cause);
 }
 
 test('snapshot save and restore retry without temporary files if the disk fills up, and succeed', async () => {
