@@ -66,10 +66,10 @@ export class Programs {
   }
 }
 
-/** PostgreSQL rejects to run as root. */
+/** PostgreSQL refuses to run as root. */
 function unprivilegedUser() {
   if (process.getuid?.() !== 0) return {};
   const [, uid, gid] = /^postgres:[^:]*:(\d+):(\d+):/mu.exec(readFileSync('/etc/passwd', 'utf8')) ?? [];
-  if (uid === undefined) throw new Error('PostgreSQL rejects to run as root, and there is no user postgres');
+  if (uid === undefined) throw new Error('PostgreSQL refuses to run as root, and there is no user postgres');
   return { uid: Number(uid), gid: Number(gid) };
 }

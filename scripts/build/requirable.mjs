@@ -12,7 +12,7 @@ module.exports = createRequire(__filename)('./index.js');
 `;
 
 /**
- * Writes `index.d.cts` beside a built `index.js`, for programs that use `require`: TypeScript rejects to require an ES module
+ * Writes `index.d.cts` beside a built `index.js`, for programs that use `require`: TypeScript refuses to require an ES module
  * with `--module node16` and `node18`. Also writes an `index.cjs` that exports the same module, unless one has been built.
  *
  * @param {string} dir

@@ -39,7 +39,8 @@ function checkCertificate(
   }
   // A node with a foreign CA rejects the certificates of all others, which are connected to each other.
   if (reason === null || others.some((other) => isLinked(other, id))) return null;
-  const by = rejections.length === 0 ? 'here' : `by ${rejections.map((each) => each.by).join(', ')}`;
+  const by =
+    rejections.length === 0 ? 'by this client' : `by ${rejections.map((each) => each.by).join(', ')}`;
   const what = `${id} is running, but is rejected ${by}: ${reason}. ${renewalAdvice([id])}`;
   return { cause: 'certificate-rejected', nodes: [id], what, command: null };
 }

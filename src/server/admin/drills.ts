@@ -80,7 +80,7 @@ export class Drills {
     const atMs = faults.wallNow();
     const record = { kind: 'drill', atMs, details, minGapMs: MIN_DRILL_INTERVAL_MS } as const;
     if (!(await writeToEventLog(this.#node.client, record, TIMEOUT_MS)))
-      throw drillRejectedError('another drill is already in progress');
+      throw drillRejectedError('another drill was started concurrently');
     // Check again that this node is the leader. The successful write of the drill's record does not prove that, because
     // the write may have been forwarded to a new leader.
     this.#requireAllowed();

@@ -64,7 +64,7 @@ import {
 } from './node-state.ts';
 
 const WITHOUT_STATE =
-  'the node is replaying its log (which may require a leader), is still joining, or has been removed';
+  'it is replaying its log (which may require a leader), is still joining, or has been removed';
 
 export class RunningNode {
   readonly id: string;

@@ -16,8 +16,7 @@ import { type Cluster, type LocalNode, planCluster } from '../../support/cluster
 import { withFaults } from '../../support/faults/with-faults.ts';
 import { type Ended, quorate, Running } from './cli-process.ts';
 
-const BOTH_CASES =
-  /For a new cluster, run quorate init once\. If (this node has|they have) lost (its|their) data, do not run it/;
+const BOTH_CASES = /For a new cluster, run quorate init once\. After data loss, do not run init/;
 
 async function at(nodes: readonly LocalNode[], ...line: readonly string[]): Promise<Ended> {
   return await quorate([...line, '--endpoints', nodes.map(({ client }) => client).join()]);

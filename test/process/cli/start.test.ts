@@ -81,7 +81,7 @@ test('a node that waits for others names them, and also stops with 0', async () 
   const [other] = await freeAddresses(1);
   const peers = `n1=${there.peer},n2=${other}`;
   await using node = new Running([...there.args, '--peers', peers]);
-  await node.logs(/run quorate init once.*lost its data, do not run it.*Not connected: n2/);
+  await node.logs(/run quorate init once.*After data loss, do not run init.*Not connected: n2/);
   node.signal('SIGTERM');
   expect(await node.ended).toMatchObject({ code: 0, out: '' });
 });

@@ -58,7 +58,7 @@ export function checkStandaloneChange(
 
 function notAloneError({ id, dataDir }: NodeSettings, fact: string): QuorateError {
   const hint =
-    'start it with its cluster name and peers. If the other members are permanently lost, also run quorate recover';
+    'start it with its cluster name and peers. If the other members are permanently lost, run quorate recover after it starts';
   return new QuorateError('CONFIG_INVALID', `${id} cannot run standalone: ${dataDir} ${fact}`, {
     details: { hint },
   });

@@ -119,7 +119,7 @@ describe('a node that asks to be admitted', () => {
       "n3'",
       { up: 'n1 n2', awayMs: 4_999 },
       null,
-      /may still return/u,
+      /may still reconnect/u,
     ],
     [
       'members are changing',

@@ -29,10 +29,10 @@ test('the zones of the voters are sorted, and those of the leader keep their ord
 });
 
 test.each([
-  [{ voters: '' }, 'is not ZONE=NUMBER'],
-  [{ voters: 'a=1,' }, 'is not ZONE=NUMBER'],
-  [{ voters: 'a=-1' }, 'is not ZONE=NUMBER'],
-  [{ voters: 'a b=1' }, 'is not ZONE=NUMBER'],
+  [{ voters: '' }, 'is not in ZONE=NUMBER format'],
+  [{ voters: 'a=1,' }, 'is not in ZONE=NUMBER format'],
+  [{ voters: 'a=-1' }, 'is not in ZONE=NUMBER format'],
+  [{ voters: 'a b=1' }, 'is not in ZONE=NUMBER format'],
   [{ voters: 'a=1,b=0' }, 'omit zones'],
   [{ voters: 'a=16' }, '1 to 15 voters'],
   [{ voters: 'a=1,a=2' }, 'twice'],

@@ -160,5 +160,5 @@ test('a directory with two histories of one cluster is restored only by a choice
   cluster.log = new LogOfCluster(undefined, 2);
   await cluster.run(2);
   await cluster.archiveInFile('new');
-  await expect(cluster.restore(END)).rejects.toThrow('2 histories of one cluster');
+  await expect(cluster.restore(END)).rejects.toThrow('2 divergent histories');
 });

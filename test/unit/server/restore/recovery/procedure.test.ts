@@ -152,7 +152,7 @@ test.for([
     'a missing half that is not confirmed as off',
     HALF,
     { acceptsLoss: true, without: ['c'] },
-    'could be recovered too',
+    'recovering both halves would cause split brain',
   ],
   ['an unknown name', HALF, { without: ['x'] }, 'unknown member'],
   [
