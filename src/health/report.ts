@@ -116,7 +116,7 @@ export function currentVoters(report: ClusterReport): readonly NodeReport[] {
  * Returns a node's state for display:
  * - `learner` or `leaving` for a member that joins or is being removed
  * - `down` for a voter or replica that did not respond
- * - `deposed` for a leader that has not noticed a newer term yet
+ * - `stale-leader` for a leader that has not noticed a newer term yet
  * - the Raft role for a voter that is serving clients, and `replica` for such a replica
  * - the phase, such as `starting`, for any other node
  */

@@ -41,7 +41,7 @@ export function addFenceCommands(parent: Command, run: RunWithClient): readonly 
       .argument('[PREFIX]', '', utf8Parser('fenced prefix'))
       .addOption(principalFlag('remove all fences owned by this principal'))
       .action(async (prefix: string | undefined, { principal }: PrincipalFlag, command: Command) => {
-        const which = selectItemOrPrincipal(command, prefix, principal, 'the prefix');
+        const which = selectItemOrPrincipal(command, prefix, principal, 'PREFIX');
         await run(command, async ({ db, out }) => {
           const { removeFence, removeFencesOfPrincipal } = await loadActions();
           await ('one' in which

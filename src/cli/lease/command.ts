@@ -57,7 +57,7 @@ export function addLeaseCommands(parent: Command, run: RunWithClient): readonly 
       .argument('[ID]', '', parseLeaseId)
       .addOption(principalFlag('revoke all leases owned by this principal'))
       .action(async (id: bigint | undefined, { principal }: PrincipalFlag, command: Command) => {
-        const which = selectItemOrPrincipal(command, id, principal, 'the lease');
+        const which = selectItemOrPrincipal(command, id, principal, 'ID');
         await run(command, async ({ db, out }) => {
           const { revokeLease, revokeLeasesOfPrincipal } = await loadActions();
           await ('one' in which

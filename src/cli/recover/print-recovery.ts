@@ -82,7 +82,7 @@ function describeLoss(
 ): readonly string[] {
   if (isLossless)
     return [
-      'At least half of the voters survived. They have every acknowledged write, unless one was started from stale data, which only the missing nodes can detect.',
+      'At least half of the voters survived. They have every acknowledged write, unless one was started from an older copy of its data, which only the missing nodes can detect.',
       'If the other nodes are still running, do not recover them too: that would cause a split brain.',
     ];
   const at = (ms: number): string => `${new Date(ms).toISOString()} (${formatDuration(nowMs - ms)} ago)`;

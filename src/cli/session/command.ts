@@ -32,7 +32,7 @@ export function addSessionCommands(parent: Command, run: RunWithClient): readonl
       .argument('[ID]', '', parseSessionId)
       .addOption(principalFlag('close all sessions owned by this principal'))
       .action(async (id: bigint | undefined, { principal }: PrincipalFlag, command: Command) => {
-        const which = selectItemOrPrincipal(command, id, principal, 'session ID');
+        const which = selectItemOrPrincipal(command, id, principal, 'ID');
         await run(command, async ({ db, out }) => {
           const { closeSession, closeSessionsOfPrincipal } = await loadActions();
           await ('one' in which

@@ -45,7 +45,7 @@ async function goTo(page: Page, view: string): Promise<void> {
 const RECORD_WARNINGS = `window.warnings = new Set();
   new MutationObserver(() => {
     for (const { outerHTML } of document.querySelectorAll('#summary.bad, .state.warn, .gap, main li:is(.warn, .bad)'))
-      if (/lead|deposed|password/i.test(outerHTML)) warnings.add(outerHTML);
+      if (/lead|password/i.test(outerHTML)) warnings.add(outerHTML);
   }).observe(document.body, { subtree: true, childList: true, attributes: true })`;
 
 test.for(['its own port', 'a tunnel'])(

@@ -74,7 +74,7 @@ async function column(place: number, ...states: readonly StatusChanges[]): Promi
 
 describe('the status of a cluster', () => {
   test.each(['table', 'raw', 'json'] as const)(
-    'shows the leader of an older term as deposed, as %s',
+    'shows the leader of an older term as stale-leader, as %s',
     async (format) => {
       const statesWith = async (second: Partial<NodeStatus>): Promise<unknown> => {
         const io = fakeIo();
@@ -84,7 +84,7 @@ describe('the status of a cluster', () => {
         );
         const out = new Output(io.stdout, { format, color: false, lines: true });
         await printStatus(out, clusterReportOf(nodes), { findings: [], zones: [] });
-        return io.said.out().match(/(?<=\s|"role":")(?:leader|deposed|follower)/gu);
+        return io.said.out().match(/(?<=\s|"role":")(?:leader|stale-leader|follower)/gu);
       };
       expect(await statesWith({})).toEqual(['stale-leader', 'leader', 'follower']);
       expect(await statesWith({ clusterId: 'another' })).toEqual(['leader', 'leader', 'follower']);

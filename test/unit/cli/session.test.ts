@@ -21,7 +21,7 @@ test('the sessions of a principal can be listed and closed, and its clients cont
   expect(await quorate(`session close ${id}`)).toMatch(/^3 error\[NOT_FOUND\]/);
   await db.put('a', '2');
   expect(await quorate('session close --principal node')).toBe('0 1\n');
-  expect(await quorate('session close')).toMatch(/^2 .*specify either the session or --principal/s);
+  expect(await quorate('session close')).toMatch(/^2 .*specify either ID or --principal/s);
   await quorate('lease grant 1m');
   await quorate('fence set jobs/ nightly');
   expect(await quorate('lease revoke --principal node')).toBe('0 1\n');

@@ -26,7 +26,7 @@ test('a value that a text area would change is edited in Base64', () => {
 test.each([
   ['key', 'app/', 'app0', 'app/*', '#/keys?prefix=app/'],
   ['key', 'db', 'db\0', 'db', '#/keys?key=db'],
-  ['key', 'a', 'c', 'from a to before c', null],
+  ['key', 'a', 'c', 'from a to c (exclusive)', null],
   ['queue', '~queue/a%23/', '~queue/a%230', 'a#/*', '#/queues?prefix=a%23/'],
   ['queue', '~queue/one#', '~queue/one$', 'one', '#/queues?queue=one'],
   ['lock', '~lock/', '~lock0', '*', '#/locks'],
