@@ -84,7 +84,7 @@ test('each fault is reported immediately, and no longer when it is undone', {
     [edited({ tls: undefined }), 'this cluster uses TLS'],
     [edited({ client: cluster.node('n1').client }), 'is already in use'],
     [edited({ client: '192.0.2.1:7400' }), 'cannot listen on'],
-    [edited({ data: `${data}2` }), 'is not the directory in use'],
+    [edited({ data: `${data}2` }), 'does not match the active data directory'],
     [moved(`${data}/quorate.identity`), 'quorate.identity was deleted'],
     [overwritten(`${data}/quorate.identity`, 'junk'), 'failed verification'],
     [moved(`${data}/quorate.watermark`), 'quorate.watermark is missing'],
