@@ -18,7 +18,7 @@ export async function enableRules(address) {
     { type: 'grantRole', user: 'root', role: 'root' },
     { type: 'addUser', user, passwordHash },
     { type: 'addRole', role },
-    { type: 'grant', role, grant: { right: 'readwrite', keys: { start: '', end: null } } },
+    { type: 'grant', role, grant: { permission: 'readwrite', keys: { start: '', end: null } } },
     { type: 'grantRole', user, role },
     { type: 'setEnabled', isOn: true },
   ];

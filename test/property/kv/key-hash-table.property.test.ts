@@ -48,5 +48,5 @@ function expectSame(directory: KeyHashTable, there: ReadonlySet<number>): void {
 test('deleting a missing key throws', () => {
   const directory = new KeyHashTable(new Meter(), 1, keyOf);
   directory.add(keyOf(0), 0);
-  expect(() => directory.delete(keyOf(1))).toThrow('a key to delete must be in the key hash table');
+  expect(() => directory.delete(keyOf(1))).toThrow('cannot delete key: not found in the hash table');
 });

@@ -98,7 +98,7 @@ test('late copies of the operations change nothing, before or after the end', as
 test('an import does not finish if the cluster has other records than were read, or its users are rejected', async () => {
   const { store, writer } = await importing();
   const rejected = { ifRevision: 0, changes: [{ type: 'setEnabled', isOn: true } as const] };
-  await expect(writer.finish(20, rejected)).rejects.toThrow('root does not exist');
+  await expect(writer.finish(20, rejected)).rejects.toThrow('root user does not exist');
   await expect(writer.finish(7, NO_CHANGES)).rejects.toThrow('above 7');
   const lists = { leases: [], records: [record('a', 6)], deletedKeys: [], endedLeases: [] };
   store.run({ type: 'importBatch', id: 1n, number: 2, ...lists });

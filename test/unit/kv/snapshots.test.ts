@@ -135,9 +135,9 @@ describe('a capture of the state for a snapshot', () => {
     expect(() => machine.capture()).toThrow('only one snapshot may pin the history at a time');
     const pages = capture.pages();
     pages.next();
-    expect(() => [...capture.pages()]).toThrow('may be read only once');
+    expect(() => [...capture.pages()]).toThrow('can be read only once');
     capture.release();
-    expect(() => pages.next()).toThrow('must not be read after its release');
+    expect(() => pages.next()).toThrow('was read after its release');
     const next = machine.capture();
     // Releasing the first capture again does not affect the second one.
     capture.release();

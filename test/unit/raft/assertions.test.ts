@@ -72,7 +72,7 @@ test('a committed entry is never truncated, and no entry has a later term than i
 });
 
 test('entries that were pulled from a voter never make the log less up to date', () => {
-  expect(() => storePulledEntries(follower(), [entry(2, 1)], 0)).toThrow('less up to date');
+  expect(() => storePulledEntries(follower(), [entry(2, 1)], 0)).toThrow('the log must not regress');
 });
 
 test('the state machine cannot report an entry as applied that it never received', () => {

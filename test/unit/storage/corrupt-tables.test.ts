@@ -158,7 +158,8 @@ test('a single node with a corrupt table block refuses to start with CORRUPT, an
 
 test('a single node starts with a warning if only the filters of a LevelDB table are corrupt', async () => {
   const dir = await corruptDirectory(1);
-  const warning = /^log\/\d+\.ldb, at byte \d+: its filters are corrupt; Quorate still uses the file/u;
+  const warning =
+    /^log\/\d+\.ldb, at byte \d+: its filters are corrupt; ignored, because filter blocks are not used/u;
   {
     await using place = await openOfflineDirectory(dir);
     expect(await checkNodeCanStart(place)).toEqual({

@@ -81,7 +81,7 @@ describe('the durable log', () => {
       'writes to the log must not overlap',
     );
     await first;
-    expect(() => log.write(append(commands(9, 9, 1)), () => {})).toThrow('must continue the log');
+    expect(() => log.write(append(commands(9, 9, 1)), () => {})).toThrow('must be contiguous with the log');
   });
 
   it('fails every write after a failed one with the same error, and writes nothing more', async () => {

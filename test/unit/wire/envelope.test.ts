@@ -79,25 +79,25 @@ describe('an envelope', () => {
   it.each([
     ['another format', changed(0, 9), 'envelope format 9'],
     ['another kind', changed(1, 9), 'envelope kind 9'],
-    ['a stamp beyond 2^53', changed(2, 0xff), 'the number at offset 2 of an envelope is 2^53 or larger'],
-    ['a principal of no kind', changed(22, 9), 'principal 0 of an envelope is invalid'],
+    ['a stamp beyond 2^53', changed(2, 0xff), 'integer overflow at offset 2 in request batch'],
+    ['a principal of no kind', changed(22, 9), 'invalid principal 0 in request batch'],
     [
       'a request of a principal that it does not name',
       changed(START + 19, 2),
-      'request 0 of an envelope has no principal',
+      'batched request 0 has no principal',
     ],
     [
       'a sequence beyond 2^53',
       changed(START + 8, 0xff),
-      `the number at offset ${START + 8} of an envelope is 2^53 or larger`,
+      `integer overflow at offset ${START + 8} in request batch`,
     ],
-    ['too few requests for its length', changed(13, 1), 'unexpected bytes after the last request'],
+    ['too few requests for its length', changed(13, 1), 'unexpected bytes after the last batched request'],
     [
       'an operation of another format',
       changed(START + 24, 9),
-      'request 0 of an envelope: unknown operation format 9',
+      'batched request 0: unknown operation format 9',
     ],
-    ['less than a header', sound.subarray(0, 17), 'an envelope of 17 bytes'],
+    ['less than a header', sound.subarray(0, 17), 'header is truncated (17 bytes)'],
     ['a request that is cut', sound.subarray(0, sound.length - 1), 'truncated'],
   ])('with %s is rejected with an exception', (_, data, message) => {
     expect(() => decodeEnvelope(data)).toThrow(message);

@@ -172,7 +172,7 @@ describe('a stream is rejected', () => {
       'with a number beyond 2^53',
       `${SCALARS} 0000000c 07 002000000000000c 0001 61`,
       'CORRUPT',
-      'a number is 2^53 or larger',
+      'integer exceeds 2^53 - 1',
     ],
     [
       'with a response that is none',
