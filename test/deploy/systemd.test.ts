@@ -199,25 +199,13 @@ test('a job that may not save fails its installation; later, doctor reports it, 
   await site.on(JOBS, `systemctl stop quorate-backup; quorate snapshot verify ${BACKUPS}`);
 });
 
-test.each([
-  ['Environment=QUORATE_LOG_LEVEL=loud', 'logLevel is "loud"'],
-  ['Environment=NODE_OPTIONS=--max-old-space-size=8G', 'a size in MiB'],
-  ['EnvironmentFile=/etc/default/quorate', 'needs the EnvironmentFile'],
-  ['ExecStart=quorate start --config /etc/quorate/node.json', 'more than one ExecStart'],
-  ['ExecStart=\nExecStart=quorate start --confg /etc/quorate/node.json', "unknown option '--confg'"],
-])('the drop-in %j fails the check, and then the start', async (lines, problem) => {
+test('systemd-analyze verify reports an invalid drop-in', async () => {
   const dir = '/etc/systemd/system/quorate.service.d';
-  const write = (text: string) =>
-    site.on(N3, `mkdir -p ${dir}; cat >${dir}/edit.conf`, `[Service]\n${text}\n`);
-  const restart = 'systemctl stop quorate; systemctl daemon-reload; systemctl start quorate';
-  await write('Environment=NODE_OPTIONS=--max-old-space-size=1024');
-  await waitFor('a healthy cluster', () => site.type('quorate status --check'));
-  await write(lines);
-  await expect(site.type('quorate status --check')).rejects.toThrow(problem);
-  await site.on(N3, `${restart} || true`);
-  await waitFor('the failure of the start', () => site.on(N3, '! systemctl is-active quorate'));
-  await site.on(N3, `rm -r ${dir}; systemctl daemon-reload; systemctl restart quorate`);
-  await waitFor('a healthy cluster', () => site.type('quorate status --check'));
+  await site.on(N3, `mkdir -p ${dir}; cat >${dir}/edit.conf`, '[Service]\nExecStart=quorate start\n');
+  await expect(site.on(N3, 'systemd-analyze verify quorate.service')).rejects.toThrow(
+    'more than one ExecStart',
+  );
+  await site.on(N3, `rm -r ${dir}`);
 });
 
 test('a drop-in with a path that only the next process can use passes the check, and the node starts', async () => {

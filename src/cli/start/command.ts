@@ -1,7 +1,7 @@
 /**
  * Defines `runStart` and `config print`. Their flags are generated from the table of settings, so none can be missing.
  */
-import { Command, Option } from 'commander';
+import { type Command, Option } from 'commander';
 import type { SettingsInput } from '../../server/config/sources.ts';
 import { toFlagName, toEnvName } from '../../server/config/flag-and-env-names.ts';
 import { SETTINGS } from '../../server/config/setting-definitions.ts';
@@ -12,7 +12,6 @@ import type { ExitCode } from '../terminal/exit-codes.ts';
 import { applyEnvVariables, envFlag } from '../command/flags.ts';
 import { shortenHelp } from '../command/short-help.ts';
 import type { Io } from '../terminal/io.ts';
-import type { StartFlags } from './next-settings.ts';
 
 const GROUPS: Readonly<Record<SettingRow['group'], string>> = {
   node: 'Node:',
@@ -45,40 +44,22 @@ export function addStartCommand(parent: Command, io: Io, setExitCode: (code: Exi
     .addHelpText('after', START_HELP)
     .action(async (flags: Readonly<Record<string, unknown>>) => {
       const { exitWithParent = false, config: _config, ...settingFlags } = flags;
-      const [{ runStart }, { commandLineOf }, { createNextSettingsReader }, { findOwnUnit }] =
-        await Promise.all([
-          import('./start.ts'),
-          import('./recovery-hints.ts'),
-          import('./next-settings.ts'),
-          import('./systemd-unit.ts'),
-        ]);
+      const [{ runStart }, { commandLineOf }, { readNextSettings }] = await Promise.all([
+        import('./start.ts'),
+        import('./recovery-hints.ts'),
+        import('./next-settings.ts'),
+      ]);
       const input = await readSettingsInput(command, io, settingFlags);
-      const readNextSettings = await createNextSettingsReader({
-        input,
-        config: command.opts<{ config?: string }>().config,
-        args: process.argv.slice(2),
-        unit: await findOwnUnit(),
-        parse: parseStartArgs,
-      });
+      const { config } = command.opts<{ config?: string }>();
       setExitCode(
         await runStart(input, io, {
           exitWithParent: exitWithParent === true,
           commandLine: commandLineOf(command),
-          readNextSettings,
+          readNextSettings: () => readNextSettings(input, config),
         }),
       );
     });
   return command;
-}
-
-/** Parses arguments that begin with `start`, and neither prints nor starts anything. Throws if they are wrong. */
-export function parseStartArgs(args: readonly string[], env: Io['env']): StartFlags {
-  const program = new Command('quorate').exitOverride().configureOutput({ writeOut() {}, writeErr() {} });
-  const command = addSettingFlags(program.command('start'));
-  program.parse(args, { from: 'user' });
-  applyEnvVariables(command, env);
-  const { config, ...flags } = command.opts<{ config?: string }>();
-  return { flags, config };
 }
 
 export function addConfigCommands(parent: Command, io: Io): Command {

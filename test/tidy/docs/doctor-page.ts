@@ -55,13 +55,9 @@ Each node repeats the checks of a start: it reads its settings file and its TLS 
 its data directory and its program. Any error is \`start-blocked\`. \`doctor\` and \`status\` get a fresh result; that of \`top\` and the console
 is up to 20 seconds old.
 
-Under systemd, the node also reads \`ExecStart\`, \`Environment\` and \`EnvironmentFile\` in its unit and drop-ins, as they apply after
-\`systemctl daemon-reload\`. It does not check other directives, \`PATH\`, or files named in \`NODE_OPTIONS\`. It checks with its present flags and
-variables instead if:
-
-- it runs in a container, from a template unit or a script, or with an \`ExecStart\` that was already outdated when it started
-- any of those lines has \`%\`, \`$\`, a wildcard or an escape, or is in a file that the node cannot read, or the unit has \`UnsetEnvironment\`
-- the unit now has another program, user, sandbox or \`ExecStartPre\`
+The node checks with its current flags and environment variables, and does not read its systemd unit. After editing a unit or a drop-in, run
+\`systemd-analyze verify quorate.service\`. That checks the unit's syntax and executables, but not Quorate's flags, environment variables or
+\`NODE_OPTIONS\`, so restart one node and wait until it has rejoined before you change the next.
 
 A node tries paths with its present permissions. If a setting needs more, such as a new \`ReadWritePaths\`, change the unit and restart first.
 
