@@ -10,7 +10,7 @@ import {
   MAX_RELAYED_BYTES,
   type PeerMessage,
   type RouteCall,
-  type RouteResult,
+  type AdminResult,
 } from '../../wire/messages/peer-protocol.ts';
 import { nodeNameOf } from '../../wire/names/member-id.ts';
 import { Deferred } from '../runtime/host/deferred.ts';
@@ -33,7 +33,7 @@ export interface RelayNode {
 interface OpenRequest {
   readonly peer: MemberId;
   readonly principal: Principal;
-  readonly result: Deferred<RouteResult>;
+  readonly result: Deferred<AdminResult>;
 }
 
 export class Relay {
@@ -53,28 +53,38 @@ export class Relay {
     // One principal gets no more than are still free.
     if (open.filter((each) => each.principal === principal).length >= MAX_OPEN_REQUESTS - open.length)
       throw new QuorateError('OVERLOADED', `${open.length} requests to ${name} are pending; try again later`);
-    const [request, result] = [this.#node.newRequestId(), new Deferred<RouteResult>()];
+    const [request, result] = [this.#node.newRequestId(), new Deferred<AdminResult>()];
     this.#open.set(request, { peer, principal, result });
     const cancel = this.#node.clock.schedule(TIMEOUT_MS, () =>
       result.resolve(failureOf(noReportError(name, `no response within ${TIMEOUT_MS} ms`))),
     );
-    this.#node.send(peer, { type: 'relayRequest', request, call, principal, credential });
+    const task = { type: 'report', call } as const;
+    this.#node.send(peer, {
+      type: 'adminRequest',
+      request,
+      task,
+      principal,
+      credential,
+      timeoutMs: TIMEOUT_MS,
+    });
     const response = await result.promise;
     cancel();
     if (response.type === 'failed') throw errorOf(response);
-    return response.json;
+    if (response.type === 'report') return response.json;
+    throw new QuorateError('INTERNAL', `unexpected response to ${call.name}: ${response.type}`);
   }
 
   /** Handles the messages of relayed requests, and ignores all others. */
   receive(peer: MemberId, message: PeerMessage): void {
-    if (message.type === 'relayRequest') {
-      const { request, call, principal, credential } = message;
-      const respond = (result: RouteResult): void =>
-        this.#node.send(peer, { type: 'relayResponse', request, result });
-      this.#report(call, { principal, credential }).then(respond, (error: unknown) =>
+    if (message.type === 'adminRequest') {
+      const { request, task, principal, credential } = message;
+      if (task.type !== 'report') return;
+      const respond = (result: AdminResult): void =>
+        this.#node.send(peer, { type: 'adminResponse', request, result });
+      this.#report(task.call, { principal, credential }).then(respond, (error: unknown) =>
         respond(failureOf(error)),
       );
-    } else if (message.type === 'relayResponse' && this.#open.get(message.request)?.peer === peer) {
+    } else if (message.type === 'adminResponse' && this.#open.get(message.request)?.peer === peer) {
       this.#end(message.request, message.result);
     }
   }
@@ -89,16 +99,16 @@ export class Relay {
     for (const { peer } of this.#open.values()) this.linkDown(peer);
   }
 
-  async #report(call: RouteCall, sender: Sender): Promise<RouteResult> {
+  async #report(call: RouteCall, sender: Sender): Promise<AdminResult> {
     const json = await this.#node.report(call, sender);
-    if (Buffer.byteLength(json) <= MAX_RELAYED_BYTES) return { type: 'responded', json };
+    if (Buffer.byteLength(json) <= MAX_RELAYED_BYTES) return { type: 'report', json };
     throw new QuorateError(
       'RESULT_TOO_LARGE',
       'the response is too large to relay; query that node directly',
     );
   }
 
-  #end(request: string, result: RouteResult): void {
+  #end(request: string, result: AdminResult): void {
     this.#open.get(request)?.result.resolve(result);
     this.#open.delete(request);
   }

@@ -67,10 +67,8 @@ export function receivePeerMessages(
       case 'piece':
       case 'snapshotRequest':
       case 'joinRequest':
-      case 'leaderRequest':
-      case 'leaderResponse':
-      case 'relayRequest':
-      case 'relayResponse':
+      case 'adminRequest':
+      case 'adminResponse':
       case 'durableWrites':
       case 'admitted':
       case 'recoveredCluster':

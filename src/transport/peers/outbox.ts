@@ -123,12 +123,10 @@ export function estimatedBytes(message: PeerMessage): number {
       return HEAD_BYTES + (message.firstRules?.length ?? 0);
     case 'outline':
       return HEAD_BYTES + message.outline.terms.length * TERM_RUN_BYTES;
-    case 'relayRequest':
-      return HEAD_BYTES + message.call.query.length;
-    case 'relayResponse':
-      return HEAD_BYTES + (message.result.type === 'responded' ? message.result.json.length : 0);
-    case 'leaderRequest':
-    case 'leaderResponse':
+    case 'adminRequest':
+      return HEAD_BYTES + (message.task.type === 'report' ? message.task.call.query.length : 0);
+    case 'adminResponse':
+      return HEAD_BYTES + (message.result.type === 'report' ? message.result.json.length : 0);
     case 'forked':
     case 'initPoll':
     case 'initResponse':

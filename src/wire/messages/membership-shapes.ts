@@ -23,12 +23,11 @@ import { asMemberId } from '../names/member-id.ts';
 import { areWellFormedRegistrations } from '../names/registrations.ts';
 import { MEMBER_REJECTIONS } from './member-change.ts';
 import {
-  type LeaderResult,
-  type LeaderTask,
+  type AdminResult,
+  type AdminTask,
   MAX_RELAYED_BYTES,
   MAX_ROUTE_TEXT_LENGTH,
   type RouteCall,
-  type RouteResult,
 } from './peer-protocol.ts';
 import { count, errorCode, errorDetails, freeText, name, outcome } from './shared-shapes.ts';
 
@@ -139,25 +138,8 @@ function withInvitedNodeNames(value: Membership, names: readonly string[]): Memb
 }
 
 const route = { tag: 7, fields: { name, query: text(MAX_ROUTE_TEXT_LENGTH) } };
-const failed = {
-  tag: 3,
-  fields: {
-    code: errorCode,
-    message: freeText,
-    outcome,
-    reason: nullable(enumShape(...MEMBER_REJECTIONS)),
-    details: errorDetails,
-  },
-};
 
-export const routeCall: Shape<RouteCall> = unionByTypeShape<RouteCall>({ route });
-
-export const routeResult: Shape<RouteResult> = unionByTypeShape<RouteResult>({
-  failed,
-  responded: { tag: 4, fields: { json: text(MAX_RELAYED_BYTES) } },
-});
-
-export const leaderTask: Shape<LeaderTask> = unionByTypeShape<LeaderTask>({
+export const adminTask: Shape<AdminTask> = unionByTypeShape<AdminTask>({
   add: { tag: 1, fields: { id: name, isReplica: bool } },
   register: { tag: 2, fields: { id: name, peerUrls, isReplica: bool } },
   remove: { tag: 3, fields: { id: name } },
@@ -165,11 +147,22 @@ export const leaderTask: Shape<LeaderTask> = unionByTypeShape<LeaderTask>({
   update: { tag: 5, fields: { id: name, peerUrls } },
   place: { tag: 6, fields: { placement: nullable(placementShape) } },
   route,
+  report: { tag: 8, fields: { call: unionByTypeShape<RouteCall>({ route }) } },
 });
 
-export const leaderResult: Shape<LeaderResult> = unionByTypeShape<LeaderResult>({
+export const adminResult: Shape<AdminResult> = unionByTypeShape<AdminResult>({
   committed: { tag: 1, fields: { hasChanged: bool, index: count } },
   notLeader: { tag: 2, fields: {} },
-  failed,
+  failed: {
+    tag: 3,
+    fields: {
+      code: errorCode,
+      message: freeText,
+      outcome,
+      reason: nullable(enumShape(...MEMBER_REJECTIONS)),
+      details: errorDetails,
+    },
+  },
   responded: { tag: 4, fields: { json: text(MAX_ROUTE_TEXT_LENGTH) } },
+  report: { tag: 5, fields: { json: text(MAX_RELAYED_BYTES) } },
 });

@@ -14,16 +14,7 @@ import { allocate } from '../bytes/allocate.ts';
 import { packFrame, packTransientFrame, readFrameHeader, tryDecode, unpackFrame } from '../frames/frame.ts';
 import type { VersionRange } from '../versions.ts';
 import type { FrameLimits, DecodeResult } from '../frames/frame.ts';
-import {
-  ids,
-  leaderTask,
-  leaderResult,
-  memberId,
-  membership,
-  routeCall,
-  routeResult,
-  zoneName,
-} from './membership-shapes.ts';
+import { ids, adminTask, adminResult, memberId, membership, zoneName } from './membership-shapes.ts';
 import { RESOURCES } from './peer-protocol.ts';
 import type {
   ForwardResult,
@@ -408,16 +399,11 @@ const peerMessage: Shape<PeerMessage> = unionByTypeShape<PeerMessage>({
       clients: list(record<NamedAddress>({ id: name, address: name })),
     },
   },
-  leaderRequest: {
+  adminRequest: {
     tag: 50,
-    fields: { request: hexId, task: leaderTask, principal: principalShape, credential, timeoutMs: count },
+    fields: { request: hexId, task: adminTask, principal: principalShape, credential, timeoutMs: count },
   },
-  leaderResponse: { tag: 51, fields: { request: hexId, result: leaderResult } },
-  relayRequest: {
-    tag: 52,
-    fields: { request: hexId, call: routeCall, principal: principalShape, credential },
-  },
-  relayResponse: { tag: 53, fields: { request: hexId, result: routeResult } },
+  adminResponse: { tag: 51, fields: { request: hexId, result: adminResult } },
   recoveredCluster: { tag: 37, fields: { genesis } },
   peerStatus: {
     tag: 38,

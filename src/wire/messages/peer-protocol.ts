@@ -1,5 +1,5 @@
 /**
- * The types of the messages between nodes (WebSocket subprotocol `quorate.peer.v2`). Frames have the same format as in
+ * The types of the messages between nodes (WebSocket subprotocol `quorate.peer.v3`). Frames have the same format as in
  * the client protocol. Each side first sends `hello`, and no other message is processed until both `hello`s are
  * accepted (transport/peers/handshake.ts).
  */
@@ -61,25 +61,16 @@ export type PeerMessage =
    * rejected.
    */
   | { readonly type: 'forwarded'; readonly batch: number; readonly results: readonly ForwardResult[] }
-  /** A follower forwards a client's administrative request to the leader. `request` is a random id. */
+  /** An administrative request on behalf of a client. The receiver never forwards it. `request` is a random id. */
   | {
-      readonly type: 'leaderRequest';
+      readonly type: 'adminRequest';
       readonly request: string;
-      readonly task: LeaderTask;
+      readonly task: AdminTask;
       readonly principal: Principal;
       readonly credential: string;
       readonly timeoutMs: number;
     }
-  | { readonly type: 'leaderResponse'; readonly request: string; readonly result: LeaderResult }
-  /** Asks for a report of the receiver, in the name of a client (server/cluster/relay.ts). `request` is a random id. */
-  | {
-      readonly type: 'relayRequest';
-      readonly request: string;
-      readonly call: RouteCall;
-      readonly principal: Principal;
-      readonly credential: string;
-    }
-  | { readonly type: 'relayResponse'; readonly request: string; readonly result: RouteResult }
+  | { readonly type: 'adminResponse'; readonly request: string; readonly result: AdminResult }
   /** A follower asks the leader for a read index. One request covers all reads that are waiting when it is sent. */
   | { readonly type: 'readIndex'; readonly batch: number }
   | { readonly type: 'readIndexResponse'; readonly batch: number; readonly index: LogIndex | null }
@@ -351,14 +342,17 @@ export interface RouteCall {
 /** The most characters in the query of a `RouteCall`, and in the leader's response. */
 export const MAX_ROUTE_TEXT_LENGTH = 16 * 1024;
 
-/** The most bytes of JSON in a `relayResponse`. */
+/** The most bytes of JSON in a relayed report. */
 export const MAX_RELAYED_BYTES = 256 * 1024;
 
-export type RouteResult = Extract<LeaderResult, { type: 'responded' | 'failed' }>;
+/** Any node serves a `report` (server/cluster/relay.ts). All other tasks require the leader. */
+export type AdminTask = LeaderTask | { readonly type: 'report'; readonly call: RouteCall };
 
 export type LeaderTask = MemberChange | RouteCall;
 
-export type LeaderResult =
+export type AdminResult =
+  /** The response to a `report` task. */
+  | { readonly type: 'report'; readonly json: string }
   /** The response to a `RouteCall`. */
   | { readonly type: 'responded'; readonly json: string }
   /** The log has the change at `index` or before it. `hasChanged` is false if this request had nothing to change. */

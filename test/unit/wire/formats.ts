@@ -13,6 +13,7 @@ import {
   OPERATIONS,
   PEER_MESSAGES,
   RAFT_MESSAGES,
+  REPORT_MESSAGES,
   SERVER_MESSAGES,
   WATCH_EVENTS,
 } from './samples.ts';
@@ -67,6 +68,10 @@ export const FRAMES: readonly Format[] = [
     decode: (bytes) => only(decodeWatchEvents(bytes, LIMITS)),
   }),
   ...formatsOf('peer', Object.values(PEER_MESSAGES), {
+    encode: (message) => encodePeerMessages([message]),
+    decode: (bytes) => only(decodePeerFrame(bytes, LIMITS)),
+  }),
+  ...formatsOf('peer report', REPORT_MESSAGES, {
     encode: (message) => encodePeerMessages([message]),
     decode: (bytes) => only(decodePeerFrame(bytes, LIMITS)),
   }),

@@ -294,6 +294,19 @@ export const RAFT_MESSAGES: OneOfEach<Message> = {
   installSnapshot: { type: 'installSnapshot', ...head, base: last, readSeq: 4, sentAt: 2 ** 35 },
 };
 
+/** The variants of the administrative messages that carry a relayed report. */
+export const REPORT_MESSAGES: readonly PeerMessage[] = [
+  {
+    type: 'adminRequest',
+    request: 'b'.repeat(32),
+    task: { type: 'report', call: { type: 'route', name: 'events', query: 'sinceMs=5' } },
+    principal: 'user:ops',
+    credential: 'certificate:1F',
+    timeoutMs: 2_000,
+  },
+  { type: 'adminResponse', request: 'b'.repeat(32), result: { type: 'report', json: '{}' } },
+];
+
 export const PEER_MESSAGES: OneOfEach<PeerMessage> = {
   hello: {
     type: 'hello',
@@ -379,16 +392,16 @@ export const PEER_MESSAGES: OneOfEach<PeerMessage> = {
   initAgreed: { type: 'initAgreed', firstRules: 'kA==', voters: [{ id: 'n1', incarnation: 'a'.repeat(32) }] },
   outline: { type: 'outline', outline },
   forked: { type: 'forked', index: 11 },
-  leaderRequest: {
-    type: 'leaderRequest',
+  adminRequest: {
+    type: 'adminRequest',
     request: 'b'.repeat(32),
     task: { type: 'register', id: '8e9e05c52164694d', peerUrls: ['http://10.0.0.4:2380'], isReplica: true },
     principal: 'user:ops',
     credential: 'certificate:1F',
     timeoutMs: 5_000,
   },
-  leaderResponse: {
-    type: 'leaderResponse',
+  adminResponse: {
+    type: 'adminResponse',
     request: 'b'.repeat(32),
     result: {
       type: 'failed',
@@ -398,18 +411,6 @@ export const PEER_MESSAGES: OneOfEach<PeerMessage> = {
       reason: 'notCaughtUp',
       details: {},
     },
-  },
-  relayRequest: {
-    type: 'relayRequest',
-    request: 'b'.repeat(32),
-    call: { type: 'route', name: 'events', query: 'sinceMs=5' },
-    principal: 'user:ops',
-    credential: 'certificate:1F',
-  },
-  relayResponse: {
-    type: 'relayResponse',
-    request: 'b'.repeat(32),
-    result: { type: 'responded', json: '{}' },
   },
   logRegression: { type: 'logRegression' },
   piece: { type: 'piece', bytes: Uint8Array.of(1, 2, 3), isLast: true },

@@ -16,7 +16,7 @@ import type { Raft } from '../../../raft/raft.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import { MEMBER_REJECTIONS, type MemberChange } from '../../../wire/messages/member-change.ts';
 import {
-  type LeaderResult,
+  type AdminResult,
   type PeerMessage,
   type LeaderTask,
   MAX_ROUTE_TEXT_LENGTH,
@@ -62,7 +62,7 @@ interface OpenRequest {
 
 interface ForwardedRequest {
   readonly leader: MemberId;
-  result: LeaderResult | null;
+  result: AdminResult | null;
 }
 
 export class LeaderRequests {
@@ -102,7 +102,7 @@ export class LeaderRequests {
     throw new QuorateError('INTERNAL', `unexpected response to ${call.name}: ${result.type}`);
   }
 
-  #request(task: LeaderTask, sender: Sender, timeoutMs: Millis): Promise<LeaderResult> {
+  #request(task: LeaderTask, sender: Sender, timeoutMs: Millis): Promise<AdminResult> {
     const open = { task, sender, deadline: this.#node.clock.now() + timeoutMs };
     return this.#admit(open, async () => {
       for (;;) {
@@ -125,18 +125,19 @@ export class LeaderRequests {
 
   /** Handles the messages of forwarded requests, and ignores all others. */
   receive(peer: MemberId, message: PeerMessage): void {
-    if (message.type === 'leaderRequest') {
+    if (message.type === 'adminRequest') {
       const { request, task, principal, credential, timeoutMs } = message;
+      if (task.type === 'report') return;
       const open = {
         task,
         sender: { principal, credential },
         deadline: this.#node.clock.now() + timeoutMs,
       };
-      const respond = (result: LeaderResult): void =>
-        this.#node.send(peer, { type: 'leaderResponse', request, result });
+      const respond = (result: AdminResult): void =>
+        this.#node.send(peer, { type: 'adminResponse', request, result });
       if (this.#runtime?.loop.view.isLeader !== true) return respond({ type: 'notLeader' });
       this.#admit(open, () => this.#lead(open)).then(respond, (error: unknown) => respond(failureOf(error)));
-    } else if (message.type === 'leaderResponse') {
+    } else if (message.type === 'adminResponse') {
       const forwarded = this.#forwarded.get(message.request);
       if (forwarded?.leader === peer) forwarded.result = message.result;
     }
@@ -176,7 +177,7 @@ export class LeaderRequests {
     }
   }
 
-  async #lead(open: OpenRequest): Promise<LeaderResult> {
+  async #lead(open: OpenRequest): Promise<AdminResult> {
     const { task, sender } = open;
     if (task.type === 'route') return await this.#handle(task, sender);
     for (let hasBegun = false; ; await this.#polled()) {
@@ -193,7 +194,7 @@ export class LeaderRequests {
     }
   }
 
-  async #handle(call: RouteCall, sender: Sender): Promise<LeaderResult> {
+  async #handle(call: RouteCall, sender: Sender): Promise<AdminResult> {
     if (this.#runtime?.loop.view.isLeader !== true) return { type: 'notLeader' };
     const json = await this.#node.handle(call, sender);
     if (json.length <= MAX_ROUTE_TEXT_LENGTH) return { type: 'responded', json };
@@ -204,7 +205,7 @@ export class LeaderRequests {
     );
   }
 
-  async #forward(open: OpenRequest, leader: MemberId, runtime: LeaderRequestRuntime): Promise<LeaderResult> {
+  async #forward(open: OpenRequest, leader: MemberId, runtime: LeaderRequestRuntime): Promise<AdminResult> {
     const { view } = runtime.loop;
     const { task, sender } = open;
     const { principal, credential = '' } = sender;
@@ -213,7 +214,7 @@ export class LeaderRequests {
     this.#forwarded.set(request, forwarded);
     try {
       const timeoutMs = this.#remainingMs(open);
-      this.#node.send(leader, { type: 'leaderRequest', request, task, principal, credential, timeoutMs });
+      this.#node.send(leader, { type: 'adminRequest', request, task, principal, credential, timeoutMs });
       for (; forwarded.result === null; await this.#polled()) {
         if (this.#runtime !== runtime || view.linkIdOf(leader) !== link)
           return leadershipLost(task, { hasBegun: true });
@@ -244,7 +245,7 @@ export class LeaderRequests {
   }
 }
 
-type Failure = Extract<LeaderResult, { type: 'failed' }>;
+type Failure = Extract<AdminResult, { type: 'failed' }>;
 
 export function failureOf(error: unknown): Failure {
   const { code, message, outcome, details } = QuorateError.is(error)
@@ -271,7 +272,7 @@ function describeUnknownOutcome(task: LeaderTask): string {
     : 'it may still be committed, so check quorate member list';
 }
 
-function leadershipLost(task: LeaderTask, { hasBegun }: { readonly hasBegun: boolean }): LeaderResult {
+function leadershipLost(task: LeaderTask, { hasBegun }: { readonly hasBegun: boolean }): AdminResult {
   if (!hasBegun) return { type: 'notLeader' };
   const message = `the leader was lost during ${nounOf(task)}; ${describeUnknownOutcome(task)}`;
   return failureOf(new QuorateError('UNAVAILABLE', message, { outcome: 'unknown' }));

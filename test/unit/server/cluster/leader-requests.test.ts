@@ -56,9 +56,9 @@ test('a change goes to the next leader only if the former one says that it has n
   await turn();
   follow(n2);
   await turn();
-  expect(sent).toMatchObject([[n1, { type: 'leaderRequest', task: change, ...sender }]]);
+  expect(sent).toMatchObject([[n1, { type: 'adminRequest', task: change, ...sender }]]);
 
-  requests.receive(n1, { type: 'leaderResponse', request: 'request 0', result: { type: 'notLeader' } });
+  requests.receive(n1, { type: 'adminResponse', request: 'request 0', result: { type: 'notLeader' } });
   await turn();
   await turn();
   view.linkDown(n2);
@@ -83,9 +83,17 @@ test('a route whose leader disconnects has the outcome unknown, and does not go 
 
 test('a follower does not pass on what another node has passed to it', async () => {
   const { sent, requests, turn } = createNode(n1);
-  requests.receive(n2, { type: 'leaderRequest', request: 'a', task: transfer, ...sender, timeoutMs: 1_000 });
+  requests.receive(n2, { type: 'adminRequest', request: 'a', task: transfer, ...sender, timeoutMs: 1_000 });
   await turn();
   expect(sent).toMatchObject([[n2, { result: { type: 'notLeader' } }]]);
+});
+
+test.for([n1, n3])('a report request is left to the relay when the leader is %s', async (leader) => {
+  const { sent, requests, turn } = createNode(leader);
+  const task = { type: 'report', call: transfer } as const;
+  requests.receive(n2, { type: 'adminRequest', request: 'a', task, ...sender, timeoutMs: 1_000 });
+  await turn();
+  expect(sent).toEqual([]);
 });
 
 const deny: LeaderRequestDeps['authorize'] = ({ principal, credential }) =>
@@ -93,7 +101,7 @@ const deny: LeaderRequestDeps['authorize'] = ({ principal, credential }) =>
 
 test('the leader checks the permissions of the client whose change a follower has forwarded', async () => {
   const { sent, requests, turn } = createNode(n3, deny);
-  requests.receive(n1, { type: 'leaderRequest', request: 'a', task: change, ...sender, timeoutMs: 1_000 });
+  requests.receive(n1, { type: 'adminRequest', request: 'a', task: change, ...sender, timeoutMs: 1_000 });
   await turn();
   const result = { code: 'PERMISSION_DENIED', message: 'user:ops certificate:1F', outcome: 'not-applied' };
   expect(sent).toMatchObject([[n1, { request: 'a', result }]]);

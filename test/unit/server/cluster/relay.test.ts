@@ -8,6 +8,7 @@ import { memberId } from '../../../../src/wire/names/member-id.ts';
 import { knownStatus } from '../../../support/known-status.ts';
 import { nodeAdmin } from '../../../support/node-admin.ts';
 import { ManualClock } from '../../transport/manual-clock.ts';
+import { PEER_MESSAGES } from '../../wire/samples.ts';
 
 const [n1, n2] = [memberId('n1', '0'.repeat(32)), memberId('n2', '0'.repeat(32))];
 const RULES = 'user ada observe\nuser bob observe';
@@ -66,6 +67,13 @@ test.for(['nearRules', 'farRules'])(
 test.for(['init', 'recover', 'transfer', 'snapshot', 'constructor'])('%s cannot be relayed', async (name) => {
   const report = reportToPeer(nodeAdmin(), { type: 'route', name, query: '' }, { principal: 'user:root' });
   await expect(report).rejects.toThrow('cannot be relayed');
+});
+
+test('the relay does not respond to a request for the leader', async () => {
+  const { near, sent } = twoNodes();
+  near.receive(n2, { ...PEER_MESSAGES.adminRequest, task: { type: 'route', name: 'status', query: '' } });
+  await nextTurn();
+  expect(sent).toEqual([]);
 });
 
 test('a slow peer gets no further requests of a principal until it responds, and another principal keeps a share', async () => {
