@@ -9,33 +9,26 @@ import type { RecordOrder } from './state/captured-history.ts';
 import { ChangeLog, type ChangePosition } from './records/change-log.ts';
 import { ALL_IN_MEMORY, type MemoryOptions } from './rows/memory-options.ts';
 import type { HistoryInfo } from './history/compaction.ts';
-import { runFenceQuery } from './fences/fence-operations.ts';
 import { keyToLatin1 } from './tables/key-text.ts';
-import { runLeaseQuery } from './leases/lease-operations.ts';
 import { type DueCounts, type NewClusterIdentity, resetStateForNewCluster } from './state/new-cluster.ts';
 import type { Principal, Sender } from './contract/principal.ts';
 import type {
   AnyQuery,
   AnyQueryResult,
-  FenceQuery,
-  FenceResult,
-  LeaseQuery,
-  LeaseResult,
+  MetadataQuery,
+  MetadataResult,
   Operation,
   Query,
   QueryResult,
   OperationResponse,
   Revision,
-  SessionQuery,
-  SessionResult,
 } from './contract/operation-and-query-types.ts';
 import { executeEntryRequests } from './operations/execute-operations.ts';
-import { runKeyHistoryQuery } from './records/key-history.ts';
-import { isFenceQuery, isLeaseQuery, isSessionQuery } from './contract/query-kinds.ts';
+import { runMetadataQuery } from './operations/execute-queries.ts';
+import { isMetadata } from '../ops/queries.ts';
 import type { PageLimits, CommittedRequest } from './contract/request.ts';
 import { STATE_LIMITS, type StateLimits } from './cost/limits.ts';
 import type { EventLog } from './event-log/event-log-table.ts';
-import { runSessionQuery } from './sessions/session-operations.ts';
 import type { StateMachine, TableOccupancies } from './state-machine.ts';
 import { KvState } from './state/state.ts';
 import { estimateKeyCount, estimateReplayKeyCount } from './operations/estimate.ts';
@@ -242,9 +235,7 @@ class KvStateMachine implements StateMachine {
   }
 
   query(query: Query, limits: PageLimits): QueryResult;
-  query(query: LeaseQuery, limits: PageLimits): LeaseResult;
-  query(query: FenceQuery, limits: PageLimits): FenceResult;
-  query(query: SessionQuery, limits: PageLimits): SessionResult;
+  query<Q extends MetadataQuery>(query: Q, limits: PageLimits): MetadataResult<Q['type']>;
   query(query: AnyQuery, limits: PageLimits): AnyQueryResult;
   query(query: AnyQuery, limits: PageLimits): AnyQueryResult {
     return runToCompletion(this.queryInSteps(query, limits, 0, { principal: 'node' }));
@@ -285,11 +276,11 @@ class KvStateMachine implements StateMachine {
     sender: Sender,
   ): Resumable<AnyQueryResult> {
     this.#state.unfinished.finish();
-    if (isLeaseQuery(query)) return runLeaseQuery(this.#state, query, limits, clusterTimeMs, sender);
-    if (isFenceQuery(query)) return runFenceQuery(this.#state, query, limits);
-    if (isSessionQuery(query)) return runSessionQuery(this.#state, query, limits, clusterTimeMs);
+    if (isMetadata(query)) {
+      const nowMs = Math.max(this.#state.clusterTimeMs, clusterTimeMs);
+      return runMetadataQuery(this.#state, query, { limits, nowMs, sender });
+    }
     const view = this.#state.readView('value', clusterTimeMs);
-    if (query.type === 'keyHistory') return runKeyHistoryQuery(view, query, limits);
     return query.type === 'txn' ? runReadTxn(view, query) : runRead(view, query, limits);
   }
 

@@ -14,17 +14,13 @@ import type { RejectedFencedWrite } from './fences/fence-table.ts';
 import type {
   AnyQuery,
   AnyQueryResult,
-  FenceQuery,
-  FenceResult,
-  LeaseQuery,
-  LeaseResult,
+  MetadataQuery,
+  MetadataResult,
   Operation,
   Query,
   QueryResult,
   OperationResponse,
   Revision,
-  SessionQuery,
-  SessionResult,
 } from './contract/operation-and-query-types.ts';
 import type { PageLimits, CommittedRequest } from './contract/request.ts';
 import type { Resumable } from './entry/unfinished-entry.ts';
@@ -173,9 +169,7 @@ export interface StateMachine {
 
   /** Handles a query. `maxPageBytes` and `maxPageRecords` limit the page of a scan. */
   query(query: Query, limits: PageLimits): QueryResult;
-  query(query: LeaseQuery, limits: PageLimits): LeaseResult;
-  query(query: FenceQuery, limits: PageLimits): FenceResult;
-  query(query: SessionQuery, limits: PageLimits): SessionResult;
+  query<Q extends MetadataQuery>(query: Q, limits: PageLimits): MetadataResult<Q['type']>;
   query(query: AnyQuery, limits: PageLimits): AnyQueryResult;
 
   /**

@@ -1,25 +1,22 @@
 /** Linearizable queries that are not about ranges of keys. */
 import type {
-  FenceQuery,
-  FenceResult,
-  LeaseQuery,
-  LeaseResult,
+  MetadataQuery,
+  MetadataResult,
+  QueryName,
 } from '../../kv/contract/operation-and-query-types.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { CallContext } from '../contract/call-context.ts';
 import { hasType } from './kv/has-type.ts';
 
-type LeaseOrFenceResult = LeaseResult | FenceResult;
-
-export interface QueryResponse<Type extends LeaseOrFenceResult['type']> {
-  readonly result: Extract<LeaseOrFenceResult, { type: Type }>;
+export interface QueryResponse<Type extends QueryName> {
+  readonly result: Extract<MetadataResult, { type: Type }>;
   readonly revision: number;
   readonly term: number;
 }
 
-export async function runLeaseOrFenceQuery<Type extends LeaseOrFenceResult['type']>(
+export async function runLeaseOrFenceQuery<Type extends QueryName>(
   type: Type,
-  query: LeaseQuery | FenceQuery,
+  query: MetadataQuery,
   { link, timeoutMs }: CallContext,
 ): Promise<QueryResponse<Type>> {
   const { result, revision, term } = await link.read({

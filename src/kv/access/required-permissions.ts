@@ -9,11 +9,11 @@
  *   put of a lock waiter's key        write on all keys with the given prefix, because the server appends a suffix
  *   write with a fencing token        also read on the keys of the lock
  */
-import { unreachable } from '../contract/assert.ts';
 import { keyToLatin1, prefixTextRange, type TextRange, toLatin1Range } from '../tables/key-text.ts';
 import type { AnyQuery, Bytes, Operation } from '../contract/operation-and-query-types.ts';
 import { rangeOf, type TouchedKeys, touchedKeysOf } from '../../ops/touched-keys.ts';
 import { OPS } from '../../ops/index.ts';
+import { isMetadata, QUERY_SPECS } from '../../ops/queries.ts';
 import type { Permission } from '../../ops/spec.ts';
 
 export type AccessPermission =
@@ -25,7 +25,10 @@ const OBSERVE: readonly AccessPermission[] = [{ permission: 'observe' }];
 const SOME_WRITE: readonly AccessPermission[] = [{ permission: 'someWrite' }];
 const NOTHING: readonly AccessPermission[] = [];
 
-const REQUIRED_PERMISSIONS: Readonly<Record<Exclude<Permission, 'keys'>, readonly AccessPermission[]>> = {
+const REQUIRED_PERMISSIONS: Readonly<
+  Record<Exclude<Permission, 'keys'> | 'observe', readonly AccessPermission[]>
+> = {
+  observe: OBSERVE,
   writer: SOME_WRITE,
   owner: NOTHING,
   admin: ALL,
@@ -40,27 +43,11 @@ export function requiredPermissions(operation: Operation): readonly AccessPermis
 }
 
 export function requiredPermissionsForQuery(query: AnyQuery): readonly AccessPermission[] {
-  switch (query.type) {
-    case 'get':
-    case 'scan':
-    case 'historical':
-    case 'txn':
-      return touchedKeysOf(query).map(permissionForTouchedKeys);
-    case 'keyHistory':
-      return [readPermission(toLatin1Range({ start: query.key, end: null }))];
-    case 'fenceVerify':
-      return [readPermission(rangeOfPrefix(query.waitQueue))];
-    case 'fenceList':
-    case 'leaseList':
-    case 'leaseLimit':
-    case 'sessionList':
-      return OBSERVE;
-    // No permission is needed here: the result depends on the sender's permissions (leases/lease-permissions.ts).
-    case 'leaseInspect':
-      return NOTHING;
-    default:
-      return unreachable(query);
-  }
+  if (!isMetadata(query)) return touchedKeysOf(query).map(permissionForTouchedKeys);
+  const spec = QUERY_SPECS[query.type];
+  return spec.permission === 'keys'
+    ? spec.touches(query).map(permissionForTouchedKeys)
+    : REQUIRED_PERMISSIONS[spec.permission];
 }
 
 /** Returns the permissions that a watch needs. The permission to read the keys also covers their previous values in events. */

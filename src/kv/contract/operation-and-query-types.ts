@@ -4,30 +4,19 @@
 import type { Failure } from '../../ops/failures.ts';
 import type { ReadTxn, TxnResponse } from '../../ops/index.ts';
 import type { Read, ReadResult } from '../../ops/reads.ts';
-import type {
-  FenceQuery,
-  FenceResult,
-  KeyHistoryQuery,
-  KeyHistoryResult,
-  LeaseQuery,
-  LeaseResult,
-  SessionQuery,
-  SessionResult,
-} from './metadata-queries.ts';
+import type { MetadataQuery, MetadataResult } from '../../ops/queries.ts';
 
 export type * from '../../ops/failures.ts';
 export type * from '../../ops/index.ts';
 export type * from '../../ops/reads.ts';
 export type * from '../../ops/records.ts';
 export type { Txn } from '../../ops/txn.ts';
-export type * from './metadata-queries.ts';
+export type * from '../../ops/queries.ts';
+export type * from '../../ops/query-spec.ts';
 
 export type Query = Read | ReadTxn;
 /** Every query that a node serves. */
 export type AnyQuery = Query | MetadataQuery;
 export type AnyQueryResult = QueryResult | MetadataResult;
-/** Queries about leases, fences, sessions and the history of a key. Their results contain no record. */
-export type MetadataQuery = LeaseQuery | FenceQuery | SessionQuery | KeyHistoryQuery;
-export type MetadataResult = LeaseResult | FenceResult | SessionResult | KeyHistoryResult;
 
 export type QueryResult = ReadResult | TxnResponse | { readonly type: 'failure'; readonly failure: Failure };

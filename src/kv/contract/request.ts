@@ -21,3 +21,10 @@ export interface PageLimits {
   readonly maxPageRecords: number;
   readonly maxPageBytes: number;
 }
+
+export interface QueryContext {
+  readonly limits: PageLimits;
+  /** The cluster time from which remaining TTLs are measured. */
+  readonly nowMs: number;
+  readonly sender: Sender;
+}

@@ -6,8 +6,8 @@ import type { FenceTable } from './fence-table.ts';
 import { keyToLatin1, toLatin1Range } from '../tables/key-text.ts';
 import type {
   Fence,
-  FenceQuery,
-  FenceResult,
+  MetadataQuery,
+  MetadataResult,
   FencedPrefixWithCreator,
   Revision,
   StepFailure,
@@ -15,7 +15,7 @@ import type {
 } from '../contract/operation-and-query-types.ts';
 import type { StateWithTables } from '../entry/apply-progress.ts';
 import type { RecordTable } from '../records/record-table.ts';
-import type { PageLimits } from '../contract/request.ts';
+import type { PageLimits, QueryContext } from '../contract/request.ts';
 
 /** The part of the state that fences use. */
 type FenceState = StateWithTables<{ readonly fences: FenceTable; readonly records: RecordTable }>;
@@ -91,11 +91,19 @@ export const FENCE_HANDLERS: OperationHandlers<FenceState, FenceName> = {
   }),
 };
 
-export function runFenceQuery(state: FenceState, query: FenceQuery, limits: PageLimits): FenceResult {
-  if (query.type === 'fenceVerify') {
-    const current = currentTokenOf(state, keyToLatin1(query.waitQueue));
-    return { type: 'fenceVerify', holds: current === query.token, current };
-  }
+export function verifyFence(
+  state: FenceState,
+  query: MetadataQuery<'fenceVerify'>,
+): MetadataResult<'fenceVerify'> {
+  const current = currentTokenOf(state, keyToLatin1(query.waitQueue));
+  return { type: 'fenceVerify', holds: current === query.token, current };
+}
+
+export function listFences(
+  state: FenceState,
+  query: MetadataQuery<'fenceList'>,
+  { limits }: QueryContext,
+): MetadataResult<'fenceList'> {
   const after = query.after === null ? null : keyToLatin1(query.after);
   const all = state.tables.fences.list();
   const left = all.filter(({ prefix }) => after === null || keyToLatin1(prefix) > after);

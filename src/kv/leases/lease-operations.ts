@@ -15,12 +15,11 @@ import type {
   Failure,
   FailureResponse,
   LeaseInfo,
-  LeaseQuery,
-  LeaseResult,
+  MetadataQuery,
+  MetadataResult,
 } from '../contract/operation-and-query-types.ts';
 import type { StateWithTables } from '../entry/apply-progress.ts';
-import type { Sender } from '../contract/principal.ts';
-import type { PageLimits } from '../contract/request.ts';
+import type { QueryContext } from '../contract/request.ts';
 import { endKeys } from '../queues/ended-keys.ts';
 import type { QueueTables } from '../queues/stored-queue.ts';
 
@@ -147,34 +146,30 @@ function failureResponse(state: LeaseTableState, failure: Failure): FailureRespo
   return { type: 'failure', revision: state.revision, failure };
 }
 
-export function runLeaseQuery(
+export function inspectLease(
   state: LeaseTableState,
-  query: LeaseQuery,
-  limits: PageLimits,
-  clusterTimeMs: number,
-  sender: Sender,
-): LeaseResult {
+  query: MetadataQuery<'leaseInspect'>,
+  { limits, nowMs, sender }: QueryContext,
+): MetadataResult<'leaseInspect'> {
+  const permissions = state.tables.access.current.permissionsOf(sender);
+  const client = { principal: sender.principal, permissions, meter: state.meter };
+  const lease = state.tables.leases.find(query.id);
+  if (lease === null || !maySeeLease(client, lease)) return { type: 'leaseInspect', lease: null, keys: [] };
+  const info = withoutHiddenOwner(toLeaseInfo(lease, nowMs), client);
+  // All keys decide, and not those of the page: a client could otherwise find a name by trying values of `after`.
+  if (!hasPermissionToAllKeys(client, 'read', lease))
+    return { type: 'leaseInspect', lease: { ...info, keyCount: 0 }, keys: null };
+  const start = query.after === null ? '' : keyAfter(keyToLatin1(query.after));
+  const texts = firstPage(lease.keys.keys({ start, end: null }, limits.maxPageRecords), limits.maxPageBytes);
+  return { type: 'leaseInspect', lease: info, keys: texts.map(latin1ToBytes) };
+}
+
+export function listLeases(
+  state: LeaseTableState,
+  { after, limit }: MetadataQuery<'leaseList'>,
+  { limits, nowMs }: QueryContext,
+): MetadataResult<'leaseList'> {
   const { leases } = state.tables;
-  if (query.type === 'leaseLimit')
-    return { type: 'leaseLimit', maxLeases: leases.quotas.maxRows, leaseCount: leases.size };
-  const nowMs = Math.max(state.clusterTimeMs, clusterTimeMs);
-  if (query.type === 'leaseInspect') {
-    const permissions = state.tables.access.current.permissionsOf(sender);
-    const client = { principal: sender.principal, permissions, meter: state.meter };
-    const lease = leases.find(query.id);
-    if (lease === null || !maySeeLease(client, lease)) return { type: 'leaseInspect', lease: null, keys: [] };
-    const info = withoutHiddenOwner(toLeaseInfo(lease, nowMs), client);
-    // All keys decide, and not those of the page: a client could otherwise find a name by trying values of `after`.
-    if (!hasPermissionToAllKeys(client, 'read', lease))
-      return { type: 'leaseInspect', lease: { ...info, keyCount: 0 }, keys: null };
-    const start = query.after === null ? '' : keyAfter(keyToLatin1(query.after));
-    const texts = firstPage(
-      lease.keys.keys({ start, end: null }, limits.maxPageRecords),
-      limits.maxPageBytes,
-    );
-    return { type: 'leaseInspect', lease: info, keys: texts.map(latin1ToBytes) };
-  }
-  const { limit, after } = query;
   const max = limit === 0 ? limits.maxPageRecords : Math.min(limit, limits.maxPageRecords);
   // Fetch one id more than the page holds, to find out whether the list continues.
   const ids = leases.idsAfter(after, max + 1);

@@ -1,14 +1,14 @@
 /** Lists the revisions that changed one key. The walk follows the key's own events, so other keys add no work. */
-import type { KeyHistoryQuery, KeyHistoryResult, Revision } from '../contract/operation-and-query-types.ts';
+import type { MetadataQuery, MetadataResult, Revision } from '../contract/operation-and-query-types.ts';
 import type { PageLimits } from '../contract/request.ts';
 import { keyToLatin1 } from '../tables/key-text.ts';
 import type { ReadView } from './historical-reads.ts';
 
 export function runKeyHistoryQuery(
   view: ReadView,
-  query: KeyHistoryQuery,
+  query: MetadataQuery<'keyHistory'>,
   limits: PageLimits,
-): KeyHistoryResult {
+): MetadataResult<'keyHistory'> {
   const max = query.limit === 0 ? limits.maxPageRecords : Math.min(query.limit, limits.maxPageRecords);
   const { compactRevision } = view.history;
   const revisions: Revision[] = [];
@@ -21,7 +21,7 @@ export function runKeyHistoryQuery(
 
 function* revisionsOf(
   { records, history, revision }: ReadView,
-  { key, maxRevision }: KeyHistoryQuery,
+  { key, maxRevision }: MetadataQuery<'keyHistory'>,
 ): Generator<Revision> {
   const { events, compactRevision } = history;
   const text = keyToLatin1(key);

@@ -9,11 +9,11 @@ import type {
   SessionFailure,
   SessionInfo,
   SessionOperation,
-  SessionQuery,
-  SessionResult,
+  MetadataQuery,
+  MetadataResult,
 } from '../contract/operation-and-query-types.ts';
 import type { StateWithTables } from '../entry/apply-progress.ts';
-import type { PageLimits, CommittedRequest } from '../contract/request.ts';
+import type { QueryContext, CommittedRequest } from '../contract/request.ts';
 import { type StoredSession, MAX_SESSION_TTL_MS, type SessionTable } from './session-table.ts';
 
 /** The part of the state that sessions use. */
@@ -181,14 +181,12 @@ function failureResponse(state: SessionTableState, failure: SessionFailure | Quo
   return { type: 'failure', revision: state.revision, failure };
 }
 
-export function runSessionQuery(
+export function listSessions(
   state: SessionTableState,
-  { after, limit }: SessionQuery,
-  { maxPageRecords }: PageLimits,
-  clusterTimeMs: number,
-): SessionResult {
+  { after, limit }: MetadataQuery<'sessionList'>,
+  { limits: { maxPageRecords }, nowMs }: QueryContext,
+): MetadataResult<'sessionList'> {
   const { sessions } = state.tables;
-  const nowMs = Math.max(state.clusterTimeMs, clusterTimeMs);
   const max = limit === 0 ? maxPageRecords : Math.min(limit, maxPageRecords);
   // Fetch one session more than the page holds, to find out whether the list continues.
   const numbers = sessions.sessionNumbersAfter(after, max + 1);

@@ -13,7 +13,7 @@ import type {
   Operation,
   PutOperation,
 } from '../../kv/contract/operation-and-query-types.ts';
-import { isRecordQueryResult } from '../../kv/contract/query-kinds.ts';
+import { isMetadata } from '../../ops/queries.ts';
 import { InvariantViolation } from '../invariants/model/invariant.ts';
 import type { RandomStream } from '../kernel/random.ts';
 import type { LeaseHolderContext } from './lease-holder.ts';
@@ -212,7 +212,7 @@ export class ExpiringKeyWriter {
       { type: 'read', query, level: 'linearizable', minRevision: 0 },
       CALL_MS,
     );
-    if (message?.type !== 'readResponse' || !isRecordQueryResult(message.result)) return undefined;
+    if (message?.type !== 'readResponse' || isMetadata(message.result)) return undefined;
     return message.result.type === 'get' ? message.result.records[0] : undefined;
   }
 

@@ -9,7 +9,7 @@
  */
 import type { EngineDriver } from '../../client/requests/driver.ts';
 import type { Operation, TxnStep } from '../../kv/contract/operation-and-query-types.ts';
-import { isRecordQueryResult } from '../../kv/contract/query-kinds.ts';
+import { isMetadata } from '../../ops/queries.ts';
 import { encodeOperation } from '../../wire/operations/operation-codec.ts';
 import { InvariantViolation } from '../invariants/model/invariant.ts';
 import type { RandomStream } from '../kernel/random.ts';
@@ -209,11 +209,7 @@ export class LeaseHolder {
     const query = { type: 'get', keys: KEYS.map((end) => this.#keyWithSuffix(end)) } as const;
     const request = { type: 'read', query, level: 'linearizable', minRevision: 0 } as const;
     const response = await this.#recorder.send(request, CALL_MS);
-    if (
-      response?.type !== 'readResponse' ||
-      !isRecordQueryResult(response.result) ||
-      response.result.type !== 'get'
-    )
+    if (response?.type !== 'readResponse' || isMetadata(response.result) || response.result.type !== 'get')
       return null;
     return response.result.records.flatMap((record) => (record === null ? [] : [record.lease]));
   }

@@ -21,7 +21,7 @@ import type {
   Revision,
   ScanQuery,
 } from '../../kv/contract/operation-and-query-types.ts';
-import { isRecordQueryResult } from '../../kv/contract/query-kinds.ts';
+import { isMetadata } from '../../ops/queries.ts';
 import { toSequentialKey } from '../../wire/keys/wait-queue-keys.ts';
 import { encodeOperation } from '../../wire/operations/operation-codec.ts';
 import type { RandomStream } from '../kernel/random.ts';
@@ -236,7 +236,7 @@ export class LockHolder {
   async #read(query: GetQuery | ScanQuery): Promise<readonly (KvRecord | null)[] | null> {
     const request = { type: 'read', query, level: 'linearizable', minRevision: 0 } as const;
     const response = await this.#recorder.send(request, CALL_MS);
-    if (response?.type !== 'readResponse' || !isRecordQueryResult(response.result)) return null;
+    if (response?.type !== 'readResponse' || isMetadata(response.result)) return null;
     const { result } = response;
     return result.type === 'get' || result.type === 'scan' ? result.records : null;
   }

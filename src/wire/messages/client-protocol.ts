@@ -41,6 +41,7 @@ export type {
   TxnStep,
 } from '../../kv/contract/operation-and-query-types.ts';
 
+export { isMetadata, variableBytesOf } from '../../ops/queries.ts';
 export { responseBytes } from '../../ops/response-size.ts';
 
 /**

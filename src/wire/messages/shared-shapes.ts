@@ -20,6 +20,8 @@ import type {
   StepResult,
 } from '../../kv/contract/operation-and-query-types.ts';
 import { type OpName, type ResponseFieldTypes, type ResponseOf, SPECS } from '../../ops/index.ts';
+import { QUERY_SPECS, type QueryFields, type QueryName } from '../../ops/queries.ts';
+import type { QueryFieldTypes } from '../../ops/query-spec.ts';
 import { MAX_KEYS_IN_READ } from '../defaults.ts';
 import { isErrorCode, QuorateError } from '../errors.ts';
 import type { ErrorCode, ErrorDetails, Outcome } from '../errors.ts';
@@ -164,40 +166,6 @@ export function decodeReadTxn(encoded: Uint8Array): ReadTxn {
   if (decoded.value.type === 'txn' && isReadOnly(decoded.value)) return decoded.value;
   throw new SchemaMismatchError('expected a read-only transaction');
 }
-const TAG_TXN = 4;
-
-const nonTxnQuery = unionByTypeShape<Exclude<AnyQuery, ReadTxn>>({
-  get,
-  scan,
-  historical,
-  leaseInspect: { tag: 5, fields: { id: int64, after: nullable(bytes) } },
-  leaseList: { tag: 6, fields: { after: nullable(int64), limit: count } },
-  fenceVerify: { tag: 7, fields: { waitQueue: bytes, token: count } },
-  fenceList: { tag: 8, fields: { after: nullable(bytes) } },
-  sessionList: { tag: 9, fields: { after: nullable(int64), limit: count } },
-  keyHistory: { tag: 10, fields: { key: bytes, maxRevision: count, limit: count } },
-  leaseLimit: { tag: 11, fields: {} },
-});
-
-/**
- * Returns the schema of a query. A read-only transaction is sent as a byte string in the same binary format as a write
- * transaction, and `readTxn` decodes it. This way one codec serves both kinds of transaction. Also, nested transactions
- * do not count toward the frame's limit on MessagePack nesting.
- */
-export function queryShape(readTxn: (encoded: Uint8Array) => ReadTxn): Shape<AnyQuery> {
-  return {
-    toWire: (value) =>
-      value.type === 'txn' ? [TAG_TXN, bytes.toWire(encodeOperation(value))] : nonTxnQuery.toWire(value),
-    read: (from) => {
-      if (from.peekFirstElement() !== TAG_TXN) return nonTxnQuery.read(from);
-      if (from.enterList() !== 2) throw new SchemaMismatchError('expected a tuple of 2');
-      from.read();
-      const txn = readTxn(bytes.read(from));
-      from.leaveList();
-      return txn;
-    },
-  };
-}
 
 export const principal: Shape<Principal> = {
   toWire: (value) => value,
@@ -232,6 +200,67 @@ const ownedFence: Shape<FencedPrefixWithCreator> = record<FencedPrefixWithCreato
   waitQueue: bytes,
   principal,
 });
+
+const QUERY_FIELDS: { readonly [T in keyof QueryFieldTypes]: Shape<QueryFieldTypes[T]> } = {
+  count,
+  countOrNull: nullable(count),
+  counts: list(count),
+  int64,
+  int64OrNull: nullable(int64),
+  bool,
+  bytes,
+  bytesOrNull: nullable(bytes),
+  keysOrNull: nullable(list(bytes)),
+  leaseOrNull: nullable(leaseInfo),
+  leases: list(leaseInfo),
+  fences: list(ownedFence),
+  sessions: list(sessionInfo),
+};
+
+type QueryShapes<Part extends 'request' | 'response'> = {
+  readonly [N in QueryName]: { readonly tag: number; readonly fields: FieldShapes<QueryFields<N, Part>> };
+};
+
+/** Returns the schemas of all metadata queries, or of their results. */
+function buildQueryShapes<Part extends 'request' | 'response'>(part: Part): QueryShapes<Part> {
+  const cases: Record<string, object> = {};
+  for (const [type, spec] of Object.entries(QUERY_SPECS)) {
+    const fields: Record<string, object> = {};
+    for (const [field, fieldType] of Object.entries(spec[part])) fields[field] = QUERY_FIELDS[fieldType];
+    cases[type] = { tag: part === 'request' ? spec.tag : spec.tag + 1, fields };
+  }
+  // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- both are derived from the same fields
+  return cases as QueryShapes<Part>;
+}
+
+const TAG_TXN = 4;
+
+const nonTxnQuery = unionByTypeShape<Exclude<AnyQuery, ReadTxn>>({
+  get,
+  scan,
+  historical,
+  ...buildQueryShapes('request'),
+});
+
+/**
+ * Returns the schema of a query. A read-only transaction is sent as a byte string in the same binary format as a write
+ * transaction, and `readTxn` decodes it. This way one codec serves both kinds of transaction. Also, nested transactions
+ * do not count toward the frame's limit on MessagePack nesting.
+ */
+export function queryShape(readTxn: (encoded: Uint8Array) => ReadTxn): Shape<AnyQuery> {
+  return {
+    toWire: (value) =>
+      value.type === 'txn' ? [TAG_TXN, bytes.toWire(encodeOperation(value))] : nonTxnQuery.toWire(value),
+    read: (from) => {
+      if (from.peekFirstElement() !== TAG_TXN) return nonTxnQuery.read(from);
+      if (from.enterList() !== 2) throw new SchemaMismatchError('expected a tuple of 2');
+      from.read();
+      const txn = readTxn(bytes.read(from));
+      from.leaveList();
+      return txn;
+    },
+  };
+}
 
 const stepFailures = {
   CONFLICT: { tag: 1, fields: { current: nullable(kvRecord) } },
@@ -352,11 +381,5 @@ export const queryResult: Shape<AnyQueryResult> = unionByTypeShape<AnyQueryResul
   historical: { tag: 3, fields: historicalResult },
   failure: { tag: 4, fields: { failure } },
   txn: { tag: 5, fields: txnResponse },
-  leaseInspect: { tag: 6, fields: { lease: nullable(leaseInfo), keys: nullable(list(bytes)) } },
-  leaseList: { tag: 7, fields: { leases: list(leaseInfo), more: bool } },
-  fenceVerify: { tag: 8, fields: { holds: bool, current: nullable(count) } },
-  fenceList: { tag: 9, fields: { fences: list(ownedFence), more: bool } },
-  sessionList: { tag: 10, fields: { sessions: list(sessionInfo), more: bool } },
-  keyHistory: { tag: 11, fields: { revisions: list(count), more: bool, compactRevision: count } },
-  leaseLimit: { tag: 12, fields: { maxLeases: count, leaseCount: count } },
+  ...buildQueryShapes('response'),
 });

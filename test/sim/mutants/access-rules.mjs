@@ -93,8 +93,8 @@ export const ACCESS_RULES = [
     effect:
       'Verifying a fencing token needs no permission on the lock. A principal learns whether any lock is held.',
     file: 'src/kv/access/required-permissions.ts',
-    find: 'return [readPermission(rangeOfPrefix(query.waitQueue))];',
-    replace: 'return NOTHING;',
+    find: 'const spec = QUERY_SPECS[query.type];',
+    replace: "if (query.type === 'fenceVerify') return NOTHING; const spec = QUERY_SPECS[query.type];",
     detector: { test: 'test/property/server/authorization-in-loop.property.test.ts' },
   },
   {

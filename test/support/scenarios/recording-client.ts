@@ -2,7 +2,7 @@
  * A client with one operation at a time, which it records. After an operation with an unknown result it continues under
  * another name, because that operation may still take effect.
  */
-import { isRecordQueryResult } from '../../../src/kv/contract/query-kinds.ts';
+import { isMetadata } from '../../../src/ops/queries.ts';
 import { EngineDriver } from '../../../src/client/requests/driver.ts';
 import type { ResponseMessage } from '../../../src/client/engine/state/request.ts';
 import { resolvePayload } from '../../../src/client/engine/rules/request-payload.ts';
@@ -116,7 +116,7 @@ function heardFrom(response: ResponseMessage): RecordedResponse {
       }
       return { type: 'writeResponse', response: response.response };
     case 'readResponse':
-      if (!isRecordQueryResult(response.result)) throw new Error('nobody asked for leases and fences');
+      if (isMetadata(response.result)) throw new Error('nobody asked for leases and fences');
       return {
         type: 'readResponse',
         response: { revision: response.revision, level: response.level, result: response.result },

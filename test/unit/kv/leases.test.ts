@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 
 import { createStateMachine, type Operation, type OperationResponse } from '../../../src/kv/index.ts';
 import type {
-  LeaseResult,
+  MetadataResult,
   PutOperation,
   TxnOperation,
 } from '../../../src/kv/contract/operation-and-query-types.ts';
@@ -39,7 +39,7 @@ class Leases extends Store {
     return result.type === 'leaseInspect' ? (result.keys ?? []).map(text) : [];
   }
 
-  list(after: bigint | null, limit: number): Extract<LeaseResult, { type: 'leaseList' }> {
+  list(after: bigint | null, limit: number): MetadataResult<'leaseList'> {
     const result = this.machine.query({ type: 'leaseList', after, limit }, PAGE);
     if (result.type !== 'leaseList') throw new Error('no list');
     return result;

@@ -1,8 +1,10 @@
-import type {
-  AnyQuery,
-  Bytes,
-  Revision,
-  RequestedReadLevel,
+import {
+  type AnyQuery,
+  type Bytes,
+  isMetadata,
+  type Revision,
+  type RequestedReadLevel,
+  variableBytesOf,
 } from '../../../wire/messages/client-protocol.ts';
 import { nameOfOperation } from '../../../wire/operations/header.ts';
 import { encodeOperation } from '../../../wire/operations/operation-codec.ts';
@@ -62,11 +64,7 @@ export function payloadSizeUpperBound(payload: RequestPayload): number {
 }
 
 function bytesOfQuery(query: AnyQuery): number {
-  if (query.type === 'leaseInspect' || query.type === 'leaseList' || query.type === 'sessionList') return 0;
-  if (query.type === 'keyHistory') return query.key.length;
-  if (query.type === 'leaseLimit') return 0;
-  if (query.type === 'fenceVerify') return query.waitQueue.length;
-  if (query.type === 'fenceList') return query.after?.length ?? 0;
+  if (isMetadata(query)) return variableBytesOf(query);
   if (query.type === 'txn') return encodeOperation(query).length;
   if (query.type === 'historical') return bytesOfQuery(query.read);
   if (query.type === 'scan') return query.range.start.length + (query.range.end?.length ?? 0);

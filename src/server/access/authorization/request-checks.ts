@@ -20,8 +20,7 @@ import { requiredPermissions } from '../../../kv/access/required-permissions.ts'
 import type { Sender } from '../../../kv/contract/principal.ts';
 import { describeDenial, type RequestRejection } from './rejections.ts';
 import type { NodeLimits } from '../../config/settings.ts';
-import { isLeaseQuery } from '../../../kv/contract/query-kinds.ts';
-import { isSessionQuery } from '../../../kv/contract/query-kinds.ts';
+import { isMetadata, QUERY_SPECS } from '../../../ops/queries.ts';
 
 /** A write from a client, possibly forwarded by another node. `session` is 0n if the write has no client session. */
 export interface UncheckedWrite {
@@ -136,9 +135,11 @@ function invalidArgument(message: string): RequestRejection {
 
 /** Returns why a query is rejected, or null if it is valid. Its permissions are checked when it is executed. */
 export function checkQuery(query: AnyQuery, limits: NodeLimits): RequestRejection | null {
-  if (isLeaseQuery(query) || isSessionQuery(query) || query.type === 'fenceList') return null;
-  if (query.type === 'keyHistory') return checkKey(query.key, limits);
-  if (query.type === 'fenceVerify') return checkKey(query.waitQueue, limits);
+  if (isMetadata(query)) {
+    const spec = QUERY_SPECS[query.type];
+    if (spec.permission !== 'keys') return null;
+    return firstRejection(spec.touches(query), ({ key }) => checkKey(key, limits));
+  }
   if (query.type === 'historical') return checkQuery(query.read, limits);
   if (query.type === 'txn') return checkTxnSize(query, limits.maxTxnOps) ?? checkReadTxn(query, limits);
   if (query.type === 'scan') return query.range.end === null ? checkKeys([query.range.start], limits) : null;

@@ -18,7 +18,7 @@ import type { ClientMessage, RequestId, RequestedReadLevel } from '../../../wire
 import { isRenewal } from '../../../wire/operations/write-priority.ts';
 import { MemoryBudget } from '../../scheduling/memory-budget.ts';
 import type { ConnectionId } from '../../runtime/contract/loop-types.ts';
-import { isLeaseQuery } from '../../../kv/contract/query-kinds.ts';
+import { isMetadata, variableBytesOf } from '../../../ops/queries.ts';
 
 /** The principal of a request, and the connection on which its response is sent. */
 export interface RequestOrigin {
@@ -261,23 +261,7 @@ const ITEM_BYTES = 128;
 
 /** Estimates the memory of a waiting query. */
 function queryBytes(query: AnyQuery): number {
-  if (query.type === 'leaseInspect') return ITEM_BYTES + (query.after?.length ?? 0);
-  if (isLeaseQuery(query)) return ITEM_BYTES;
-  switch (query.type) {
-    case 'sessionList':
-      return ITEM_BYTES;
-    case 'keyHistory':
-      return ITEM_BYTES + query.key.length;
-    case 'fenceVerify':
-      return ITEM_BYTES + query.waitQueue.length;
-    case 'fenceList':
-      return ITEM_BYTES + (query.after?.length ?? 0);
-    case 'get':
-    case 'scan':
-    case 'historical':
-    case 'txn':
-      return stepBytes(query);
-  }
+  return isMetadata(query) ? ITEM_BYTES + variableBytesOf(query) : stepBytes(query);
 }
 
 function stepBytes(step: ReadStep): number {

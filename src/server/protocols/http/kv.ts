@@ -12,7 +12,7 @@ import type {
   ScanQuery,
   ScanResult,
 } from '../../../kv/contract/operation-and-query-types.ts';
-import { isRecordQueryResult } from '../../../kv/contract/query-kinds.ts';
+import { isMetadata } from '../../../ops/queries.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import { prefixRange } from '../../../wire/keys/ranges.ts';
 import { parseReadLevel } from '../../../wire/messages/read-level.ts';
@@ -212,7 +212,7 @@ async function read(
   const of = revision ?? response.revision;
   if (result.type === 'historical')
     return { response, revision: of, result: result.result, resume: result.resume };
-  if (result.type === 'txn' || !isRecordQueryResult(result)) {
+  if (result.type === 'txn' || isMetadata(result)) {
     throw new QuorateError('INTERNAL', 'unexpected response to a read');
   }
   return { response, revision: of, result, resume: null };

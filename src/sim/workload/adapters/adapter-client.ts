@@ -2,7 +2,7 @@
  * A client of the HTTP or etcd API. It sends random requests, one at a time and each to a random node, and records them
  * in the same history as the SDK's clients.
  */
-import { isRecordQueryResult } from '../../../kv/contract/query-kinds.ts';
+import { isMetadata } from '../../../ops/queries.ts';
 import type { RequestedReadLevel } from '../../../wire/messages/client-protocol.ts';
 import type { RandomStream } from '../../kernel/random.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
@@ -81,7 +81,7 @@ export class AdapterClient {
         this.open = 0;
       });
     if (response?.type === 'writeResponse') this.#knowledge.learnFromWrite(response.response);
-    if (response?.type === 'readResponse' && isRecordQueryResult(response.result))
+    if (response?.type === 'readResponse' && !isMetadata(response.result))
       this.#knowledge.learnFromRead(response.revision, response.result);
   }
 }

@@ -13,7 +13,7 @@ import type { ResponseMessage } from '../../../client/engine/state/request.ts';
 import { resolvePayload } from '../../../client/engine/rules/request-payload.ts';
 import { parseWriteId } from '../../../client/requests/resolve-write.ts';
 import type { OperationResponse } from '../../../kv/contract/operation-and-query-types.ts';
-import { isRecordQueryResult } from '../../../kv/contract/query-kinds.ts';
+import { isMetadata } from '../../../ops/queries.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import type { ReadLevel } from '../../../wire/messages/client-protocol.ts';
 import { encodeOperation } from '../../../wire/operations/operation-codec.ts';
@@ -130,11 +130,7 @@ export class CallRecorder {
         return this.#recordUnknown(request, call);
       this.#checkResponseRetained(output);
       this.#recording.record({ ...call, returnMs, ...request, outcome: { type: 'ok', output } });
-    } else if (
-      request.type === 'read' &&
-      response.type === 'readResponse' &&
-      isRecordQueryResult(response.result)
-    ) {
+    } else if (request.type === 'read' && response.type === 'readResponse' && !isMetadata(response.result)) {
       const { revision, level, result } = response;
       const output = { revision, level, result };
       this.#checkStalenessBound(request, response.ageMs);

@@ -1,5 +1,5 @@
 /** A client that sends random requests, one at a time, on the small set of keys that all clients share. */
-import { isRecordQueryResult } from '../../../kv/contract/query-kinds.ts';
+import { isMetadata } from '../../../ops/queries.ts';
 import type { EngineDriver } from '../../../client/requests/driver.ts';
 import type { ResponseMessage } from '../../../client/engine/state/request.ts';
 import type { RequestedReadLevel } from '../../../wire/messages/client-protocol.ts';
@@ -97,7 +97,7 @@ export class RandomClient {
 
   #learnFromResponse(response: ResponseMessage | null): void {
     if (response?.type === 'writeResponse') this.#knowledge.learnFromWrite(response.response);
-    if (response?.type === 'readResponse' && isRecordQueryResult(response.result)) {
+    if (response?.type === 'readResponse' && !isMetadata(response.result)) {
       this.#knowledge.learnFromRead(response.revision, response.result);
     }
   }
