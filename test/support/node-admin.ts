@@ -26,7 +26,7 @@ export function nodeAdmin(parts: Partial<NodeAdminDeps> = {}, rules = 'auth off'
     runtime: () => null,
     status: () => status,
     condition: () => status,
-    events: new RecentEvents(SILENT, clock, {}),
+    events: new RecentEvents(SILENT, clock, { tls: null }),
     faults: undefined,
     hasState: () => true,
     accessSaved: () => Promise.resolve(),

@@ -6,13 +6,8 @@ import { fetchClusterReport } from '../cluster/fetch-status.ts';
 import { type ClusterReport, statusesOf } from '../../health/report.ts';
 import { isLinked } from '../../admin/status.ts';
 import { toEnvName } from '../../server/config/flag-and-env-names.ts';
-import {
-  CLIENT_MEMORY_BYTES,
-  clientMemoryFor,
-  MEMORY_BUDGET_BYTES,
-  memoryBudgetFor,
-} from '../../server/config/memory-limits.ts';
-import { DRILLS } from '../../server/config/setting-definitions.ts';
+import { clientMemoryFor, memoryBudgetFor } from '../../server/config/memory-limits.ts';
+import type { SettingKey } from '../../server/config/setting-definitions.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { setPlacement } from '../placement/actions.ts';
 import { Output } from '../terminal/output.ts';
@@ -190,9 +185,9 @@ function nodeEnvironment(env: NodeJS.ProcessEnv, nodes: number): NodeJS.ProcessE
   const memoryBytes = hostMemoryBytes() / nodes;
   return {
     GLIBC_TUNABLES: MALLOC_TUNABLES,
-    [toEnvName(MEMORY_BUDGET_BYTES.key)]: String(memoryBudgetFor(memoryBytes)),
-    [toEnvName(CLIENT_MEMORY_BYTES.key)]: String(clientMemoryFor(memoryBytes)),
+    [toEnvName('memoryBudgetBytes' satisfies SettingKey)]: String(memoryBudgetFor(memoryBytes)),
+    [toEnvName('clientMemoryBytes' satisfies SettingKey)]: String(clientMemoryFor(memoryBytes)),
     ...rest,
-    [toEnvName(DRILLS.key)]: 'true',
+    [toEnvName('drills' satisfies SettingKey)]: 'true',
   };
 }

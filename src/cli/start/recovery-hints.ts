@@ -29,7 +29,7 @@ export function withRecoveryHint(
  * Returns a hint with the `quorate certs` command that issues this node's certificate. The user must run that command
  * where the cluster's `ca.key` is. Elsewhere it would create a new CA, which the other nodes do not trust.
  */
-function certsCommandHint({ id, peers, tls = null }: NodeSettings): string {
+function certsCommandHint({ id, peers, tls }: NodeSettings): string {
   const own = peers.filter((peer) => peer.id === id).map((peer) => `${id}=${formatEndpoint(peer.address)}`);
   const isMadeThere = tls !== null && path.basename(tls) === id;
   const output = isMadeThere ? path.dirname(tls) : 'certs';

@@ -527,7 +527,7 @@ function buildJoinRequest(
   { min: minLevel, max: maxLevel }: VersionRange,
   outline: LogOutline | null,
 ): JoinRequest {
-  const { clusterName, id, zone = null } = settings;
+  const { clusterName, id, zone } = settings;
   const { incarnation, genesis, memberSince, replaces } = identity;
   return {
     type: 'joinRequest',

@@ -1,5 +1,6 @@
 /** Port 0 lets the system choose a free port. Clients and peers must be told the port that it has chosen. */
-import type { HostPort, NodeSettings } from './settings.ts';
+import type { HostPort } from './setting-kinds.ts';
+import type { NodeSettings } from './settings.ts';
 
 export const FREE_PORT: HostPort = { host: '127.0.0.1', port: 0 };
 

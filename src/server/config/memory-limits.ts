@@ -7,25 +7,10 @@
  */
 import { DEFAULT_HISTORY, DEFAULT_LIMITS } from '../../wire/defaults.ts';
 import { divideMemory, IDLE_BYTES } from './memory-shares.ts';
-import * as kinds from './setting-kinds.ts';
-import type { Setting } from './setting-types.ts';
 import type { NodeLimits } from './settings.ts';
 
 const MIB = 1_024 * 1_024;
 const GIB = 1_024 * MIB;
-
-export const MEMORY_BUDGET_BYTES: Setting<number> = {
-  key: 'memoryBudgetBytes',
-  kind: kinds.integer('bytes', 0, 1_024 * GIB),
-  group: 'limits',
-  about:
-    'Memory limit for current and historical values. Above the limit, the oldest values spill to a scratch file in the ' +
-    '--data directory. Keys always stay in memory, about 250 bytes each. 0 keeps all values in memory.',
-  fallback: {
-    type: 'derived',
-    from: '64 MiB on a host or container with 1 GiB of memory, 576 MiB with 2 GiB, 1 GiB with 3 GiB or more',
-  },
-};
 
 /**
  * Returns the default memory budget for values:
@@ -51,19 +36,6 @@ export function memoryBudgetFor(memoryBytes: number): number {
 export function historyBytesFor(memoryBytes: number): number {
   return Math.min(DEFAULT_HISTORY.retainedBytes, Math.max(MIB, Math.floor((memoryBytes - IDLE_BYTES) / 4)));
 }
-
-export const CLIENT_MEMORY_BYTES: Setting<number> = {
-  key: 'clientMemoryBytes',
-  kind: kinds.integer('bytes', MIB, 1_024 * GIB),
-  group: 'limits',
-  about:
-    'Memory limit for watches, partially received requests, open etcd calls and buffered responses. ' +
-    'Above the limit, the clients using the most memory are disconnected and new watches are rejected.',
-  fallback: {
-    type: 'derived',
-    from: '204 MiB on a host or container with 1 GiB of memory, 409 MiB with 2 GiB, 768 MiB with 4 GiB or more; capped at the Node.js heap limit',
-  },
-};
 
 /** Watches and open calls live on the heap, so a heap that was made small lowers the default too. */
 export function clientMemoryFor(memoryBytes: number, heapBytes: number = Infinity): number {

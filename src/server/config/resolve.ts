@@ -7,14 +7,13 @@ import { DEFAULT_HISTORY } from '../../wire/defaults.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { isLoopback } from '../../wire/names/networks.ts';
 import { messageOf } from '../../wire/thrown.ts';
-import type { HostPort, NodeLimits, NodeSettings, PeerAddress } from './settings.ts';
+import type { HostPort, PeerAddress } from './setting-kinds.ts';
+import { LIMIT_KEYS, type NodeLimits, type NodeSettings, PLAIN_KEYS } from './settings.ts';
 import { UserSettings } from './sources.ts';
 import type { EffectiveSetting, SettingsFile, SettingsInput, SettingSource } from './sources.ts';
 import { divideMemory } from './memory-shares.ts';
 import * as memory from './memory-limits.ts';
-import * as table from './setting-definitions.ts';
-import { AUDIT_FILE, AUDIT_READS, AUDIT_WRITES } from './audit-settings.ts';
-import { REQUIRE_CLIENT_CERTIFICATE, TLS } from './tls-settings.ts';
+import { SETTINGS } from './setting-definitions.ts';
 import { decodeTextFile } from '../../wire/bytes/text-file.ts';
 import { rejectOtherKind } from '../../wire/snapshots/file-kinds.ts';
 
@@ -32,75 +31,57 @@ const STANDALONE_PEER: HostPort = { host: '127.0.0.1', port: 7401 };
 /** Validates the given settings and fills in defaults. Throws CONFIG_INVALID with the key, value and allowed range. */
 export function resolveSettings(input: SettingsInput): ResolvedSettings {
   const given = new UserSettings(input);
-  const id = given.require(table.STANDALONE)
-    ? (given.get(table.ID) ?? STANDALONE_ID)
-    : given.require(table.ID, '; a single node needs only --standalone and --data');
-  const dataDir = given.require(table.DATA);
+  const id = given.require('standalone')
+    ? (given.get('id') ?? STANDALONE_ID)
+    : given.require('id', '; a single node needs only --standalone and --data');
+  const dataDir = given.require('data');
   const standalone = isStandalone(given, input);
   const { clusterName, peers } = standalone
     ? standaloneMembers(given, id)
-    : { clusterName: given.require(table.CLUSTER), peers: given.require(table.PEERS) };
+    : { clusterName: given.require('cluster'), peers: given.require('peers') };
   const own = ownAddress(id, peers);
-  const clientListen = given.require(table.CLIENT);
+  const clientListen = given.require('client');
   const { memoryBytes = Infinity, heapBytes = Infinity } = input;
   const settings: NodeSettings = {
+    ...given.pick(PLAIN_KEYS),
     id,
     dataDir,
     clusterName,
     peers,
     standalone,
-    zone: given.get(table.ZONE) ?? null,
     clientListen,
-    peerListen: standalone ? own : (given.get(table.PEER) ?? own),
-    clientAdvertise: given.get(table.ADVERTISE) ?? advertisedAddress(clientListen, own),
-    insecure: given.require(table.INSECURE),
-    tls: given.get(TLS) ?? null,
-    requireClientCertificate: given.require(REQUIRE_CLIENT_CERTIFICATE),
-    auditFile: given.get(AUDIT_FILE) ?? null,
-    auditWrites: given.require(AUDIT_WRITES),
-    auditReads: given.require(AUDIT_READS),
-    heartbeatMs: given.require(table.HEARTBEAT_MS),
-    minElectionTimeoutMs: given.require(table.MIN_ELECTION_TIMEOUT_MS),
-    maxElectionTimeoutMs: given.require(table.MAX_ELECTION_TIMEOUT_MS),
-    watchProgressMs: given.require(table.WATCH_PROGRESS_MS),
-    loginTtlMs: given.require(table.LOGIN_TTL_MS),
+    peerListen: standalone ? own : (given.get('peer') ?? own),
+    clientAdvertise: given.get('advertise') ?? advertisedAddress(clientListen, own),
     limits: resolveLimits(given, memory.clientMemoryFor(memoryBytes, heapBytes)),
-    diskReserveBytes: given.require(table.DISK_RESERVE_BYTES),
     memoryBytes,
-    memoryBudgetBytes: given.get(memory.MEMORY_BUDGET_BYTES) ?? memory.memoryBudgetFor(memoryBytes),
+    memoryBudgetBytes: given.get('memoryBudgetBytes') ?? memory.memoryBudgetFor(memoryBytes),
     history: {
-      retentionMs: given.get(table.HISTORY_RETENTION_MS) ?? DEFAULT_HISTORY.retentionMs,
-      retainedRevisions: given.require(table.HISTORY_RETENTION_REVISIONS),
-      retainedBytes: given.get(table.HISTORY_RETENTION_BYTES) ?? memory.historyBytesFor(memoryBytes),
+      retentionMs: given.get('historyRetentionMs') ?? DEFAULT_HISTORY.retentionMs,
+      retainedRevisions: given.require('historyRetentionRevisions'),
+      retainedBytes: given.get('historyRetentionBytes') ?? memory.historyBytesFor(memoryBytes),
     },
-    snapshotLogBytes: given.require(table.SNAPSHOT_LOG_BYTES),
-    allowedOrigins: given.require(table.ALLOWED_ORIGINS),
-    allowedHosts: given.require(table.ALLOWED_HOSTS),
-    trustedProxies: given.require(table.TRUSTED_PROXIES),
-    logLevel: given.require(table.LOG_LEVEL),
-    drills: given.require(table.DRILLS),
   };
   checkConsistency(settings);
   return {
     settings,
-    sources: Object.fromEntries(table.SETTINGS.map(({ key }) => [key, given.sourceOf(key)])),
+    sources: Object.fromEntries(SETTINGS.map(({ key }) => [key, given.sourceOf(key)])),
   };
 }
 
 /** Returns the setting `standalone`. In programmatic options, its default is true if there are no `peers`. */
 function isStandalone(given: UserSettings, { options }: SettingsInput): boolean {
-  const isImplied = options !== undefined && given.sourceOf(table.STANDALONE.key).from === 'default';
-  return isImplied ? given.get(table.PEERS) === undefined : given.require(table.STANDALONE);
+  const isImplied = options !== undefined && given.sourceOf('standalone').from === 'default';
+  return isImplied ? given.get('peers') === undefined : given.require('standalone');
 }
 
 function standaloneMembers(given: UserSettings, id: string): Pick<NodeSettings, 'clusterName' | 'peers'> {
-  if (given.get(table.PEERS) !== undefined) {
+  if (given.get('peers') !== undefined) {
     throw configError('standalone and peers are mutually exclusive', {
       hint: 'remove standalone if the cluster has, or will have, other members',
     });
   }
   return {
-    clusterName: given.get(table.CLUSTER) ?? STANDALONE_CLUSTER,
+    clusterName: given.get('cluster') ?? STANDALONE_CLUSTER,
     peers: [{ id, address: STANDALONE_PEER }],
   };
 }
@@ -108,7 +89,7 @@ function standaloneMembers(given: UserSettings, id: string): Pick<NodeSettings, 
 /** Returns every setting with its value, even if a required one is missing. For `config print`. */
 export function listEffectiveSettings(input: SettingsInput): readonly EffectiveSetting[] {
   const given = new UserSettings(input);
-  return table.SETTINGS.map((row) => given.effective(row));
+  return SETTINGS.map((row) => given.effective(row));
 }
 
 /**
@@ -179,33 +160,24 @@ function advertisedAddress(listen: HostPort, own: HostPort): HostPort {
 }
 
 function resolveLimits(given: UserSettings, defaultClientBytes: number): NodeLimits {
-  const maxRequestBytes = given.require(table.MAX_REQUEST_BYTES);
-  const maxValueBytes = given.get(table.MAX_VALUE_BYTES) ?? maxRequestBytes;
+  const limits = given.pick(LIMIT_KEYS);
   return {
-    maxKeyBytes: given.require(table.MAX_KEY_BYTES),
-    maxValueBytes,
-    maxRequestBytes,
-    maxTxnOps: given.require(table.MAX_TXN_OPS),
-    maxConcurrentStreams: given.require(table.MAX_CONCURRENT_STREAMS),
-    maxPageRecords: given.require(table.MAX_PAGE_RECORDS),
-    maxPageBytes: given.require(table.MAX_PAGE_BYTES),
-    maxConnections: given.require(table.MAX_CONNECTIONS),
-    maxInFlightPerConnection: given.require(table.MAX_IN_FLIGHT_PER_CONNECTION),
-    maxWatchesPerConnection: given.require(table.MAX_WATCHES_PER_CONNECTION),
-    clientMemoryBytes: given.get(memory.CLIENT_MEMORY_BYTES) ?? defaultClientBytes,
-    principalWeights: given.require(table.PRINCIPAL_WEIGHTS),
+    ...limits,
+    maxValueBytes: limits.maxValueBytes ?? limits.maxRequestBytes,
+    clientMemoryBytes: limits.clientMemoryBytes ?? defaultClientBytes,
+    principalWeights: given.require('principalWeights'),
   };
 }
 
 function checkConsistency(settings: NodeSettings): void {
-  const { clientListen, peerListen, insecure, limits, tls = null } = settings;
+  const { clientListen, peerListen, insecure, limits, tls } = settings;
   const { heartbeatMs, minElectionTimeoutMs: minMs, maxElectionTimeoutMs: maxMs } = settings;
   if (insecure && tls !== null) {
     throw configError('insecure and tls are mutually exclusive', {
       hint: 'remove one of them',
     });
   }
-  if (tls === null && settings.requireClientCertificate === true)
+  if (tls === null && settings.requireClientCertificate)
     throw configError('requireClientCertificate requires tls', {
       hint: 'generate certificates with quorate certs and add --tls DIR',
     });

@@ -4,7 +4,16 @@
  */
 import { isIP } from 'node:net';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
-import type { HostPort, PeerAddress } from './settings.ts';
+
+export interface HostPort {
+  readonly host: string;
+  readonly port: number;
+}
+
+export interface PeerAddress {
+  readonly id: string;
+  readonly address: HostPort;
+}
 
 export type ParsedSetting<T> =
   | { readonly ok: true; readonly value: T }

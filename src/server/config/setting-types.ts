@@ -2,7 +2,6 @@
 import type { SettingKind, ParsedSetting } from './setting-kinds.ts';
 
 export interface Setting<T> {
-  readonly key: string;
   readonly kind: SettingKind<T>;
   readonly group: 'node' | 'listening' | 'security' | 'timing' | 'limits' | 'history';
   /** One or two sentences for the help: what the setting does, and the reason for its default. */
@@ -19,14 +18,15 @@ export type SettingDefault<T> =
 /**
  * A setting with its value type erased, so that all settings fit in one list. It can still be validated and printed.
  */
-export interface SettingRow extends Pick<Setting<unknown>, 'key' | 'group' | 'about'> {
+export interface SettingRow extends Pick<Setting<unknown>, 'group' | 'about'> {
+  readonly key: string;
   readonly metavar: string;
   readonly fallback: SettingDefault<string>;
   /** Validates a raw value. Returns it formatted as on a command line, or the rule that it violates. */
   check(raw: unknown): ParsedSetting<string>;
 }
 
-export function toSettingRow<T>({ key, group, about, kind, fallback }: Setting<T>): SettingRow {
+export function toSettingRow<T>(key: string, { group, about, kind, fallback }: Setting<T>): SettingRow {
   return {
     key,
     group,

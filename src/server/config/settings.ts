@@ -1,8 +1,44 @@
 import type { PrincipalWeights } from '../../kv/contract/principal.ts';
 import type { HistoryRetention } from '../../kv/history/compaction.ts';
+import { DEFAULT_LIMITS } from '../../wire/defaults.ts';
+import {
+  SETTING_KEYS,
+  type SettingKey,
+  type SettingTypes,
+  type SettingValues,
+} from './setting-definitions.ts';
+import type { HostPort, PeerAddress } from './setting-kinds.ts';
+
+/** The settings that `resolveSettings` renames, nests, or computes from other values. */
+const CUSTOM_KEYS = [
+  'id',
+  'data',
+  'cluster',
+  'peers',
+  'standalone',
+  'client',
+  'peer',
+  'advertise',
+  'principalWeights',
+  'memoryBudgetBytes',
+  'historyRetentionMs',
+  'historyRetentionRevisions',
+  'historyRetentionBytes',
+] as const satisfies readonly SettingKey[];
+
+type LimitKey = keyof typeof DEFAULT_LIMITS;
+type PlainKey = Exclude<SettingKey, LimitKey | (typeof CUSTOM_KEYS)[number]>;
+
+/** The settings that are copied to `NodeSettings.limits`. */
+export const LIMIT_KEYS = SETTING_KEYS.filter((key): key is LimitKey => key in DEFAULT_LIMITS);
+
+/** All other settings, which are copied to `NodeSettings` under their own keys. */
+export const PLAIN_KEYS = SETTING_KEYS.filter((key): key is PlainKey =>
+  [...LIMIT_KEYS, ...CUSTOM_KEYS].every((other) => other !== key),
+);
 
 /** All settings of a node after validation, as `openNode` takes them. */
-export interface NodeSettings {
+export interface NodeSettings extends Pick<SettingValues, PlainKey> {
   readonly id: string;
   readonly dataDir: string;
   readonly clusterName: string;
@@ -13,49 +49,11 @@ export interface NodeSettings {
    * @default false
    */
   readonly standalone?: boolean;
-  /**
-   * The name of this node's site, data center or rack.
-   * @default null: none
-   */
-  readonly zone?: string | null;
   readonly clientListen: HostPort;
   readonly peerListen: HostPort;
   /** The address that clients are told to connect to. The default is `clientListen`. */
   readonly clientAdvertise: HostPort;
-  /** Allows the ports to listen on non-loopback addresses without TLS and authentication. */
-  readonly insecure: boolean;
-  /**
-   * The directory with this node's certificate, its key and the CA certificate. If it is set, both ports use TLS.
-   * @default null: no encryption and no authentication
-   */
-  readonly tls?: string | null;
-  /** Whether the client port demands a certificate in the TLS handshake. It needs `tls`. @default false */
-  readonly requireClientCertificate?: boolean;
-  /**
-   * The file for the audit log.
-   * @default null: audit records go to the node's logger
-   */
-  readonly auditFile?: string | null;
-  /**
-   * The keys whose writes are recorded in the audit log: single keys (`config/db`) or prefixes (`config/*`).
-   * @default none
-   */
-  readonly auditWrites?: readonly string[];
-  /**
-   * The keys whose reads and watches are recorded in the audit log.
-   * @default none
-   */
-  readonly auditReads?: readonly string[];
-  readonly heartbeatMs: number;
-  readonly minElectionTimeoutMs: number;
-  readonly maxElectionTimeoutMs: number;
-  /** The interval of progress notifications to the quiet watches of etcd clients. */
-  readonly watchProgressMs: number;
-  /** TTL of an etcd client’s login token, measured from its last use. */
-  readonly loginTtlMs: number;
   readonly limits: NodeLimits;
-  /** The disk space to keep free, in bytes. 0 disables the check of free space. */
-  readonly diskReserveBytes: number;
   /**
    * The memory that this process may use, in bytes: the machine's memory, or the container's limit if that is lower.
    * Infinity means no limit.
@@ -64,51 +62,11 @@ export interface NodeSettings {
   /** The memory for stored values, in bytes; a part of `memoryBytes`. Further values move to a temporary file. */
   readonly memoryBudgetBytes: number;
   readonly history: HistoryRetention;
-  /** The minimum number of bytes that are appended to the log between two snapshots. */
-  readonly snapshotLogBytes: number;
-  /** The exact origins of web pages that may connect; none by default. */
-  readonly allowedOrigins: readonly string[];
-  /**
-   * Additional host names that are accepted in a request's `Host` header. IP addresses and `localhost` need no entry.
-   */
-  readonly allowedHosts: readonly string[];
-  /**
-   * Proxies whose `X-Forwarded-For` names the client: addresses, and networks in the form `10.0.0.0/8`.
-   * @default none
-   */
-  readonly trustedProxies?: readonly string[];
-  readonly logLevel: LogLevel;
-  /**
-   * Allows `/v1/drill` to pause or isolate this node for some seconds.
-   * @default false
-   */
-  readonly drills?: boolean;
 }
 
-export interface HostPort {
-  readonly host: string;
-  readonly port: number;
-}
+export type LogLevel = SettingTypes['logLevel'];
 
-export interface PeerAddress {
-  readonly id: string;
-  readonly address: HostPort;
-}
-
-export type LogLevel = 'silent' | 'error' | 'warn' | 'info' | 'debug' | 'trace';
-
-export interface NodeLimits {
-  readonly maxKeyBytes: number;
-  readonly maxValueBytes: number;
-  readonly maxRequestBytes: number;
-  readonly maxTxnOps: number;
-  readonly maxConcurrentStreams: number;
-  readonly maxPageRecords: number;
-  readonly maxPageBytes: number;
-  readonly maxConnections: number;
-  readonly maxInFlightPerConnection: number;
-  readonly maxWatchesPerConnection: number;
-  readonly clientMemoryBytes: number;
+export interface NodeLimits extends Pick<SettingTypes, LimitKey> {
   /**
    * The weights of principals. Wherever the node divides capacity among principals, a principal with weight
    * N gets N times the normal share.

@@ -6,7 +6,14 @@ import { inspect } from 'node:util';
 import { QuorateError } from '../../wire/errors.ts';
 import { closestSpelling } from './spelling.ts';
 import { toFlagName, toEnvName } from './flag-and-env-names.ts';
-import { SETTINGS } from './setting-definitions.ts';
+import {
+  isSettingKey,
+  SETTING_KEYS,
+  SETTINGS_BY_KEY,
+  type SettingKey,
+  type SettingTypes,
+  type SettingValues,
+} from './setting-definitions.ts';
 import type { Setting, SettingRow } from './setting-types.ts';
 import { trimFileValue } from '../../wire/bytes/text-file.ts';
 
@@ -54,8 +61,7 @@ export interface EffectiveSetting {
   readonly source: SettingSource;
 }
 
-const KEYS = SETTINGS.map(({ key }) => key);
-const VARIABLES = KEYS.map(toEnvName);
+const VARIABLES = SETTING_KEYS.map(toEnvName);
 const DEFAULT: SettingSource = { from: 'default', name: 'default' };
 
 /** The settings from all sources, by key. The constructor throws for unknown keys. */
@@ -70,18 +76,18 @@ export class UserSettings {
     this.#addVariables(env);
     for (const [key, raw] of Object.entries(flags)) {
       if (raw === undefined) continue;
-      if (!KEYS.includes(key))
-        throw unknownSettingError(toFlagName(key), closestSpelling(key, KEYS), toFlagName);
+      if (!isSettingKey(key))
+        throw unknownSettingError(toFlagName(key), closestSpelling(key, SETTING_KEYS), toFlagName);
       this.#given.set(key, { raw, source: { from: 'flag', name: toFlagName(key) } });
     }
   }
 
   #addOptions({ name, values, otherKeys = [] }: SettingsOptions): void {
     for (const [key, raw] of Object.entries(values)) {
-      if (!KEYS.includes(key))
+      if (!isSettingKey(key))
         throw unknownSettingError(
           `"${key}" in ${name}`,
-          closestSpelling(key, [...KEYS, ...otherKeys]),
+          closestSpelling(key, [...SETTING_KEYS, ...otherKeys]),
           quote,
         );
       if (raw !== undefined) this.#given.set(key, { raw, source: { from: 'option', name } });
@@ -95,8 +101,8 @@ export class UserSettings {
     }
     for (const [key, raw] of Object.entries(content)) {
       if (key.startsWith('//')) continue;
-      if (!KEYS.includes(key))
-        throw unknownSettingError(`"${key}" in ${path}`, closestSpelling(key, KEYS), quote);
+      if (!isSettingKey(key))
+        throw unknownSettingError(`"${key}" in ${path}`, closestSpelling(key, SETTING_KEYS), quote);
       this.#given.set(key, { raw, source: { from: 'file', name: path } });
     }
   }
@@ -107,7 +113,7 @@ export class UserSettings {
    * Others are ignored, because Kubernetes itself creates variables such as QUORATE_PORT for a service named quorate.
    */
   #addVariables(env: Readonly<Record<string, string | undefined>>): void {
-    for (const { key } of SETTINGS) {
+    for (const key of SETTING_KEYS) {
       const variable = toEnvName(key);
       // A value from a file of variables or from a Kubernetes secret often ends with a line break.
       const raw = trimFileValue(env[variable] ?? '');
@@ -121,7 +127,7 @@ export class UserSettings {
       const word = variable.slice('QUORATE_'.length);
       const meant = closestSpelling(
         word,
-        KEYS.map((key) => toEnvName(key).slice('QUORATE_'.length)),
+        SETTING_KEYS.map((key) => toEnvName(key).slice('QUORATE_'.length)),
       );
       if (meant !== null) throw unknownSettingError(variable, meant, (each) => `QUORATE_${each}`);
     }
@@ -135,24 +141,32 @@ export class UserSettings {
    * Returns the validated value that the user gave for the setting. If the user gave none, returns the setting's fixed
    * default, or undefined if it has no fixed default.
    */
-  get<T>(setting: Setting<T>): T | undefined {
-    const given = this.#given.get(setting.key);
+  get<K extends SettingKey>(key: K): SettingTypes[K] | undefined {
+    const setting: Setting<SettingTypes[K]> = SETTINGS_BY_KEY[key];
+    const given = this.#given.get(key);
     if (given === undefined) return setting.fallback.type === 'value' ? setting.fallback.value : undefined;
     const parsed = setting.kind.parse(given.raw);
     if (parsed.ok) return parsed.value;
-    throw invalidValueError(setting.key, given, parsed.rule);
+    throw invalidValueError(key, given, parsed.rule);
   }
 
   /** Returns the validated value of the setting, or its default. Throws CONFIG_INVALID if there is neither. */
-  require<T>(setting: Setting<T>, flagAdvice = ''): T {
-    const value = this.get(setting);
+  require<K extends SettingKey>(key: K, flagAdvice = ''): SettingTypes[K] {
+    const value = this.get(key);
     if (value !== undefined) return value;
-    const { key, kind, about } = setting;
+    const { kind, about } = SETTINGS_BY_KEY[key];
     const hint =
       this.#options === undefined
         ? `set ${toFlagName(key)} ${kind.metavar}, ${toEnvName(key)}, or "${key}" in a --config file${flagAdvice}`
         : `set "${key}" in ${this.#options.name}`;
     throw new QuorateError('CONFIG_INVALID', `${key} is not set. ${about}`, { details: { hint } });
+  }
+
+  /** Returns the values of the given settings. Throws CONFIG_INVALID if one is invalid. */
+  pick<K extends SettingKey>(keys: readonly K[]): Pick<SettingValues, K> {
+    const values: object = Object.fromEntries(keys.map((key) => [key, this.get(key) ?? null]));
+    // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- `fromEntries` loses the type of each key
+    return values as Pick<SettingValues, K>;
   }
 
   effective(row: SettingRow): EffectiveSetting {

@@ -97,7 +97,7 @@ export function describeNode(sources: StatusSources): NodeStatus {
     sources.peers?.members.list(runtime?.raft ?? null) ?? configuredMembers(settings);
   return {
     id: settings.id,
-    zone: settings.zone ?? null,
+    zone: settings.zone,
     version: PACKAGE_VERSION,
     nodejs: started.machine.nodejs ?? null,
     brokenHooks: started.machine.brokenHooks ?? [],
@@ -350,5 +350,5 @@ export function isRuntimeReady(runtime: Pick<NodeRuntime, 'isCatchingUp' | 'raft
 /** Returns the part of access that is local to a node with TLS, so that `quorate doctor` can compare it. */
 function trustSettings({ settings, caFingerprints }: StatusSources): Readonly<Record<string, string>> {
   if (caFingerprints === null) return {};
-  return { ...caFingerprints, requireClientCertificate: String(settings.requireClientCertificate === true) };
+  return { ...caFingerprints, requireClientCertificate: String(settings.requireClientCertificate) };
 }

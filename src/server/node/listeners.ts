@@ -47,11 +47,12 @@ export async function bindPorts(
   // settings since they were validated.
   if (certificates === null) rejectExposedPorts(settings);
   certificates?.setRevokedSerials(authentication.access.state?.rules.revokedSerials ?? new Set());
-  const gate = new ClientGate(authentication, certificates, settings.trustedProxies ?? []);
+  const gate = new ClientGate(authentication, certificates, settings.trustedProxies);
   // The handshake knows nothing of revocations, and is not repeated when a CA is removed.
   const demandCertificate = (request: AnyRequest): HttpRejection | null => {
-    const problem =
-      settings.requireClientCertificate === true ? (certificates?.problemOfClient(request) ?? null) : null;
+    const problem = settings.requireClientCertificate
+      ? (certificates?.problemOfClient(request) ?? null)
+      : null;
     if (problem === null) return null;
     return {
       status: 401,
@@ -231,7 +232,7 @@ function tlsOptions(
   if (port === 'peer') return { isOwnHost, tls: { keys, minVersion: 'TLSv1.3' } };
   return {
     isOwnHost,
-    tls: { keys, minVersion: 'TLSv1.2', demandsCertificate: requireClientCertificate === true },
+    tls: { keys, minVersion: 'TLSv1.2', demandsCertificate: requireClientCertificate },
     limits: { maxPendingConnections: MAX_TLS_CLIENT_HANDSHAKES },
   };
 }

@@ -39,7 +39,7 @@ export function buildLoopOptions(
     heartbeatMs: settings.heartbeatMs,
     maxElectionTimeoutMs: settings.maxElectionTimeoutMs,
     meters,
-    hasTls: (settings.tls ?? null) !== null,
+    hasTls: settings.tls !== null,
     auditedWrites: auditedKeys('auditWrites', settings),
     auditedReads: auditedKeys('auditReads', settings),
     ...(tap === undefined ? {} : { tap }),

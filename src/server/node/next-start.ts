@@ -13,7 +13,8 @@ import { NodeCertificates } from '../access/certificates/node-certificates.ts';
 import { CERTS_HINT } from '../access/certificates/tls-files.ts';
 import { sharedSettings } from '../cluster/members/link-options.ts';
 import { checkSettingsFitDirectory } from '../cluster/node-directory.ts';
-import type { HostPort, NodeSettings } from '../config/settings.ts';
+import type { HostPort } from '../config/setting-kinds.ts';
+import type { NodeSettings } from '../config/settings.ts';
 import { isDiskLow } from '../maintenance/space/disk-thresholds.ts';
 import type { Logger } from '../runtime/host/logger.ts';
 import type { CurrentRun } from '../runtime/host/node-host.ts';
@@ -67,10 +68,7 @@ function hintOf(error: unknown, run: CurrentRun): string | null {
     : 'No other node has this data: save a backup while the node is still running, and restore it.';
 }
 
-async function checkTls(
-  { id, tls = null, insecure }: NodeSettings,
-  { clusterUsesTls }: CurrentRun,
-): Promise<void> {
+async function checkTls({ id, tls, insecure }: NodeSettings, { clusterUsesTls }: CurrentRun): Promise<void> {
   if (tls !== null) await NodeCertificates.open({ id, tls }, SILENT);
   else if (clusterUsesTls && !insecure) throw missingTlsError();
 }
@@ -119,7 +117,7 @@ function checkHandshake(next: NodeSettings, { settings, hasLinks }: CurrentRun):
   const [before, after] = [settings, next].map(
     (each): Readonly<Record<string, string>> => ({
       ...sharedSettings(each),
-      tls: (each.tls ?? null) === null ? 'off' : 'on',
+      tls: each.tls === null ? 'off' : 'on',
     }),
   );
   const name = [...SETTINGS_MUST_BE_EQUAL, 'tls'].find((each) => before?.[each] !== after?.[each]);

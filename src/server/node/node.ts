@@ -117,7 +117,7 @@ export class RunningNode {
       poll: async () => (await this.#peers?.peerPoller.poll()) ?? null,
       restart: (work) => this.#restartForRecovery(work),
     });
-    this.#access = new NodeAccess({ hasTls: (settings.tls ?? null) !== null });
+    this.#access = new NodeAccess({ hasTls: settings.tls !== null });
     this.#storedAccess = new StoredAccess({
       access: this.#access,
       clock: host.clock,

@@ -36,11 +36,7 @@ export async function openNode(settings: NodeSettings, options: OpenOptions): Pr
   const audit = await openAuditLog(settings, options.host ?? systemHost, log);
   const machine = options.host ?? (await openMachineHost(settings, options));
   const host = { ...machine, audit };
-  const node = new RunningNode(
-    settings,
-    log,
-    settings.drills === true ? withFaults(host, settings, log) : host,
-  );
+  const node = new RunningNode(settings, log, settings.drills ? withFaults(host, settings, log) : host);
   await node.open();
   return node;
 }
@@ -49,7 +45,7 @@ async function openMachineHost(
   settings: NodeSettings,
   { log, readNextSettings = () => Promise.resolve(settings) }: OpenOptions,
 ): Promise<NodeHost> {
-  const { id, tls = null } = settings;
+  const { id, tls } = settings;
   const host = tls === null ? systemHost : createTlsHost(await NodeCertificates.open({ id, tls }, log));
   return {
     ...host,

@@ -85,7 +85,7 @@ function clientAddressOf(port: number | undefined, client: string | undefined): 
   throw new QuorateError('CONFIG_INVALID', message);
 }
 
-function toEmbeddedNode(node: RunningNode, { clientAdvertise, tls = null }: NodeSettings): EmbeddedNode {
+function toEmbeddedNode(node: RunningNode, { clientAdvertise, tls }: NodeSettings): EmbeddedNode {
   const address = formatEndpoint(clientAdvertise);
   let stopping: Promise<void> | null = null;
   const ready = new Deferred<void>();

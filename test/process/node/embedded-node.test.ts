@@ -1,13 +1,12 @@
 import { mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { afterEach, beforeEach, expect, expectTypeOf, test } from 'vitest';
 
 import { freePorts } from '../../support/harness/free-ports.mjs';
 import { connect } from '../../../src/client/index.ts';
-import { SETTINGS } from '../../../src/server/config/setting-definitions.ts';
-import { startNode } from '../../../src/server/index.ts';
-import { readText } from '../../tidy/repository.ts';
+import type { SettingKey } from '../../../src/server/config/setting-definitions.ts';
+import { type NodeSettingOptions, startNode } from '../../../src/server/index.ts';
 
 let data: string;
 
@@ -61,8 +60,10 @@ test.each<readonly [object, string, string]>([
 });
 
 test('every setting of the table has a typed option', () => {
-  const declared = readText('src/server/config/setting-options.ts').matchAll(/^ {2}readonly (\w+)/gmu);
-  expect([...declared].map(([, key]) => key)).toEqual(SETTINGS.map(({ key }) => key));
+  expectTypeOf<keyof NodeSettingOptions>().toEqualTypeOf<SettingKey>();
+  expectTypeOf<NodeSettingOptions['data']>().toEqualTypeOf<string>();
+  expectTypeOf<NodeSettingOptions['client']>().toEqualTypeOf<string | undefined>();
+  expectTypeOf<NodeSettingOptions['heartbeatMs']>().toEqualTypeOf<number | undefined>();
 });
 
 test('a node with peers waits for init, and its ready promise rejects at a stop', async () => {

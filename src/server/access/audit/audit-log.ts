@@ -11,7 +11,7 @@ import { RejectionRateLimiter } from './rejection-rate-limiter.ts';
  * reported to `log`. Rejects with RESOURCE_UNAVAILABLE if the file cannot be written.
  */
 export async function openAuditLog(
-  { id, auditFile = null }: Pick<NodeSettings, 'id' | 'auditFile'>,
+  { id, auditFile }: Pick<NodeSettings, 'id' | 'auditFile'>,
   { clock, wallNow = () => 0 }: Pick<NodeHost, 'clock' | 'wallNow'>,
   log: Logger,
 ): Promise<AuditSink> {

@@ -483,8 +483,7 @@ export class ClusterMembers {
 
   /** Returns the zone with which a member runs, or else its zone in the roster; null if it has none. */
   #zoneOf(id: MemberId): string | null {
-    if (id === memberId(this.#settings.id, this.#directory.identity.incarnation))
-      return this.#settings.zone ?? null;
+    if (id === memberId(this.#settings.id, this.#directory.identity.incarnation)) return this.#settings.zone;
     const reported = this.#reportedZones.get(id);
     if (reported !== undefined) return reported;
     return this.#memberRecords.find((each) => each.id === id)?.zone ?? null;

@@ -14,7 +14,7 @@ const MAX_SHOWN_LENGTH = 200;
 export function sharedSettings(settings: NodeSettings): Readonly<Record<string, string>> {
   const { heartbeatMs, minElectionTimeoutMs, maxElectionTimeoutMs, limits, history } = settings;
   const { maxKeyBytes, maxValueBytes, maxRequestBytes } = limits;
-  const { auditWrites = [], auditReads = [] } = settings;
+  const { auditWrites, auditReads } = settings;
   const shared = {
     heartbeatMs,
     minElectionTimeoutMs,
@@ -48,7 +48,7 @@ function selfIdentity(settings: NodeSettings, incarnation: string, host: NodeHos
     processId: host.newProcessId(),
     voters: settings.peers.map(({ id }) => id).toSorted(),
     client: formatEndpoint(settings.clientAdvertise),
-    zone: settings.zone ?? null,
+    zone: settings.zone,
     settings: sharedSettings(settings),
   };
 }

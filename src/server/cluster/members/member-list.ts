@@ -43,7 +43,7 @@ export function listMembers(
 }
 
 /** Returns the member list that is shown before the cluster is bootstrapped: the peers in the settings. */
-export function configuredMembers({ id: self, peers, zone = null }: NodeSettings): MemberList {
+export function configuredMembers({ id: self, peers, zone }: NodeSettings): MemberList {
   const members = peers.map(
     ({ id, address }): MemberInfo => ({
       id,

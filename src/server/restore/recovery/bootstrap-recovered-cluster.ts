@@ -167,7 +167,7 @@ function firstMembership(
   old: Membership | undefined,
 ): Membership {
   const self = memberId(settings.id, directory.identity.incarnation);
-  const zone = settings.zone ?? null;
+  const zone = settings.zone;
   const zones = invited.flatMap((name) => step.invited.find(({ id }) => id === name)?.zone ?? []);
   const { level, placement } = old ?? {};
   return {

@@ -212,7 +212,7 @@ export class Survivor {
     return {
       id: settings.id,
       member: `${settings.id}#${incarnation}`,
-      zone: settings.zone ?? null,
+      zone: settings.zone,
       peer: ownPeerAddress(settings),
       clients: survivors,
       lastClients: lastClients.filter(({ id, address }) => id !== settings.id && isAddress(address)),

@@ -33,7 +33,7 @@ export class RecentEvents {
   #ledTerm: Term | null = null;
 
   constructor(log: Logger, clock: HostClock, { tls }: Pick<NodeSettings, 'tls'>) {
-    this.consoleOrigins = new ConsoleOrigins((tls ?? null) !== null);
+    this.consoleOrigins = new ConsoleOrigins(tls !== null);
     this.#clock = clock;
     this.#startedAt = clock.now();
     this.log = this.#events.wrapLogger(log, () => this.#uptimeMs);

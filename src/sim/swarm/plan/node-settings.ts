@@ -1,5 +1,6 @@
 /** Derives the settings of the simulated nodes, and the names of all hosts, from a run's configuration (`RunPlan`). */
-import type { NodeSettings } from '../../../server/config/settings.ts';
+import { type NodeSettings, PLAIN_KEYS } from '../../../server/config/settings.ts';
+import { UserSettings } from '../../../server/config/sources.ts';
 import { DEFAULT_LIMITS } from '../../../wire/defaults.ts';
 import type { HostNames } from './link-faults.ts';
 import { DISK_RESERVE_BYTES } from './heavy-load.ts';
@@ -33,7 +34,9 @@ export function nodeSettingsOf(plan: RunPlan): readonly NodeSettings[] {
   const zones = zonesOf(plan);
   const all = nodes.map((id) => ({ id, address: { host: id, port: PEER_PORT } }));
   const initialMembers = all.slice(0, plan.size);
+  const defaults = new UserSettings({}).pick(PLAIN_KEYS);
   return nodes.map((id, position) => ({
+    ...defaults,
     id,
     dataDir: `/data/${id}`,
     clusterName: 'simulated',
@@ -53,10 +56,5 @@ export function nodeSettingsOf(plan: RunPlan): readonly NodeSettings[] {
     memoryBudgetBytes: MEMORY_BUDGET_BYTES,
     history: HISTORY,
     snapshotLogBytes: plan.snapshotLogBytes,
-    watchProgressMs: 5_000,
-    loginTtlMs: 3_600_000,
-    allowedOrigins: [],
-    allowedHosts: [],
-    logLevel: 'info',
   }));
 }

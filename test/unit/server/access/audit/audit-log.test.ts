@@ -21,7 +21,7 @@ test('without an audit file, the node log gets every write record and a limited 
   const logged: object[] = [];
   const log = { error: unused, warn: unused, info: (data: object) => void logged.push(data), debug: unused };
   const clock = Object.assign(new ManualClock(), { endOfTurn: () => unused });
-  const trail = await openAuditLog({ id: 'n1' }, { clock }, log);
+  const trail = await openAuditLog({ id: 'n1', auditFile: null }, { clock }, log);
   for (let count = 0; count < 100; count += 1) {
     trail.record(REJECTED);
     trail.record(WRITE);
