@@ -1,5 +1,6 @@
 /** Calls the routes of the table: chooses the node, repeats the request, and makes the error. */
 import * as v from 'valibot';
+import { globalTimers, sleep } from '../base/wait.ts';
 import { DEFAULT_TIMEOUT_MS } from '../wire/defaults.ts';
 import { QuorateError } from '../wire/errors.ts';
 import { messageOf } from '../wire/thrown.ts';
@@ -126,7 +127,7 @@ export class AdminClient {
             : withOutcome(error, 'not-applied');
         onRetry?.(error);
       }
-      await new Promise((resolve) => setTimeout(resolve, RETRY_DELAY_MS));
+      await sleep(globalTimers, RETRY_DELAY_MS);
     }
   }
 

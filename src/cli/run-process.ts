@@ -1,4 +1,5 @@
 /** Runs a program as this process: its arguments, its standard streams and its exit. */
+import { MAX_TIMER_MS } from '../base/clock.ts';
 import { guardAgainstClosedTerminal } from './terminal/closed-terminal.ts';
 import { EXIT } from './terminal/exit-codes.ts';
 import { formatError } from './terminal/format-error.ts';
@@ -13,7 +14,7 @@ import { QuorateError } from '../wire/errors.ts';
  * How long to wait at exit for standard output to be read, as in `quorate scan | less`. This is the longest delay that
  * a timer accepts, so in practice there is no limit.
  */
-const STDOUT_FLUSH_MS = 2 ** 31 - 1;
+const STDOUT_FLUSH_MS = MAX_TIMER_MS;
 /**
  * How long to wait at exit for standard error to be read. It is short, since a supervisor may be waiting for the exit.
  */

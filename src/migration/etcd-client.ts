@@ -1,5 +1,6 @@
 /** A client of etcd's gRPC API. It uses one endpoint at a time, and goes on to the next when that fails. */
-import { setTimeout as sleep } from 'node:timers/promises';
+import { systemClock } from '../base/system-clock.ts';
+import { sleep } from '../base/wait.ts';
 import { ETCD_ERRORS, EtcdError, GRPC } from '../etcd/contract/etcd-errors.ts';
 import type { PartialMessage } from '../etcd/protobuf/message.ts';
 import { AuthenticateRequest, AuthenticateResponse } from '../etcd/schema/auth.ts';
@@ -62,7 +63,7 @@ export class EtcdClient implements Disposable {
             cause: error,
             details: { hint: UNREACHABLE_HINT },
           });
-        await sleep(RETRY_MS, null, { signal: this.#signal });
+        await sleep(systemClock, RETRY_MS, this.#signal);
       }
     }
   }

@@ -10,7 +10,8 @@
  * The copy reads each page at the newest revision, so that no compaction can disturb it. The changes since its beginning
  * then make it consistent. If those were compacted, the keys are listed again, and only the differences are copied.
  */
-import { setTimeout as sleep } from 'node:timers/promises';
+import { systemClock } from '../base/system-clock.ts';
+import { sleep } from '../base/wait.ts';
 import { keyToLatin1 } from '../kv/tables/key-text.ts';
 import { type Bytes, type KvRecord, NO_LEASE, type Revision } from '../ops/records.ts';
 import { QuorateError } from '../wire/errors.ts';
@@ -75,7 +76,7 @@ export class ClusterImport {
     cutover.onCaughtUp();
     const result = await this.#follow(cutover);
     reporter.notice('The cluster is serving clients. Checking for late writes to etcd.');
-    await sleep(AFTERWARDS_MS, null, { signal });
+    await sleep(systemClock, AFTERWARDS_MS, signal);
     client.retryTimeoutMs = 0;
     const leaseOf = (text: string): bigint => writer.records.get(text)?.lease ?? NO_LEASE;
     await failOnLateWrites(this.#source, { revision: result.revision, leaseOf, reporter });
@@ -112,7 +113,7 @@ export class ClusterImport {
       const last = key === null ? '' : `; last write ${seconds} s ago: ${showKey(key)}`;
       const doing = cutover.isAllowed() ? 'waiting for the writes to stop' : 'following';
       reporter.progress(`${doing}: revision ${this.#revision}, ${writer.records.size} keys${last}`);
-      await sleep(POLL_MS, null, { signal });
+      await sleep(systemClock, POLL_MS, signal);
     }
   }
 

@@ -15,6 +15,9 @@ type Example = readonly [dir: string, text: string, rule: string];
 const REJECTED: readonly Example[] = [
   ['src/raft', `import type { B } from '../wire/b.ts';`, IMPORTS],
   ['src/raft', `import { b } from 'node:crypto';`, IMPORTS],
+  ['src/base', `import type { B } from '../wire/b.ts';`, IMPORTS],
+  ['src/raft', `import { b } from '../base/wait.ts';`, IMPORTS],
+  ['src/client', `import { b } from '../base/system-clock.ts';`, IMPORTS],
   ['src/kv/rows', `export { b } from '../../raft/deep/b.ts';`, IMPORTS],
   ['src/kv', `import('level');`, IMPORTS],
   ['src/kv', `type B = import('../wire/b.ts').B;`, 'consistent-type-imports'],

@@ -1,7 +1,8 @@
 /** The action of `bench`: a closed loop, in which each of several workers sends its next request after the previous response. */
 import { randomBytes } from 'node:crypto';
 import { createHistogram } from 'node:perf_hooks';
-import { setTimeout as pause } from 'node:timers/promises';
+import { systemClock } from '../../base/system-clock.ts';
+import { sleep } from '../../base/wait.ts';
 import { connect } from '../../client/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { type ConnectionSettings, credentialsOf } from '../cluster/connection.ts';
@@ -96,7 +97,7 @@ async function measure(
     } catch (error) {
       if (!QuorateError.is(error) || !(error.retryable || error.outcome === 'unknown')) throw error;
       failures.set(error.code, (failures.get(error.code) ?? 0) + 1);
-      await pause(PAUSE_AFTER_ERROR_MS);
+      await sleep(systemClock, PAUSE_AFTER_ERROR_MS);
     }
   });
   const requests = micros.count;

@@ -1,5 +1,6 @@
 /** Sends `init` to one of the endpoints, after it has checked that none of them belongs to a cluster. */
-import { setTimeout as sleep } from 'node:timers/promises';
+import { systemClock } from '../../base/system-clock.ts';
+import { sleep } from '../../base/wait.ts';
 import { withOutcome } from '../../admin/failures.ts';
 import { type ResponseOf, ROUTES } from '../../admin/routes.ts';
 import { describePeerMismatch, formatMemberIds } from '../../health/cluster-identity.ts';
@@ -49,7 +50,7 @@ export async function initCluster(
       throw mayHaveBootstrapped
         ? withOutcome(result, 'unknown', result.details.hint ?? ROUTES.init.unknownHint)
         : result;
-    await sleep(RETRY_DELAY_MS);
+    await sleep(systemClock, RETRY_DELAY_MS);
   }
 }
 

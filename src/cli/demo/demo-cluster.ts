@@ -1,6 +1,7 @@
 /** The nodes of a demo cluster. */
 import { Writable } from 'node:stream';
-import { setTimeout as pause } from 'node:timers/promises';
+import { systemClock } from '../../base/system-clock.ts';
+import { pollUntil } from '../../base/wait.ts';
 import { initCluster } from '../cluster/init-cluster.ts';
 import { fetchClusterReport } from '../cluster/fetch-status.ts';
 import { type ClusterReport, statusesOf } from '../../health/report.ts';
@@ -103,17 +104,15 @@ export class DemoCluster {
     const isAcross = (one: string, other: string): boolean => ids.includes(one) !== ids.includes(other);
     for (const node of this.nodes)
       node.isolateFrom(this.nodes.flatMap(({ id }) => (isAcross(node.id, id) ? id : [])));
-    const until = performance.now() + LINKS_TIMEOUT_MS;
-    while (performance.now() < until) {
-      const statuses = statusesOf((await this.fetchReport()).nodes);
-      if (
+    await pollUntil(
+      systemClock,
+      { intervalMs: LINKS_POLL_MS, timeoutMs: LINKS_TIMEOUT_MS },
+      async () => statusesOf((await this.fetchReport()).nodes),
+      (statuses) =>
         statuses.every((status) =>
           statuses.every(({ id }) => isLinked(status, id) !== isAcross(status.id, id)),
-        )
-      )
-        return;
-      await pause(LINKS_POLL_MS);
-    }
+        ),
+    );
   }
 
   /** The ids of the nodes, and the names of their zones. */

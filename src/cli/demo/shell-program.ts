@@ -1,6 +1,7 @@
 /** The commands of the demo's shell: the client commands of the command line, and some that control the demo. */
-import { setTimeout as pause } from 'node:timers/promises';
 import { Command } from 'commander';
+import { systemClock } from '../../base/system-clock.ts';
+import { sleep } from '../../base/wait.ts';
 import { diagnose } from '../../health/diagnose.ts';
 import { pollUntilFindingsRepeat, printDiagnosis } from '../doctor/doctor.ts';
 import { printStatus } from '../cluster/status-table.ts';
@@ -118,7 +119,10 @@ function addDoctorCommand(program: Command, context: ShellContext): void {
   addOutputFlag(program.command('doctor'))
     .summary('Diagnose cluster problems and suggest fixes')
     .action(async (_flags: object, command: Command) => {
-      const diagnosis = await pollUntilFindingsRepeat(() => context.cluster.fetchReport(), pause);
+      const diagnosis = await pollUntilFindingsRepeat(
+        () => context.cluster.fetchReport(),
+        (ms) => sleep(systemClock, ms),
+      );
       await printDiagnosis(createCommandOutput(command, context), diagnosis);
     });
 }

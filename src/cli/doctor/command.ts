@@ -1,5 +1,6 @@
-import { setTimeout } from 'node:timers/promises';
 import type { Command } from 'commander';
+import { systemClock } from '../../base/system-clock.ts';
+import { sleep } from '../../base/wait.ts';
 import { STATUS_TIMEOUT_MS } from '../../wire/defaults.ts';
 import { addClientFlagsWithTimeout, readClientFlags } from '../command/client-flags.ts';
 import { EXIT } from '../terminal/exit-codes.ts';
@@ -35,7 +36,7 @@ export function addDoctorCommand(parent: Command, io: Io, setExitCode: (code: Ex
       ]);
       const diagnosis = await pollUntilFindingsRepeat(
         () => fetchReportOfAllNodes(connection, timeoutMs),
-        setTimeout,
+        (ms) => sleep(systemClock, ms),
       );
       await printDiagnosis(out, { ...diagnosis, findings: withConnectionFlags(diagnosis.findings, command) });
       if (diagnosis.findings.some(needsAction)) setExitCode(EXIT.unhealthy);

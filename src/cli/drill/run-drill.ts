@@ -5,7 +5,8 @@
  *
  * It is safe to kill this process at any time: the node clears the fault itself, and the test keys expire with a lease.
  */
-import { setTimeout as pause } from 'node:timers/promises';
+import { systemClock } from '../../base/system-clock.ts';
+import { sleep } from '../../base/wait.ts';
 import { STATUS_TIMEOUT_MS } from '../../wire/defaults.ts';
 import { isNotApplied, withOutcome } from '../../admin/failures.ts';
 import { QuorateError } from '../../wire/errors.ts';
@@ -130,7 +131,7 @@ async function sleepUnlessInterrupted(
   interrupt: AbortSignal | null,
   outcome: QuorateError['outcome'],
 ): Promise<void> {
-  await pause(ms, undefined, interrupt === null ? {} : { signal: interrupt }).catch((cause: unknown) => {
+  await sleep(systemClock, ms, interrupt ?? undefined).catch((cause: unknown) => {
     throw new QuorateError('ABORTED', 'interrupted', { outcome, cause });
   });
 }
@@ -216,7 +217,7 @@ async function measureElection(
       if (isNew && seen.noticedMs === null) seen = { ...seen, noticedMs: ms };
       if (isNew && status.leader !== null && seen.leader === null)
         seen = { ...seen, electedMs: ms, leader: status.leader };
-      await pause(ELECTION_POLL_MS);
+      await sleep(systemClock, ELECTION_POLL_MS);
     }
   };
   await Promise.all(nodes.filter(({ id }) => id !== leader).map(({ client }) => watch(client)));

@@ -1,5 +1,6 @@
 /** `init`: bootstraps a cluster, waits for its first leader, and prints the result. */
-import { setTimeout as sleep } from 'node:timers/promises';
+import { systemClock } from '../../base/system-clock.ts';
+import { pollUntil } from '../../base/wait.ts';
 import { fetchEndpointStatuses, initCluster } from '../cluster/init-cluster.ts';
 import type { ConnectionSettings } from '../cluster/connection.ts';
 import type { NodeStatus } from '../../admin/status.ts';
@@ -62,15 +63,15 @@ async function waitForLeader(
   connection: ConnectionSettings,
   isNew: boolean,
 ): Promise<readonly NodeStatus[] | null> {
-  const untilMs = performance.now() + LEADER_WAIT_MS;
-  for (;;) {
+  const fetchStatuses = async (): Promise<readonly NodeStatus[] | null> => {
     const responses = await fetchEndpointStatuses(connection);
     if (responses.every(({ rejection = null }) => rejection !== null)) return null;
-    const statuses = responses.flatMap(({ status }) => status ?? []);
-    const isLed = statuses.some(hasLeader) && (!isNew || statuses.every(hasLeader));
-    if (isLed || performance.now() >= untilMs) return statuses;
-    await sleep(POLL_INTERVAL_MS);
-  }
+    return responses.flatMap(({ status }) => status ?? []);
+  };
+  const isDone = (statuses: readonly NodeStatus[] | null): boolean =>
+    statuses === null || (statuses.some(hasLeader) && (!isNew || statuses.every(hasLeader)));
+  const timing = { intervalMs: POLL_INTERVAL_MS, timeoutMs: LEADER_WAIT_MS };
+  return await pollUntil(systemClock, timing, fetchStatuses, isDone);
 }
 
 function hasLeader({ leader }: NodeStatus): boolean {

@@ -1,5 +1,7 @@
 /** The actions of the `lease` commands. */
-import { setTimeout as pause } from 'node:timers/promises';
+import { MAX_TIMER_MS } from '../../base/clock.ts';
+import { systemClock } from '../../base/system-clock.ts';
+import { sleep } from '../../base/wait.ts';
 import type { Db, LeaseState } from '../../client/index.ts';
 import { keyBytes } from '../../client/arguments/keys.ts';
 import { RENEWALS_PER_TTL } from '../../client/engine/rules/timeouts-and-limits.ts';
@@ -9,8 +11,6 @@ import { removeInBatches, filterByPrincipal } from '../terminal/filter-and-remov
 import type { Output, OutputRow } from '../terminal/output.ts';
 import type { CommandContext } from '../command/context.ts';
 
-/** The longest delay that `setTimeout` accepts. A lease's renewal interval can be longer, so it is capped at this. */
-const MAX_PAUSE_MS = 2 ** 31 - 1;
 /**
  * Delay before retrying a failed renewal. It is short because the failed call has usually already waited for its whole
  * timeout.
@@ -61,7 +61,7 @@ export async function keepAlive(
         printNotice(`renewal failed, retrying: ${error.message}`);
         return RETRY_DELAY_MS * RENEWALS_PER_TTL;
       });
-      await pause(Math.min(ttlMs / RENEWALS_PER_TTL, MAX_PAUSE_MS), undefined, { signal: interrupt });
+      await sleep(systemClock, Math.min(ttlMs / RENEWALS_PER_TTL, MAX_TIMER_MS), interrupt);
     }
   } catch (error) {
     if (!interrupt.aborted) throw error;

@@ -3,7 +3,9 @@ import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { constants } from 'node:os';
-import { setTimeout as pause } from 'node:timers/promises';
+import { systemClock } from '../../base/system-clock.ts';
+import { sleep } from '../../base/wait.ts';
+import { exponentialBackoffMs } from '../../base/backoff.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { createProcessGroup } from './process-group.ts';
 import type { ProcessGroup } from './process-group.ts';
@@ -106,8 +108,8 @@ export class ChildCommand implements Disposable {
   async waitForExit(): Promise<number> {
     await this.#exited;
     if (this.#isStopRequested) this.#killAfterGracePeriod();
-    for (let ms: number = POLL_MS.first; this.#group.isAlive(this.#child); ms *= 2) {
-      await pause(Math.min(ms, POLL_MS.last));
+    for (let polls = 0; this.#group.isAlive(this.#child); polls += 1) {
+      await sleep(systemClock, exponentialBackoffMs(POLL_MS.first, polls, POLL_MS.last));
     }
     const { exitCode, signalCode } = this.#child;
     return exitCode ?? 128 + (signalCode === null ? 0 : constants.signals[signalCode]);

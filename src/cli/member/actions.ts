@@ -1,5 +1,6 @@
 /** The actions of `member …`: ask the leader for a change, and watch until it is complete. */
-import { setTimeout as wait } from 'node:timers/promises';
+import { systemClock } from '../../base/system-clock.ts';
+import { sleep } from '../../base/wait.ts';
 import { type ArgumentsOf, isTransient } from '../../admin/client.ts';
 import type { ResponseOf } from '../../admin/routes.ts';
 import { STATUS_TIMEOUT_MS } from '../../wire/defaults.ts';
@@ -173,7 +174,7 @@ export async function changeMembers(
         throw acceptedAt === null ? error : errorAfterCommit(error);
       onRetry(error);
     }
-    await wait(POLL_INTERVAL_MS);
+    await sleep(systemClock, POLL_INTERVAL_MS);
   }
 }
 

@@ -1,6 +1,8 @@
 /** The actions of `placement …`: ask the leader for a placement, and watch until the cluster has followed it. */
 import { setTimeout as wait } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
+import { systemClock } from '../../base/system-clock.ts';
+import { sleep } from '../../base/wait.ts';
 import type { ArgumentsOf } from '../../admin/client.ts';
 import type { ResponseOf } from '../../admin/routes.ts';
 import { type ClusterReport, statusesOf, currentMembers } from '../../health/report.ts';
@@ -113,7 +115,7 @@ async function awaitPlacement(context: PlacementContext, placement: Placement | 
         details: { hint },
       });
     }
-    await wait(POLL_INTERVAL_MS);
+    await sleep(systemClock, POLL_INTERVAL_MS);
   }
 }
 

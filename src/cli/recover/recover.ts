@@ -1,5 +1,6 @@
 /** `runRecover`: runs the procedure of a recovery over HTTP. */
-import { setTimeout as sleep } from 'node:timers/promises';
+import { systemClock } from '../../base/system-clock.ts';
+import { sleep } from '../../base/wait.ts';
 import { requestFailureKind } from '../../admin/failures.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { formatEndpoint, parseEndpoints } from '../../wire/names/endpoints.ts';
@@ -31,7 +32,7 @@ export async function runRecover(
     { ...options, endpoints },
     {
       ask: (client, request, timeoutMs) => askNode(connection, client, request, timeoutMs),
-      sleep: (ms) => sleep(ms),
+      sleep: (ms) => sleep(systemClock, ms),
       now: () => performance.now(),
       timeOfDayMs: () => Date.now(),
       assessed: async (assessment) => {

@@ -1,5 +1,7 @@
 /** `snapshot save --log`: connects the log archiver to the nodes, the clocks and standard error. */
 import { buffer } from 'node:stream/consumers';
+import { systemClock } from '../../base/system-clock.ts';
+import { sleepUnlessAborted } from '../../base/wait.ts';
 import { MAX_TIMEOUT_MS } from '../../admin/params.ts';
 import {
   type ArchiverEvent,
@@ -9,7 +11,7 @@ import {
 import { LOG_FILE_LIMITS } from '../../server/restore/archive/log-writer.ts';
 import { withKeepAlive } from '../cluster/connection.ts';
 import { nodeClient } from '../cluster/node-client.ts';
-import { type FailureReporter, sleepUnlessAborted, toJobError } from './background-job.ts';
+import { type FailureReporter, toJobError } from './background-job.ts';
 import { type DownloadOptions } from './download.ts';
 import { findSources } from './save.ts';
 
@@ -57,7 +59,7 @@ function throwJobError(error: unknown): never {
 
 /** Runs until it is interrupted, and then fetches one more page. */
 export async function archiveLog(archiver: LogArchiver, interrupt: AbortSignal): Promise<void> {
-  while (!interrupt.aborted) await sleepUnlessAborted(await archiver.step(), interrupt);
+  while (!interrupt.aborted) await sleepUnlessAborted(systemClock, await archiver.step(), interrupt);
   await archiver.step();
   await archiver.close();
 }

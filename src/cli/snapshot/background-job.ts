@@ -1,6 +1,5 @@
 /** What the loops of `snapshot save --every` share: pauses, and reports on standard error. */
 import type { Writable } from 'node:stream';
-import { setTimeout as pause } from 'node:timers/promises';
 import { QuorateError } from '../../wire/errors.ts';
 import { formatError, toQuorateError, withHint } from '../terminal/format-error.ts';
 import type { OutputFormat } from '../terminal/output.ts';
@@ -42,10 +41,4 @@ export class FailureReporter {
 export function toJobError(error: unknown): QuorateError {
   const isOfSystem = error instanceof Error && 'syscall' in error;
   return isOfSystem ? new QuorateError('IO_FAILED', error.message, { cause: error }) : toQuorateError(error);
-}
-
-/** Waits for `ms` milliseconds. Returns false if the signal has aborted. */
-export async function sleepUnlessAborted(ms: number, signal: AbortSignal): Promise<boolean> {
-  await pause(Math.max(0, ms), undefined, { signal }).catch(() => {});
-  return !signal.aborted;
 }

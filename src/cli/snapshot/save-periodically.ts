@@ -1,6 +1,9 @@
 /** `snapshot save --every`: saves snapshots in a directory at an interval, and with `--log` the log, until interrupted. */
 import path from 'node:path';
 import type { Writable } from 'node:stream';
+import { systemClock } from '../../base/system-clock.ts';
+import { sleepUnlessAborted } from '../../base/wait.ts';
+import { exponentialBackoffMs } from '../../base/backoff.ts';
 import { archiveFileName, filesOfKind, timeOfFile } from '../../server/restore/archive/archive-directory.ts';
 import { LocalArchiveDirectory } from '../../server/restore/archive/local-directory.ts';
 import { lineagesOf, readCatalog, type SnapshotInfo } from '../../server/restore/archive/catalog.ts';
@@ -14,7 +17,7 @@ import { withHint } from '../terminal/format-error.ts';
 import type { Output } from '../terminal/output.ts';
 import { archiveLog, createLogArchiver } from './archive-log.ts';
 import type { DownloadOptions } from './download.ts';
-import { FailureReporter, sleepUnlessAborted, toJobError } from './background-job.ts';
+import { FailureReporter, toJobError } from './background-job.ts';
 import { saveSnapshot } from './save.ts';
 import { CHECK_EVERY_MS, watchCluster } from './watch-cluster.ts';
 
@@ -120,9 +123,13 @@ class ScheduledSnapshots {
   /** Calls `onLoss` before it saves a snapshot in place of lost files. */
   async run(onLoss: () => void): Promise<void> {
     const { failures, options, schedule } = this.#parts;
-    let retryMs = RETRY_MS;
+    let retries = 0;
     while (
-      await sleepUnlessAborted(Math.min(CHECK_EVERY_MS, this.#dueAt - performance.now()), options.interrupt)
+      await sleepUnlessAborted(
+        systemClock,
+        Math.min(CHECK_EVERY_MS, this.#dueAt - performance.now()),
+        options.interrupt,
+      )
     ) {
       await this.#checkNewest();
       if (performance.now() < this.#dueAt) continue;
@@ -130,11 +137,11 @@ class ScheduledSnapshots {
       else onLoss();
       try {
         await this.saveNow();
-        retryMs = RETRY_MS;
+        retries = 0;
       } catch (error) {
         if (options.interrupt.aborted) return;
-        const waitMs = Math.min(retryMs, schedule.everyMs);
-        retryMs *= 2;
+        const waitMs = exponentialBackoffMs(RETRY_MS, retries, schedule.everyMs);
+        retries += 1;
         this.#dueAt = performance.now() + waitMs;
         const hint = `backups will fail until this is fixed; retrying in ${waitMs / 1_000} s`;
         failures.report(error, hint);

@@ -1,6 +1,8 @@
 /** The loop of a backup job that looks for a recovered cluster, and tells the nodes whether its directory is usable. */
+import { systemClock } from '../../base/system-clock.ts';
+import { sleepUnlessAborted } from '../../base/wait.ts';
 import type { ErrorCode, QuorateError } from '../../wire/errors.ts';
-import { type FailureReporter, sleepUnlessAborted, toJobError } from './background-job.ts';
+import { type FailureReporter, toJobError } from './background-job.ts';
 import type { DownloadOptions } from './download.ts';
 import { findSources, reportOutcome } from './save.ts';
 
@@ -18,7 +20,7 @@ export async function watchCluster(
 ): Promise<void> {
   // A healthy job says so only once, or it would hide the failure of another job.
   let isReportedUsable = false;
-  while (await sleepUnlessAborted(CHECK_EVERY_MS, options.interrupt)) {
+  while (await sleepUnlessAborted(systemClock, CHECK_EVERY_MS, options.interrupt)) {
     const brief = { ...options, timeoutMs: Math.min(options.timeoutMs, CHECK_EVERY_MS) };
     const nodes = await findSources(brief).catch((error: unknown) => {
       if (toJobError(error).code === 'WRONG_CLUSTER')

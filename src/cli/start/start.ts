@@ -1,7 +1,8 @@
 /** Runs one node in the foreground, from reading its settings to an orderly stop. */
-import { setTimeout as pause } from 'node:timers/promises';
 import { isatty } from 'node:tty';
 import type { Logger } from 'pino';
+import { systemClock } from '../../base/system-clock.ts';
+import { sleep } from '../../base/wait.ts';
 import type { RunningNode } from '../../server/node/node.ts';
 import { createLogger } from '../../server/runtime/host/json-logger.ts';
 import { divideMemory } from '../../server/config/memory-shares.ts';
@@ -108,8 +109,8 @@ async function startNodeWithRetries(
       if (message !== logged) log.warn({ code, hint: details.hint }, `waiting to start: ${message}`);
       logged = message;
     }
-    const signal = await Promise.race([stopping.received, pause(RETRY_EVERY_MS, null)]);
-    if (signal === null) continue;
+    const signal = await Promise.race([stopping.received, sleep(systemClock, RETRY_EVERY_MS)]);
+    if (signal === undefined) continue;
     log.info({ signal }, 'stopped');
     return null;
   }

@@ -1,5 +1,6 @@
 /** `runTop`: reads the state of a cluster again and again until the user quits. */
-import { setTimeout } from 'node:timers/promises';
+import { systemClock } from '../../base/system-clock.ts';
+import { sleep } from '../../base/wait.ts';
 import { ClusterFollower } from '../cluster/follow-cluster.ts';
 import { toPrintableJson } from '../terminal/bytes-text.ts';
 import { EXIT } from '../terminal/exit-codes.ts';
@@ -95,7 +96,8 @@ async function pollRepeatedly(
     if (stopped.aborted) return;
     if (before !== null || showsFirstPoll) await show(computeClusterStats(now, before));
     if (before !== null) shown += 1;
-    if (shown < maxPolls) await setTimeout(before === null ? Math.min(FIRST_RATES_MS, everyMs) : everyMs);
+    if (shown < maxPolls)
+      await sleep(systemClock, before === null ? Math.min(FIRST_RATES_MS, everyMs) : everyMs);
     before = now;
   }
 }

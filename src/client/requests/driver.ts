@@ -1,4 +1,5 @@
 /** Runs the request engine, which does no I/O itself, by connecting it to promises, sockets and one timer. */
+import { MAX_TIMER_MS } from '../../base/clock.ts';
 import { replacedError } from '../engine/state/request-errors.ts';
 import { decodeServerFrame, encodeClientMessages } from '../../wire/messages/client-codec.ts';
 import type { ClientLimits } from '../../wire/messages/client-protocol.ts';
@@ -31,9 +32,6 @@ import {
 } from './platform.ts';
 import { type ServiceChange, ServiceListeners } from './service-listeners.ts';
 import { throwIfRejected } from './responses.ts';
-
-/** The longest delay that `setTimeout` accepts, in milliseconds. */
-const MAX_TIMER_MS = 2 ** 31 - 1;
 
 /**
  * So many reads are sent without waiting for the end of the turn, so that the node responds to them while the client makes

@@ -1,4 +1,5 @@
 /** Polls every node once a second, and keeps the responses. */
+import { globalTimers, sleep } from '../../base/wait.ts';
 import type { ArgumentsOf } from '../../admin/client.ts';
 import { ClusterTracker } from './cluster-tracker.ts';
 import { EventHistory } from './event-history.ts';
@@ -58,7 +59,7 @@ export class HealthMonitor {
       return await this.#nodes.poll(address, name, params);
     const relayed = this.#nodes.poll(HOME_NODE, name, { ...params, node: id });
     if (address === undefined) return await relayed;
-    const waited = new Promise<null>((resolve) => setTimeout(() => resolve(null), RELAY_WAIT_MS));
+    const waited = sleep(globalTimers, RELAY_WAIT_MS).then(() => null);
     const early = await Promise.race([relayed, waited]);
     if (early !== null && 'json' in early) return early;
     const direct = this.#nodes.poll(address, name, params);

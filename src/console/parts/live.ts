@@ -1,6 +1,7 @@
 /** Keeps the data of a view current. */
 import { createContext } from 'preact';
 import { useContext, useEffect, useState } from 'preact/hooks';
+import { globalTimers, sleep } from '../../base/wait.ts';
 import { type Db, QuorateError, type Range } from '../../client/exports.ts';
 import type { Session } from '../store/session.ts';
 
@@ -59,23 +60,23 @@ async function follow<T>(db: Db, { load, trigger, report }: Follower<T>, signal:
     // The watch begins before the load, so that no change is missed.
     const { changed } =
       trigger === 'poll'
-        ? { changed: pause(POLL_MS) }
+        ? { changed: sleep(globalTimers, POLL_MS) }
         : await nextChange(db, trigger.watch, AbortSignal.any([signal, round.signal]));
     const beganMs = performance.now();
     try {
       report({ value: await load(signal) });
       await Promise.all([
         changed,
-        pause(Math.max(MIN_PAUSE_MS, PAUSE_FACTOR * (performance.now() - beganMs))),
+        sleep(globalTimers, Math.max(MIN_PAUSE_MS, PAUSE_FACTOR * (performance.now() - beganMs))),
       ]);
     } catch (error) {
       round.abort();
       report({ error });
       // Each further rejection would be recorded in the audit log.
       if (QuorateError.is(error) && error.code === 'PERMISSION_DENIED') return;
-      await pause(POLL_MS);
+      await sleep(globalTimers, POLL_MS);
     }
-    while (document.hidden && !signal.aborted) await pause(MIN_PAUSE_MS);
+    while (document.hidden && !signal.aborted) await sleep(globalTimers, MIN_PAUSE_MS);
   }
 }
 
@@ -94,12 +95,8 @@ async function nextChange(
     const watch = db.watch(target, { signal, timeoutMs: db.status().available ? POLL_MS : MIN_PAUSE_MS });
     await watch.started();
     const first = watch[Symbol.asyncIterator]().next();
-    return { changed: first.catch(() => pause(POLL_MS)).finally(() => watch.close()) };
+    return { changed: first.catch(() => sleep(globalTimers, POLL_MS)).finally(() => watch.close()) };
   } catch {
-    return { changed: pause(POLL_MS) };
+    return { changed: sleep(globalTimers, POLL_MS) };
   }
-}
-
-function pause(ms: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, ms));
 }

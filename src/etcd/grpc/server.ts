@@ -1,5 +1,6 @@
 /** Serves gRPC calls on HTTP/2 streams (see https://grpc.io/docs/guides). */
 import type { IncomingHttpHeaders, OutgoingHttpHeaders, ServerHttp2Stream } from 'node:http2';
+import { sleep } from '../../base/wait.ts';
 import type { Clock } from '../../transport/index.ts';
 import type { CallContext } from '../contract/call-context.ts';
 import type { CallMeter } from '../contract/call-meter.ts';
@@ -84,7 +85,7 @@ export async function serveGrpc(
   } catch (error) {
     const status = error instanceof MalformedMessage ? toMalformedError(error) : toEtcdError(error);
     if (method?.kind === 'unary' && status.code === GRPC.UNAVAILABLE && !call.requiresLeader)
-      await new Promise<void>((resolve) => void schedule(RETRY_DELAY_MS, resolve));
+      await sleep({ schedule }, RETRY_DELAY_MS);
     finishCall(stream, status instanceof NotApplied ? etcdError('retryOnNextNode') : status);
   }
 }

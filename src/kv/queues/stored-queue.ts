@@ -1,8 +1,8 @@
+import { exponentialBackoffMs } from '../../base/backoff.ts';
 import {
   DEFAULT_RETRY,
   type JobFailure,
   type JobState,
-  MAX_DELAY_MS,
   MAX_STATE_BYTES,
   MAX_WORKER_STATE_BYTES,
   maxAttemptsOf,
@@ -163,5 +163,5 @@ export function encodeJson(state: JobState | JobFailure | WorkerState): Bytes {
 function backoffMsOf(job: JobState, worker: WorkerState): number {
   const firstMs = job.backoffMs ?? worker.backoffMs ?? DEFAULT_RETRY.backoffMs;
   const maxMs = job.maxBackoffMs ?? worker.maxBackoffMs ?? Math.max(firstMs, DEFAULT_RETRY.maxBackoffMs);
-  return Math.min(firstMs * Math.min(2 ** (job.attempts - 1), MAX_DELAY_MS), maxMs);
+  return exponentialBackoffMs(firstMs, job.attempts - 1, maxMs);
 }

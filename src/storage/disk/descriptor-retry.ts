@@ -2,7 +2,8 @@
  * Repeats a file operation while the process or the system has no free file descriptor. Such a lack usually passes: the
  * node closes connections of clients within a second (server/maintenance/space/descriptor-monitor.ts).
  */
-import { setTimeout as pause } from 'node:timers/promises';
+import { systemClock } from '../../base/system-clock.ts';
+import { sleep } from '../../base/wait.ts';
 import { errorCodeOf } from '../directory/directory-inspection.ts';
 
 const RETRY_MS = 100;
@@ -26,6 +27,6 @@ export async function retryIfOutOfDescriptors<T>(
     } catch (error) {
       if (retries === MAX_RETRIES || !isRetryable(error)) throw error;
     }
-    await pause(RETRY_MS);
+    await sleep(systemClock, RETRY_MS);
   }
 }

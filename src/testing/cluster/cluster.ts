@@ -1,11 +1,11 @@
 /** Starts the nodes of a test cluster, finds their leader, and applies faults. */
 import { inspect } from 'node:util';
-import { systemClock } from '../../transport/index.ts';
+import { systemClock } from '../../base/system-clock.ts';
+import { pollUntil } from '../../base/wait.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { Backend, Reachability, Member, NodeState } from './backend.ts';
 import type { TestCluster, TestNode } from './contract.ts';
 import { settleAll } from './settle-all.ts';
-import { sleep } from './sleep.ts';
 
 /** An election takes less than a second. The limit is far higher, because tests often run on overloaded machines. */
 const ELECTION_LIMIT_MS = 30_000;
@@ -125,18 +125,16 @@ export class Cluster<M extends Member> {
 
   /** Repeats `probe` until it returns a value. `goal` completes the sentence "the nodes have not". */
   async #poll<T>(goal: string, probe: () => Promise<T | undefined>): Promise<T> {
-    const deadline = systemClock.now() + ELECTION_LIMIT_MS;
-    for (;;) {
-      const found = await probe();
-      if (found !== undefined) return found;
-      if (systemClock.now() >= deadline) {
-        const message = `${idsOf(this.#inState('running'))} have not ${goal} within ${ELECTION_LIMIT_MS} ms`;
-        const hint = "settings: { logLevel: 'info' } enables node logs";
-        throw new QuorateError('TIMEOUT', message, { details: { hint } });
-      }
-      await sleep(this.#backend.pollIntervalMs);
+    const timing = { intervalMs: this.#backend.pollIntervalMs, timeoutMs: ELECTION_LIMIT_MS };
+    const probeIfUsable = (): ReturnType<typeof probe> => {
       this.#throwIfUnusable();
-    }
+      return probe();
+    };
+    const found = await pollUntil(systemClock, timing, probeIfUsable, (result) => result !== undefined);
+    if (found !== undefined) return found;
+    const message = `${idsOf(this.#inState('running'))} have not ${goal} within ${ELECTION_LIMIT_MS} ms`;
+    const hint = "settings: { logLevel: 'info' } enables node logs";
+    throw new QuorateError('TIMEOUT', message, { details: { hint } });
   }
 
   #noMajorityError(): QuorateError {

@@ -4,9 +4,10 @@ import type { Readable } from 'node:stream';
 
 import type { GenericContainer } from 'testcontainers';
 
+import { systemClock } from '../../base/system-clock.ts';
+import { sleep } from '../../base/wait.ts';
 import { messageOf } from '../../wire/thrown.ts';
 import type { NodeState } from '../cluster/backend.ts';
-import { sleep } from '../cluster/sleep.ts';
 import type { Engine, EngineContainer, Mount } from './engine.ts';
 import { DISK, NODE_UID } from './node-command.ts';
 import type { Pod } from './pod.ts';
@@ -110,7 +111,7 @@ export class NodeContainer {
         break;
       } catch (error) {
         if (attempt === PAUSE_ATTEMPTS) throw error;
-        await sleep(PAUSE_AGAIN_MS);
+        await sleep(systemClock, PAUSE_AGAIN_MS);
       }
     }
     this.#count.pauses += 1;

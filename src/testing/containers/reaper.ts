@@ -4,7 +4,8 @@
  */
 import { rm } from 'node:fs/promises';
 import { text } from 'node:stream/consumers';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { systemClock } from '../../base/system-clock.ts';
+import { sleep } from '../../base/wait.ts';
 import { connectToDocker, removeScope } from './docker.ts';
 
 const ROUND_MS = 250;
@@ -25,7 +26,7 @@ try {
   for (let round = 0, empty = 0; round < MAX_ROUNDS && empty < EMPTY_ROUNDS; round += 1) {
     const removed = await removeScope(dockerode, scope).catch(() => null);
     empty = removed === 0 ? empty + 1 : 0;
-    await sleep(ROUND_MS);
+    await sleep(systemClock, ROUND_MS);
   }
 } finally {
   await rm(dir, { recursive: true, force: true });

@@ -7,6 +7,7 @@
  *   a lost SYN packet   the new attempt sends another SYN immediately, while TCP would wait a second to retransmit
  *   a long round trip   the first attempt keeps running and succeeds, and the later attempts are aborted
  */
+import { exponentialBackoffMs, withEqualJitter } from '../../base/backoff.ts';
 import type { Endpoint } from '../../wire/names/endpoints.ts';
 import type { ErrorCode } from '../../wire/errors.ts';
 import { errorFromTlsFailure } from '../../wire/tls-failures.ts';
@@ -155,10 +156,9 @@ export class Dialer {
 
   #backOff(): void {
     const { minBackoffMs, maxBackoffMs } = this.#options.tuning;
-    const pauseMs = Math.min(maxBackoffMs, minBackoffMs * 2 ** this.#failures);
-    this.#failures = Math.min(this.#failures + 1, 16);
-    // Randomize the backoff by up to half, so that nodes that were disconnected together do not all retry together.
-    this.#setRetryTimer(pauseMs * (0.5 + this.#options.random() / 2), () => this.#dial());
+    const pauseMs = exponentialBackoffMs(minBackoffMs, this.#failures, maxBackoffMs);
+    this.#failures += 1;
+    this.#setRetryTimer(withEqualJitter(pauseMs, this.#options.random()), () => this.#dial());
   }
 
   #setRetryTimer(delayMs: number, next: () => void): void {

@@ -1,4 +1,5 @@
 /** Which errors pass, the backoff for retries and reconnects, and the budget that limits the number of retries. */
+import { exponentialBackoffMs, withEqualJitter } from '../../../base/backoff.ts';
 import { type ErrorCode, QuorateError } from '../../../wire/errors.ts';
 import {
   BUDGET_CAP,
@@ -42,11 +43,7 @@ export function retryDelayMs(attempt: number, random: RandomFunction): Millis {
  * that refuses connections is not dialed in a tight loop.
  */
 export function redialDelayMs(failures: number, random: RandomFunction): Millis {
-  return (0.5 + random() / 2) * exponentialBackoffMs(REDIAL_BASE_MS, failures, REDIAL_CAP_MS);
-}
-
-function exponentialBackoffMs(baseMs: Millis, attempt: number, capMs: Millis): Millis {
-  return Math.min(capMs, baseMs * 2 ** Math.min(attempt, 16));
+  return withEqualJitter(exponentialBackoffMs(REDIAL_BASE_MS, failures, REDIAL_CAP_MS), random());
 }
 
 /**

@@ -8,6 +8,7 @@
  *
  * Every node counts by itself, and forgets the counts when its Raft core restarts.
  */
+import { exponentialBackoffMs } from '../../../base/backoff.ts';
 import type { LeadershipStatus } from '../../../raft/contract/io.ts';
 import type { Membership } from '../../../raft/contract/membership.ts';
 import type { MemberId, Millis, Term } from '../../../raft/contract/types.ts';
@@ -113,7 +114,7 @@ export class PeerStability {
     const peer = this.#peers.get(id);
     if (peer === undefined || peer.connectedAt === null) return false;
     const failures = peer.failedAt.filter((at) => now - at < FAILURE_RETENTION_MS).length;
-    const waitMs = Math.min(MAX_STABLE_MS, STABLE_MS * 2 ** Math.max(0, failures - 1));
+    const waitMs = exponentialBackoffMs(STABLE_MS, Math.max(0, failures - 1), MAX_STABLE_MS);
     return now - Math.max(peer.connectedAt, peer.troubleAt) >= waitMs;
   }
 

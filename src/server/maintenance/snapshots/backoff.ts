@@ -1,4 +1,5 @@
 /** Decides when to repeat a failed operation. The pause doubles with each failure in a row. */
+import { exponentialBackoffMs } from '../../../base/backoff.ts';
 import type { Millis } from '../../../raft/contract/types.ts';
 import type { HostClock } from '../../runtime/host/node-host.ts';
 
@@ -11,7 +12,7 @@ const MAX_PAUSE_MS = 5 * 60_000;
 
 export class SnapshotBackoff {
   readonly #clock: Pick<HostClock, 'now'>;
-  #pauseMs: Millis = MIN_PAUSE_MS;
+  #failures = 0;
   #until: Millis = 0;
 
   constructor(clock: Pick<HostClock, 'now'>) {
@@ -26,14 +27,14 @@ export class SnapshotBackoff {
    * Records a failure and starts the next pause. Returns a text for the log that says when the next attempt follows.
    */
   failed(): string {
-    const pauseMs = this.#pauseMs;
+    const pauseMs = exponentialBackoffMs(MIN_PAUSE_MS, this.#failures, MAX_PAUSE_MS);
     this.#until = this.#clock.now() + pauseMs;
-    this.#pauseMs = Math.min(2 * pauseMs, MAX_PAUSE_MS);
+    this.#failures += 1;
     return `next attempt in ${pauseMs / 1_000} s`;
   }
 
   succeeded(): void {
-    this.#pauseMs = MIN_PAUSE_MS;
+    this.#failures = 0;
     this.#until = 0;
   }
 }

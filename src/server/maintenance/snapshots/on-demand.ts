@@ -3,6 +3,7 @@
  * snapshot in progress ends before that entry, the request waits for the next snapshot. A snapshot stays on disk until
  * all its clients have released it.
  */
+import { sleep } from '../../../base/wait.ts';
 import type { Principal } from '../../../kv/contract/principal.ts';
 import type { LogIndex } from '../../../raft/contract/types.ts';
 import type { SnapshotStore } from '../../../storage/index.ts';
@@ -87,7 +88,7 @@ export class SnapshotsOnDemand {
       manifest,
       read: async (chunk) => {
         const waitMs = pacer.waitMs();
-        if (waitMs > 0) await new Promise<void>((resolve) => void clock.schedule(waitMs, resolve));
+        if (waitMs > 0) await sleep(clock, waitMs);
         const bytes = await store.read(manifest.id, chunk);
         if (bytes !== null) return bytes;
         throw new QuorateError('CORRUPT', `snapshot ${manifest.id} is missing data`);

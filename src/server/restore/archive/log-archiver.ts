@@ -9,6 +9,7 @@
  *
  * It leaves a cluster that a recovery has replaced, even if that one still responds.
  */
+import { exponentialBackoffMs } from '../../../base/backoff.ts';
 import type { LogIndex, Millis } from '../../../raft/contract/types.ts';
 import type { SnapshotManifest } from '../../../storage/index.ts';
 import { type ErrorCode, QuorateError } from '../../../wire/errors.ts';
@@ -150,7 +151,7 @@ export class LogArchiver {
       return new QuorateError('WRONG_CLUSTER', `a recovery superseded cluster ${last.clusterId}`);
     }
     const { maxTimeoutMs } = this.#options;
-    const timeoutMs = Math.min(FIRST_TIMEOUT_MS * 2 ** this.#failedRounds, maxTimeoutMs);
+    const timeoutMs = exponentialBackoffMs(FIRST_TIMEOUT_MS, this.#failedRounds, maxTimeoutMs);
     const errors: QuorateError[] = [];
     const noteFailure = (error: unknown): null => {
       if (!QuorateError.is(error)) throw error;
@@ -216,7 +217,7 @@ export class LogArchiver {
       return null;
     });
     this.#nextSnapshotAt = this.#options.now() + this.#snapshotPauseMs;
-    this.#snapshotPauseMs = Math.min(2 * this.#snapshotPauseMs, this.#options.maxSnapshotPauseMs);
+    this.#snapshotPauseMs = exponentialBackoffMs(this.#snapshotPauseMs, 1, this.#options.maxSnapshotPauseMs);
     if (snapshot === null) return;
     if (gap !== null && this.#last !== null)
       this.#options.report({ type: 'gap', reason: reasonOfGap(gap, this.#last, snapshot), snapshot });
