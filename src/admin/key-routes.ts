@@ -1,13 +1,13 @@
 /** The rows of `/v1/kv`. The node's event loop checks their permissions, and writes their audit records. */
 import * as v from 'valibot';
 import { fields, list } from './json.ts';
-import { flag, integer, key, longInteger, text, timeoutMs } from './params.ts';
+import { flag, integer, key, longInteger, text, timeoutMs, duration } from './params.ts';
 import { route } from './route.ts';
 
 const READ = {
   timeoutMs,
   level: v.optional(text("`linearizable` (the default), `bounded`, or `local` for this node's own state")),
-  maxStalenessMs: v.optional(integer('maximum staleness; required with `level=bounded`', 1)),
+  maxStalenessMs: v.optional(duration('maximum staleness; required with `level=bounded`', 1)),
   minRevision: v.optional(integer('waits until the node has applied this revision', 0)),
   atRevision: v.optional(integer('reads the keys as they were at this revision', 1)),
 };
@@ -82,7 +82,7 @@ export const KEY_ROUTES = {
       ...CONDITIONS,
       lease: v.optional(longInteger('ID of the lease to attach the key to')),
       keepLease: flag('preserves the current lease'),
-      ttlMs: v.optional(integer('TTL of the key', 1)),
+      ttlMs: v.optional(duration('TTL of the key', 1)),
       keepTtl: flag('preserves the current TTL'),
     },
     response: fields({ revision: v.number() }),
@@ -98,7 +98,7 @@ export const KEY_ROUTES = {
     params: {
       timeoutMs,
       increment: longInteger('the amount, which may be negative'),
-      ttlMs: v.optional(integer('TTL of the counter, if this request creates it', 1)),
+      ttlMs: v.optional(duration('TTL of the counter, if this request creates it', 1)),
     },
     response: fields({ value: v.string(), revision: v.number(), remainingMs: v.optional(v.number()) }),
     isRaw: true,

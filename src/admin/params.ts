@@ -1,5 +1,6 @@
 /** The parameters of a request after `?`: their schemas, and how they are written and read. */
 import * as v from 'valibot';
+import { describeRange, parseQuantity, type Quantity } from '../base/units.ts';
 import { isBytes } from '../wire/bytes/is-bytes.ts';
 import { DEFAULT_TIMEOUT_MS } from '../wire/defaults.ts';
 import { QuorateError } from '../wire/errors.ts';
@@ -17,10 +18,20 @@ export function flag(about: string): v.OptionalSchema<v.GenericSchema<boolean>, 
 }
 
 export function integer(about: string, min: number, max = Number.MAX_SAFE_INTEGER): v.GenericSchema<number> {
-  const rule =
-    max === Number.MAX_SAFE_INTEGER
-      ? `must be an integer of at least ${min}`
-      : `must be between ${min} and ${max}`;
+  return inRange(about, 'count', min, max);
+}
+
+/** A duration in milliseconds. The parameter's name must end in `Ms`, which makes `parseQuery` accept units. */
+export function duration(
+  about: string,
+  minMs: number,
+  maxMs = Number.MAX_SAFE_INTEGER,
+): v.GenericSchema<number> {
+  return inRange(about, 'duration', minMs, maxMs);
+}
+
+function inRange(about: string, quantity: Quantity, min: number, max: number): v.GenericSchema<number> {
+  const rule = `must be ${describeRange(quantity, min, max)}`;
   return v.pipe(
     v.number(rule),
     v.integer(rule),
@@ -52,7 +63,7 @@ export function key(about: string): v.GenericSchema<string | Uint8Array, string>
 }
 
 /** `AdminClient.call` sets this parameter by itself. */
-export const timeoutMs = v.optional(integer('request timeout', 1, MAX_TIMEOUT_MS), DEFAULT_TIMEOUT_MS);
+export const timeoutMs = v.optional(duration('request timeout', 1, MAX_TIMEOUT_MS), DEFAULT_TIMEOUT_MS);
 
 /** Returns the text after `?`. */
 export function formatQuery(params: object): string {
@@ -83,7 +94,7 @@ export function parseQuery<Schemas extends ParamSchemas>(
         `unknown parameter "${name}"; allowed: ${Object.keys(schemas).join(', ') || 'none'}`,
       );
     if (Object.hasOwn(values, name)) throw invalidArgumentError(`duplicate parameter "${name}"`);
-    values[name] = valueOf(given, (schema.wrapped ?? schema).type);
+    values[name] = valueOf(name, given, (schema.wrapped ?? schema).type);
   }
   const parsed = v.safeParse(v.object(schemas), values);
   if (parsed.success) return parsed.output;
@@ -94,8 +105,9 @@ export function parseQuery<Schemas extends ParamSchemas>(
   );
 }
 
-/** Text that does not fit the type stays text, which the schema then rejects. */
-function valueOf(given: string, type: string): unknown {
+/** Text that does not fit the type stays text or becomes NaN, which the schema then rejects. */
+function valueOf(name: string, given: string, type: string): unknown {
+  if (name.endsWith('Ms')) return parseQuantity('duration', given, 1);
   if (type === 'number' && /^-?\d+$/u.test(given)) return Number(given);
   if (type === 'boolean' && ['', 'true', 'false'].includes(given)) return given !== 'false';
   return given;

@@ -1,11 +1,11 @@
 /** The rows of the health checks. Their handlers ignore unknown parameters, as those of etcd do. */
 import * as v from 'valibot';
 import { fields } from './json.ts';
-import { flag, integer, text } from './params.ts';
+import { flag, text, duration } from './params.ts';
 import { route } from './route.ts';
 
 const verbose = flag('lists the checks');
-const maxLagMs = v.optional(integer("fails if the node's staleness exceeds this", 0));
+const maxLagMs = v.optional(duration("fails if the node's staleness exceeds this", 0));
 
 export const PROBE_ROUTES = {
   live: route({

@@ -1,11 +1,13 @@
 /** The table of all HTTP routes. `route.ts` explains the fields of a row, and the README how to add one. */
 import * as v from 'valibot';
+import { MAX_TIMER_MS } from '../base/clock.ts';
+import { REPLACE_AFTER_RANGE_MS } from '../wire/names/zones.ts';
 import { clientsSchema, eventsSchema } from './activity.ts';
 import { FAULT_MS, FAULTS } from './faults.ts';
 import { fields, list, strings } from './json.ts';
 import { KEY_ROUTES } from './key-routes.ts';
 import { eventLogSchema, startedDrillSchema } from './event-log.ts';
-import { choice, flag, integer, type ParamsOutput, text, timeoutMs } from './params.ts';
+import { choice, flag, integer, type ParamsOutput, text, timeoutMs, duration } from './params.ts';
 import { PROBE_ROUTES } from './probe-routes.ts';
 import { route } from './route.ts';
 import { startProblemSchema, statusSchema } from './status.ts';
@@ -14,7 +16,7 @@ import { survivorReportSchema } from './survivor-report.ts';
 const { members, invited, registrations, placement } = statusSchema.entries;
 
 const everyMs = v.optional(
-  integer('backup interval. The cluster raises an alert after three missed runs', 1),
+  duration('backup interval. The cluster raises an alert after three missed runs', 1),
 );
 
 const node = v.optional(
@@ -62,7 +64,7 @@ export const ROUTES = {
     permission: 'observe',
     to: 'node',
     about: 'recent events and load of this node',
-    params: { sinceMs: v.optional(integer('the `uptimeMs` of the previous response', 0), 0), node },
+    params: { sinceMs: v.optional(duration('the `uptimeMs` of the previous response', 0), 0), node },
     response: eventsSchema,
   }),
   clients: route({
@@ -130,9 +132,9 @@ export const ROUTES = {
     about:
       'bootstraps a new cluster; never use it after data loss. The body may contain the initial access rules',
     params: {
-      timeoutMs: v.optional(integer('how long to wait for the nodes', 0)),
+      timeoutMs: v.optional(duration('how long to wait for the nodes', 0, MAX_TIMER_MS)),
       minUptimeMs: v.optional(
-        integer('minimum node uptime, to allow time to discover an existing cluster', 0),
+        duration('minimum node uptime, to allow time to discover an existing cluster', 0),
       ),
     },
     response: fields({ clusterId: v.string(), isNew: v.boolean() }),
@@ -171,7 +173,13 @@ export const ROUTES = {
     params: {
       voters: v.optional(text('the number of voters in each zone: `a=2,b=1`')),
       leader: v.optional(text('leader zones in order of preference: `a,b`')),
-      replaceAfterMs: v.optional(text('how long a voter may be unresponsive before a spare replaces it')),
+      replaceAfterMs: v.optional(
+        duration(
+          'how long a voter may be unresponsive before a spare replaces it',
+          REPLACE_AFTER_RANGE_MS.min,
+          REPLACE_AFTER_RANGE_MS.max,
+        ),
+      ),
       clear: flag('removes the placement'),
       dryRun: flag('returns the resulting voters without applying the placement'),
       timeoutMs,
@@ -280,7 +288,7 @@ export const ROUTES = {
     about: 'injects a temporary leader fault, if drills are enabled',
     params: {
       fault: choice('the fault to inject', FAULTS),
-      forMs: v.optional(integer('the duration of the fault', FAULT_MS.min, FAULT_MS.max), FAULT_MS.default),
+      forMs: v.optional(duration('the duration of the fault', FAULT_MS.min, FAULT_MS.max), FAULT_MS.default),
       dryRun: flag('only checks whether a drill is possible'),
       timeoutMs,
     },

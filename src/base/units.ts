@@ -9,10 +9,10 @@ export const UNITS = {
 
 export type Quantity = keyof typeof UNITS;
 
-const DESCRIPTIONS: Readonly<Record<Quantity, string>> = {
-  duration: 'a duration (ms, s, m, h, d)',
-  size: 'a size (B, KiB, MiB, GiB, TiB)',
-  count: 'a whole number',
+const DESCRIPTIONS: Readonly<Record<Quantity, (range: string) => string>> = {
+  duration: (range) => `a duration (ms, s, m, h, d) ${range}, in steps of 1ms`,
+  size: (range) => `a size (B, KiB, MiB, GiB, TiB) ${range}, in steps of 1B`,
+  count: (range) => `an integer ${range}`,
 };
 
 /**
@@ -31,10 +31,12 @@ export function parseQuantity(quantity: Quantity, text: string, bareUnit = Numbe
   return Number.isSafeInteger(value) ? value : Number.NaN;
 }
 
-/** Describes an inclusive range for an error message: `a duration (ms, s, m, h, d) from 1ms to 10m`. */
+/** Describes an inclusive range, with its units, for an error message. */
 export function describeRange(quantity: Quantity, min: number, max: number): string {
-  const upTo = max === Number.MAX_SAFE_INTEGER ? '' : ` to ${formatExactly(quantity, max)}`;
-  return `${DESCRIPTIONS[quantity]} from ${formatExactly(quantity, min)}${upTo}`;
+  const [low, high] = [formatExactly(quantity, min), formatExactly(quantity, max)];
+  return DESCRIPTIONS[quantity](
+    max === Number.MAX_SAFE_INTEGER ? `of at least ${low}` : `from ${low} to ${high}`,
+  );
 }
 
 function formatExactly(quantity: Quantity, value: number): string {

@@ -1,12 +1,15 @@
 /** Defines `access`, which shows and changes the users, roles, tokens and revoked certificates of a cluster. */
-import { type Command, InvalidArgumentError } from 'commander';
+import type { Command } from 'commander';
+import { UNITS } from '../../base/units.ts';
 import { addClientFlags, addOutputFlag, readClientFlags } from '../command/client-flags.ts';
-import { flagWithoutEnv, parseFilePath } from '../command/flags.ts';
+import { flagWithoutEnv, parseFilePath, quantityParser } from '../command/flags.ts';
 import { withCliUnavailableHint } from '../terminal/format-error.ts';
 import type { Io } from '../terminal/io.ts';
 import type { AccessContext } from './access-client.ts';
 import type { PasswordFlags } from './credential-actions.ts';
 import type { ApplyFlags } from './rule-actions.ts';
+
+const MAX_TOKEN_TTL_MS = 99_999 * UNITS.duration.d;
 
 type RuleActions = typeof import('./rule-actions.ts');
 type CredentialActions = typeof import('./credential-actions.ts');
@@ -129,7 +132,7 @@ function addCredentialCommands(access: Command, io: Io): void {
       flagWithoutEnv(
         '--expires <TIME>',
         'token lifetime, such as 12h or 30d; default: no expiration',
-        parseLifetime,
+        quantityParser('duration', UNITS.duration.s, MAX_TOKEN_TTL_MS),
       ),
     )
     .action((user: string, { expires }: { readonly expires?: number }, command: Command) =>
@@ -158,14 +161,6 @@ function addCredentialCommands(access: Command, io: Io): void {
     .action((names: readonly string[], flags: { readonly yes?: boolean }, command: Command) =>
       run(command, io, (context, { revokeCertificates }) => revokeCertificates(context, names, flags)),
     );
-}
-
-const UNIT_MS: Readonly<Record<string, number>> = { s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 };
-
-function parseLifetime(text: string): number {
-  const [, count, unit = ''] = /^([1-9]\d{0,4})([smhd])$/u.exec(text) ?? [];
-  if (count === undefined) throw new InvalidArgumentError('it must be a time like 90s, 15m, 12h or 30d.');
-  return Number(count) * (UNIT_MS[unit] ?? 0);
 }
 
 const HELP = `

@@ -1,7 +1,15 @@
 /** Defines `bench`. */
 import type { Command } from 'commander';
+import { UNITS } from '../../base/units.ts';
 import { addClientFlags, readClientFlags } from '../command/client-flags.ts';
-import { choiceParser, flagWithoutEnv, integerParser, parseDuration, utf8Parser } from '../command/flags.ts';
+import {
+  choiceParser,
+  flagWithoutEnv,
+  integerParser,
+  parseDuration,
+  utf8Parser,
+  quantityParser,
+} from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';
 import type { BenchFlags, Operation } from './bench.ts';
 
@@ -23,7 +31,11 @@ export function addBenchCommand(parent: Command, io: Io, runInterruptible: RunIn
     .addOption(flagWithoutEnv('--concurrency <N>', 'requests in flight', integerParser(1, 1_024)).default(64))
     .addOption(flagWithoutEnv('--keys <N>', 'number of keys', integerParser(1, 100_000)).default(1_000))
     .addOption(
-      flagWithoutEnv('--value-bytes <N>', 'value size in bytes', integerParser(0, 1024 * 1024)).default(256),
+      flagWithoutEnv(
+        '--value-bytes <BYTES>',
+        'value size',
+        quantityParser('size', 0, UNITS.size.MiB, 1),
+      ).default(256),
     )
     .addOption(
       flagWithoutEnv('--prefix <PREFIX>', 'base prefix for test keys', utf8Parser('prefix')).default(

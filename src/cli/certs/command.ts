@@ -1,12 +1,18 @@
 /** Defines `certs`, which writes the directories of nodes and clients. */
 import type { Command } from 'commander';
+import { UNITS } from '../../base/units.ts';
 import { addOutputFlag, type ClientFlags, createOutput } from '../command/client-flags.ts';
-import { applyEnvVariables, flagWithoutEnv, parseDirectoryPath, integerParser } from '../command/flags.ts';
+import { applyEnvVariables, flagWithoutEnv, parseDirectoryPath, quantityParser } from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';
 import type { CertsFlags } from './owners.ts';
 
 /** Maximum validity of a certificate in days. Apple's systems reject server certificates that are valid for longer. */
 const MAX_DAYS = 825;
+
+function parseDays(text: string): number {
+  const { d } = UNITS.duration;
+  return quantityParser('duration', d, MAX_DAYS * d, d)(text) / d;
+}
 const DEFAULT_DAYS = 730;
 
 export function addCertsCommand(parent: Command, io: Io): void {
@@ -45,11 +51,7 @@ export function addCertsCommand(parent: Command, io: Io): void {
         'clients to issue certificates for; default for a new cluster: client',
       ),
     )
-    .addOption(
-      flagWithoutEnv('--days <N>', 'certificate lifetime in days', integerParser(1, MAX_DAYS)).default(
-        DEFAULT_DAYS,
-      ),
-    )
+    .addOption(flagWithoutEnv('--days <N>', 'certificate lifetime in days', parseDays).default(DEFAULT_DAYS))
     .addOption(
       flagWithoutEnv(
         '--renew [NAME,…]',

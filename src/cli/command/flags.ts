@@ -5,6 +5,7 @@
  */
 import { InvalidArgumentError, Option } from 'commander';
 import type { Command } from 'commander';
+import { describeRange, parseQuantity, type Quantity } from '../../base/units.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { trimFileValue } from '../../wire/bytes/text-file.ts';
 
@@ -51,12 +52,7 @@ function parseEnvValue(option: Option, variable: string, text: string): unknown 
 }
 
 export function integerParser(min: number, max: number = Number.MAX_SAFE_INTEGER): (text: string) => number {
-  return (text) => {
-    const value = /^\d+$/.test(text) ? Number(text) : Number.NaN;
-    if (value >= min && value <= max) return value;
-    const range = max === Number.MAX_SAFE_INTEGER ? `of at least ${min}` : `from ${min} to ${max}`;
-    throw new InvalidArgumentError(`it must be an integer ${range}.`);
-  };
+  return quantityParser('count', min, max, 1);
 }
 
 export function choiceParser<T extends string>(...words: readonly T[]): (text: string) => T {
@@ -111,12 +107,21 @@ export function utf8Parser(what: keyof typeof NON_UTF8_HINTS): (typed: string) =
   };
 }
 
+/** Returns a parser for milliseconds or bytes in an inclusive range. See `parseQuantity` for `bareUnit`. */
+export function quantityParser(
+  quantity: Quantity,
+  min: number,
+  max: number,
+  bareUnit?: number,
+): (text: string) => number {
+  return (text) => {
+    const value = parseQuantity(quantity, text, bareUnit);
+    if (value >= min && value <= max) return value;
+    throw new InvalidArgumentError(`it must be ${describeRange(quantity, min, max)}.`);
+  };
+}
+
 const MAX_TIMEOUT_MS = 600_000;
 
-/** Parses `3s` or `500ms`. A number without a unit is rejected, because it could mean seconds or milliseconds. */
-export function parseDuration(text: string): number {
-  const match = /^(\d+(?:\.\d+)?)(ms|s)$/.exec(text);
-  const ms = match === null ? Number.NaN : Number(match[1]) * (match[2] === 's' ? 1_000 : 1);
-  if (ms >= 1 && ms <= MAX_TIMEOUT_MS) return Math.round(ms);
-  throw new InvalidArgumentError('it must be a time like 3s or 500ms, at most 600s.');
-}
+/** Parses a timeout or an interval from 1ms to 10m. The unit is required. */
+export const parseDuration = quantityParser('duration', 1, MAX_TIMEOUT_MS);

@@ -1,8 +1,7 @@
 /** `drill` and `report`: make the leader fail on purpose, measure the effect, and list earlier results. */
-import { InvalidArgumentError } from 'commander';
 import type { Command } from 'commander';
 import { QuorateError } from '../../wire/errors.ts';
-import { flagWithoutEnv, parseDuration, choiceParser } from '../command/flags.ts';
+import { flagWithoutEnv, choiceParser, quantityParser } from '../command/flags.ts';
 import { FAULT_MS, FAULTS, type FaultName } from '../../admin/faults.ts';
 import type { RunWithClient } from '../command/context.ts';
 
@@ -26,7 +25,7 @@ export function addDrillCommands(parent: Command, run: RunWithClient): readonly 
       flagWithoutEnv(
         '--for <TIME>',
         `fault duration; at most ${FAULT_MS.max / 1_000}s, default ${FAULT_MS.default / 1_000}s`,
-        parseFaultDuration,
+        quantityParser('duration', FAULT_MS.min, FAULT_MS.max),
       ),
     )
     .addOption(flagWithoutEnv('--dry-run', 'check preconditions and show the plan without injecting a fault'))
@@ -64,12 +63,6 @@ export function addDrillCommands(parent: Command, run: RunWithClient): readonly 
       });
     });
   return [drill, report];
-}
-
-function parseFaultDuration(text: string): number {
-  const ms = parseDuration(text);
-  if (ms >= FAULT_MS.min && ms <= FAULT_MS.max) return ms;
-  throw new InvalidArgumentError(`it must be a time from ${FAULT_MS.min}ms to ${FAULT_MS.max / 1_000}s.`);
 }
 
 const DRILL_HELP = `

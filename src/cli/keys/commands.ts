@@ -1,15 +1,23 @@
 /** Defines the commands for single keys and ranges of keys. */
 import { Argument, InvalidArgumentError } from 'commander';
 import type { Command } from 'commander';
+import { MAX_TTL_MS } from '../../wire/defaults.ts';
 import type { LockToken } from '../../client/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { flagWithoutEnv, parseDuration, choiceParser, utf8Parser, integerParser } from '../command/flags.ts';
+import {
+  flagWithoutEnv,
+  parseDuration,
+  choiceParser,
+  utf8Parser,
+  integerParser,
+  quantityParser,
+} from '../command/flags.ts';
 import type { IncrementFlags, PutFlags, ReadFlags, ScanFlags } from './actions.ts';
 import { fenceFlag } from '../fence/command.ts';
-import { parseLeaseId, ttlParser } from '../lease/command.ts';
+import { parseLeaseId } from '../lease/command.ts';
 import type { RunWithClient } from '../command/context.ts';
 
-const parseKeyTtl = ttlParser(1);
+const parseKeyTtl = quantityParser('duration', 1, MAX_TTL_MS);
 
 export function addPutCommand(parent: Command, run: RunWithClient): Command {
   return parent

@@ -3,11 +3,10 @@ import { InvalidArgumentError } from 'commander';
 import type { Command } from 'commander';
 import { HIGHEST_MAX_LEASES, MAX_TTL_MS } from '../../wire/defaults.ts';
 import { principalFlag, type PrincipalFlag, selectItemOrPrincipal } from '../command/principal-flag.ts';
-import { flagWithoutEnv, integerParser } from '../command/flags.ts';
+import { flagWithoutEnv, integerParser, quantityParser } from '../command/flags.ts';
 import type { RunWithClient } from '../command/context.ts';
 
 const MIN_TTL_MS = 100;
-const UNIT_MS = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000 } as const;
 
 /** Returns the commands that connect to a cluster. The caller adds the client flags to them. */
 export function addLeaseCommands(parent: Command, run: RunWithClient): readonly Command[] {
@@ -107,17 +106,7 @@ export function parseLeaseId(text: string): bigint {
   throw new InvalidArgumentError('it must be a lease ID (a nonzero 64-bit integer).');
 }
 
-export const parseTtl: (text: string) => number = ttlParser(MIN_TTL_MS);
-
-export function ttlParser(minMs: number): (text: string) => number {
-  return (text) => {
-    const match = /^(\d{1,12})(ms|s|m|h)$/.exec(text);
-    const unit = Object.entries(UNIT_MS).find(([name]) => name === match?.[2])?.[1] ?? Number.NaN;
-    const ms = Number(match?.[1]) * unit;
-    if (ms >= minMs && ms <= MAX_TTL_MS) return ms;
-    throw new InvalidArgumentError(`it must be a time like 30s, 500ms, 5m or 1h, at least ${minMs}ms.`);
-  };
-}
+export const parseTtl = quantityParser('duration', MIN_TTL_MS, MAX_TTL_MS);
 
 const LEASE_EXAMPLES = `
 Examples:

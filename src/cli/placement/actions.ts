@@ -1,5 +1,4 @@
 /** The actions of `placement …`: ask the leader for a placement, and watch until the cluster has followed it. */
-import { setTimeout as wait } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { systemClock } from '../../base/system-clock.ts';
 import { sleep } from '../../base/wait.ts';
@@ -26,7 +25,7 @@ export interface PlacementContext {
 export interface PlacementFlags {
   readonly voters: string;
   readonly leader?: string;
-  readonly replaceAfter?: string;
+  readonly replaceAfter?: number;
   readonly dryRun?: boolean;
 }
 

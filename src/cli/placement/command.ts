@@ -1,8 +1,8 @@
 /** Defines `placement …`, which says how many voters each zone has, and where the leader should be. */
-import { type Command, InvalidArgumentError } from 'commander';
+import type { Command } from 'commander';
 import { addDefaultCommand } from '../command/command-words.ts';
-import { DEFAULT_REPLACE_AFTER_MS } from '../../wire/names/zones.ts';
-import { flagWithoutEnv } from '../command/flags.ts';
+import { DEFAULT_REPLACE_AFTER_MS, REPLACE_AFTER_RANGE_MS } from '../../wire/names/zones.ts';
+import { flagWithoutEnv, quantityParser } from '../command/flags.ts';
 import type { PlacementContext, PlacementFlags } from './actions.ts';
 
 const ABOUT = `
@@ -45,7 +45,7 @@ export function addPlacementCommands(
       flagWithoutEnv(
         '--replace-after <TIME>',
         `delay before an unresponsive voter is replaced by a replica; default ${DEFAULT_REPLACE_AFTER_MS / 1_000}s`,
-        requireUnit,
+        quantityParser('duration', REPLACE_AFTER_RANGE_MS.min, REPLACE_AFTER_RANGE_MS.max),
       ),
     )
     .addOption(flagWithoutEnv('--dry-run', 'validate and preview the placement without applying it'))
@@ -63,10 +63,4 @@ export function addPlacementCommands(
       await run(command, (await import('./actions.ts')).clearPlacement);
     });
   return placement.commands;
-}
-
-/** Rejects a number without a unit, which could mean seconds or milliseconds. The leader checks the rest. */
-function requireUnit(text: string): string {
-  if (/[a-z]$/u.test(text)) return text;
-  throw new InvalidArgumentError('it must be a time with a unit, like 30s or 5m.');
 }

@@ -1,14 +1,21 @@
 import { InvalidArgumentError } from 'commander';
 import type { Command } from 'commander';
+import { MAX_TIMER_MS } from '../../base/clock.ts';
+import { UNITS } from '../../base/units.ts';
 import { addOutputFlag } from '../command/client-flags.ts';
 import type { ExitCode } from '../terminal/exit-codes.ts';
-import { applyEnvVariables, flagWithoutEnv, choiceParser, integerParser } from '../command/flags.ts';
+import {
+  applyEnvVariables,
+  flagWithoutEnv,
+  choiceParser,
+  integerParser,
+  quantityParser,
+} from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';
 import type { SimFlags } from './flags.ts';
 
 const MAX_SEED = 2 ** 32 - 1;
 const MAX_SEEDS = 1_000_000;
-const MAX_MINUTES = 1_440;
 
 /** Defines `sim`. The simulation flags have no environment variables, so the command line alone determines a run. */
 export function addSimCommand(parent: Command, io: Io, setExitCode: (code: ExitCode) => void): Command {
@@ -105,7 +112,7 @@ export function addSimCommand(parent: Command, io: Io, setExitCode: (code: ExitC
       flagWithoutEnv(
         '--until <TIME>',
         'wall-clock time limit for starting new runs, such as 90s, 10m or 2h',
-        parseWallTime,
+        quantityParser('duration', 1, MAX_TIMER_MS),
       ),
     )
     .addOption(flagWithoutEnv('--twice', 'run every seed twice, and check that the runs are identical'))
@@ -122,9 +129,8 @@ export function addSimCommand(parent: Command, io: Io, setExitCode: (code: ExitC
 }
 
 function parseMinutes(text: string): number {
-  const value = /^\d+(?:\.\d+)?$/.test(text) ? Number(text) : Number.NaN;
-  if (value >= 0.1 && value <= MAX_MINUTES) return value;
-  throw new InvalidArgumentError(`it must be a number from 0.1 to ${MAX_MINUTES}.`);
+  const { s, m, d } = UNITS.duration;
+  return quantityParser('duration', 6 * s, d, m)(text) / m;
 }
 
 function parseClusterSize(text: string): number {
@@ -141,15 +147,6 @@ function parseFaultIndexes(text: string): readonly number[] {
   const numbers = text.split(',').map((word) => (/^\d{1,9}$/.test(word.trim()) ? Number(word) : Number.NaN));
   if (!numbers.some(Number.isNaN)) return numbers;
   throw new InvalidArgumentError('it must be a list of numbers like 3,7,9, or none.');
-}
-
-const REAL_TIME_UNITS: Readonly<Record<string, number>> = { s: 1_000, m: 60_000, h: 3_600_000 };
-
-function parseWallTime(text: string): number {
-  const [, amount, unit = ''] = /^(\d+(?:\.\d+)?)([smh])$/.exec(text) ?? [];
-  const ms = Number(amount) * (REAL_TIME_UNITS[unit] ?? Number.NaN);
-  if (ms > 0) return ms;
-  throw new InvalidArgumentError('it must be a time like 90s, 10m or 2h.');
 }
 
 const SIM_HELP = `

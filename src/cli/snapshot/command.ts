@@ -1,6 +1,7 @@
 /** Defines `snapshot …`: backup and restore of a whole cluster. */
 import { InvalidArgumentError } from 'commander';
 import type { Command } from 'commander';
+import { UNITS } from '../../base/units.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { addEndpointsFlag, addOutputFlag, createOutput, readClientFlags } from '../command/client-flags.ts';
 import type { ClientFlags } from '../command/client-flags.ts';
@@ -12,6 +13,7 @@ import {
   envFlag,
   parseDirectoryPath,
   integerParser,
+  quantityParser,
 } from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';
 import type { RestoreFlags } from './verify-restore.ts';
@@ -41,20 +43,7 @@ interface SaveFlags {
 
 /** Default number of snapshots that `--every` keeps: a week's worth at an interval of 6 h. */
 const DEFAULT_KEEP = 28;
-const INTERVAL_MS = { min: 1_000, max: 7 * 86_400_000 };
-const UNIT_MS = new Map([
-  ['s', 1_000],
-  ['m', 60_000],
-  ['h', 3_600_000],
-  ['d', 86_400_000],
-]);
-
-function parseInterval(text: string): number {
-  const [, count, unit = ''] = /^(\d+)([smhd])$/.exec(text) ?? [];
-  const ms = Number(count) * (UNIT_MS.get(unit) ?? Number.NaN);
-  if (ms >= INTERVAL_MS.min && ms <= INTERVAL_MS.max) return ms;
-  throw new InvalidArgumentError('it must be a time like 30m, 6h or 1d, from 1s to 7d.');
-}
+const parseInterval = quantityParser('duration', UNITS.duration.s, 7 * UNITS.duration.d);
 
 /** Parses a time with its zone. A time without one is rejected, because it could mean UTC or the local time. */
 function parseTime(text: string): number {
@@ -212,7 +201,7 @@ function addRestoreCommand(parent: Command, io: Io, interruptible: RunInterrupti
     )
     .addOption(
       flagWithoutEnv(
-        '--time <TIME>',
+        '--time <TIMESTAMP>',
         'with a log archive: restore the writes archived by this time, such as 2026-12-22T10:36:00Z',
         parseTime,
       ),

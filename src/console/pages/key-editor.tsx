@@ -1,6 +1,7 @@
 /** Creates a key, or changes it if it is still as it was when the editor opened. */
 import type { VNode } from 'preact';
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
+import { parseQuantity } from '../../base/units.ts';
 import { type Entry, type PutOptions, QuorateError } from '../../client/exports.ts';
 import { formatBytes } from '../data/format.ts';
 import { Problem, useAction, useFeedback } from '../parts/feedback.tsx';
@@ -22,7 +23,7 @@ export function KeyEditor({ name, entry, list }: EditorProps): VNode {
   const { tell } = useFeedback();
   const [base, setBase] = useState(entry);
   const [key, setKey] = useState(name);
-  const [seconds, setSeconds] = useState('');
+  const [ttl, setTtl] = useState('');
   const [draft, setDraft] = useState(() => draftOf(entry?.valueBytes ?? new Uint8Array()));
   const firstDraft = useRef(draft);
   const allowLeaving = useLeaveWarning({ isChanged: draft !== firstDraft.current });
@@ -33,7 +34,7 @@ export function KeyEditor({ name, entry, list }: EditorProps): VNode {
   const form = useRef<HTMLFormElement>(null);
   useEffect(() => form.current?.querySelector<HTMLElement>('input, textarea')?.focus(), []);
   const { submit, isRunning, error } = useAction(async () => {
-    await db.put(key, bytesOf(draft), optionsFor(base, seconds)).catch((cause: unknown) => {
+    await db.put(key, bytesOf(draft), optionsFor(base, ttl)).catch((cause: unknown) => {
       const isTaken = base === undefined && QuorateError.is(cause) && cause.code === 'CONFLICT';
       throw isTaken ? new Error('the key already exists; open it to edit it', { cause }) : cause;
     });
@@ -64,13 +65,10 @@ export function KeyEditor({ name, entry, list }: EditorProps): VNode {
         </label>
         {(base?.lease ?? 0n) === 0n && (
           <label>
-            TTL (seconds; 0 for no expiry)
+            TTL (such as 30s or 7d; 0 for no expiry)
             <input
-              type="number"
-              min={0}
-              step={1}
               placeholder={base?.remainingMs === undefined ? 'never' : 'unchanged'}
-              onInput={(event) => setSeconds(event.currentTarget.value)}
+              onInput={(event) => setTtl(event.currentTarget.value)}
             />
           </label>
         )}
@@ -130,12 +128,17 @@ function useLeaveWarning({ isChanged }: { readonly isChanged: boolean }): () => 
 }
 
 /** An edit keeps the key's lease, and its expiry unless the user gives a new one. */
-function optionsFor(base: Entry | undefined, seconds: string): PutOptions {
-  const ttlMs = Number(seconds) === 0 ? undefined : 1_000 * Number(seconds);
+function optionsFor(base: Entry | undefined, ttl: string): PutOptions {
+  const ttlMs = ttl === '' || ttl === '0' ? undefined : parseQuantity('duration', ttl);
+  if (Number.isNaN(ttlMs))
+    throw new QuorateError(
+      'INVALID_ARGUMENT',
+      `the TTL is "${ttl}": it must be a duration such as 30s or 7d`,
+    );
   if (base === undefined) return { ifAbsent: true, ttlMs };
   const ifRevision = base.modRevision;
   if (base.lease !== 0n) return { ifRevision, keepLease: true };
-  return seconds === '' ? { ifRevision, keepTtl: true } : { ifRevision, ttlMs };
+  return ttl === '' ? { ifRevision, keepTtl: true } : { ifRevision, ttlMs };
 }
 
 function DraftField({

@@ -67,11 +67,11 @@ function parseChange(
 
 /** Responds when the placement is committed; the voters follow. A dry run responds with the voters that it would give. */
 export const handlePlacement: Handler<'place'> = async (params, { admin, caller }) => {
-  const { voters, leader = null, replaceAfterMs: replaceAfter = null, clear, dryRun, timeoutMs } = params;
-  if (clear && (dryRun || (voters ?? leader ?? replaceAfter) !== null))
+  const { voters, leader = null, replaceAfterMs = null, clear, dryRun, timeoutMs } = params;
+  if (clear && (dryRun || (voters ?? leader ?? replaceAfterMs) !== null))
     throw invalidArgumentError('?clear can only be combined with ?timeoutMs');
   if (!clear && voters === undefined) throw invalidArgumentError('POST requires ?voters=ZONE=N,… or ?clear');
-  const placement = voters === undefined ? null : parsePlacement({ voters, leader, replaceAfter });
+  const placement = voters === undefined ? null : parsePlacement({ voters, leader, replaceAfterMs });
   if (placement === null || !dryRun) {
     const change = { type: 'place', placement } as const;
     return {

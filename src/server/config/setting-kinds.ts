@@ -3,6 +3,7 @@
  * returns the value or the rule that it violates.
  */
 import { isIP } from 'node:net';
+import { describeRange, parseQuantity } from '../../base/units.ts';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
 
 export interface HostPort {
@@ -33,11 +34,7 @@ const NAME_RULE =
 export const MAX_MEMBERS = 15;
 const MEMBERS_RULE = 'every member as ID=HOST:PORT, separated by commas';
 
-const UNITS: Readonly<Record<SettingUnit, Readonly<Record<string, number>>>> = {
-  ms: { ms: 1, s: 1_000, m: 60_000, h: 3_600_000 },
-  bytes: { KiB: 1_024, MiB: 1_048_576, GiB: 1_073_741_824 },
-  count: {},
-};
+const QUANTITIES = { ms: 'duration', bytes: 'size', count: 'count' } as const;
 
 export type SettingUnit = 'ms' | 'bytes' | 'count';
 
@@ -70,25 +67,17 @@ export const file: SettingKind<string> = {
 
 /** Whole numbers. Text may have a unit: `300ms`, `2s`, `1h`, `64KiB`, `1MiB`, `2GiB`. */
 export function integer(unit: SettingUnit, min: number, max: number): SettingKind<number> {
-  const named = unit === 'count' ? '' : ` ${unit}`;
-  const rule = `a whole number from ${min} to ${max}${named}`;
+  const rule = describeRange(QUANTITIES[unit], min, max);
   return {
     metavar: unit === 'count' ? 'N' : unit.toUpperCase(),
     parse: (raw) => {
-      const value = typeof raw === 'string' ? parseNumber(raw, unit) : raw;
+      const value = typeof raw === 'string' ? parseQuantity(QUANTITIES[unit], raw, 1) : raw;
       return typeof value === 'number' && Number.isInteger(value) && value >= min && value <= max
         ? accept(value)
         : reject(rule);
     },
     show: (value) => String(value),
   };
-}
-
-function parseNumber(text: string, unit: SettingUnit): number {
-  const match = /^(\d+(?:\.\d+)?)\s*([A-Za-z]*)$/.exec(text.trim());
-  if (match === null) return Number.NaN;
-  const [, digits = '', suffix = ''] = match;
-  return Number(digits) * (suffix === '' ? 1 : (UNITS[unit][suffix] ?? Number.NaN));
 }
 
 const BOOLEAN_WORDS = new Map<unknown, boolean>([

@@ -6,6 +6,8 @@ export type { Placement, ZoneCount };
 
 /** The time after which a replica takes the vote of a silent voter, unless the placement says otherwise. */
 export const DEFAULT_REPLACE_AFTER_MS = 30_000;
+/** Silence of less than a second is normal under packet loss. */
+export const REPLACE_AFTER_RANGE_MS = { min: 1_000, max: 24 * 3_600_000 } as const;
 
 /**
  * The share of the voters that one zone has. Every acknowledged write is on a majority of the voters, so:

@@ -14,7 +14,7 @@ test('a placement is checked, set, kept through changes of members, and cleared'
     'placement set --voters a=1,x=1': 'zone "x" has no members (a: n1, n2; b: n3, n4)',
     'placement set --voters a=3 --dry-run': 'zone "a" has too few members for 3 voters',
     'placement set --voters a=2 --leader b': 'the leader cannot be in zone "b"',
-    'placement set --voters a=2 --replace-after 30': 'a time with a unit',
+    'placement set --voters a=2 --replace-after 30': 'a duration (ms, s, m, h, d) from 1s to 1d',
   };
   for (const [line, message] of Object.entries(rejected))
     expect(await run(line)).toMatchObject({ code: 2, out: '', err: expect.stringContaining(message) });

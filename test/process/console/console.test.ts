@@ -99,6 +99,9 @@ test('an edit or a deletion does not overwrite a change that the user has not se
   expect((await db.get('draft'))?.remainingMs).toBeGreaterThan(0);
   await page.getByRole('link', { name: 'Edit' }).click();
   await page.locator('textarea').fill('lasting');
+  await page.getByLabel('TTL').fill('30');
+  await click(page, 'Save');
+  await page.getByText('it must be a duration').waitFor();
   await page.getByLabel('TTL').fill('0');
   await click(page, 'Save');
   await reads(page, 'lasting', '.value');

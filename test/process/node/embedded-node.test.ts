@@ -43,7 +43,7 @@ test.each<readonly [object, string, string]>([
   [{ id: undefined }, 'id is not set', 'set "id" in the options of startNode'],
   [{ heartbeatMS: 50 }, '"heartbeatMS" in the options of startNode is not a setting', '"heartbeatMs"'],
   [{ ports: 0 }, '"ports" in the options', 'did you mean "port"?'],
-  [{ maxValueBytes: 1n }, 'maxValueBytes is 1n in the options of startNode; allowed: a whole number', ''],
+  [{ maxValueBytes: 1n }, 'maxValueBytes is 1n in the options of startNode; allowed: a size', ''],
   [{ port: '80' }, "port is '80'", ''],
   [{ client: '127.0.0.1:0' }, 'port and client are mutually exclusive', ''],
   [{ port: undefined, client: '0.0.0.0:0' }, 'which is reachable from other hosts', ''],

@@ -22,7 +22,7 @@ class PlacedCluster extends LinkedCluster {
     await cluster.run(1_000);
     cluster.leaders[0]?.changeMembers({
       type: 'place',
-      placement: parsePlacement({ voters, leader, replaceAfter: '5s' }),
+      placement: parsePlacement({ voters, leader, replaceAfterMs: 5_000 }),
     });
     await cluster.run(3_000);
     cluster.separate(80);

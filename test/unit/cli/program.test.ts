@@ -31,7 +31,11 @@ describe('usage errors exit with 2, and standard error contains the mistake and 
     ['inspect snapshot package.json', 'not a data directory', 'quorate snapshot verify package.json'],
     ['help statsu', "unknown command 'statsu'", 'quorate --help'],
     ['help lease grnt', "unknown command 'grnt'", 'quorate lease --help'],
-    ['lease grant 30', 'TIME is "30": it must be a time like 30s', 'quorate lease grant --help'],
+    [
+      'lease grant 30',
+      'TIME is "30": it must be a duration (ms, s, m, h, d) from 100ms',
+      'quorate lease grant --help',
+    ],
     ['snapshot save', "missing required argument 'FILE'", 'quorate snapshot save --help'],
     ['start --heartbeat 3', "unknown option '--heartbeat'", 'Did you mean --heartbeat-ms?'],
     ['start --name n1', "unknown option '--name'", 'an etcd flag; use --id'],
@@ -53,8 +57,12 @@ describe('usage errors exit with 2, and standard error contains the mistake and 
     ['put k v --if-revision x', 'it must be an integer of at least 1', 'quorate put --help'],
     ['get k --level eventual', 'it must be one of linearizable, bounded, local', 'quorate get --help'],
     ['get k -o xml', '--output is "xml": it must be one of table, json, raw', 'quorate get --help'],
-    ['get k --timeout 3h', 'it must be a time like 3s or 500ms', 'quorate get --help'],
-    ['get k --timeout 5', '--timeout is "5": it must be a time like 3s or 500ms', 'quorate get --help'],
+    ['get k --timeout 3h', 'it must be a duration (ms, s, m, h, d) from 1ms to 10m', 'quorate get --help'],
+    [
+      'get k --timeout 5',
+      '--timeout is "5": it must be a duration (ms, s, m, h, d) from 1ms to 10m',
+      'quorate get --help',
+    ],
     ['get k --endpoints', 'argument missing', 'quorate get --help'],
     ['increment k 1.5', 'it must be a signed 64-bit integer', 'quorate increment --help'],
     ['increment k 9223372036854775808', 'it must be a signed 64-bit integer', 'quorate increment --help'],
@@ -134,7 +142,9 @@ describe('usage errors exit with 2, and standard error contains the mistake and 
 
   test('an environment variable with an invalid value is reported by name', async () => {
     const { code, err } = await quorate('get k', { env: { QUORATE_TIMEOUT: 'soon' } });
-    expect(err).toContain('QUORATE_TIMEOUT is "soon": it must be a time like 3s or 500ms');
+    expect(err).toContain(
+      'QUORATE_TIMEOUT is "soon": it must be a duration (ms, s, m, h, d) from 1ms to 10m',
+    );
     expect(code).toBe(2);
   });
 });

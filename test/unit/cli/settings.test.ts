@@ -230,11 +230,11 @@ describe('an invalid value is reported with its key, its source and the allowed 
   test.each([
     [
       { heartbeatMs: '5' },
-      'heartbeatMs is "5" (from --heartbeat-ms); allowed: a whole number from 10 to 5000 ms',
+      'heartbeatMs is "5" (from --heartbeat-ms); allowed: a duration (ms, s, m, h, d) from 10ms to 5s',
     ],
-    [{ heartbeatMs: '50.5' }, 'allowed: a whole number'],
-    [{ heartbeatMs: '0x40' }, 'allowed: a whole number'],
-    [{ maxValueBytes: '17MiB' }, 'allowed: a whole number from 1 to 16777216 bytes'],
+    [{ heartbeatMs: '50.5' }, 'in steps of 1ms'],
+    [{ heartbeatMs: '0x40' }, 'allowed: a duration'],
+    [{ maxValueBytes: '17MiB' }, 'allowed: a size (B, KiB, MiB, GiB, TiB) from 1B to 16MiB'],
     [{ id: 'n 1' }, 'id is "n 1" (from --id); allowed: letters, digits'],
     [{ id: '../n1' }, 'allowed: letters, digits'],
     [

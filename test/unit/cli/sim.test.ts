@@ -16,8 +16,8 @@ describe('invalid arguments are a usage error that contains the valid ones', () 
   test.each([
     ['--faults crash,slow-disks', 'unknown fault "slow-disks"', 'slow-disk, '],
     ['--nodes 4', 'it must be 1, 3 or 5', 'quorate sim --help'],
-    ['--minutes 0', 'it must be a number from 0.1', 'quorate sim --help'],
-    ['--until 10', 'it must be a time like 90s, 10m or 2h', 'quorate sim --help'],
+    ['--minutes 0', 'from 6s to 1d', 'quorate sim --help'],
+    ['--until 10', 'it must be a duration (ms, s, m, h, d) from 1ms', 'quorate sim --help'],
     ['--only 3', '--only requires exactly one seed', 'pass --seed'],
     ['--seed 1 --seeds 2 --only 3', '--only requires exactly one seed', 'omit --seeds'],
     ['--seed 1 --only 3;4', 'it must be a list of numbers like 3,7,9, or none', 'quorate sim --help'],

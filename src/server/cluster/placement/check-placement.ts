@@ -2,17 +2,14 @@
 import type { Placement, ZoneCount } from '../../../raft/contract/membership.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import { DEFAULT_REPLACE_AFTER_MS } from '../../../wire/names/zones.ts';
-import { integer, isName, MAX_MEMBERS } from '../../config/setting-kinds.ts';
+import { isName, MAX_MEMBERS } from '../../config/setting-kinds.ts';
 import { type Candidate, chooseVoters } from './choose-voters.ts';
 
-/** A shorter silence than a second is normal under packet loss. */
-const REPLACE_AFTER = integer('ms', 1_000, 24 * 3_600_000);
-
-/** The parts of a placement as text: `a=2,b=2,c=1`, `a,b` and `30s`. A part that is null gets its default. */
+/** The parts of a placement with its lists as text: `a=2,b=2,c=1` and `a,b`. A part that is null gets its default. */
 export interface PlacementText {
   readonly voters: string;
   readonly leader: string | null;
-  readonly replaceAfter: string | null;
+  readonly replaceAfterMs: number | null;
 }
 
 export interface PlacedMember {
@@ -35,15 +32,10 @@ export function parsePlacement(text: PlacementText): Placement {
     throw invalid(
       `the leader cannot be in zone "${voteless}", which has no voters; choose one of ${zones.join(', ')}`,
     );
-  const replaceAfter = REPLACE_AFTER.parse(text.replaceAfter ?? DEFAULT_REPLACE_AFTER_MS);
-  if (!replaceAfter.ok)
-    throw invalid(
-      `invalid voter replacement delay "${text.replaceAfter}": expected a duration from 1s to 24h, such as 30s`,
-    );
   return {
     voters: voters.toSorted((a, b) => (a.zone < b.zone ? -1 : 1)),
     leaderZones,
-    replaceAfterMs: replaceAfter.value,
+    replaceAfterMs: text.replaceAfterMs ?? DEFAULT_REPLACE_AFTER_MS,
   };
 }
 

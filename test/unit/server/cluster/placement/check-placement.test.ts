@@ -5,7 +5,7 @@ import {
   parsePlacement,
 } from '../../../../../src/server/cluster/placement/check-placement.ts';
 
-const placementOf = (voters: string) => parsePlacement({ voters, leader: null, replaceAfter: null });
+const placementOf = (voters: string) => parsePlacement({ voters, leader: null, replaceAfterMs: null });
 
 /** n1 leads. */
 const MEMBERS = [
@@ -18,7 +18,7 @@ const MEMBERS = [
 ];
 
 test('the zones of the voters are sorted, and those of the leader keep their order', () => {
-  expect(parsePlacement({ voters: 'b=2, a=1', leader: 'b,a', replaceAfter: '2m' })).toEqual({
+  expect(parsePlacement({ voters: 'b=2, a=1', leader: 'b,a', replaceAfterMs: 120_000 })).toEqual({
     voters: [
       { zone: 'a', count: 1 },
       { zone: 'b', count: 2 },
@@ -39,10 +39,8 @@ test.each([
   [{ leader: 'a,a' }, 'twice'],
   [{ leader: 'b' }, 'has no voters'],
   [{ leader: '' }, 'has no voters'],
-  [{ replaceAfter: '999ms' }, 'from 1s to 24h'],
-  [{ replaceAfter: 'soon' }, 'from 1s to 24h'],
 ])('the placement %j is rejected', (text, message) => {
-  expect(() => parsePlacement({ voters: 'a=1', leader: null, replaceAfter: null, ...text })).toThrow(
+  expect(() => parsePlacement({ voters: 'a=1', leader: null, replaceAfterMs: null, ...text })).toThrow(
     expect.objectContaining({ code: 'INVALID_ARGUMENT', message: expect.stringContaining(message) }),
   );
 });

@@ -36,7 +36,7 @@ function next(counts: string, members: string): string | null {
       outgoing: [],
       learners: learners.map(({ id }) => id),
       roster: all.map(({ id }) => ({ id, address: 'host:1', zone: id.charAt(0) })),
-      placement: parsePlacement({ voters: counts, leader: null, replaceAfter: null }),
+      placement: parsePlacement({ voters: counts, leader: null, replaceAfterMs: null }),
     },
     voters[0]?.id ?? asMemberId(''),
     (member) => all.find(({ id }) => id === member)?.condition ?? HEALTHY,
