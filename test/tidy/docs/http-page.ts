@@ -133,7 +133,7 @@ const ABOUT_PARAMS = `## Parameters
 
 A parameter without \`=\` in this table is a switch: \`?ifAbsent\`. The routes of \`/v1\` reject unknown parameters, so that a misspelled condition
 cannot make a write unconditional. The health checks ignore them, as those of etcd do. See also [reads](guarantees.md#reads) for \`level\`, and
-[sites.md](../operate/sites.md) for placements.
+[sites.md](../operate/sites.md) for placements. A parameter whose name ends in \`Ms\` also accepts a unit: \`?ttlMs=7d\`.
 `;
 
 const ABOUT_ERRORS = `## Errors

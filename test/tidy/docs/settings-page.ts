@@ -59,6 +59,6 @@ takes precedence over a variable, and a variable over the file. [\`startNode\`](
 
 - \`quorate config print --config FILE\` shows the values that a node would use, and where each comes from.
 - A node reads its settings when it starts. It rejects an unknown key or an invalid value, with exit code 2.
-- Times may have the units \`ms\`, \`s\`, \`m\` and \`h\`, and sizes \`KiB\`, \`MiB\` and \`GiB\`. In a file, write such a value as a string: \`"2s"\`.
+- Durations and sizes accept a unit. Without one, they are in milliseconds and bytes. In a file, write such a value as a string: \`"2s"\`.
 - A list is separated by commas, or is an array in a file. Keys that begin with \`//\` are comments.
 `;
