@@ -120,11 +120,8 @@ describe.each([
 
 test('no other input reads a unit', () => {
   const others = INPUTS.filter((input) => !DURATIONS.includes(input) && !SIZES.includes(input));
-  const readsUnit = (input: Input): boolean =>
-    ['4s', '1h', '1MiB'].some(
-      (text) => typeof valueOf(input, text) === 'number' && !Number.isNaN(valueOf(input, text)),
-    );
-  expect(others.filter(readsUnit)).toEqual([]);
+  for (const text of ['4s', '1h', '1MiB'])
+    expect(others.filter((input) => Number.isFinite(valueOf(input, text)))).toEqual([]);
 });
 
 test('a duration that would overflow a timer is accepted only for lifetimes and ages', () => {
