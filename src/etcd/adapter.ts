@@ -10,8 +10,8 @@ import {
 } from 'node:http2';
 import type { Socket } from 'node:net';
 import type { Writable } from 'node:stream';
+import type { Clock } from '../base/clock.ts';
 import type { Principal } from '../kv/contract/principal.ts';
-import type { Clock } from '../transport/index.ts';
 import { ADMIN_REQUEST_HEADER } from '../wire/versions.ts';
 import type { CallContext } from './contract/call-context.ts';
 import type { CallMeter, OpenMemoryAccount } from './contract/call-meter.ts';

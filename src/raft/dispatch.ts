@@ -1,7 +1,8 @@
+import type { Millis } from '../base/clock.ts';
 import { unreachable } from './contract/assert.ts';
 import type { Role } from './contract/io.ts';
 import type { Append, Message, PullResponse } from './contract/message.ts';
-import type { LogPosition, MemberId, Millis } from './contract/types.ts';
+import type { LogPosition, MemberId } from './contract/types.ts';
 import { onPullResponse } from './elections/catch-up.ts';
 import {
   onPreVote,

@@ -46,7 +46,6 @@ export type {
   HardState,
   LogIndex,
   MemberId,
-  Millis,
   LogPosition,
   ReadSeq,
   RequestRef,

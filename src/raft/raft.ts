@@ -1,3 +1,4 @@
+import type { Millis } from '../base/clock.ts';
 import type { Membership, MembershipAt } from './contract/membership.ts';
 import { hasEntriesToApply, takeEntriesToApply, onEntriesFetchedForApply } from './replication/apply.ts';
 import { invariant, unreachable } from './contract/assert.ts';
@@ -42,7 +43,7 @@ import {
 } from './elections/leadership-transfer.ts';
 import { StepChecker } from './invariants/step-checker.ts';
 import { newFollower } from './elections/role-transitions.ts';
-import type { LogIndex, LogOutline, Millis, Term, TermRun, WriteSeq } from './contract/types.ts';
+import type { LogIndex, LogOutline, Term, TermRun, WriteSeq } from './contract/types.ts';
 import { WriteQueue } from './log/write-queue.ts';
 
 /**

@@ -1,6 +1,4 @@
 export type { HttpRejection } from './listener/header-checks.ts';
-export { systemClock } from './sockets/clock.ts';
-export type { Cancel, Clock } from './sockets/clock.ts';
 export { dialWebSocket } from './sockets/dial-socket.ts';
 export type { DialedSocket, DialPeer, FrameSocket } from './sockets/frame-socket.ts';
 export { shouldDial, checkHello, createHello, SETTINGS_MUST_BE_EQUAL } from './peers/handshake.ts';

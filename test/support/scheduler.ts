@@ -1,5 +1,5 @@
+import { systemClock } from '../../src/base/system-clock.ts';
 import { Scheduler, type SchedulerOptions } from '../../src/server/scheduling/scheduler.ts';
-import { systemClock } from '../../src/transport/index.ts';
 import { MIN_STEP_US } from '../../src/kv/cost/meter.ts';
 
 export const hostClock: SchedulerOptions['clock'] = {

@@ -2,6 +2,7 @@
  * Validates the options of SDK calls. Unknown option names are rejected, and so are conditions with the value
  * `undefined`. Without these checks, a typo could turn a conditional write into an unconditional write.
  */
+import { MAX_TIMER_MS } from '../../base/clock.ts';
 import { encoder } from '../../wire/bytes/text-coders.ts';
 import { PASSWORD_TOKEN_PREFIX } from '../../wire/versions.ts';
 import type {
@@ -91,7 +92,6 @@ const OPTION_NAMES = {
   tls: new Set<string>(['ca', 'cert', 'key']),
 } as const;
 
-export const MAX_TIMEOUT_MS = 2 ** 31 - 1;
 const CLIENT_NAME = 'quorate-js';
 const MAX_NAME_LENGTH = 256;
 const TOKEN_PATTERN = /^[\w-]{1,256}$/u;
@@ -174,9 +174,9 @@ export function describeValue(value: unknown): string {
 }
 
 function checkTimeout(timeoutMs: number): number {
-  if (typeof timeoutMs === 'number' && timeoutMs > 0 && timeoutMs <= MAX_TIMEOUT_MS) return timeoutMs;
+  if (typeof timeoutMs === 'number' && timeoutMs > 0 && timeoutMs <= MAX_TIMER_MS) return timeoutMs;
   throw invalidArgument(
-    `timeoutMs must be a positive number up to ${MAX_TIMEOUT_MS}, not ${describeValue(timeoutMs)}`,
+    `timeoutMs must be a positive number up to ${MAX_TIMER_MS}, not ${describeValue(timeoutMs)}`,
   );
 }
 

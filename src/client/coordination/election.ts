@@ -1,7 +1,8 @@
+import { MAX_TIMER_MS } from '../../base/clock.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { parseWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
 import { printAs } from '../arguments/print.ts';
-import { checkFunction, checkOptionNames, MAX_TIMEOUT_MS } from '../arguments/checked-options.ts';
+import { checkFunction, checkOptionNames } from '../arguments/checked-options.ts';
 import type { Codec } from '../arguments/codec.ts';
 import { WHOLE_STORE } from '../arguments/keyspace-view.ts';
 import type { Keyspace } from '../keyspace/keyspace.ts';
@@ -94,7 +95,7 @@ export class Election<In = Value, Out = Decoded<In>> {
         const end = await this.#workAsLeader(await this.campaign(value, options), work, options.signal);
         if (end === 'finished') return;
         if (end === 'failed')
-          await calls.pause(CAMPAIGN_AGAIN_MS, { timeoutMs: MAX_TIMEOUT_MS, signal: options.signal });
+          await calls.pause(CAMPAIGN_AGAIN_MS, { timeoutMs: MAX_TIMER_MS, signal: options.signal });
       }
     } catch (error) {
       const code = QuorateError.is(error) ? error.code : null;
@@ -171,7 +172,7 @@ export class Election<In = Value, Out = Decoded<In>> {
     options: Pick<WatchOptions, 'timeoutMs' | 'signal'> = {},
   ): AsyncGenerator<Entry<Out>, void, undefined> {
     // The timeout applies only to the first watch.
-    for (let yieldedRevision = 0, limits = options; ; limits = { ...options, timeoutMs: MAX_TIMEOUT_MS }) {
+    for (let yieldedRevision = 0, limits = options; ; limits = { ...options, timeoutMs: MAX_TIMER_MS }) {
       // The candidates, oldest first, so the first is the leader. Updating a Map entry does not change its position.
       const candidates = new Map<string, Entry<Out>>();
       const watch = this.#values.watch({ prefix: this.#waitQueue }, { ...limits, from: 'snapshot' });

@@ -1,9 +1,10 @@
 /** The deadline and abort signal of a call that waits for other clients, such as `db.lock`. */
+import { MAX_TIMER_MS } from '../../base/clock.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { describeWaitQueue, parseWaitQueue, type WaitQueueKind } from '../../wire/keys/wait-queue-keys.ts';
 import type { Lease } from '../leases/lease.ts';
 import { type RequestSender, CLEANUP_LIMITS } from '../requests/request-sender.ts';
-import { type TimeoutAndSignal, MAX_TIMEOUT_MS } from '../arguments/checked-options.ts';
+import type { TimeoutAndSignal } from '../arguments/checked-options.ts';
 import { isTransient, retryDelayMs } from '../engine/rules/retry-policy.ts';
 import { WATCH_PROGRESS_MS } from '../engine/rules/timeouts-and-limits.ts';
 import { keyText } from '../arguments/keys.ts';
@@ -121,7 +122,7 @@ export class WaitDeadline {
   /** Returns the remaining timeout and the signal for the next request. Throws TIMEOUT after the deadline. */
   limits(): TimeoutAndSignal {
     const leftMs = this.#leftMs();
-    if (leftMs > 0) return { ...this.#limits, timeoutMs: Math.min(leftMs, MAX_TIMEOUT_MS) };
+    if (leftMs > 0) return { ...this.#limits, timeoutMs: Math.min(leftMs, MAX_TIMER_MS) };
     const missed = NOT_IN_TIME[parseWaitQueue(this.#waitQueue)?.kind ?? 'lock'];
     const message = `${describeWaitQueue(this.#waitQueue)} ${missed} within ${this.#limits.timeoutMs} ms`;
     throw new QuorateError('TIMEOUT', message, { outcome: 'not-applied' });

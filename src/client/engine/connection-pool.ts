@@ -8,6 +8,7 @@
  * or failed once, or `SEED_WAIT_MS` after the first handshake. If it has met two clusters by then, it uses neither.
  * A recovered cluster, which `quorate recover` has bootstrapped, is no second cluster: the client switches to it for good.
  */
+import type { Millis } from '../../base/clock.ts';
 import type { ServerMessage, Topology } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { errorFromFailedMessage } from '../../wire/failure-to-error.ts';
@@ -30,7 +31,6 @@ import {
   DIAL_TIMEOUT_MS,
   DISCOVERY_DELAY_MS,
   MAX_ENDPOINTS,
-  type Millis,
   SEED_WAIT_MS,
 } from './rules/timeouts-and-limits.ts';
 import type { ConnectionPoolOptions } from './options.ts';

@@ -7,6 +7,7 @@
  *
  * Call any number of input methods and then `drain` once, so that requests from one event-loop turn share a frame.
  */
+import type { Millis } from '../../base/clock.ts';
 import type { ClientLimits, ServerMessage, TopologyMember } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { ConnectionPool } from './connection-pool.ts';
@@ -28,7 +29,7 @@ import { computeRoutes } from './state/routing.ts';
 import { RevisionRollbackDetector } from './state/rollback-detector.ts';
 import type { SessionStatus } from './sessions/session-manager.ts';
 import { needsSequenceNumber } from './sessions/session-writes.ts';
-import { LATE_TIMER_GRACE_MS, type Millis, PROCESS_PAUSE_MS } from './rules/timeouts-and-limits.ts';
+import { LATE_TIMER_GRACE_MS, PROCESS_PAUSE_MS } from './rules/timeouts-and-limits.ts';
 import { WatchTracker } from './watch-tracker.ts';
 import { needsLeader, type RequestPayload } from './rules/request-payload.ts';
 

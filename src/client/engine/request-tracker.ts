@@ -2,6 +2,7 @@
  * Tracks all pending requests. Each request succeeds or fails exactly once, no later than its deadline. A write without
  * a session is retried only if a node has responded that the write was not applied.
  */
+import type { Millis } from '../../base/clock.ts';
 import { type QuorateError, withoutStackTrace } from '../../wire/errors.ts';
 import { errorFromFailedMessage } from '../../wire/failure-to-error.ts';
 import { type NodeConnection, SETTLED } from './state/node-connection.ts';
@@ -39,7 +40,6 @@ import {
 import {
   serverTimeoutMs,
   CLEANUP_TIMEOUT_MS,
-  type Millis,
   MIN_RESEND_MS,
   resendAfterMs,
   REVISION_READ_MS,

@@ -1,7 +1,7 @@
 /** Finds requests that should move to another node, because their node will probably not respond. */
+import type { Millis } from '../../base/clock.ts';
 import type { NodeConnection } from './state/node-connection.ts';
 import type { PendingRequests } from './state/pending-requests.ts';
-import type { Millis } from './rules/timeouts-and-limits.ts';
 
 /**
  * Schedules requests to be resent elsewhere if their node is silent or has not heard of the newest leader. `term` is

@@ -1,4 +1,5 @@
 /** Tracks all open watches. Each is served by one node, and moves if that node fails or another one is nearer. */
+import type { Millis } from '../../base/clock.ts';
 import type { RequestId, ServerMessage } from '../../wire/messages/client-protocol.ts';
 import { MAX_SERVER_FRAME_BYTES } from '../../wire/defaults.ts';
 import type { QuorateError } from '../../wire/errors.ts';
@@ -23,12 +24,7 @@ import {
   chooseWatchConnection,
 } from './state/routing.ts';
 import type { RevisionRollbackDetector } from './state/rollback-detector.ts';
-import {
-  type Millis,
-  STABLE_CONNECTION_MS,
-  WATCH_MOVE_MS,
-  WATCH_REJECTED_MS,
-} from './rules/timeouts-and-limits.ts';
+import { STABLE_CONNECTION_MS, WATCH_MOVE_MS, WATCH_REJECTED_MS } from './rules/timeouts-and-limits.ts';
 
 type WatchMessage = Extract<ServerMessage, { type: 'progress' | 'events' }>;
 type FailedMessage = Extract<ServerMessage, { type: 'failed' }>;

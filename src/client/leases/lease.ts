@@ -1,5 +1,5 @@
+import { MAX_TIMER_MS } from '../../base/clock.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { MAX_TIMEOUT_MS } from '../arguments/checked-options.ts';
 import { RENEWALS_PER_TTL } from '../engine/rules/timeouts-and-limits.ts';
 import type { CallOptions } from '../arguments/options.ts';
 import { printAs } from '../arguments/print.ts';
@@ -148,7 +148,7 @@ export class Lease implements AsyncDisposable {
   async #renew(): Promise<void> {
     this.#isRenewing = true;
     const sentAt = this.#context.now();
-    const timeoutMs = Math.min(this.remainingMs, MAX_TIMEOUT_MS);
+    const timeoutMs = Math.min(this.remainingMs, MAX_TIMER_MS);
     if (this.lost.aborted) return;
     try {
       await this.#context.renew(this.id, { timeoutMs });

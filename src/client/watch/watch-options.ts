@@ -1,13 +1,8 @@
 /** The options of a watch, and the types of the batches and events that it yields. */
+import { MAX_TIMER_MS } from '../../base/clock.ts';
 import type { WatchFilter } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import {
-  checkOptionNames,
-  checkBoolean,
-  describeValue,
-  MAX_TIMEOUT_MS,
-  checkInteger,
-} from '../arguments/checked-options.ts';
+import { checkOptionNames, checkBoolean, describeValue, checkInteger } from '../arguments/checked-options.ts';
 import type { Entry } from '../arguments/entry.ts';
 import { WATCH_PROGRESS_MS } from '../engine/rules/timeouts-and-limits.ts';
 
@@ -121,8 +116,8 @@ export function checkWatchOptions(options: WatchOptions): CheckedWatchOptions {
     from: from === undefined ? 'now' : from === 'snapshot' ? from : checkInteger('from', from, 1),
     filter,
     previous: checkBoolean('previous', options.previous, false),
-    // Cap the progress interval, because a node closes the connection if the interval exceeds `MAX_TIMEOUT_MS`.
-    progressMs: Math.min(progressMs, MAX_TIMEOUT_MS),
+    // Cap the progress interval, because a node closes the connection if the interval exceeds `MAX_TIMER_MS`.
+    progressMs: Math.min(progressMs, MAX_TIMER_MS),
     yieldsProgress: progress !== false,
   };
 }

@@ -1,13 +1,9 @@
+import { MAX_TIMER_MS } from '../../base/clock.ts';
 import type { KeyRange } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { WireWatchEvent as WireEvent } from '../../wire/messages/watch-events.ts';
 import type { RequestSender } from '../requests/request-sender.ts';
-import {
-  type TimeoutAndSignal,
-  checkReadOptions,
-  checkScanOptions,
-  MAX_TIMEOUT_MS,
-} from '../arguments/checked-options.ts';
+import { type TimeoutAndSignal, checkReadOptions, checkScanOptions } from '../arguments/checked-options.ts';
 import type { WatchStream } from '../requests/driver.ts';
 import type { WatchUpdate } from '../engine/state/open-watch.ts';
 import type { WatchStatus } from '../engine/watch-tracker.ts';
@@ -150,7 +146,7 @@ export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, 
 
   async #beginSnapshot(plan: ResolvedWatchParams): Promise<StartedWatch> {
     // The watch has started with the first page. Later pages, which name its revision, wait through outages.
-    const unlimited = { ...plan.limits, timeoutMs: MAX_TIMEOUT_MS };
+    const unlimited = { ...plan.limits, timeoutMs: MAX_TIMER_MS };
     const rest = fetchPages({
       range: plan.range,
       hidden: plan.hidden,

@@ -9,7 +9,7 @@
  *
  * etcd rejects a new call during an election too. Here it waits, so that a transfer of leadership fails no call.
  */
-import type { Clock } from '../../transport/index.ts';
+import type { Clock } from '../../base/clock.ts';
 import { type EtcdError, etcdError } from './etcd-errors.ts';
 
 export type LeaderState = 'known' | 'awaited' | 'lost' | 'no state';

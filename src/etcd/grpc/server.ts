@@ -1,7 +1,7 @@
 /** Serves gRPC calls on HTTP/2 streams (see https://grpc.io/docs/guides). */
 import type { IncomingHttpHeaders, OutgoingHttpHeaders, ServerHttp2Stream } from 'node:http2';
+import type { Clock } from '../../base/clock.ts';
 import { sleep } from '../../base/wait.ts';
-import type { Clock } from '../../transport/index.ts';
 import type { CallContext } from '../contract/call-context.ts';
 import type { CallMeter } from '../contract/call-meter.ts';
 import { EtcdError, etcdError, NotApplied, toEtcdError, GRPC } from '../contract/etcd-errors.ts';

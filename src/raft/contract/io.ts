@@ -1,3 +1,4 @@
+import type { Millis } from '../../base/clock.ts';
 import type { Entry } from './entry.ts';
 import type { Membership, MembershipAt } from './membership.ts';
 import type { Message } from './message.ts';
@@ -6,7 +7,6 @@ import type {
   LogIndex,
   LogPosition,
   MemberId,
-  Millis,
   RequestRef,
   Term,
   TermId,

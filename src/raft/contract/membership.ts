@@ -1,4 +1,5 @@
-import type { LogIndex, MemberId, Millis } from './types.ts';
+import type { Millis } from '../../base/clock.ts';
+import type { LogIndex, MemberId } from './types.ts';
 
 /**
  * The members of the cluster. During joint consensus (Raft §6), `outgoing` has the old voters, and a decision needs a

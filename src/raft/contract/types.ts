@@ -4,6 +4,7 @@
  * All values are plain numbers or strings, so that they can be sent and stored unchanged. Indexes, terms and sequence
  * numbers must be safe integers (below 2^53).
  */
+import type { Millis } from '../../base/clock.ts';
 declare const memberIdBrand: unique symbol;
 
 /**
@@ -17,9 +18,6 @@ export type Term = number;
 
 /** The index of a log entry, starting at 1. Index 0 stands for the position before the first entry. */
 export type LogIndex = number;
-
-/** Monotonic milliseconds, given by the caller; never the time of day. */
-export type Millis = number;
 
 /** Sequence number of a write to storage, starting at 1. Acknowledging a write acknowledges all earlier writes. */
 export type WriteSeq = number;

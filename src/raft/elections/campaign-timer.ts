@@ -13,9 +13,10 @@
  * timeout applies again if the campaign is cancelled. A pause of the process postpones a timeout, but not an early
  * campaign.
  */
+import type { Millis } from '../../base/clock.ts';
 import type { Campaign, RaftState, EarlyCampaign, ElectionTimeout } from '../state/raft-state.ts';
 import { isQuorum, votersOf } from '../members/quorum.ts';
-import type { MemberId, Millis } from '../contract/types.ts';
+import type { MemberId } from '../contract/types.ts';
 
 /**
  * Delay before an early campaign, in heartbeat intervals. It applies when a follower still hears from the leader

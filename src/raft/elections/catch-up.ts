@@ -1,3 +1,4 @@
+import type { Millis } from '../../base/clock.ts';
 import { invariant } from '../contract/assert.ts';
 import type { CatchUpState, RaftState, PreCandidate } from '../state/raft-state.ts';
 import { entryBytes } from '../log/entry-tail.ts';
@@ -7,7 +8,7 @@ import { tallyVotes } from '../members/quorum.ts';
 import { storeEntries } from '../state/store-entries.ts';
 import { restartElectionTimer } from './campaign-timer.ts';
 import { becomeFollower, becomePreCandidate } from './role-transitions.ts';
-import type { MemberId, Millis, LogPosition } from '../contract/types.ts';
+import type { MemberId, LogPosition } from '../contract/types.ts';
 
 /**
  * Lets a node fetch missing entries from a voter, so that the node can win an election (constrained election;

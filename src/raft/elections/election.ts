@@ -1,3 +1,4 @@
+import type { Millis } from '../../base/clock.ts';
 import {
   postponeEarlyCampaign,
   restartElectionTimer,
@@ -16,7 +17,7 @@ import {
   becomePreCandidate,
   castVote,
 } from './role-transitions.ts';
-import type { MemberId, Millis, LogPosition } from '../contract/types.ts';
+import type { MemberId, LogPosition } from '../contract/types.ts';
 
 /**
  * How long a follower keeps supporting a leader whose messages all arrive late, in election timeouts. Messages arrive

@@ -1,9 +1,10 @@
+import type { Millis } from '../../base/clock.ts';
 import { deferCampaignToOtherNode } from './campaign-timer.ts';
 import type { RaftState, Leader } from '../state/raft-state.ts';
 import { isRemovalCommitted } from '../members/reconfigure.ts';
 import { leaderStallDeadline, timeoutNowDueAt } from './wake-deadlines.ts';
 import { becomeFollower } from './role-transitions.ts';
-import type { MemberId, Millis, RequestRef } from '../contract/types.ts';
+import type { MemberId, RequestRef } from '../contract/types.ts';
 
 /**
  * Starts a leadership transfer (thesis §3.10). It lasts at most an election timeout, and proposals are rejected

@@ -1,3 +1,4 @@
+import type { Millis } from '../../base/clock.ts';
 import { invariant } from '../contract/assert.ts';
 import { UncommittedEntries } from '../state/uncommitted-entries.ts';
 import type { Candidate, RaftState, Follower, Leader, PreCandidate } from '../state/raft-state.ts';
@@ -6,7 +7,7 @@ import { Progress } from '../state/progress.ts';
 import { membersOf } from '../members/quorum.ts';
 import { ReadBarriers } from '../state/read-barriers.ts';
 import { cancelEarlyCampaign, restartElectionTimer } from './campaign-timer.ts';
-import type { MemberId, Millis, Term } from '../contract/types.ts';
+import type { MemberId, Term } from '../contract/types.ts';
 
 /**
  * All changes of role:

@@ -1,6 +1,6 @@
+import type { Millis } from '../../base/clock.ts';
 import type { RaftState, Leader, LeadershipTransfer } from '../state/raft-state.ts';
 import type { Progress } from '../state/progress.ts';
-import type { Millis } from '../contract/types.ts';
 
 /**
  * How many election timeouts a leader may go without progress on its disk or its commit index before it gives up

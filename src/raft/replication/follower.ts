@@ -1,10 +1,11 @@
+import type { Millis } from '../../base/clock.ts';
 import type { RaftState, Follower } from '../state/raft-state.ts';
 import { recordLeaderContact } from '../elections/leader-contact.ts';
 import type { Append, InstallSnapshot } from '../contract/message.ts';
 import { commitThrough } from '../state/commit.ts';
 import { recordClusterTime } from '../state/cluster-time.ts';
 import { storeEntries } from '../state/store-entries.ts';
-import type { MemberId, Millis, LogPosition } from '../contract/types.ts';
+import type { MemberId, LogPosition } from '../contract/types.ts';
 
 /**
  * A follower normally responds to an append only after the entries are durable. If it has sent no response for this

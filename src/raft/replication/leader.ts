@@ -1,3 +1,4 @@
+import type { Millis } from '../../base/clock.ts';
 import { invariant } from '../contract/assert.ts';
 import type { RaftState, Leader } from '../state/raft-state.ts';
 import type { RaftInput, ProposalRejectionReason } from '../contract/io.ts';
@@ -8,7 +9,7 @@ import { highestValueReachedByQuorum } from '../members/quorum.ts';
 import { advanceMembershipChange } from '../members/reconfigure.ts';
 import { becomeFollower } from '../elections/role-transitions.ts';
 import { stepDownIfRemovedOrStalled } from '../elections/leadership-transfer.ts';
-import type { LogIndex, MemberId, Millis, RequestRef } from '../contract/types.ts';
+import type { LogIndex, MemberId, RequestRef } from '../contract/types.ts';
 
 type ProposeInput = Extract<RaftInput, { type: 'propose' }>;
 type ReadInput = Extract<RaftInput, { type: 'read' }>;

@@ -1,6 +1,7 @@
+import type { Millis } from '../../base/clock.ts';
 import type { Entry } from '../contract/entry.ts';
 import { NONE } from '../contract/io.ts';
-import type { LogIndex, MemberId, Millis } from '../contract/types.ts';
+import type { LogIndex, MemberId } from '../contract/types.ts';
 import { askAllPeersForReadAt } from '../elections/wake-deadlines.ts';
 import { entryBytes } from '../log/entry-tail.ts';
 import { isQuorum, isVoter } from '../members/quorum.ts';

@@ -17,7 +17,8 @@
  *   400         5,400             elected, continues from 5,000, and grants a lease
  *   600         5,600             fails at 5,200. Continuing from 5,600 would end the lease 400 ms early
  */
-import type { Millis, Term } from '../contract/types.ts';
+import type { Millis } from '../../base/clock.ts';
+import type { Term } from '../contract/types.ts';
 import type { RaftLog } from '../log/log.ts';
 import type { RaftState } from './raft-state.ts';
 

@@ -1,5 +1,5 @@
+import type { Millis } from '../../base/clock.ts';
 import type { RaftOptions } from '../contract/io.ts';
-import type { Millis } from '../contract/types.ts';
 
 /**
  * How fast the measured disk delay decays, in milliseconds per elapsed millisecond: a delay of 1 s decays to 0 in 10 s.

@@ -1,6 +1,6 @@
+import type { Millis } from '../../base/clock.ts';
 import { unreachable } from '../contract/assert.ts';
 import type { Campaign, Candidate, RaftState, Leader, RoleState } from './raft-state.ts';
-import type { Millis } from '../contract/types.ts';
 
 /**
  * Returns a node's Raft state as text, so that the model checker (src/sim/explore) can recognize states that it has

@@ -1,5 +1,5 @@
+import type { Millis } from '../../base/clock.ts';
 import type { RaftOptions } from '../contract/io.ts';
-import type { Millis } from '../contract/types.ts';
 
 /**
  * Minimum length of a gap in heartbeats or responses that counts as a delay, in heartbeat intervals. Shorter gaps are

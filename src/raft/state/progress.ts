@@ -1,5 +1,6 @@
+import type { Millis } from '../../base/clock.ts';
 import type { Entry } from '../contract/entry.ts';
-import type { LogIndex, MemberId, Millis, ReadSeq } from '../contract/types.ts';
+import type { LogIndex, MemberId, ReadSeq } from '../contract/types.ts';
 
 export interface WindowLimits {
   readonly windowMessages: number;

@@ -1,3 +1,4 @@
+import type { Millis } from '../../base/clock.ts';
 import type { UncommittedEntries } from './uncommitted-entries.ts';
 import type { Entry } from '../contract/entry.ts';
 import type {
@@ -17,7 +18,6 @@ import type {
   ClusterTimeReading,
   LogIndex,
   MemberId,
-  Millis,
   LogPosition,
   ReadSeq,
   RequestRef,

@@ -1,4 +1,5 @@
-import type { LogIndex, Millis, ReadSeq, RequestRef } from '../contract/types.ts';
+import type { Millis } from '../../base/clock.ts';
+import type { LogIndex, ReadSeq, RequestRef } from '../contract/types.ts';
 
 interface ReadBarrier {
   readonly seq: ReadSeq;

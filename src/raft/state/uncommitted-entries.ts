@@ -1,4 +1,5 @@
-import type { LogIndex, Millis } from '../contract/types.ts';
+import type { Millis } from '../../base/clock.ts';
+import type { LogIndex } from '../contract/types.ts';
 
 interface UncommittedBatch {
   readonly since: Millis;

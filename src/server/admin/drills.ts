@@ -2,10 +2,10 @@
  * Runs drills: failover tests in which an operator makes the leader fail on purpose. Checks that the drill is allowed,
  * stores a record of it, and injects the fault.
  */
+import type { Millis } from '../../base/clock.ts';
 import type { KvClient } from '../../api/local-client.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
 import type { PeerStatus } from '../../raft/status.ts';
-import type { Millis } from '../../raft/contract/types.ts';
 import type { ErrorDetails } from '../../wire/errors.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { nodeNameOf } from '../../wire/names/member-id.ts';

@@ -2,8 +2,8 @@
  * Implements the faults that a drill (a failover test) injects. Each fault ends on its own after a set time, because
  * the client that requested it may have disconnected by then. Faults are available only if the setting `drills` is on.
  */
-import type { Millis } from '../../raft/contract/types.ts';
-import type { Clock, DialedSocket, FrameSocket } from '../../transport/index.ts';
+import type { Millis, Clock } from '../../base/clock.ts';
+import type { DialedSocket, FrameSocket } from '../../transport/index.ts';
 import type { NodeSettings } from '../config/settings.ts';
 import type { FaultInjector } from '../runtime/host/faults.ts';
 import type { NodeHost } from '../runtime/host/node-host.ts';

@@ -1,7 +1,8 @@
 /** Manages this node's peers: the connections to them, the bootstrap of the cluster, and the membership. */
+import type { Millis } from '../../base/clock.ts';
 import type { EffectiveMembership } from '../../raft/contract/io.ts';
 import type { MemberRecord, MembershipAt } from '../../raft/contract/membership.ts';
-import type { LogOutline, MemberId, Millis } from '../../raft/contract/types.ts';
+import type { LogOutline, MemberId } from '../../raft/contract/types.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { ForkPoint, IdentityRecord } from '../../storage/index.ts';
 import { exchangePeerStatus, type LinkWarning, PeerLinks, type RejectedPeer } from '../../transport/index.ts';

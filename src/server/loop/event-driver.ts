@@ -4,8 +4,7 @@
  * resetting the timer so often, the driver lets it fire early and only then sets it again.
  * If the loop runs late, the driver first tells it that the process was paused.
  */
-import type { Millis } from '../../raft/contract/types.ts';
-import type { Cancel } from '../../transport/index.ts';
+import type { Millis, Cancel } from '../../base/clock.ts';
 import type { HostClock } from '../runtime/host/node-host.ts';
 import type { LoopEvent } from '../runtime/contract/loop-types.ts';
 import type { StageTimer } from '../runtime/metrics/stage-timer.ts';

@@ -2,8 +2,8 @@
  * Stops a node without failed requests. Clients are told to use other nodes, leadership is transferred, and open
  * requests are completed before the connections close (Raft dissertation, section 3.10).
  */
+import type { Millis } from '../../base/clock.ts';
 import type { RaftResult } from '../../raft/contract/io.ts';
-import type { Millis } from '../../raft/contract/types.ts';
 import type { ClientConnections } from './clients/connections.ts';
 import type { TransferRequests } from './leader/transfer-requests.ts';
 import type { LeaderView } from '../runtime/contract/leader-view.ts';

@@ -12,6 +12,7 @@
  * for the events that concern them. They set a timer (scheduling/timer-queue.ts) or queue a task
  * (scheduling/scheduler.ts) for what they must do later.
  */
+import type { Millis } from '../../base/clock.ts';
 import type { Entry } from '../../raft/contract/entry.ts';
 import type {
   LeadershipStatus,
@@ -21,7 +22,7 @@ import type {
 } from '../../raft/contract/io.ts';
 import { membersOf } from '../../raft/members/quorum.ts';
 import type { Raft } from '../../raft/raft.ts';
-import type { LogIndex, MemberId, Millis, LogPosition } from '../../raft/contract/types.ts';
+import type { LogIndex, MemberId, LogPosition } from '../../raft/contract/types.ts';
 import type { AccessState } from '../../kv/access/access-state.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
 import { Applier } from './writes/applier.ts';

@@ -1,4 +1,4 @@
-import type { Millis } from '../../raft/contract/types.ts';
+import type { Millis } from '../../base/clock.ts';
 
 /** The shortest delay that counts as a pause. Timers are often a few milliseconds late on a healthy machine. */
 const MIN_PAUSE_MS = 10;

@@ -1,6 +1,7 @@
+import type { Millis } from '../../base/clock.ts';
 import type { AccessState } from '../../kv/access/access-state.ts';
 import type { Raft } from '../../raft/raft.ts';
-import type { MemberId, Millis } from '../../raft/contract/types.ts';
+import type { MemberId } from '../../raft/contract/types.ts';
 import type { EncodedRequest } from '../../wire/log/envelope.ts';
 import type { ForwardResult, PeerMessage } from '../../wire/messages/peer-protocol.ts';
 import type { LoopDeps } from '../runtime/contract/loop-types.ts';

@@ -1,9 +1,9 @@
 /** Builds the status of a node (`/v1/status`), and decides whether the node is ready. */
 import { createHash } from 'node:crypto';
+import type { Millis } from '../../base/clock.ts';
 import type { NodeAccess } from '../access/authentication/node-access.ts';
 import type { ValueStorageStats } from '../../kv/rows/value-blocks.ts';
 import type { RaftStatus } from '../../raft/status.ts';
-import type { Millis } from '../../raft/contract/types.ts';
 import type { IdentityRecord, Run } from '../../storage/index.ts';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
 import { nodeNameOf } from '../../wire/names/member-id.ts';

@@ -1,16 +1,11 @@
 /** The two ports of a node: one for clients and HTTP, one for other nodes. */
 import type { IncomingHttpHeaders } from 'node:http2';
 import type { Socket } from 'node:net';
+import type { Cancel, Clock } from '../../base/clock.ts';
+import { systemClock } from '../../base/system-clock.ts';
 import { firstMetadata } from '../../etcd/contract/metadata.ts';
-import { listen, systemClock } from '../../transport/index.ts';
-import type {
-  AnyRequest,
-  Cancel,
-  Clock,
-  HttpRejection,
-  Listener,
-  ListenerOptions,
-} from '../../transport/index.ts';
+import { listen } from '../../transport/index.ts';
+import type { AnyRequest, HttpRejection, Listener, ListenerOptions } from '../../transport/index.ts';
 import { maxClientFrameBytes, maxPeerFrameBytes } from '../../wire/defaults.ts';
 import { CLIENT_SUBPROTOCOL, PEER_SUBPROTOCOL } from '../../wire/versions.ts';
 import { ClientGate } from '../protocols/client-gate.ts';

@@ -2,12 +2,13 @@
  * The consensus part of a running node, created once it has joined a cluster. It connects log, Raft core, state machine
  * and loop, and turns results of disk operations into events.
  */
+import type { Millis } from '../../base/clock.ts';
 import type { Principal } from '../../kv/contract/principal.ts';
 import type { QueueDepths } from '../../kv/queues/queue-depths.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
 import type { DecisionLogger, LogWrite } from '../../raft/contract/io.ts';
 import { Raft } from '../../raft/raft.ts';
-import type { LogIndex, MemberId, Millis } from '../../raft/contract/types.ts';
+import type { LogIndex, MemberId } from '../../raft/contract/types.ts';
 import type { LogStore, SnapshotStore } from '../../storage/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { Genesis } from '../../wire/messages/peer-protocol.ts';

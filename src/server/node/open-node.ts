@@ -1,5 +1,6 @@
+import { systemClock } from '../../base/system-clock.ts';
 import { beginRun } from '../../storage/index.ts';
-import { findBrokenHooks, systemClock } from '../../transport/index.ts';
+import { findBrokenHooks } from '../../transport/index.ts';
 import { messageOf } from '../../wire/thrown.ts';
 import { NodeCertificates } from '../access/certificates/node-certificates.ts';
 import { openAuditLog } from '../access/audit/audit-log.ts';

@@ -12,9 +12,8 @@
  *   20 per second                50 ms                        2 ms
  *   250 per second or more       50 ms                        50 ms; less if the bulk principals have more weight
  */
+import type { Millis, Cancel, Clock } from '../../base/clock.ts';
 import { type Principal, type PrincipalWeights, quotaWeightOf } from '../../kv/contract/principal.ts';
-import type { Millis } from '../../raft/contract/types.ts';
-import type { Cancel, Clock } from '../../transport/index.ts';
 
 /**
  * How long bulk principals are served between two pauses. No pause is longer than this.

@@ -5,8 +5,8 @@
  *
  *   Node.js event loop ─► io ─► events ─► NodeLoop.turn: background, timers, Raft, apply, notify, reads, catchUp, longReads
  */
+import type { Millis } from '../../base/clock.ts';
 import type { Principal, PrincipalWeights } from '../../kv/contract/principal.ts';
-import type { Millis } from '../../raft/contract/types.ts';
 import { IoLane, type IoLaneOptions } from './io-lane.ts';
 import { Lane, type LaneBudget, type LaneObserver } from './lane.ts';
 

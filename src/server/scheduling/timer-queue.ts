@@ -7,7 +7,7 @@
  *
  * The queue reads no clock. There are about a dozen timers, so a scan is cheaper than a heap.
  */
-import type { Millis } from '../../raft/contract/types.ts';
+import type { Millis } from '../../base/clock.ts';
 
 /** A time that has always passed. A timer with this time runs in the next turn, which follows immediately. */
 export const IMMEDIATELY: Millis = Number.NEGATIVE_INFINITY;

@@ -8,8 +8,7 @@
  *   20 per second              94 %
  *   240 per second or more     29 %
  */
-import type { Millis } from '../../raft/contract/types.ts';
-import type { Clock } from '../../transport/index.ts';
+import type { Millis, Clock } from '../../base/clock.ts';
 
 const SLICE_MS = 8;
 /** Shorter than the delay that the receiver of a snapshot takes for a congested link (transfer-parts.ts). */

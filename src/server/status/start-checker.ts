@@ -1,6 +1,6 @@
 /** Runs the checks of the next start (node/next-start.ts) one at a time, and only while clients ask for their result. */
+import type { Millis } from '../../base/clock.ts';
 import type { StartProblem } from '../../admin/status.ts';
-import type { Millis } from '../../raft/contract/types.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { Deferred } from '../runtime/host/deferred.ts';
 import type { HostClock } from '../runtime/host/node-host.ts';

@@ -5,6 +5,7 @@
  * Simulated code may use promises, as the storage and the SDK do. Code that settles a promise must call
  * `expectMicrotasks()`. The kernel then runs all pending promise callbacks before the next event.
  */
+import type { Cancel } from '../../base/clock.ts';
 import { EventHeap } from './event-heap.ts';
 
 /**
@@ -12,9 +13,6 @@ import { EventHeap } from './event-heap.ts';
  * itself with no delay in an endless loop.
  */
 const MAX_EVENTS_AT_ONCE = 200_000;
-
-/** Cancels a scheduled task. Has no effect once the task has run. */
-export type Cancel = () => void;
 
 export class Kernel {
   readonly #heap = new EventHeap();

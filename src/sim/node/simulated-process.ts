@@ -4,8 +4,9 @@
  * order. A dead process gets no events. The process has its own clock, which may run fast or slow and jump ahead, but
  * never goes back (CLOCK_MONOTONIC).
  */
+import type { Cancel } from '../../base/clock.ts';
 import type { HostClock } from '../../server/runtime/host/node-host.ts';
-import type { Cancel, Kernel } from '../kernel/kernel.ts';
+import type { Kernel } from '../kernel/kernel.ts';
 import type { HostProcess } from '../network/host-process.ts';
 
 interface ProcessTimer {

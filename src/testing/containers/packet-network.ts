@@ -1,5 +1,5 @@
 /** All packet filters of a cluster, with the condition and the counters of each link. */
-import { systemClock } from '../../transport/index.ts';
+import { systemClock } from '../../base/system-clock.ts';
 import type { Reachability } from '../cluster/backend.ts';
 import { DROP, NOTHING_COUNTED, PacketFilter, PASS, RESPONSES } from './packet-filter.ts';
 import type { ClientLoss, Condition, Counted } from './packet-filter.ts';

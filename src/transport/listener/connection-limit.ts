@@ -4,8 +4,8 @@
  * checks.
  */
 import type { Socket } from 'node:net';
+import type { Clock } from '../../base/clock.ts';
 import { ipv4AddressOrIpv6Prefix } from '../../wire/names/networks.ts';
-import type { Clock } from '../sockets/clock.ts';
 
 interface TrackedConnection {
   readonly network: string;

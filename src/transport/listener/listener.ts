@@ -8,6 +8,8 @@ import type { Server as SecureServer } from 'node:https';
 import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { type WebSocket, WebSocketServer } from 'ws';
+import { systemClock } from '../../base/system-clock.ts';
+import type { Clock } from '../../base/clock.ts';
 import type { Endpoint } from '../../wire/names/endpoints.ts';
 import {
   checkHostPresent,
@@ -16,7 +18,6 @@ import {
   checkUpgradeHeaders,
 } from './header-checks.ts';
 import type { HttpRejection } from './header-checks.ts';
-import { type Clock, systemClock } from '../sockets/clock.ts';
 import { bindError } from './bind-error.ts';
 import { serverTlsOptions, type TlsKeys } from '../sockets/tls-keys.ts';
 import {

@@ -2,8 +2,8 @@
  * Tracks the requests in progress on HTTP/2 connections, so that their credentials can be rechecked. Requests on the
  * same connection may have different credentials, so each request is checked separately.
  */
+import type { Clock } from '../../base/clock.ts';
 import type { HttpRejection } from './header-checks.ts';
-import type { Clock } from '../sockets/clock.ts';
 import { forEachInBatches } from '../sockets/for-each-in-batches.ts';
 import type { AnyRequest } from './listener-options.ts';
 

@@ -2,8 +2,8 @@
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import type { WebSocket } from 'ws';
+import type { Clock } from '../../base/clock.ts';
 import type { HttpRejection } from './header-checks.ts';
-import type { Clock } from '../sockets/clock.ts';
 import { forEachInBatches } from '../sockets/for-each-in-batches.ts';
 import type { ListenerLimits, ListenerOptions } from './listener-options.ts';
 import { sendUnauthorizedClose } from './rejections.ts';

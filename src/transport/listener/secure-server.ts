@@ -6,7 +6,7 @@ import { createServer } from 'node:https';
 import type { Server, ServerOptions } from 'node:https';
 import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
-import type { Cancel, Clock } from '../sockets/clock.ts';
+import type { Cancel, Clock } from '../../base/clock.ts';
 import { formatRawRejection } from './rejections.ts';
 
 interface PendingTlsHandshake {

@@ -5,8 +5,8 @@
  */
 import type { Duplex } from 'node:stream';
 import { TLSSocket } from 'node:tls';
+import type { Clock } from '../../base/clock.ts';
 import type { HttpRejection } from './header-checks.ts';
-import type { Clock } from '../sockets/clock.ts';
 import {
   abortRequestAndSkipBody,
   observeBodyChunks,

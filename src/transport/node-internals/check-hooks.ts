@@ -7,7 +7,7 @@ import { createServer as createHttpServer, type Server } from 'node:http';
 import { connect, createServer, type Socket } from 'node:net';
 import { Writable } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import type { Clock } from '../sockets/clock.ts';
+import type { Clock } from '../../base/clock.ts';
 import {
   abortRequestAndSkipBody,
   observeBodyChunks,

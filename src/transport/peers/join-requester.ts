@@ -4,6 +4,8 @@
  * the peer replies with `admitted` or `reject` and closes the connection. The request is retried after a pause,
  * until `stop` is called.
  */
+import type { Clock } from '../../base/clock.ts';
+import { systemClock } from '../../base/system-clock.ts';
 import type { Membership } from '../../raft/contract/membership.ts';
 import type { LogIndex } from '../../raft/contract/types.ts';
 import type { ErrorCode } from '../../wire/errors.ts';
@@ -16,8 +18,6 @@ import type {
 } from '../../wire/messages/peer-protocol.ts';
 import type { Endpoint } from '../../wire/names/endpoints.ts';
 import { isBytes } from '../../wire/bytes/is-bytes.ts';
-import { systemClock } from '../sockets/clock.ts';
-import type { Clock } from '../sockets/clock.ts';
 import { Dialer } from './dialer.ts';
 import { dialWebSocket } from '../sockets/dial-socket.ts';
 import type { FrameSocket } from '../sockets/frame-socket.ts';

@@ -1,4 +1,5 @@
 /** The options, events and status of the connections between nodes. */
+import type { Clock } from '../../base/clock.ts';
 import type { Endpoint } from '../../wire/names/endpoints.ts';
 import type { ErrorCode } from '../../wire/errors.ts';
 import type {
@@ -8,7 +9,6 @@ import type {
   JoinRequest,
   PeerStatus,
 } from '../../wire/messages/peer-protocol.ts';
-import type { Clock } from '../sockets/clock.ts';
 import type { DialPeer } from '../sockets/frame-socket.ts';
 import type { MemberIncarnations, PeerIdentity } from './handshake.ts';
 import type { LinkTuning } from './link-tuning.ts';

@@ -3,12 +3,12 @@
  * each iteration, the loop calls `send` any number of times and then `flush` once. If a peer connects again, the new
  * connection replaces the old connection, which is probably half-open: the peer has already given it up.
  */
+import type { Cancel, Clock } from '../../base/clock.ts';
+import { systemClock } from '../../base/system-clock.ts';
 import { nodeNameOf } from '../../wire/names/member-id.ts';
 import type { Endpoint } from '../../wire/names/endpoints.ts';
 import type { Genesis, PeerHello, PeerMessage } from '../../wire/messages/peer-protocol.ts';
 import { INITIAL_FEATURE_LEVEL } from '../../wire/versions.ts';
-import { systemClock } from '../sockets/clock.ts';
-import type { Cancel, Clock } from '../sockets/clock.ts';
 import { Dialer } from './dialer.ts';
 import { dialWebSocket } from '../sockets/dial-socket.ts';
 import type { FrameSocket } from '../sockets/frame-socket.ts';

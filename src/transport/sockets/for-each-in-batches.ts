@@ -1,4 +1,4 @@
-import type { Clock } from './clock.ts';
+import type { Clock } from '../../base/clock.ts';
 
 /** How many items are handled before yielding to the event loop. A typical item, a certificate check, takes 0.2 ms. */
 const ITEMS_PER_BATCH = 50;

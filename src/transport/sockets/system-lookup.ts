@@ -6,8 +6,8 @@
 import { execFile } from 'node:child_process';
 import dns from 'node:dns';
 import { isIP } from 'node:net';
+import { systemClock } from '../../base/system-clock.ts';
 import type { DnsResolver } from '../../wire/names/dns-lookup-queue.ts';
-import { systemClock } from './clock.ts';
 
 type Lookup = DnsResolver['lookup'];
 

@@ -1,7 +1,8 @@
 /** Each case changes a private part of Node.js before a node starts, as a later version of Node.js might. */
 import { expect, test } from 'vitest';
 
-import { findBrokenHooks, systemClock } from '../../../src/transport/index.ts';
+import { systemClock } from '../../../src/base/system-clock.ts';
+import { findBrokenHooks } from '../../../src/transport/index.ts';
 import { startCluster } from '../../support/cluster.ts';
 import { quorate } from '../cli/cli-process.ts';
 

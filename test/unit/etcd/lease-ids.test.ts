@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
+import { systemClock } from '../../../src/base/system-clock.ts';
 import { grantLease } from '../../../src/etcd/calls/leases.ts';
 import { CallWrites } from '../../../src/etcd/contract/call-writes.ts';
-import { systemClock } from '../../../src/transport/sockets/clock.ts';
 import { LeaderPresence } from '../../../src/etcd/contract/leader-presence.ts';
 import { NodeLink } from '../../../src/etcd/link/node-link.ts';
 import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
+import { systemClock } from '../../../src/base/system-clock.ts';
 import { readRange } from '../../../src/etcd/calls/kv/range.ts';
 import { CallWrites } from '../../../src/etcd/contract/call-writes.ts';
-import { systemClock } from '../../../src/transport/sockets/clock.ts';
 import { LeaderPresence } from '../../../src/etcd/contract/leader-presence.ts';
 import { NodeLink } from '../../../src/etcd/link/node-link.ts';
 import { toList } from '../../../src/etcd/protobuf/streamed.ts';

@@ -2,10 +2,10 @@ import { setImmediate } from 'node:timers/promises';
 
 import { expect, test } from 'vitest';
 
+import { systemClock } from '../../../src/base/system-clock.ts';
 import { watch } from '../../../src/etcd/calls/watch.ts';
 import type { CallContext } from '../../../src/etcd/contract/call-context.ts';
 import { CallWrites } from '../../../src/etcd/contract/call-writes.ts';
-import { systemClock } from '../../../src/transport/sockets/clock.ts';
 import { LeaderPresence } from '../../../src/etcd/contract/leader-presence.ts';
 import { NodeLink } from '../../../src/etcd/link/node-link.ts';
 import { WatchRequest } from '../../../src/etcd/schema/watch.ts';

@@ -4,10 +4,10 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { onTestFinished } from 'vitest';
+import { systemClock } from '../../../src/base/system-clock.ts';
 import { type DataDirectory, type LogStore, openDataDirectory } from '../../../src/storage/index.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
 import { MEMBERS } from './log-calls.ts';
-import { systemClock } from '../../../src/transport/sockets/clock.ts';
 
 /** An empty directory that is deleted after the test. */
 export async function temporaryDirectory(): Promise<string> {

@@ -1,4 +1,4 @@
-import type { Cancel, Clock } from '../../../src/transport/sockets/clock.ts';
+import type { Cancel, Clock } from '../../../src/base/clock.ts';
 
 interface Task {
   readonly atMs: number;

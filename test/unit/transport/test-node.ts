@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 
-import type { Clock } from '../../../src/transport/sockets/clock.ts';
+import type { Clock } from '../../../src/base/clock.ts';
 import type { PeerIdentity } from '../../../src/transport/peers/handshake.ts';
 import type { LinkCloseReason } from '../../../src/transport/peers/link-owner.ts';
 import type { LinkTuning } from '../../../src/transport/peers/link-tuning.ts';

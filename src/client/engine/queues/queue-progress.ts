@@ -2,7 +2,7 @@
  * Records when the client's queue has moved. For a waiting request, only the responses to requests that were submitted
  * before its wait count. Otherwise a stream of local reads would keep a write waiting through an outage.
  */
-import type { Millis } from '../rules/timeouts-and-limits.ts';
+import type { Millis } from '../../../base/clock.ts';
 
 /** Responses within this time share a record. The records span more than the default timeout. */
 const RESOLUTION_MS = 50;

@@ -1,5 +1,6 @@
+import type { Millis } from '../../../base/clock.ts';
 import { DEFAULT_TIMEOUT_MS } from '../../../wire/defaults.ts';
-import { maxQueueWaitMs, type Millis } from '../rules/timeouts-and-limits.ts';
+import { maxQueueWaitMs } from '../rules/timeouts-and-limits.ts';
 
 /**
  * Estimates how long a new request would wait in the client's send queue, from the rate at which requests leave the

@@ -3,6 +3,7 @@
  * is limited. A request with the default timeout waits for as long as the queue moves. One with a given timeout is
  * rejected with OVERLOADED if it would wait for too much of that time.
  */
+import type { Millis } from '../../../base/clock.ts';
 import { KeyWriteOrder } from './key-write-order.ts';
 import { mergeByArrival, PendingRequestQueue } from './request-queue.ts';
 import { DELAYED, QUEUED } from '../state/node-connection.ts';
@@ -12,12 +13,7 @@ import { QueueWaitEstimator } from './queue-wait-estimator.ts';
 import type { PendingRequest, TimeoutKind } from '../state/request.ts';
 import type { RetryBudget } from '../rules/retry-policy.ts';
 import { needsSequenceNumber } from '../sessions/session-writes.ts';
-import {
-  type Millis,
-  MAX_WAITING_BYTES,
-  maxQueueWaitMs,
-  WAITING_OVERHEAD_BYTES,
-} from '../rules/timeouts-and-limits.ts';
+import { MAX_WAITING_BYTES, maxQueueWaitMs, WAITING_OVERHEAD_BYTES } from '../rules/timeouts-and-limits.ts';
 import { isKeepAliveRequest, needsLeader, type RequestPayload } from '../rules/request-payload.ts';
 import { REVISION_READ } from '../state/rollback-detector.ts';
 

@@ -1,4 +1,4 @@
-import type { Millis } from './timeouts-and-limits.ts';
+import type { Millis } from '../../../base/clock.ts';
 
 /**
  * Stores a due time for each slot of a table, and finds the slots that are due. It is a binary tree in which

@@ -1,11 +1,11 @@
 /** Which errors pass, the backoff for retries and reconnects, and the budget that limits the number of retries. */
+import type { Millis } from '../../../base/clock.ts';
 import { exponentialBackoffMs, withEqualJitter } from '../../../base/backoff.ts';
 import { type ErrorCode, QuorateError } from '../../../wire/errors.ts';
 import {
   BUDGET_CAP,
   BUDGET_PER_REQUEST,
   BUDGET_PER_SECOND,
-  type Millis,
   REDIAL_BASE_MS,
   REDIAL_CAP_MS,
   RETRY_BASE_MS,

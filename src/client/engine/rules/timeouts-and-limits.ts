@@ -207,6 +207,3 @@ export const MAX_ENDPOINTS = 32;
 export const LATE_TIMER_GRACE_MS = 20;
 /** If a timer fires this late, the engine assumes that this process was paused, and extends its timeouts. */
 export const PROCESS_PAUSE_MS = 250;
-
-/** A time or duration in milliseconds. Times come from a monotonic clock and are passed to the engine as arguments. */
-export type Millis = number;

@@ -10,6 +10,7 @@
  *
  * The requests that open and renew a session are safe to repeat on any node.
  */
+import type { Millis } from '../../../base/clock.ts';
 import type { OperationResponse } from '../../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import { errorFromFailure } from '../../../wire/failure-to-error.ts';
@@ -18,7 +19,6 @@ import type { RequestResult } from '../state/request.ts';
 import type { RandomFunction } from '../rules/retry-policy.ts';
 import { SequenceWindow } from '../state/sequence-window.ts';
 import {
-  type Millis,
   RENEW_RETRY_MS,
   RENEWALS_PER_TTL,
   SESSION_RETRY_MS,

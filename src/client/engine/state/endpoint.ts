@@ -1,9 +1,9 @@
 /** An address of a node, and the state of the connection to it. */
+import type { Millis } from '../../../base/clock.ts';
 import type { ErrorCode, QuorateError } from '../../../wire/errors.ts';
 import type { ConnectionId, NodeConnection } from './node-connection.ts';
 import { type RandomFunction, redialDelayMs } from '../rules/retry-policy.ts';
 import {
-  type Millis,
   REDIAL_SHUTDOWN_MS,
   REDIAL_REJECTED_MS,
   STABLE_CONNECTION_MS,

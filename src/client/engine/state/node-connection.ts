@@ -1,6 +1,7 @@
 /**
  * A link is a connection whose handshake has completed. It tracks its requests, its watches and the node's liveness.
  */
+import type { Millis } from '../../../base/clock.ts';
 import type { ClientLimits, RequestId, Topology } from '../../../wire/messages/client-protocol.ts';
 import { RoundTrip } from './proximity.ts';
 import type { OpenWatch } from './open-watch.ts';
@@ -8,7 +9,6 @@ import {
   DEAD_MS,
   MAX_FIRST_UPLOAD_BYTES,
   MAX_LINK_BYTES,
-  type Millis,
   OUTDATED_MS,
   PING_BUSY_MS,
   MAX_PING_INTERVAL_MS,

@@ -8,6 +8,7 @@
  *
  * Each node is asked for the changes from revision `next` on, so a move causes no gaps and no duplicates.
  */
+import type { Millis } from '../../../base/clock.ts';
 import type {
   KeyRange,
   RequestId,
@@ -19,7 +20,6 @@ import type { QuorateError } from '../../../wire/errors.ts';
 import type { DecodeResult } from '../../../wire/frames/frame.ts';
 import type { WireWatchEvent } from '../../../wire/messages/watch-events.ts';
 import {
-  type Millis,
   WATCH_CREDIT_STEP_BYTES,
   MIN_WATCH_IDLE_TIMEOUT_MS,
   WATCH_WINDOW_BYTES,

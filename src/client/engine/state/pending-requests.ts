@@ -6,10 +6,10 @@
  * after another, and each old table refers to the next. The collector would therefore copy thousands of requests that
  * completed long ago.
  */
+import type { Millis } from '../../../base/clock.ts';
 import type { NodeConnection } from './node-connection.ts';
 import type { PendingRequest } from './request.ts';
 import { DeadlineTree } from '../rules/deadline-tree.ts';
-import type { Millis } from '../rules/timeouts-and-limits.ts';
 
 const MIN_SLOTS = 64;
 

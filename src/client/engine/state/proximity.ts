@@ -6,11 +6,11 @@
  *   0.2   0.9   80        0.2 and 0.9, which are within 1 ms
  *   30    40    80        30 and 40, which are within 50 %
  */
+import type { Millis } from '../../../base/clock.ts';
 import type { Revision, Topology } from '../../../wire/messages/client-protocol.ts';
 import {
   MAX_REPLICATION_LAG_MS,
   HANDSHAKE_ERROR_MS,
-  type Millis,
   NEAR_FACTOR,
   NEAR_MARGIN_MS,
   ROUND_TRIP_SAMPLES,

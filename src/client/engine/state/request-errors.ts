@@ -1,10 +1,11 @@
 /** Creates the engine's errors, and chooses which error the caller gets if a request has failed several times. */
+import type { Millis } from '../../../base/clock.ts';
 import { type ErrorCode, type Outcome, QuorateError, withoutStackTrace } from '../../../wire/errors.ts';
 import { describeFailures } from '../../../wire/names/endpoints.ts';
 import { type EndpointState, isPermanentRejection } from './endpoint.ts';
 import type { NodeConnection } from './node-connection.ts';
 import type { PendingRequest } from './request.ts';
-import { MAX_WAITING_BYTES, type Millis, OVERLOADED_RETRY_MS } from '../rules/timeouts-and-limits.ts';
+import { MAX_WAITING_BYTES, OVERLOADED_RETRY_MS } from '../rules/timeouts-and-limits.ts';
 import { isWrite } from '../rules/request-payload.ts';
 
 /**

@@ -10,6 +10,7 @@
  * A failed write has outcome `unknown` if it was in flight when it failed, or if an earlier attempt got no definite
  * response (`outcomeUnknown`).
  */
+import type { Millis } from '../../../base/clock.ts';
 import { prependSessionAck } from '../../../wire/operations/acknowledged-operation.ts';
 import { peekKey } from '../../../wire/operations/header.ts';
 import type {
@@ -23,7 +24,6 @@ import type { QuorateError } from '../../../wire/errors.ts';
 import { toLatin1 } from '../../../wire/operations/txn-check.ts';
 import { type NodeConnection, type RequestPhase, QUEUED } from './node-connection.ts';
 import type { WriteSequence } from './sequence-window.ts';
-import type { Millis } from '../rules/timeouts-and-limits.ts';
 import { payloadSizeUpperBound, type RequestPayload } from '../rules/request-payload.ts';
 
 type WriteMessage = Extract<ClientMessage, { type: 'write' }>;

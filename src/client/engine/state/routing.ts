@@ -1,10 +1,10 @@
 /** Chooses the connection for a request. */
+import type { Millis } from '../../../base/clock.ts';
 import { nearest, prefer } from './proximity.ts';
 import type { NodeConnection } from './node-connection.ts';
 import type { OpenWatch } from './open-watch.ts';
 import { mayApplyTwice, type PendingRequest } from './request.ts';
 import type { RandomFunction } from '../rules/retry-policy.ts';
-import type { Millis } from '../rules/timeouts-and-limits.ts';
 import { isWrite, needsLeader } from '../rules/request-payload.ts';
 
 /** The connections that requests can use now. Computed anew each time the engine sends queued requests. */

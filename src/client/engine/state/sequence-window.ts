@@ -11,12 +11,8 @@
  * cluster stores too many responses, those before the rejected write are acknowledged. Their outcomes can then no
  * longer be looked up.
  */
-import {
-  ACK_DELAY_MS,
-  MAX_IDLE_RESPONSE_BYTES,
-  MAX_WINDOW,
-  type Millis,
-} from '../rules/timeouts-and-limits.ts';
+import type { Millis } from '../../../base/clock.ts';
+import { ACK_DELAY_MS, MAX_IDLE_RESPONSE_BYTES, MAX_WINDOW } from '../rules/timeouts-and-limits.ts';
 
 export class SequenceWindow {
   readonly session: bigint;

@@ -12,8 +12,7 @@
  */
 import { constants } from 'node:fs';
 import { open } from 'node:fs/promises';
-import type { Millis } from '../../../raft/contract/types.ts';
-import type { Cancel, Clock } from '../../../transport/index.ts';
+import type { Millis, Cancel, Clock } from '../../../base/clock.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import { messageOf } from '../../../wire/thrown.ts';
 import type { AuditRecord } from '../../runtime/host/audit.ts';

@@ -3,8 +3,7 @@
  * request thousands of times a second. Rejections above the limit are counted, and written as one record at the end of
  * each one-minute interval.
  */
-import type { Millis } from '../../../raft/contract/types.ts';
-import type { Cancel, Clock } from '../../../transport/index.ts';
+import type { Millis, Cancel, Clock } from '../../../base/clock.ts';
 import type { AuditRecord } from '../../runtime/host/audit.ts';
 import { counterKeyFor } from './counter-key.ts';
 

@@ -3,7 +3,7 @@
  * that has the fewest waiting and recently failed ones goes first, and takes the place of another in a full queue. So
  * addresses that guess delay mostly each other.
  */
-import type { Millis } from '../../../raft/contract/types.ts';
+import type { Millis } from '../../../base/clock.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import type { LoginClient } from '../../runtime/host/listening.ts';
 import { addressPrincipal } from '../../../wire/names/principals.ts';

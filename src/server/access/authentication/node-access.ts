@@ -2,12 +2,12 @@
  * The access rules as this node last applied them. They outlast its Raft core and its process (stored-access.ts), so that
  * a node which replays its log, installs a snapshot or takes part in a recovery still knows its users.
  */
+import type { Cancel } from '../../../base/clock.ts';
 import type { AccessState } from '../../../kv/access/access-state.ts';
 import { isRootCertificate } from '../../../kv/access/credentials.ts';
 import type { AccessPermission } from '../../../kv/access/required-permissions.ts';
 import { needsLogin } from '../../../kv/access/rules.ts';
 import type { Sender } from '../../../kv/contract/principal.ts';
-import type { Cancel } from '../../../transport/index.ts';
 import { describeDenial, type RequestRejection } from '../authorization/rejections.ts';
 
 export const CORRUPT_RULES: string =

@@ -13,7 +13,7 @@
  * Repeating the same wrong password is free, so an application with an old password does not lock out the others on its machine.
  */
 import { createHash, randomBytes } from 'node:crypto';
-import type { Millis } from '../../../raft/contract/types.ts';
+import type { Millis } from '../../../base/clock.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import { addressPrincipal } from '../../../wire/names/principals.ts';
 import type { LoginClient } from '../../runtime/host/listening.ts';

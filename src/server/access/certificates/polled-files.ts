@@ -3,7 +3,7 @@
  * new content is used only after two polls in a row have returned it. Unlike `fs.watch`, polling also works for links,
  * mounts and replaced files.
  */
-import type { Cancel, Clock } from '../../../transport/index.ts';
+import type { Cancel, Clock } from '../../../base/clock.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import { messageOf } from '../../../wire/thrown.ts';
 import type { Logger } from '../../runtime/host/logger.ts';

@@ -2,8 +2,8 @@
  * Bootstraps a cluster by running the pure state machine of bootstrap.ts with real connections and a real data directory.
  * Calls `bootstrapped` once, when the genesis record (cluster id and first voters) is durable.
  */
-import type { Millis } from '../../../raft/contract/types.ts';
-import type { Clock, PeerLinks } from '../../../transport/index.ts';
+import type { Millis, Clock } from '../../../base/clock.ts';
+import type { PeerLinks } from '../../../transport/index.ts';
 import type {
   Genesis,
   ClusterInitObjection,

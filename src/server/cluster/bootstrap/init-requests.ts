@@ -3,9 +3,8 @@
  * node has a cluster, a node objects for good, or the time is over. A request is never stored, so it ends with the
  * process.
  */
-import type { Millis } from '../../../raft/contract/types.ts';
+import type { Millis, Cancel, Clock } from '../../../base/clock.ts';
 import type { IdentityRecord } from '../../../storage/index.ts';
-import type { Cancel, Clock } from '../../../transport/index.ts';
 import { INIT_MIN_UPTIME_MS } from '../../../wire/defaults.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import { Deferred } from '../../runtime/host/deferred.ts';

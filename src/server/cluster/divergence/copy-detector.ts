@@ -4,7 +4,8 @@
  *
  * A copy that dials the other nodes takes their connections from the member. The transport reports that (peer-links.ts).
  */
-import type { MemberId, Millis } from '../../../raft/contract/types.ts';
+import type { Millis } from '../../../base/clock.ts';
+import type { MemberId } from '../../../raft/contract/types.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
 
 /** A member that has moved, or has just connected, stops asking well before this. */

@@ -9,7 +9,8 @@
  *   both nodes    ignore each other's messages, and raise the alarm
  *   one of them   stops serving for good and keeps its data, until an operator decides which history goes on
  */
-import type { LogIndex, LogOutline, MemberId, Millis, TermRun } from '../../../raft/contract/types.ts';
+import type { Millis } from '../../../base/clock.ts';
+import type { LogIndex, LogOutline, MemberId, TermRun } from '../../../raft/contract/types.ts';
 import type { Raft } from '../../../raft/raft.ts';
 import type { ForkPoint } from '../../../storage/index.ts';
 import type { LogHistoryMessage, PeerMessage, JoinRequest } from '../../../wire/messages/peer-protocol.ts';

@@ -12,9 +12,9 @@
  * Only a leader can detect the loss of writes made after the last report: it remembers what each follower has
  * acknowledged, and sends `logRegression`.
  */
-import type { MemberId, Millis } from '../../../raft/contract/types.ts';
+import type { Millis, Cancel } from '../../../base/clock.ts';
+import type { MemberId } from '../../../raft/contract/types.ts';
 import type { LogStore, PeerWriteCounts } from '../../../storage/index.ts';
-import type { Cancel } from '../../../transport/index.ts';
 import type { PeerMessage } from '../../../wire/messages/peer-protocol.ts';
 import { isOutOfDescriptors } from '../../../storage/index.ts';
 import type { HostClock } from '../../runtime/host/node-host.ts';

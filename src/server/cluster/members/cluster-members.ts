@@ -8,11 +8,12 @@
  *                                     `admitted` once that change is committed
  *   was replaced while it was away    `reject` with MEMBER_REPLACED, based only on a committed membership
  */
+import type { Millis } from '../../../base/clock.ts';
 import type { DecisionLogger, EffectiveMembership } from '../../../raft/contract/io.ts';
 import type { MemberRecord, Membership, MembershipAt } from '../../../raft/contract/membership.ts';
 import { membersOf, votersOf } from '../../../raft/members/quorum.ts';
 import type { Raft } from '../../../raft/raft.ts';
-import type { LogIndex, MemberId, Millis } from '../../../raft/contract/types.ts';
+import type { LogIndex, MemberId } from '../../../raft/contract/types.ts';
 import { assertFeatureLevel } from '../../../storage/index.ts';
 import type { KnownMembers, PeerEndpoint, PeerLinks } from '../../../transport/index.ts';
 import { formatEndpoint, parseEndpoint } from '../../../wire/names/endpoints.ts';

@@ -9,12 +9,10 @@
  *                                      (moved-members.ts). Or the member has lost its data: the request then greets it,
  *                                      which tells it that the cluster exists and where to ask
  */
+import type { Millis, Cancel, Clock } from '../../../base/clock.ts';
 import type { MembershipAt } from '../../../raft/contract/membership.ts';
-import type { Millis } from '../../../raft/contract/types.ts';
 import { JoinRequester } from '../../../transport/index.ts';
 import type {
-  Cancel,
-  Clock,
   PeerEndpoint,
   PeerLinksOptions,
   JoinRequesterHandlers,

@@ -10,8 +10,9 @@
  *
  * Both nodes check the client's permissions. The node that the client has asked writes the audit record.
  */
+import type { Millis } from '../../../base/clock.ts';
 import type { Sender } from '../../../kv/contract/principal.ts';
-import type { MemberId, Millis } from '../../../raft/contract/types.ts';
+import type { MemberId } from '../../../raft/contract/types.ts';
 import type { Raft } from '../../../raft/raft.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import { MEMBER_REJECTIONS, type MemberChange } from '../../../wire/messages/member-change.ts';

@@ -2,10 +2,11 @@
  * Calculates the next membership for a node that asks to join, or that reports another address, zone or feature level.
  * Pure functions.
  */
+import type { Millis } from '../../../base/clock.ts';
 import type { MemberRecord, Membership } from '../../../raft/contract/membership.ts';
 import { membersOf } from '../../../raft/members/quorum.ts';
 import type { RaftStatus } from '../../../raft/status.ts';
-import type { MemberId, Millis } from '../../../raft/contract/types.ts';
+import type { MemberId } from '../../../raft/contract/types.ts';
 import { memberRecord } from '../../../wire/log/membership-codec.ts';
 import { zoneOf } from '../../../wire/names/zones.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';

@@ -6,9 +6,9 @@
  *   a member of a recovered cluster    keeps asking the members of the original clusters. If one runs in another cluster of the same
  *                              origin, both raise an alarm. Neither stops, because each has writes that the other lacks
  */
-import type { Millis } from '../../../raft/contract/types.ts';
+import type { Millis, Cancel, Clock } from '../../../base/clock.ts';
 import type { IdentityRecord } from '../../../storage/index.ts';
-import type { Cancel, Clock, PeerEndpoint, PeerStatusOutcome } from '../../../transport/index.ts';
+import type { PeerEndpoint, PeerStatusOutcome } from '../../../transport/index.ts';
 import type { LogTail, NamedAddress, PeerStatus } from '../../../wire/messages/peer-protocol.ts';
 import { formatEndpoint } from '../../../wire/names/endpoints.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';

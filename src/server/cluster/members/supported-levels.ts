@@ -3,7 +3,8 @@
  * member's level counts only after the member has been connected for ten seconds. So if a new version fails right after
  * its start, the cluster's level has not been raised yet, and the node can still be downgraded.
  */
-import type { MemberId, Millis } from '../../../raft/contract/types.ts';
+import type { Millis } from '../../../base/clock.ts';
+import type { MemberId } from '../../../raft/contract/types.ts';
 import type { HostClock } from '../../runtime/host/node-host.ts';
 
 const CONNECTED_MS: Millis = 10_000;

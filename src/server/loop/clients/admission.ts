@@ -10,8 +10,8 @@
  * connections. A connection below its share may send requests even when the limit is reached. So only a client that
  * sends too much is rejected.
  */
+import type { Millis } from '../../../base/clock.ts';
 import type { Bytes } from '../../../kv/contract/operation-and-query-types.ts';
-import type { Millis } from '../../../raft/contract/types.ts';
 import { DEFAULT_TIMEOUT_MS } from '../../../wire/defaults.ts';
 import { isSheddable, isRenewal, isRenewalOrSessionOpen } from '../../../wire/operations/write-priority.ts';
 import type { RuntimeTuning } from '../../config/runtime-tuning.ts';

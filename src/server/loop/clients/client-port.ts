@@ -4,9 +4,9 @@
  * stops reading from it, sends it no watch events, and does not serve its reads. So only the results of writes in
  * flight can accumulate. If those results become too large, the client is disconnected.
  */
+import type { Cancel } from '../../../base/clock.ts';
 import type { ProtocolAdapter, ClientInfo, ApiConnection, ApiResponse } from '../../../api/connection.ts';
 import type { Principal } from '../../../kv/contract/principal.ts';
-import type { Cancel } from '../../../transport/index.ts';
 import { maxClientFrameBytes } from '../../../wire/defaults.ts';
 import type { ErrorCode, QuorateError } from '../../../wire/errors.ts';
 import type { InvalidRequest, ReceivedMessage } from '../../../wire/messages/client-protocol.ts';

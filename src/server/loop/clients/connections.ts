@@ -2,11 +2,12 @@
  * Handles client connections inside the node's event loop: admission, limits and responses. A connection is only a
  * numeric id here, and may stand for a WebSocket, an etcd client or a single HTTP request.
  */
+import type { Millis } from '../../../base/clock.ts';
 import type { AccessState } from '../../../kv/access/access-state.ts';
 import type { AnyQueryResult, OperationResponse } from '../../../kv/contract/operation-and-query-types.ts';
 import type { TextRange } from '../../../kv/tables/key-text.ts';
 import type { StateMachine } from '../../../kv/state-machine.ts';
-import type { Millis, Term } from '../../../raft/contract/types.ts';
+import type { Term } from '../../../raft/contract/types.ts';
 import type {
   ClientMessage,
   ReadLevel,

@@ -1,4 +1,4 @@
-import type { Millis } from '../../../raft/contract/types.ts';
+import type { Millis } from '../../../base/clock.ts';
 import type { ClientConnections } from './connections.ts';
 import type { LeaderView } from '../../runtime/contract/leader-view.ts';
 import type { ReadPath } from '../reads/read-path.ts';

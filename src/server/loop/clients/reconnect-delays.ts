@@ -2,7 +2,7 @@
  * Staggers the reconnects of clients that a node rejects because it does not serve yet. All clients of a cluster try to
  * connect to a starting node. Rejecting thousands of them again and again would slow down its start.
  */
-import type { Millis } from '../../../raft/contract/types.ts';
+import type { Millis } from '../../../base/clock.ts';
 
 /**
  * The gap between the retry times that are assigned to rejected clients. Rejecting a client takes about 0.5 ms, so the

@@ -7,12 +7,12 @@
  *   every ten seconds, if leader ─►  if history exceeds its limits, propose a `compact`, which is a normal write
  *   after many bytes, if leader  ─►  the same, because large values can fill a disk within seconds
  */
+import type { Millis } from '../../../base/clock.ts';
 import type { ChangePosition } from '../../../kv/records/change-log.ts';
 import { dueCompactRevision } from '../../../kv/history/compaction.ts';
 import type { HistoryRetention } from '../../../kv/history/compaction.ts';
 import type { Operation } from '../../../kv/contract/operation-and-query-types.ts';
 import type { StateMachine } from '../../../kv/state-machine.ts';
-import type { Millis } from '../../../raft/contract/types.ts';
 import type { LeaderView } from '../../runtime/contract/leader-view.ts';
 import { IMMEDIATELY, NEVER, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';
 

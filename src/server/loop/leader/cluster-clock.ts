@@ -1,5 +1,6 @@
+import type { Millis } from '../../../base/clock.ts';
 import type { LogWrite } from '../../../raft/contract/io.ts';
-import type { LogIndex, Millis } from '../../../raft/contract/types.ts';
+import type { LogIndex } from '../../../raft/contract/types.ts';
 import { peekClusterTime } from '../../../wire/log/envelope.ts';
 
 /**

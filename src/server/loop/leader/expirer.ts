@@ -11,9 +11,10 @@
  * A lease may be renewed before its expiry is applied, so the state machine checks the deadline again. An expiry takes
  * effect only in the term in which it was proposed, so the leader forgets its pending expiries when it steps down.
  */
+import type { Millis } from '../../../base/clock.ts';
 import type { Operation } from '../../../kv/contract/operation-and-query-types.ts';
 import type { StateMachine } from '../../../kv/state-machine.ts';
-import type { LogIndex, Millis, Term } from '../../../raft/contract/types.ts';
+import type { LogIndex, Term } from '../../../raft/contract/types.ts';
 import type { ClusterClock } from './cluster-clock.ts';
 import type { LeaderView } from '../../runtime/contract/leader-view.ts';
 import { NEVER, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';

@@ -6,8 +6,8 @@
  * - The leader has not heard from a majority for more than an election timeout. It may stay leader that long if the
  *   network loses packets (raft/state/heartbeat-gaps.ts).
  */
+import type { Millis } from '../../../base/clock.ts';
 import type { Raft } from '../../../raft/raft.ts';
-import type { Millis } from '../../../raft/contract/types.ts';
 import type { ClusterClock } from './cluster-clock.ts';
 
 interface OutageTrackerParts {

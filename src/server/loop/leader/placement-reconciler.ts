@@ -3,10 +3,11 @@
  * asks for (placement/choose-voters.ts), and transfers leadership to a more preferred zone. Without a placement it runs
  * only while there is a learner.
  */
+import type { Millis } from '../../../base/clock.ts';
 import type { DecisionLogger } from '../../../raft/contract/io.ts';
 import type { Raft } from '../../../raft/raft.ts';
 import type { PeerStatus, RaftStatus } from '../../../raft/status.ts';
-import type { LogIndex, MemberId, Millis } from '../../../raft/contract/types.ts';
+import type { LogIndex, MemberId } from '../../../raft/contract/types.ts';
 import type { LeaderView } from '../../runtime/contract/leader-view.ts';
 import { type MemberCondition, nextMembership } from '../../cluster/placement/choose-voters.ts';
 import type { PeerStability } from '../../cluster/placement/peer-stability.ts';

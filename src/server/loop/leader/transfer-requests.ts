@@ -3,10 +3,11 @@
  * begins only if the target can take over immediately. If it fails anyway, this node continues to lead after at most one
  * election timeout (raft/elections/leadership-transfer.ts).
  */
+import type { Millis } from '../../../base/clock.ts';
 import type { RaftResult } from '../../../raft/contract/io.ts';
 import type { Raft } from '../../../raft/raft.ts';
 import type { PeerStatus, RaftStatus } from '../../../raft/status.ts';
-import type { MemberId, Millis, RequestRef } from '../../../raft/contract/types.ts';
+import type { MemberId, RequestRef } from '../../../raft/contract/types.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
 import { leaderRankOf } from '../../../wire/names/zones.ts';
 import type { PeerStability } from '../../cluster/placement/peer-stability.ts';

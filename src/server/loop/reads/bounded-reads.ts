@@ -12,7 +12,8 @@
  * arrives and the last request is older than half of that read's maximum age, or if a waiting read needs a newer proof.
  * In a cluster with a placement it also asks regularly, so that it always knows the age of its state.
  */
-import type { LogIndex, Millis } from '../../../raft/contract/types.ts';
+import type { Millis } from '../../../base/clock.ts';
+import type { LogIndex } from '../../../raft/contract/types.ts';
 import type { ReadRequest } from '../requests/request-table.ts';
 import { IMMEDIATELY, NEVER, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';
 

@@ -8,8 +8,8 @@
  *   long reads         ▓▓▓▓ a ▓▓▓▓           ▓▓ b ▓▓
  *   applying entries              ▓▓▓▓▓▓▓▓▓▓▓       ▓▓▓▓▓▓▓
  */
+import type { Millis } from '../../../base/clock.ts';
 import type { AnyQueryResult } from '../../../kv/contract/operation-and-query-types.ts';
-import type { Millis } from '../../../raft/contract/types.ts';
 import { ReadQueues } from './read-queues.ts';
 import type { ReadRequest } from '../requests/request-table.ts';
 import type { Micros } from '../../scheduling/lane.ts';

@@ -10,10 +10,11 @@
  * `bounded` reads use the same requests to prove how recent the state is (bounded-reads.ts). `local` reads are served
  * from the current state.
  */
+import type { Millis } from '../../../base/clock.ts';
 import { SequenceMap } from '../../../kv/tables/sequence-map.ts';
 import type { Raft } from '../../../raft/raft.ts';
 import type { RaftResult } from '../../../raft/contract/io.ts';
-import type { LogIndex, MemberId, Millis, RequestRef } from '../../../raft/contract/types.ts';
+import type { LogIndex, MemberId, RequestRef } from '../../../raft/contract/types.ts';
 import { readLevelName } from '../../../wire/messages/read-level.ts';
 import type { ResponseThrottle } from './response-throttle.ts';
 import { BoundedReads } from './bounded-reads.ts';

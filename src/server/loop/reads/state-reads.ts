@@ -2,10 +2,10 @@
  * Serves reads from the current state machine, once the scheduler and memory allow it (response-throttle.ts). A short
  * read is served immediately, and a long read is computed in steps (long-reads.ts).
  */
+import type { Millis } from '../../../base/clock.ts';
 import type { AnyQueryResult } from '../../../kv/contract/operation-and-query-types.ts';
 import type { StateMachine } from '../../../kv/state-machine.ts';
 import type { Resumable } from '../../../kv/entry/unfinished-entry.ts';
-import type { Millis } from '../../../raft/contract/types.ts';
 import type { ReadLevel } from '../../../wire/messages/client-protocol.ts';
 import { ResponseThrottle } from './response-throttle.ts';
 import { LongReads } from './long-reads.ts';

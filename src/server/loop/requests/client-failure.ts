@@ -1,4 +1,4 @@
-import type { Millis } from '../../../raft/contract/types.ts';
+import type { Millis } from '../../../base/clock.ts';
 import type { ServerMessage } from '../../../wire/messages/client-protocol.ts';
 import type { ErrorCode, ErrorDetails, Outcome } from '../../../wire/errors.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';

@@ -3,6 +3,7 @@
  * settled exactly once: it succeeds, fails or is abandoned. Queues elsewhere may still hold a settled request, and
  * drop it when they next see it.
  */
+import type { Millis } from '../../../base/clock.ts';
 import { type Principal, type PrincipalWeights, quotaWeightOf } from '../../../kv/contract/principal.ts';
 import type {
   AnyQuery,
@@ -13,7 +14,6 @@ import type {
 } from '../../../kv/contract/operation-and-query-types.ts';
 import { IdleMapLimiter } from '../../../kv/tables/idle-map-limiter.ts';
 import { SequenceMap } from '../../../kv/tables/sequence-map.ts';
-import type { Millis } from '../../../raft/contract/types.ts';
 import type { ClientMessage, RequestId, RequestedReadLevel } from '../../../wire/messages/client-protocol.ts';
 import { isRenewal } from '../../../wire/operations/write-priority.ts';
 import { MemoryBudget } from '../../scheduling/memory-budget.ts';

@@ -8,8 +8,8 @@
  * Suppose that watch b has a progress interval of 5,000 ms and was sent a change at 700. At 1,000 it gets no progress
  * message, and is rescheduled to 5,700.
  */
+import type { Millis } from '../../../base/clock.ts';
 import { IdMap } from '../../../kv/tables/id-map.ts';
-import type { Millis } from '../../../raft/contract/types.ts';
 import type { ServerWatch } from './watch-types.ts';
 import { NEVER, type Timer } from '../../scheduling/timer-queue.ts';
 

@@ -9,10 +9,10 @@
  * beyond what was sent. Only a watch's position is stored, so a stalled watch buffers nothing and delays no other
  * watch. A watch fails when its position is compacted out of history.
  */
+import type { Millis } from '../../../base/clock.ts';
 import type { Change, ChangePosition } from '../../../kv/records/change-log.ts';
 import { toLatin1Range, type TextRange } from '../../../kv/tables/key-text.ts';
 import type { StateMachine } from '../../../kv/state-machine.ts';
-import type { Millis } from '../../../raft/contract/types.ts';
 import type { RequestId } from '../../../wire/messages/client-protocol.ts';
 import type { ErrorCode } from '../../../wire/errors.ts';
 import { toFailedMessage } from '../requests/client-failure.ts';

@@ -1,6 +1,7 @@
+import type { Millis } from '../../../base/clock.ts';
 import type { Entry } from '../../../raft/contract/entry.ts';
 import type { OperationResponse } from '../../../kv/contract/operation-and-query-types.ts';
-import type { Millis, LogPosition } from '../../../raft/contract/types.ts';
+import type { LogPosition } from '../../../raft/contract/types.ts';
 import type { StateMachine } from '../../../kv/state-machine.ts';
 import { decodeEnvelope } from '../../../wire/log/envelope.ts';
 import type { LoopObserver } from '../../runtime/host/node-host.ts';

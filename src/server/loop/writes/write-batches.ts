@@ -2,10 +2,11 @@
  * Rules for ordering writes and for grouping them into log entries and into batches forwarded to the leader. Also
  * defines the options of `WritePath`.
  */
+import type { Millis } from '../../../base/clock.ts';
 import type { Principal, PrincipalWeights } from '../../../kv/contract/principal.ts';
 import type { Operation, OperationResponse } from '../../../kv/contract/operation-and-query-types.ts';
 import type { StateMachine } from '../../../kv/state-machine.ts';
-import type { MemberId, Millis, Term } from '../../../raft/contract/types.ts';
+import type { MemberId, Term } from '../../../raft/contract/types.ts';
 import type { EncodedRequest } from '../../../wire/log/envelope.ts';
 import { encodeEnvelope, maxEncodedRequestBytes } from '../../../wire/log/envelope.ts';
 import type { ErrorCode, Outcome } from '../../../wire/errors.ts';

@@ -9,12 +9,13 @@
  * If the leader disconnects before it reports a position, the write may or may not be in the log, and the client gets
  * the outcome `unknown` (Raft dissertation, section 6.3).
  */
+import type { Millis } from '../../../base/clock.ts';
 import type { Raft } from '../../../raft/raft.ts';
 import { quotaWeightOf } from '../../../kv/contract/principal.ts';
 import type { Operation } from '../../../kv/contract/operation-and-query-types.ts';
 import { SequenceMap } from '../../../kv/tables/sequence-map.ts';
 import type { RaftResult } from '../../../raft/contract/io.ts';
-import type { LogIndex, MemberId, Millis, RequestRef, Term } from '../../../raft/contract/types.ts';
+import type { LogIndex, MemberId, RequestRef, Term } from '../../../raft/contract/types.ts';
 import type { EncodedRequest } from '../../../wire/log/envelope.ts';
 import type { ErrorCode } from '../../../wire/errors.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';

@@ -11,9 +11,9 @@
  * corruption, finds that entry again. If the node restarts before the log is replaced, the node finds the log incomplete
  * and rejoins the cluster with an empty data directory (runtime-lifecycle.ts).
  */
-import type { LogIndex, Millis } from '../../../raft/contract/types.ts';
+import type { Millis, Cancel } from '../../../base/clock.ts';
+import type { LogIndex } from '../../../raft/contract/types.ts';
 import type { LogCheckCursor, LogStore, SnapshotManifest, SnapshotStore } from '../../../storage/index.ts';
-import type { Cancel } from '../../../transport/index.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import type { HostClock, ScrubSchedule } from '../../runtime/host/node-host.ts';
 

@@ -10,8 +10,8 @@
  * The node's log and votes remain valid, because the state is derived from the log and never the reverse. So the node
  * continues to vote and to acknowledge entries, and the cluster keeps its quorum during the repair.
  */
-import type { LogIndex, MemberId, Millis } from '../../../raft/contract/types.ts';
-import type { Cancel } from '../../../transport/index.ts';
+import type { Millis, Cancel } from '../../../base/clock.ts';
+import type { LogIndex, MemberId } from '../../../raft/contract/types.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
 import type { PeerMessage } from '../../../wire/messages/peer-protocol.ts';
 import type { HostClock } from '../../runtime/host/node-host.ts';

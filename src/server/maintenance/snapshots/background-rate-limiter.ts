@@ -3,7 +3,7 @@
  * only has to finish before the next one is due. That is when the log has grown by twice the snapshot's size, so a
  * snapshot must be written at 0.5 times the rate of the clients' writes. The factor 0.6 adds a margin.
  */
-import type { Millis } from '../../../raft/contract/types.ts';
+import type { Millis } from '../../../base/clock.ts';
 import type { HostClock } from '../../runtime/host/node-host.ts';
 
 const BASE_BYTES_PER_SECOND = 2 * 1024 * 1024;

@@ -10,13 +10,13 @@
  * A failed snapshot loses nothing, because the log is kept. So the node runs on, reports the failure, and tries again
  * after increasing pauses.
  */
+import type { Millis, Cancel } from '../../../base/clock.ts';
 import type { StateCapture, StateMachine } from '../../../kv/index.ts';
 import type { Revision } from '../../../kv/contract/operation-and-query-types.ts';
 import type { DecisionLogger } from '../../../raft/contract/io.ts';
 import type { Membership } from '../../../raft/contract/membership.ts';
-import type { LogIndex, Millis, LogPosition, Term, TermRun } from '../../../raft/contract/types.ts';
+import type { LogIndex, LogPosition, Term, TermRun } from '../../../raft/contract/types.ts';
 import type { SnapshotMetadata, SnapshotStore, SnapshotWriter } from '../../../storage/index.ts';
-import type { Cancel } from '../../../transport/index.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import type { SnapshotManifest } from '../../../wire/messages/peer-protocol.ts';
 import { messageOf } from '../../../wire/thrown.ts';

@@ -8,9 +8,10 @@
  * the same entries and with the same bytes, and each chunk is checked. A failed fetch is retried after increasing
  * pauses.
  */
+import type { Millis } from '../../../base/clock.ts';
 import type { StateMachine } from '../../../kv/index.ts';
 import type { DecisionLogger } from '../../../raft/contract/io.ts';
-import type { LogIndex, MemberId, Millis, Term } from '../../../raft/contract/types.ts';
+import type { LogIndex, MemberId, Term } from '../../../raft/contract/types.ts';
 import {
   type IncomingSnapshot,
   haveSameLastIndex,

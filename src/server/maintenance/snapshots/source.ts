@@ -3,8 +3,9 @@
  * controls the speed. The sender pauses while its clients need the node. Parts are sent in the order of
  * their requests.
  */
+import type { Millis } from '../../../base/clock.ts';
 import type { DecisionLogger } from '../../../raft/contract/io.ts';
-import type { LogIndex, MemberId, Millis } from '../../../raft/contract/types.ts';
+import type { LogIndex, MemberId } from '../../../raft/contract/types.ts';
 import { haveSameLastIndex, type SnapshotStore } from '../../../storage/index.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import type { PeerMessage, SnapshotManifest } from '../../../wire/messages/peer-protocol.ts';

@@ -5,7 +5,7 @@
  *   chunks   ├─────── 256 KiB ───────┼───────────── …
  *   parts    ├ 64 ┼ 64 ┼ 64 ┼ 64 KiB ┼────┼────┼─── …
  */
-import type { Millis } from '../../../raft/contract/types.ts';
+import type { Millis } from '../../../base/clock.ts';
 import type { SnapshotManifest } from '../../../wire/messages/peer-protocol.ts';
 
 /** The fewest snapshot parts in flight. With two, the sender can read the next part while one is in transit. */

@@ -2,7 +2,7 @@
  * Keeps the connections of clients within the process's limit of open files, so that the node can always open its own
  * files and links. The limit is read once a second, because `prlimit` can change it while the node runs.
  */
-import type { Cancel } from '../../../transport/index.ts';
+import type { Cancel } from '../../../base/clock.ts';
 import type { HostClock, NodeHost } from '../../runtime/host/node-host.ts';
 import type { PortLimits } from '../../runtime/host/listening.ts';
 import type { Logger } from '../../runtime/host/logger.ts';

@@ -1,5 +1,5 @@
 /** Forecasts the free disk space as the alert QuorateDiskFilling does, with a least-squares line through six hours. */
-import type { Millis } from '../../../raft/contract/types.ts';
+import type { Millis } from '../../../base/clock.ts';
 
 export const FORECAST_WINDOW_MS = 6 * 3_600_000;
 export const FORECAST_AHEAD_MS = 86_400_000;

@@ -8,7 +8,7 @@
  *
  * If the first check cannot determine the free space, no further checks are made.
  */
-import type { Cancel } from '../../../transport/index.ts';
+import type { Cancel } from '../../../base/clock.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import type { HostClock, NodeHost } from '../../runtime/host/node-host.ts';
 import type { Logger } from '../../runtime/host/logger.ts';

@@ -7,7 +7,7 @@
  *                                              no longer   short            V8 terminates the process
  *                                              short
  */
-import type { Cancel } from '../../../transport/index.ts';
+import type { Cancel } from '../../../base/clock.ts';
 import type { HeapMeter, HostClock } from '../../runtime/host/node-host.ts';
 import type { Logger } from '../../runtime/host/logger.ts';
 import type { LoopEvent } from '../../runtime/contract/loop-types.ts';

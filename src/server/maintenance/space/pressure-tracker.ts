@@ -9,6 +9,7 @@
  * anything. Otherwise writes could fill the disk of a node that the remaining majority needs, and then not even a
  * delete could be committed.
  */
+import type { Millis } from '../../../base/clock.ts';
 import type { StateMachine } from '../../../kv/state-machine.ts';
 import type { Bytes, Operation, TxnStep } from '../../../kv/contract/operation-and-query-types.ts';
 import { keyToLatin1 } from '../../../kv/tables/key-text.ts';
@@ -16,7 +17,7 @@ import { parseQueueKey } from '../../../ops/queue-records.ts';
 import { touchedKeysOf } from '../../../ops/touched-keys.ts';
 import { membersOf, highestValueReachedByQuorum, votersOf } from '../../../raft/members/quorum.ts';
 import type { Raft } from '../../../raft/raft.ts';
-import type { MemberId, Millis, RequestRef } from '../../../raft/contract/types.ts';
+import type { MemberId, RequestRef } from '../../../raft/contract/types.ts';
 import {
   decodeOperationWithAck,
   prependSessionAck,

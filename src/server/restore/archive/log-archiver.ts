@@ -9,8 +9,9 @@
  *
  * It leaves a cluster that a recovery has replaced, even if that one still responds.
  */
+import type { Millis } from '../../../base/clock.ts';
 import { exponentialBackoffMs } from '../../../base/backoff.ts';
-import type { LogIndex, Millis } from '../../../raft/contract/types.ts';
+import type { LogIndex } from '../../../raft/contract/types.ts';
 import type { SnapshotManifest } from '../../../storage/index.ts';
 import { type ErrorCode, QuorateError } from '../../../wire/errors.ts';
 import type { ArchiveDirectory } from './archive-directory.ts';

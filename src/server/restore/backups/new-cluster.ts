@@ -8,9 +8,10 @@
  */
 import { randomBytes } from 'node:crypto';
 import path from 'node:path';
+import { systemClock } from '../../../base/system-clock.ts';
 import type { AccessRules } from '../../../kv/access/rules.ts';
 import { type DataDirectory, openDataDirectory, type SnapshotManifest } from '../../../storage/index.ts';
-import { type PeerEndpoint, systemClock } from '../../../transport/index.ts';
+import type { PeerEndpoint } from '../../../transport/index.ts';
 import { SnapshotDecoder } from '../../maintenance/snapshots/chunks.ts';
 import { type RestoreOptions, type RestoredCluster, restoreIntoDirectories } from './restored-directories.ts';
 import { withScratchFile } from '../inspection/offline-state.ts';

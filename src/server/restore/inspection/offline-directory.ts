@@ -6,6 +6,7 @@ import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import path from 'node:path';
+import { systemClock } from '../../../base/system-clock.ts';
 import type { Membership } from '../../../raft/contract/membership.ts';
 import { OfflineDirectory } from '../../../storage/offline/offline-directory.ts';
 import { assertKnownFormats } from '../../../storage/directory/format-check.ts';
@@ -21,7 +22,6 @@ import {
   isDataLoss,
   openDataDirectory,
 } from '../../../storage/index.ts';
-import { systemClock } from '../../../transport/index.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import { FEATURE_LEVELS } from '../../../wire/versions.ts';
 import { genesisMembership } from '../../cluster/members/genesis-members.ts';

@@ -11,8 +11,8 @@
  * each: the command asks every member at its last known address, and every node that responds polls its peers.
  * The caller supplies network and clocks, so the simulator runs this code.
  */
+import type { Millis } from '../../../base/clock.ts';
 import { ChangeTracker } from '../../../admin/failures.ts';
-import type { Millis } from '../../../raft/contract/types.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import type { RecoveryOrigin } from '../../../wire/messages/peer-protocol.ts';
 import { firstRevision } from '../backups/restored-directories.ts';

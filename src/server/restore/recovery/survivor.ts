@@ -8,8 +8,9 @@
  * The other survivors need no further step. Like every old node, they learn of the recovered cluster from the response to a
  * join request (cluster/peers.ts), and move their data to `lost/`. Unlike the others, they are invited.
  */
+import type { Millis } from '../../../base/clock.ts';
 import type { Membership, MembershipAt } from '../../../raft/contract/membership.ts';
-import type { LogIndex, LogPosition, Millis } from '../../../raft/contract/types.ts';
+import type { LogIndex, LogPosition } from '../../../raft/contract/types.ts';
 import type { Raft } from '../../../raft/raft.ts';
 import {
   type IdentityRecord,

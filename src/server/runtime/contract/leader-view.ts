@@ -1,5 +1,6 @@
+import type { Millis } from '../../../base/clock.ts';
 import type { LeadershipStatus, Role } from '../../../raft/contract/io.ts';
-import type { MemberId, Millis, Term } from '../../../raft/contract/types.ts';
+import type { MemberId, Term } from '../../../raft/contract/types.ts';
 
 /** Tracks which node is the leader, as far as this node knows, and for how long the cluster has had no leader. */
 export class LeaderView {

@@ -11,9 +11,10 @@
  * length. A follower adds its own record if it has measured much more than the event log shows, and `quorate report`
  * prefers the longest record for the same terms (cli/drill/failovers.ts).
  */
+import type { Millis } from '../../../base/clock.ts';
 import type { KvClient } from '../../../api/local-client.ts';
 import type { StateMachine } from '../../../kv/state-machine.ts';
-import type { Millis, Term } from '../../../raft/contract/types.ts';
+import type { Term } from '../../../raft/contract/types.ts';
 import type { Raft } from '../../../raft/raft.ts';
 import type { RaftStatus } from '../../../raft/status.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';

@@ -2,7 +2,8 @@
  * Logs when this node misses its leader and when it has one again. Most investigations begin with these lines. They
  * state the node's own view, because it cannot tell a lost leader from its own lost connection.
  */
-import type { Millis, Term } from '../../../raft/contract/types.ts';
+import type { Millis } from '../../../base/clock.ts';
+import type { Term } from '../../../raft/contract/types.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
 import type { LeaderView } from '../contract/leader-view.ts';
 import type { Logger } from '../host/logger.ts';

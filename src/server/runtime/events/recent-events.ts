@@ -1,6 +1,7 @@
 /** Logs what happens to a node, and stores it for the console. */
+import type { Millis } from '../../../base/clock.ts';
 import type { EventsResponse } from '../../../admin/activity.ts';
-import type { Millis, Term } from '../../../raft/contract/types.ts';
+import type { Term } from '../../../raft/contract/types.ts';
 import { MAX_TIMEOUT_MULTIPLIER } from '../../../raft/state/heartbeat-gaps.ts';
 import type { LinkWarning } from '../../../transport/index.ts';
 import type { HostClock } from '../host/node-host.ts';

@@ -1,6 +1,6 @@
 /** Counts the requests of a node and their durations for each second of the last minutes. */
+import type { Millis } from '../../../base/clock.ts';
 import type { LoadSample } from '../../../admin/activity.ts';
-import type { Millis } from '../../../raft/contract/types.ts';
 import type { Histogram } from '../metrics/histogram.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
 

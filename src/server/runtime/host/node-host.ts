@@ -2,15 +2,16 @@
  * The node's interface to its machine: time, randomness, disk and network. The node accesses these only through this
  * interface. `systemHost` implements it for a real machine, and the simulator has its own implementation.
  */
+import type { Millis, Cancel, Clock } from '../../../base/clock.ts';
 import type { StartProblem } from '../../../admin/status.ts';
 import type { ApiResponse } from '../../../api/connection.ts';
 import type { MemoryOptions } from '../../../kv/rows/memory-options.ts';
 import type { StateLimits } from '../../../kv/cost/limits.ts';
 import type { Entry } from '../../../raft/contract/entry.ts';
 import type { RaftOutput } from '../../../raft/contract/io.ts';
-import type { Millis, LogPosition } from '../../../raft/contract/types.ts';
+import type { LogPosition } from '../../../raft/contract/types.ts';
 import type { DataDirectory, Run } from '../../../storage/index.ts';
-import type { Cancel, Clock, DialPeer } from '../../../transport/index.ts';
+import type { DialPeer } from '../../../transport/index.ts';
 import type { ReadLevel, ReceivedMessage } from '../../../wire/messages/client-protocol.ts';
 import type { VersionRange } from '../../../wire/versions.ts';
 import type { NodeSettings } from '../../config/settings.ts';

@@ -1,4 +1,4 @@
-import type { Millis } from '../../../raft/contract/types.ts';
+import type { Millis } from '../../../base/clock.ts';
 import { Histogram } from './histogram.ts';
 
 /** What a node has counted of the clients of etcd. */

@@ -1,4 +1,4 @@
-import type { Millis } from '../../../raft/contract/types.ts';
+import type { Millis } from '../../../base/clock.ts';
 
 /**
  * The upper bounds of the histogram's buckets, in ms. They range from the latency of a fast disk to the longest

@@ -1,6 +1,6 @@
 /** Keeps the incidents of the last quarter of an hour. admin/incidents.ts describes their kinds. */
+import type { Millis } from '../../../base/clock.ts';
 import { INCIDENT_WINDOW_MS, type IncidentKind, type Incidents, SLOW_MS } from '../../../admin/incidents.ts';
-import type { Millis } from '../../../raft/contract/types.ts';
 
 const SECOND_MS = 1_000;
 /** A count stops here. It allows one incident in each second of the window. */

@@ -1,5 +1,5 @@
+import type { Millis } from '../../../base/clock.ts';
 import type { Failure } from '../../../kv/contract/operation-and-query-types.ts';
-import type { Millis } from '../../../raft/contract/types.ts';
 import type { ErrorCode } from '../../../wire/errors.ts';
 import { Histogram } from './histogram.ts';
 import { RecentDurations } from './recent-durations.ts';

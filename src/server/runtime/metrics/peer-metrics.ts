@@ -1,4 +1,4 @@
-import type { Millis } from '../../../raft/contract/types.ts';
+import type { Millis } from '../../../base/clock.ts';
 import type { PeerMessage } from '../../../wire/messages/peer-protocol.ts';
 import { Histogram } from './histogram.ts';
 import type { IncidentLog } from './incident-log.ts';

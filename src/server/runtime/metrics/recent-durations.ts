@@ -1,4 +1,4 @@
-import type { Millis } from '../../../raft/contract/types.ts';
+import type { Millis } from '../../../base/clock.ts';
 
 /**
  * The number of durations kept, such as those of disk syncs. With this many, one outlier barely moves the median, but a

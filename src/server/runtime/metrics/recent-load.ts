@@ -1,4 +1,4 @@
-import type { Millis } from '../../../raft/contract/types.ts';
+import type { Millis } from '../../../base/clock.ts';
 
 /** The load is an average over one to two of these intervals, which is long enough to even out a snapshot. */
 const SAMPLE_INTERVAL_MS = 5_000;

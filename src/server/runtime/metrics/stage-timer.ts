@@ -1,4 +1,4 @@
-import type { Millis } from '../../../raft/contract/types.ts';
+import type { Millis } from '../../../base/clock.ts';
 
 /**
  * The stages into which the work of a node's event loop is divided for timing. Time spent reading network frames or
