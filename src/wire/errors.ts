@@ -104,7 +104,7 @@ export const ERROR_MEANINGS = {
   UNAVAILABLE: 'No endpoint could be reached.',
   OVERLOADED: 'The node is overloaded or the client queue is full; retry after retryAfterMs.',
   NO_SPACE:
-    'Too many nodes are low on disk space or memory. Writes that add data are rejected; deletes are accepted.',
+    'Too many nodes are low on disk space or memory. Writes that add data are rejected, but not deletes.',
   ABORTED: 'The caller canceled the request with its AbortSignal.',
   CLOSED: 'The client was closed.',
   SHUTTING_DOWN: 'The node is shutting down; use another node.',
@@ -127,7 +127,7 @@ export const ERROR_MEANINGS = {
   TOO_MANY_FENCES:
     'The principal has reached its fenced prefix quota, which depends on the remaining capacity.',
   SESSION_EXPIRED:
-    'The session expired or was closed, so this attempt had no effect. An earlier attempt may have been applied.',
+    'The session expired or was closed. This attempt was not applied, but an earlier one may have been.',
   SESSION_NOT_OWNED: 'The session belongs to another principal. Whether the write was applied is unknown.',
   SEQUENCE_ACKNOWLEDGED: 'The client acknowledged this response earlier, so the session no longer stores it.',
   WRITE_CANCELED: 'The write was canceled by resolve() and will never be applied.',

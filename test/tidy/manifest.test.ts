@@ -87,11 +87,7 @@ test('a lock entry with an address, without integrity, or to a directory is reje
     dir: { link: true },
     'another platform': { optional: true, os: ['darwin'] },
   };
-  expect(boundLockEntries({ packages })).toEqual([
-    'bound: resolved',
-    'bare: no integrity',
-    'directory: a link',
-  ]);
+  expect(boundLockEntries({ packages })).toEqual(['bound: resolved', 'bare: no integrity', 'dir: a link']);
 });
 
 test('a build that the lockfile references but does not contain is reported', () => {

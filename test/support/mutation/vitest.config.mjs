@@ -12,7 +12,7 @@ import { plainExports } from '../plain-exports.ts';
 import { editedSources, ROOT } from './edits.mjs';
 
 const mutantName = process.env['QUORATE_MUTANT'] ?? '';
-const sources = editedSources(mutantName === '' ? [] : editsOf(mutantNamed(mutants)));
+const sources = editedSources(mutantName === '' ? [] : editsOf(mutantNamed(mutantName)));
 
 export default defineConfig({
   root: ROOT,

@@ -223,9 +223,9 @@ test.each<[string, ClusterReport, RegExp | null]>([
   ],
   ['that does not agree', cluster(3, { n3: { leader: 'n2' } }), /n3 follows n2/],
   [
-    'that is short of space',
+    'that is low on disk space',
     cluster(3, { n3: { lowDiskMembers: ['n3'] } }),
-    /the disk of n3 has .* below its reserve/,
+    /low disk space on n3: .* below its reserve/,
   ],
 ])(
   'a drill is allowed only on a healthy cluster, and a rejection gives the reason: %s',

@@ -66,5 +66,5 @@ test('contradicting options are rejected, and an error about removed history con
   store.apply({ type: 'compact', revision: 4 });
   const { code, err } = await quorate(store, 'watch a/ --from 2');
   expect(code).toBe(1);
-  expect(err).toMatch(/^error\[COMPACTED\]: .*revision 4; restart from a snapshot\nhint: /u);
+  expect(err).toMatch(/^error\[COMPACTED\]: .*revision is 4; restart from a snapshot\nhint: /u);
 });

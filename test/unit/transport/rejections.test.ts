@@ -178,7 +178,7 @@ test('a peer with the certificate of n2 cannot use another name, in a hello or i
   const rejected = {
     type: 'reject',
     code: 'WRONG_NODE',
-    message: expect.stringContaining('the certificate of n2'),
+    message: expect.stringContaining('a certificate issued to n2'),
   };
   for (const peer of [other, newcomer]) {
     await until('the end', () => peer.isClosed);

@@ -294,7 +294,7 @@ test('a renewed certificate is used without a restart, and an invalid one is not
     { reason: expect.stringContaining('was issued to n2, not to n1') },
     { reason: expect.stringContaining('is not signed by the CA') },
     { reason: expect.stringContaining('expired at') },
-    { reason: expect.stringContaining('contains no certificate') },
+    { reason: expect.stringContaining('contains no PEM certificate') },
   ]);
   expect([access.keysOf('peer').cert, told.length]).toEqual([next.cert, 1]);
   access.stop();

@@ -37,7 +37,12 @@ describe('a fault drill', () => {
   const behind = [follower('n2', { match: 10 }), follower('n3')];
   test.each<[string, Partial<Status>, readonly PeerStatus[], RegExp | null]>([
     ['is allowed in a healthy cluster', {}, others, null],
-    ['is rejected by a follower', { role: 'follower', leader: 'n2' }, [], /^n1 is not the leader; n2 is$/],
+    [
+      'is rejected by a follower',
+      { role: 'follower', leader: 'n2' },
+      [],
+      /^n1 is not the leader; the leader is n2$/,
+    ],
     ['is rejected without a leader', { role: 'candidate', leader: null }, [], /there is no leader$/],
     [
       'is rejected in a cluster of two nodes',

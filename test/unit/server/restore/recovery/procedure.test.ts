@@ -133,7 +133,7 @@ test('the log is chosen after the survivors have retired, because it can grow un
     'retire b',
     'choose b',
     'choose a',
-    'found b',
+    'bootstrap b',
     'bootstrapped',
   ]);
 });

@@ -25,8 +25,8 @@ it('a node logs the loss of a leader and each later leader, but not the first le
   sees('n1', 3, 700);
   expect(lines).toEqual([
     'this node has no contact with a leader {"event":"leader-lost","leader":"n2","term":1}',
-    'n3 leads {"event":"leader","leader":"n3","term":2,"leaderlessMs":90}',
-    'n1 leads {"event":"leader","leader":"n1","term":3,"leaderlessMs":0}',
+    'n3 is the leader {"event":"leader","leader":"n3","term":2,"leaderlessMs":90}',
+    'n1 is the leader {"event":"leader","leader":"n1","term":3,"leaderlessMs":0}',
   ]);
   expect(reports.changes(1_000)).toEqual([
     { leader: 'n1', term: 3, leaderlessMs: 0, msAgo: 300 },
