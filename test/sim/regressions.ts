@@ -8,7 +8,7 @@ export interface Regression {
   readonly watches?: 'never';
   /** `never` for seeds that are older than locks. */
   readonly locks?: 'often' | 'never';
-  /** `never` for seeds that are older than the faults of draw-extra-faults.ts. */
+  /** `never` for seeds that are older than the faults of generate-extra-faults.ts. */
   readonly extras?: 'often' | 'never';
   readonly reads?: 'every';
   readonly protocols?: 'all';

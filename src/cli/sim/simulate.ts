@@ -3,7 +3,7 @@
  */
 import { randomInt } from 'node:crypto';
 import { QuorateError } from '../../wire/errors.ts';
-import { drawPlan, runPlan, RunTotals, withFaults } from '../../sim/index.ts';
+import { generatePlan, runPlan, RunTotals, withFaults } from '../../sim/index.ts';
 import type { RunPlan, PlanOptions } from '../../sim/index.ts';
 import { createOutput } from '../command/client-flags.ts';
 import { EXIT } from '../terminal/exit-codes.ts';
@@ -90,7 +90,7 @@ class SeedRunner {
 
   /** Runs one seed, reports a violation if there is one, and returns the CPU time of the run in milliseconds. */
   async #runSeed(seed: number): Promise<number> {
-    const whole = drawPlan(seed, this.#options);
+    const whole = generatePlan(seed, this.#options);
     const faultIndexes = selectFaultIndexes(whole, this.#flags);
     const plan = withFaults(whole, faultIndexes);
     this.#seeds += 1;

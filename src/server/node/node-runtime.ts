@@ -286,7 +286,7 @@ export class NodeRuntime implements ActiveRuntime {
     logger: Logger,
   ): Snapshots {
     const { snapshotLogBytes, diskReserveBytes } = settings;
-    const drawName = (): string => randomUint32(host).toString(16).padStart(8, '0');
+    const randomName = (): string => randomUint32(host).toString(16).padStart(8, '0');
     return new Snapshots(
       {
         timers: this.loop.timers,
@@ -302,7 +302,7 @@ export class NodeRuntime implements ActiveRuntime {
         everyLogBytes: snapshotLogBytes,
         installer,
         explain: this.#explain,
-        randomSuffix: drawName,
+        randomSuffix: randomName,
         spaceFor: (freesBytes) => maxSnapshotBytes(freesBytes, this.#node.freeBytes(), diskReserveBytes),
         // Disk pressure begins below one threshold of free space and clears above a higher one. Passing `true` compares
         // with the higher one, so that the node keeps deleting old snapshots and log entries until the pressure has

@@ -21,7 +21,7 @@ import { NetworkConditions } from '../network/network-conditions.ts';
 import { SimulatedNode } from '../node/simulated-node.ts';
 import type { SimulationContext } from '../node/simulated-node.ts';
 import { CommittedArchive } from '../swarm/checks/committed-archive.ts';
-import { drawPlan } from '../swarm/plan/draw-plan.ts';
+import { generatePlan } from '../swarm/plan/generate-plan.ts';
 import { hostsOf, nodeSettingsOf } from '../swarm/plan/node-settings.ts';
 import { ClientMachine, simulatedDriver } from '../workload/recording/simulated-client.ts';
 import { CountingClient } from './counting-client.ts';
@@ -90,10 +90,10 @@ class SessionAuditRun implements SimulationContext {
   constructor(options: SessionAuditOptions) {
     this.#options = { lostPercent: 30, killEveryMs: 5_000, ...options };
     const { seed, nodes: size } = options;
-    // Use the default session limits instead of the low limits that `drawPlan` may choose. With low limits some clients
+    // Use the default session limits instead of the low limits that `generatePlan` may choose. With low limits some clients
     // get no session, and a client without a session cannot determine the outcome of its writes.
     const own = { clients: MACHINES, faults: [], stateLimits: STATE_LIMITS };
-    const plan = { ...drawPlan(seed, { size }), spares: 0, ...own };
+    const plan = { ...generatePlan(seed, { size }), spares: 0, ...own };
     this.random = new RandomSource(seed);
     this.network = new Network({
       kernel: this.kernel,

@@ -71,7 +71,7 @@ function flipInRecord({ image, streams }: DiskDevice, of: 'record' | 'newest blo
   if (image.records.size < MIN_RECORDS) return false;
   // The database's last record holds the term and vote. The record before it is the newest block of log entries.
   const newest = image.records.size - 2;
-  const position = of === 'newest block' ? newest : drawRecordToCorruption(streams, image.records.size);
+  const position = of === 'newest block' ? newest : pickRecordToCorrupt(streams, image.records.size);
   const record = image.records.at(position);
   if (record === undefined) return false;
   image.flipRecordBit(position, streams.corruption.below((record.key.length + record.value.length) * 8));
@@ -96,13 +96,13 @@ const MIN_RECORDS = 2;
  * Draws the position of the record to corrupt. Half of the draws choose among the last three records, which were written
  * most recently, because real corruption is most likely there.
  */
-function drawRecordToCorruption({ corruption }: DiskDevice['streams'], count: number): number {
+function pickRecordToCorrupt({ corruption }: DiskDevice['streams'], count: number): number {
   return corruption.chance(50) ? count - 1 - corruption.below(Math.min(3, count)) : corruption.below(count);
 }
 
 function loseRecord({ image, streams }: DiskDevice): boolean {
   if (image.records.size < MIN_RECORDS) return false;
-  const record = image.records.at(drawRecordToCorruption(streams, image.records.size));
+  const record = image.records.at(pickRecordToCorrupt(streams, image.records.size));
   if (record !== undefined) image.records.delete(keyText(record.key));
   return record !== undefined;
 }

@@ -27,7 +27,7 @@ export function applyCrashToDisk(
 ): void {
   const { journal, counts } = device;
   const cached = how === 'power cut' ? journal.entries.filter((each) => each.syncState === 'unsynced') : [];
-  const survives = drawSurvivors(device, cached.length + inFlight.length);
+  const survives = generateSurvivors(device, cached.length + inFlight.length);
   const gone = new Set(cached.filter((_, i) => survives[i] === false));
   for (let i = 0; i < gone.size; i += 1) counts.increment('unsynced write lost');
   journal.undoAllExcept((entry) => entry.syncState !== 'never stored' && !gone.has(entry));
@@ -40,7 +40,7 @@ export function applyCrashToDisk(
   if (how === 'power cut') journal.sync();
 }
 
-function drawSurvivors({ streams, faults }: DiskDevice, count: number): readonly boolean[] {
+function generateSurvivors({ streams, faults }: DiskDevice, count: number): readonly boolean[] {
   const first = streams.crash.below(count + 1);
   const each = Array.from({ length: count }, () => streams.crash.chance(50));
   return faults.unsynced === 'prefix' ? each.map((_, i) => i < first) : each;

@@ -3,7 +3,7 @@ import type { RandomSource } from '../kernel/random.ts';
 import {
   DiskRandomStreams,
   type DiskFaults,
-  drawMs,
+  randomDurationMs,
   DiskFaultCounts,
   HEALTHY_DISK,
   systemError,
@@ -48,14 +48,14 @@ export class DiskDevice {
     for (const goOn of this.#stuckSyncs.splice(0)) goOn();
   }
 
-  drawReadLatencyMs(): number {
-    return drawMs(this.streams.latency, this.#faults.readMs);
+  randomReadLatencyMs(): number {
+    return randomDurationMs(this.streams.latency, this.#faults.readMs);
   }
 
-  drawSyncLatencyMs(): number {
-    const usualMs = drawMs(this.streams.latency, this.#faults.syncMs);
+  randomSyncLatencyMs(): number {
+    const usualMs = randomDurationMs(this.streams.latency, this.#faults.syncMs);
     const isSlow = this.streams.slow.chance(this.#faults.slowSyncPercent);
-    const slowMs = drawMs(this.streams.slow, this.#faults.slowSyncMs);
+    const slowMs = randomDurationMs(this.streams.slow, this.#faults.slowSyncMs);
     if (isSlow) this.counts.increment('slow sync');
     return isSlow ? slowMs : usualMs;
   }
@@ -68,7 +68,7 @@ export class DiskDevice {
     return true;
   }
 
-  drawReadError(): Error | null {
+  randomReadError(): Error | null {
     if (!this.streams.readError.chance(this.#faults.readErrorPercent)) return null;
     this.counts.increment('read error');
     return systemError('EIO', 'read');
@@ -78,7 +78,7 @@ export class DiskDevice {
    * Draws what will happen to a write. Each fault is drawn for every write, even if another fault takes precedence, so
    * that disabling one fault does not shift the random numbers of the others.
    */
-  drawWriteOutcome(change: DiskChange): WriteOutcome {
+  randomWriteOutcome(change: DiskChange): WriteOutcome {
     const isFailing = this.streams.writeError.chance(this.#faults.writeErrorPercent);
     const isLost = this.streams.lost.chance(this.#faults.lostWritePercent);
     const isMisdirected = this.streams.misdirected.chance(this.#faults.misdirectedWritePercent);

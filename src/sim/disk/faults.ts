@@ -137,7 +137,7 @@ export class DiskRandomStreams {
 }
 
 /** Draws a duration within the span, in milliseconds, with a resolution of one microsecond. */
-export function drawMs(random: RandomStream, { minMs, maxMs }: LatencyRange): number {
+export function randomDurationMs(random: RandomStream, { minMs, maxMs }: LatencyRange): number {
   return random.between(Math.round(minMs * 1_000), Math.round(maxMs * 1_000)) / 1_000;
 }
 

@@ -20,7 +20,7 @@ export class MemoryArchiveDirectory implements ArchiveDirectory {
   /** The names of the snapshots whose check fails. */
   readonly corruptSnapshots = new Set<string>();
   /** Is called before each change. It returns null, or how much of the change is done before it fails, from 0 to 1. */
-  drawFailure: () => number | null = () => null;
+  randomFailure: () => number | null = () => null;
 
   constructor(original?: MemoryArchiveDirectory) {
     this.files = new Map(original?.files);
@@ -83,7 +83,7 @@ export class MemoryArchiveDirectory implements ArchiveDirectory {
 
   /** Runs a change that has `parts` parts, or only some of them. */
   #change(parts: number, run: (count: number) => void): void {
-    const share = this.drawFailure();
+    const share = this.randomFailure();
     run(Math.round(parts * (share ?? 1)));
     if (share !== null) throw new QuorateError('IO_FAILED', 'the disk is full');
   }

@@ -98,13 +98,13 @@ export class ProcessDisk implements Disk {
     if (!this.#reportStep(inFlight, 'begins')) return;
     this.#inFlight.add(inFlight);
     if (!this.#reportStep(inFlight, 'in flight')) return;
-    this.#kernel.schedule(this.#device.drawSyncLatencyMs(), () => this.#completeWrite(inFlight, done));
+    this.#kernel.schedule(this.#device.randomSyncLatencyMs(), () => this.#completeWrite(inFlight, done));
   }
 
   /** Writes and syncs a change, subject to the disk's random faults. Rejects if the write fails. */
   writeAsync(change: DiskChange): Promise<void> {
     return new Promise((resolve, reject) => {
-      this.change(change, this.#device.drawWriteOutcome(change), (error) => {
+      this.change(change, this.#device.randomWriteOutcome(change), (error) => {
         if (error === null) resolve();
         else reject(error);
       });
@@ -179,7 +179,7 @@ class SimulatedDirectory implements DirectoryHandle {
 
   list(): Promise<readonly string[] | null> {
     const { image } = this.#device;
-    return this.#process.after(this.#device.drawReadLatencyMs(), () =>
+    return this.#process.after(this.#device.randomReadLatencyMs(), () =>
       image.exists
         ? [...(image.hasLog ? [LOG_DIRECTORY] : []), ...image.files.keys()].filter(
             (name) => !isInLostDirectory(name),
@@ -190,27 +190,27 @@ class SimulatedDirectory implements DirectoryHandle {
 
   inspectLog(): Promise<LogDirectoryStatus> {
     const { image } = this.#device;
-    return this.#process.after(this.#device.drawReadLatencyMs(), () => ({
+    return this.#process.after(this.#device.randomReadLatencyMs(), () => ({
       kind: image.records.size > 0 ? 'records' : 'empty',
     }));
   }
 
   async create(): Promise<void> {
     const isThere = await this.#process.after(
-      this.#device.drawReadLatencyMs(),
+      this.#device.randomReadLatencyMs(),
       () => this.#device.image.exists,
     );
     if (!isThere) await this.#process.writeAsync({ kind: 'directory', dir: 'directory', exists: true });
   }
 
   restrictPermissions(): Promise<readonly string[]> {
-    return this.#process.after(this.#device.drawReadLatencyMs(), () => []);
+    return this.#process.after(this.#device.randomReadLatencyMs(), () => []);
   }
 
   /** Opens the log's database. LevelDB writes and syncs when it opens, so opening is subject to write faults. */
   async openLog({ createIfMissing }: OpenEngineOptions): Promise<KeyValueEngine> {
     const device = this.#device;
-    await this.#process.after(device.drawReadLatencyMs(), () => {
+    await this.#process.after(device.randomReadLatencyMs(), () => {
       if (device.lockedBy !== null) throw lockedError(this.path);
       if (!createIfMissing && !device.image.hasLog) {
         throw corruptError(`the log of ${this.path} is missing or has no CURRENT file`);
@@ -232,7 +232,7 @@ class SimulatedDirectory implements DirectoryHandle {
    */
   async quarantineData(): Promise<void> {
     const device = this.#device;
-    const names = await this.#process.after(device.drawReadLatencyMs(), () => {
+    const names = await this.#process.after(device.randomReadLatencyMs(), () => {
       if (device.lockedBy !== null) throw lockedError(this.path);
       return [...device.image.files.keys()].filter(
         (name) => !name.startsWith(LOST_DIRECTORY) && name !== ACCESS_FILE,
@@ -282,8 +282,8 @@ class SimulatedFiles implements FileEngine {
   }
 
   readPart(name: string, offset: number, length: number): Promise<Uint8Array | null> {
-    return this.#process.after(this.#device.drawReadLatencyMs(), () => {
-      const failure = this.#device.drawReadError();
+    return this.#process.after(this.#device.randomReadLatencyMs(), () => {
+      const failure = this.#device.randomReadError();
       if (failure !== null) throw failure;
       return this.#device.image.files.get(name)?.slice(offset, offset + length) ?? null;
     });
@@ -301,7 +301,7 @@ class SimulatedFiles implements FileEngine {
   overwrite(name: string, offset: number, content: Uint8Array, done: WriteCallback): void {
     const change: DiskChange = { kind: 'overwrite', name, offset, content };
     const isThere = this.#device.image.files.has(name);
-    this.#process.change(change, this.#device.drawWriteOutcome(change), (error) => {
+    this.#process.change(change, this.#device.randomWriteOutcome(change), (error) => {
       done(isThere ? error : systemError('ENOENT', 'open'));
     });
   }

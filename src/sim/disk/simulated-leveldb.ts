@@ -43,7 +43,7 @@ export class SimulatedEngine implements KeyValueEngine {
       deletes: batch.deletes.map((key) => key.slice()),
       puts: batch.puts.map(({ key, value }) => ({ key: key.slice(), value: value.slice() })),
     };
-    const outcome = this.#drawOutcome(change);
+    const outcome = this.#randomOutcome(change);
     this.#process.change(change, outcome, (error) => {
       this.#isWriting = false;
       if (error !== null) this.#failed ??= outcome === 'no space' ? 'no space' : 'write error';
@@ -54,8 +54,8 @@ export class SimulatedEngine implements KeyValueEngine {
   /** Returns the records in [gte, lte] as they were at the time of the call, like a LevelDB iterator. */
   range(gte: Uint8Array, lte: Uint8Array, limit: number, reverse: boolean): Promise<readonly EngineRecord[]> {
     const records = this.#device.image.records.range(gte, lte, limit, reverse);
-    return this.#process.after(this.#device.drawReadLatencyMs(), () => {
-      const failure = this.#device.drawReadError();
+    return this.#process.after(this.#device.randomReadLatencyMs(), () => {
+      const failure = this.#device.randomReadError();
       if (failure !== null) throw ioError('the database cannot be read', failure);
       return records;
     });
@@ -75,13 +75,13 @@ export class SimulatedEngine implements KeyValueEngine {
   async close(): Promise<void> {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    await this.#process.after(this.#device.drawReadLatencyMs(), () => {
+    await this.#process.after(this.#device.randomReadLatencyMs(), () => {
       if (this.#device.lockedBy === this.#process) this.#device.lockedBy = null;
     });
   }
 
-  #drawOutcome(change: DiskChange): WriteOutcome {
-    const drawn = this.#device.drawWriteOutcome(change);
+  #randomOutcome(change: DiskChange): WriteOutcome {
+    const drawn = this.#device.randomWriteOutcome(change);
     if (this.#failed === 'write error') return 'rejected';
     return this.#failed === 'no space' && drawn !== 'no space' ? 'lost' : drawn;
   }

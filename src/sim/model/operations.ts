@@ -85,22 +85,22 @@ const MODEL: OperationModels<OpName> = {
       };
     },
     workload: [
-      { on: 'registers', weight: 14, draw: (source) => drawPut(source, source.key('register'), []) },
+      { on: 'registers', weight: 14, draw: (source) => generatePut(source, source.key('register'), []) },
       {
         on: 'registers',
         weight: 16,
         draw(source) {
           const key = source.key('register');
-          return drawPut(source, key, [source.condition(key)]);
+          return generatePut(source, key, [source.condition(key)]);
         },
       },
-      { on: 'set', weight: 8, draw: (source) => drawPut(source, source.key('member'), []) },
-      { on: 'txn', weight: 30, draw: (source) => drawPut(source, source.key('text'), []) },
+      { on: 'set', weight: 8, draw: (source) => generatePut(source, source.key('member'), []) },
+      { on: 'txn', weight: 30, draw: (source) => generatePut(source, source.key('text'), []) },
       {
         on: 'txn',
         weight: 8,
         draw: (source) =>
-          drawPut(source, source.key('text'), [{ type: source.random.pick(['absent', 'present']) }]),
+          generatePut(source, source.key('text'), [{ type: source.random.pick(['absent', 'present']) }]),
       },
     ],
   },
@@ -125,11 +125,15 @@ const MODEL: OperationModels<OpName> = {
         weight: 4,
         draw(source) {
           const key = source.key('register');
-          return drawDelete(source, singleKey(key), source.random.chance(50) ? [] : [source.condition(key)]);
+          return generateDelete(
+            source,
+            singleKey(key),
+            source.random.chance(50) ? [] : [source.condition(key)],
+          );
         },
       },
-      { on: 'set', weight: 3, draw: (source) => drawDelete(source, singleKey(source.key('member')), []) },
-      { on: 'set', weight: 1, draw: (source) => drawDelete(source, source.set, []) },
+      { on: 'set', weight: 3, draw: (source) => generateDelete(source, singleKey(source.key('member')), []) },
+      { on: 'set', weight: 1, draw: (source) => generateDelete(source, source.set, []) },
       {
         on: 'txn',
         weight: 20,
@@ -261,11 +265,15 @@ function deadlineAfter({ clusterTimeMs }: ModelState, ttlMs: number | undefined)
   return ttlMs === undefined ? undefined : clusterTimeMs + ttlMs;
 }
 
-function drawPut(source: RandomWriteInputs, key: Bytes, conditions: readonly Condition[]): WriteOperation {
+function generatePut(
+  source: RandomWriteInputs,
+  key: Bytes,
+  conditions: readonly Condition[],
+): WriteOperation {
   return { type: 'put', key, value: source.value(), conditions, returnPrevious: source.random.chance(30) };
 }
 
-function drawDelete(
+function generateDelete(
   source: RandomWriteInputs,
   target: KeyRange,
   conditions: readonly Condition[],

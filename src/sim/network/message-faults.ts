@@ -33,7 +33,7 @@ export class MessageFaultInjector {
     const raft = decoded.value.filter(({ type }) => type === 'raft');
     if (raft.length === 0) return UNTOUCHED(frame);
     const others = decoded.value.filter(({ type }) => type !== 'raft');
-    return this.#apply(drawKind(faults, total, draws), frame, raft, others, draws);
+    return this.#apply(randomKind(faults, total, draws), frame, raft, others, draws);
   }
 
   #apply(
@@ -59,7 +59,7 @@ export class MessageFaultInjector {
   }
 }
 
-function drawKind(faults: MessageFaults, total: number, draws: RandomStream): keyof MessageFaults {
+function randomKind(faults: MessageFaults, total: number, draws: RandomStream): keyof MessageFaults {
   let drawn = (draws.below(10_000) / 10_000) * total;
   for (const kind of ['dropped', 'doubled', 'delayed', 'replayed'] as const) {
     drawn -= faults[kind];

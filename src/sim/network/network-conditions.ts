@@ -138,7 +138,7 @@ export class NetworkConditions {
   }
 
   /** Draws the latency, in milliseconds, of a frame that is sent now from one host to the other. */
-  drawLatencyMs(from: HostName, to: HostName, nowMs: number): number {
+  randomLatencyMs(from: HostName, to: HostName, nowMs: number): number {
     const { minDelayMs, delaySpreadMs, lossPercent } = this.#linkQuality;
     const draws = this.randomStreamOfLink(from, to);
     // Take the minimum of three random numbers, so that most frames are fast and only a few are slow.

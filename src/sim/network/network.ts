@@ -83,7 +83,7 @@ export class Network implements SocketNetwork {
     const { host } = address;
     const { conditions } = this;
     const nowMs = this.#kernel.now();
-    const thereMs = conditions.drawLatencyMs(socket.owner.host, host, nowMs);
+    const thereMs = conditions.randomLatencyMs(socket.owner.host, host, nowMs);
     this.#kernel.schedule(thereMs, () => {
       if (socket.isClosed || !socket.owner.isAlive) return;
       if (conditions.isBlocked(socket.owner.host, host) || conditions.isBlocked(host, socket.owner.host)) {
@@ -95,7 +95,7 @@ export class Network implements SocketNetwork {
   }
 
   #acceptOrReject(socket: SimulatedSocket, address: Endpoint): void {
-    const backMs = this.conditions.drawLatencyMs(address.host, socket.owner.host, this.#kernel.now());
+    const backMs = this.conditions.randomLatencyMs(address.host, socket.owner.host, this.#kernel.now());
     const port = this.#ports.get(formatEndpoint(address));
     if (port === undefined || !port.owner.isAlive) {
       this.runLater(socket, backMs, () =>
@@ -210,7 +210,7 @@ export class Network implements SocketNetwork {
     const [from, to] = [pipe.from.owner.host, pipe.to.owner.host];
     const sentBytes = delivery.type === 'frame' ? delivery.bytes.length : 0;
     pipe.lastArrivalMs =
-      Math.max(pipe.lastArrivalMs, nowMs + this.conditions.drawLatencyMs(from, to, nowMs)) +
+      Math.max(pipe.lastArrivalMs, nowMs + this.conditions.randomLatencyMs(from, to, nowMs)) +
       this.conditions.transferMs(from, to, sentBytes);
     pipe.inFlight.push({ delivery, bytes });
     this.#kernel.schedule(pipe.lastArrivalMs - nowMs, () => {
@@ -273,7 +273,7 @@ export class Network implements SocketNetwork {
     const nowMs = this.#kernel.now();
     for (const pipe of this.#pipes.values()) {
       if (pipe.held === 0 || this.#isBlocked(pipe)) continue;
-      const delayMs = this.conditions.drawLatencyMs(pipe.from.owner.host, pipe.to.owner.host, nowMs);
+      const delayMs = this.conditions.randomLatencyMs(pipe.from.owner.host, pipe.to.owner.host, nowMs);
       this.#kernel.schedule(delayMs, () => this.#deliverHeld(pipe));
     }
   }

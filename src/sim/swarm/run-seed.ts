@@ -1,7 +1,7 @@
 /** Runs the simulation for a seed, and adds up the results of many such runs. */
 import { failureSignature } from './minimize.ts';
-import { drawPlan } from './plan/draw-plan.ts';
-import type { PlanOptions } from './plan/draw-plan.ts';
+import { generatePlan } from './plan/generate-plan.ts';
+import type { PlanOptions } from './plan/generate-plan.ts';
 import type { RunPlan } from './plan/plan.ts';
 import { runPlan } from './run-plan.ts';
 import type { RunResult } from './run-result.ts';
@@ -22,7 +22,7 @@ export async function runSeed(
   seed: number,
   { plan: options, twice = false }: SeedOptions,
 ): Promise<SeedVerdict> {
-  const plan = drawPlan(seed, options);
+  const plan = generatePlan(seed, options);
   try {
     const result = await runPlan(plan);
     if (!twice) return { type: 'held', result };

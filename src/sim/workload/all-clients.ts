@@ -10,7 +10,7 @@ import type { SimulatedNode } from '../node/simulated-node.ts';
 import { AdapterClient } from './adapters/adapter-client.ts';
 import { createEtcdTranslator } from './adapters/etcd.ts';
 import { overHttp } from './adapters/http.ts';
-import { drawPrincipal } from './recording/principals.ts';
+import { randomPrincipal } from './recording/principals.ts';
 import { ExpiringKeyWriter } from './expiring-key-writer.ts';
 import { FloodClients } from './flood-clients.ts';
 import { BulkClient } from './bulk-client.ts';
@@ -139,12 +139,12 @@ export function createClients(
     // machine can fail over to any node.
     const isPinned = shape.chance(PINNED_PERCENT) && position > 0;
     const reach = {
-      seeds: isPinned ? drawEndpoints(endpoints, shape) : endpoints,
+      seeds: isPinned ? generateEndpoints(endpoints, shape) : endpoints,
       discover: !isPinned,
       sessions: shape.chance(SESSIONS_PERCENT),
       sessionTtlMs: shape.pick(SESSION_TTLS_MS),
     };
-    const known = drawPrincipal(host, random.stream(`caller ${host}`));
+    const known = randomPrincipal(host, random.stream(`caller ${host}`));
     const machine = new ClientMachine(host, world.kernel, { principal: known });
     const driver = simulatedDriver(machine, world, random.stream(`client ${host} engine`), reach);
     const holding = { driver, maxPollMs: timing.maxThinkMs, aheadMs };
@@ -213,7 +213,7 @@ export function createClients(
     const host = `m${position + 1}`;
     // Only the first flooding machine uses a session, so that overload is also tested without sessions.
     const reach = { seeds: endpoints, discover: true, sessions: position === 0, sessionTtlMs: 60_000 };
-    const known = drawPrincipal(host, random.stream(`caller ${host}`));
+    const known = randomPrincipal(host, random.stream(`caller ${host}`));
     const machine = new ClientMachine(host, world.kernel, { principal: known });
     const driver = simulatedDriver(machine, world, random.stream(`crowd ${host} engine`), reach);
     return new FloodClients({ name: host, driver, draws: random.stream(`crowd ${host}`), recording });
@@ -243,7 +243,7 @@ export function createClients(
  * Draws the one or two nodes that a client machine may connect to. If there are two, the SDK retries slow requests at
  * the other node.
  */
-function drawEndpoints(endpoints: readonly string[], shape: RandomStream): readonly string[] {
+function generateEndpoints(endpoints: readonly string[], shape: RandomStream): readonly string[] {
   const first = shape.below(endpoints.length);
   const others = endpoints.filter((_, position) => position !== first);
   const chosen = endpoints.slice(first, first + 1);

@@ -56,7 +56,7 @@ export class ArchiveJob {
     this.#parts = parts;
     this.#caller = new NodeCaller(host, world, draws);
     this.#keep = draws.pick([2, 5, 100, 100]);
-    this.dir.drawFailure = () => (this.#isFault(PERCENT.failedWrite) ? draws.pick([0, 0.1, 0.6, 1]) : null);
+    this.dir.randomFailure = () => (this.#isFault(PERCENT.failedWrite) ? draws.pick([0, 0.1, 0.6, 1]) : null);
   }
 
   start(): void {

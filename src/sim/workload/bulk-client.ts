@@ -19,7 +19,7 @@ import type { RequestedReadLevel } from '../../wire/messages/client-protocol.ts'
 import type { RandomStream } from '../kernel/random.ts';
 import { InvariantViolation } from '../invariants/model/invariant.ts';
 import { bytes, getQuery } from './requests/keys.ts';
-import { drawLargeWrite } from './requests/large-records.ts';
+import { generateLargeWrite } from './requests/large-records.ts';
 import { withRandomLevel } from './requests/read-levels.ts';
 import type { WorkloadRequest } from './requests/operations.ts';
 import { leaseGrantRequest, grantedLeaseId, ClientRuntime } from './recording/client-runtime.ts';
@@ -94,7 +94,7 @@ export class BulkClient {
 
   async #run(): Promise<void> {
     while (this.#loop.shouldRun) {
-      const request = withRandomLevel(await this.#drawRequest(), this.#world.levels, this.#draws);
+      const request = withRandomLevel(await this.#generateRequest(), this.#world.levels, this.#draws);
       const reply = await this.#recorder.send(request, this.#draws.pick(this.#world.timeoutsMs));
       if (reply?.type === 'writeResponse') this.#revision = reply.response.revision;
       await this.#runtime.pause(this.#draws.below(MAX_PAUSE_MS));
@@ -108,20 +108,20 @@ export class BulkClient {
     throw new InvariantViolation(SERVED, null, this.#runtime.now(), detail);
   }
 
-  async #drawRequest(): Promise<WorkloadRequest> {
+  async #generateRequest(): Promise<WorkloadRequest> {
     const kind = this.#draws.below(100);
     if (this.#world.isNearLimits && kind < 90) {
       this.#values += 1;
-      return toWriteRequest(drawLargeWrite(this.#draws, `${this.#name}.${this.#values}`, this.#revision));
+      return toWriteRequest(generateLargeWrite(this.#draws, `${this.#name}.${this.#values}`, this.#revision));
     }
     if (kind < 35)
       return toWriteRequest(
-        txnOfPuts(this.#drawPuts(0, this.#draws.chance(40) ? await this.#grantLease() : NO_LEASE)),
+        txnOfPuts(this.#generatePuts(0, this.#draws.chance(40) ? await this.#grantLease() : NO_LEASE)),
       );
-    if (kind < 55) return toWriteRequest(deleteStep(this.#drawRange(), this.#draws.chance(30)));
-    if (kind < 70) return toWriteRequest(this.#drawDeleteAndPutTxn());
+    if (kind < 55) return toWriteRequest(deleteStep(this.#randomRange(), this.#draws.chance(30)));
+    if (kind < 70) return toWriteRequest(this.#generateDeleteAndPutTxn());
     const level = this.#draws.chance(70) ? 'linearizable' : 'local';
-    return { type: 'read', query: this.#drawScan(), level, minRevision: 0 };
+    return { type: 'read', query: this.#generateScan(), level, minRevision: 0 };
   }
 
   /** Requests a lease that is never renewed, so that its keys expire soon. Returns NO_LEASE if the request fails. */
@@ -132,7 +132,7 @@ export class BulkClient {
     );
   }
 
-  #drawPuts(from: number, lease: bigint): readonly PutOperation[] {
+  #generatePuts(from: number, lease: bigint): readonly PutOperation[] {
     const count = this.#draws.between(1, Math.min(MAX_PUTS, KEYS - from));
     const first = from + this.#draws.below(KEYS - from - count + 1);
     return Array.from({ length: count }, (_, position) => {
@@ -147,26 +147,26 @@ export class BulkClient {
    * Draws a transaction that deletes the first half of this client's keys and writes some of the second half. The last
    * step is an increment. If the incremented key is not numeric, that step fails and rolls the transaction back.
    */
-  #drawDeleteAndPutTxn(): Operation {
+  #generateDeleteAndPutTxn(): Operation {
     const range = { start: keyAt(0), end: keyAt(KEYS / 2) };
-    const target = this.#drawRange();
+    const target = this.#randomRange();
     const operand = { type: 'version', number: this.#draws.between(1, 3) } as const;
     const risky: TxnStep = { type: 'increment', key: bytes(this.#draws.pick(['b', 'r0'])), by: 1n };
     return {
       type: 'txn',
       when: this.#draws.chance(50) ? [{ target, operator: this.#draws.pick(['<', '>']), operand }] : [],
-      do: [deleteStep(range, false), ...this.#drawPuts(KEYS / 2, NO_LEASE), risky],
+      do: [deleteStep(range, false), ...this.#generatePuts(KEYS / 2, NO_LEASE), risky],
       otherwise: [deleteStep(target, true), risky],
     };
   }
 
-  #drawScan(): Query {
+  #generateScan(): Query {
     const some = { limit: 0, reverse: this.#draws.chance(30), keysOnly: this.#draws.chance(20) };
-    return { type: 'scan', range: this.#drawRange(), countOnly: this.#draws.chance(20), ...some };
+    return { type: 'scan', range: this.#randomRange(), countOnly: this.#draws.chance(20), ...some };
   }
 
   /** Draws a range of this client's keys: all of them, or those from a random key on. */
-  #drawRange(): KeyRange {
+  #randomRange(): KeyRange {
     const from = this.#draws.chance(50) ? 0 : this.#draws.below(KEYS);
     return { start: keyAt(from), end: this.#draws.chance(50) ? bytes('c') : keyAt(KEYS) };
   }

@@ -117,7 +117,9 @@ export class LeaseHolder {
 
   async #holdUntilExpiry(held: HeldLease): Promise<void> {
     for (let left = this.#draws.below(MAX_RENEWALS); left > 0 && this.#loop.shouldRun; left -= 1) {
-      await this.#runtime.pause(this.#draws.chance(60) ? held.ttlMs / 3 : this.#drawDelayNearExpiry(held));
+      await this.#runtime.pause(
+        this.#draws.chance(60) ? held.ttlMs / 3 : this.#generateDelayNearExpiry(held),
+      );
       if (!(await this.#renew(held))) return;
     }
     if (this.#draws.chance(40) && !(await this.#overwriteLeasedKey(held))) return;
@@ -133,7 +135,7 @@ export class LeaseHolder {
     }
   }
 
-  #drawDelayNearExpiry({ renewedAt, ttlMs }: HeldLease): number {
+  #generateDelayNearExpiry({ renewedAt, ttlMs }: HeldLease): number {
     return renewedAt + ttlMs - this.#runtime.now() + this.#draws.between(-LAST_MOMENT_MS, LAST_MOMENT_MS);
   }
 

@@ -70,14 +70,14 @@ export class UnfencedWriter {
     while (this.#loop.shouldRun) {
       await this.#runtime.pause(this.#draws.below(MAX_IDLE_MS));
       if (!this.#loop.shouldRun) return;
-      if (this.#draws.chance(30)) await this.#write(this.#drawOwnPrefixOperation());
+      if (this.#draws.chance(30)) await this.#write(this.#generateOwnPrefixOperation());
       else if (this.#checker.known.isFenced) await this.#tryUnfencedWrite();
     }
   }
 
   async #tryUnfencedWrite(): Promise<void> {
     const { known } = this.#checker;
-    const write = this.#drawProtectedWrite(this.#drawInvalidFence(known.token));
+    const write = this.#generateProtectedWrite(this.#generateInvalidFence(known.token));
     const operation = this.#draws.chance(40) ? this.#wrapInTxn(write) : write;
     const what = operation === write ? `a ${write.type}` : `a ${write.type} in a transaction`;
     if (await this.#write(operation)) this.#checker.onUnfencedWrite(what, known);
@@ -90,13 +90,13 @@ export class UnfencedWriter {
   }
 
   /** Draws an invalid fencing token for a write: one older than `newest`, one for another lock, or none at all. */
-  #drawInvalidFence(newest: number): { readonly fence?: Fence } {
+  #generateInvalidFence(newest: number): { readonly fence?: Fence } {
     const kind = this.#draws.below(3);
     if (kind === 0 && newest > 1) return { fence: { waitQueue: WAIT_QUEUE, token: newest - 1 } };
     return kind === 1 ? { fence: { waitQueue: OTHER_WAIT_QUEUE, token: Math.max(1, newest) } } : {};
   }
 
-  #drawProtectedWrite(fence: { readonly fence?: Fence }): WriteOperation {
+  #generateProtectedWrite(fence: { readonly fence?: Fence }): WriteOperation {
     const plain = { conditions: [], returnPrevious: false, ...fence } as const;
     switch (this.#draws.below(5)) {
       case 0:
@@ -119,7 +119,7 @@ export class UnfencedWriter {
     return { type: 'txn', when: [], do: [getQuery('g/count'), step], otherwise: [] };
   }
 
-  #drawOwnPrefixOperation(): Operation {
+  #generateOwnPrefixOperation(): Operation {
     const kind = this.#draws.below(4);
     const fence = this.#draws.pick(OWN_FENCES);
     if (kind === 0) return { type: 'fenceSet', ...fence };

@@ -12,7 +12,7 @@ import { reportLines } from '../../support/scenarios/report-lines.ts';
 import { runScenario } from '../../support/scenarios/run-scenario.ts';
 import type { StartCluster } from '../../support/scenarios/scenario.ts';
 import { soakResultOf } from '../../support/soak/soak-result.ts';
-import { drawPlan, planLines } from '../../support/soak/plan.ts';
+import { generatePlan, planLines } from '../../support/soak/plan.ts';
 import { soakScenario } from '../../support/soak/soak-scenario.ts';
 import { faultsIn } from '../../support/scenarios/scenario.ts';
 
@@ -47,7 +47,7 @@ test('acknowledged writes survive all generated faults', { timeout: 24 * 3_600_0
   const { capabilities, start } = CLUSTERS[lane.cluster];
   const broken: string[] = [];
   for (let count = 0; count < lane.maxScenarios && Date.now() < lane.untilMs; count += 1) {
-    const plan = drawPlan(lane.firstSeed + count * lane.seedStep, capabilities, lane.nodes);
+    const plan = generatePlan(lane.firstSeed + count * lane.seedStep, capabilities, lane.nodes);
     if (lane.maxScenarios === 1) process.stdout.write(`${planLines(plan).join('\n')}\n`);
     const soak = soakScenario(plan);
     const report = await runScenario(soak.scenario, start);

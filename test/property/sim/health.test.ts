@@ -3,7 +3,7 @@
  * @module-tag long
  */
 import { expect, test } from 'vitest';
-import { drawPlan } from '../../../src/sim/swarm/plan/draw-plan.ts';
+import { generatePlan } from '../../../src/sim/swarm/plan/generate-plan.ts';
 import type { FaultSpec } from '../../../src/sim/swarm/plan/faults.ts';
 import { runPlan } from '../../../src/sim/swarm/run-plan.ts';
 
@@ -29,7 +29,7 @@ test.each<readonly [string, readonly FaultSpec[]]>([
 ])('the health model is correct while and after %s', async (_, specs) => {
   const never = { snapshots: 'never', extras: 'never' } as const;
   const result = await runPlan({
-    ...drawPlan(1, { size: 3, load: 'light', kinds: ['crash'], ...never }),
+    ...generatePlan(1, { size: 3, load: 'light', kinds: ['crash'], ...never }),
     timing: SLOWEST,
     rounds: [{ fromMs: 0, healAtMs: 5_000 + FAULT_MS, untilMs: 30_000 }],
     faults: specs.map((spec) => ({ atMs: 5_000, forMs: FAULT_MS, spec })),

@@ -34,7 +34,7 @@ export interface Injection {
 const ROUNDS = 8;
 
 /** Only chooses faults that `capabilities` contains. */
-export function drawPlan(seed: number, capabilities: Capabilities, size?: 3 | 5): SoakPlan {
+export function generatePlan(seed: number, capabilities: Capabilities, size?: 3 | 5): SoakPlan {
   const source = new RandomSource(seed);
   const nodes = size ?? source.stream('size').pick([3, 5] as const);
   const kinds = FAULT_KINDS.filter((kind) => {

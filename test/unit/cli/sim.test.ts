@@ -1,6 +1,6 @@
 import { describe, expect, test, vi } from 'vitest';
 import { runCli } from '../../../src/cli/program.ts';
-import { drawPlan, FAULT_KINDS, minimize, runPlan } from '../../../src/sim/index.ts';
+import { generatePlan, FAULT_KINDS, minimize, runPlan } from '../../../src/sim/index.ts';
 import { formatViolation, replayCommand } from '../../../src/cli/sim/violation-report.ts';
 import { fakeIo } from './fake-io.ts';
 
@@ -62,7 +62,7 @@ test('the replay command for a violation contains the seed, the original flags a
 });
 
 test('a violation is printed with its invariant, a table of its faults, its history, and the command that repeats it', () => {
-  const plan = { ...drawPlan(1, { size: 3 }), faults: [] };
+  const plan = { ...generatePlan(1, { size: 3 }), faults: [] };
   const fault = { atMs: 1_500, forMs: 20, spec: { kind: 'sleep', target: 1 } } as const;
   const violation = {
     seed: 1,

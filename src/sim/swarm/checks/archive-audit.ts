@@ -19,7 +19,7 @@ import { MemoryArchiveDirectory } from '../../disk/memory-archive-directory.ts';
 import { InvariantViolation } from '../../invariants/model/invariant.ts';
 import type { SimulatedNode, SimulationContext } from '../../node/simulated-node.ts';
 import { ArchiveJob, type ArchiveJobParts } from '../../workload/archive-job.ts';
-import { NEXT_LEVEL } from '../plan/draw-fault.ts';
+import { NEXT_LEVEL } from '../plan/generate-fault.ts';
 import type { RunPlan } from '../plan/plan.ts';
 import type { SingleHistoryChecks } from './single-history-checks.ts';
 
@@ -143,7 +143,7 @@ export class ArchiveAudit {
   async #compareWithCommittedLog(dir: MemoryArchiveDirectory): Promise<void> {
     const { singleHistory, stateLimits } = this.#parts;
     const log = singleHistory.archive.committed.map(({ entry }) => entry);
-    const targets = this.#drawRevisions(log, await this.#rangesOf(dir));
+    const targets = this.#randomRevisions(log, await this.#rangesOf(dir));
     const machine = createStateMachine(stateLimits);
     for (const entry of log) {
       const before = machine.revision;
@@ -158,7 +158,7 @@ export class ArchiveAudit {
   }
 
   /** Returns the ends of the ranges, and random revisions in them. Those inside an entry are rare, and preferred. */
-  #drawRevisions(log: readonly Entry[], ranges: readonly ArchiveRange[]): readonly Revision[] {
+  #randomRevisions(log: readonly Entry[], ranges: readonly ArchiveRange[]): readonly Revision[] {
     const { draws, stateLimits } = this.#parts;
     const machine = createStateMachine(stateLimits);
     const ends = new Set<Revision>();

@@ -28,7 +28,7 @@ import {
   inheritedStateOf,
   RestoredClusterClient,
 } from '../../workload/restored-cluster-client.ts';
-import { NEXT_LEVEL } from '../plan/draw-fault.ts';
+import { NEXT_LEVEL } from '../plan/generate-fault.ts';
 
 /** The time of day at which every run begins. */
 export const BEGIN_MS = Date.UTC(2026, 6, 1);

@@ -36,7 +36,7 @@ export const NOT_HEAVY: HeavyLoad = {
 /** The kinds of faults that have an effect only under a heavy load. */
 export const HEAVY_KINDS: readonly FaultKind[] = ['stalled clients', 'low disk'];
 
-export function drawHeavyLoad(draws: RandomStream): HeavyLoad {
+export function generateHeavyLoad(draws: RandomStream): HeavyLoad {
   return {
     bulkClients: draws.between(1, 2),
     turnMs: draws.pick([0.02, 0.1, 0.5]),

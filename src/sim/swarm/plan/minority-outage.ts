@@ -4,7 +4,7 @@
  * produce one often. Half of the runs get this period, at the end of one of their fault phases.
  */
 import type { RandomStream } from '../../kernel/random.ts';
-import { drawFaultSpec } from './draw-fault.ts';
+import { generateFaultSpec } from './generate-fault.ts';
 import type { ScheduledFault, FaultKind } from './faults.ts';
 import { waitsForEvent } from './fault-effects.ts';
 import type { RunPlan, FaultRound } from './plan.ts';
@@ -47,7 +47,7 @@ export function withMinorityOutage(
     (target): ScheduledFault => ({
       atMs,
       forMs,
-      spec: drawFaultSpec(draws.pick(kinds), draws, size, target),
+      spec: generateFaultSpec(draws.pick(kinds), draws, size, target),
     }),
   );
   return [...faults.flatMap((fault) => endFaultBy(overMs, fault, round)), ...outages];

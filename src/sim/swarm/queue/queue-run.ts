@@ -185,7 +185,7 @@ export class QueueRun extends OperatorScenario {
       this.#replace(worker, 'killed');
       return await new Promise(() => {});
     }
-    const end = this.#drawEnd(job);
+    const end = this.#generateEnd(job);
     this.#invariants.onEnd(name, job, end);
     switch (end.how) {
       case 'handled':
@@ -201,7 +201,7 @@ export class QueueRun extends OperatorScenario {
     }
   }
 
-  #drawEnd({ type }: Job): AttemptEnd {
+  #generateEnd({ type }: Job): AttemptEnd {
     const draws = this.#jobDraws;
     if (type === 'stores') return { how: 'stored' };
     if (type === 'invalid') return { how: 'failedForGood' };

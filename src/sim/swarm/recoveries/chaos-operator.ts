@@ -98,13 +98,16 @@ export class ChaosOperator {
       );
       if (!this.#isOn) return;
       if (leftMs() > 0 && draws.chance(35)) this.#crashInAStep(site);
-      const lines = Array.from({ length: draws.chance(15) ? 2 : 1 }, this.#drawLine.bind(this, site, last));
+      const lines = Array.from(
+        { length: draws.chance(15) ? 2 : 1 },
+        this.#generateLine.bind(this, site, last),
+      );
       const outcomes: readonly CommandOutcome[] = await Promise.all(lines.map((line) => this.run(line)));
       last = outcomes[0] ?? null;
     }
   }
 
-  #drawLine({ host: near, nodes, draws }: Site, last: CommandOutcome | null): CommandLine {
+  #generateLine({ host: near, nodes, draws }: Site, last: CommandOutcome | null): CommandLine {
     const host = draws.chance(70) ? near : OPERATOR_HOSTS.everywhere;
     const some = [draws.pick(nodes), ...this.#world.nodes.filter(() => draws.chance(25))];
     const { missing = [], missingInitialMembers = [] } = last?.assessment ?? {};

@@ -12,7 +12,7 @@ import type { ClientTiming } from '../recording/random-client.ts';
 import type { ClientContext } from '../recording/simulated-client.ts';
 import { withRandomLevel } from '../requests/read-levels.ts';
 import { ClientKnowledge } from '../requests/client-knowledge.ts';
-import { drawOperation } from '../requests/operations.ts';
+import { generateOperation } from '../requests/operations.ts';
 import { GRACE_MS, NodeCaller } from './node-caller.ts';
 import type { ProtocolTranslator, ProtocolRequest } from './protocol.ts';
 
@@ -68,7 +68,7 @@ export class AdapterClient {
     const unique = `${name}.${this.#count}`;
     let drawn: ProtocolRequest | null = null;
     while (drawn === null)
-      drawn = protocol(withRandomLevel(drawOperation(draws, this.#knowledge, unique), levels, draws));
+      drawn = protocol(withRandomLevel(generateOperation(draws, this.#knowledge, unique), levels, draws));
     const request = drawn;
     const timeoutMs = draws.pick(timing.timeoutsMs);
     const driver = {

@@ -79,7 +79,7 @@ export class NodeCaller {
 
   #transmit(from: string, to: string, arrive: () => void): void {
     const { kernel, network } = this.#world;
-    this.#after(network.conditions.drawLatencyMs(from, to, kernel.now()), () => {
+    this.#after(network.conditions.randomLatencyMs(from, to, kernel.now()), () => {
       if (!network.conditions.isBlocked(from, to)) arrive();
     });
   }

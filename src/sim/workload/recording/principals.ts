@@ -9,7 +9,7 @@ const ADDRESSES = 3;
  * Chooses a client machine's identity at random: a user of its own, a user shared with other machines, a fixed
  * address, or an address that varies between connections.
  */
-export function drawPrincipal(host: string, draws: RandomStream): () => ClientPrincipal {
+export function randomPrincipal(host: string, draws: RandomStream): () => ClientPrincipal {
   return draws.pick([
     () => userPrincipal(host),
     () => userPrincipal('fleets'),

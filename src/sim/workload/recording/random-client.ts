@@ -6,7 +6,7 @@ import type { RequestedReadLevel } from '../../../wire/messages/client-protocol.
 import type { RandomStream } from '../../kernel/random.ts';
 import { withRandomLevel } from '../requests/read-levels.ts';
 import { ClientKnowledge } from '../requests/client-knowledge.ts';
-import { drawOperation } from '../requests/operations.ts';
+import { generateOperation } from '../requests/operations.ts';
 import type { RequestMix } from '../requests/operations.ts';
 import { CallRecorder } from './call-recorder.ts';
 import type { HistorySink } from './call-recorder.ts';
@@ -84,7 +84,7 @@ export class RandomClient {
   #sendNext(): void {
     this.#requestCount += 1;
     const unique = `${this.#name}.${this.#requestCount}`;
-    const drawn = drawOperation(this.#draws, this.#knowledge, unique, this.#mix);
+    const drawn = generateOperation(this.#draws, this.#knowledge, unique, this.#mix);
     const request = withRandomLevel(drawn, this.#levels, this.#draws);
     this.#recorder
       .send(request, this.#draws.pick(this.#timing.timeoutsMs))

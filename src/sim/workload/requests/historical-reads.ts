@@ -5,7 +5,7 @@ import type {
   Revision,
 } from '../../../kv/contract/operation-and-query-types.ts';
 import type { RandomStream } from '../../kernel/random.ts';
-import { drawGet, drawScan } from './keys.ts';
+import { generateGet, generateScan } from './keys.ts';
 import type { KnownState } from './client-knowledge.ts';
 
 /**
@@ -15,18 +15,18 @@ import type { KnownState } from './client-knowledge.ts';
 const REVISIONS_BACK = [5, 20, 20, 120] as const;
 const FUTURE_REVISIONS = 3;
 
-export function drawHistoricalRead(draws: RandomStream, known: KnownState): HistoricalQuery {
-  const read = draws.chance(50) ? drawGet(draws) : drawScan(draws);
-  return { type: 'historical', revision: drawRevision(draws, known), read };
+export function generateHistoricalRead(draws: RandomStream, known: KnownState): HistoricalQuery {
+  const read = draws.chance(50) ? generateGet(draws) : generateScan(draws);
+  return { type: 'historical', revision: randomRevision(draws, known), read };
 }
 
-function drawRevision(draws: RandomStream, { revision, compactRevision }: KnownState): Revision {
+function randomRevision(draws: RandomStream, { revision, compactRevision }: KnownState): Revision {
   // Sometimes test the compaction boundary: read at the oldest readable revision, or one above or below it.
   if (compactRevision > 0 && draws.chance(20)) return Math.max(1, compactRevision + draws.between(-1, 1));
   return Math.max(1, revision - draws.between(-FUTURE_REVISIONS, draws.pick(REVISIONS_BACK)));
 }
 
-export function drawCompact(
+export function generateCompact(
   draws: RandomStream,
   { revision, compactRevision }: KnownState,
 ): CompactOperation {

@@ -17,23 +17,23 @@ const RANGES: readonly KeyRange[] = [
   { start: bytes('u'), end: bytes('v') },
 ];
 
-export function drawRegisterKey(draws: RandomStream): string {
+export function randomRegisterKey(draws: RandomStream): string {
   return `r${draws.below(4)}`;
 }
 
-export function drawCounterKey(draws: RandomStream): string {
+export function randomCounterKey(draws: RandomStream): string {
   return `n${draws.below(2)}`;
 }
 
-export function drawSetKey(draws: RandomStream): string {
+export function randomSetKey(draws: RandomStream): string {
   return `s${draws.below(6)}`;
 }
 
-export function drawAnyKey(draws: RandomStream): string {
-  return draws.pick([drawRegisterKey, drawCounterKey, drawSetKey, drawSetKey])(draws);
+export function randomWorkloadKey(draws: RandomStream): string {
+  return draws.pick([randomRegisterKey, randomCounterKey, randomSetKey, randomSetKey])(draws);
 }
 
-export function drawRange(draws: RandomStream): KeyRange {
+export function randomRange(draws: RandomStream): KeyRange {
   return draws.pick(RANGES);
 }
 
@@ -41,11 +41,11 @@ export function singleKey(key: string): KeyRange {
   return { start: bytes(key), end: null };
 }
 
-export function drawGet(draws: RandomStream): GetQuery {
-  return getQuery(drawRegisterKey(draws), drawCounterKey(draws), drawSetKey(draws));
+export function generateGet(draws: RandomStream): GetQuery {
+  return getQuery(randomRegisterKey(draws), randomCounterKey(draws), randomSetKey(draws));
 }
 
-export function drawScan(draws: RandomStream): ScanQuery {
+export function generateScan(draws: RandomStream): ScanQuery {
   return {
     type: 'scan',
     range: SET,

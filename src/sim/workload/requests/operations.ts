@@ -13,11 +13,11 @@ import type { RequestedReadLevel } from '../../../wire/messages/client-protocol.
 import { isReadOnly } from '../../../wire/operations/txn-check.ts';
 import type { RandomStream } from '../../kernel/random.ts';
 import { writeGeneratorsFor } from '../../model/operations.ts';
-import { drawRandomTxn } from './random-transaction.ts';
-import { drawCounterKey, drawGet, drawScan, getQuery, drawRegisterKey } from './keys.ts';
+import { generateRandomTxn } from './random-transaction.ts';
+import { randomCounterKey, generateGet, generateScan, getQuery, randomRegisterKey } from './keys.ts';
 import type { KnownState } from './client-knowledge.ts';
-import { drawCompact, drawHistoricalRead } from './historical-reads.ts';
-import { drawReadTxn, drawTxn } from './transactions.ts';
+import { generateCompact, generateHistoricalRead } from './historical-reads.ts';
+import { generateReadTxn, generateTxn } from './transactions.ts';
 import { pickWeighted, createWriteSource } from './writes.ts';
 
 export type WorkloadRequest =
@@ -53,20 +53,23 @@ const WRITES = (['registers', 'counters', 'set'] as const).flatMap(writeGenerato
 /** All requests except transactions, reads of earlier revisions and compactions. */
 const SINGLE: readonly WeightedRequest[] = [
   ...WRITES,
-  { weight: 18, draw: (draws, known) => drawReadRequest(getQuery(drawRegisterKey(draws)), draws, known) },
-  { weight: 8, draw: (draws, known) => drawReadRequest(getQuery(drawCounterKey(draws)), draws, known) },
-  { weight: 4, draw: (draws, known) => drawReadRequest(drawGet(draws), draws, known) },
-  { weight: 12, draw: (draws, known) => drawReadRequest(drawScan(draws), draws, known) },
+  {
+    weight: 18,
+    draw: (draws, known) => generateReadRequest(getQuery(randomRegisterKey(draws)), draws, known),
+  },
+  { weight: 8, draw: (draws, known) => generateReadRequest(getQuery(randomCounterKey(draws)), draws, known) },
+  { weight: 4, draw: (draws, known) => generateReadRequest(generateGet(draws), draws, known) },
+  { weight: 12, draw: (draws, known) => generateReadRequest(generateScan(draws), draws, known) },
 ];
 
-export function drawOperation(
+export function generateOperation(
   draws: RandomStream,
   known: KnownState,
   unique: string,
   mix: RequestMix = 'mixed',
 ): WorkloadRequest {
-  let request = drawAnyRequest(draws, known, unique);
-  while (!fitsMix(request, mix)) request = drawAnyRequest(draws, known, unique);
+  let request = generateAnyRequest(draws, known, unique);
+  while (!fitsMix(request, mix)) request = generateAnyRequest(draws, known, unique);
   return request;
 }
 
@@ -74,28 +77,28 @@ function fitsMix({ type }: WorkloadRequest, mix: RequestMix): boolean {
   return mix === 'mixed' || type === 'read';
 }
 
-function drawAnyRequest(draws: RandomStream, known: KnownState, unique: string): WorkloadRequest {
-  if (draws.chance(COMPLEX_PERCENT)) return drawComplexRequest(draws, known, unique);
+function generateAnyRequest(draws: RandomStream, known: KnownState, unique: string): WorkloadRequest {
+  if (draws.chance(COMPLEX_PERCENT)) return generateComplexRequest(draws, known, unique);
   return pickWeighted(draws, SINGLE).draw(draws, known, unique);
 }
 
 /** Draws a transaction, a read of an earlier revision, or a compaction. */
-function drawComplexRequest(draws: RandomStream, known: KnownState, unique: string): WorkloadRequest {
+function generateComplexRequest(draws: RandomStream, known: KnownState, unique: string): WorkloadRequest {
   const kind = draws.below(100);
-  if (kind < 25) return { type: 'write', operation: drawTxn(draws, known, unique) };
-  if (kind < 60) return drawTxnRequest(draws, known, unique);
-  if (kind < 65) return drawReadRequest(drawReadTxn(draws, known), draws, known);
-  if (kind < 95) return drawReadRequest(drawHistoricalRead(draws, known), draws, known);
-  return { type: 'write', operation: drawCompact(draws, known) };
+  if (kind < 25) return { type: 'write', operation: generateTxn(draws, known, unique) };
+  if (kind < 60) return generateTxnRequest(draws, known, unique);
+  if (kind < 65) return generateReadRequest(generateReadTxn(draws, known), draws, known);
+  if (kind < 95) return generateReadRequest(generateHistoricalRead(draws, known), draws, known);
+  return { type: 'write', operation: generateCompact(draws, known) };
 }
 
 /** Draws a random transaction. If it only reads, it is sent as a read request, as the SDK does. */
-function drawTxnRequest(draws: RandomStream, known: KnownState, unique: string): WorkloadRequest {
-  const operation = drawRandomTxn(draws, known, unique);
-  return isReadOnly(operation) ? drawReadRequest(operation, draws, known) : { type: 'write', operation };
+function generateTxnRequest(draws: RandomStream, known: KnownState, unique: string): WorkloadRequest {
+  const operation = generateRandomTxn(draws, known, unique);
+  return isReadOnly(operation) ? generateReadRequest(operation, draws, known) : { type: 'write', operation };
 }
 
-function drawReadRequest(query: Query, draws: RandomStream, known: KnownState): WorkloadRequest {
+function generateReadRequest(query: Query, draws: RandomStream, known: KnownState): WorkloadRequest {
   const level = draws.chance(80) ? 'linearizable' : 'local';
   const minRevision = draws.chance(20) ? known.revision : 0;
   return { type: 'read', query, level, minRevision };

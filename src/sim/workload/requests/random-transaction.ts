@@ -14,9 +14,9 @@ import type {
 import type { RandomStream } from '../../kernel/random.ts';
 import { writeGeneratorsFor } from '../../model/operations.ts';
 import type { RandomWriteInputs } from '../../model/operation-model.ts';
-import { drawAnyKey, drawRange, bytes, drawGet, drawScan, singleKey } from './keys.ts';
+import { randomWorkloadKey, randomRange, bytes, generateGet, generateScan, singleKey } from './keys.ts';
 import type { KnownState } from './client-knowledge.ts';
-import { drawHistoricalRead } from './historical-reads.ts';
+import { generateHistoricalRead } from './historical-reads.ts';
 import { pickWeighted, createWriteSource } from './writes.ts';
 
 const MAX_DEPTH = 3;
@@ -33,7 +33,7 @@ const STEPS = [
 /** Two contradictory conditions, with which a put always fails. */
 const IMPOSSIBLE: readonly Condition[] = [{ type: 'absent' }, { type: 'present' }];
 
-export function drawRandomTxn(draws: RandomStream, known: KnownState, unique: string): TxnOperation {
+export function generateRandomTxn(draws: RandomStream, known: KnownState, unique: string): TxnOperation {
   return new TxnGenerator(draws, known, unique).txn(1);
 }
 
@@ -53,31 +53,31 @@ class TxnGenerator {
   }
 
   txn(depth: number): TxnOperation {
-    const when = this.#drawList(0, 2, () => this.#drawCompare());
-    return { type: 'txn', when, do: this.#drawBranch(depth), otherwise: this.#drawBranch(depth) };
+    const when = this.#generateList(0, 2, () => this.#generateCompare());
+    return { type: 'txn', when, do: this.#generateBranch(depth), otherwise: this.#generateBranch(depth) };
   }
 
-  #drawBranch(depth: number): readonly TxnStep[] {
-    if (this.#draws.chance(30)) return this.#drawList(0, 2, () => this.#drawReadStep());
-    const steps = this.#drawList(1, 3, () => this.#drawStep(depth));
+  #generateBranch(depth: number): readonly TxnStep[] {
+    if (this.#draws.chance(30)) return this.#generateList(0, 2, () => this.#generateReadStep());
+    const steps = this.#generateList(1, 3, () => this.#generateStep(depth));
     // Sometimes append a put that must fail, to test that the earlier steps are rolled back.
     return this.#draws.chance(20) ? [...steps, this.#failingPut()] : steps;
   }
 
-  #drawList<Item>(least: number, most: number, draw: () => Item): readonly Item[] {
+  #generateList<Item>(least: number, most: number, draw: () => Item): readonly Item[] {
     return Array.from({ length: this.#draws.between(least, most) }, draw);
   }
 
-  #drawStep(depth: number): TxnStep {
+  #generateStep(depth: number): TxnStep {
     const choice = pickWeighted(this.#draws, STEPS);
     if ('draw' in choice) return choice.draw(this.#source);
-    return choice.kind === 'read' || depth === MAX_DEPTH ? this.#drawReadStep() : this.txn(depth + 1);
+    return choice.kind === 'read' || depth === MAX_DEPTH ? this.#generateReadStep() : this.txn(depth + 1);
   }
 
-  #drawReadStep(): TxnStep {
+  #generateReadStep(): TxnStep {
     const kind = this.#draws.below(100);
-    if (kind < 40) return drawGet(this.#draws);
-    return kind < 70 ? drawScan(this.#draws) : drawHistoricalRead(this.#draws, this.#known);
+    if (kind < 40) return generateGet(this.#draws);
+    return kind < 70 ? generateScan(this.#draws) : generateHistoricalRead(this.#draws, this.#known);
   }
 
   #failingPut(): TxnStep {
@@ -85,14 +85,14 @@ class TxnGenerator {
     return { type: 'put', key, value, conditions: IMPOSSIBLE, returnPrevious: this.#draws.chance(30) };
   }
 
-  #drawCompare(): Compare {
-    const key = drawAnyKey(this.#draws);
-    const target = this.#draws.chance(20) ? drawRange(this.#draws) : singleKey(key);
-    const operand = this.#drawOperand(this.#known.records.get(key));
+  #generateCompare(): Compare {
+    const key = randomWorkloadKey(this.#draws);
+    const target = this.#draws.chance(20) ? randomRange(this.#draws) : singleKey(key);
+    const operand = this.#generateOperand(this.#known.records.get(key));
     return { target, operator: this.#draws.pick(OPERATORS), operand };
   }
 
-  #drawOperand(known: KvRecord | undefined): Operand {
+  #generateOperand(known: KvRecord | undefined): Operand {
     const type = this.#draws.pick(OPERANDS);
     if (type === 'value') return { type, value: known?.value ?? bytes('0') };
     if (type === 'lease') return { type, lease: BigInt(this.#draws.below(2)) };

@@ -16,13 +16,13 @@ import type { RandomStream } from '../../kernel/random.ts';
 import { bytes, getQuery, singleKey, SET } from './keys.ts';
 import type { KnownState } from './client-knowledge.ts';
 
-export function drawTxn(draws: RandomStream, known: KnownState, unique: string): TxnOperation {
+export function generateTxn(draws: RandomStream, known: KnownState, unique: string): TxnOperation {
   const kind = draws.below(3);
-  if (kind === 0) return drawCompareAndSwap(draws, known, unique);
-  return kind === 1 ? drawTransfer(draws) : drawNestedTxn(draws, known, unique);
+  if (kind === 0) return generateCompareAndSwap(draws, known, unique);
+  return kind === 1 ? generateTransfer(draws) : generateNestedTxn(draws, known, unique);
 }
 
-function drawCompareAndSwap(draws: RandomStream, known: KnownState, unique: string): TxnOperation {
+function generateCompareAndSwap(draws: RandomStream, known: KnownState, unique: string): TxnOperation {
   const first = draws.below(4);
   const [a, b] = [`r${first}`, `r${(first + draws.between(1, 3)) % 4}`];
   return {
@@ -47,7 +47,7 @@ function compareWithKnown(key: string, draws: RandomStream, { records }: KnownSt
   return compare(key, '=', { type: 'modRevision', number: known.modRevision });
 }
 
-function drawTransfer(draws: RandomStream): TxnOperation {
+function generateTransfer(draws: RandomStream): TxnOperation {
   const [from, to] = draws.chance(50) ? ['n0', 'n1'] : ['n1', 'n0'];
   const amount = BigInt(draws.between(1, 4));
   return {
@@ -61,7 +61,7 @@ function drawTransfer(draws: RandomStream): TxnOperation {
   };
 }
 
-function drawNestedTxn(draws: RandomStream, known: KnownState, unique: string): TxnOperation {
+function generateNestedTxn(draws: RandomStream, known: KnownState, unique: string): TxnOperation {
   const register = `r${draws.below(4)}`;
   const member = `s${draws.below(6)}`;
   const inner: TxnOperation = {
@@ -80,7 +80,7 @@ function drawNestedTxn(draws: RandomStream, known: KnownState, unique: string): 
   };
 }
 
-export function drawReadTxn(draws: RandomStream, known: KnownState): ReadTxn {
+export function generateReadTxn(draws: RandomStream, known: KnownState): ReadTxn {
   const register = `r${draws.below(4)}`;
   return {
     type: 'txn',

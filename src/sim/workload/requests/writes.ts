@@ -2,15 +2,23 @@
 import type { Bytes, Condition } from '../../../kv/contract/operation-and-query-types.ts';
 import type { RandomStream } from '../../kernel/random.ts';
 import type { RandomWriteInputs } from '../../model/operation-model.ts';
-import { drawAnyKey, drawRange, bytes, drawCounterKey, drawSetKey, drawRegisterKey, SET } from './keys.ts';
+import {
+  randomWorkloadKey,
+  randomRange,
+  bytes,
+  randomCounterKey,
+  randomSetKey,
+  randomRegisterKey,
+  SET,
+} from './keys.ts';
 import type { KnownState } from './client-knowledge.ts';
 
 const KEYS = {
-  register: drawRegisterKey,
-  counter: drawCounterKey,
-  member: drawSetKey,
-  text: drawNonCounterKey,
-  any: drawAnyKey,
+  register: randomRegisterKey,
+  counter: randomCounterKey,
+  member: randomSetKey,
+  text: randomNonCounterKey,
+  any: randomWorkloadKey,
 };
 
 /** Returns the random parts for the generators. `value` must return a text that is unique within the run. */
@@ -23,9 +31,9 @@ export function createWriteSource(
     random,
     key: (kind) => bytes(KEYS[kind](random)),
     set: SET,
-    range: () => drawRange(random),
+    range: () => randomRange(random),
     value: () => bytes(value()),
-    condition: (key) => drawCondition(key, random, known),
+    condition: (key) => generateCondition(key, random, known),
   };
 }
 
@@ -43,12 +51,12 @@ export function pickWeighted<Choice extends { readonly weight: number }>(
 }
 
 /** Draws a key for a string value. Counter keys are excluded, because their values must remain numeric. */
-function drawNonCounterKey(random: RandomStream): string {
-  const key = drawAnyKey(random);
-  return key.startsWith('n') ? drawRegisterKey(random) : key;
+function randomNonCounterKey(random: RandomStream): string {
+  const key = randomWorkloadKey(random);
+  return key.startsWith('n') ? randomRegisterKey(random) : key;
 }
 
-function drawCondition(key: Bytes, random: RandomStream, { records }: KnownState): Condition {
+function generateCondition(key: Bytes, random: RandomStream, { records }: KnownState): Condition {
   const known = records.get(Buffer.from(key).toString());
   if (known === undefined || random.chance(20)) return { type: random.chance(50) ? 'absent' : 'present' };
   if (random.chance(20)) return { type: 'version', version: known.version };

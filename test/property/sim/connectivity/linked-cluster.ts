@@ -16,7 +16,7 @@ import { NetworkConditions, type DirectedLink } from '../../../../src/sim/networ
 import { SimulatedNode } from '../../../../src/sim/node/simulated-node.ts';
 import type { SimulationContext } from '../../../../src/sim/node/simulated-node.ts';
 import { CommittedArchive } from '../../../../src/sim/swarm/checks/committed-archive.ts';
-import { drawPlan } from '../../../../src/sim/swarm/plan/draw-plan.ts';
+import { generatePlan } from '../../../../src/sim/swarm/plan/generate-plan.ts';
 import type { RaftTiming } from '../../../../src/sim/swarm/plan/plan.ts';
 import { hostsOf, nodeSettingsOf } from '../../../../src/sim/swarm/plan/node-settings.ts';
 import { createClients } from '../../../../src/sim/workload/all-clients.ts';
@@ -109,8 +109,15 @@ export class LinkedCluster implements SimulationContext {
     { timing = TIMING, syncMs, freeBytes, lifeSize, scrubPace, zones, isQuiet = false }: Premises = {},
   ) {
     // Without the extras, the limits are never scaled down.
-    const { stateLimits } = drawPlan(seed, { extras: 'never' });
-    const drawn = { ...drawPlan(seed, { size }), timing, stateLimits, clients: 2, spares: 0, zoning: null };
+    const { stateLimits } = generatePlan(seed, { extras: 'never' });
+    const drawn = {
+      ...generatePlan(seed, { size }),
+      timing,
+      stateLimits,
+      clients: 2,
+      spares: 0,
+      zoning: null,
+    };
     const plan = lifeSize === undefined ? drawn : { ...drawn, ...LIFE_SIZE, ...lifeSize };
     this.random = new RandomSource(seed);
     this.network = new Network({

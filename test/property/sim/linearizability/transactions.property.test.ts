@@ -22,7 +22,7 @@ import {
 import type { ClientOperation, CommittedEntry } from '../../../../src/sim/linearizability/index.ts';
 import { RandomSource } from '../../../../src/sim/kernel/random.ts';
 import { ClientKnowledge } from '../../../../src/sim/workload/requests/client-knowledge.ts';
-import { drawOperation } from '../../../../src/sim/workload/requests/operations.ts';
+import { generateOperation } from '../../../../src/sim/workload/requests/operations.ts';
 import { decodeEnvelope, encodeEnvelope } from '../../../../src/wire/log/envelope.ts';
 import { DEFAULT_LIMITS } from '../../../../src/wire/defaults.ts';
 import { readLevelName } from '../../../../src/wire/messages/read-level.ts';
@@ -42,7 +42,7 @@ function record(seed: number, length: number): Recorded {
   const history: ClientOperation[] = [];
   const log: CommittedEntry[] = [];
   for (let at = 0; at < length; at += 1) {
-    const asked = drawOperation(draws, memory, `v${at}`);
+    const asked = generateOperation(draws, memory, `v${at}`);
     const isLost = draws.chance(5);
     const times = { callMs: at - draws.below(2) * 0.9, returnMs: at + 0.5 };
     const call = { client: `c${at}`, callId: at, ...times };

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
 import { InvariantViolation } from '../../../../src/sim/invariants/model/invariant.ts';
 import { failureSignature, minimize, withFaults } from '../../../../src/sim/swarm/minimize.ts';
-import { drawPlan } from '../../../../src/sim/swarm/plan/draw-plan.ts';
+import { generatePlan } from '../../../../src/sim/swarm/plan/generate-plan.ts';
 import type { RunPlan } from '../../../../src/sim/swarm/plan/plan.ts';
 
-const plan = drawPlan(11);
+const plan = generatePlan(11);
 const held = new InvariantViolation('another invariant', null, 0, 'of no matter');
 
 /** Returns a function that reports a violation if the plan contains all of these faults of `plan`. */

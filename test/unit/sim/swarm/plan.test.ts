@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest';
-import { LIFECYCLE_KINDS } from '../../../../src/sim/swarm/plan/draw-lifecycle-faults.ts';
-import { EXTRA_KINDS } from '../../../../src/sim/swarm/plan/draw-extra-faults.ts';
-import { ZONE_KINDS } from '../../../../src/sim/swarm/plan/draw-zones.ts';
+import { LIFECYCLE_KINDS } from '../../../../src/sim/swarm/plan/generate-lifecycle-faults.ts';
+import { EXTRA_KINDS } from '../../../../src/sim/swarm/plan/generate-extra-faults.ts';
+import { ZONE_KINDS } from '../../../../src/sim/swarm/plan/generate-zones.ts';
 import { FAULT_KINDS } from '../../../../src/sim/swarm/plan/faults.ts';
 import type { ScheduledFault } from '../../../../src/sim/swarm/plan/faults.ts';
 import { HEAVY_KINDS } from '../../../../src/sim/swarm/plan/heavy-load.ts';
-import { drawPlan } from '../../../../src/sim/swarm/plan/draw-plan.ts';
+import { generatePlan } from '../../../../src/sim/swarm/plan/generate-plan.ts';
 import type { RunPlan } from '../../../../src/sim/swarm/plan/plan.ts';
 import { REGRESSIONS } from '../../../sim/regressions.ts';
 
@@ -21,41 +21,41 @@ function isExtra({ spec }: ScheduledFault): boolean {
 
 describe('a simulation plan', () => {
   test('is equal for the same seed, and different for all others', () => {
-    expect(drawPlan(7)).toEqual(drawPlan(7));
-    const texts = SEEDS.map((seed) => JSON.stringify({ ...drawPlan(seed), seed: 0 }));
+    expect(generatePlan(7)).toEqual(generatePlan(7));
+    const texts = SEEDS.map((seed) => JSON.stringify({ ...generatePlan(seed), seed: 0 }));
     expect(new Set(texts).size).toBe(SEEDS.length);
   });
 
   test('has one, three or five initial members by default, and every kind of fault over many seeds', () => {
-    const plans = SEEDS.map((seed) => drawPlan(seed));
+    const plans = SEEDS.map((seed) => generatePlan(seed));
     const unzoned = plans.filter(({ zoning }) => zoning === null);
     expect(new Set(unzoned.map(({ size }) => size))).toEqual(new Set([1, 3, 5]));
     expect(kindsOf(plans)).toEqual(FAULT_KINDS.filter((kind) => !HEAVY_KINDS.includes(kind)).toSorted());
-    expect(drawPlan(7, { size: 5 }).size).toBe(5);
+    expect(generatePlan(7, { size: 5 }).size).toBe(5);
   });
 
   test('has zones and one, or four to six initial members in about a fifth of the seeds', () => {
-    const zoned = SEEDS.map((seed) => drawPlan(seed)).filter(({ zoning }) => zoning !== null);
+    const zoned = SEEDS.map((seed) => generatePlan(seed)).filter(({ zoning }) => zoning !== null);
     expect(zoned.length).toBeGreaterThan(0.1 * SEEDS.length);
     expect(zoned.length).toBeLessThan(0.3 * SEEDS.length);
     expect(new Set(zoned.map(({ size }) => size))).toEqual(new Set([1, 4, 5, 6]));
   });
 
   test('under heavy load has every kind of fault, including those that only matter under load', () => {
-    const plans = SEEDS.map((seed) => drawPlan(seed, { load: 'heavy' }));
+    const plans = SEEDS.map((seed) => generatePlan(seed, { load: 'heavy' }));
     expect(kindsOf(plans)).toEqual(FAULT_KINDS.toSorted());
   });
 
   test('that is restricted to certain kinds of faults contains no other kinds', () => {
     for (const seed of SEEDS) {
-      for (const { spec } of drawPlan(seed, { kinds: ['crash', 'ring'] }).faults)
+      for (const { spec } of generatePlan(seed, { kinds: ['crash', 'ring'] }).faults)
         expect(['crash', 'ring']).toContain(spec.kind);
     }
   });
 
   test('has faults only in the first part of each round', () => {
     for (const seed of SEEDS) {
-      const { rounds, faults } = drawPlan(seed, { durationMs: 60_000 });
+      const { rounds, faults } = generatePlan(seed, { durationMs: 60_000 });
       expect(rounds.at(-1)?.untilMs).toBe(60_000);
       for (const { atMs } of faults) {
         const round = rounds.find(({ untilMs }) => atMs < untilMs);
@@ -66,21 +66,21 @@ describe('a simulation plan', () => {
 
   test('has locks only together with watches, and turning locks off changes nothing else', () => {
     for (const seed of SEEDS) {
-      const { locks, ...plan } = drawPlan(seed, { watches: 'often', extras: 'never' });
-      expect([locks, drawPlan(seed, { watches: 'never' }).locks]).toEqual([true, false]);
-      expect(drawPlan(seed, { locks: 'never' })).toEqual({ ...plan, locks: false });
+      const { locks, ...plan } = generatePlan(seed, { watches: 'often', extras: 'never' });
+      expect([locks, generatePlan(seed, { watches: 'never' }).locks]).toEqual([true, false]);
+      expect(generatePlan(seed, { locks: 'never' })).toEqual({ ...plan, locks: false });
     }
   });
 
   test('has reads of every level in some seeds', () => {
-    const plans = SEEDS.map((seed) => drawPlan(seed)).filter(({ readLevels }) => readLevels.length > 0);
+    const plans = SEEDS.map((seed) => generatePlan(seed)).filter(({ readLevels }) => readLevels.length > 0);
     expect(plans.length).toBeGreaterThan(0.2 * SEEDS.length);
     expect(plans.length).toBeLessThan(0.4 * SEEDS.length);
-    expect(SEEDS.some((seed) => drawPlan(seed, { extras: 'never' }).readLevels.length > 0)).toBe(false);
+    expect(SEEDS.some((seed) => generatePlan(seed, { extras: 'never' }).readLevels.length > 0)).toBe(false);
   });
 
   test('has spare nodes exactly if it has membership changes', () => {
-    const plans = SEEDS.map((seed) => drawPlan(seed));
+    const plans = SEEDS.map((seed) => generatePlan(seed));
     for (const plan of plans)
       expect(plan.spares > 0).toBe(
         kindsOf([plan]).some((kind) => ['other members', 'growth'].includes(kind)),
@@ -90,7 +90,7 @@ describe('a simulation plan', () => {
 
   test('with one initial member adds every other node, up to three or five', () => {
     for (const seed of SEEDS) {
-      const { size, spares, faults } = drawPlan(seed, { size: 1, kinds: ['growth'] });
+      const { size, spares, faults } = generatePlan(seed, { size: 1, kinds: ['growth'] });
       const added = new Set(faults.map(({ spec }) => (spec.kind === 'growth' ? spec.target : null)));
       expect([size, ...added]).toEqual(spares === 2 ? [1, 1, 2] : [1, 1, 2, 3, 4]);
     }
@@ -99,16 +99,16 @@ describe('a simulation plan', () => {
   test('has the optional kinds of faults in some seeds or on request, and they leave its other faults unchanged', () => {
     const withSome = SEEDS.filter((seed) => {
       // Zones change the number of nodes, unless it is given.
-      const size = drawPlan(seed).zoning === null ? {} : { size: 5 };
-      const { faults } = drawPlan(seed, { ...size, reads: 'plain' });
-      const before = drawPlan(seed, { ...size, extras: 'never' }).faults;
+      const size = generatePlan(seed).zoning === null ? {} : { size: 5 };
+      const { faults } = generatePlan(seed, { ...size, reads: 'plain' });
+      const before = generatePlan(seed, { ...size, extras: 'never' }).faults;
       expect(before.some(isExtra)).toBe(false);
       expect(faults.filter((fault) => !isExtra(fault))).toEqual(before);
       return faults.some(isExtra);
     });
     expect(withSome.length).toBeGreaterThan(0.2 * SEEDS.length);
     expect(withSome.length).toBeLessThan(SEEDS.length);
-    expect(kindsOf(SEEDS.map((seed) => drawPlan(seed, { kinds: EXTRA_KINDS })))).toEqual(
+    expect(kindsOf(SEEDS.map((seed) => generatePlan(seed, { kinds: EXTRA_KINDS })))).toEqual(
       EXTRA_KINDS.toSorted(),
     );
   });
@@ -116,13 +116,13 @@ describe('a simulation plan', () => {
 
 describe('scaled-down limits', () => {
   test('are in some seeds, unless the extras are off', () => {
-    expect(SEEDS.some((seed) => drawPlan(seed).isNearLimits)).toBe(true);
-    expect(SEEDS.some((seed) => drawPlan(seed, { extras: 'never' }).isNearLimits)).toBe(false);
+    expect(SEEDS.some((seed) => generatePlan(seed).isNearLimits)).toBe(true);
+    expect(SEEDS.some((seed) => generatePlan(seed, { extras: 'never' }).isNearLimits)).toBe(false);
   });
 
   test('are only in the regressions that were recorded with them', () => {
     const scaled = REGRESSIONS.filter(
-      ({ seed, kinds, ...options }) => kinds === undefined && drawPlan(seed, options).isNearLimits,
+      ({ seed, kinds, ...options }) => kinds === undefined && generatePlan(seed, options).isNearLimits,
     );
     expect(scaled.map(({ seed }) => seed)).toEqual([670_049, 3_012_326]);
   });

@@ -43,11 +43,11 @@ test('corruption in the open file is reported, and the next job fetches those en
 
 test('a full disk is reported, and the archive continues when there is space again', async () => {
   const cluster = await ArchivedCluster.start();
-  cluster.dir.drawFailure = () => 0.5;
+  cluster.dir.randomFailure = () => 0.5;
   cluster.log.put('a');
   await cluster.run(3);
   expect(cluster.events.at(-1)).toMatchObject({ type: 'failed', error: { code: 'IO_FAILED' } });
-  cluster.dir.drawFailure = () => null;
+  cluster.dir.randomFailure = () => null;
   await cluster.archiveInFile('b');
   expect(await cluster.verify()).toEqual({ ranges: ['1-3'], corruption: [] });
   expect([...cluster.dir.files.keys()].filter((name) => !name.endsWith('.log'))).toEqual([]);

@@ -11,13 +11,13 @@ import type { RandomStream } from '../../kernel/random.ts';
 import { HEALTHY_LINKS } from '../../network/network-conditions.ts';
 import { BOUNDED } from '../../workload/requests/read-levels.ts';
 import { withMinorityOutage } from './minority-outage.ts';
-import { drawLifecycleFaults, LIFECYCLE_KINDS } from './draw-lifecycle-faults.ts';
-import { drawFloodSettings, drawExtraFaults, EXTRA_KINDS } from './draw-extra-faults.ts';
-import { drawFaultSpec } from './draw-fault.ts';
-import { drawZoneFaults, drawZones, withWindowFor, ZONE_KINDS, zoningOf } from './draw-zones.ts';
+import { generateLifecycleFaults, LIFECYCLE_KINDS } from './generate-lifecycle-faults.ts';
+import { generateFloodSettings, generateExtraFaults, EXTRA_KINDS } from './generate-extra-faults.ts';
+import { generateFaultSpec } from './generate-fault.ts';
+import { generateZoneFaults, generateZones, withWindowFor, ZONE_KINDS, zoningOf } from './generate-zones.ts';
 import { FAULT_KINDS, SPARES } from './faults.ts';
 import type { ScheduledFault, FaultKind } from './faults.ts';
-import { drawHeavyLoad, HEAVY_KINDS, NOT_HEAVY } from './heavy-load.ts';
+import { generateHeavyLoad, HEAVY_KINDS, NOT_HEAVY } from './heavy-load.ts';
 import type { RunPlan, FaultRound, RaftTiming } from './plan.ts';
 
 export interface PlanOptions {
@@ -56,7 +56,7 @@ export interface PlanOptions {
    */
   readonly locks?: 'often' | 'never';
   /**
-   * `never` omits the fault kinds in draw-extra-faults.ts, draw-lifecycle-faults.ts and draw-zones.ts, to reproduce
+   * `never` omits the fault kinds in generate-extra-faults.ts, generate-lifecycle-faults.ts and generate-zones.ts, to reproduce
    * seeds that were recorded before these kinds existed.
    * @default 'often'; 'never' if `locks` is 'never'
    */
@@ -153,26 +153,26 @@ const NO_SNAPSHOTS = Number.MAX_SAFE_INTEGER;
  */
 const SNAPSHOT_LOG_BYTES: readonly number[] = [1_000, 3_000, 10_000];
 
-export function drawPlan(seed: number, options: PlanOptions = {}): RunPlan {
+export function generatePlan(seed: number, options: PlanOptions = {}): RunPlan {
   const source = new RandomSource(seed);
   const shape = source.stream('shape');
   const { watches = options.snapshots, locks = watches, extras = locks } = options;
-  const zones = drawZones(source, extras === 'never' ? [] : options.kinds);
+  const zones = generateZones(source, extras === 'never' ? [] : options.kinds);
   // A single initial member grows to `size` nodes.
   const size =
     options.size === undefined || options.size === 1 ? (zones?.size ?? shape.pick([3, 3, 5])) : options.size;
   const rounds = splitIntoFaultRounds(options.durationMs ?? DURATION_MS, zones?.kinds ?? []);
-  const kinds = drawKinds(source.stream('kinds'), allowedFaultKinds(options));
+  const kinds = randomKinds(source.stream('kinds'), allowedFaultKinds(options));
   const isLight = options.load === 'light';
   const clients = shape.between(2, isLight ? 2 : 4);
   const drawnReads = extras !== 'never' && source.stream('extra reads').chance(EVERY_LEVEL_PERCENT);
   const { reads = drawnReads ? 'every' : 'plain' } = options;
   const timing = shape.pick(isLight ? SLOW_TIMINGS : TIMINGS);
   const drawn = [
-    ...drawFaults(source.stream('faults'), kinds, rounds, size),
-    ...(extras === 'never' ? [] : drawExtraFaults(source, options.kinds, { rounds, size })),
+    ...generateFaults(source.stream('faults'), kinds, rounds, size),
+    ...(extras === 'never' ? [] : generateExtraFaults(source, options.kinds, { rounds, size })),
   ];
-  const edges = drawLifecycleFaults(source, extras === 'never' ? [] : options.kinds, {
+  const edges = generateLifecycleFaults(source, extras === 'never' ? [] : options.kinds, {
     rounds,
     size,
     initialMembers: options.size,
@@ -180,7 +180,7 @@ export function drawPlan(seed: number, options: PlanOptions = {}): RunPlan {
   const faults = [
     ...withMinorityOutage(drawn, source.stream('absence'), kinds, { rounds, size, timing }),
     ...edges.faults,
-    ...(zones === null ? [] : drawZoneFaults(source, zones, { rounds, size })),
+    ...(zones === null ? [] : generateZoneFaults(source, zones, { rounds, size })),
   ];
   const nodes = faults.some(({ spec }) => spec.kind === 'other members') ? size + SPARES : edges.grown;
   const zoning = zones === null ? null : zoningOf(zones, { timing });
@@ -190,7 +190,7 @@ export function drawPlan(seed: number, options: PlanOptions = {}): RunPlan {
   const isNearLimits = isOrdinary && scaling.chance(NEAR_LIMITS_PERCENT);
   const limits = isNearLimits ? scaling.pick(SCALED_LIMITS) : source.stream('sessions').pick(FEW_SESSIONS);
   return {
-    ...(options.load === 'heavy' ? drawHeavyLoad(source.stream('heavy load')) : NOT_HEAVY),
+    ...(options.load === 'heavy' ? generateHeavyLoad(source.stream('heavy load')) : NOT_HEAVY),
     seed,
     size: edges.initialMembers,
     spares: nodes - edges.initialMembers,
@@ -211,7 +211,7 @@ export function drawPlan(seed: number, options: PlanOptions = {}): RunPlan {
       minDelayMs: shape.pick([0.1, 0.3, 2]),
       delaySpreadMs: shape.pick([0.2, 1, 8]),
     },
-    ...drawFloodSettings(source.stream('crowds'), faults, tuning),
+    ...generateFloodSettings(source.stream('crowds'), faults, tuning),
     pages: source.stream('pages').pick(PAGES),
     isNearLimits,
     stateLimits: { ...STATE_LIMITS, ...limits },
@@ -247,12 +247,12 @@ function allowedFaultKinds({ snapshots, load, kinds: wanted }: PlanOptions): rea
   return snapshots === 'never' ? kinds.filter((kind) => kind !== 'left behind') : kinds;
 }
 
-function drawKinds(draws: RandomStream, all: readonly FaultKind[]): readonly FaultKind[] {
+function randomKinds(draws: RandomStream, all: readonly FaultKind[]): readonly FaultKind[] {
   const kinds = all.filter(() => draws.chance(40));
   return kinds.length > 0 || all.length === 0 ? kinds : [draws.pick(all)];
 }
 
-function drawFaults(
+function generateFaults(
   draws: RandomStream,
   kinds: readonly FaultKind[],
   rounds: readonly FaultRound[],
@@ -265,7 +265,7 @@ function drawFaults(
   for (const [i, { fromMs, healAtMs }] of rounds.entries()) {
     // In 60 % of the runs, the first 3 s have no faults, so that the cluster can form undisturbed.
     const startMs = i === 0 && draws.chance(60) ? fromMs + 3_000 : fromMs;
-    if (startMs === 0) faults.push(...drawBootstrapFaults(draws, kinds, size));
+    if (startMs === 0) faults.push(...generateBootstrapFaults(draws, kinds, size));
     for (
       let atMs = startMs + draws.below(everyMs * 2);
       atMs < healAtMs;
@@ -276,7 +276,7 @@ function drawFaults(
         // Limit the duration now, so that the fault ends within the fault phase. A 'clog' fault, which delays messages,
         // cannot be ended early at run time, because each message's arrival time is fixed when the message is sent.
         forMs: Math.min(1 + draws.below(lastsMs * 2), healAtMs - atMs),
-        spec: drawFaultSpec(draws.pick(kinds), draws, size),
+        spec: generateFaultSpec(draws.pick(kinds), draws, size),
       });
     }
   }
@@ -295,7 +295,7 @@ const BOOTSTRAP_KINDS: ReadonlySet<FaultKind> = new Set<FaultKind>([
 ]);
 
 /** Generates several faults in the first 400 ms of a run, so that they overlap while the cluster is forming. */
-function drawBootstrapFaults(
+function generateBootstrapFaults(
   draws: RandomStream,
   all: readonly FaultKind[],
   size: number,
@@ -312,6 +312,6 @@ function drawBootstrapFaults(
     if (kind === 'crash at step')
       return { atMs: 0, forMs, spec: { kind, target, crashKind, steps: draws.between(1, 20) } };
     const atMs = draws.below(draws.pick([10, 30, 100, 400]));
-    return { atMs, forMs, spec: drawFaultSpec(kind, draws, size, target) };
+    return { atMs, forMs, spec: generateFaultSpec(kind, draws, size, target) };
   });
 }

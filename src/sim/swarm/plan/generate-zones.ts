@@ -4,7 +4,7 @@
  */
 import type { RuntimeTuning } from '../../../server/config/runtime-tuning.ts';
 import type { RandomSource, RandomStream } from '../../kernel/random.ts';
-import { drawFaultSpec } from './draw-fault.ts';
+import { generateFaultSpec } from './generate-fault.ts';
 import type { FaultKind, ScheduledFault } from './faults.ts';
 import type { FaultRound, RunPlan, Zoning } from './plan.ts';
 
@@ -19,7 +19,7 @@ const BOOTSTRAPPED_MS = 1_000;
 /** Every replication window that a run can draw carries its load over a link with this round trip. */
 const CARRIED_ROUND_TRIP_MS = 20;
 
-export interface DrawnZones {
+export interface GeneratedZones {
   readonly count: number;
   /** The number of nodes, unless the user has chosen it. Most placements need more than three. */
   readonly size: number;
@@ -29,7 +29,10 @@ export interface DrawnZones {
 }
 
 /** Returns null for a run without zones. If `wanted` is given, the run has zones if it lists one of their faults. */
-export function drawZones(source: RandomSource, wanted: readonly FaultKind[] | undefined): DrawnZones | null {
+export function generateZones(
+  source: RandomSource,
+  wanted: readonly FaultKind[] | undefined,
+): GeneratedZones | null {
   const draws = source.stream('zones');
   const isDrawn = draws.chance(PERCENT);
   const hasOperator = source.stream('recover').chance(RECOVER_PERCENT);
@@ -47,7 +50,7 @@ export function drawZones(source: RandomSource, wanted: readonly FaultKind[] | u
   };
 }
 
-export function zoningOf({ count, delayShare }: DrawnZones, { timing }: Pick<RunPlan, 'timing'>): Zoning {
+export function zoningOf({ count, delayShare }: GeneratedZones, { timing }: Pick<RunPlan, 'timing'>): Zoning {
   return { zones: ['a', 'b', 'c'].slice(0, count), delayMs: delayShare * timing.minElectionTimeoutMs };
 }
 
@@ -67,28 +70,28 @@ export function withWindowFor(zoning: Zoning | null, tuning: Partial<RuntimeTuni
 }
 
 /** A recovery takes several seconds, so it begins early in its round. */
-function drawRecoverFault(
+function generateRecoverFault(
   { fromMs, healAtMs }: FaultRound,
   draws: RandomStream,
   size: number,
 ): ScheduledFault {
   const atMs = fromMs + draws.below(Math.ceil((healAtMs - fromMs) / 4));
   const forMs = Math.min(draws.pick([10_000, 30_000, 30_000, 30_000]), healAtMs - atMs);
-  return { atMs, forMs, spec: drawFaultSpec('recover', draws, size) };
+  return { atMs, forMs, spec: generateFaultSpec('recover', draws, size) };
 }
 
-export function drawZoneFaults(
+export function generateZoneFaults(
   source: RandomSource,
-  { kinds }: DrawnZones,
+  { kinds }: GeneratedZones,
   { rounds, size }: Pick<RunPlan, 'rounds' | 'size'>,
 ): readonly ScheduledFault[] {
   return kinds.flatMap((kind) => {
     const draws = source.stream(`zones ${kind}`);
-    if (kind === 'recover') return rounds.map((round) => drawRecoverFault(round, draws, size));
+    if (kind === 'recover') return rounds.map((round) => generateRecoverFault(round, draws, size));
     const faultAt = (atMs: number, healAtMs: number): ScheduledFault => ({
       atMs,
       forMs: Math.min(draws.pick([1_000, 4_000, 12_000]), healAtMs - atMs),
-      spec: drawFaultSpec(kind, draws, size),
+      spec: generateFaultSpec(kind, draws, size),
     });
     const faults = rounds.flatMap(({ fromMs, healAtMs }, round) => {
       const times = Array.from(

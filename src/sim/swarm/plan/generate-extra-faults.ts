@@ -5,7 +5,7 @@
  */
 import type { RuntimeTuning } from '../../../server/config/runtime-tuning.ts';
 import type { RandomSource, RandomStream } from '../../kernel/random.ts';
-import { drawFaultSpec } from './draw-fault.ts';
+import { generateFaultSpec } from './generate-fault.ts';
 import type { ScheduledFault, FaultKind } from './faults.ts';
 import type { RunPlan, FaultRound } from './plan.ts';
 
@@ -31,7 +31,7 @@ const BOOTSTRAPPED_MS = 3_000;
  * Generates random faults of the kinds in `EXTRA_KINDS`. If `wanted` is given, only the kinds that it lists are used.
  * Otherwise the kinds are chosen at random.
  */
-export function drawExtraFaults(
+export function generateExtraFaults(
   source: RandomSource,
   wanted: readonly FaultKind[] | undefined,
   { rounds, size }: Pick<RunPlan, 'rounds' | 'size'>,
@@ -40,7 +40,7 @@ export function drawExtraFaults(
     const draws = source.stream(`extra ${kind}`);
     const isDrawn = draws.chance(PERCENT_OF[kind] ?? PERCENT);
     if (!(wanted?.includes(kind) ?? isDrawn)) return [];
-    return rounds.flatMap((round) => drawRoundFaults(round, kind, draws, size));
+    return rounds.flatMap((round) => generateRoundFaults(round, kind, draws, size));
   });
 }
 
@@ -59,7 +59,7 @@ const LOW_LIMITS: readonly Partial<RuntimeTuning>[] = [
  * If `faults` contains a 'flood', chooses the number of machines that send request bursts (`floodMachines`), and lowers
  * the nodes' limits so that the bursts overload them.
  */
-export function drawFloodSettings(
+export function generateFloodSettings(
   draws: RandomStream,
   faults: readonly ScheduledFault[],
   runtimeTuning: RunPlan['runtimeTuning'],
@@ -71,7 +71,7 @@ export function drawFloodSettings(
   };
 }
 
-function drawRoundFaults(
+function generateRoundFaults(
   { fromMs, healAtMs }: FaultRound,
   kind: FaultKind,
   draws: RandomStream,
@@ -89,6 +89,6 @@ function drawRoundFaults(
   return Array.from({ length: isLong ? 1 : several() }, (_, position): ScheduledFault => {
     const atMs = leastMs + draws.below(Math.max(1, Math.floor(spanMs)));
     const forMs = Math.min(draws.pick([300, 1_000, 4_000]), healAtMs - atMs);
-    return { atMs, forMs, spec: drawFaultSpec(kind, draws, size, isUpgrade ? position : undefined) };
+    return { atMs, forMs, spec: generateFaultSpec(kind, draws, size, isUpgrade ? position : undefined) };
   }).filter(({ forMs }) => forMs > 0);
 }

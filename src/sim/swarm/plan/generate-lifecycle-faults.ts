@@ -1,9 +1,9 @@
 /**
  * Generates the faults at the edges of a cluster's life: its bootstrap and growth, the loss of any of its directories,
- * restores and access rules. Like the kinds in draw-extra-faults.ts, each kind has its own random stream.
+ * restores and access rules. Like the kinds in generate-extra-faults.ts, each kind has its own random stream.
  */
 import type { RandomSource, RandomStream } from '../../kernel/random.ts';
-import { drawFaultSpec } from './draw-fault.ts';
+import { generateFaultSpec } from './generate-fault.ts';
 import { SPARES } from './faults.ts';
 import type { ScheduledFault, FaultKind } from './faults.ts';
 import type { FaultRound } from './plan.ts';
@@ -45,7 +45,7 @@ interface ClusterShape {
 }
 
 /** If `wanted` is given, only the kinds that it lists are used. Otherwise the kinds are chosen at random. */
-export function drawLifecycleFaults(
+export function generateLifecycleFaults(
   source: RandomSource,
   wanted: readonly FaultKind[] | undefined,
   shape: ClusterShape,
@@ -61,17 +61,17 @@ export function drawLifecycleFaults(
   const grown = grows && initialMembers === size ? size + SPARES : size;
   const faults = chosen.flatMap(({ kind, draws }): readonly ScheduledFault[] => {
     if (kind === 'growth')
-      return rounds.flatMap((round) => drawMemberAdditions(round, draws, initialMembers, grown));
+      return rounds.flatMap((round) => generateMemberAdditions(round, draws, initialMembers, grown));
     if (kind === 'other rules' || kind === 'import' || kind === 'queue')
       return [{ atMs: 0, forMs: 0, spec: { kind } }];
-    if (kind === 'second init') return [drawDuringBootstrap(kind, draws, initialMembers)];
+    if (kind === 'second init') return [generateFaultDuringBootstrap(kind, draws, initialMembers)];
     const early =
       kind === 'emptied directories' && draws.chance(40)
-        ? [drawDuringBootstrap(kind, draws, initialMembers)]
+        ? [generateFaultDuringBootstrap(kind, draws, initialMembers)]
         : [];
     // These faults can end the checks that assume one history, so most of them come late in the run.
     const late = Array.from({ length: draws.between(1 - early.length, 2) }, () =>
-      drawFaultInRound(
+      generateFaultInRound(
         draws.pick(rounds.flatMap((round, position) => Array<FaultRound>(position + 1).fill(round))),
         kind,
         draws,
@@ -84,7 +84,7 @@ export function drawLifecycleFaults(
 }
 
 /** Adds every spare node. Each round does so, because other faults may prevent it or remove the node again. */
-function drawMemberAdditions(
+function generateMemberAdditions(
   round: FaultRound,
   draws: RandomStream,
   initialMembers: number,
@@ -96,21 +96,25 @@ function drawMemberAdditions(
     return {
       atMs,
       forMs: round.healAtMs - atMs,
-      spec: drawFaultSpec('growth', draws, grown, initialMembers + position),
+      spec: generateFaultSpec('growth', draws, grown, initialMembers + position),
     };
   });
 }
 
-function drawDuringBootstrap(kind: FaultKind, draws: RandomStream, initialMembers: number): ScheduledFault {
+function generateFaultDuringBootstrap(
+  kind: FaultKind,
+  draws: RandomStream,
+  initialMembers: number,
+): ScheduledFault {
   const atMs = draws.below(draws.pick([BOOTSTRAP_MS / 4, BOOTSTRAP_MS, 4 * BOOTSTRAP_MS]));
   return {
     atMs,
     forMs: draws.between(1, 400),
-    spec: drawFaultSpec(kind, draws, initialMembers, draws.below(initialMembers)),
+    spec: generateFaultSpec(kind, draws, initialMembers, draws.below(initialMembers)),
   };
 }
 
-function drawFaultInRound(
+function generateFaultInRound(
   { fromMs, healAtMs }: FaultRound,
   kind: FaultKind,
   draws: RandomStream,
@@ -118,5 +122,5 @@ function drawFaultInRound(
 ): ScheduledFault {
   const atMs = fromMs + draws.below(Math.ceil((healAtMs - fromMs) * 0.7));
   const forMs = Math.min(draws.pick([2_000, 6_000, 20_000]), healAtMs - atMs);
-  return { atMs, forMs, spec: drawFaultSpec(kind, draws, size) };
+  return { atMs, forMs, spec: generateFaultSpec(kind, draws, size) };
 }

@@ -9,11 +9,11 @@ export const NEXT_LEVEL = FEATURE_LEVELS.max + 1;
 
 const MAX_ZONES = 3;
 
-export function drawFaultSpec(
+export function generateFaultSpec(
   kind: FaultKind,
   draws: RandomStream,
   size: number,
-  target: FaultTarget = drawTarget(draws, size),
+  target: FaultTarget = randomTarget(draws, size),
 ): FaultSpec {
   switch (kind) {
     case 'crash':
@@ -31,7 +31,7 @@ export function drawFaultSpec(
         downMs: draws.pick([1, 100, 1_000]),
       };
     case 'partition':
-      return { kind, group: drawNodeSubset(draws, size), clientsToo: draws.chance(40) };
+      return { kind, group: randomNodeSubset(draws, size), clientsToo: draws.chance(40) };
     case 'isolate':
       return { kind, target, way: draws.pick(['both', 'both', 'in', 'out']) };
     case 'stale leader':
@@ -44,14 +44,14 @@ export function drawFaultSpec(
       };
     case 'bridge': {
       const bridge = draws.below(size);
-      return { kind, bridge, group: drawNodeSubset(draws, size).filter((node) => node !== bridge) };
+      return { kind, bridge, group: randomNodeSubset(draws, size).filter((node) => node !== bridge) };
     }
     case 'one-way':
-      return { kind, pairs: drawDirectedLinks(draws, size) };
+      return { kind, pairs: generateDirectedLinks(draws, size) };
     case 'slow links':
       return {
         kind,
-        pairs: drawDirectedLinks(draws, size),
+        pairs: generateDirectedLinks(draws, size),
         lateMs: draws.pick([50, 200, 500, 1_500]),
         clientsToo: draws.chance(50),
       };
@@ -59,7 +59,7 @@ export function drawFaultSpec(
       return {
         kind,
         target: 'leader',
-        group: drawNodeSubset(draws, size),
+        group: randomNodeSubset(draws, size),
         lateMs: draws.pick([50, 200, 500]),
       };
     case 'late copies':
@@ -77,7 +77,7 @@ export function drawFaultSpec(
     case 'flap':
       return { kind, target, everyMs: draws.pick([20, 100, 400, 1_500]) };
     case 'lossy network':
-      return { kind, linkQuality: drawLinkQuality(draws) };
+      return { kind, linkQuality: generateLinkQuality(draws) };
     case 'slow disk':
       return {
         kind,
@@ -98,7 +98,7 @@ export function drawFaultSpec(
     case 'clock jump':
       return { kind, target, aheadMs: draws.pick([100, 1_000, 60_000, 3_600_000]) };
     case 'corruption':
-      return { kind, target, ...drawCorruption(draws) };
+      return { kind, target, ...generateCorruption(draws) };
     case 'flood':
       return { kind, everyMs: draws.pick([100, 250, 500]) };
     case 'broken transfer':
@@ -117,17 +117,17 @@ export function drawFaultSpec(
     case 'other version':
       return { kind, target, maxLevel: draws.pick([FEATURE_LEVELS.max, NEXT_LEVEL, NEXT_LEVEL, NEXT_LEVEL]) };
     case 'emptied directories':
-      return { kind, group: draws.chance(25) ? allNodeNumbers(size) : drawNodeSubset(draws, size) };
+      return { kind, group: draws.chance(25) ? allNodeNumbers(size) : randomNodeSubset(draws, size) };
     case 'older copies':
-      return { kind, ...drawDirectoryRollback(draws, size) };
+      return { kind, ...generateDirectoryRollback(draws, size) };
     case 'recover':
-      return { kind, ...drawRecovery(draws, size) };
+      return { kind, ...generateRecovery(draws, size) };
     case 'other rules':
     case 'import':
     case 'queue':
       return { kind };
     case 'restored backup':
-      return { kind, ...drawRestoredNodes(draws, size), times: draws.between(1, 2) };
+      return { kind, ...generateRestoredNodes(draws, size), times: draws.between(1, 2) };
     case 'zone down':
       return { kind, zone: draws.below(MAX_ZONES), crashKind: draws.pick(['kill', 'power cut']) };
     case 'zone cut':
@@ -154,19 +154,19 @@ export function drawFaultSpec(
   }
 }
 
-function drawTarget(draws: RandomStream, size: number): FaultTarget {
+function randomTarget(draws: RandomStream, size: number): FaultTarget {
   if (draws.chance(40)) return 'leader';
   return draws.chance(20) ? 'follower' : draws.below(size);
 }
 
 /** Returns a random subset of the node numbers that is neither empty nor the whole cluster. */
-function drawNodeSubset(draws: RandomStream, size: number): readonly number[] {
+function randomNodeSubset(draws: RandomStream, size: number): readonly number[] {
   const group = allNodeNumbers(size).filter(() => draws.chance(50));
   if (group.length === 0 || group.length === size) return [draws.below(size)];
   return group;
 }
 
-function drawRecovery(
+function generateRecovery(
   draws: RandomStream,
   size: number,
 ): Omit<Extract<FaultSpec, { kind: 'recover' }>, 'kind'> {
@@ -174,7 +174,7 @@ function drawRecovery(
   const half = allNodeNumbers(size).filter((node) => node % 2 === 1);
   if (size % 2 === 0 && draws.chance(30))
     return { group: half, others: 'cut off', crashAfterMs: 0, isOnBothSides: true };
-  const group = draws.pick([half, [draws.below(size)], drawNodeSubset(draws, size)]);
+  const group = draws.pick([half, [draws.below(size)], randomNodeSubset(draws, size)]);
   const others = draws.pick([
     'connected',
     'cut off',
@@ -196,7 +196,7 @@ function allNodeNumbers(size: number): readonly number[] {
   return Array.from({ length: size }, (_, i) => i);
 }
 
-function drawDirectoryRollback(
+function generateDirectoryRollback(
   draws: RandomStream,
   size: number,
 ): Omit<Extract<FaultSpec, { kind: 'older copies' }>, 'kind'> {
@@ -206,7 +206,7 @@ function drawDirectoryRollback(
   const of = draws.pick(['now', 'now', 'first'] as const);
   if (draws.chance(40))
     return {
-      group: draws.chance(25) ? allNodeNumbers(size) : drawNodeSubset(draws, size),
+      group: draws.chance(25) ? allNodeNumbers(size) : randomNodeSubset(draws, size),
       behind: [],
       of,
       isApart,
@@ -219,7 +219,7 @@ function drawDirectoryRollback(
 }
 
 /** Restores on all nodes, on all but one that keeps running, or as a second cluster beside the first. */
-function drawRestoredNodes(
+function generateRestoredNodes(
   draws: RandomStream,
   size: number,
 ): Pick<Extract<FaultSpec, { kind: 'restored backup' }>, 'group' | 'members'> {
@@ -228,11 +228,11 @@ function drawRestoredNodes(
     { group: allNodeNumbers(size + SPARES), members: 'all' },
     { group: allNodeNumbers(size + SPARES).filter((node) => node !== one), members: 'all' },
     { group: [one], members: 'group' },
-    { group: drawNodeSubset(draws, size), members: 'group' },
+    { group: randomNodeSubset(draws, size), members: 'group' },
   ] as const);
 }
 
-function drawDirectedLinks(draws: RandomStream, size: number): readonly (readonly [number, number])[] {
+function generateDirectedLinks(draws: RandomStream, size: number): readonly (readonly [number, number])[] {
   const pairs: (readonly [number, number])[] = [];
   const percent = draws.pick([10, 30, 60]);
   for (let from = 0; from < size; from += 1) {
@@ -243,7 +243,9 @@ function drawDirectedLinks(draws: RandomStream, size: number): readonly (readonl
   return pairs;
 }
 
-function drawLinkQuality(draws: RandomStream): Extract<FaultSpec, { kind: 'lossy network' }>['linkQuality'] {
+function generateLinkQuality(
+  draws: RandomStream,
+): Extract<FaultSpec, { kind: 'lossy network' }>['linkQuality'] {
   return {
     minDelayMs: draws.pick([0.3, 5, 30]),
     delaySpreadMs: draws.pick([1, 20, 100]),
@@ -257,7 +259,7 @@ function drawLinkQuality(draws: RandomStream): Extract<FaultSpec, { kind: 'lossy
   };
 }
 
-function drawCorruption(
+function generateCorruption(
   draws: RandomStream,
 ): Pick<Extract<FaultSpec, { kind: 'corruption' }>, 'corruption' | 'moment'> {
   const corruption = draws.pick([
