@@ -2,7 +2,7 @@
 import type { RunTotals } from '../../sim/index.ts';
 import type { OutputStream } from '../terminal/io.ts';
 
-const LINE_EVERY_MS = 10_000;
+const LINE_INTERVAL_MS = 10_000;
 const CLEAR_LINE = '\r\u001b[K';
 
 export class ProgressPrinter {
@@ -23,7 +23,7 @@ export class ProgressPrinter {
   printSeedStart(seed: number, position: number, { total, tally, violations }: ProgressTotals): void {
     const nowMs = performance.now();
     const isTerminal = this.#stream.isTTY === true;
-    if (!isTerminal && nowMs - this.#printedAtMs < LINE_EVERY_MS) return;
+    if (!isTerminal && nowMs - this.#printedAtMs < LINE_INTERVAL_MS) return;
     this.#printedAtMs = nowMs;
     const line =
       `seed ${seed}, ${position}${total === null ? '' : ` of ${total}`}: ` +

@@ -19,7 +19,7 @@ import { archiveLog, createLogArchiver } from './archive-log.ts';
 import type { DownloadOptions } from './download.ts';
 import { FailureReporter, toJobError } from './background-job.ts';
 import { saveSnapshot } from './save.ts';
-import { CHECK_EVERY_MS, watchCluster } from './watch-cluster.ts';
+import { CHECK_INTERVAL_MS, watchCluster } from './watch-cluster.ts';
 
 export interface BackupSchedule {
   readonly everyMs: number;
@@ -127,7 +127,7 @@ class ScheduledSnapshots {
     while (
       await sleepUnlessAborted(
         systemClock,
-        Math.min(CHECK_EVERY_MS, this.#dueAt - performance.now()),
+        Math.min(CHECK_INTERVAL_MS, this.#dueAt - performance.now()),
         options.interrupt,
       )
     ) {
@@ -164,7 +164,7 @@ class ScheduledSnapshots {
     this.#loss =
       loss ?? new QuorateError('WRONG_CLUSTER', `a recovery superseded cluster ${newest.clusterId}`);
     this.#dueAt = Math.min(this.#dueAt, performance.now() + this.#repairDelayMs);
-    this.#repairDelayMs = Math.max(CHECK_EVERY_MS, 2 * this.#repairDelayMs);
+    this.#repairDelayMs = Math.max(CHECK_INTERVAL_MS, 2 * this.#repairDelayMs);
     failures.report(
       this.#loss,
       'saving a new snapshot; list the restorable ranges with quorate snapshot verify',

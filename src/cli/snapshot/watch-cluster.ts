@@ -7,7 +7,7 @@ import type { DownloadOptions } from './download.ts';
 import { findSources, reportOutcome } from './save.ts';
 
 /** The pause between two checks of the cluster, and between two of the directory. */
-export const CHECK_EVERY_MS = 2_000;
+export const CHECK_INTERVAL_MS = 2_000;
 
 /** The failures of the directory. `doctor` sees those of the cluster without the job. */
 const DIRECTORY_CODES: ReadonlySet<ErrorCode> = new Set(['IO_FAILED', 'CORRUPT', 'INVALID_ARGUMENT']);
@@ -20,8 +20,8 @@ export async function watchCluster(
 ): Promise<void> {
   // A healthy job says so only once, or it would hide the failure of another job.
   let isReportedUsable = false;
-  while (await sleepUnlessAborted(systemClock, CHECK_EVERY_MS, options.interrupt)) {
-    const brief = { ...options, timeoutMs: Math.min(options.timeoutMs, CHECK_EVERY_MS) };
+  while (await sleepUnlessAborted(systemClock, CHECK_INTERVAL_MS, options.interrupt)) {
+    const brief = { ...options, timeoutMs: Math.min(options.timeoutMs, CHECK_INTERVAL_MS) };
     const nodes = await findSources(brief).catch((error: unknown) => {
       if (toJobError(error).code === 'WRONG_CLUSTER')
         reporter.report(

@@ -22,7 +22,7 @@ import { withRecoveryHint } from './recovery-hints.ts';
 
 /** How long a start is retried while something that it needs is missing. Then the supervisor takes over. */
 const RETRY_FOR_MS = 60_000;
-const RETRY_EVERY_MS = 1_000;
+const RETRY_INTERVAL_MS = 1_000;
 /** How long an exiting node waits for its log to be written. */
 const LOG_FLUSH_MS = 1_000;
 
@@ -109,7 +109,7 @@ async function startNodeWithRetries(
       if (message !== logged) log.warn({ code, hint: details.hint }, `waiting to start: ${message}`);
       logged = message;
     }
-    const signal = await Promise.race([stopping.received, sleep(systemClock, RETRY_EVERY_MS)]);
+    const signal = await Promise.race([stopping.received, sleep(systemClock, RETRY_INTERVAL_MS)]);
     if (signal === undefined) continue;
     log.info({ signal }, 'stopped');
     return null;

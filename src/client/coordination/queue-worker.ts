@@ -55,7 +55,7 @@ const MIN_TTL_MS = 100;
 const SLICE_MS = 20;
 /** How long and how often `#probe` follows a handler, and the gap in the event loop that counts as computing. */
 const PROBE_MS = 50;
-const PROBE_EVERY_MS = 5_000;
+const PROBE_INTERVAL_MS = 5_000;
 const BLOCKED_MS = 100;
 /** A stopping worker waits for the cluster until both have passed. With `db.close`, that fits into `docker stop`. */
 const AFTER_STOP_MS = 5_000;
@@ -246,7 +246,7 @@ export class QueueWorker<Out> {
       this.#nextProbe.forMs = Math.max(this.#nextProbe.forMs, gapMs);
       return;
     }
-    this.#nextProbe = { at: driver.now() + PROBE_EVERY_MS, forMs: PROBE_MS };
+    this.#nextProbe = { at: driver.now() + PROBE_INTERVAL_MS, forMs: PROBE_MS };
   }
 
   async #nextChange(atMostMs: number): Promise<void> {

@@ -45,7 +45,7 @@ const NO_OPTIONS = {};
 /**
  * Timers stand still while the machine sleeps. So `lost` aborts this long after the machine has woken, at the latest.
  */
-const CHECK_EVERY_MS = 250;
+const CHECK_INTERVAL_MS = 250;
 
 export class Leases {
   readonly #calls: RequestSender;
@@ -137,7 +137,7 @@ export class Leases {
 
   /** Lets each lease compare its clocks. One timer serves all leases. */
   #scheduleClockCheck(): void {
-    this.#cancelCheck = this.#calls.driver.schedule(CHECK_EVERY_MS, () => {
+    this.#cancelCheck = this.#calls.driver.schedule(CHECK_INTERVAL_MS, () => {
       this.#scheduleClockCheck();
       for (const lease of this.#renewing) lease.catchUp();
     });

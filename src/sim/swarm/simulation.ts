@@ -68,7 +68,7 @@ export async function simulate(plan: RunPlan, options: RunOptions): Promise<RunR
 
 /** The delay after which the simulator, like a supervisor, restarts a process that has exited. */
 const RESTART_MS = 500;
-const CHECK_EVERY_MS = 250;
+const CHECK_INTERVAL_MS = 250;
 
 class Simulation {
   readonly kernel = new Kernel();
@@ -466,7 +466,7 @@ class Simulation {
   }
 
   #checkPeriodically(): void {
-    this.kernel.schedule(CHECK_EVERY_MS, () => {
+    this.kernel.schedule(CHECK_INTERVAL_MS, () => {
       const nowMs = this.kernel.now();
       for (const age of reportedAges(this.nodes)) this.observe(age);
       this.#recoveries?.check({ isHealed: this.#isHealed });

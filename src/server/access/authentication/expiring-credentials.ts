@@ -8,7 +8,7 @@ import { EXPIRY_WARNING_MS } from '../../../wire/defaults.ts';
 import type { Identity } from '../../runtime/host/listening.ts';
 
 /** How often a connection that stays open counts as a use. */
-const USE_EVERY_MS = INCIDENT_WINDOW_MS / 3;
+const USE_INTERVAL_MS = INCIDENT_WINDOW_MS / 3;
 /** Beyond this, the credential that was unused for longest is forgotten. */
 const MAX_REMEMBERED = 1_000;
 const MAX_LISTED = 20;
@@ -28,7 +28,7 @@ export class ExpiringCredentials {
     this.#uses.set(key, { identity, atMs: nowMs });
     const [oldest = ''] = this.#uses.keys();
     if (this.#uses.size > MAX_REMEMBERED) this.#uses.delete(oldest);
-    return Math.min(validUntilMs, nowMs + USE_EVERY_MS);
+    return Math.min(validUntilMs, nowMs + USE_INTERVAL_MS);
   }
 
   list(rules: AccessRules, nowMs: number): NodeStatus['expiringCredentials'] {

@@ -21,9 +21,9 @@ import { HashQueue } from './hash-queue.ts';
 import { derivePasswordKey, NO_PASSWORD_HASH, type PasswordKey, verifyPassword } from './passwords.ts';
 import { remember } from './remember.ts';
 
-/** A budget has this many attempts at once, and gets one more after each `ATTEMPT_EVERY_MS`. */
+/** A budget has this many attempts at once, and gets one more after each `ATTEMPT_INTERVAL_MS`. */
 export const MAX_ATTEMPTS = 10;
-export const ATTEMPT_EVERY_MS: Millis = 2_000;
+export const ATTEMPT_INTERVAL_MS: Millis = 2_000;
 
 export interface PasswordAttempt {
   readonly user: string;
@@ -91,12 +91,12 @@ export class PasswordChecks {
       if (cached !== null) return await cached;
       charged.add(forCache);
     }
-    this.#charge(charged, ATTEMPT_EVERY_MS);
+    this.#charge(charged, ATTEMPT_INTERVAL_MS);
     // Joining is free, so a client may join only a guess that has paid for its look into the cache.
     const key = await this.#queue.add(mayUseCache ? id : null, attempt.client, () =>
       this.#verify(id, attempt),
     );
-    if (key !== null) this.#charge(charged, -ATTEMPT_EVERY_MS);
+    if (key !== null) this.#charge(charged, -ATTEMPT_INTERVAL_MS);
     return key;
   }
 
@@ -119,7 +119,7 @@ export class PasswordChecks {
   }
 
   #msUntilAttempt({ restoredAt }: AttemptBudget): Millis {
-    return restoredAt - this.#now() - (MAX_ATTEMPTS - 1) * ATTEMPT_EVERY_MS;
+    return restoredAt - this.#now() - (MAX_ATTEMPTS - 1) * ATTEMPT_INTERVAL_MS;
   }
 
   #requireAttempt(budget: AttemptBudget): void {

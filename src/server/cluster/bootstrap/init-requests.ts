@@ -46,7 +46,7 @@ export interface InitNode {
 }
 
 const TIMEOUT_MS: Millis = 30_000;
-const ATTEMPT_EVERY_MS: Millis = 50;
+const ATTEMPT_INTERVAL_MS: Millis = 50;
 /**
  * How long a request still waits after a node has reported an existing cluster. That cluster may be the one that an
  * interrupted or concurrent `init` has bootstrapped, whose genesis record is on its way to this node.
@@ -120,7 +120,7 @@ export class InitRequests {
 
   #attemptAllRequests(): void {
     this.#cancelAttempt();
-    this.#cancelAttempt = this.#clock.schedule(ATTEMPT_EVERY_MS, () => this.#attemptAllRequests());
+    this.#cancelAttempt = this.#clock.schedule(ATTEMPT_INTERVAL_MS, () => this.#attemptAllRequests());
     for (const request of this.#open) {
       const outcome = this.#tryOnce(request);
       if (outcome !== null) this.#settleRequest(request, outcome);

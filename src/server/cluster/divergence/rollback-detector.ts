@@ -24,12 +24,12 @@ import type { LoopEvent } from '../../runtime/contract/loop-types.ts';
  * How often this node tells its peers how many durable log writes it has made. The peers use that count to detect a
  * restart on an older copy of the data directory.
  */
-const REPORT_EVERY_MS: Millis = 500;
+const REPORT_INTERVAL_MS: Millis = 500;
 /**
  * How often this node saves the numbers of log writes that its peers have reported, so that it still knows them after a
  * restart. Each save writes and syncs a small file.
  */
-const SAVE_EVERY_MS: Millis = 10_000;
+const SAVE_INTERVAL_MS: Millis = 10_000;
 
 export interface RollbackDetectorOptions {
   readonly clock: HostClock;
@@ -72,12 +72,12 @@ export class RollbackDetector {
   }
 
   start(): void {
-    this.#cancel = this.#options.clock.schedule(REPORT_EVERY_MS, () => {
+    this.#cancel = this.#options.clock.schedule(REPORT_INTERVAL_MS, () => {
       this.start();
       for (const peer of this.#linked) this.#sendWriteCount(peer);
       const now = this.#options.clock.now();
       if (now < this.#saveAt) return;
-      this.#saveAt = now + SAVE_EVERY_MS;
+      this.#saveAt = now + SAVE_INTERVAL_MS;
       this.#saveWriteCounts();
     });
   }

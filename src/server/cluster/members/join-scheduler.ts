@@ -65,7 +65,7 @@ const DUPLICATE_CONFIRM_MS: Millis = 5_000;
 const DUPLICATE_RESET_MS: Millis = 3_000;
 
 /** How often the nodes to ask are chosen. A member is asked if it was missing twice in a row: after 0.5 to 1 s. */
-const CHOOSE_EVERY_MS: Millis = 500;
+const CHOOSE_INTERVAL_MS: Millis = 500;
 
 /** How long a rejected certificate is reported. A peer that keeps it is rejected again every second. */
 const REJECTION_REPORT_MS: Millis = 3_000;
@@ -161,7 +161,7 @@ export class JoinScheduler {
   }
 
   #chooseTargets(): void {
-    this.#cancelChoice = this.#options.clock.schedule(CHOOSE_EVERY_MS, () => this.#chooseTargets());
+    this.#cancelChoice = this.#options.clock.schedule(CHOOSE_INTERVAL_MS, () => this.#chooseTargets());
     const missing = this.#options.missing().map(({ id }) => id);
     this.#missingLong = new Set(missing.filter((id) => this.#missingBefore.has(id)));
     this.#missingBefore = new Set(missing);

@@ -18,7 +18,7 @@ import type { ReadRequest } from '../requests/request-table.ts';
 import { IMMEDIATELY, NEVER, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';
 
 /** How often a node that measures the age of its state asks for a proof. */
-const MEASURE_EVERY_MS: Millis = 250;
+const MEASURE_INTERVAL_MS: Millis = 250;
 
 export interface BoundedReadDeps {
   respond(request: ReadRequest, ageMs: Millis): void;
@@ -65,7 +65,7 @@ export class BoundedReads {
     this.#timer = timers.add((now, pausedMs) => this.#rejectOverdueReads(now, pausedMs));
     this.#measureTimer = timers.add((now) => {
       this.#needsReadIndex = true;
-      this.#measureTimer.at = now + MEASURE_EVERY_MS;
+      this.#measureTimer.at = now + MEASURE_INTERVAL_MS;
     });
     this.#deps = deps;
   }

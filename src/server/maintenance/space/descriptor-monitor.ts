@@ -15,7 +15,7 @@ import { POLL_INTERVAL_MS } from './disk-monitor.ts';
 const RESERVED_DESCRIPTORS = 256;
 /** The client port keeps this many descriptors, however low the limit is. */
 const MIN_PORT_DESCRIPTORS = 8;
-const WARN_EVERY_MS = 60_000;
+const WARN_INTERVAL_MS = 60_000;
 const RAISE_LIMIT_HINT = 'raise it with ulimit -n, or LimitNOFILE under systemd';
 
 export interface DescriptorStats {
@@ -101,7 +101,7 @@ export class DescriptorMonitor {
     if (connectionsOverLimit > this.#overLimitSeen) this.#parts.onFull?.();
     this.#overLimitSeen = connectionsOverLimit;
     const count = connectionsOverLimit - this.#overLimitLogged;
-    if (count === 0 || clock.now() - this.#warnedAt < WARN_EVERY_MS) return;
+    if (count === 0 || clock.now() - this.#warnedAt < WARN_INTERVAL_MS) return;
     this.#overLimitLogged = connectionsOverLimit;
     this.#warnedAt = clock.now();
     log.warn(

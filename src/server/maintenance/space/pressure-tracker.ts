@@ -35,7 +35,7 @@ import { IMMEDIATELY, type Timer, type TimerQueue } from '../../scheduling/timer
  * How often the decision to reject writes or transfer leadership is reviewed while a node is low on space. It matches
  * the interval of the disk checks.
  */
-const REVIEW_EVERY_MS = 1_000;
+const REVIEW_INTERVAL_MS = 1_000;
 /**
  * A voter that is disconnected for this long counts as unable to store entries. The delay is longer than a restart. The
  * writes accepted during the delay fit into the space that each node keeps free (`diskReserveBytes`).
@@ -201,7 +201,7 @@ export class PressureTracker {
       this.#setRejection(null);
       return;
     }
-    this.#reviewTimer.runBy(now + REVIEW_EVERY_MS);
+    this.#reviewTimer.runBy(now + REVIEW_INTERVAL_MS);
     const { membership } = this.#raft;
     const gone = this.#longDisconnected(votersOf(membership), now);
     const unable = new Set([...this.membersUnderPressure, ...gone]);

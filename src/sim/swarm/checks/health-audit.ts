@@ -17,7 +17,7 @@ const NO_FALSE_ALARM = 'a fault-free cluster raises no alarm';
 const OUTAGE_MS = 5_000;
 /** Counts from the end of the last effect of a fault, and of the time that a membership change may take. */
 const FAULT_FREE_MS = 8_000;
-const DIAGNOSE_EVERY_MS = 1_000;
+const DIAGNOSE_INTERVAL_MS = 1_000;
 
 /** Warnings that are true because of the plan's members, limits and clients, or that last until a person acts. */
 const PERSISTENT: ReadonlySet<FindingCause> = new Set([
@@ -78,7 +78,7 @@ export class HealthAudit {
     if (committed > this.#committed || nodes.some((node) => this.#isIdleLeader(node))) this.#ableAtMs = nowMs;
     this.#committed = Math.max(this.#committed, committed);
     if (!this.#cluster.members().every(this.#cluster.isIntact)) this.#repairedAtMs = nowMs;
-    if (nowMs - this.#diagnosedAtMs < DIAGNOSE_EVERY_MS) return;
+    if (nowMs - this.#diagnosedAtMs < DIAGNOSE_INTERVAL_MS) return;
     this.#diagnosedAtMs = nowMs;
     const outageMs = nowMs - this.#ableAtMs;
     const faultFreeMs = nowMs - Math.max(faultFreeSinceMs, this.#repairedAtMs);

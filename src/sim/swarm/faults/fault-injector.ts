@@ -314,7 +314,7 @@ export class SimulatedFaultInjector {
     const { network, nodes, linkQuality, hosts, flood } = this.#targets;
     const active = [...this.#active];
     applyNetworkFaults(network.conditions, active, hosts, linkQuality);
-    flood(effects.floodEveryMs(active.map(({ fault }) => fault.spec)));
+    flood(effects.floodIntervalMs(active.map(({ fault }) => fault.spec)));
     for (const node of nodes) {
       const own = active
         .filter((each) => effects.affectsNode(each, node, nodes))

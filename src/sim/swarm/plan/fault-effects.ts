@@ -46,7 +46,7 @@ export function duplicateRate(specs: readonly FaultSpec[]): DuplicateRate | null
 }
 
 /** Returns the shortest request interval among the given flood faults, or null if there is no flood. */
-export function floodEveryMs(specs: readonly FaultSpec[]): number | null {
+export function floodIntervalMs(specs: readonly FaultSpec[]): number | null {
   const times = specs.flatMap((spec) => (spec.kind === 'flood' ? [spec.everyMs] : []));
   return times.length === 0 ? null : Math.min(...times);
 }

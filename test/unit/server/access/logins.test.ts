@@ -3,7 +3,7 @@ import { type AccessRules, NO_RULES } from '../../../../src/kv/access/rules.ts';
 import type { LoginClient } from '../../../../src/server/runtime/host/listening.ts';
 import { createLoginToken, LoginTokens } from '../../../../src/server/access/authentication/login-tokens.ts';
 import {
-  ATTEMPT_EVERY_MS,
+  ATTEMPT_INTERVAL_MS,
   MAX_ATTEMPTS,
   PasswordChecks,
 } from '../../../../src/server/access/authentication/password-checks.ts';
@@ -57,7 +57,7 @@ test('after too many wrong passwords even the correct one waits, but only for th
   for (let count = 1; count < MAX_ATTEMPTS; count += 1) expect(await check(`guess ${count}`)).toBeNull();
   await expect(check('secret')).rejects.toMatchObject({ code: 'OVERLOADED' });
   expect(await check('secret', 'b')).not.toBeNull();
-  nowMs += ATTEMPT_EVERY_MS;
+  nowMs += ATTEMPT_INTERVAL_MS;
   expect(await check('secret')).not.toBeNull();
 });
 
