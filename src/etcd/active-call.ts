@@ -3,7 +3,7 @@ import type { Writable } from 'node:stream';
 import type { CallContext } from './contract/call-context.ts';
 import { CallWrites } from './contract/call-writes.ts';
 import { firstMetadata } from './contract/metadata.ts';
-import type { ClusterActions, EtcdNode, CallSender } from './contract/node.ts';
+import type { ClusterActions, EtcdAdapterDeps, CallSender } from './contract/node.ts';
 import { parseGrpcTimeout } from './grpc/server.ts';
 import type { NodeLink } from './link/node-link.ts';
 
@@ -12,7 +12,7 @@ const MAX_TIMEOUT_MS = 7_000;
 const CLIENT_DISCONNECTED = new Error('the client has disconnected');
 
 interface ActiveCallOptions {
-  readonly node: EtcdNode;
+  readonly node: EtcdAdapterDeps;
   readonly link: NodeLink;
   readonly sender: CallSender;
   readonly headers: IncomingHttpHeaders;
@@ -22,7 +22,7 @@ interface ActiveCallOptions {
 
 /** A call in progress, over gRPC or as JSON. */
 export class ActiveCall implements CallContext {
-  readonly node: EtcdNode;
+  readonly node: EtcdAdapterDeps;
   readonly link: NodeLink;
   readonly actions: () => ClusterActions;
   readonly isAnonymous: boolean;

@@ -26,8 +26,8 @@ import { LinkPool } from './link/link-pool.ts';
 import { METHODS_BY_GATEWAY_PATH, METHODS_BY_GRPC_PATH } from './methods/method-table.ts';
 import { ActiveCall } from './active-call.ts';
 import { isWatchWithoutLogin, rejectWatches } from './rejected-watch.ts';
-import { CallCounter, type CallCounterHost } from './call-counter.ts';
-import type { IdentifySender, EtcdNode, CallSender } from './contract/node.ts';
+import { CallCounter, type CallCounterDeps } from './call-counter.ts';
+import type { IdentifySender, EtcdAdapterDeps, CallSender } from './contract/node.ts';
 
 /**
  * The HTTP/2 flow-control window, which is large enough for a put of the largest value. With the default of 64 KiB,
@@ -49,7 +49,7 @@ const CROSS_ORIGIN_MESSAGE = `a request with an Origin requires the header "${AD
 /** The adapter charges its time to this principal if several clients share one connection. It is never paused. */
 const SHARED_PRINCIPAL: Principal = 'node';
 
-interface AdapterHost extends CallCounterHost {
+interface AdapterHost extends CallCounterDeps {
   /**
    * Resolves when the node's scheduler lets the principal run a small piece of work. The adapter awaits it before each
    * piece, so that Raft heartbeats and other clients are not delayed.
@@ -70,7 +70,7 @@ interface ServedConnection {
 }
 
 export class EtcdAdapter {
-  readonly #node: EtcdNode;
+  readonly #node: EtcdAdapterDeps;
   readonly #host: AdapterHost;
   readonly #server: Http2Server;
   readonly #links: LinkPool;
@@ -78,7 +78,7 @@ export class EtcdAdapter {
   readonly #sessions = new Map<Socket, ServerHttp2Session>();
   readonly #paused = new Set<GrpcConnection>();
 
-  constructor(node: EtcdNode, host: AdapterHost) {
+  constructor(node: EtcdAdapterDeps, host: AdapterHost) {
     this.#node = node;
     this.#host = host;
     this.#counter = new CallCounter(host);

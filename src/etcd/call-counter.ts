@@ -14,7 +14,7 @@ const TIMED_OUT_SHARE = 0.9;
 
 const GRPC_PATHS = new Map(Array.from(METHODS_BY_GRPC_PATH, ([path, method]) => [method, path]));
 
-export interface CallCounterHost {
+export interface CallCounterDeps {
   /** Returns the milliseconds of a monotonic clock. */
   readonly now: () => number;
   /** The counters of each method, by its gRPC path. */
@@ -22,11 +22,11 @@ export interface CallCounterHost {
 }
 
 export class CallCounter {
-  readonly #host: CallCounterHost;
+  readonly #host: CallCounterDeps;
   readonly #open = new Set<Socket>();
   readonly #closed = { sentBytes: 0, receivedBytes: 0 };
 
-  constructor(host: CallCounterHost) {
+  constructor(host: CallCounterDeps) {
     this.#host = host;
   }
 

@@ -7,7 +7,7 @@ export type {
   PasswordCall,
   EtcdCluster,
   EtcdMember,
-  EtcdNode,
+  EtcdAdapterDeps,
   CallSender,
 } from './contract/node.ts';
 export type { OpenMemoryAccount } from './contract/call-meter.ts';

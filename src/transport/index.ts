@@ -9,7 +9,7 @@ export type {
   HandshakeRejected,
   HandshakeResult,
 } from './peers/handshake.ts';
-export type { ExpectedPeerIds, LinkCounters, LinkCloseReason } from './peers/link-owner.ts';
+export type { ExpectedPeerIds, LinkCounters, LinkCloseReason } from './peers/peer-link-deps.ts';
 export {
   allowsClientAuth,
   certificateOf,

@@ -27,7 +27,7 @@ export const PAUSE_MS = 1_000;
 /** What an end takes in a request, at most, besides its failure. */
 const END_BYTES = 40;
 
-export interface ClaimsOwner {
+export interface QueueClaimsDeps {
   readonly settings: Omit<WorkerState, 'clusterMs'>;
   /** Sends the operation until it has a response. */
   readonly send: (operation: Uint8Array) => Promise<ResponseMessage>;
@@ -44,14 +44,14 @@ export class QueueClaims<Out> {
   last = { revision: 0, isIdle: false, isBlocked: false, restUntil: 0 };
   readonly #store: QueueStore<Out>;
   readonly #driver: EngineDriver;
-  readonly #owner: ClaimsOwner;
+  readonly #owner: QueueClaimsDeps;
   #number = 0;
   #wokenAtRevision = 0;
   #forcedRenewalAt = -Infinity;
   #wakeUps: WatchStream | undefined;
   #stopMonitoring: (() => void) | undefined;
 
-  constructor(store: QueueStore<Out>, lease: Lease, owner: ClaimsOwner) {
+  constructor(store: QueueStore<Out>, lease: Lease, owner: QueueClaimsDeps) {
     this.lease = lease;
     this.#store = store;
     this.#driver = store.context.calls.driver;

@@ -9,7 +9,7 @@ import { throwIfRejected } from '../requests/responses.ts';
 import { type LockOptions, TTL_MS } from './lock-handle.ts';
 import { namedError } from './named-errors.ts';
 import type { Claim } from './queue-claim.ts';
-import { type ClaimsOwner, PAUSE_MS, QueueClaims } from './queue-claims.ts';
+import { type QueueClaimsDeps, PAUSE_MS, QueueClaims } from './queue-claims.ts';
 import { Job } from './queue-job.ts';
 import type { QueueStore } from './queue-store.ts';
 import { WaitDeadline } from './wait-deadline.ts';
@@ -70,7 +70,7 @@ export class QueueWorker<Out> {
   readonly #options: WorkOptions<Out>;
   readonly #concurrency: number;
   readonly #ttlMs: number;
-  readonly #owner: ClaimsOwner;
+  readonly #owner: QueueClaimsDeps;
   readonly #stop = new AbortController();
   readonly #giveUp = new AbortController();
   /** The claims whose handlers run, and the attempts that have not been reported on. */

@@ -3,10 +3,10 @@ import type { PartialMessage } from '../protobuf/message.ts';
 import type { ResponseHeader } from '../schema/kv.ts';
 import type { NodeLink } from '../link/node-link.ts';
 import type { CallWrites } from './call-writes.ts';
-import type { ClusterActions, EtcdNode } from './node.ts';
+import type { ClusterActions, EtcdAdapterDeps } from './node.ts';
 
 export interface CallContext {
-  readonly node: EtcdNode;
+  readonly node: EtcdAdapterDeps;
   /** The in-process connection over which this client's reads, writes and watches are sent to the node. */
   readonly link: NodeLink;
   readonly actions: () => ClusterActions;

@@ -18,7 +18,7 @@ export interface EtcdLimits {
   readonly clientMemoryBytes: number;
 }
 
-export interface EtcdNode {
+export interface EtcdAdapterDeps {
   readonly limits: EtcdLimits;
   /** Returns the numeric cluster id and member id that etcd clients see. They are never 0. */
   identity(): { readonly clusterId: bigint; readonly memberId: bigint };

@@ -38,7 +38,7 @@ import { clusterIdOf, isRecoveredFrom, lineageOf } from './members/genesis-membe
 import { type LeaderTasks, LeaderRequests } from './members/leader-requests.ts';
 import { isAddress } from './members/peer-address.ts';
 import { JoinResponder } from './join-responder.ts';
-import { Relay, type RelayNode } from './relay.ts';
+import { Relay, type RelayDeps } from './relay.ts';
 import { NEW_CLUSTER_NOTICE } from './members/standalone.ts';
 
 /**
@@ -47,7 +47,7 @@ import { NEW_CLUSTER_NOTICE } from './members/standalone.ts';
  */
 const SEARCH_ELECTION_TIMEOUTS = 5;
 
-export interface PeersOwner {
+export interface PeersDeps {
   /** Passes an event to the runtime. */
   post(event: LoopEvent): void;
   runtime(): ActiveRuntime | null;
@@ -68,7 +68,7 @@ export interface PeersOwner {
   /** Returns the factor by which timeouts for unresponsive peers are currently extended (1 to 3). */
   timeoutMultiplier(): number;
   readonly leaderTasks: LeaderTasks;
-  readonly report: RelayNode['report'];
+  readonly report: RelayDeps['report'];
   /** Called on a fatal error: this node can never join the cluster, or its disk has failed. */
   failed(error: unknown): void;
 }
@@ -78,7 +78,7 @@ interface PeersParts {
   readonly directory: NodeDirectory;
   readonly host: NodeHost;
   readonly recentEvents: RecentEvents;
-  readonly effects: PeersOwner;
+  readonly effects: PeersDeps;
 }
 
 export class Peers {
@@ -106,7 +106,7 @@ export class Peers {
   /** The identity with which this object was made. */
   readonly #identity: IdentityRecord;
   readonly #recentEvents: RecentEvents;
-  readonly #effects: PeersOwner;
+  readonly #effects: PeersDeps;
   readonly #links: PeerLinks;
   readonly #joinScheduler: JoinScheduler;
   readonly #joinResponder: JoinResponder;

@@ -21,7 +21,7 @@ import { errorOf, failureOf } from './members/leader-requests.ts';
 const MAX_OPEN_REQUESTS = 16;
 const TIMEOUT_MS = 2_000;
 
-export interface RelayNode {
+export interface RelayDeps {
   readonly clock: Pick<HostClock, 'schedule'>;
   /** Checks the route and the sender's right, and resolves with the JSON of this node's response. */
   readonly report: (call: RouteCall, sender: Sender) => Promise<string>;
@@ -37,11 +37,11 @@ interface OpenRequest {
 }
 
 export class Relay {
-  readonly #node: RelayNode;
+  readonly #node: RelayDeps;
   /** By their ids. A request stays after its timeout, so that responses cannot pile up on a slow connection. */
   readonly #open = new Map<string, OpenRequest>();
 
-  constructor(node: RelayNode) {
+  constructor(node: RelayDeps) {
     this.#node = node;
   }
 

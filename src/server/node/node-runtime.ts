@@ -33,7 +33,7 @@ import { Snapshots } from '../maintenance/snapshots/snapshots.ts';
 import { isDiskLow, maxSnapshotBytes } from '../maintenance/space/disk-thresholds.ts';
 import type { CommittedEntries } from '../admin/node-admin.ts';
 import { readCommittedEntries } from './committed-log.ts';
-import type { RuntimeNode, RuntimeOwner, RuntimeStores } from './runtime-types.ts';
+import type { RuntimeDeps, RuntimeCallbacks, RuntimeStores } from './runtime-types.ts';
 import { EventDriver } from '../loop/event-driver.ts';
 import { LogFetcher } from './log-fetcher.ts';
 import { buildLoopOptions } from './loop-options.ts';
@@ -48,8 +48,8 @@ interface NodeRuntimeParts {
   readonly settings: NodeSettings;
   readonly genesis: Genesis;
   readonly stores: RuntimeStores;
-  readonly node: RuntimeNode;
-  readonly owner: RuntimeOwner;
+  readonly node: RuntimeDeps;
+  readonly owner: RuntimeCallbacks;
   readonly host: NodeHost;
   readonly logger: Logger;
 }
@@ -69,8 +69,8 @@ export class NodeRuntime implements ActiveRuntime {
   readonly #fetches: LogFetcher;
   readonly #snapshots: Snapshots;
   readonly scrubber: Scrubber;
-  readonly #node: RuntimeNode;
-  readonly #owner: RuntimeOwner;
+  readonly #node: RuntimeDeps;
+  readonly #owner: RuntimeCallbacks;
   readonly #tap: LoopObserver | undefined;
   readonly #audit: LoopDeps['audit'];
   readonly #logRequestBug: LoopDeps['logRequestBug'];

@@ -17,7 +17,7 @@ import type { NodeDirectory, NodeHost } from '../runtime/host/node-host.ts';
 import type { Logger } from '../runtime/host/logger.ts';
 import type { LoopEvent } from '../runtime/contract/loop-types.ts';
 import { genesisMembership } from '../cluster/members/genesis-members.ts';
-import type { RuntimeNode } from './runtime-types.ts';
+import type { RuntimeDeps } from './runtime-types.ts';
 import { NodeRuntime } from './node-runtime.ts';
 import { rejectForwardedWrites } from '../loop/peer-messages.ts';
 import { type ComparisonStatus, StateGuard } from '../maintenance/integrity/state-guard.ts';
@@ -37,7 +37,7 @@ interface RuntimeLifecycleParts {
   readonly directory: NodeDirectory;
   readonly host: NodeHost;
   readonly log: Logger;
-  readonly node: RuntimeNode;
+  readonly node: RuntimeDeps;
 }
 
 export class RuntimeLifecycle {
@@ -47,7 +47,7 @@ export class RuntimeLifecycle {
   readonly #directory: NodeDirectory;
   readonly #host: NodeHost;
   readonly #log: Logger;
-  readonly #node: RuntimeNode;
+  readonly #node: RuntimeDeps;
   readonly #writeCounts: RollbackDetector;
   readonly #guard: StateGuard;
   readonly #installer: SnapshotInstaller;

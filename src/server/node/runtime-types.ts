@@ -10,7 +10,7 @@ import type { Scheduler } from '../scheduling/scheduler.ts';
 import type { QuorateError } from '../../wire/errors.ts';
 
 /** The node as its runtimes and their `RuntimeLifecycle` see it. It outlasts each runtime. */
-export interface RuntimeNode {
+export interface RuntimeDeps {
   readonly peers: PeerEffects;
   readonly clients: ClientEffects;
   readonly incidents: IncidentLog;
@@ -41,7 +41,7 @@ export interface RuntimeNode {
 }
 
 /** The `RuntimeLifecycle` as its current runtime sees it. */
-export interface RuntimeOwner {
+export interface RuntimeCallbacks {
   /**
    * Called when all chunks of a peer's snapshot are on disk, and the snapshot is newer than this node's state. The node
    * must then replace its `NodeRuntime` with one that starts from the snapshot.

@@ -32,7 +32,7 @@ const MAX_THINK_MS = 60;
 const WATCH_ID = 1;
 const TRANSLATORS = [overHttp, createEtcdTranslator('grpc'), createEtcdTranslator('json')];
 
-export interface AccessWorld extends ClientContext {
+export interface AccessClientDeps extends ClientContext {
   readonly nodes: readonly SimulatedNode[];
   readonly invariants: AccessInvariants;
   /** False during a fault and shortly after it. Then a deposed leader may reject a write by outdated rules. */
@@ -57,12 +57,12 @@ interface SentRequest {
 export class AccessClient {
   sentCount = 0;
   readonly #user: string;
-  readonly #world: AccessWorld;
+  readonly #world: AccessClientDeps;
   readonly #draws: RandomStream;
   readonly #caller: NodeCaller;
   #seenRevision = 1;
 
-  constructor(user: string, world: AccessWorld, draws: RandomStream) {
+  constructor(user: string, world: AccessClientDeps, draws: RandomStream) {
     this.#user = user;
     this.#world = world;
     this.#draws = draws;

@@ -14,7 +14,7 @@ import type { Observation } from '../invariants/model/invariant.ts';
 import type { ScenarioPlan } from '../node/scenario.ts';
 import { OperatorScenario } from '../workload/operator-scenario.ts';
 import { bytes, singleKey } from '../workload/requests/keys.ts';
-import { AccessClient, type AccessWorld, PUT } from './access-client.ts';
+import { AccessClient, type AccessClientDeps, PUT } from './access-client.ts';
 import { AccessInvariants, KEYS } from './access-invariants.ts';
 
 const USERS = ['ann', 'bob', 'eve'] as const;
@@ -24,7 +24,7 @@ const FAULTS = 4;
 /** How long after a fault a node may still follow a deposed leader. */
 const SETTLE_MS = 3_000;
 
-export class AccessRun extends OperatorScenario implements AccessWorld {
+export class AccessRun extends OperatorScenario implements AccessClientDeps {
   readonly invariants: AccessInvariants;
   readonly #clients: readonly AccessClient[];
   /** How many tokens each user has had before the present one. */

@@ -32,7 +32,7 @@ const SNAPSHOT_TIMEOUT_MS = 3_000;
 const PERCENT = { kill: 2, scheduledSnapshot: 4, failedWrite: 2 };
 const AWAY_MS = [0, 100, 1_000, 5_000];
 
-export interface ArchiveJobParts {
+export interface ArchiveJobDeps {
   /** The machine that the job runs on. */
   readonly host: string;
   readonly world: ClientContext;
@@ -46,12 +46,12 @@ export interface ArchiveJobParts {
 export class ArchiveJob {
   readonly dir = new MemoryArchiveDirectory();
   gapCount = 0;
-  readonly #parts: ArchiveJobParts;
+  readonly #parts: ArchiveJobDeps;
   readonly #caller: NodeCaller;
   readonly #keep: number;
   #hasFaults = true;
 
-  constructor(parts: ArchiveJobParts) {
+  constructor(parts: ArchiveJobDeps) {
     const { host, world, draws } = parts;
     this.#parts = parts;
     this.#caller = new NodeCaller(host, world, draws);

@@ -25,10 +25,10 @@ import type { HandshakeRejected } from './handshake.ts';
 import type {
   LinkCounters,
   LinkCloseReason,
-  LinkOwner,
+  PeerLinkDeps,
   ExpectedPeerIds,
   RejectMessage,
-} from './link-owner.ts';
+} from './peer-link-deps.ts';
 import { handshakeTimeoutHeartbeats, HEALTHY_TICK_HEARTBEATS } from './link-tuning.ts';
 import { Outbox } from './outbox.ts';
 import { CLOSE_GOING_AWAY, CLOSE_POLICY, closeWith } from '../sockets/websocket-options.ts';
@@ -52,7 +52,7 @@ const ARRIVING: readonly PeerMessage[] = [{ type: 'arriving' }];
 interface PeerLinkParts {
   readonly socket: FrameSocket;
   readonly remote: ExpectedPeerIds;
-  readonly owner: LinkOwner<PeerLink>;
+  readonly owner: PeerLinkDeps<PeerLink>;
   readonly maxResponseHeartbeats: number;
 }
 
@@ -68,7 +68,7 @@ export class PeerLink {
     messagesDropped: 0,
   };
   readonly #socket: FrameSocket;
-  readonly #owner: LinkOwner<PeerLink>;
+  readonly #owner: PeerLinkDeps<PeerLink>;
   readonly #outbox: Outbox;
   readonly #partial: FrameAssembler;
   #phase: LinkPhase = { name: 'greeting' };

@@ -12,7 +12,7 @@ import type {
 import type { DialPeer } from '../sockets/frame-socket.ts';
 import type { MemberIncarnations, PeerIdentity } from './handshake.ts';
 import type { LinkTuning } from './link-tuning.ts';
-import type { ExpectedPeerIds, LinkCounters, LinkCloseReason } from './link-owner.ts';
+import type { ExpectedPeerIds, LinkCounters, LinkCloseReason } from './peer-link-deps.ts';
 
 /**
  * One address of a peer. A peer that has moved is listed several times: with the new address that it reported, and with

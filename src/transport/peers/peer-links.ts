@@ -20,7 +20,7 @@ import {
   checkCommonFeatureLevel,
   createHello,
 } from './handshake.ts';
-import type { LinkCloseReason, LinkOwner, ExpectedPeerIds } from './link-owner.ts';
+import type { LinkCloseReason, PeerLinkDeps, ExpectedPeerIds } from './peer-link-deps.ts';
 import { handshakeTimeoutHeartbeats, HEALTHY_TICK_HEARTBEATS, linkTuning } from './link-tuning.ts';
 import type { LinkTuning } from './link-tuning.ts';
 import { PeerLink } from './peer-link.ts';
@@ -77,7 +77,7 @@ export class PeerLinks {
   readonly #handlers: PeerLinksHandlers;
   readonly #clock: Clock;
   readonly #tuning: LinkTuning;
-  readonly #owner: LinkOwner<PeerLink>;
+  readonly #owner: PeerLinkDeps<PeerLink>;
   readonly #slots = new Map<string, PeerState>();
   /** All connections that are not fully closed, including connections that have not completed the handshake. */
   readonly #connections = new Map<FrameSocket, PeerLink>();
@@ -319,7 +319,7 @@ export class PeerLinks {
     for (const slot of this.#slots.values()) slot.replacements = 0;
   }
 
-  #createLinkOwner(): LinkOwner<PeerLink> {
+  #createLinkOwner(): PeerLinkDeps<PeerLink> {
     const { self, maxFrameBytes } = this.#options;
     return {
       tuning: this.#tuning,

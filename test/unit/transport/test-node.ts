@@ -2,7 +2,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 
 import type { Clock } from '../../../src/base/clock.ts';
 import type { PeerIdentity } from '../../../src/transport/peers/handshake.ts';
-import type { LinkCloseReason } from '../../../src/transport/peers/link-owner.ts';
+import type { LinkCloseReason } from '../../../src/transport/peers/peer-link-deps.ts';
 import type { LinkTuning } from '../../../src/transport/peers/link-tuning.ts';
 import type { FrameSocket } from '../../../src/transport/sockets/frame-socket.ts';
 import { listen } from '../../../src/transport/listener/listener.ts';

@@ -20,7 +20,7 @@ import { describeCertificateError } from '../../../wire/tls-failures.ts';
 import type { Authentication, Identity, LoginClient, Presented } from '../../runtime/host/listening.ts';
 import type { NodeHost } from '../../runtime/host/node-host.ts';
 import { ExpiringCredentials } from './expiring-credentials.ts';
-import { type LoginLifetimeParts, LoginLifetimes } from './login-lifetimes.ts';
+import { type LoginLifetimesDeps, LoginLifetimes } from './login-lifetimes.ts';
 import { createLoginToken, LoginTokens } from './login-tokens.ts';
 import { PasswordChecks } from './password-checks.ts';
 import type { PasswordKey } from './passwords.ts';
@@ -31,7 +31,7 @@ import { findToken } from './tokens.ts';
 interface AuthenticatorParts extends Pick<NodeHost, 'clock' | 'wallNow' | 'audit'> {
   readonly access: NodeAccess;
   readonly failures: AuthFailureLog;
-  readonly logins: LoginLifetimeParts;
+  readonly logins: LoginLifetimesDeps;
   /** Whether a present or former node has this name. Without it, only marked certificates count as a node's. */
   readonly isNodeName?: (name: string) => boolean;
   /** Resolves when the node has applied every acknowledged write. Rejects if there is no leader. */

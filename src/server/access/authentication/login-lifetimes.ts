@@ -12,7 +12,7 @@ import type { Login } from '../../runtime/host/listening.ts';
 
 const RENEWALS_PER_TTL = 12;
 
-export interface LoginLifetimeParts {
+export interface LoginLifetimesDeps {
   readonly ttlMs: number;
   /** Returns the expiry in the replicated state; null if this node knows of no renewal. */
   readonly expiryOf: (id: bigint) => number | null;
@@ -23,12 +23,12 @@ export interface LoginLifetimeParts {
 
 export class LoginLifetimes {
   readonly renewEveryMs: number;
-  readonly #parts: LoginLifetimeParts;
+  readonly #parts: LoginLifetimesDeps;
   /** The uses that no stored expiry covers yet. They keep a token valid on this node, also without a majority. */
   readonly #unstored = new Map<bigint, { readonly login: Login; readonly expiresAtMs: number }>();
   #isRenewing = false;
 
-  constructor(parts: LoginLifetimeParts) {
+  constructor(parts: LoginLifetimesDeps) {
     this.#parts = parts;
     this.renewEveryMs = Math.ceil(parts.ttlMs / RENEWALS_PER_TTL);
   }

@@ -38,7 +38,7 @@ export interface InitResult {
 }
 
 /** What the requests need of the node. `identity` and `bootstrapping` are null while it opens its data directory. */
-export interface InitNode {
+export interface InitRequestsDeps {
   identity(): IdentityRecord | null;
   bootstrapping(): Pick<BootstrapRunner, 'attemptInit' | 'abandonInit' | 'hasSentAgreement'> | null;
   /** Returns the text of a rules file as `Genesis.firstRules`. Throws if a cluster cannot begin with these rules. */
@@ -71,12 +71,12 @@ interface PendingInit {
 
 export class InitRequests {
   readonly #clock: Clock;
-  readonly #owner: InitNode;
+  readonly #owner: InitRequestsDeps;
   readonly #open = new Set<PendingInit>();
   #cancelAttempt: Cancel = () => {};
   #isClosed = false;
 
-  constructor(clock: Clock, owner: InitNode) {
+  constructor(clock: Clock, owner: InitRequestsDeps) {
     this.#clock = clock;
     this.#owner = owner;
   }

@@ -30,7 +30,7 @@ type DiskMonitorSettings = Pick<NodeSettings, 'dataDir' | 'diskReserveBytes'>;
 
 type MonitoredHost = Pick<NodeHost, 'freeBytes'> & { readonly clock: Pick<HostClock, 'now' | 'schedule'> };
 
-export interface MonitoredNode {
+export interface DiskMonitorDeps {
   post(event: LoopEvent): void;
   /** Returns the object that tracks which nodes are low on space; null until this node has joined its cluster. */
   shortages(): Pick<PressureTracker, 'rejection' | 'hasQuorumWithoutSelf'> | null;
@@ -41,14 +41,14 @@ interface DiskMonitorParts {
   readonly settings: DiskMonitorSettings;
   readonly machine: MonitoredHost;
   readonly log: Logger;
-  readonly node: MonitoredNode;
+  readonly node: DiskMonitorDeps;
 }
 
 export class DiskMonitor {
   readonly #settings: DiskMonitorSettings;
   readonly #machine: MonitoredHost;
   readonly #log: Logger;
-  readonly #node: MonitoredNode;
+  readonly #node: DiskMonitorDeps;
   readonly #forecast = new DiskForecast();
   #freeBytes: number | null = null;
   #isLow = false;

@@ -6,7 +6,7 @@ import { EtcdAdapter, EtcdError, GRPC, LeaderPresence, METHODS_BY_GRPC_PATH } fr
 import type {
   IdentifySender,
   EtcdCluster,
-  EtcdNode,
+  EtcdAdapterDeps,
   OpenMemoryAccount,
   CallSender,
   LeaderState,
@@ -43,9 +43,9 @@ export interface EtcdPortDeps {
   readonly watchProgressMs: number;
   readonly admin: NodeAdmin;
   readonly authenticator: Authenticator;
-  readonly limits: EtcdNode['limits'];
+  readonly limits: EtcdAdapterDeps['limits'];
   readonly clock: HostClock;
-  readonly randomBytes: EtcdNode['randomBytes'];
+  readonly randomBytes: EtcdAdapterDeps['randomBytes'];
   /** Whether the ports use TLS. */
   readonly isSecure: boolean;
   readonly io: IoLane;
@@ -62,10 +62,10 @@ const GRPC_CODES_BY_STATUS: ReadonlyMap<number, EtcdError['code']> = new Map([
   [503, GRPC.UNAVAILABLE],
 ]);
 
-export class EtcdPort implements EtcdNode {
+export class EtcdPort implements EtcdAdapterDeps {
   readonly leader = new LeaderPresence();
-  readonly clock: EtcdNode['clock'];
-  readonly randomBytes: EtcdNode['randomBytes'];
+  readonly clock: EtcdAdapterDeps['clock'];
+  readonly randomBytes: EtcdAdapterDeps['randomBytes'];
   readonly #deps: EtcdPortDeps;
   readonly #waiting: WaitingConnections;
   readonly #methods = new Map(
@@ -77,7 +77,8 @@ export class EtcdPort implements EtcdNode {
   #phase: 'starting' | 'open' | 'draining' | 'closed' = 'starting';
   #term = 0;
   /** The ids for the header of every response. They change if the node joins anew, or after a recovery. */
-  #identity: { readonly numbering: Numbering; readonly ids: ReturnType<EtcdNode['identity']> } | null = null;
+  #identity: { readonly numbering: Numbering; readonly ids: ReturnType<EtcdAdapterDeps['identity']> } | null =
+    null;
 
   constructor(owner: EtcdPortDeps) {
     this.#deps = owner;
@@ -191,7 +192,7 @@ export class EtcdPort implements EtcdNode {
     return this.#deps.watchProgressMs;
   }
 
-  get limits(): EtcdNode['limits'] {
+  get limits(): EtcdAdapterDeps['limits'] {
     return this.#deps.limits;
   }
 

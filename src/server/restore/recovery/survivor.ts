@@ -46,7 +46,7 @@ interface SurvivorRuntime {
   readonly loop: { readonly view: LeaderView };
 }
 
-export interface SurvivorNode {
+export interface SurvivorDeps {
   settings(): NodeSettings;
   readonly host: NodeHost;
   readonly log: Logger;
@@ -63,14 +63,14 @@ export interface SurvivorNode {
 type LogShape = Pick<LogSummary, 'last' | 'committedIndex' | 'voterLists' | 'names'>;
 
 export class Survivor {
-  readonly #node: SurvivorNode;
+  readonly #node: SurvivorDeps;
   readonly #stopping = new AbortController();
   /** The log of a retired node as it is on disk, or why it cannot be opened. */
   #retiredLog: LogShape | string = 'its log has not been read';
   /** The monotonic time at which the node retired, or at which this process started if that is later. */
   #retiredSince: Millis;
 
-  constructor(node: SurvivorNode) {
+  constructor(node: SurvivorDeps) {
     this.#node = node;
     this.#retiredSince = node.host.clock.now();
   }

@@ -18,7 +18,7 @@ import { FEATURE_LEVELS } from '../../../wire/versions.ts';
 import { MemoryArchiveDirectory } from '../../disk/memory-archive-directory.ts';
 import { InvariantViolation } from '../../invariants/model/invariant.ts';
 import type { SimulatedNode, SimulationContext } from '../../node/simulated-node.ts';
-import { ArchiveJob, type ArchiveJobParts } from '../../workload/archive-job.ts';
+import { ArchiveJob, type ArchiveJobDeps } from '../../workload/archive-job.ts';
 import { NEXT_LEVEL } from '../plan/generate-fault.ts';
 import type { RunPlan } from '../plan/plan.ts';
 import type { SingleHistoryChecks } from './single-history-checks.ts';
@@ -49,7 +49,7 @@ interface ArchiveAuditWorld extends Pick<SimulationContext, 'kernel' | 'network'
   readonly nodes: readonly SimulatedNode[];
 }
 
-interface ArchiveAuditParts extends Pick<ArchiveJobParts, 'world' | 'draws'> {
+interface ArchiveAuditParts extends Pick<ArchiveJobDeps, 'world' | 'draws'> {
   readonly singleHistory: Pick<SingleHistoryChecks, 'archive' | 'tolerance'>;
   readonly stateLimits: StateLimits;
 }

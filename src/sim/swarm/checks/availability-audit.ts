@@ -10,7 +10,7 @@ import { Prober } from '../../workload/prober.ts';
 import type { HistorySink } from '../../workload/recording/call-recorder.ts';
 import type { ClientContext } from '../../workload/recording/simulated-client.ts';
 
-export interface AuditedCluster extends ClientContext {
+export interface AvailabilityAuditDeps extends ClientContext {
   readonly random: RandomSource;
   readonly nodes: readonly SimulatedNode[];
   /** The client address of each node as `host:port`, in the order of `nodes`. */
@@ -22,7 +22,7 @@ export interface AuditedCluster extends ClientContext {
 }
 
 export class AvailabilityAudit {
-  readonly #cluster: AuditedCluster;
+  readonly #cluster: AvailabilityAuditDeps;
   readonly #service: Availability;
   readonly #withinMs: number;
   readonly #probers: ReadonlyMap<SimulatedNode, Prober>;
@@ -34,7 +34,7 @@ export class AvailabilityAudit {
   #isOver = false;
 
   /** Each healthy node must answer a probe request (a write and a read) within `progressWithinMs`. */
-  constructor(cluster: AuditedCluster, recording: HistorySink, { progressWithinMs }: LivenessOptions) {
+  constructor(cluster: AvailabilityAuditDeps, recording: HistorySink, { progressWithinMs }: LivenessOptions) {
     this.#cluster = cluster;
     this.#withinMs = progressWithinMs;
     this.#service = new Availability(progressWithinMs);
@@ -100,7 +100,7 @@ function healthyMajority({
   network: { conditions },
   isImpaired,
   isMajority,
-}: AuditedCluster): readonly SimulatedNode[] {
+}: AvailabilityAuditDeps): readonly SimulatedNode[] {
   const up = nodes.filter((node) => node.isRunning && !node.isPaused);
   const canReceive = (a: SimulatedNode, b: SimulatedNode): boolean =>
     a === b || !conditions.isBlocked(b.id, a.id);

@@ -36,7 +36,7 @@ const LINGERING: ReadonlySet<FindingCause> = new Set([
 ]);
 const LINGER_MS = 61_000;
 
-export interface DiagnosedCluster {
+export interface HealthAuditDeps {
   readonly nodes: readonly SimulatedNode[];
   readonly conditions: Pick<NetworkConditions, 'isBlocked'>;
   members(): readonly SimulatedNode[];
@@ -53,7 +53,7 @@ interface Verdict {
 }
 
 export class HealthAudit {
-  readonly #cluster: DiagnosedCluster;
+  readonly #cluster: HealthAuditDeps;
   #committed = 0;
   /** The last time at which the cluster committed an entry, or could have. */
   #ableAtMs = 0;
@@ -64,7 +64,7 @@ export class HealthAudit {
   /** The false alarms of the last diagnosis. Like `doctor`, the audit ignores one that is gone a second later. */
   #suspected: readonly FindingCause[] = [];
 
-  constructor(cluster: DiagnosedCluster) {
+  constructor(cluster: HealthAuditDeps) {
     this.#cluster = cluster;
   }
 

@@ -11,7 +11,7 @@ import { OPERATOR_HOSTS } from '../plan/link-faults.ts';
 import {
   type CommandLine,
   type CommandOutcome,
-  type CommandWorld,
+  type RecoverCommandDeps,
   RecoverCommand,
   sleep,
 } from './recover-command.ts';
@@ -28,12 +28,12 @@ interface Site {
 
 export class ChaosOperator {
   commandCount = 0;
-  readonly #world: CommandWorld;
+  readonly #world: RecoverCommandDeps;
   readonly #random: RandomSource;
   readonly #running = new Set<RecoverCommand>();
   #isOn = true;
 
-  constructor(world: CommandWorld, random: RandomSource) {
+  constructor(world: RecoverCommandDeps, random: RandomSource) {
     this.#world = world;
     this.#random = random;
   }

@@ -6,7 +6,7 @@ import type { MemberId } from '../../../raft/index.ts';
 import type { Network } from '../../network/network.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
 
-export interface MajorityWorld {
+export interface ReachableMajorityDeps {
   readonly nodes: readonly SimulatedNode[];
   readonly network: Network;
   isImpaired(this: void, node: SimulatedNode): boolean;
@@ -22,10 +22,10 @@ export interface Reach {
 }
 
 export class ReachableMajority {
-  readonly #world: MajorityWorld;
+  readonly #world: ReachableMajorityDeps;
   #reaches: readonly Reach[];
 
-  constructor(world: MajorityWorld, operator: string) {
+  constructor(world: ReachableMajorityDeps, operator: string) {
     const { nodes } = world;
     this.#world = world;
     this.#reaches = [operator, ...nodes.map(({ id }) => id)].flatMap((host) =>

@@ -8,7 +8,7 @@ import type { SimulatedNode } from '../../node/simulated-node.ts';
 import { OPERATOR_HOSTS } from '../plan/link-faults.ts';
 import type { ChaosOperator } from './chaos-operator.ts';
 import type { ClusterHistories, ClusterHistory } from './cluster-histories.ts';
-import type { CommandOutcome, CommandWorld } from './recover-command.ts';
+import type { CommandOutcome, RecoverCommandDeps } from './recover-command.ts';
 
 // Guarantees: RECOVERY-10
 const OLD_NODES_STOP = 'an old node stops soon after it can reach the recovered cluster';
@@ -21,7 +21,7 @@ const ALARM_WITHIN_MS = 30_000;
 const LEADERLESS_MS = 10_000;
 const SETTLE_WITHIN_MS = 120_000;
 
-export interface ReconvergenceWorld extends CommandWorld {
+export interface ReconvergenceDeps extends RecoverCommandDeps {
   readonly histories: ClusterHistories;
   readonly operator: ChaosOperator;
   /** Deletes all data of the node, and starts it again. */
@@ -33,10 +33,10 @@ export interface ReconvergenceWorld extends CommandWorld {
 export class Reconvergence {
   /** The nodes that the operator wants as members: those from before the first recovery. */
   members: readonly SimulatedNode[] = [];
-  readonly #world: ReconvergenceWorld;
+  readonly #world: ReconvergenceDeps;
   #last: CommandOutcome | null = null;
 
-  constructor(world: ReconvergenceWorld) {
+  constructor(world: ReconvergenceDeps) {
     this.#world = world;
   }
 

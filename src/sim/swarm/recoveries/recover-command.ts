@@ -9,7 +9,7 @@ import type { Kernel } from '../../kernel/kernel.ts';
 import type { RandomStream } from '../../kernel/random.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
 import { BEGIN_MS } from '../faults/backup-restorer.ts';
-import { type MajorityWorld, ReachableMajority } from './reachable-majority.ts';
+import { type ReachableMajorityDeps, ReachableMajority } from './reachable-majority.ts';
 import type { BootstrapOrder, RecoveryInvariants } from './recovery-invariants.ts';
 
 const COMMAND_MS = 30_000;
@@ -26,7 +26,7 @@ const EXPECTED_CODES: ReadonlySet<string> = new Set([
   'NO_SPACE',
 ]);
 
-export interface CommandWorld extends MajorityWorld {
+export interface RecoverCommandDeps extends ReachableMajorityDeps {
   readonly kernel: Kernel;
   readonly invariants: RecoveryInvariants;
   members(this: void): readonly SimulatedNode[];
@@ -52,14 +52,14 @@ export interface CommandOutcome {
 
 export class RecoverCommand {
   readonly majority: ReachableMajority;
-  readonly #world: CommandWorld;
+  readonly #world: RecoverCommandDeps;
   readonly #line: CommandLine;
   readonly #draws: RandomStream;
   /** The latest report of each node. */
   readonly #reports = new Map<SimulatedNode, SurvivorReport>();
   #steps = 0;
 
-  constructor(world: CommandWorld, line: CommandLine, draws: RandomStream) {
+  constructor(world: RecoverCommandDeps, line: CommandLine, draws: RandomStream) {
     this.#world = world;
     this.#line = line;
     this.#draws = draws;

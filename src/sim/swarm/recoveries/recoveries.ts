@@ -24,7 +24,7 @@ import { ClusterHistories, type ClusterHistory } from './cluster-histories.ts';
 import { LastCopies } from './last-copies.ts';
 import { NEVER_RETURNS, RecoveryInvariants } from './recovery-invariants.ts';
 import { RecoveryWriter } from './recovery-writer.ts';
-import { RECOVERS, Reconvergence, type ReconvergenceWorld } from './reconvergence.ts';
+import { RECOVERS, Reconvergence, type ReconvergenceDeps } from './reconvergence.ts';
 
 /** What the summary of a run counts. */
 export const RECOVERY_EVENTS = [
@@ -38,7 +38,7 @@ export const RECOVERY_EVENTS = [
 
 const FOLLOW_WITHIN_MS = 20_000;
 
-export interface RecoveriesWorld extends Omit<ReconvergenceWorld, 'invariants' | 'histories' | 'operator'> {
+export interface RecoveriesDeps extends Omit<ReconvergenceDeps, 'invariants' | 'histories' | 'operator'> {
   readonly plan: RunPlan;
   readonly random: RandomSource;
   readonly recording: HistorySink;
@@ -54,13 +54,13 @@ export class Recoveries {
   readonly histories: ClusterHistories;
   readonly operator: ChaosOperator;
   readonly copies: LastCopies;
-  readonly #world: RecoveriesWorld;
+  readonly #world: RecoveriesDeps;
   readonly #invariants: RecoveryInvariants;
   readonly #reconvergence: Reconvergence;
   readonly #writers: readonly RecoveryWriter[];
   #probe: RestoredClusterClient | null = null;
 
-  constructor(world: RecoveriesWorld) {
+  constructor(world: RecoveriesDeps) {
     const now = (): number => world.kernel.now();
     const histories = new ClusterHistories(world.plan, world.firstHistory);
     const invariants = new RecoveryInvariants(world.plan, histories, now);

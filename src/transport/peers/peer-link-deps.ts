@@ -49,7 +49,7 @@ export interface ExpectedPeerIds {
 }
 
 /** The limits and callbacks that `PeerLinks` gives to each connection. `Link` is the type of the connection. */
-export interface LinkOwner<Link> {
+export interface PeerLinkDeps<Link> {
   readonly tuning: LinkTuning;
   readonly maxFrameBytes: number;
   /** Returns the factor, from 1 to 3, by which the timeout for an unresponsive peer is extended under packet loss. */
