@@ -7,7 +7,7 @@ import { messageOf } from '../wire/thrown.ts';
 import { ADMIN_REQUEST_HEADER } from '../wire/versions.ts';
 import {
   responseTimeoutError,
-  malformedError,
+  malformedResponseError,
   responseError,
   unreachableError,
   requestFailureKind,
@@ -258,7 +258,7 @@ function parseResponse({ response }: Route, node: string, text: string): unknown
   try {
     return typeof response === 'string' ? text : v.parse(response, JSON.parse(text));
   } catch (cause) {
-    throw malformedError(node, cause);
+    throw malformedResponseError(node, cause);
   }
 }
 

@@ -84,12 +84,12 @@ export const startedDrillSchema = fields({
   atMs: v.nullable(v.number()),
 });
 
-/** Only `at` is certain, because a client with all permissions can write any record. `wellFormed` checks the rest. */
+/** Only `at` is certain, because a client with all permissions can write any record. `filterBySchema` checks the rest. */
 const records = list(fields({ at: v.string() }));
 
 export const eventLogSchema = fields({ backup: records, drill: records, failover: records });
 
-export function wellFormed<T>(schema: v.GenericSchema<unknown, T>, all: readonly unknown[]): T[] {
+export function filterBySchema<T>(schema: v.GenericSchema<unknown, T>, all: readonly unknown[]): T[] {
   return all.flatMap((record) => {
     const parsed = v.safeParse(schema, record);
     return parsed.success ? [parsed.output] : [];

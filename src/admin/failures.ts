@@ -45,7 +45,7 @@ export function responseTimeoutError(node: string, outcome: Outcome): QuorateErr
   });
 }
 
-export function malformedError(node: string, cause: unknown): QuorateError {
+export function malformedResponseError(node: string, cause: unknown): QuorateError {
   const message = `${node} is not a Quorate node, or runs an incompatible version`;
   return new QuorateError('PROTOCOL_MISMATCH', message, {
     outcome: 'unknown',

@@ -3,7 +3,7 @@ import * as v from 'valibot';
 import { MAX_TIMER_MS } from '../base/clock.ts';
 import { REPLACE_AFTER_RANGE_MS } from '../wire/names/zones.ts';
 import { clientsSchema, eventsSchema } from './activity.ts';
-import { FAULT_MS, FAULTS } from './faults.ts';
+import { FAULT_DURATION_MS, FAULTS } from './faults.ts';
 import { fields, list, strings } from './json.ts';
 import { KEY_ROUTES } from './key-routes.ts';
 import { eventLogSchema, startedDrillSchema } from './event-log.ts';
@@ -288,7 +288,10 @@ export const ROUTES = {
     about: 'injects a temporary leader fault, if drills are enabled',
     params: {
       fault: choice('the fault to inject', FAULTS),
-      forMs: v.optional(duration('the duration of the fault', FAULT_MS.min, FAULT_MS.max), FAULT_MS.default),
+      forMs: v.optional(
+        duration('the duration of the fault', FAULT_DURATION_MS.min, FAULT_DURATION_MS.max),
+        FAULT_DURATION_MS.default,
+      ),
       dryRun: flag('only checks whether a drill is possible'),
       timeoutMs,
     },

@@ -314,7 +314,7 @@ export function parseStatus(json: unknown): NodeStatus | null {
 }
 
 /** Whether the node reports a connection to member `to`. */
-export function isLinked({ members }: NodeStatus, to: string): boolean {
+export function isConnectedTo({ members }: NodeStatus, to: string): boolean {
   return members.some(({ id, linked }) => id === to && linked);
 }
 

@@ -1,7 +1,7 @@
 /** Finds nodes that do not form exactly one cluster: they belong to several, or to none yet. */
 import type { Finding } from './finding-causes.ts';
 import { type ClusterReport, type NodeReport, statusesOf } from './report.ts';
-import { isLinked, type NodeStatus } from '../admin/status.ts';
+import { isConnectedTo, type NodeStatus } from '../admin/status.ts';
 
 export const SPLIT_BRAIN_HINT =
   'stop the nodes of the unwanted cluster, or remove them from --endpoints. ' +
@@ -62,7 +62,7 @@ export function checkInitialized({ nodes }: ClusterReport): readonly Finding[] {
   if (statuses.length === 0 || !statuses.every(({ awaitsInit }) => awaitsInit)) return [];
   const ids = statuses.map(({ id }) => id);
   const rejections = statuses
-    .flatMap((status) => status.rejectedPeers.filter(({ peer }) => !isLinked(status, peer)))
+    .flatMap((status) => status.rejectedPeers.filter(({ peer }) => !isConnectedTo(status, peer)))
     .filter(({ code }) => code === 'WRONG_CLUSTER' || code === 'WRONG_NODE');
   const down = nodes.flatMap(({ id, status }) =>
     status === null && !rejections.some(({ peer }) => peer === id) ? id : [],

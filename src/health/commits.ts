@@ -1,10 +1,10 @@
 /** Finds a leader that cannot commit, although it is connected to a majority. */
-import type { ClusterFacts } from './cluster-facts.ts';
+import type { HealthCheckInput } from './health-check-input.ts';
 import type { Finding } from './finding-causes.ts';
 import { formatDuration } from './format.ts';
 import { threshold } from './thresholds.ts';
 
-export function checkCommits({ responding, leader }: ClusterFacts): readonly Finding[] {
+export function checkCommits({ responding, leader }: HealthCheckInput): readonly Finding[] {
   const status = responding.find(({ id }) => id === leader)?.status;
   if (status === undefined || status.commitWaitMs === null) return [];
   // A leader that is behind has committed nothing in its term, so the outage before its election is not over.

@@ -1,12 +1,12 @@
 /** Finds problems in how the cluster is operated: versions, settings, hosts, certificates, access and backups. */
 import { isLoopback } from '../wire/names/networks.ts';
 import type { Finding } from './finding-causes.ts';
-import { DEMO_CLUSTER_NAME, renewalAdvice } from './suggested-commands.ts';
+import { DEMO_CLUSTER_NAME, renewalHint } from './suggested-commands.ts';
 import { formatDuration } from './format.ts';
-import type { ClusterFacts, RespondingNode } from './cluster-facts.ts';
+import type { HealthCheckInput, RespondingNode } from './health-check-input.ts';
 import { threshold } from './thresholds.ts';
 
-export function checkVersions({ responding }: ClusterFacts): readonly Finding[] {
+export function checkVersions({ responding }: HealthCheckInput): readonly Finding[] {
   const by = groupNodesBy(responding, ({ status }) => status.version);
   if (by.size < 2) return [];
   const [oldest] = [...by.keys()].toSorted((a, b) => a.localeCompare(b, 'en', { numeric: true }));
@@ -15,7 +15,7 @@ export function checkVersions({ responding }: ClusterFacts): readonly Finding[] 
   return [{ cause: 'version-skew', nodes, what, command: null }];
 }
 
-export function checkSettingsMatch({ responding, unreachable }: ClusterFacts): readonly Finding[] {
+export function checkSettingsMatch({ responding, unreachable }: HealthCheckInput): readonly Finding[] {
   const names = new Set(responding.flatMap(({ status }) => Object.keys(status.settings)));
   const compared = [...names].toSorted().flatMap((name): readonly Finding[] => {
     // Group the nodes by their value of this setting. Nodes whose version does not have the setting are left out.
@@ -36,7 +36,7 @@ export function checkSettingsMatch({ responding, unreachable }: ClusterFacts): r
  * Reports a host that runs so many voters that its failure would cost the cluster its quorum. Hosts are identified by
  * their peer address, so a host with two addresses counts as two hosts.
  */
-export function checkSharedHosts({ present, size }: ClusterFacts): readonly Finding[] {
+export function checkSharedHosts({ present, size }: HealthCheckInput): readonly Finding[] {
   const members = present[0]?.status.members.filter(({ role }) => role === 'voter') ?? [];
   const by = new Map<string, string[]>();
   for (const { id, peer } of members) by.set(hostOf(peer), [...(by.get(hostOf(peer)) ?? []), id]);
@@ -55,7 +55,7 @@ export function checkSharedHosts({ present, size }: ClusterFacts): readonly Find
   return [{ cause: 'single-host', nodes, what, command: null }];
 }
 
-export function checkInsecureAccess({ responding }: ClusterFacts): readonly Finding[] {
+export function checkInsecureAccess({ responding }: HealthCheckInput): readonly Finding[] {
   const open = responding.filter(({ client, status }) => status.insecure && !isLoopback(hostOf(client)));
   if (open.length === 0) return [];
   const addresses = open.map(({ client }) => client).join(', ');
@@ -67,7 +67,7 @@ export function checkInsecureAccess({ responding }: ClusterFacts): readonly Find
  * Reports a backup job that has stopped or, if no job is known, an overdue backup.
  * If a node has recorded no backup, its uptime is used as the time since the last backup.
  */
-export function checkBackups({ responding, unreachable }: ClusterFacts): readonly Finding[] {
+export function checkBackups({ responding, unreachable }: HealthCheckInput): readonly Finding[] {
   const ages = responding.map(({ status }) => status.backupMsAgo ?? status.uptimeMs);
   const ageMs = Math.min(...ages);
   const command = 'quorate snapshot save "$(date +%F).snapshot"';
@@ -84,7 +84,7 @@ export function checkBackups({ responding, unreachable }: ClusterFacts): readonl
 }
 
 /** Reports a backup job that cannot use its directory, and a log archive that has stopped since the last backup. */
-export function checkBackupDirectory({ responding, unreachable }: ClusterFacts): readonly Finding[] {
+export function checkBackupDirectory({ responding, unreachable }: HealthCheckInput): readonly Finding[] {
   const finding = { cause: 'backup-failing', nodes: [], command: null } as const;
   const [code] = responding.flatMap(({ status }) => status.backupFailure ?? []);
   if (code !== undefined) {
@@ -116,7 +116,7 @@ const END_OF_LIFE: Readonly<Record<string, string>> = {
  * Finds nodes on a Node.js that gets no more security fixes, each by its own wall-clock time. A version that is not in the
  * table is newer, and counts as supported.
  */
-export function checkNodejsVersion({ responding }: ClusterFacts): readonly Finding[] {
+export function checkNodejsVersion({ responding }: HealthCheckInput): readonly Finding[] {
   return Object.entries(END_OF_LIFE).flatMap(([major, end]): readonly Finding[] => {
     const nodes = responding
       .filter(({ status }) => status.nodejs?.startsWith(`${major}.`) === true)
@@ -128,7 +128,7 @@ export function checkNodejsVersion({ responding }: ClusterFacts): readonly Findi
   });
 }
 
-export function checkNodejsHooks({ responding }: ClusterFacts): readonly Finding[] {
+export function checkNodejsHooks({ responding }: HealthCheckInput): readonly Finding[] {
   const affected = responding.filter(({ status }) => status.brokenHooks.length > 0);
   return [...groupNodesBy(affected, ({ status }) => status.brokenHooks.join(', '))].map(
     ([broken, nodes]) => ({
@@ -141,7 +141,7 @@ export function checkNodejsHooks({ responding }: ClusterFacts): readonly Finding
 }
 
 /** Finds certificates that have expired or soon will. Without a valid certificate, a node cannot serve or start. */
-export function checkCertificates(facts: ClusterFacts): readonly Finding[] {
+export function checkCertificates(facts: HealthCheckInput): readonly Finding[] {
   const dated = facts.responding.flatMap((node) => {
     const { certificateValidMs: validMs } = node.status;
     return validMs === null ? [] : [{ ...node, validMs }];
@@ -166,14 +166,14 @@ function certificateFinding(
     {
       cause,
       nodes,
-      what: `the certificate of ${nodes.join(', ')} ${how}. ${renewalAdvice(nodes)}`,
+      what: `the certificate of ${nodes.join(', ')} ${how}. ${renewalHint(nodes)}`,
       command: null,
     },
   ];
 }
 
 /** Reports each user once for its certificates and once for its tokens, with the earliest expiry. */
-export function checkClientCredentials({ responding }: ClusterFacts): readonly Finding[] {
+export function checkClientCredentials({ responding }: HealthCheckInput): readonly Finding[] {
   const all = responding
     .flatMap(({ status }) => status.expiringCredentials)
     .toSorted((a, b) => a.validMs - b.validMs);
@@ -198,7 +198,7 @@ export function checkClientCredentials({ responding }: ClusterFacts): readonly F
 }
 
 /** If there never was a drill, the longest uptime counts as the time without one. */
-export function checkDrills({ responding, size }: ClusterFacts): readonly Finding[] {
+export function checkDrills({ responding, size }: HealthCheckInput): readonly Finding[] {
   const ageMs = Math.max(...responding.map(({ status }) => status.drillMsAgo ?? status.uptimeMs));
   if (size < 3 || ageMs <= threshold('drillMs')) return [];
   const what = `no failover drill for ${formatDuration(ageMs)}: run one to measure the client impact of a leader failure`;

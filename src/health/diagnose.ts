@@ -2,7 +2,12 @@
  * Decides from the statuses of its nodes how healthy a cluster is. Every command and the console show this result.
  */
 import { type FindingCause, CAUSES, type Finding, sortBySeverity } from './finding-causes.ts';
-import { availableVoters, type ClusterFacts, toClusterFacts, replicatingVoters } from './cluster-facts.ts';
+import {
+  availableVoters,
+  type HealthCheckInput,
+  toHealthCheckInput,
+  replicatingVoters,
+} from './health-check-input.ts';
 import { SPLIT_BRAIN_HINT, describeSplitBrain, checkInitialized } from './cluster-identity.ts';
 import {
   checkBackupDirectory,
@@ -20,24 +25,24 @@ import {
 import { checkCommits } from './commits.ts';
 import { checkImport } from './import.ts';
 import { checkLostWrites } from './lost-writes.ts';
-import { checkLinks, withoutEffectsOfPartition } from './links.ts';
-import { checkNextStart } from './next-start.ts';
+import { checkLinks, suppressPartitionSymptoms } from './links.ts';
+import { checkRestartReadiness } from './next-start.ts';
 import { checkRecentIncidents } from './recent-incidents.ts';
 import { checkClockSkew, checkMemory, checkDiskSpace, checkLatencies, checkSnapshots } from './resources.ts';
 import {
   checkMembershipChanges,
-  checkForkedHistories,
+  checkDivergedHistories,
   checkUnreachableNodes,
   checkQuorum,
   checkRespondingNodes,
   checkStateIntegrity,
 } from './members.ts';
-import { checkDuplicateNodes, checkRejectedNodes, withoutEffectsOf } from './rejections.ts';
+import { checkDuplicateNodes, checkRejectedNodes, suppressRejectionSymptoms } from './rejections.ts';
 import { type ClusterReport, statusesOf } from './report.ts';
 import { checkTableQuotas, checkFencedWrites } from './table-quotas.ts';
 import { checkZones, describeZones, type ZoneHealth } from './zones.ts';
 
-export interface ClusterHealth extends Pick<ClusterFacts, 'leader' | 'size' | 'needed'> {
+export interface ClusterHealth extends Pick<HealthCheckInput, 'leader' | 'size' | 'needed'> {
   /** All findings, the worst first. */
   readonly findings: readonly Finding[];
   /** The findings with which `quorate status --check` fails. */
@@ -50,8 +55,8 @@ export interface ClusterHealth extends Pick<ClusterFacts, 'leader' | 'size' | 'n
   readonly zones: readonly ZoneHealth[];
 }
 
-const CHECKS: readonly ((facts: ClusterFacts) => readonly Finding[])[] = [
-  checkForkedHistories,
+const CHECKS: readonly ((facts: HealthCheckInput) => readonly Finding[])[] = [
+  checkDivergedHistories,
   checkQuorum,
   checkCommits,
   checkUnreachableNodes,
@@ -71,7 +76,7 @@ const CHECKS: readonly ((facts: ClusterFacts) => readonly Finding[])[] = [
   checkClockSkew,
   checkCertificates,
   checkClientCredentials,
-  checkNextStart,
+  checkRestartReadiness,
   checkSettingsMatch,
   checkVersions,
   checkNodejsHooks,
@@ -90,7 +95,7 @@ const NOT_ONE_CLUSTER: ReadonlySet<FindingCause> = new Set([
 ]);
 
 export function diagnose(report: ClusterReport): ClusterHealth {
-  const facts = toClusterFacts(report);
+  const facts = toHealthCheckInput(report);
   const { leader, size, needed } = facts;
   const findings = sortBySeverity([...runChecks(facts), ...checkLostWrites(facts)]);
   const failedChecks = findings.filter((finding) => failsStatusCheck(finding, report));
@@ -102,14 +107,14 @@ export function diagnose(report: ClusterReport): ClusterHealth {
 }
 
 /** The checks assume one cluster. With several or none, they would blame the network for the missing connections. */
-function runChecks(facts: ClusterFacts): readonly Finding[] {
+function runChecks(facts: HealthCheckInput): readonly Finding[] {
   const { report } = facts;
   const conflict = describeSplitBrain(report.nodes);
   if (conflict !== null) {
     const nodes = [...new Set(statusesOf(report.nodes).map(({ id }) => id))];
     return [
       { cause: 'split-brain', nodes, what: `${conflict}. To fix this, ${SPLIT_BRAIN_HINT}`, command: null },
-      ...checkForkedHistories(facts),
+      ...checkDivergedHistories(facts),
     ];
   }
   const waiting = checkInitialized(report);
@@ -118,7 +123,7 @@ function runChecks(facts: ClusterFacts): readonly Finding[] {
   const found = CHECKS.flatMap((check) => check(facts));
   return [
     ...rejected,
-    ...withoutEffectsOfPartition(withoutEffectsOf(rejected, found)),
+    ...suppressPartitionSymptoms(suppressRejectionSymptoms(rejected, found)),
     ...checkRecentIncidents(facts, found),
   ];
 }

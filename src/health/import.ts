@@ -1,8 +1,8 @@
 /** The check for an import that has not finished. */
-import type { ClusterFacts } from './cluster-facts.ts';
+import type { HealthCheckInput } from './health-check-input.ts';
 import type { Finding } from './finding-causes.ts';
 
-export function checkImport({ present }: ClusterFacts): readonly Finding[] {
+export function checkImport({ present }: HealthCheckInput): readonly Finding[] {
   const [newest] = present.toSorted((a, b) => b.status.appliedIndex - a.status.appliedIndex);
   if (newest?.status.isImporting !== true) return [];
   const what = `an import is incomplete (${newest.status.keyCount} keys copied), so client requests are rejected. If quorate import etcd is no longer running, rerun it, or run quorate import abort to delete the imported keys`;

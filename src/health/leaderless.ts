@@ -14,7 +14,7 @@ export interface LeaderObservation {
  * Returns how long the cluster had no leader, or 0 if that is unknown. A node that was isolated reports too much, and one
  * that was paused or restarted too little. So only the nodes that saw the election count, and they must agree.
  */
-export function agreedLeaderlessMs(observations: readonly LeaderObservation[]): number {
+export function leaderlessDurationMs(observations: readonly LeaderObservation[]): number {
   const electedAt = Math.min(...observations.map(({ at }) => at));
   const times = observations.flatMap(({ at, leaderlessMs }) =>
     at - electedAt < SAME_EVENT_WINDOW_MS ? leaderlessMs : [],

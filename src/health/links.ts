@@ -1,12 +1,12 @@
 /** Finds nodes that are not connected, from what both of them report. A partition is one finding. */
-import { isLinked } from '../admin/status.ts';
+import { isConnectedTo } from '../admin/status.ts';
 import type { Finding } from './finding-causes.ts';
 import { probePeerCommand } from './suggested-commands.ts';
-import { type ClusterFacts, rejectionBetween, type RespondingNode } from './cluster-facts.ts';
+import { type HealthCheckInput, findPeerRejection, type RespondingNode } from './health-check-input.ts';
 
 const NETWORK_ADVICE = 'check firewall rules, routing and the peer addresses';
 
-export function checkLinks(facts: ClusterFacts): readonly Finding[] {
+export function checkLinks(facts: HealthCheckInput): readonly Finding[] {
   // Skip nodes that are still starting or are empty, because they have not connected to their peers yet. A retired node
   // keeps no connection.
   const nodes = facts.responding.filter(
@@ -28,7 +28,7 @@ export function checkLinks(facts: ClusterFacts): readonly Finding[] {
 }
 
 function checkLinkBetween(
-  facts: ClusterFacts,
+  facts: HealthCheckInput,
   one: RespondingNode,
   other: RespondingNode,
 ): Finding | 'missing' | null {
@@ -36,7 +36,7 @@ function checkLinkBetween(
   const back = isLinkedOrUnlisted(other, one.id);
   if (there && back) return null;
   const nodes = [one.id, other.id];
-  const rejection = rejectionBetween(facts, one.id, other.id);
+  const rejection = findPeerRejection(facts, one.id, other.id);
   if (rejection !== undefined) {
     const what = `${one.id} and ${other.id} reject each other: ${rejection}`;
     return { cause: 'link-missing', nodes, what, command: null };
@@ -58,14 +58,14 @@ function isLinkedOrUnlisted({ status }: RespondingNode, to: string): boolean {
 }
 
 /** Returns the nodes that `first` reaches, also through others, sorted. A rejection shows that the network works. */
-function groupOf(facts: ClusterFacts, first: string): readonly string[] {
+function groupOf(facts: HealthCheckInput, first: string): readonly string[] {
   const reports = (from: string, to: string): boolean =>
-    facts.responding.some(({ id, status }) => id === from && isLinked(status, to));
+    facts.responding.some(({ id, status }) => id === from && isConnectedTo(status, to));
   const group = new Set([first]);
   for (const member of group) {
     for (const { id } of facts.report.nodes) {
       if (group.has(id)) continue;
-      if (reports(member, id) || reports(id, member) || rejectionBetween(facts, member, id) !== undefined)
+      if (reports(member, id) || reports(id, member) || findPeerRejection(facts, member, id) !== undefined)
         group.add(id);
     }
   }
@@ -73,7 +73,7 @@ function groupOf(facts: ClusterFacts, first: string): readonly string[] {
 }
 
 /** The affected nodes are those outside the leader's group, or without a leader outside the largest group. */
-function describePartition(facts: ClusterFacts, ids: readonly string[]): readonly Finding[] {
+function describePartition(facts: HealthCheckInput, ids: readonly string[]): readonly Finding[] {
   const groups = new Map(ids.map((id) => groupOf(facts, id)).map((group) => [group.join(), group]));
   const leads = (group: readonly string[]): number => Number(group.includes(facts.leader ?? ''));
   const [main, ...others] = [...groups.values()].toSorted(
@@ -94,7 +94,7 @@ function describePartition(facts: ClusterFacts, ids: readonly string[]): readonl
 }
 
 function describeMissingLinks(
-  facts: ClusterFacts,
+  facts: HealthCheckInput,
   pairs: readonly (readonly [string, string])[],
 ): readonly Finding[] {
   const [first] = pairs;
@@ -113,7 +113,7 @@ export function formatPairs(pairs: readonly (readonly string[])[]): string {
 }
 
 /** Leaves out the findings that only repeat that a zone is isolated, or that the network is split. */
-export function withoutEffectsOfPartition(findings: readonly Finding[]): readonly Finding[] {
+export function suppressPartitionSymptoms(findings: readonly Finding[]): readonly Finding[] {
   const nodesOf = (cause: Finding['cause']): readonly string[] =>
     findings.flatMap((finding) => (finding.cause === cause ? finding.nodes : []));
   const inIsolatedZones = nodesOf('zone-isolated');

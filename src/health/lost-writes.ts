@@ -1,12 +1,12 @@
 /** The check for old data that a node keeps because it may have writes that the cluster lacks. */
 import { shellQuote } from '../wire/bytes/printable.ts';
-import type { ClusterFacts } from './cluster-facts.ts';
+import type { HealthCheckInput } from './health-check-input.ts';
 import type { Finding } from './finding-causes.ts';
 import { currentMembers, statusesOf } from './report.ts';
 import type { NodeStatus } from '../admin/status.ts';
 import { withHostComment } from './suggested-commands.ts';
 
-export function checkLostWrites({ report }: ClusterFacts): readonly Finding[] {
+export function checkLostWrites({ report }: HealthCheckInput): readonly Finding[] {
   const statuses = statusesOf(report.nodes);
   const members = currentMembers(report).map(({ id }) => id);
   return [...checkRetainedDirectories(statuses, members), ...checkOldNodes(statuses, members)];

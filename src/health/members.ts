@@ -1,7 +1,7 @@
 /** Finds members that are missing or not working, and reports what that means for the quorum. */
 import type { Finding } from './finding-causes.ts';
-import type { UnreachableNode, ClusterFacts, RespondingNode } from './cluster-facts.ts';
-import { availableVoters, isRejoining, rejectionBetween, replicatingVoters } from './cluster-facts.ts';
+import type { UnreachableNode, HealthCheckInput, RespondingNode } from './health-check-input.ts';
+import { availableVoters, isRejoining, findPeerRejection, replicatingVoters } from './health-check-input.ts';
 import { SPLIT_BRAIN_HINT } from './cluster-identity.ts';
 import { unreachableVotersHint, describeQuorumLoss, votersWithoutData } from './quorum-loss.ts';
 import { withHostComment, probeCommand, probePeerCommand, startNodeCommand } from './suggested-commands.ts';
@@ -14,15 +14,15 @@ import {
   NO_RESPONSE,
   type NodeReport,
   statusesOf,
-  votersNoun,
+  votersLabel,
 } from './report.ts';
 import type { NodeStatus } from '../admin/status.ts';
 import { threshold } from './thresholds.ts';
 
-export function checkQuorum(facts: ClusterFacts): readonly Finding[] {
+export function checkQuorum(facts: HealthCheckInput): readonly Finding[] {
   const { size, needed, leader } = facts;
   const available = availableVoters(facts);
-  const all = `${size} ${votersNoun(facts.report)}`;
+  const all = `${size} ${votersLabel(facts.report)}`;
   if (available.length < needed) {
     const what = `no quorum, writes are unavailable: ${available.length} of ${all} available, ${needed} required${unreachableVotersHint(facts)}`;
     const nodes = missingVoters(facts, available);
@@ -63,17 +63,20 @@ export function checkQuorum(facts: ClusterFacts): readonly Finding[] {
 }
 
 /** Returns the voters that are not in `counted`. Each has a finding of its own, with the remedy. */
-function missingVoters({ present, absent }: ClusterFacts, counted: readonly NodeReport[]): readonly string[] {
+function missingVoters(
+  { present, absent }: HealthCheckInput,
+  counted: readonly NodeReport[],
+): readonly string[] {
   return [...present, ...absent].flatMap((node) => (counted.includes(node) ? [] : node.id));
 }
 
-export function checkUnreachableNodes(facts: ClusterFacts): readonly Finding[] {
+export function checkUnreachableNodes(facts: HealthCheckInput): readonly Finding[] {
   // The first response of a node may still be on its way, which is no finding if the node is known to run.
   const failed = facts.unreachable.filter(({ error, linkedBy }) => error !== null || linkedBy.length === 0);
   return failed.map((node) => absentMemberFinding(facts, node));
 }
 
-function absentMemberFinding(facts: ClusterFacts, node: UnreachableNode): Finding {
+function absentMemberFinding(facts: HealthCheckInput, node: UnreachableNode): Finding {
   const { id, client, error, linkedBy } = node;
   const nodes = [id];
   const at = client === '' ? '' : ` at ${client}`;
@@ -118,7 +121,7 @@ function absentMemberFinding(facts: ClusterFacts, node: UnreachableNode): Findin
 /**
  * Reports each member that joins or leaves, to show an operator why `quorate member add` or `remove` has not finished yet.
  */
-export function checkMembershipChanges({ report }: ClusterFacts): readonly Finding[] {
+export function checkMembershipChanges({ report }: HealthCheckInput): readonly Finding[] {
   const members = currentMembers(report);
   const awaited = pendingMembers(report).map(({ id, peerUrls }): Finding => {
     const node = peerUrls.length === 0 ? 'its node' : `a node at ${peerUrls.join(' or ')}`;
@@ -142,7 +145,7 @@ export function checkMembershipChanges({ report }: ClusterFacts): readonly Findi
   return [...changing, ...awaited];
 }
 
-export function checkRespondingNodes(facts: ClusterFacts): readonly Finding[] {
+export function checkRespondingNodes(facts: HealthCheckInput): readonly Finding[] {
   return facts.responding.flatMap((node) => [
     ...checkNodeLifecyclePhase(facts, node),
     ...checkFollowsLeader(facts, node),
@@ -150,11 +153,14 @@ export function checkRespondingNodes(facts: ClusterFacts): readonly Finding[] {
   ]);
 }
 
-function isRejoiningVoter({ replicas }: ClusterFacts, id: string, status: NodeStatus): boolean {
+function isRejoiningVoter({ replicas }: HealthCheckInput, id: string, status: NodeStatus): boolean {
   return !replicas.includes(id) && isRejoining(status);
 }
 
-function checkNodeLifecyclePhase(facts: ClusterFacts, { id, status }: RespondingNode): readonly Finding[] {
+function checkNodeLifecyclePhase(
+  facts: HealthCheckInput,
+  { id, status }: RespondingNode,
+): readonly Finding[] {
   const { phase, waitingFor, uptimeMs } = status;
   const state = `${id} is ${phase}${waitingFor === '' ? '' : `: ${waitingFor}`}`;
   if (phase === 'stalled') {
@@ -192,7 +198,7 @@ function checkNodeLifecyclePhase(facts: ClusterFacts, { id, status }: Responding
   return [{ cause: 'node-starting', nodes: [id], what, command }];
 }
 
-function checkFollowsLeader(facts: ClusterFacts, { id, status }: RespondingNode): readonly Finding[] {
+function checkFollowsLeader(facts: HealthCheckInput, { id, status }: RespondingNode): readonly Finding[] {
   const { leader, seenByLeader } = facts;
   if (
     leader === null ||
@@ -206,14 +212,14 @@ function checkFollowsLeader(facts: ClusterFacts, { id, status }: RespondingNode)
   if (status.leader === leader && !isUnlinked) return [];
   const view = status.leader === null ? 'has no leader' : `follows ${status.leader}`;
   const what = `${leader} is the leader, but ${id} ${status.leader === leader ? `is not connected to it${facts.replicas.includes(id) ? '' : ' as a voter'}` : view}`;
-  const rejection = rejectionBetween(facts, id, leader);
+  const rejection = findPeerRejection(facts, id, leader);
   if (rejection !== undefined)
     return [{ cause: 'node-isolated', nodes: [id], what: `${what}: ${rejection}`, command: null }];
   return [{ cause: 'node-isolated', nodes: [id], what, command: probePeerCommand(facts, id, leader) }];
 }
 
 function checkReplicationLag(
-  { present, seenByLeader }: ClusterFacts,
+  { present, seenByLeader }: HealthCheckInput,
   { id, status }: RespondingNode,
 ): readonly Finding[] {
   if (status.phase !== 'serving') return [];
@@ -235,7 +241,7 @@ function checkReplicationLag(
 }
 
 /** Reports a replica whose state is old, which is what a recovery from it would lose. Without a leader, all are old. */
-function checkStaleness({ leader }: ClusterFacts, { id, status }: RespondingNode): readonly Finding[] {
+function checkStaleness({ leader }: HealthCheckInput, { id, status }: RespondingNode): readonly Finding[] {
   const { phase, isCatchingUp, stalenessMs: ageMs } = status;
   if (phase !== 'serving' || leader === null) return [];
   if (ageMs === null ? !isCatchingUp : ageMs <= threshold('stalenessMs')) return [];
@@ -247,7 +253,7 @@ function checkStaleness({ leader }: ClusterFacts, { id, status }: RespondingNode
 }
 
 /** Reports each node that has stopped because of a fork. If none has yet, reports any one fork. */
-export function checkForkedHistories({ report }: ClusterFacts): readonly Finding[] {
+export function checkDivergedHistories({ report }: HealthCheckInput): readonly Finding[] {
   const all = statusesOf(report.nodes).flatMap(({ forks }) => forks);
   const byNode = new Map(all.filter(({ stopped }) => stopped !== null).map((fork) => [fork.stopped, fork]));
   return (byNode.size > 0 ? [...byNode.values()] : all.slice(0, 1)).map(({ stopped, message }) => ({
@@ -261,7 +267,7 @@ export function checkForkedHistories({ report }: ClusterFacts): readonly Finding
   }));
 }
 
-export function checkStateIntegrity({ responding }: ClusterFacts): readonly Finding[] {
+export function checkStateIntegrity({ responding }: HealthCheckInput): readonly Finding[] {
   const [undecided] = responding.flatMap(({ status }) => status.integrity.undecided ?? []);
   if (undecided === undefined) return [];
   // A running node does not back up a state that may be wrong.

@@ -1,9 +1,9 @@
 /** Reports what would stop the next start of a node. The node finds that itself (server/node/next-start.ts). */
-import type { ClusterFacts } from './cluster-facts.ts';
+import type { HealthCheckInput } from './health-check-input.ts';
 import type { Finding } from './finding-causes.ts';
 import { statusesOf } from './report.ts';
 
-export function checkNextStart({ report }: ClusterFacts): readonly Finding[] {
+export function checkRestartReadiness({ report }: HealthCheckInput): readonly Finding[] {
   const nodesByText = new Map<string, readonly string[]>();
   for (const { id, startProblems = [] } of statusesOf(report.nodes)) {
     for (const { message, hint } of startProblems) {

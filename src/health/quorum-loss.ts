@@ -1,17 +1,17 @@
 /** Says what to do about a missing majority. It calls data lost only if the nodes that should have it say so themselves. */
-import { type ClusterFacts, isStranded } from './cluster-facts.ts';
+import { type HealthCheckInput, isRejoinStalled } from './health-check-input.ts';
 import type { Finding } from './finding-causes.ts';
 import { currentMembers, statusesOf } from './report.ts';
-import { isLinked, type NodeStatus } from '../admin/status.ts';
+import { isConnectedTo, type NodeStatus } from '../admin/status.ts';
 
 /** Returns the voters that run without the data with which they voted. Without a leader they cannot get a vote again. */
-export function votersWithoutData({ present, report, leader }: ClusterFacts): readonly string[] {
+export function votersWithoutData({ present, report, leader }: HealthCheckInput): readonly string[] {
   if (leader !== null) return [];
   const members = statusesOf(report.nodes).filter(({ clusterId }) => clusterId !== null);
   // An initial member that the members accept only lacks the record of the bootstrap, which they send again.
-  const isAccepted = (id: string): boolean => members.some((member) => isLinked(member, id));
+  const isAccepted = (id: string): boolean => members.some((member) => isConnectedTo(member, id));
   return present.flatMap(({ id, status }) =>
-    (isEmpty(status) && !isAccepted(id)) || isStranded(status) ? id : [],
+    (isEmpty(status) && !isAccepted(id)) || isRejoinStalled(status) ? id : [],
   );
 }
 
@@ -21,7 +21,7 @@ function isEmpty({ clusterId, incarnation }: NodeStatus): boolean {
 }
 
 /** Returns the sentence and the command for a cluster that cannot have a majority again by itself; otherwise null. */
-export function describeQuorumLoss(facts: ClusterFacts): Pick<Finding, 'what' | 'command'> | null {
+export function describeQuorumLoss(facts: HealthCheckInput): Pick<Finding, 'what' | 'command'> | null {
   const { report, size, needed } = facts;
   const lost = votersWithoutData(facts);
   const statuses = statusesOf(report.nodes);
@@ -51,7 +51,7 @@ export function describeQuorumLoss(facts: ClusterFacts): Pick<Finding, 'what' | 
   return { what, command: 'quorate recover --dry-run' };
 }
 
-function describeTotalLoss({ report }: ClusterFacts): Pick<Finding, 'what' | 'command'> {
+function describeTotalLoss({ report }: HealthCheckInput): Pick<Finding, 'what' | 'command'> {
   const peers = currentMembers(report).map(({ id, peer }) => `${id}=${peer}`);
   const cluster = statusesOf(report.nodes)[0]?.cluster;
   const what =
@@ -64,7 +64,7 @@ function describeTotalLoss({ report }: ClusterFacts): Pick<Finding, 'what' | 'co
 }
 
 /** Returns what to add about voters that do not respond, if the majority depends on them. They may still run. */
-export function unreachableVotersHint(facts: ClusterFacts): string {
+export function unreachableVotersHint(facts: HealthCheckInput): string {
   const gone = facts.absent.flatMap(({ id, linkedBy }) => (linkedBy.length === 0 ? id : []));
   if (facts.size - votersWithoutData(facts).length - gone.length >= facts.needed) return '';
   const doubt =

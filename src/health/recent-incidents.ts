@@ -1,6 +1,6 @@
 /** Finds what has gone wrong repeatedly in the last 15 minutes, although it may work at this moment. */
 import { INCIDENT_WINDOW_MS, type IncidentKind, type Incidents, SLOW_MS } from '../admin/incidents.ts';
-import type { ClusterFacts } from './cluster-facts.ts';
+import type { HealthCheckInput } from './health-check-input.ts';
 import type { Finding } from './finding-causes.ts';
 import { formatDuration } from './format.ts';
 import { formatPairs } from './links.ts';
@@ -16,7 +16,10 @@ interface Counted extends Incidents {
 type Select = (kind: IncidentKind, minCount?: number) => readonly Counted[];
 
 /** `present` has the findings about the present. A slow process or disk explains late messages, and is named instead. */
-export function checkRecentIncidents(facts: ClusterFacts, present: readonly Finding[]): readonly Finding[] {
+export function checkRecentIncidents(
+  facts: HealthCheckInput,
+  present: readonly Finding[],
+): readonly Finding[] {
   const members = new Set([...facts.responding, ...facts.unreachable].map(({ id }) => id));
   const all = facts.responding
     .flatMap(({ id, status }) => status.incidents.map((each) => ({ ...each, by: id })))

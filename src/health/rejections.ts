@@ -1,19 +1,19 @@
 /** Finds nodes that run, but that the cluster rejects: for their certificate, for their cluster name, or as a copy. */
-import type { ClusterFacts } from './cluster-facts.ts';
+import type { HealthCheckInput } from './health-check-input.ts';
 import type { Finding, FindingCause } from './finding-causes.ts';
 import { type NodeReport, statusesOf } from './report.ts';
-import { isLinked } from '../admin/status.ts';
-import { renewalAdvice } from './suggested-commands.ts';
+import { isConnectedTo } from '../admin/status.ts';
+import { renewalHint } from './suggested-commands.ts';
 
 /** Returns a finding for each node that must change before the others accept it. */
-export function checkRejectedNodes(facts: ClusterFacts): readonly Finding[] {
+export function checkRejectedNodes(facts: HealthCheckInput): readonly Finding[] {
   return facts.report.nodes.flatMap(
     (node) => checkClusterName(facts, node) ?? checkCertificate(facts, node) ?? [],
   );
 }
 
 /** The nodes with data have the right name, because a node does not start on the data of another cluster. */
-function checkClusterName({ report }: ClusterFacts, { id, status }: NodeReport): Finding | null {
+function checkClusterName({ report }: HealthCheckInput, { id, status }: NodeReport): Finding | null {
   const expected = statusesOf(report.nodes).find(({ clusterId }) => clusterId !== null)?.cluster;
   if (status?.clusterId !== null || expected === undefined || status.cluster === expected) return null;
   const what = `${id} was started with --cluster ${status.cluster}, but the cluster is named "${expected}": restart ${id} with --cluster ${expected}`;
@@ -21,7 +21,7 @@ function checkClusterName({ report }: ClusterFacts, { id, status }: NodeReport):
 }
 
 function checkCertificate(
-  { report }: ClusterFacts,
+  { report }: HealthCheckInput,
   { id, status, error, isUntrusted }: NodeReport,
 ): Finding | null {
   // `checkCertificates` reports a node that knows that its certificate has expired.
@@ -34,14 +34,14 @@ function checkCertificate(
   );
   const reason = rejections[0]?.message ?? (isUntrusted === true ? error : null);
   if ((reason ?? error)?.includes('CERT_HAS_EXPIRED') === true) {
-    const what = `the certificate of ${id} has expired: clients and nodes reject it. ${renewalAdvice([id])}`;
+    const what = `the certificate of ${id} has expired: clients and nodes reject it. ${renewalHint([id])}`;
     return { cause: 'certificate-expired', nodes: [id], what, command: null };
   }
   // A node with a foreign CA rejects the certificates of all others, which are connected to each other.
-  if (reason === null || others.some((other) => isLinked(other, id))) return null;
+  if (reason === null || others.some((other) => isConnectedTo(other, id))) return null;
   const by =
     rejections.length === 0 ? 'by this client' : `by ${rejections.map((each) => each.by).join(', ')}`;
-  const what = `${id} is running, but is rejected ${by}: ${reason}. ${renewalAdvice([id])}`;
+  const what = `${id} is running, but is rejected ${by}: ${reason}. ${renewalHint([id])}`;
   return { cause: 'certificate-rejected', nodes: [id], what, command: null };
 }
 
@@ -57,7 +57,7 @@ const EFFECTS_OF_REJECTION: ReadonlySet<FindingCause> = new Set([
 ]);
 
 /** Leaves out the findings that would blame the network or the process for what a rejection explains. */
-export function withoutEffectsOf(
+export function suppressRejectionSymptoms(
   rejected: readonly Finding[],
   findings: readonly Finding[],
 ): readonly Finding[] {
@@ -67,7 +67,7 @@ export function withoutEffectsOf(
   );
 }
 
-export function checkDuplicateNodes({ report }: ClusterFacts): readonly Finding[] {
+export function checkDuplicateNodes({ report }: HealthCheckInput): readonly Finding[] {
   const statuses = statusesOf(report.nodes);
   return report.nodes.flatMap(({ id, copyAt }): readonly Finding[] => {
     if (copyAt === undefined && !statuses.some(({ duplicateIds }) => duplicateIds.includes(id))) return [];

@@ -37,7 +37,7 @@ export interface ClusterReport {
   readonly term: number;
 }
 
-export function clusterReportOf(nodes: readonly NodeReport[]): ClusterReport {
+export function buildClusterReport(nodes: readonly NodeReport[]): ClusterReport {
   const statuses = statusesOf(nodes);
   const term = Math.max(0, ...statuses.map((status) => status.term));
   const leader = statuses.find((status) => status.role === 'leader' && status.term === term)?.id ?? null;
@@ -98,7 +98,7 @@ export function currentPlacement(report: ClusterReport): NodeStatus['placement']
 }
 
 /** Returns the word for the voters. Where every member votes, its users need not know of that difference. */
-export function votersNoun(report: ClusterReport): 'nodes' | 'voters' {
+export function votersLabel(report: ClusterReport): 'nodes' | 'voters' {
   const hasReplicas = currentMembers(report).some(({ role }) => role === 'replica');
   return currentPlacement(report) === null && !hasReplicas ? 'nodes' : 'voters';
 }

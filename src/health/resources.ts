@@ -3,11 +3,11 @@ import { LOW_SPACE_CLEAR_FACTOR } from '../wire/defaults.ts';
 import type { Finding } from './finding-causes.ts';
 import { withHostComment } from './suggested-commands.ts';
 import { formatDuration, formatFreeSpace, formatSize } from './format.ts';
-import type { ClusterFacts, RespondingNode } from './cluster-facts.ts';
+import type { HealthCheckInput, RespondingNode } from './health-check-input.ts';
 import { isLowOnDisk, type NodeStatus } from '../admin/status.ts';
 import { threshold } from './thresholds.ts';
 
-export function checkLatencies({ responding }: ClusterFacts): readonly Finding[] {
+export function checkLatencies({ responding }: HealthCheckInput): readonly Finding[] {
   const times = responding.map((node) => medianDiskSyncMs(node)).toSorted((a, b) => a - b);
   const middleMs = times[Math.floor((times.length - 1) / 2)] ?? 0;
   return responding.flatMap((node) => [...checkDiskLatency(node, middleMs), ...checkEventLoopDelay(node)]);
@@ -50,7 +50,7 @@ function eventLoopDelayMsOf({ status: { recent } }: RespondingNode): number {
   return recent.timerDelays.count < threshold('minSamples') ? 0 : recent.timerDelays.medianMs;
 }
 
-export function checkDiskSpace(facts: ClusterFacts): readonly Finding[] {
+export function checkDiskSpace(facts: HealthCheckInput): readonly Finding[] {
   const { responding } = facts;
   // A node that waits for space to open its data has not listed itself as low on disk space yet.
   const low = responding.filter(
@@ -88,7 +88,7 @@ export function checkDiskSpace(facts: ClusterFacts): readonly Finding[] {
 }
 
 /** Leaves out the nodes that are low on disk space, because `checkDiskSpace` names that cause. */
-export function checkSnapshots({ responding }: ClusterFacts): readonly Finding[] {
+export function checkSnapshots({ responding }: HealthCheckInput): readonly Finding[] {
   return responding.flatMap(({ id, status }): readonly Finding[] => {
     if (status.snapshotFailure === null || isLowOnDisk(status)) return [];
     const what = `${id} reports: ${status.snapshotFailure}. Its log will grow until a snapshot succeeds. Check its disk, and report a bug if the disk is healthy:`;
@@ -103,7 +103,7 @@ function formatNeededSpace({ reserveBytes }: NodeStatus): string {
 
 /** Returns the voters that are low on space or memory, if the leader rejects writes that grow the store. */
 function votersBlockingGrowth(
-  { present, absent }: ClusterFacts,
+  { present, absent }: HealthCheckInput,
   field: 'lowDiskMembers' | 'lowMemoryMembers',
 ): readonly string[] {
   const leader = present.find(({ status }) => status.role === 'leader' && status.rejectsGrowth)?.status;
@@ -114,7 +114,7 @@ function votersBlockingGrowth(
 }
 
 function formatNodesWithDetail(
-  { responding }: ClusterFacts,
+  { responding }: HealthCheckInput,
   ids: readonly string[],
   figure: (status: NodeStatus) => string,
 ): string {
@@ -126,7 +126,7 @@ function formatNodesWithDetail(
 }
 
 /** Finds nodes that are low on memory for keys. Keys are always kept in memory, so free disk space does not help. */
-export function checkMemory(facts: ClusterFacts): readonly Finding[] {
+export function checkMemory(facts: HealthCheckInput): readonly Finding[] {
   const nodes = votersBlockingGrowth(facts, 'lowMemoryMembers');
   if (nodes.length > 0) {
     const listed = formatNodesWithDetail(facts, nodes, formatHeapUsage);
@@ -171,7 +171,7 @@ function checkDiskFilling(nodes: readonly RespondingNode[]): readonly Finding[] 
   });
 }
 
-function checkCorruptFiles({ responding }: ClusterFacts): readonly Finding[] {
+function checkCorruptFiles({ responding }: HealthCheckInput): readonly Finding[] {
   return responding.flatMap(({ id, status: { integrity } }): readonly Finding[] => {
     if (integrity.corrupt.length === 0) return [];
     const what = `${id} is replacing corrupt data: ${integrity.corrupt.join(', ')}. Check whether the disk is failing:`;
@@ -190,7 +190,7 @@ function checkCorruptFiles({ responding }: ClusterFacts): readonly Finding[] {
  * Finds nodes whose wall clock differs from the median of all nodes. The local clock is not used as the reference,
  * because it may be wrong too.
  */
-export function checkClockSkew({ responding }: ClusterFacts): readonly Finding[] {
+export function checkClockSkew({ responding }: HealthCheckInput): readonly Finding[] {
   const offsets = responding.flatMap(({ id, status, requestTime }) => {
     if (status.wallClock === null || requestTime === undefined) return [];
     // How far the node's clock is ahead of the observer's, and the error margin of that estimate.

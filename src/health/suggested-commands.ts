@@ -3,13 +3,13 @@
  * a shell runs it. So whatever starts, stops or destroys something is said in words, and a command needs no editing.
  */
 import { shellQuote } from '../wire/bytes/printable.ts';
-import type { ClusterFacts } from './cluster-facts.ts';
+import type { HealthCheckInput } from './health-check-input.ts';
 
 /** The name of the cluster that `quorate demo` starts. */
 export const DEMO_CLUSTER_NAME = 'demo';
 
 /** Returns the command that starts node `id`, which is known only for the demo. */
-export function startNodeCommand({ responding }: ClusterFacts, id: string): string | null {
+export function startNodeCommand({ responding }: HealthCheckInput, id: string): string | null {
   const isDemo = responding[0]?.status.cluster === DEMO_CLUSTER_NAME;
   return isDemo ? `restart ${id}   # in the quorate demo shell, if it was started there` : null;
 }
@@ -36,7 +36,11 @@ export function probeCommand(address: string): string | null {
  * Returns a command that tests whether two nodes can connect. The one with the smaller ID dials (`shouldDial`), so a
  * test in the other direction could pass a firewall that separates them.
  */
-export function probePeerCommand({ responding }: ClusterFacts, one: string, other: string): string | null {
+export function probePeerCommand(
+  { responding }: HealthCheckInput,
+  one: string,
+  other: string,
+): string | null {
   const [from, to] = one < other ? [one, other] : [other, one];
   const member = responding.flatMap(({ status }) => status.members).find(({ id }) => id === to);
   const probe = probeCommand(member?.peer ?? '');
@@ -44,6 +48,6 @@ export function probePeerCommand({ responding }: ClusterFacts, one: string, othe
 }
 
 /** Says how to renew certificates. */
-export function renewalAdvice(ids: readonly string[]): string {
+export function renewalHint(ids: readonly string[]): string {
   return `Run quorate certs --renew ${ids.join(',')} with --dir set to the directory containing the cluster's ca.key, and copy the new files to the TLS directory of ${ids.length === 1 ? 'the' : 'each'} node. No restart is required`;
 }

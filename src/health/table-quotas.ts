@@ -4,7 +4,7 @@
  */
 import { escapeControlCharacters, shellQuote } from '../wire/bytes/printable.ts';
 import type { Finding } from './finding-causes.ts';
-import type { ClusterFacts } from './cluster-facts.ts';
+import type { HealthCheckInput } from './health-check-input.ts';
 import type { NodeStatus } from '../admin/status.ts';
 import { threshold } from './thresholds.ts';
 
@@ -26,12 +26,12 @@ const TABLES = [
  * Returns the counts of sessions, leases and fenced prefixes from the most up-to-date node. They are replicated state,
  * so one node is enough.
  */
-function tableUsageOf({ present }: ClusterFacts): TableUsage | null {
+function tableUsageOf({ present }: HealthCheckInput): TableUsage | null {
   const [newest] = present.toSorted((a, b) => b.status.appliedIndex - a.status.appliedIndex);
   return newest?.status.tables ?? null;
 }
 
-export function checkTableQuotas(facts: ClusterFacts): readonly Finding[] {
+export function checkTableQuotas(facts: HealthCheckInput): readonly Finding[] {
   const tables = tableUsageOf(facts);
   if (tables === null) return [];
   return TABLES.flatMap(({ table, rows, list, end, as }): readonly Finding[] => {
@@ -49,7 +49,7 @@ export function checkTableQuotas(facts: ClusterFacts): readonly Finding[] {
   });
 }
 
-export function checkFencedWrites(facts: ClusterFacts): readonly Finding[] {
+export function checkFencedWrites(facts: HealthCheckInput): readonly Finding[] {
   const lastFencedWrite = tableUsageOf(facts)?.lastFencedWrite ?? null;
   if (lastFencedWrite === null || lastFencedWrite.msAgo >= threshold('fencedMs')) return [];
   const [prefix, principal] = [

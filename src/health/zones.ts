@@ -6,11 +6,11 @@ import {
   ZONE_LOSS_TEXTS,
   type VoterShare,
 } from '../wire/names/zones.ts';
-import { type ClusterFacts, replicatingVoters, type RespondingNode } from './cluster-facts.ts';
+import { type HealthCheckInput, replicatingVoters, type RespondingNode } from './health-check-input.ts';
 import type { Finding } from './finding-causes.ts';
 import { formatDuration } from './format.ts';
 import { currentMembers, currentPlacement, type NodeReport, statusesOf } from './report.ts';
-import { isLinked, type MemberStatus } from '../admin/status.ts';
+import { isConnectedTo, type MemberStatus } from '../admin/status.ts';
 import { probePeerCommand, startNodeCommand } from './suggested-commands.ts';
 import { threshold } from './thresholds.ts';
 
@@ -39,13 +39,13 @@ export interface ZoneHealth {
 }
 
 /** Returns the zones of the members, sorted by name; none if no member has a zone. */
-export function describeZones(facts: ClusterFacts): readonly ZoneHealth[] {
+export function describeZones(facts: HealthCheckInput): readonly ZoneHealth[] {
   const members = currentMembers(facts.report);
   const zones = new Set(members.flatMap(({ zone }) => zone ?? []));
   return [...zones].toSorted().map((zone) => describeZone(facts, zone, members));
 }
 
-function describeZone(facts: ClusterFacts, zone: string, members: readonly MemberStatus[]): ZoneHealth {
+function describeZone(facts: HealthCheckInput, zone: string, members: readonly MemberStatus[]): ZoneHealth {
   const own = members.filter((member) => member.zone === zone);
   const nodes = own.map(({ id }) => id);
   const isOutside = ({ id }: { readonly id: string }): boolean => !nodes.includes(id);
@@ -79,15 +79,15 @@ function describeZone(facts: ClusterFacts, zone: string, members: readonly Membe
 function countConnected(voters: readonly NodeReport[], leader: string | null): number {
   const statuses = statusesOf(voters);
   if (leader !== null || statuses.length === 0) return voters.length;
-  return Math.max(...statuses.map((status) => voters.filter(({ id }) => isLinked(status, id)).length));
+  return Math.max(...statuses.map((status) => voters.filter(({ id }) => isConnectedTo(status, id)).length));
 }
 
 /** Returns the voters and replicas that respond, or to which a node that responds is connected. */
-function runningMembers({ responding, unreachable }: ClusterFacts): readonly { readonly id: string }[] {
+function runningMembers({ responding, unreachable }: HealthCheckInput): readonly { readonly id: string }[] {
   return [...responding, ...unreachable.filter(({ linkedBy }) => linkedBy.length > 0)];
 }
 
-function workingMembers(facts: ClusterFacts): readonly string[] {
+function workingMembers(facts: HealthCheckInput): readonly string[] {
   const isServing = (id: string): boolean => {
     const status = facts.responding.find((node) => node.id === id)?.status;
     return (
@@ -101,7 +101,7 @@ function workingMembers(facts: ClusterFacts): readonly string[] {
   return [...replicatingVoters(facts), ...replicas].map(({ id }) => id);
 }
 
-function stateOfZone(facts: ClusterFacts, nodes: readonly string[]): ZoneHealth['state'] {
+function stateOfZone(facts: HealthCheckInput, nodes: readonly string[]): ZoneHealth['state'] {
   const running = runningMembers(facts).map(({ id }) => id);
   const inside = running.filter((id) => nodes.includes(id));
   if (inside.length === 0) return 'down';
@@ -110,7 +110,7 @@ function stateOfZone(facts: ClusterFacts, nodes: readonly string[]): ZoneHealth[
   const notServing = facts.responding.filter((node) => !reports.includes(node)).map(({ id }) => id);
   const outside = running.filter((id) => !nodes.includes(id) && !notServing.includes(id));
   const isConnected = reports.some(({ id, status }) =>
-    (nodes.includes(id) ? outside : inside).some((other) => isLinked(status, other)),
+    (nodes.includes(id) ? outside : inside).some((other) => isConnectedTo(status, other)),
   );
   const hasEvidence = outside.length > 0 && reports.some(({ id }) => nodes.includes(id));
   // Of two sides that do not reach each other, the one with the leader is the cluster.
@@ -138,7 +138,7 @@ export function formatHealthyCount({ working, all }: HealthyCount): string {
 }
 
 /** Says whether the other zones could carry the present load; `-` if that is unknown. */
-export function formatLoadIfLost({ utilizationIfLost: share }: ZoneHealth): string {
+export function formatFailoverLoad({ utilizationIfLost: share }: ZoneHealth): string {
   if (share === null) return '-';
   return `${share > threshold('utilization') ? 'overload risk' : 'ok'} (${formatShare(share)} busy)`;
 }
@@ -147,7 +147,7 @@ function formatShare(share: number): string {
   return `${Math.ceil(100 * share)}%`;
 }
 
-export function checkZones(facts: ClusterFacts): readonly Finding[] {
+export function checkZones(facts: HealthCheckInput): readonly Finding[] {
   const zones = describeZones(facts);
   return [
     ...zones.flatMap((zone) => checkZoneState(facts, zone)),
@@ -157,7 +157,7 @@ export function checkZones(facts: ClusterFacts): readonly Finding[] {
   ];
 }
 
-function checkZoneState(facts: ClusterFacts, { zone, nodes, state }: ZoneHealth): readonly Finding[] {
+function checkZoneState(facts: HealthCheckInput, { zone, nodes, state }: ZoneHealth): readonly Finding[] {
   const [first = ''] = nodes;
   if (state === 'isolated') {
     const other = runningMembers(facts).find(({ id }) => !nodes.includes(id))?.id ?? first;
@@ -170,7 +170,10 @@ function checkZoneState(facts: ClusterFacts, { zone, nodes, state }: ZoneHealth)
   return [{ cause: 'zone-down', nodes, what, command: startNodeCommand(facts, first) }];
 }
 
-function checkVotersMatchPlacement(facts: ClusterFacts, zones: readonly ZoneHealth[]): readonly Finding[] {
+function checkVotersMatchPlacement(
+  facts: HealthCheckInput,
+  zones: readonly ZoneHealth[],
+): readonly Finding[] {
   const placement = currentPlacement(facts.report);
   if (placement === null || facts.leader === null) return [];
   const counts = zones.flatMap(({ zone, voters }) => (voters.all === 0 ? [] : { zone, count: voters.all }));
@@ -181,7 +184,10 @@ function checkVotersMatchPlacement(facts: ClusterFacts, zones: readonly ZoneHeal
   return [{ cause: 'placement-pending', nodes: [], what, command: 'quorate placement' }];
 }
 
-function checkLeaderZone({ report, leader }: ClusterFacts, zones: readonly ZoneHealth[]): readonly Finding[] {
+function checkLeaderZone(
+  { report, leader }: HealthCheckInput,
+  zones: readonly ZoneHealth[],
+): readonly Finding[] {
   const preferred = currentPlacement(report)
     ?.leaderZones.map((name) => zones.find(({ zone }) => zone === name))
     .find((zone) => (zone?.voters.working ?? 0) > 0);
@@ -201,7 +207,7 @@ function checkSpareCapacity(zones: readonly ZoneHealth[]): readonly Finding[] {
   return [{ cause: 'capacity-low', nodes: [], what, command: 'quorate top' }];
 }
 
-function checkBusyNodes({ responding }: ClusterFacts): readonly Finding[] {
+function checkBusyNodes({ responding }: HealthCheckInput): readonly Finding[] {
   const nodes = responding.flatMap(({ id, status }) =>
     (status.utilization ?? 0) > threshold('saturatedUtilization') ? id : [],
   );

@@ -1,7 +1,7 @@
 /** Requests the status of every node over HTTP. This works even if the cluster has no quorum. */
 import { requestFailureKind } from '../../admin/failures.ts';
 import { SPLIT_BRAIN_HINT, describeSplitBrain } from '../../health/cluster-identity.ts';
-import { clusterReportOf, currentMembers, NO_RESPONSE } from '../../health/report.ts';
+import { buildClusterReport, currentMembers, NO_RESPONSE } from '../../health/report.ts';
 import type { ClusterReport, NodeReport } from '../../health/report.ts';
 import type { MemberStatus } from '../../admin/status.ts';
 import { QuorateError } from '../../wire/errors.ts';
@@ -182,11 +182,11 @@ export function buildReport(
   }
   const absent = buildMissingMemberReports(
     up,
-    currentMembers(clusterReportOf(up)),
+    currentMembers(buildClusterReport(up)),
     unresponsive,
     nodeIdsByAddress,
   );
-  return clusterReportOf([...up, ...absent].toSorted((a, b) => a.id.localeCompare(b.id)));
+  return buildClusterReport([...up, ...absent].toSorted((a, b) => a.id.localeCompare(b.id)));
 }
 
 /**

@@ -1,5 +1,5 @@
 /** Formats the table of zones for a terminal, in the same way for `status` and `doctor`. */
-import { formatLoadIfLost, formatHealthyCount, type ZoneHealth } from '../../health/zones.ts';
+import { formatFailoverLoad, formatHealthyCount, type ZoneHealth } from '../../health/zones.ts';
 import { colorize } from '../terminal/format-error.ts';
 import type { Output } from '../terminal/output.ts';
 import { columnWidths, formatTableRow } from '../terminal/table.ts';
@@ -16,7 +16,7 @@ export function formatZones(
     health.state === 'up' ? health.state : colorize(color, 'red', health.state),
     formatHealthyCount(health.voters),
     formatHealthyCount(health.replicas),
-    formatLoadIfLost(health),
+    formatFailoverLoad(health),
     health.missingShare === 'minority' ? health.ifLost : colorize(color, 'yellow', health.ifLost),
   ]);
   const widths = columnWidths([COLUMNS, ...rows], Infinity);

@@ -5,7 +5,7 @@ import { pollUntil } from '../../base/wait.ts';
 import { initCluster } from '../cluster/init-cluster.ts';
 import { fetchClusterReport } from '../cluster/fetch-status.ts';
 import { type ClusterReport, statusesOf } from '../../health/report.ts';
-import { isLinked } from '../../admin/status.ts';
+import { isConnectedTo } from '../../admin/status.ts';
 import { toEnvName } from '../../server/config/flag-and-env-names.ts';
 import { clientMemoryFor, memoryBudgetFor } from '../../server/config/memory-limits.ts';
 import type { SettingKey } from '../../server/config/setting-definitions.ts';
@@ -110,7 +110,7 @@ export class DemoCluster {
       async () => statusesOf((await this.fetchReport()).nodes),
       (statuses) =>
         statuses.every((status) =>
-          statuses.every(({ id }) => isLinked(status, id) !== isAcross(status.id, id)),
+          statuses.every(({ id }) => isConnectedTo(status, id) !== isAcross(status.id, id)),
         ),
     );
   }

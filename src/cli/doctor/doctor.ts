@@ -2,7 +2,7 @@
 import { CAUSES, type Finding, needsAction } from '../../health/finding-causes.ts';
 import { describeSplitBrain } from '../../health/cluster-identity.ts';
 import { diagnose, type ClusterHealth } from '../../health/diagnose.ts';
-import { type ClusterReport, statusesOf, currentVoters, votersNoun } from '../../health/report.ts';
+import { type ClusterReport, statusesOf, currentVoters, votersLabel } from '../../health/report.ts';
 import { threshold } from '../../health/thresholds.ts';
 import { INIT_MIN_UPTIME_MS } from '../../wire/defaults.ts';
 import { formatFindings } from '../cluster/format-findings.ts';
@@ -85,5 +85,5 @@ function formatSummary({ report, leader, findings }: Diagnosis): string {
   const verdict = alarms === 0 ? 'no problems' : `${alarms} ${alarms === 1 ? 'problem' : 'problems'}`;
   const where = report.leader === null ? ' (unreachable from this host)' : '';
   const leadership = leader === null ? 'no leader' : `leader ${leader}${where}`;
-  return `${responding} of ${nodes.length} ${votersNoun(report)} responding, ${leadership}: ${verdict}.`;
+  return `${responding} of ${nodes.length} ${votersLabel(report)} responding, ${leadership}: ${verdict}.`;
 }

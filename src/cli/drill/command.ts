@@ -2,7 +2,7 @@
 import type { Command } from 'commander';
 import { QuorateError } from '../../wire/errors.ts';
 import { flagWithoutEnv, choiceParser, quantityParser } from '../command/flags.ts';
-import { FAULT_MS, FAULTS, type FaultName } from '../../admin/faults.ts';
+import { FAULT_DURATION_MS, FAULTS, type FaultName } from '../../admin/faults.ts';
 import type { RunWithClient } from '../command/context.ts';
 
 interface DrillFlags {
@@ -24,8 +24,8 @@ export function addDrillCommands(parent: Command, run: RunWithClient): readonly 
     .addOption(
       flagWithoutEnv(
         '--for <TIME>',
-        `fault duration; at most ${FAULT_MS.max / 1_000}s, default ${FAULT_MS.default / 1_000}s`,
-        quantityParser('duration', FAULT_MS.min, FAULT_MS.max),
+        `fault duration; at most ${FAULT_DURATION_MS.max / 1_000}s, default ${FAULT_DURATION_MS.default / 1_000}s`,
+        quantityParser('duration', FAULT_DURATION_MS.min, FAULT_DURATION_MS.max),
       ),
     )
     .addOption(flagWithoutEnv('--dry-run', 'check preconditions and show the plan without injecting a fault'))
@@ -35,7 +35,7 @@ export function addDrillCommands(parent: Command, run: RunWithClient): readonly 
         throw new QuorateError('INVALID_ARGUMENT', `FAULT is required: ${FAULTS.join(' or ')}`);
       await run(command, async (session) => {
         const { runDrill } = await import('./run-drill.ts');
-        const faultRequest = { fault, forMs: flags.for ?? FAULT_MS.default };
+        const faultRequest = { fault, forMs: flags.for ?? FAULT_DURATION_MS.default };
         await runDrill(session, faultRequest, flags.dryRun === true);
       });
     });

@@ -1,7 +1,12 @@
 /** Reads the cluster's event log, and adds the measurements of a drill to it. */
 import { clusterClient } from '../cluster/cluster-client.ts';
 import type { RequestContext } from '../cluster/connection.ts';
-import { type DrillMeasurements, type DrillRecord, drillSchema, wellFormed } from '../../admin/event-log.ts';
+import {
+  type DrillMeasurements,
+  type DrillRecord,
+  drillSchema,
+  filterBySchema,
+} from '../../admin/event-log.ts';
 import { distinctOutages } from './failovers.ts';
 import { type FailoverRecord, failoverSchema } from '../../admin/event-log.ts';
 
@@ -10,8 +15,8 @@ export async function readEventLog(
   context: RequestContext,
 ): Promise<{ readonly drills: readonly DrillRecord[]; readonly failovers: readonly FailoverRecord[] }> {
   const eventLog = await clusterClient(context).call('eventLog', {});
-  const drills = wellFormed(drillSchema, eventLog.drill);
-  const failovers = distinctOutages(wellFormed(failoverSchema, eventLog.failover)).filter(
+  const drills = filterBySchema(drillSchema, eventLog.drill);
+  const failovers = distinctOutages(filterBySchema(failoverSchema, eventLog.failover)).filter(
     (failover) => !drills.some((drill) => isCausedBy(drill, failover)),
   );
   return { drills, failovers };

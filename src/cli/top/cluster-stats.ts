@@ -1,5 +1,5 @@
 /** Polls the status and metrics of all nodes for `quorate top`, and computes rates from two consecutive polls. */
-import { agreedLeaderlessMs } from '../../health/leaderless.ts';
+import { leaderlessDurationMs } from '../../health/leaderless.ts';
 import type { Finding } from '../../health/finding-causes.ts';
 import { diagnose } from '../../health/diagnose.ts';
 import {
@@ -152,6 +152,6 @@ function mergeLeaderChanges(nodes: readonly NodeReport[]): readonly ObservedLead
     const sightings = all.flatMap((each) =>
       each.term === term ? { at: -each.msAgo, leaderlessMs: each.leaderlessMs } : [],
     );
-    return { leader, term, msAgo, leaderlessMs: agreedLeaderlessMs(sightings) };
+    return { leader, term, msAgo, leaderlessMs: leaderlessDurationMs(sightings) };
   });
 }

@@ -1,7 +1,7 @@
 /** Keeps the latest status of each member, from which `src/health` derives the findings that the page shows. */
-import { clusterReportOf, currentMembers, NO_RESPONSE } from '../../health/report.ts';
+import { buildClusterReport, currentMembers, NO_RESPONSE } from '../../health/report.ts';
 import type { ClusterReport, NodeReport } from '../../health/report.ts';
-import { isLinked, type NodeStatus } from '../../admin/status.ts';
+import { isConnectedTo, type NodeStatus } from '../../admin/status.ts';
 import { type Lineage, relationTo } from '../../wire/names/lineage.ts';
 
 /**
@@ -140,7 +140,7 @@ export class ClusterTracker {
     if (this.#held === null || now - this.#held.since >= LEADER_CHANGE_GRACE_MS) return false;
     const { leader } = this.report;
     const reports = [...this.#held.statuses.values()].map(({ report }) => report);
-    if (leader === null || !reports.every((each) => each.id === leader || isLinked(each, leader)))
+    if (leader === null || !reports.every((each) => each.id === leader || isConnectedTo(each, leader)))
       return false;
     return reports.filter((each) => each.leader !== null).length < this.responding.length;
   }
@@ -222,8 +222,8 @@ export class ClusterTracker {
     // The node that served the page may be no member any more, and still report a fork.
     const homeNodeId = this.#home === null ? undefined : this.#polls.get(this.#home);
     const status = homeNodeId?.failure === null ? homeNodeId.report : null;
-    if (status === null || nodes.some(({ id }) => id === status.id)) return clusterReportOf(nodes);
-    return clusterReportOf([
+    if (status === null || nodes.some(({ id }) => id === status.id)) return buildClusterReport(nodes);
+    return buildClusterReport([
       ...nodes,
       { id: status.id, client: homeNodeId?.address ?? '', status, error: null },
     ]);
@@ -239,7 +239,7 @@ export class ClusterTracker {
       status: report,
       error: null,
     }));
-    return currentMembers(clusterReportOf(nodes));
+    return currentMembers(buildClusterReport(nodes));
   }
 
   #trackMemberAddress(id: string, client: string, now: number): void {
@@ -264,7 +264,7 @@ export class ClusterTracker {
     const others = [...this.#polls].flatMap(([other, contact]) =>
       other !== id && contact.failure === null ? (contact.report ?? []) : [],
     );
-    const isConnected = others.some((status) => isLinked(status, id));
+    const isConnected = others.some((status) => isConnectedTo(status, id));
     const isRejected = others.some(({ rejectedPeers }) => rejectedPeers.some(({ peer }) => peer === id));
     return { id, role, zone, address, report, since, lag, condition: conditionOf() };
 

@@ -2,7 +2,7 @@
  * Combines the events of all nodes into one list. An event that several nodes report is listed once. That a node misses
  * its leader is only its view: the list says that the leader was lost if that has ended the leader's term.
  */
-import { agreedLeaderlessMs, SAME_EVENT_WINDOW_MS } from '../../health/leaderless.ts';
+import { leaderlessDurationMs, SAME_EVENT_WINDOW_MS } from '../../health/leaderless.ts';
 import type { NodeEvent } from './events-report.ts';
 import { formatList, formatMilliseconds } from './format.ts';
 
@@ -88,7 +88,7 @@ function describeEvent(
   const peer = String(about['peer'] ?? '');
   switch (String(about['event'])) {
     case 'leader': {
-      const leaderlessMs = agreedLeaderlessMs(
+      const leaderlessMs = leaderlessDurationMs(
         reports.map((each) => ({ at: each.at, leaderlessMs: Number(each.about['leaderlessMs'] ?? 0) })),
       );
       const gap = leaderlessMs === 0 ? '' : ` after ${formatMilliseconds(leaderlessMs)} without a leader`;

@@ -1,7 +1,7 @@
 /** Formats the result of `diagnose` as the headline of the page. */
 import { type FindingCause, CAUSES, type Finding, type Severity } from '../../health/finding-causes.ts';
 import { diagnose, type ClusterHealth } from '../../health/diagnose.ts';
-import { votersNoun } from '../../health/report.ts';
+import { votersLabel } from '../../health/report.ts';
 import type { ClusterTracker, PollFailure } from './cluster-tracker.ts';
 
 export type StatusTone = 'good' | 'warn' | 'bad';
@@ -37,7 +37,7 @@ export function summarizeHealth({
   }
   const health = diagnose(report);
   const { findings, zones, leader, failureTolerance } = health;
-  const headline = hasNoStatus ? 'No nodes are reachable' : headlineOf(health, votersNoun(report));
+  const headline = hasNoStatus ? 'No nodes are reachable' : headlineOf(health, votersLabel(report));
   return { findings, zones, leader, failureTolerance, term, tone: toneOf(health), headline };
 }
 

@@ -1,6 +1,6 @@
 import { formatDuration as formatAge } from '../../health/format.ts';
 import { isStableRole } from '../../health/report.ts';
-import { isLinked, type NodeStatus } from '../../admin/status.ts';
+import { isConnectedTo, type NodeStatus } from '../../admin/status.ts';
 import type { MemberView } from '../data/cluster-tracker.ts';
 import type { VNode } from 'preact';
 import { formatBytes, formatCount, formatDuration } from '../data/format.ts';
@@ -149,7 +149,7 @@ function linkCell(from: MemberView, to: MemberView): VNode {
   const [kind, sign, words] =
     from.condition !== 'responding' || from.report === null
       ? ['unknown', '·', 'unknown']
-      : isLinked(from.report, to.id)
+      : isConnectedTo(from.report, to.id)
         ? ['up', '✓', 'connected']
         : ['broken', '✕', 'not connected'];
   return (

@@ -1,4 +1,4 @@
-import { formatLoadIfLost, formatHealthyCount, type ZoneHealth } from '../../health/zones.ts';
+import { formatFailoverLoad, formatHealthyCount, type ZoneHealth } from '../../health/zones.ts';
 import type { VNode } from 'preact';
 
 const COLUMNS = [
@@ -44,7 +44,7 @@ function zoneRow(health: ZoneHealth): VNode {
       <td>{formatHealthyCount(voters)}</td>
       <td>{formatHealthyCount(replicas)}</td>
       <td class={missingShare === 'minority' ? 'outcome' : 'outcome warn'}>{ifLost}</td>
-      <td>{formatLoadIfLost(health)}</td>
+      <td>{formatFailoverLoad(health)}</td>
     </tr>
   );
 }

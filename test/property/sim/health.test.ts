@@ -8,7 +8,7 @@ import type { FaultSpec } from '../../../src/sim/swarm/plan/faults.ts';
 import { runPlan } from '../../../src/sim/swarm/run-plan.ts';
 
 const SLOWEST = { heartbeatMs: 200, minElectionTimeoutMs: 800, maxElectionTimeoutMs: 1_600 };
-const FAULT_MS = 12_000;
+const FAULT_DURATION_MS = 12_000;
 
 function onNodes(targets: readonly number[], fault: (target: number) => FaultSpec): readonly FaultSpec[] {
   return targets.map(fault);
@@ -31,8 +31,8 @@ test.each<readonly [string, readonly FaultSpec[]]>([
   const result = await runPlan({
     ...generatePlan(1, { size: 3, load: 'light', kinds: ['crash'], ...never }),
     timing: SLOWEST,
-    rounds: [{ fromMs: 0, healAtMs: 5_000 + FAULT_MS, untilMs: 30_000 }],
-    faults: specs.map((spec) => ({ atMs: 5_000, forMs: FAULT_MS, spec })),
+    rounds: [{ fromMs: 0, healAtMs: 5_000 + FAULT_DURATION_MS, untilMs: 30_000 }],
+    faults: specs.map((spec) => ({ atMs: 5_000, forMs: FAULT_DURATION_MS, spec })),
   });
   expect(Object.values(result.faults)).toEqual([specs.length]);
 });

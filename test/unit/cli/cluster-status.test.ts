@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { diagnose, writeRejectionReason, unhealthyReason } from '../../../src/health/diagnose.ts';
 import { buildReport } from '../../../src/cli/cluster/fetch-status.ts';
-import { type ClusterReport, clusterReportOf } from '../../../src/health/report.ts';
+import { type ClusterReport, buildClusterReport } from '../../../src/health/report.ts';
 import type { NodeStatus } from '../../../src/admin/status.ts';
 import { Output } from '../../../src/cli/terminal/output.ts';
 import { printStatus } from '../../../src/cli/cluster/status-table.ts';
@@ -83,7 +83,7 @@ describe('the status of a cluster', () => {
           { role: 'leader', leader: 'n2', term: 2, ...second },
         );
         const out = new Output(io.stdout, { format, color: false, lines: true });
-        await printStatus(out, clusterReportOf(nodes), { findings: [], zones: [] });
+        await printStatus(out, buildClusterReport(nodes), { findings: [], zones: [] });
         return io.said.out().match(/(?<=\s|"role":")(?:leader|stale-leader|follower)/gu);
       };
       expect(await statesWith({})).toEqual(['stale-leader', 'leader', 'follower']);

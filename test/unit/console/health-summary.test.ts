@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { ClusterTracker } from '../../../src/console/data/cluster-tracker.ts';
 import { summarizeHealth } from '../../../src/console/data/health-summary.ts';
 import { diagnose } from '../../../src/health/diagnose.ts';
-import { clusterReportOf } from '../../../src/health/report.ts';
+import { buildClusterReport } from '../../../src/health/report.ts';
 import type { NodeStatus, MemberStatus } from '../../../src/admin/status.ts';
 import { clusterOf, reportOf } from './reports.ts';
 
@@ -259,7 +259,7 @@ test('the page has the findings of the commands, for the same statuses', () => {
   for (const status of statuses) cluster.recordStatus(status.id, status, 1_000, requestTime);
   const nodes = statuses.map((status) => ({ id: status.id, client: '', status, error: null, requestTime }));
   const { findings } = summarizeHealth(cluster);
-  expect(findings).toEqual(diagnose(clusterReportOf(nodes)).findings);
+  expect(findings).toEqual(diagnose(buildClusterReport(nodes)).findings);
   expect(findings.map(({ cause }) => cause)).toEqual(['clock-skew', 'version-skew']);
 });
 

@@ -5,7 +5,7 @@ import { buildReport } from '../../../src/cli/cluster/fetch-status.ts';
 import { withConnectionFlags } from '../../../src/cli/cluster/format-findings.ts';
 import { diagnose } from '../../../src/health/diagnose.ts';
 import type { Finding } from '../../../src/health/finding-causes.ts';
-import { clusterReportOf, NO_RESPONSE } from '../../../src/health/report.ts';
+import { buildClusterReport, NO_RESPONSE } from '../../../src/health/report.ts';
 import { CopyDetector } from '../../../src/server/cluster/divergence/copy-detector.ts';
 import { memberId } from '../../../src/wire/names/member-id.ts';
 import { knownStatus } from '../../support/known-status.ts';
@@ -130,7 +130,7 @@ describe('a node is named for its certificate, and the network is not blamed', (
 
   test('if only the observer has seen it', () => {
     const { nodes } = clusterOf({ n1: withoutLinksTo('n3'), n2: withoutLinksTo('n3'), n3: 'unknown CA' });
-    const report = clusterReportOf(nodes.map((node) => ({ ...node, isUntrusted: node.id === 'n3' })));
+    const report = buildClusterReport(nodes.map((node) => ({ ...node, isUntrusted: node.id === 'n3' })));
     expect(causesOf(diagnose(report).findings)).toEqual(['quorum-at-risk n3', 'certificate-rejected n3']);
   });
 });

@@ -3,7 +3,7 @@ import { printStatus } from '../../../src/cli/cluster/status-table.ts';
 import { Output } from '../../../src/cli/terminal/output.ts';
 import { diagnose } from '../../../src/health/diagnose.ts';
 import type { ClusterReport } from '../../../src/health/report.ts';
-import { formatLoadIfLost } from '../../../src/health/zones.ts';
+import { formatFailoverLoad } from '../../../src/health/zones.ts';
 import { type Change, clusterOf, GONE } from '../cli/doctor-cases.ts';
 import { fakeIo } from '../cli/fake-io.ts';
 
@@ -113,7 +113,7 @@ describe('what the loss of a zone means', () => {
 
 test('the load of all nodes is spread over those that a lost zone leaves', () => {
   const report = sitesOf('AABBC', { all: { utilization: 0.5 } });
-  expect(diagnose(report).zones.map(formatLoadIfLost)).toEqual([
+  expect(diagnose(report).zones.map(formatFailoverLoad)).toEqual([
     'overload risk (84% busy)',
     'overload risk (84% busy)',
     'ok (63% busy)',

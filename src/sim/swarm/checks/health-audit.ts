@@ -4,7 +4,7 @@
  */
 import { type ClusterHealth, diagnose } from '../../../health/diagnose.ts';
 import { CAUSES, type FindingCause, needsAction } from '../../../health/finding-causes.ts';
-import { clusterReportOf, NO_RESPONSE, type NodeReport } from '../../../health/report.ts';
+import { buildClusterReport, NO_RESPONSE, type NodeReport } from '../../../health/report.ts';
 import { parseStatus } from '../../../admin/status.ts';
 import { formatEndpoint } from '../../../wire/names/endpoints.ts';
 import { InvariantViolation } from '../../invariants/model/invariant.ts';
@@ -131,14 +131,14 @@ export class HealthAudit {
   /** Returns the verdicts of an observer that reaches every member, and of one that misses each member in turn. */
   #diagnose(): readonly Verdict[] {
     const reports = this.#cluster.members().map(reportOf);
-    const whole = { hidden: null, health: diagnose(clusterReportOf(reports)) };
+    const whole = { hidden: null, health: diagnose(buildClusterReport(reports)) };
     this.#diagnoses += 1;
     const hidden = reports[this.#diagnoses % reports.length];
     if (hidden === undefined || reports.length === 1) return [whole];
     const rest = reports.map((each) =>
       each === hidden ? { ...each, status: null, error: NO_RESPONSE } : each,
     );
-    return [whole, { hidden: hidden.id, health: diagnose(clusterReportOf(rest)) }];
+    return [whole, { hidden: hidden.id, health: diagnose(buildClusterReport(rest)) }];
   }
 }
 

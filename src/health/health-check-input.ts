@@ -1,6 +1,6 @@
 /** Derives from the statuses what several checks need: which voters respond, which node leads, and the quorum. */
 import { type ClusterReport, currentMembers, type NodeReport, statusesOf, currentVoters } from './report.ts';
-import { isLinked, type NodeStatus, type MemberStatus } from '../admin/status.ts';
+import { isConnectedTo, type NodeStatus, type MemberStatus } from '../admin/status.ts';
 
 /** A voter or replica that responded to the status request. */
 export interface RespondingNode extends NodeReport {
@@ -14,7 +14,7 @@ export interface UnreachableNode extends NodeReport {
 }
 
 /** The input of the checks. Members that are joining or leaving are only in `report`. */
-export interface ClusterFacts {
+export interface HealthCheckInput {
   readonly report: ClusterReport;
   readonly responding: readonly RespondingNode[];
   readonly unreachable: readonly UnreachableNode[];
@@ -34,7 +34,7 @@ export interface ClusterFacts {
   readonly seenByLeader: readonly MemberStatus[];
 }
 
-export function toClusterFacts(report: ClusterReport): ClusterFacts {
+export function toHealthCheckInput(report: ClusterReport): HealthCheckInput {
   const voters = currentVoters(report);
   const replicas = currentMembers(report).flatMap(({ id, role }) => (role === 'replica' ? id : []));
   const nodes = report.nodes.filter((node) => voters.includes(node) || replicas.includes(node.id));
@@ -43,7 +43,7 @@ export function toClusterFacts(report: ClusterReport): ClusterFacts {
     if (node.status !== null) return [];
     // A learner's links count too: it may be the only node that responds.
     const linkedBy = statusesOf(report.nodes).flatMap((status) =>
-      isLinked(status, node.id) ? status.id : [],
+      isConnectedTo(status, node.id) ? status.id : [],
     );
     return [{ ...node, linkedBy }];
   });
@@ -68,18 +68,18 @@ export function toClusterFacts(report: ClusterReport): ClusterFacts {
 }
 
 /** Returns the voters that can take part in an election, as far as the statuses show. */
-export function availableVoters({ present, absent }: ClusterFacts): readonly NodeReport[] {
+export function availableVoters({ present, absent }: HealthCheckInput): readonly NodeReport[] {
   const inService = present.filter(
     ({ status }) =>
       (status.phase === 'serving' || status.phase === 'stopping') &&
       !isRejoining(status) &&
-      !isStranded(status),
+      !isRejoinStalled(status),
   );
   return [...inService, ...absent.filter(({ linkedBy }) => linkedBy.length > 0)];
 }
 
 /** Returns the available voters that acknowledge the leader's entries. */
-export function replicatingVoters(facts: ClusterFacts): readonly NodeReport[] {
+export function replicatingVoters(facts: HealthCheckInput): readonly NodeReport[] {
   return availableVoters(facts).filter(({ id, status }) => {
     const seen = facts.seenByLeader.find((member) => member.id === id);
     if (seen?.linked === false || seen?.isStalled === true) return false;
@@ -96,13 +96,13 @@ export function isRejoining({ hasVote, leader }: NodeStatus): boolean {
 }
 
 /** Whether the node had begun to replace a voter with its name, and has lost the leader that would give it the vote. */
-export function isStranded({ phase, isVoter, hasVote, leader }: NodeStatus): boolean {
+export function isRejoinStalled({ phase, isVoter, hasVote, leader }: NodeStatus): boolean {
   return phase === 'serving' && leader === null && !isVoter && !hasVote;
 }
 
 /** Returns a reason for which either of the two nodes has just rejected the other; undefined if there is none. */
-export function rejectionBetween(
-  { responding }: ClusterFacts,
+export function findPeerRejection(
+  { responding }: HealthCheckInput,
   one: string,
   other: string,
 ): string | undefined {
