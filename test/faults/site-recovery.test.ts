@@ -7,7 +7,7 @@ import { expect, test } from 'vitest';
 
 import { endpointsOf } from '../support/harness/cluster.mjs';
 import { waitFor } from '../support/harness/wait-for.mjs';
-import { askNode } from '../../src/cli/recover/recover.ts';
+import { sendRecoveryRequest } from '../../src/cli/recover/recover.ts';
 import { connect } from '../../src/client/index.ts';
 import { recover } from '../../src/server/restore/recovery/procedure.ts';
 import type { RecoveryStep } from '../../src/server/restore/recovery/steps.ts';
@@ -146,10 +146,10 @@ async function killAt(step: RecoveryStep['step'], survivors: readonly LocalNode[
     },
     {
       ask: async (client, request, timeoutMs) => {
-        if (request.step !== step) return await askNode(connection, client, request, timeoutMs);
+        if (request.step !== step) return await sendRecoveryRequest(connection, client, request, timeoutMs);
         if (victim !== undefined) return null;
         victim = survivors.find((node) => node.client === client);
-        await askNode(connection, client, request, timeoutMs);
+        await sendRecoveryRequest(connection, client, request, timeoutMs);
         await victim?.kill9();
         throw new Error('killed');
       },

@@ -7,7 +7,7 @@ import { expect, test } from 'vitest';
 
 import { endpointsOf } from '../support/harness/cluster.mjs';
 import { waitFor } from '../support/harness/wait-for.mjs';
-import { askNode } from '../../src/cli/recover/recover.ts';
+import { sendRecoveryRequest } from '../../src/cli/recover/recover.ts';
 import type { RecoveryStep } from '../../src/server/restore/recovery/steps.ts';
 import { type Ended, quorate } from '../process/cli/cli-process.ts';
 import { caughtUp, stateOf } from '../support/agreement.ts';
@@ -22,8 +22,8 @@ function run(nodes: readonly LocalNode[], ...args: readonly string[]): Promise<E
   return quorate([...args, '--endpoints', endpointsOf(nodes.map(({ addresses }) => addresses))]);
 }
 
-function send({ client }: LocalNode, step: RecoveryStep): ReturnType<typeof askNode> {
-  return askNode({ endpoints: client }, client, { ...step, timeOfDayMs: Date.now() }, 10_000);
+function send({ client }: LocalNode, step: RecoveryStep): ReturnType<typeof sendRecoveryRequest> {
+  return sendRecoveryRequest({ endpoints: client }, client, { ...step, timeOfDayMs: Date.now() }, 10_000);
 }
 
 async function awaitAlarm(nodes: readonly LocalNode[], expected: 'raised' | 'ended'): Promise<void> {

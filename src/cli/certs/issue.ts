@@ -7,7 +7,7 @@ import { loadAuthority, loadOrCreateAuthority, toPem } from './authority.ts';
 import { issueCertificate } from './certificate.ts';
 import { throwWriteError, writeAtomically } from './file-io.ts';
 import { planNodes } from './node-settings.ts';
-import { type CertsFlags, chooseOwners } from './owners.ts';
+import { type CertsFlags, resolveCertificateOwners } from './owners.ts';
 import { recordIssuedCertificates } from './serials.ts';
 import { writeServiceFiles } from './service-files.ts';
 
@@ -19,7 +19,7 @@ export async function issueCertificates(out: Output, flags: CertsFlags): Promise
   // A renewal reads no settings, so a mistake in them cannot delay it.
   const nodes = flags.renew === undefined ? await planNodes(flags) : [];
   const isAddingNodes = nodes.length > 0 && flags.peers !== undefined && flags.cluster === undefined;
-  const owners = await chooseOwners(isAddingNodes ? { clients: '', ...flags } : flags);
+  const owners = await resolveCertificateOwners(isAddingNodes ? { clients: '', ...flags } : flags);
   const now = Date.now();
   // Only `--peers` creates a CA. Otherwise a misspelled directory would yield certificates that no node trusts.
   const authority = await (flags.peers === undefined ? loadAuthority : loadOrCreateAuthority)(output, now);

@@ -33,7 +33,7 @@ export interface CertsFlags {
 }
 
 /** Returns the owners that the flags name, and `root` if it has no certificate yet. Changes no file. */
-export async function chooseOwners(flags: CertsFlags): Promise<readonly CertificateOwner[]> {
+export async function resolveCertificateOwners(flags: CertsFlags): Promise<readonly CertificateOwner[]> {
   const { dir: output, renew } = flags;
   const hosts = parseFlagValue('--names', listOf(hostName, 'HOST,…'), flags.names ?? '');
   const owners =

@@ -6,9 +6,9 @@ import { STATUS_TIMEOUT_MS } from '../../wire/defaults.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { markChangeSent } from '../terminal/interrupted-change.ts';
 import { fetchClusterReport } from './fetch-status.ts';
-import { followedEndpoints } from './follow-cluster.ts';
+import { eligibleEndpoints } from './follow-cluster.ts';
 import type { RequestContext } from './connection.ts';
-import { senderFor } from './node-client.ts';
+import { createRequestSender } from './node-client.ts';
 
 /** Returns a client that chooses its nodes. A `recent` report serves for its first choice, which saves the requests. */
 export function clusterClient(
@@ -22,6 +22,11 @@ export function clusterClient(
     if (statusesOf(report.nodes).some(({ leader }) => leader !== null)) return report.nodes;
     throw new QuorateError('NO_QUORUM', unhealthyReason(report) ?? 'there is no leader');
   };
-  const cluster = { statuses, endpoints: () => followedEndpoints(connection, timeoutMs) };
-  return new AdminClient({ send: senderFor(connection), cluster, timeoutMs, onChange: markChangeSent });
+  const cluster = { statuses, endpoints: () => eligibleEndpoints(connection, timeoutMs) };
+  return new AdminClient({
+    send: createRequestSender(connection),
+    cluster,
+    timeoutMs,
+    onChange: markChangeSent,
+  });
 }

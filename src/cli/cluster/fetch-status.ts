@@ -69,12 +69,12 @@ export async function fetchClusterReport(
   timeoutMs: number,
   nodeIdsByAddress: ReadonlyMap<string, string> = new Map(),
 ): Promise<ClusterReport> {
-  const responses = withoutSuperseded(await fetchAllStatuses(connection, timeoutMs), []);
-  return reportOfOneCluster(connection, responses, nodeIdsByAddress);
+  const responses = excludeSuperseded(await fetchAllStatuses(connection, timeoutMs), []);
+  return buildSingleClusterReport(connection, responses, nodeIdsByAddress);
 }
 
 /** Turns the responses of replaced clusters into failures. Their recovered clusters have responded too, or are `known`. */
-export function withoutSuperseded(
+export function excludeSuperseded(
   responses: readonly StatusResult[],
   known: readonly Lineage[],
 ): readonly StatusResult[] {
@@ -89,7 +89,7 @@ export function withoutSuperseded(
 }
 
 /** See `fetchClusterReport`. */
-export function reportOfOneCluster(
+export function buildSingleClusterReport(
   connection: ConnectionSettings,
   responses: readonly StatusResult[],
   nodeIdsByAddress: ReadonlyMap<string, string>,
@@ -116,7 +116,7 @@ export function reportOfOneCluster(
  * Like `fetchClusterReport`, but reports every node that responds, even if they belong to several clusters. Each node also
  * checks its next start now.
  */
-export async function fetchReportOfAllNodes(
+export async function fetchFullClusterReport(
   connection: ConnectionSettings,
   timeoutMs: number,
 ): Promise<ClusterReport> {

@@ -6,16 +6,16 @@ import {
   fetchAllStatuses,
   fetchNodeStatus,
   listEndpoints,
-  reportOfOneCluster,
+  buildSingleClusterReport,
   type StatusResult,
-  withoutSuperseded,
+  excludeSuperseded,
 } from './fetch-status.ts';
 import type { ConnectionSettings } from './connection.ts';
 
 const MAX_KNOWN_CLUSTERS = 64;
 
 /** Builds cluster reports for a long-running command. It remembers the clusters and the members that it has seen. */
-export class ClusterFollower {
+export class ClusterReportPoller {
   readonly connection: ConnectionSettings;
   /** The cluster of the latest report is the last. */
   #known: readonly Lineage[];
@@ -37,8 +37,8 @@ export class ClusterFollower {
     nodeIdsByAddress: ReadonlyMap<string, string> = new Map(),
   ): Promise<ClusterReport> {
     const all = await fetchAllStatuses(this.connection, timeoutMs, [...this.#addresses.values()]);
-    const responses = withoutSuperseded(this.#withoutUnrelatedClusters(all), this.#known);
-    const report = reportOfOneCluster(this.connection, responses, nodeIdsByAddress);
+    const responses = excludeSuperseded(this.#withoutUnrelatedClusters(all), this.#known);
+    const report = buildSingleClusterReport(this.connection, responses, nodeIdsByAddress);
     const [status] = report.nodes.flatMap((node) =>
       node.status?.clusterId === null ? [] : (node.status ?? []),
     );
@@ -73,7 +73,7 @@ export class ClusterFollower {
  * Returns the endpoints to which a request may go. Like the SDK, it waits only briefly for the others once a node has
  * responded. Throws WRONG_CLUSTER if they lead to unrelated clusters.
  */
-export async function followedEndpoints(
+export async function eligibleEndpoints(
   connection: ConnectionSettings,
   timeoutMs: number,
 ): Promise<readonly string[]> {
@@ -87,11 +87,11 @@ export async function followedEndpoints(
       timer ??= setTimeout(() => settled.abort(), SEED_WAIT_MS);
     return response;
   };
-  const responses = withoutSuperseded(await Promise.all(endpoints.map(ask)), []);
+  const responses = excludeSuperseded(await Promise.all(endpoints.map(ask)), []);
   clearTimeout(timer);
   const up = responses.filter(({ status }) => status !== null);
   if (up.length === 0) return endpoints;
-  const { nodes } = reportOfOneCluster(connection, up, new Map());
+  const { nodes } = buildSingleClusterReport(connection, up, new Map());
   // After a recovery, an endpoint that is unresponsive now may be an old node.
   const isRecovered = nodes.some(({ status }) => status !== null && status.originalClusters.length > 0);
   return isRecovered ? up.map(({ client }) => client) : endpoints;

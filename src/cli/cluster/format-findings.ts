@@ -21,7 +21,7 @@ export function formatFindings(findings: readonly Finding[], color: boolean): re
 const CONNECTION_FLAGS = ['context', 'endpoints', 'tls'];
 
 /** Returns the flags with which `source` has reached the cluster, each after a space. */
-export function connectionFlagsOf(source: Command): string {
+export function formatConnectionFlags(source: Command): string {
   const flags = CONNECTION_FLAGS.filter((name) => source.getOptionValueSource(name) === 'cli').map(
     (name) => ` --${name} ${shellQuote(String(source.getOptionValue(name)).replace(/\/\/[^/]*@/u, '//'))}`,
   );
@@ -30,7 +30,7 @@ export function connectionFlagsOf(source: Command): string {
 
 /** Adds the connection flags of `source` to the commands, so that they reach the same cluster. */
 export function withConnectionFlags(findings: readonly Finding[], source: Command): readonly Finding[] {
-  const flags = connectionFlagsOf(source);
+  const flags = formatConnectionFlags(source);
   return findings.map((finding) => {
     const { command } = finding;
     const connects = command?.startsWith('quorate ') === true && !/--help|--version/u.test(command);

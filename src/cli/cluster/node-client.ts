@@ -13,11 +13,11 @@ import { type ConnectionSettings, isSecure } from './connection.ts';
 
 /** Returns a client for calls that name their node. */
 export function nodeClient(connection: ConnectionSettings): AdminClient {
-  return new AdminClient({ send: senderFor(connection), onChange: markChangeSent });
+  return new AdminClient({ send: createRequestSender(connection), onChange: markChangeSent });
 }
 
 /** Without TLS, a password is sent only after the node has responded a probe without TLS. */
-export function senderFor(connection: ConnectionSettings): SendRequest {
+export function createRequestSender(connection: ConnectionSettings): SendRequest {
   const send = directSenderFor(connection);
   if (connection.user === undefined || isSecure(connection)) return send;
   const sendAnonymously = directSenderFor({ endpoints: connection.endpoints });

@@ -1,7 +1,7 @@
 /** Finds the command in a command line, where options may appear before it and between its words. */
 import type { Command, Option } from 'commander';
 
-export interface SplitLine {
+export interface SplitCommandLine {
   /** The command that the line names, as far as its words are known. */
   readonly command: Command;
   readonly path: readonly string[];
@@ -13,7 +13,7 @@ export interface SplitLine {
 /** Options that act on the group of commands before them, and the end of all options. */
 const UNMOVED_OPTIONS = new Set(['-h', '--help', '-V', '--version', '--']);
 
-export function splitLine(program: Command, words: readonly string[]): SplitLine {
+export function splitLine(program: Command, words: readonly string[]): SplitCommandLine {
   const [path, early]: [string[], string[]] = [[], []];
   let command = program;
   let at = 0;
@@ -39,7 +39,7 @@ export function moveOptionsAfterCommand(program: Command, words: readonly string
   const { command, path, early, rest } = splitLine(program, words);
   if (command.commands.length > 0 && rest[0] === 'help') return [...path, ...rest];
   if (early.length === 0 || !needsSubcommand(command)) return [...path, ...early, ...rest];
-  const known = optionsBelow(command).map(({ long }) => long);
+  const known = collectOptions(command).map(({ long }) => long);
   // The value of a misspelled option is no command either, but the error must name the option.
   const misspelled = early.find((word) => word.startsWith('--') && !known.includes(word.split('=')[0]));
   if (misspelled !== undefined) return [...path, misspelled];
@@ -68,12 +68,12 @@ export function findCommand({ commands }: Command, word: string): Command | unde
 }
 
 /** Returns the options of a command and of all commands below it. */
-export function optionsBelow({ options, commands }: Command): readonly Option[] {
-  return [...options, ...commands.flatMap(optionsBelow)];
+export function collectOptions({ options, commands }: Command): readonly Option[] {
+  return [...options, ...commands.flatMap(collectOptions)];
 }
 
 function takesValue(group: Command, flag: string, next: string): boolean {
-  const options = optionsBelow(group).filter(({ short, long }) => flag === short || flag === long);
+  const options = collectOptions(group).filter(({ short, long }) => flag === short || flag === long);
   if (!options.some(({ required, optional }) => required || optional)) return false;
   if (options.every(({ required }) => required)) return true;
   return !next.startsWith('-') && findCommand(group, next) === undefined;

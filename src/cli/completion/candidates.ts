@@ -1,6 +1,6 @@
 /** Finds in the table of commands what can complete the last word of a line. */
 import type { Command, Option } from 'commander';
-import { findCommand, optionsBelow, splitLine } from '../command/command-words.ts';
+import { findCommand, collectOptions, splitLine } from '../command/command-words.ts';
 import { readContexts } from '../command/contexts-file.ts';
 import { choicesOf } from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';
@@ -10,7 +10,7 @@ type Candidates = readonly { readonly word: string; readonly about: string }[] |
 /** The options that are offered before a command. Any other option of the command is accepted there too. */
 const SHARED_FLAGS = /^--(?:context|endpoints|tls|access-token|user|timeout|output)$/u;
 
-export function candidatesFor(program: Command, words: readonly string[], env: Io['env']): Candidates {
+export function completionCandidates(program: Command, words: readonly string[], env: Io['env']): Candidates {
   const last = words.at(-1) ?? '';
   if (words[0] === 'help' && last.startsWith('-'))
     return '--all'.startsWith(last)
@@ -38,7 +38,7 @@ function allCandidates(
   // After `export` and `import`, the word `keys` may be left out.
   const beginsCommand = rest.length === 0 && named.commands.some((each) => each.name().startsWith(last));
   const command = beginsCommand ? named : (findCommand(named, 'keys') ?? named);
-  const options = optionsBelow(command);
+  const options = collectOptions(command);
   const withValue = (flag: string | undefined): Option | undefined =>
     options.find(
       ({ short, long, required }) => required && flag !== undefined && [short, long].includes(flag),

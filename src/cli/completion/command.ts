@@ -2,7 +2,7 @@
 import type { Command } from 'commander';
 import { choiceParser } from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';
-import { candidatesFor } from './candidates.ts';
+import { completionCandidates } from './candidates.ts';
 import { SCRIPTS } from './scripts.ts';
 
 export function addCompletionCommands(program: Command, io: Io): void {
@@ -17,7 +17,7 @@ export function addCompletionCommands(program: Command, io: Io): void {
     .command('complete-words', { hidden: true })
     .argument('[WORD...]', 'command-line arguments; the last one is completed')
     .action((words: readonly string[]) => {
-      const found = candidatesFor(program, words, io.env);
+      const found = completionCandidates(program, words, io.env);
       const lines = found === 'files' ? [':files'] : found.map(({ word, about }) => `${word}\t${about}`);
       io.stdout.write(lines.map((line) => `${line}\n`).join(''));
     });

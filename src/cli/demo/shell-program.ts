@@ -3,7 +3,7 @@ import { Command } from 'commander';
 import { systemClock } from '../../base/system-clock.ts';
 import { sleep } from '../../base/wait.ts';
 import { diagnose } from '../../health/diagnose.ts';
-import { pollUntilFindingsRepeat, printDiagnosis } from '../doctor/doctor.ts';
+import { pollUntilFindingsStable, printDiagnosis } from '../doctor/doctor.ts';
 import { printStatus } from '../cluster/status-table.ts';
 import { addOutputFlag, createOutput } from '../command/client-flags.ts';
 import type { ClientFlags } from '../command/client-flags.ts';
@@ -119,7 +119,7 @@ function addDoctorCommand(program: Command, context: ShellContext): void {
   addOutputFlag(program.command('doctor'))
     .summary('Diagnose cluster problems and suggest fixes')
     .action(async (_flags: object, command: Command) => {
-      const diagnosis = await pollUntilFindingsRepeat(
+      const diagnosis = await pollUntilFindingsStable(
         () => context.cluster.fetchReport(),
         (ms) => sleep(systemClock, ms),
       );

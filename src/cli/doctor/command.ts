@@ -24,8 +24,8 @@ export function addDoctorCommand(parent: Command, io: Io, setExitCode: (code: Ex
     .action(async (_flags: object, command: Command) => {
       const { connection, timeoutMs, out } = readClientFlags(command, io, STATUS_TIMEOUT_MS);
       const [
-        { fetchReportOfAllNodes },
-        { pollUntilFindingsRepeat, printDiagnosis },
+        { fetchFullClusterReport },
+        { pollUntilFindingsStable, printDiagnosis },
         { needsAction },
         { withConnectionFlags },
       ] = await Promise.all([
@@ -34,8 +34,8 @@ export function addDoctorCommand(parent: Command, io: Io, setExitCode: (code: Ex
         import('../../health/finding-causes.ts'),
         import('../cluster/format-findings.ts'),
       ]);
-      const diagnosis = await pollUntilFindingsRepeat(
-        () => fetchReportOfAllNodes(connection, timeoutMs),
+      const diagnosis = await pollUntilFindingsStable(
+        () => fetchFullClusterReport(connection, timeoutMs),
         (ms) => sleep(systemClock, ms),
       );
       await printDiagnosis(out, { ...diagnosis, findings: withConnectionFlags(diagnosis.findings, command) });

@@ -24,7 +24,7 @@ const MAX_POLLS = 12;
  * such as an election, a restart or a short load peak. If there are problems and a node has just started, polling
  * continues until that node's uptime reaches the `settledMs` threshold.
  */
-export async function pollUntilFindingsRepeat(
+export async function pollUntilFindingsStable(
   poll: () => Promise<ClusterReport>,
   pause: (ms: number) => Promise<unknown>,
 ): Promise<Diagnosis> {

@@ -2,7 +2,7 @@
 import type { FailoverRecord } from '../../admin/event-log.ts';
 
 /** Returns how long the outage lasted; null if that is unknown. */
-export function outageMsOf({ servedMs, recovery }: FailoverRecord): number | null {
+export function outageDurationMs({ servedMs, recovery }: FailoverRecord): number | null {
   return recovery?.isStartKnown === false ? null : servedMs;
 }
 
@@ -51,7 +51,7 @@ export function computeReliability(records: readonly FailoverRecord[], now: numb
   const downMs = records.reduce((sum, { servedMs }) => sum + (servedMs ?? 0), 0);
   // This host's clock may be behind the nodes' clocks. Use at least `downMs`, so that the uptime is never negative.
   const periodMs = Math.max(downMs, now - Date.parse(first.at));
-  if (records.some((record) => outageMsOf(record) === null))
+  if (records.some((record) => outageDurationMs(record) === null))
     return { count, periodMs, mtbfMs: null, mttrMs: null, availability: null };
   return {
     count,

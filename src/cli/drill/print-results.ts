@@ -3,7 +3,7 @@ import { colorize } from '../terminal/format-error.ts';
 import type { Output, OutputRow } from '../terminal/output.ts';
 import { bytesToPrintableText, toPrintableJson } from '../terminal/bytes-text.ts';
 import type { DrillRequest } from '../../admin/faults.ts';
-import { computeReliability, outageMsOf } from './failovers.ts';
+import { computeReliability, outageDurationMs } from './failovers.ts';
 import type { ReliabilityStats } from './failovers.ts';
 import type { FailoverRecord } from '../../admin/event-log.ts';
 import { countFailedCalls, summarizeDrills } from './drill-records.ts';
@@ -107,7 +107,7 @@ export async function printFailureHistory(
 
 function toFailoverRow(record: FailoverRecord): OutputRow {
   const { at, from, to, recovery } = record;
-  const outageMs = outageMsOf(record);
+  const outageMs = outageDurationMs(record);
   const lasted = outageMs === null ? 'unknown' : formatOutage(outageMs);
   if (outageMs === null && recovery === undefined)
     return toReportRow(at, ['restarted', '-', to, lasted, '-', '-']);

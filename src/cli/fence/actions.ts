@@ -41,7 +41,7 @@ export async function removeFence(db: Db, out: Output, prefix: string): Promise<
   await out.printOne({ json: { prefix }, raw: prefix, cells: ['writes no longer require a fencing token'] });
 }
 
-export async function removeFencesOfPrincipal(db: Db, out: Output, principal: string): Promise<void> {
+export async function removeFencesByPrincipal(db: Db, out: Output, principal: string): Promise<void> {
   const removed = await removeInBatches(filterByPrincipal(db.fences.list(), principal), ({ prefix }) =>
     db.fences.remove(prefix),
   );

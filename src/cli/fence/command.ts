@@ -43,10 +43,10 @@ export function addFenceCommands(parent: Command, run: RunWithClient): readonly 
       .action(async (prefix: string | undefined, { principal }: PrincipalFlag, command: Command) => {
         const which = selectItemOrPrincipal(command, prefix, principal, 'PREFIX');
         await run(command, async ({ db, out }) => {
-          const { removeFence, removeFencesOfPrincipal } = await loadActions();
+          const { removeFence, removeFencesByPrincipal } = await loadActions();
           await ('one' in which
             ? removeFence(db, out, which.one)
-            : removeFencesOfPrincipal(db, out, which.principal));
+            : removeFencesByPrincipal(db, out, which.principal));
         });
       }),
   ];

@@ -5,7 +5,7 @@ import { QuorateError } from '../../wire/errors.ts';
 import { parseWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
 import type { CommandContext } from '../command/context.ts';
 import { replaceFile } from '../terminal/files.ts';
-import { formatFirstLine, formatKeyLine, LAST_LINE } from './key-lines.ts';
+import { formatHeaderLine, formatKeyLine, FOOTER_LINE } from './key-lines.ts';
 
 export interface ExportFlags {
   readonly prefix?: string;
@@ -29,7 +29,7 @@ export async function exportKeys(
   const counts = { exported: 0, expired: 0, leased: 0, coordination: 0 };
   const remainingMsOf = lifetimeReader(db);
   async function* pieces(): AsyncGenerator<string> {
-    let piece = formatFirstLine(revision);
+    let piece = formatHeaderLine(revision);
     for await (const entry of db.scan(
       { prefix: flags.prefix ?? '', includeInternal: true },
       { atRevision: revision },
@@ -47,7 +47,7 @@ export async function exportKeys(
       yield piece;
       piece = '';
     }
-    yield piece + LAST_LINE;
+    yield piece + FOOTER_LINE;
   }
   if (file === '-') for await (const piece of pieces()) await out.write(piece);
   else await replaceFile(file, pieces());

@@ -10,9 +10,9 @@ import { NOT_A_DATA_DIRECTORY_HINT } from '../../server/restore/inspection/offli
 import type { CommandContext } from '../command/context.ts';
 import { readEventLog } from '../drill/event-log.ts';
 import { replaceFile } from '../terminal/files.ts';
-import { applyGroups, requireNoConflicts } from './apply-groups.ts';
-import { formatFirstLine, formatGroupLine, type GroupLine, LAST_LINE } from './key-lines.ts';
-import { groupRevisions, isReapplied, type LostGroup, reconstruct } from './lost-groups.ts';
+import { applyWriteGroups, requireNoConflicts } from './apply-write-groups.ts';
+import { formatHeaderLine, formatWriteGroupLine, type WriteGroupLine, FOOTER_LINE } from './key-lines.ts';
+import { groupRevisions, isReapplied, type LostWriteGroup, reconstruct } from './lost-groups.ts';
 import { compareKeys } from './lost-keys.ts';
 
 /** The highest value of the setting `maxTxnOps`. The cluster enforces its own. */
@@ -39,7 +39,7 @@ export async function exportLostKeys(
   );
   const sinceRevision = await findSinceRevision(context, state);
   const maxBytes = (db.status().limits ?? DEFAULT_LIMITS).maxRequestBytes;
-  async function* groups(): AsyncGenerator<GroupLine> {
+  async function* groups(): AsyncGenerator<WriteGroupLine> {
     const revisions = state.lostRevisions();
     if (revisions === null) return yield* compareStates(context, state, prefix);
     for (const group of groupRevisions(revisions, state.clusterTimeMs))
@@ -47,12 +47,12 @@ export async function exportLostKeys(
         yield { ...line, stateAtMs: state.stateAtMs };
   }
   async function* lines(): AsyncGenerator<string> {
-    yield formatFirstLine(state.revision);
+    yield formatHeaderLine(state.revision);
     for await (const group of groups()) {
       interrupt?.throwIfAborted();
-      yield formatGroupLine(group);
+      yield formatWriteGroupLine(group);
     }
-    yield LAST_LINE;
+    yield FOOTER_LINE;
   }
   if (file === '-') for await (const line of lines()) await out.write(line);
   else await replaceFile(file, lines());
@@ -60,7 +60,7 @@ export async function exportLostKeys(
     `locks, job attempts and access rules are not exported; quorate snapshot save FILE --data ${shellQuote(dir)} saves everything`,
   );
   const report = file === '-' ? null : `${file}.conflicts`;
-  const counts = await applyGroups(context, groups(), { report, isDryRun: true });
+  const counts = await applyWriteGroups(context, groups(), { report, isDryRun: true });
   const { applied: applicable, skipped, conflicts } = counts;
   const sentence = `exported the lost writes through revision ${state.revision}; groups: ${applicable} applicable, ${skipped} already applied, ${conflicts} conflicting`;
   if (file === '-') printNotice(sentence);
@@ -83,13 +83,13 @@ async function findSinceRevision(context: CommandContext, state: LostState): Pro
 
 function linesOf(
   state: LostState,
-  { id, keys }: LostGroup,
+  { id, keys }: LostWriteGroup,
   {
     prefix,
     sinceRevision,
     maxBytes,
   }: { readonly prefix: string; readonly sinceRevision: number; readonly maxBytes: number },
-): readonly GroupLine[] {
+): readonly WriteGroupLine[] {
   const latin1Prefix = Buffer.from(prefix).toString('latin1');
   const selected = keys.filter(({ text }) => text.startsWith(latin1Prefix));
   if (selected.length === 0) return [];
@@ -118,7 +118,7 @@ async function* compareStates(
   { db }: CommandContext,
   state: LostState,
   prefix: string,
-): AsyncGenerator<GroupLine> {
+): AsyncGenerator<WriteGroupLine> {
   const cause =
     state.sharedRevision === null ? 'the divergence point is unknown' : 'the lost revisions were compacted';
   const atRevision = (await db.txn({ do: [] })).revision;

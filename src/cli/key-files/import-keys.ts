@@ -5,8 +5,8 @@ import { QuorateError } from '../../wire/errors.ts';
 import type { CommandContext } from '../command/context.ts';
 import { inputName, withInputFile } from '../terminal/files.ts';
 import type { Io } from '../terminal/io.ts';
-import { applyGroups, requireNoConflicts } from './apply-groups.ts';
-import { type GroupLine, type KeyLine, readKeyLines } from './key-lines.ts';
+import { applyWriteGroups, requireNoConflicts } from './apply-write-groups.ts';
+import { type WriteGroupLine, type KeyLine, readKeyLines } from './key-lines.ts';
 
 export interface ImportFlags {
   readonly ifAbsent?: boolean;
@@ -32,7 +32,7 @@ export async function importKeys(
   await db.txn({ do: [] });
   const { limits } = db.status();
   let hasGroups: boolean | undefined;
-  const check = (line: KeyLine | GroupLine): void => {
+  const check = (line: KeyLine | WriteGroupLine): void => {
     const isGroup = 'group' in line;
     hasGroups ??= isGroup;
     if (isGroup !== hasGroups) throw new Error('cannot mix output of export and export --lost in one import');
@@ -75,16 +75,18 @@ export async function importKeys(
 
 async function importGroups(
   context: CommandContext,
-  lines: AsyncIterable<KeyLine | GroupLine>,
+  lines: AsyncIterable<KeyLine | WriteGroupLine>,
   report: string | null,
 ): Promise<void> {
-  async function* groups(): AsyncGenerator<GroupLine> {
+  async function* groups(): AsyncGenerator<WriteGroupLine> {
     for await (const line of lines) if ('group' in line) yield line;
   }
-  const counts = await applyGroups(context, groups(), { report, isDryRun: false }).catch((error: unknown) => {
-    context.printNotice('the import stopped; it is safe to rerun');
-    throw error;
-  });
+  const counts = await applyWriteGroups(context, groups(), { report, isDryRun: false }).catch(
+    (error: unknown) => {
+      context.printNotice('the import stopped; it is safe to rerun');
+      throw error;
+    },
+  );
   const { applied, skipped, conflicts } = counts;
   const sentence = `groups of lost writes: ${applied} applied, ${skipped} already applied, ${conflicts} conflicting`;
   await context.out.printOne({ json: counts, raw: String(applied), cells: [sentence] });
@@ -98,7 +100,7 @@ function checkSize(what: string, bytes: number, limit: number): void {
 }
 
 async function* toBatches(
-  lines: AsyncIterable<KeyLine | GroupLine>,
+  lines: AsyncIterable<KeyLine | WriteGroupLine>,
   maxBytes: number,
 ): AsyncGenerator<readonly KeyLine[]> {
   const batch = new Map<string, KeyLine>();

@@ -7,14 +7,14 @@
  *   {"end":true}
  *
  * The last line shows that the export has finished, and is required after the first. A file that is written by hand or
- * by `scan -o json` has neither. `export --lost` writes groups (`GroupLine`) instead of keys.
+ * by `scan -o json` has neither. `export --lost` writes groups (`WriteGroupLine`) instead of keys.
  */
 import { createReadStream } from 'node:fs';
 import * as v from 'valibot';
 import { MAX_TTL_MS } from '../../wire/defaults.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { bytesToJson, toPrintableJson } from '../terminal/bytes-text.ts';
-import { fileError, readHead } from '../terminal/files.ts';
+import { fileError, readFileHeader } from '../terminal/files.ts';
 import { ENCODING_HINT } from '../terminal/text-input.ts';
 import { rejectOtherKind } from '../../wire/snapshots/file-kinds.ts';
 import { decodeTextFile, encodingOf, type TextEncoding } from '../../wire/bytes/text-file.ts';
@@ -58,12 +58,12 @@ const groupSchema = v.strictObject({
 });
 
 /** Lost writes that are applied together or not at all. */
-export type GroupLine = v.InferOutput<typeof groupSchema>;
-export type GroupWrite = GroupLine['writes'][number];
-export type ExpectedKey = NonNullable<GroupLine['ifUnchanged']>['keys'][number];
+export type WriteGroupLine = v.InferOutput<typeof groupSchema>;
+export type GroupWrite = WriteGroupLine['writes'][number];
+export type ExpectedKey = NonNullable<WriteGroupLine['ifUnchanged']>['keys'][number];
 
 const FORMAT = 'quorate-keys-1';
-export const LAST_LINE = '{"end":true}\n';
+export const FOOTER_LINE = '{"end":true}\n';
 /** The largest request has 16 MiB, and JSON needs up to six characters for a byte. */
 const MAX_LINE_BYTES = 100 * 1024 * 1024;
 const LINE_BREAKS: Readonly<Record<TextEncoding, Uint8Array>> = {
@@ -84,7 +84,7 @@ const KEY_FIELDS = new Set([
   'version',
 ]);
 
-export function formatFirstLine(revision: number): string {
+export function formatHeaderLine(revision: number): string {
   return `${JSON.stringify({ format: FORMAT, revision })}\n`;
 }
 
@@ -92,7 +92,13 @@ export function formatKeyLine({ key, value, remainingMs }: KeyLine): string {
   return `${toPrintableJson({ key: bytesToJson(key), value: bytesToJson(value), remainingMs })}\n`;
 }
 
-export function formatGroupLine({ group, conflict, writes, stateAtMs, ifUnchanged }: GroupLine): string {
+export function formatWriteGroupLine({
+  group,
+  conflict,
+  writes,
+  stateAtMs,
+  ifUnchanged,
+}: WriteGroupLine): string {
   const precondition = ifUnchanged && { ...ifUnchanged, keys: ifUnchanged.keys.map(withJsonBytes) };
   return `${toPrintableJson({ group, conflict, writes: writes.map(withJsonBytes), stateAtMs, ifUnchanged: precondition })}\n`;
 }
@@ -112,10 +118,10 @@ function withJsonBytes(fields: object): object {
  */
 export async function* readKeyLines(
   file: string,
-  check: (line: KeyLine | GroupLine) => void,
+  check: (line: KeyLine | WriteGroupLine) => void,
   name: string,
-): AsyncGenerator<KeyLine | GroupLine> {
-  const head = await readHead(file);
+): AsyncGenerator<KeyLine | WriteGroupLine> {
+  const head = await readFileHeader(file);
   const encoding = encodingOf(head);
   let state: 'empty' | 'keys' | 'in-export' = 'empty';
   let number = 0;
@@ -200,7 +206,7 @@ function parseObject(bytes: Uint8Array, encoding: TextEncoding): Readonly<Record
   return JSON.parse(text);
 }
 
-function toLine(fields: Readonly<Record<string, unknown>>): KeyLine | GroupLine {
+function toLine(fields: Readonly<Record<string, unknown>>): KeyLine | WriteGroupLine {
   if (!('group' in fields)) return toKeyLine(fields);
   const { success, output, issues } = v.safeParse(groupSchema, fields);
   if (!success)

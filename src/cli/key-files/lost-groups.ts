@@ -11,7 +11,7 @@ import type { LostState } from '../../server/restore/inspection/lost-state.ts';
 import { MAX_TTL_MS } from '../../wire/defaults.ts';
 import { JOB_STATUSES, type JobStatus, parseJobState, parseQueueKey } from '../../wire/keys/queue-keys.ts';
 import { parseWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
-import type { ExpectedKey, GroupLine, GroupWrite } from './key-lines.ts';
+import type { ExpectedKey, WriteGroupLine, GroupWrite } from './key-lines.ts';
 
 /** How long the cluster remembers that a group was imported: 30 days. */
 export const MARKER_TTL_MS: number = 30 * 24 * 3_600_000;
@@ -24,7 +24,7 @@ export interface LostKey {
   readonly modRevision: number;
 }
 
-export interface LostGroup {
+export interface LostWriteGroup {
   /** The first revision of the group, and the position of its first change in that revision. */
   readonly id: string;
   readonly keys: LostKey[];
@@ -37,7 +37,10 @@ export function isReapplied(text: string): boolean {
 }
 
 /** Returns the groups in the order of their first revisions. `endMs` is the cluster time at the end of the log. */
-export function groupRevisions(revisions: Iterable<readonly Change[]>, endMs: number): Iterable<LostGroup> {
+export function groupRevisions(
+  revisions: Iterable<readonly Change[]>,
+  endMs: number,
+): Iterable<LostWriteGroup> {
   const nodes = new Map<string, KeyNode>();
   for (const changes of revisions) {
     const isAtomic = !isServerBatch(changes, endMs);
@@ -56,7 +59,7 @@ export function groupRevisions(revisions: Iterable<readonly Change[]>, endMs: nu
       previous = node;
     }
   }
-  const groups = new Map<KeyNode, LostGroup>();
+  const groups = new Map<KeyNode, LostWriteGroup>();
   for (const node of nodes.values()) {
     const group = groups.get(rootOf(node)) ?? { id: node.id, keys: [] };
     group.keys.push(node);
@@ -92,7 +95,7 @@ function isServerBatch(changes: readonly Change[], endMs: number): boolean {
 export function reconstruct(
   state: LostState,
   keys: readonly LostKey[],
-): Pick<GroupLine, 'conflict' | 'writes'> & { readonly expected: ExpectedKey[] } {
+): Pick<WriteGroupLine, 'conflict' | 'writes'> & { readonly expected: ExpectedKey[] } {
   const newJobs = new Set(keys.filter(isNewJob).map(({ text }) => text));
   const dedupKeys = new Map<string, string>();
   const writes: GroupWrite[] = [];

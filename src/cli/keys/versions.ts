@@ -5,7 +5,7 @@ import type { CommandContext } from '../command/context.ts';
 import { bytesToJson, bytesToPrintableText } from '../terminal/bytes-text.ts';
 import type { OutputRow } from '../terminal/output.ts';
 import { keyNotFoundError, toEntryJson } from './actions.ts';
-import { fetchAgesMs } from './revision-ages.ts';
+import { fetchRevisionAgesMs } from './revision-ages.ts';
 
 export interface HistoryFlags {
   readonly limit: number;
@@ -22,7 +22,7 @@ export async function printHistory(
   const oldest = versions.at(-1);
   if (oldest === undefined) throw keyNotFoundError(key);
   const revisions = versions.map(({ revision }) => revision);
-  const agesMs = await fetchAgesMs(context, out.format === 'raw' ? [] : revisions);
+  const agesMs = await fetchRevisionAgesMs(context, out.format === 'raw' ? [] : revisions);
   await out.printMany(
     ['REVISION', 'APPROX TIME', 'CHANGE', 'VALUE'],
     versions.map((version) => toVersionRow(key, version, agesMs.get(version.revision) ?? null)),

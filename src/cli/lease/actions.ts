@@ -86,7 +86,7 @@ export async function revokeLease(db: Db, out: Output, id: bigint): Promise<void
   await out.printOne({ json: { lease: id.toString(), deleted }, raw: String(deleted), cells: [sentence] });
 }
 
-export async function revokeLeasesOfPrincipal(db: Db, out: Output, principal: string): Promise<void> {
+export async function revokeLeasesByPrincipal(db: Db, out: Output, principal: string): Promise<void> {
   const revoked = await removeInBatches(filterByPrincipal(db.leases.list(), principal), async ({ id }) => {
     // A lease may have expired since it was listed. Ignore LEASE_NOT_FOUND, and do not count such a lease as revoked.
     return await db.leases.revoke(id).then(

@@ -58,10 +58,10 @@ export function addLeaseCommands(parent: Command, run: RunWithClient): readonly 
       .action(async (id: bigint | undefined, { principal }: PrincipalFlag, command: Command) => {
         const which = selectItemOrPrincipal(command, id, principal, 'ID');
         await run(command, async ({ db, out }) => {
-          const { revokeLease, revokeLeasesOfPrincipal } = await loadActions();
+          const { revokeLease, revokeLeasesByPrincipal } = await loadActions();
           await ('one' in which
             ? revokeLease(db, out, which.one)
-            : revokeLeasesOfPrincipal(db, out, which.principal));
+            : revokeLeasesByPrincipal(db, out, which.principal));
         });
       }),
     lease

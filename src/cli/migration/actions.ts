@@ -16,10 +16,10 @@ import {
   toMigrationError,
 } from '../../migration/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { inputName, readHead, withInputFile } from '../terminal/files.ts';
+import { inputName, readFileHeader, withInputFile } from '../terminal/files.ts';
 import type { Io } from '../terminal/io.ts';
 import type { MigrationContext } from './context.ts';
-import { etcdAddressOf, type EtcdFlags, invalid, ownAddressOf } from './etcd-address.ts';
+import { resolveEtcdAddress, type EtcdFlags, invalid, quorateEtcdAddress } from './etcd-address.ts';
 import { listExpiringKeys } from './expiring-keys.ts';
 import { ImportChannel } from './import-channel.ts';
 import { ProgressLine } from '../terminal/progress-line.ts';
@@ -74,7 +74,7 @@ async function fromFile(job: ImportJob, path: string, name: string): Promise<Mig
     return await importSnapshot(job, file.fd, name);
   } catch (error) {
     if (QuorateError.is(error) && error.code === 'FORMAT_UNSUPPORTED')
-      rejectOtherKind(await readHead(path), name, { kind: 'etcdSnapshot' });
+      rejectOtherKind(await readFileHeader(path), name, { kind: 'etcdSnapshot' });
     throw error;
   }
 }
@@ -103,7 +103,7 @@ async function openFile(name: string): Promise<FileHandle> {
 }
 
 async function fromCluster(job: ImportJob, flags: ImportFlags, io: Io): Promise<MigrationResult> {
-  using client = new EtcdClient(etcdAddressOf('from', flags), job.signal);
+  using client = new EtcdClient(resolveEtcdAddress('from', flags), job.signal);
   const { idleTimeout: idleMs } = flags;
   using enter = idleMs === undefined ? new EnterCutover(io.stdin, job.reporter) : null;
   const onCaughtUp = (): void =>
@@ -161,8 +161,8 @@ export async function abortImport(context: MigrationContext): Promise<void> {
 }
 
 export async function exportEtcd(context: MigrationContext, flags: EtcdFlags<'to'>): Promise<void> {
-  using target = new EtcdClient(etcdAddressOf('to', flags), context.signal);
-  using source = new EtcdClient(ownAddressOf(context.connection), context.signal);
+  using target = new EtcdClient(resolveEtcdAddress('to', flags), context.signal);
+  using source = new EtcdClient(quorateEtcdAddress(context.connection), context.signal);
   using reporter = new ProgressLine(context.io.stderr);
   // This request has the errors of all other commands, if the cluster cannot be reached or needs a login.
   const { rules } = await new ImportChannel(context).readAccess();

@@ -13,7 +13,7 @@ export type EtcdFlags<S extends Side> = {
   readonly [Name in `${S}${'' | 'Ca' | 'Cert' | 'Key' | 'User'}`]?: string;
 };
 
-export function etcdAddressOf(side: Side, flags: EtcdFlags<Side>): EtcdAddress {
+export function resolveEtcdAddress(side: Side, flags: EtcdFlags<Side>): EtcdAddress {
   const [ca, cert, key] = [flags[`${side}Ca`], flags[`${side}Cert`], flags[`${side}Key`]].map(readPem);
   if ((cert === undefined) !== (key === undefined))
     throw invalid(`--${side}-cert and --${side}-key must be specified together`);
@@ -38,7 +38,7 @@ export function etcdAddressOf(side: Side, flags: EtcdFlags<Side>): EtcdAddress {
   return { urls, tls: { ca, cert, key }, login: loginOf(user) };
 }
 
-export function ownAddressOf(connection: ConnectionSettings): EtcdAddress {
+export function quorateEtcdAddress(connection: ConnectionSettings): EtcdAddress {
   const { endpoints, tls, user, accessToken } = connection;
   const scheme = isSecure(connection) ? 'https' : 'http';
   return {

@@ -14,7 +14,10 @@ export async function printQueues({ db, out }: CommandContext, prefix: string): 
   await out.printMany(['NAME', 'WAITING', 'DELAYED', 'RUNNING', 'DEAD'], rows());
 }
 
-export async function printDeadJobs({ db, out, printNotice }: CommandContext, name: string): Promise<void> {
+export async function printDeadLetterJobs(
+  { db, out, printNotice }: CommandContext,
+  name: string,
+): Promise<void> {
   async function* rows(): AsyncGenerator<OutputRow> {
     for await (const job of db.queue(name).deadLetters()) {
       const { id, type, attempts, error, cause, stack, value } = job;
@@ -28,7 +31,7 @@ export async function printDeadJobs({ db, out, printNotice }: CommandContext, na
     printNotice('no dead-letter jobs found for this queue; check the name with quorate queue list');
 }
 
-export async function changeDeadJobs(
+export async function updateDeadLetterJobs(
   { db, out }: CommandContext,
   verb: 'retry' | 'remove',
   name: string,

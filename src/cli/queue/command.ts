@@ -28,8 +28,8 @@ export function addQueueCommands(parent: Command, run: RunWithClient): readonly 
     )
     .argument('<NAME>', '', utf8Parser('name'))
     .action(async (name: string) => {
-      const { printDeadJobs } = await import('./actions.ts');
-      await run(dead, (session) => printDeadJobs(session, name));
+      const { printDeadLetterJobs } = await import('./actions.ts');
+      await run(dead, (session) => printDeadLetterJobs(session, name));
     });
   const defineChange = (verb: 'retry' | 'remove', summary: string): Command =>
     queue
@@ -47,9 +47,9 @@ export function addQueueCommands(parent: Command, run: RunWithClient): readonly 
           command: Command,
         ) => {
           if (all !== (id === undefined)) command.error('error: specify either ID or --all');
-          const { changeDeadJobs } = await import('./actions.ts');
+          const { updateDeadLetterJobs } = await import('./actions.ts');
           await run(command, (session) =>
-            changeDeadJobs(session, verb, name, id === undefined ? 'all' : { id }),
+            updateDeadLetterJobs(session, verb, name, id === undefined ? 'all' : { id }),
           );
         },
       );

@@ -51,9 +51,9 @@ export function addRecoverCommand(parent: Command, io: Io): Command {
     .action(async (flags: RecoverFlags) => {
       const { connection, out } = readClientFlags(command, io);
       const { runRecover } = await import('./recover.ts');
-      const { connectionFlagsOf } = await import('../cluster/format-findings.ts');
+      const { formatConnectionFlags } = await import('../cluster/format-findings.ts');
       await runRecover(
-        { connection, connectionFlags: connectionFlagsOf(command), out, io },
+        { connection, connectionFlags: formatConnectionFlags(command), out, io },
         {
           isDryRun: flags.dryRun === true,
           acceptsLoss: flags.acceptLoss === true,

@@ -31,7 +31,7 @@ export async function runRecover(
   const result = await recover(
     { ...options, endpoints },
     {
-      ask: (client, request, timeoutMs) => askNode(connection, client, request, timeoutMs),
+      ask: (client, request, timeoutMs) => sendRecoveryRequest(connection, client, request, timeoutMs),
       sleep: (ms) => sleep(systemClock, ms),
       now: () => performance.now(),
       timeOfDayMs: () => Date.now(),
@@ -47,7 +47,7 @@ export async function runRecover(
 }
 
 /** Sends one step to a node. Resolves with null if no node responds there. */
-export async function askNode(
+export async function sendRecoveryRequest(
   connection: ConnectionSettings,
   client: string,
   { step, ...request }: RecoveryRequest,

@@ -51,7 +51,7 @@ export async function closeSession(db: Db, out: Output, id: bigint): Promise<voi
   await out.printOne({ json: { session: id.toString() }, raw: id.toString(), cells: ['closed'] });
 }
 
-export async function closeSessionsOfPrincipal(db: Db, out: Output, principal: string): Promise<void> {
+export async function closeSessionsByPrincipal(db: Db, out: Output, principal: string): Promise<void> {
   const asked: bigint[] = [];
   await removeInBatches(filterByPrincipal(db.sessions.list(), principal), ({ id }) => {
     asked.push(id);

@@ -34,10 +34,10 @@ export function addSessionCommands(parent: Command, run: RunWithClient): readonl
       .action(async (id: bigint | undefined, { principal }: PrincipalFlag, command: Command) => {
         const which = selectItemOrPrincipal(command, id, principal, 'ID');
         await run(command, async ({ db, out }) => {
-          const { closeSession, closeSessionsOfPrincipal } = await loadActions();
+          const { closeSession, closeSessionsByPrincipal } = await loadActions();
           await ('one' in which
             ? closeSession(db, out, which.one)
-            : closeSessionsOfPrincipal(db, out, which.principal));
+            : closeSessionsByPrincipal(db, out, which.principal));
         });
       }),
   ];

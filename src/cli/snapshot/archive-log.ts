@@ -13,7 +13,7 @@ import { withKeepAlive } from '../cluster/connection.ts';
 import { nodeClient } from '../cluster/node-client.ts';
 import { type FailureReporter, toJobError } from './background-job.ts';
 import { type DownloadOptions } from './download.ts';
-import { findSources } from './save.ts';
+import { findSnapshotSources } from './save.ts';
 
 /** How long an interrupted job may go on, to archive what was acknowledged before the interruption. */
 const LAST_STEP_MS = 2_000;
@@ -31,7 +31,9 @@ export function createLogArchiver(
     maxTimeoutMs: options.timeoutMs,
     saveSnapshot: () => job.saveSnapshot().catch(throwJobError),
     findNodes: async (timeoutMs) =>
-      options.interrupt.aborted ? [] : await findSources({ ...options, timeoutMs }).catch(throwJobError),
+      options.interrupt.aborted
+        ? []
+        : await findSnapshotSources({ ...options, timeoutMs }).catch(throwJobError),
     isReplaced: (clusterId) => options.follower?.isReplaced(clusterId) === true,
     fetchPage: (node, after, timeoutMs) => {
       const params = { after, timeoutMs: Math.min(timeoutMs, MAX_TIMEOUT_MS) };

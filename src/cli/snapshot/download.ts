@@ -1,6 +1,6 @@
 /** Downloads a snapshot from a node. */
 import { MAX_TIMEOUT_MS } from '../../admin/params.ts';
-import type { ClusterFollower } from '../cluster/follow-cluster.ts';
+import type { ClusterReportPoller } from '../cluster/follow-cluster.ts';
 import type { ConnectionSettings } from '../cluster/connection.ts';
 import { nodeClient } from '../cluster/node-client.ts';
 
@@ -22,7 +22,7 @@ export interface DownloadOptions {
   /** The job also archives the log. The cluster warns when that stops. */
   readonly archivesLog?: boolean;
   /** What a backup job remembers of its cluster. */
-  readonly follower?: ClusterFollower;
+  readonly follower?: ClusterReportPoller;
 }
 
 /** Yields a snapshot of the node at `client` in pieces. Timeouts below `MIN_IDLE_TIMEOUT_MS` are raised to it. */

@@ -13,8 +13,8 @@ import { listDirectory } from '../../storage/disk/local-disk.ts';
 import type { IdentityRecord } from '../../storage/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { incarnationOf } from '../../wire/names/member-id.ts';
-import { rescueCommand } from '../terminal/rescue-command.ts';
-import { describeLosses, requireNoLoss, toSalvageError } from './salvage-report.ts';
+import { formatSalvageCommand } from '../terminal/format-salvage-command.ts';
+import { describeDataLoss, requireNoDataLoss, toSalvageError } from './salvage-report.ts';
 
 interface InPlaceOptions extends Omit<NewClusterOptions, 'backup'> {
   /** Null to salvage the directory's own data. */
@@ -51,9 +51,9 @@ export async function restoreDataDirectory(
       return loaded;
     }
     const salvaged = await salvageState(directory, state, interrupt);
-    const consent = `run the following command, then start the node:\n  ${rescueCommand(output, clusterName, members)} --accept-loss`;
-    if (!options.acceptLoss) requireNoLoss(salvaged, consent);
-    notices = describeLosses(salvaged);
+    const consent = `run the following command, then start the node:\n  ${formatSalvageCommand(output, clusterName, members)} --accept-loss`;
+    if (!options.acceptLoss) requireNoDataLoss(salvaged, consent);
+    notices = describeDataLoss(salvaged);
     return { machine: salvaged.machine, manifest: salvaged.origin };
   }).catch((error: unknown) => {
     throw toSalvageError(output, error);

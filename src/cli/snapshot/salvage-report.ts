@@ -4,18 +4,18 @@ import { QuorateError } from '../../wire/errors.ts';
 import { isError } from '../../wire/thrown.ts';
 import { withHint } from '../terminal/format-error.ts';
 
-export function describeLosses({ ignoredCorruption, losses }: SalvagedState): string[] {
+export function describeDataLoss({ ignoredCorruption, losses }: SalvagedState): string[] {
   return [...ignoredCorruption.map((corruption) => `skipped corrupt data: ${corruption}`), ...losses];
 }
 
 /** Closes the state and throws CORRUPT if it may lack acknowledged writes. `consent` says how to accept that. */
-export function requireNoLoss(salvaged: SalvagedState, consent: string): void {
+export function requireNoDataLoss(salvaged: SalvagedState, consent: string): void {
   if (salvaged.losses.length === 0) return;
   const { revision, keyCount } = salvaged.machine;
   salvaged.machine.close();
   const summary = `acknowledged writes may be lost: the data can be salvaged up to revision ${revision} (keys: ${keyCount})`;
   const hint = `nothing was changed. If you have no newer backup or copy, and accept the loss, ${consent}`;
-  throw new QuorateError('CORRUPT', [summary, ...describeLosses(salvaged)].join('\n- '), {
+  throw new QuorateError('CORRUPT', [summary, ...describeDataLoss(salvaged)].join('\n- '), {
     details: { hint },
   });
 }

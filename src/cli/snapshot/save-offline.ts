@@ -11,7 +11,7 @@ import { openLatestData } from '../../server/restore/inspection/offline-director
 import { salvageState } from '../../server/restore/inspection/salvage.ts';
 import type { SalvagedState } from '../../server/restore/inspection/salvage.ts';
 import { offlineStateOptions, withScratchFile } from '../../server/restore/inspection/offline-state.ts';
-import { describeLosses, requireNoLoss, toSalvageError } from './salvage-report.ts';
+import { describeDataLoss, requireNoDataLoss, toSalvageError } from './salvage-report.ts';
 import type { Output } from '../terminal/output.ts';
 import { showProgressIfSlow } from './save-progress.ts';
 import { invalidTargetError, saveAtomically } from './atomic-save.ts';
@@ -78,7 +78,7 @@ async function salvageDataDirectory(
   try {
     await using directory = await openLatestData(data);
     const salvaged = await salvageState(directory, options, interrupt);
-    if (!acceptLoss) requireNoLoss(salvaged, 'rerun the command with --accept-loss');
+    if (!acceptLoss) requireNoDataLoss(salvaged, 'rerun the command with --accept-loss');
     return salvaged;
   } catch (error) {
     throw toSalvageError(data, error);
@@ -93,7 +93,7 @@ function describeContents(salvaged: SalvagedState): string {
   const { machine, forkedAt, origin, committedIndex, losses } = salvaged;
   const nodeId = salvaged.nodeId ?? 'this node';
   const { last, membership } = origin;
-  const lines = describeLosses(salvaged);
+  const lines = describeDataLoss(salvaged);
   lines.push(
     `saved ${losses.length === 0 ? 'all' : 'the salvageable'} data of ${nodeId}: up to revision ${machine.revision}, index ${last.index} of term ${last.term}`,
   );

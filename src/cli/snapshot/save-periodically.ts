@@ -11,7 +11,7 @@ import { RestorableCheck } from '../../server/restore/archive/restorable-check.t
 import { deleteOldFiles } from '../../server/restore/archive/retention.ts';
 import type { SnapshotManifest } from '../../server/restore/backups/new-cluster.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { ClusterFollower } from '../cluster/follow-cluster.ts';
+import { ClusterReportPoller } from '../cluster/follow-cluster.ts';
 import { withKeepAlive } from '../cluster/connection.ts';
 import { withHint } from '../terminal/format-error.ts';
 import type { Output } from '../terminal/output.ts';
@@ -51,7 +51,7 @@ export async function savePeriodically(
   if (schedule.archivesLog) await dir.createLockFile().catch(throwUnusableDirectory(directoryPath));
   await using _ = await dir.lock();
   const catalog = await readCatalog(dir, { check: 'summaries', names: filesOfKind(names, 'snapshot') });
-  const follower = new ClusterFollower(withKeepAlive(given.connection), lineagesOf(catalog));
+  const follower = new ClusterReportPoller(withKeepAlive(given.connection), lineagesOf(catalog));
   const options = { ...given, follower, archivesLog: schedule.archivesLog };
   const newReporter = (): FailureReporter => new FailureReporter(stderr, out.format);
   const newest = catalog.snapshots.findLast(({ last }) => !follower.isReplaced(last.clusterId));

@@ -64,7 +64,7 @@ export async function saveToStandardOutput(output: SnapshotOutput, options: Down
  * Returns the client addresses of the reachable nodes. Followers come first, to keep load off the leader. For a local
  * snapshot, the node that has applied most comes first.
  */
-export async function findSources({
+export async function findSnapshotSources({
   connection,
   timeoutMs,
   isLocal,
@@ -88,7 +88,7 @@ async function downloadFromAnyNode<Saved>(
 ): Promise<{ readonly client: string; readonly saved: Saved }> {
   options.interrupt.throwIfAborted();
   let rejection: unknown = null;
-  for (const client of await findSources(options)) {
+  for (const client of await findSnapshotSources(options)) {
     try {
       return { client, saved: await save(downloadSnapshot(client, options)) };
     } catch (error) {

@@ -4,7 +4,7 @@ import { sleepUnlessAborted } from '../../base/wait.ts';
 import type { ErrorCode, QuorateError } from '../../wire/errors.ts';
 import { type FailureReporter, toJobError } from './background-job.ts';
 import type { DownloadOptions } from './download.ts';
-import { findSources, reportOutcome } from './save.ts';
+import { findSnapshotSources, reportOutcome } from './save.ts';
 
 /** The pause between two checks of the cluster, and between two of the directory. */
 export const CHECK_INTERVAL_MS = 2_000;
@@ -22,7 +22,7 @@ export async function watchCluster(
   let isReportedUsable = false;
   while (await sleepUnlessAborted(systemClock, CHECK_INTERVAL_MS, options.interrupt)) {
     const brief = { ...options, timeoutMs: Math.min(options.timeoutMs, CHECK_INTERVAL_MS) };
-    const nodes = await findSources(brief).catch((error: unknown) => {
+    const nodes = await findSnapshotSources(brief).catch((error: unknown) => {
       if (toJobError(error).code === 'WRONG_CLUSTER')
         reporter.report(
           error,

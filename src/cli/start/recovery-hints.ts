@@ -9,7 +9,7 @@ import type { QuorateError } from '../../wire/errors.ts';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
 import { shellQuote } from '../../wire/bytes/printable.ts';
 import { withHint } from '../terminal/format-error.ts';
-import { rescueCommand } from '../terminal/rescue-command.ts';
+import { formatSalvageCommand } from '../terminal/format-salvage-command.ts';
 
 /**
  * Adds recovery commands as a hint to errors about lost data or missing certificates. Returns other errors unchanged.
@@ -48,7 +48,7 @@ function dataRecoveryHint(settings: NodeSettings, commandLine: string): string {
   const own = peers.filter((peer) => peer.id === id);
   return (
     `${ifMember}no other node has this data. To salvage it, run this as the node's user. It keeps the old files, and stops if acknowledged writes may be lost:\n` +
-    `  ${rescueCommand(dataDir, clusterName, own)} && ${commandLine}\n` +
+    `  ${formatSalvageCommand(dataDir, clusterName, own)} && ${commandLine}\n` +
     'To restore a backup instead, add its path after "restore".'
   );
 }

@@ -28,7 +28,7 @@ export function addStatusCommand(parent: Command, io: Io, setExitCode: (code: Ex
     .action(async (_flags: object, command: Command) => {
       const { connection, timeoutMs, out } = readClientFlags(command, io, STATUS_TIMEOUT_MS);
       const [
-        { fetchReportOfAllNodes },
+        { fetchFullClusterReport },
         { diagnose, unhealthyReason },
         { printStatus },
         { withConnectionFlags },
@@ -38,7 +38,7 @@ export function addStatusCommand(parent: Command, io: Io, setExitCode: (code: Ex
         import('../cluster/status-table.ts'),
         import('../cluster/format-findings.ts'),
       ]);
-      const report = await fetchReportOfAllNodes(connection, timeoutMs);
+      const report = await fetchFullClusterReport(connection, timeoutMs);
       const health = diagnose(report);
       await printStatus(out, report, { ...health, findings: withConnectionFlags(health.findings, command) });
       const { failedChecks } = health;

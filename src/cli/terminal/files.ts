@@ -42,7 +42,7 @@ export function inputName(name: string): string {
 }
 
 /** Returns enough of a file to tell its kind. Rejects with INVALID_ARGUMENT. */
-export async function readHead(file: string): Promise<Uint8Array> {
+export async function readFileHeader(file: string): Promise<Uint8Array> {
   return await readAll(createReadStream(file, { end: HEAD_BYTES - 1 })).catch((cause: unknown) => {
     rejectOtherDataDirectory(file, existsSync);
     throw fileError('INVALID_ARGUMENT', `${file} cannot be read`, cause);

@@ -9,7 +9,7 @@ import {
   statusesOf,
   currentVoters,
 } from '../../health/report.ts';
-import type { ClusterFollower } from '../cluster/follow-cluster.ts';
+import type { ClusterReportPoller } from '../cluster/follow-cluster.ts';
 import type { ConnectionSettings } from '../cluster/connection.ts';
 import { nodeClient } from '../cluster/node-client.ts';
 import { type NodeCounters, parseCounters, type RequestRates, ratesBetween } from './counters.ts';
@@ -24,7 +24,7 @@ export interface ClusterSample {
  * a node that does not respond.
  */
 export async function pollCluster(
-  follower: ClusterFollower,
+  follower: ClusterReportPoller,
   timeoutMs: number,
   nodeIdsByAddress: ReadonlyMap<string, string>,
 ): Promise<ClusterSample> {

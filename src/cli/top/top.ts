@@ -1,7 +1,7 @@
 /** `runTop`: reads the state of a cluster again and again until the user quits. */
 import { systemClock } from '../../base/system-clock.ts';
 import { sleep } from '../../base/wait.ts';
-import { ClusterFollower } from '../cluster/follow-cluster.ts';
+import { ClusterReportPoller } from '../cluster/follow-cluster.ts';
 import { toPrintableJson } from '../terminal/bytes-text.ts';
 import { EXIT } from '../terminal/exit-codes.ts';
 import type { ConnectionSettings } from '../cluster/connection.ts';
@@ -84,7 +84,7 @@ async function pollRepeatedly(
   { showsFirstPoll, show }: StatsPrinter,
   stopped: AbortSignal,
 ): Promise<void> {
-  const follower = new ClusterFollower(connection);
+  const follower = new ClusterReportPoller(connection);
   let before: ClusterSample | null = null;
   for (let shown = 0; shown < maxPolls; ) {
     const now: ClusterSample = await pollCluster(follower, timeoutMs, nodeIdsByAddressOf(before)).catch(

@@ -33,7 +33,7 @@ export class NodeHttpClient {
    * the page does not accept it.
    */
   constructor(login: Login | null, onRejected: () => void = () => {}) {
-    this.admin = new AdminClient({ send: senderFor(login) });
+    this.admin = new AdminClient({ send: createRequestSender(login) });
     this.#onRejected = onRejected;
   }
 
@@ -58,7 +58,7 @@ export class NodeHttpClient {
   }
 }
 
-function senderFor(login: Login | null): SendRequest {
+function createRequestSender(login: Login | null): SendRequest {
   const authorization = login === null ? {} : { authorization: authorizationOf(login) };
   return async ({ node, method, target, headers, body, signal }) => {
     const response = await fetch(urlOf(node, target), {

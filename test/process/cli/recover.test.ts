@@ -4,7 +4,7 @@ import { rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { expect, test } from 'vitest';
 
-import { askNode } from '../../../src/cli/recover/recover.ts';
+import { sendRecoveryRequest } from '../../../src/cli/recover/recover.ts';
 import { endpointsOf } from '../../support/harness/cluster.mjs';
 import { waitFor } from '../../support/harness/wait-for.mjs';
 import { caughtUp, stateOf } from '../../support/agreement.ts';
@@ -83,7 +83,7 @@ test.for(['uninterrupted', 'resumed after a crash'])(
         clients: [],
         timeOfDayMs: Date.now() - 24 * hourMs,
       } as const;
-      await askNode({ endpoints: n3.client }, n3.client, retire, 10_000);
+      await sendRecoveryRequest({ endpoints: n3.client }, n3.client, retire, 10_000);
       await n3.kill9();
       n3.launch();
       await reachesPhase(n3, 'retired');

@@ -9,7 +9,7 @@ import {
   sortBySeverity,
 } from '../../../src/health/finding-causes.ts';
 import { diagnose } from '../../../src/health/diagnose.ts';
-import { pollUntilFindingsRepeat, printDiagnosis } from '../../../src/cli/doctor/doctor.ts';
+import { pollUntilFindingsStable, printDiagnosis } from '../../../src/cli/doctor/doctor.ts';
 import { Output } from '../../../src/cli/terminal/output.ts';
 import {
   type Change,
@@ -578,7 +578,7 @@ async function diagnosed(...looks: readonly ClusterReport[]) {
     pauses.push(ms);
     return Promise.resolve();
   };
-  const { findings } = await pollUntilFindingsRepeat(look, pause);
+  const { findings } = await pollUntilFindingsStable(look, pause);
   return { causes: findings.map(({ cause }) => cause), pauses, looks: next };
 }
 

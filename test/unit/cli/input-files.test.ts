@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { etcdAddressOf } from '../../../src/cli/migration/etcd-address.ts';
+import { resolveEtcdAddress } from '../../../src/cli/migration/etcd-address.ts';
 import { runCli } from '../../../src/cli/program.ts';
 import { connect } from '../../../src/client/index.ts';
 import { readTlsDirectory } from '../../../src/client/tls-directory.ts';
@@ -73,7 +73,7 @@ describe.each([
   test('is read as a certificate', async () => {
     const { ca } = new TestAuthority().keys('n1');
     const fromCa = await fileWith(encode(ca), 'ca.crt');
-    expect([readTlsDirectory(dir).ca, etcdAddressOf('from', { from: 'a:1', fromCa }).tls.ca]).toEqual([
+    expect([readTlsDirectory(dir).ca, resolveEtcdAddress('from', { from: 'a:1', fromCa }).tls.ca]).toEqual([
       ca,
       ca,
     ]);

@@ -2,7 +2,7 @@ import { closeSync, openSync } from 'node:fs';
 import { PassThrough } from 'node:stream';
 import { describe, expect, test, vi } from 'vitest';
 import type { Command } from 'commander';
-import { optionsBelow } from '../../../src/cli/command/command-words.ts';
+import { collectOptions } from '../../../src/cli/command/command-words.ts';
 import { addDataCommands } from '../../../src/cli/data/commands.ts';
 import { DATA_COMMAND_NAMES } from '../../../src/cli/data/names.ts';
 import { buildProgram, runCli } from '../../../src/cli/program.ts';
@@ -306,7 +306,9 @@ test('a directory is rejected as a value', async () => {
 
 test('only the flags for the connection and the output have variables, apart from the settings of a node', () => {
   const { commands } = buildProgram(fakeIo(), () => {});
-  const options = commands.filter((each) => !['start', 'config'].includes(each.name())).flatMap(optionsBelow);
+  const options = commands
+    .filter((each) => !['start', 'config'].includes(each.name()))
+    .flatMap(collectOptions);
   const variables = options.flatMap(({ description }) => /\[QUORATE_(\w+)\]$/u.exec(description)?.[1] ?? []);
   expect([...new Set(variables)].toSorted().join(' ')).toBe(
     'ACCESS_TOKEN CONTEXT ENDPOINTS FROM_USER OUTPUT TIMEOUT TLS TO_USER USER',
@@ -314,7 +316,7 @@ test('only the flags for the connection and the output have variables, apart fro
 });
 
 test('-o and --output name the format in every command', () => {
-  const options = optionsBelow(buildProgram(fakeIo(), () => {}));
+  const options = collectOptions(buildProgram(fakeIo(), () => {}));
   const flags = options
     .filter(({ short, long }) => short === '-o' || long === '--output')
     .map((each) => each.flags);

@@ -3,7 +3,11 @@ import { shellQuote } from '../../wire/bytes/printable.ts';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
 
 /** Returns the shell command that salvages a data directory in place. */
-export function rescueCommand(dataDir: string, clusterName: string, members: NodeSettings['peers']): string {
+export function formatSalvageCommand(
+  dataDir: string,
+  clusterName: string,
+  members: NodeSettings['peers'],
+): string {
   const peers = members.map(({ id, address }) => `${id}=${formatEndpoint(address)}`).join();
   return `quorate snapshot restore --data ${shellQuote(dataDir)} --cluster ${shellQuote(clusterName)} --peers ${shellQuote(peers)}`;
 }

@@ -12,11 +12,11 @@ import { type JobStatus, parseQueueKey } from '../../wire/keys/queue-keys.ts';
 import type { CommandContext } from '../command/context.ts';
 import { bytesToPrintableText } from '../terminal/bytes-text.ts';
 import { replaceFile } from '../terminal/files.ts';
-import { type ExpectedKey, formatGroupLine, type GroupLine, type GroupWrite } from './key-lines.ts';
+import { type ExpectedKey, formatWriteGroupLine, type WriteGroupLine, type GroupWrite } from './key-lines.ts';
 import { jobKey, MARKER_PREFIX, MARKER_TTL_MS } from './lost-groups.ts';
 
 type Outcome = 'applied' | 'skipped' | { readonly conflict: string };
-export type GroupCounts = Record<'applied' | 'skipped' | 'conflicts', number>;
+export type WriteGroupCounts = Record<'applied' | 'skipped' | 'conflicts', number>;
 
 /** Errors that reject a single group. Any other error stops the command. */
 const GROUP_REJECTIONS: ReadonlySet<ErrorCode> = new Set([
@@ -33,11 +33,11 @@ const GROUP_REJECTIONS: ReadonlySet<ErrorCode> = new Set([
  * Applies the groups in order, or only checks them. Writes conflicting groups to the file `report`, or to standard error
  * if that is null.
  */
-export async function applyGroups(
+export async function applyWriteGroups(
   { db, printNotice, interrupt }: CommandContext,
-  groups: AsyncIterable<GroupLine>,
+  groups: AsyncIterable<WriteGroupLine>,
   { report, isDryRun }: { readonly report: string | null; readonly isDryRun: boolean },
-): Promise<GroupCounts> {
+): Promise<WriteGroupCounts> {
   printNotice(
     'read dependencies are unknown: a group may have been computed from keys that have changed, or from a conflicting group',
   );
@@ -54,7 +54,7 @@ export async function applyGroups(
       const [id] = group.group.split('#');
       if (id !== lastConflict) counts.conflicts += 1;
       lastConflict = id;
-      yield formatGroupLine({ ...group, ...outcome });
+      yield formatWriteGroupLine({ ...group, ...outcome });
     }
   }
   try {
@@ -68,7 +68,7 @@ export async function applyGroups(
 }
 
 /** Throws CONFLICT if any group conflicts. */
-export function requireNoConflicts({ conflicts }: GroupCounts, report: string | null): void {
+export function requireNoConflicts({ conflicts }: WriteGroupCounts, report: string | null): void {
   if (conflicts === 0) return;
   const hint =
     'quorate import skips conflicting groups. To force a group and overwrite the current values, copy its lines to a new file, remove "conflict" and "ifUnchanged", and import that file';
@@ -84,7 +84,7 @@ function toConflict(error: unknown): Outcome {
   return { conflict: `${error.code}: ${error.message}` };
 }
 
-async function applyGroup(db: Db, group: GroupLine): Promise<Outcome> {
+async function applyGroup(db: Db, group: WriteGroupLine): Promise<Outcome> {
   const checked = await checkGroup(db, group);
   if (checked !== 'applied') return checked;
   const ageMs = ageOfBackup(group.stateAtMs, Date.now()) ?? 0;
@@ -96,7 +96,7 @@ async function applyGroup(db: Db, group: GroupLine): Promise<Outcome> {
 }
 
 /** Returns the outcome that applying the group would have now. */
-async function checkGroup(db: Db, group: GroupLine): Promise<Outcome> {
+async function checkGroup(db: Db, group: WriteGroupLine): Promise<Outcome> {
   const conflict = group.conflict ?? (await findConflict(db, group));
   // The marker is read last, because a concurrent import of the same group also looks like a conflict.
   if ((await db.get(markerOf(group)))?.text() === digestOf(group)) return 'skipped';
@@ -112,7 +112,7 @@ async function checkGroup(db: Db, group: GroupLine): Promise<Outcome> {
   return conflict === null ? 'applied' : { conflict };
 }
 
-async function findConflict(db: Db, group: GroupLine): Promise<string | null> {
+async function findConflict(db: Db, group: WriteGroupLine): Promise<string | null> {
   if (group.ifUnchanged === undefined) return null;
   const { sinceRevision = Infinity, keys } = group.ifUnchanged;
   const { succeeded } = await db.txn({ when: comparesOf(group), do: [] });
@@ -145,7 +145,7 @@ async function findChange(
     : null;
 }
 
-function comparesOf(group: GroupLine): readonly TxnCompare[] {
+function comparesOf(group: WriteGroupLine): readonly TxnCompare[] {
   if (group.ifUnchanged === undefined) return [];
   const { keys } = group.ifUnchanged;
   const absent = [markerOf(group), ...keys.flatMap(({ key }) => jobKeysOf(key, ['running']))];
@@ -174,12 +174,12 @@ function jobKeysOf(key: Uint8Array, statuses: readonly JobStatus[]): readonly Ui
     : [];
 }
 
-function markerOf({ group }: GroupLine): Uint8Array {
+function markerOf({ group }: WriteGroupLine): Uint8Array {
   return Buffer.from(MARKER_PREFIX + group);
 }
 
 /** Returns a JSON string, for applications that decode every value. Ignores remaining times, which differ between nodes. */
-function digestOf({ writes }: GroupLine): string {
+function digestOf({ writes }: WriteGroupLine): string {
   const hash = createHash('sha256');
   for (const write of writes) {
     const parts =
