@@ -4,7 +4,7 @@ import { RequestSender } from './requests/request-sender.ts';
 import type { ServiceChange } from './requests/service-listeners.ts';
 import { checkFunction, checkOptionNames, checkInteger } from './arguments/checked-options.ts';
 import { IDENTITY_CODEC } from './arguments/codec.ts';
-import { printAs } from './arguments/print.ts';
+import { defineCustomInspect } from './arguments/print.ts';
 import { LockKeyMonitor } from './coordination/lock-key-monitor.ts';
 import { Namespace } from './namespace.ts';
 import type { EngineDriver } from './requests/driver.ts';
@@ -12,7 +12,7 @@ import type { EngineStatus } from './engine/engine.ts';
 import { Keyspace } from './keyspace/keyspace.ts';
 import { Leases } from './leases/leases.ts';
 import type { CallOptions } from './arguments/options.ts';
-import { type CompactResult, writeResponseOf } from './requests/responses.ts';
+import { type CompactResult, unwrapWriteResponse } from './requests/responses.ts';
 import { type ResolvedWrite, resolveWrite, parseWriteId } from './requests/resolve-write.ts';
 import { Sessions } from './leases/sessions.ts';
 import { KeyspaceView } from './arguments/keyspace-view.ts';
@@ -37,7 +37,7 @@ export class Db extends Namespace implements AsyncDisposable {
   readonly sessions: Sessions;
 
   static {
-    printAs(this, (db) => {
+    defineCustomInspect(this, (db) => {
       const { available, clusterId, leader, endpoints } = db.status();
       const states = Object.fromEntries(endpoints.map(({ address, state }) => [address, state]));
       return { available, clusterId, leader, endpoints: db.#calls.driver.isClosed ? 'closed' : states };
@@ -62,7 +62,7 @@ export class Db extends Namespace implements AsyncDisposable {
   async compact(revision: number, options: CallOptions = NO_OPTIONS): Promise<CompactResult> {
     checkOptionNames('call', options);
     const operation = { type: 'compact', revision: checkInteger('revision', revision, 1) } as const;
-    const { compactRevision, revision: present } = writeResponseOf(
+    const { compactRevision, revision: present } = unwrapWriteResponse(
       'compact',
       await this.#calls.write(options, operation),
     );

@@ -4,7 +4,7 @@ import type { Decoded, Value } from './arguments/values.ts';
 import type { Key } from './arguments/keys.ts';
 import type { KeyspaceView } from './arguments/keyspace-view.ts';
 import type { CallOptions, GrantOptions, LockToken } from './arguments/options.ts';
-import { printAs } from './arguments/print.ts';
+import { defineCustomInspect } from './arguments/print.ts';
 import { Election } from './coordination/election.ts';
 import { Fences, type VerifyResult } from './coordination/fences.ts';
 import {
@@ -42,7 +42,7 @@ export class Namespace<In = Value, Out = Decoded<In>> extends Keyspace<In, Out> 
   readonly fences: Fences;
 
   static {
-    printAs(this, (it) => ({ prefix: it.#view.prefixText }));
+    defineCustomInspect(this, (it) => ({ prefix: it.#view.prefixText }));
   }
 
   /** Internal: applications call `connect`, `namespace` or `withCodec` instead. */

@@ -1,6 +1,6 @@
 /** Codecs, which convert an application's values to the bytes that are stored, and back. */
 import { QuorateError } from '../../wire/errors.ts';
-import { type StandardSchema, validatorOf } from './schema.ts';
+import { type StandardSchema, createValidator } from './schema.ts';
 import { type Value, valueBytes } from './values.ts';
 import { strictDecoder } from '../../wire/bytes/text-coders.ts';
 
@@ -65,7 +65,7 @@ export function json(schema?: StandardSchema): Codec<unknown> {
  */
 export function withSchema(schema: StandardSchema | undefined, codec: Codec<unknown>): Codec<unknown> {
   if (schema === undefined) return codec;
-  const validate = validatorOf(schema);
+  const validate = createValidator(schema);
   const decode = (bytes: Uint8Array): unknown => validate(codec.decode(bytes));
   return {
     encode: (value) => {

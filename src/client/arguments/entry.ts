@@ -3,10 +3,10 @@ import { QuorateError } from '../../wire/errors.ts';
 import { describeWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
 import { type Codec, IDENTITY_CODEC, stripByteOrderMark } from './codec.ts';
 import { keyText } from './keys.ts';
-import { printAs } from './print.ts';
+import { defineCustomInspect } from './print.ts';
 import { lenientDecoder, strictDecoder } from '../../wire/bytes/text-coders.ts';
 import { messageOf } from '../../wire/thrown.ts';
-import { type StandardSchema, validatorOf } from './schema.ts';
+import { type StandardSchema, createValidator } from './schema.ts';
 
 export interface EntryJson {
   readonly key: string;
@@ -68,7 +68,7 @@ export class Entry<Out = Uint8Array> {
   };
 
   static {
-    printAs(this, (entry: Entry<unknown>) => {
+    defineCustomInspect(this, (entry: Entry<unknown>) => {
       const { key, createRevision, modRevision, version, remainingMs, lease } = entry;
       const metadata = { createRevision, modRevision, version, remainingMs };
       return { key, value: entry.#printedValue(), ...metadata, lease: lease === 0n ? undefined : lease };
@@ -101,7 +101,7 @@ export class Entry<Out = Uint8Array> {
    */
   json<T = unknown>(schema?: StandardSchema<unknown, T>): T {
     const parsed: T = JSON.parse(stripByteOrderMark(this.text()));
-    return schema === undefined ? parsed : validatorOf(schema)(parsed);
+    return schema === undefined ? parsed : createValidator(schema)(parsed);
   }
 
   /**

@@ -14,7 +14,7 @@ import type { FenceOptions, LockToken, LockIdentifier } from './options.ts';
  * If `write` fails with FENCED (a stale fencing token), adds the lock's name and the token to the error message. A
  * client that holds several locks can then tell which lock it has lost.
  */
-export function withFenceInError<T>(fence: Fence | undefined, write: Promise<T>): Promise<T> {
+export function withFenceErrorContext<T>(fence: Fence | undefined, write: Promise<T>): Promise<T> {
   if (fence === undefined) return write;
   return write.catch((error: unknown) => {
     if (!QuorateError.is(error) || error.code !== 'FENCED') throw error;

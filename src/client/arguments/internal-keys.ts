@@ -24,7 +24,7 @@ function rangeOfPrefix(prefix: string): BoundedRange {
 /** Returns what a range leaves out, in key order. A range asks for internal keys if it starts in them or lies within `~`. */
 export function hiddenRangesOf(range: KeyRange): readonly BoundedRange[] {
   const isWithinTilde = isInRange(range.start, TILDE) && !isInRange(TILDE.end, range);
-  if (isWithinTilde || isInAny(range.start, INTERNAL)) return [];
+  if (isWithinTilde || isInAnyRange(range.start, INTERNAL)) return [];
   return INTERNAL.filter(({ start }) => isInRange(start, range));
 }
 
@@ -33,12 +33,12 @@ export function isInRange(key: Bytes, { start, end }: KeyRange): boolean {
   return compareKeys(key, start) >= 0 && (end.length === 0 || compareKeys(key, end) < 0);
 }
 
-export function isInAny(key: Bytes, ranges: readonly KeyRange[]): boolean {
+export function isInAnyRange(key: Bytes, ranges: readonly KeyRange[]): boolean {
   return ranges.some((range) => isInRange(key, range));
 }
 
 /** Returns the parts of a range around those that it leaves out, in key order. */
-export function visibleParts(range: KeyRange, hidden: readonly BoundedRange[]): readonly KeyRange[] {
+export function visibleSubranges(range: KeyRange, hidden: readonly BoundedRange[]): readonly KeyRange[] {
   const starts = [range.start, ...hidden.map(({ end }) => end).filter((key) => isInRange(key, range))];
   return starts.map((start, at) => ({ start, end: hidden[at]?.start ?? range.end }));
 }

@@ -10,12 +10,12 @@ export function jobIdOf({
   return ordinal === 0 ? String(pushRevision) : `${pushRevision}-${ordinal}`;
 }
 
-export function storedIdOfKey(key: string): string {
+export function storedJobIdFromKey(key: string): string {
   return key.slice(key.lastIndexOf('/') + 1);
 }
 
-export function jobIdOfKey(key: string): string {
-  const parts = parseStoredJobId(storedIdOfKey(key));
+export function jobIdFromKey(key: string): string {
+  const parts = parseStoredJobId(storedJobIdFromKey(key));
   return parts === null ? key : jobIdOf(parts);
 }
 

@@ -12,7 +12,7 @@ import { toKeyRange, keyOrRangeToWire } from './ranges.ts';
 import type { Range } from './ranges.ts';
 import { valueBytes } from './values.ts';
 import type { Value } from './values.ts';
-import { type BoundedRange, hiddenRangesOf, visibleParts } from './internal-keys.ts';
+import { type BoundedRange, hiddenRangesOf, visibleSubranges } from './internal-keys.ts';
 import { checkBoolean } from './checked-options.ts';
 import { isBytes } from '../../wire/bytes/is-bytes.ts';
 
@@ -120,7 +120,7 @@ export class KeyspaceView<In, Out> {
 
   /** Returns the parts of `target` around the internal keys that it leaves out. */
   parts(target: Key | Range): readonly KeyRange[] {
-    return visibleParts(this.target(target), this.hiddenIn(target));
+    return visibleSubranges(this.target(target), this.hiddenIn(target));
   }
 
   value(value: In): Uint8Array {
@@ -147,4 +147,7 @@ export class KeyspaceView<In, Out> {
 }
 
 /** The view without a namespace prefix and without a codec. */
-export const WHOLE_STORE: KeyspaceView<Value, Uint8Array> = new KeyspaceView(() => ({}), IDENTITY_CODEC);
+export const ROOT_KEYSPACE_VIEW: KeyspaceView<Value, Uint8Array> = new KeyspaceView(
+  () => ({}),
+  IDENTITY_CODEC,
+);

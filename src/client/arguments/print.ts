@@ -9,7 +9,7 @@ const DEPTH = 4;
  * Makes instances of a class print as the class name and the given fields. Fields that are undefined are left out.
  * Call it in a `static` block, where `fields` can read private state.
  */
-export function printAs<T extends object>(
+export function defineCustomInspect<T extends object>(
   type: { readonly prototype: T },
   fields: (instance: T) => object,
 ): void {

@@ -21,7 +21,7 @@ interface SchemaIssue {
 const MAX_SHOWN_ISSUES = 3;
 
 /** Returns a function that gives the schema's output for a value. Its error has the schema's issues as `cause`. */
-export function validatorOf<Out>(schema: StandardSchema<unknown, Out>): (value: unknown) => Out {
+export function createValidator<Out>(schema: StandardSchema<unknown, Out>): (value: unknown) => Out {
   const standard = schema?.['~standard'];
   if (typeof standard?.validate !== 'function')
     throw new QuorateError('INVALID_ARGUMENT', 'schema must implement Standard Schema (e.g. zod or valibot)');

@@ -1,10 +1,10 @@
 import { MAX_TIMER_MS } from '../../base/clock.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { parseWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
-import { printAs } from '../arguments/print.ts';
+import { defineCustomInspect } from '../arguments/print.ts';
 import { checkFunction, checkOptionNames } from '../arguments/checked-options.ts';
 import type { Codec } from '../arguments/codec.ts';
-import { WHOLE_STORE } from '../arguments/keyspace-view.ts';
+import { ROOT_KEYSPACE_VIEW } from '../arguments/keyspace-view.ts';
 import type { Keyspace } from '../keyspace/keyspace.ts';
 import type { Entry } from '../arguments/entry.ts';
 import type { CallOptions, ReadOptions } from '../arguments/options.ts';
@@ -17,7 +17,7 @@ import {
   type LockOptions,
   type CoordinationContext,
 } from './lock-handle.ts';
-import { namedError, withErrorContext } from './named-errors.ts';
+import { addErrorContext, withErrorContext } from './named-errors.ts';
 import { WaitDeadline } from './wait-deadline.ts';
 import { waitQueuePrefixText, sequentialKeyText, enqueueAndWaitUntilFirst } from './wait-queue.ts';
 import { isTransient } from '../engine/rules/retry-policy.ts';
@@ -41,7 +41,7 @@ export class Election<In = Value, Out = Decoded<In>> {
   readonly #values: Keyspace<In, Out>;
 
   static {
-    printAs(this, (it) => ({ name: parseWaitQueue(it.#waitQueue)?.name }));
+    defineCustomInspect(this, (it) => ({ name: parseWaitQueue(it.#waitQueue)?.name }));
   }
 
   /** Internal: applications call `db.election` instead. */
@@ -60,7 +60,7 @@ export class Election<In = Value, Out = Decoded<In>> {
     checkOptionNames('campaign', options);
     const waitQueue = this.#waitQueue;
     // Copy the value, because the caller may change it before it is sent.
-    const bytes = new Uint8Array(WHOLE_STORE.withCodec(this.#codec).value(value));
+    const bytes = new Uint8Array(ROOT_KEYSPACE_VIEW.withCodec(this.#codec).value(value));
     return await acquireWithLease(this.#context, waitQueue, options, async (attempt) => {
       const held = await enqueueAndWaitUntilFirst(this.#context, waitQueue, bytes, attempt);
       return new Leadership(this.#context, held, this.#values);
@@ -190,7 +190,7 @@ export class Election<In = Value, Out = Decoded<In>> {
         return;
       } catch (error) {
         if (!QuorateError.is(error)) throw error;
-        if (error.code !== 'COMPACTED') throw namedError(this.#waitQueue, error);
+        if (error.code !== 'COMPACTED') throw addErrorContext(this.#waitQueue, error);
       }
     }
   }

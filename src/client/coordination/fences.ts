@@ -6,7 +6,7 @@ import type { ResponseMessage } from '../engine/state/request.ts';
 import { type Key, keyText } from '../arguments/keys.ts';
 import type { KeyspaceView } from '../arguments/keyspace-view.ts';
 import type { CallOptions, LockToken, LockIdentifier } from '../arguments/options.ts';
-import { readResponseOf, writeResponseOf } from '../requests/responses.ts';
+import { unwrapReadResponse, unwrapWriteResponse } from '../requests/responses.ts';
 import { toFence, toWaitQueuePrefix } from '../arguments/fence.ts';
 
 export interface FencedPrefixInfo {
@@ -47,13 +47,13 @@ export class Fences {
       prefix: this.#view.key(prefix),
       waitQueue: toWaitQueuePrefix(waitQueue, this.#view),
     } as const;
-    writeResponseOf('fenceSet', await this.#write(operation, options));
+    unwrapWriteResponse('fenceSet', await this.#write(operation, options));
   }
 
   /** Removes the fence from a prefix, so that writes no longer need a fencing token. Returns false if it had none. */
   async remove(prefix: Key, options: CallOptions = NO_OPTIONS): Promise<boolean> {
     const operation = { type: 'fenceRemove', prefix: this.#view.key(prefix) } as const;
-    return writeResponseOf('fenceRemove', await this.#write(operation, options)).removed;
+    return unwrapWriteResponse('fenceRemove', await this.#write(operation, options)).removed;
   }
 
   /** Iterates over the namespace's fenced prefixes (those whose writes need a fencing token), in key order. */
@@ -62,10 +62,8 @@ export class Fences {
     let after: Uint8Array | null = null;
     for (;;) {
       const response = await this.#calls.read(options, () => ({ type: 'fenceList', after }));
-      const { fences, more }: { fences: readonly FencedPrefixWithCreator[]; more: boolean } = readResponseOf(
-        'fenceList',
-        response,
-      ).result;
+      const { fences, more }: { fences: readonly FencedPrefixWithCreator[]; more: boolean } =
+        unwrapReadResponse('fenceList', response).result;
       for (const { prefix, waitQueue, principal } of fences) {
         if (!this.#view.contains(prefix)) continue;
         yield { prefix: this.#view.nameOf(prefix), waitQueue: keyText(waitQueue), principal };
@@ -82,7 +80,7 @@ export class Fences {
       type: 'fenceVerify',
       ...toFence(grant, this.#view),
     }));
-    const { holds, current } = readResponseOf('fenceVerify', response).result;
+    const { holds, current } = unwrapReadResponse('fenceVerify', response).result;
     return { holds, current: current ?? undefined };
   }
 

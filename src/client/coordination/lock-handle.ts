@@ -1,7 +1,7 @@
 /** The handle for anything that a client can acquire: a lock, a leadership or a semaphore permit. */
 import { QuorateError } from '../../wire/errors.ts';
 import { parseWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
-import { printAs } from '../arguments/print.ts';
+import { defineCustomInspect } from '../arguments/print.ts';
 import { CLEANUP_LIMITS, type RequestSender } from '../requests/request-sender.ts';
 import { checkOptionNames } from '../arguments/checked-options.ts';
 import type { Keyspace } from '../keyspace/keyspace.ts';
@@ -9,7 +9,7 @@ import type { Lease } from '../leases/lease.ts';
 import type { Leases } from '../leases/leases.ts';
 import type { Value } from '../arguments/values.ts';
 import type { LockKeyMonitor } from './lock-key-monitor.ts';
-import { namedError, withErrorContext } from './named-errors.ts';
+import { addErrorContext, withErrorContext } from './named-errors.ts';
 import { WaitDeadline, type WaitOptions } from './wait-deadline.ts';
 import { isTransient } from '../engine/rules/retry-policy.ts';
 
@@ -68,7 +68,7 @@ export class LockHandle implements AsyncDisposable {
   #released: Promise<void> | null = null;
 
   static {
-    printAs(this, (it) => {
+    defineCustomInspect(this, (it) => {
       const { kind = 'lock', name = it.waitQueue } = parseWaitQueue(it.waitQueue) ?? {};
       const state = it.lost.aborted ? 'lost' : it.#released === null ? 'held' : 'released';
       return { [kind]: name, token: it.token, state, remainingMs: Math.round(it.remainingMs) };
@@ -83,7 +83,7 @@ export class LockHandle implements AsyncDisposable {
     this.waitQueue = waitQueue;
     this.token = token;
     this.#lease = lease;
-    lease.explainLoss = (reason) => namedError(waitQueue, reason, ' was lost');
+    lease.explainLoss = (reason) => addErrorContext(waitQueue, reason, ' was lost');
     this.#stopMonitoring = monitor.monitor({ key: sequentialKey, revision: token }, lease);
   }
 

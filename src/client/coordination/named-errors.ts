@@ -7,12 +7,12 @@ export async function withErrorContext<T>(waitQueue: string, work: Promise<T>): 
   try {
     return await work;
   } catch (error) {
-    throw QuorateError.is(error) ? namedError(waitQueue, error) : error;
+    throw QuorateError.is(error) ? addErrorContext(waitQueue, error) : error;
   }
 }
 
 /** Returns `error` with the name and `event` before its message, unless the message already has the name. */
-export function namedError(waitQueue: string, error: QuorateError, event = ''): QuorateError {
+export function addErrorContext(waitQueue: string, error: QuorateError, event = ''): QuorateError {
   const name = describeWaitQueue(waitQueue);
   if (error.message.includes(name)) return error;
   const { code, message, outcome, details, cause } = error;

@@ -3,12 +3,12 @@ import { QuorateError } from '../../wire/errors.ts';
 import type { JobEnd, JobState } from '../../wire/keys/queue-keys.ts';
 import { describeWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
 import type { Entry } from '../arguments/entry.ts';
-import { jobIdOfKey, storedIdOfKey } from '../arguments/job-ids.ts';
+import { jobIdFromKey, storedJobIdFromKey } from '../arguments/job-ids.ts';
 import { isTransient } from '../engine/rules/retry-policy.ts';
 import type { Lease } from '../leases/lease.ts';
 import { failureOf } from './queue-reason.ts';
 
-export type AttemptEnd =
+export type AttemptOutcome =
   | { readonly outcome: 'done' }
   | { readonly outcome: 'failed' | 'dead'; readonly error: unknown }
   | { readonly outcome: 'givenBack'; readonly delayMs: number };
@@ -51,7 +51,7 @@ export class Claim<Out> {
   }
 
   get title(): string {
-    return `job ${jobIdOfKey(this.job.entry.key)} of ${describeWaitQueue(this.job.entry.key)}`;
+    return `job ${jobIdFromKey(this.job.entry.key)} of ${describeWaitQueue(this.job.entry.key)}`;
   }
 
   get lost(): AbortSignal {
@@ -77,11 +77,11 @@ export class Claim<Out> {
   }
 
   /** Queues the end of the attempt, unless it has one. */
-  end(end: AttemptEnd): void {
+  end(end: AttemptOutcome): void {
     if (this.outcome !== undefined || this.isSettled) return;
     this.outcome = end.outcome;
     this.#send({
-      job: encoder.encode(storedIdOfKey(this.job.entry.key)),
+      job: encoder.encode(storedJobIdFromKey(this.job.entry.key)),
       outcome: end.outcome,
       delayMs: 'delayMs' in end ? end.delayMs : 0,
       failure: 'error' in end ? encoder.encode(JSON.stringify(failureOf(end.error))) : NO_FAILURE,

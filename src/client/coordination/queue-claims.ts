@@ -11,14 +11,14 @@ import {
 } from '../../wire/keys/queue-keys.ts';
 import type { KvRecord } from '../../wire/messages/client-protocol.ts';
 import { encodeOperation } from '../../wire/operations/operation-codec.ts';
-import { storedIdOfKey } from '../arguments/job-ids.ts';
+import { storedJobIdFromKey } from '../arguments/job-ids.ts';
 import { keyOrRangeToWire } from '../arguments/ranges.ts';
 import { RENEWALS_PER_TTL, WATCH_PROGRESS_MS } from '../engine/rules/timeouts-and-limits.ts';
 import type { ResponseMessage } from '../engine/state/request.ts';
 import type { Lease } from '../leases/lease.ts';
 import type { EngineDriver, WatchStream } from '../requests/driver.ts';
-import { writeResponseOf } from '../requests/responses.ts';
-import { namedError } from './named-errors.ts';
+import { unwrapWriteResponse } from '../requests/responses.ts';
+import { addErrorContext } from './named-errors.ts';
 import { Claim } from './queue-claim.ts';
 import type { QueueStore } from './queue-store.ts';
 
@@ -56,7 +56,7 @@ export class QueueClaims<Out> {
     this.#store = store;
     this.#driver = store.context.calls.driver;
     this.#owner = owner;
-    lease.explainLoss = (reason) => namedError(store.prefix, reason);
+    lease.explainLoss = (reason) => addErrorContext(store.prefix, reason);
     this.#driver.onAbort(lease.lost, () => {
       for (const claim of this.held) claim.lose(lease.lost.reason);
       owner.onChange();
@@ -89,7 +89,7 @@ export class QueueClaims<Out> {
       maxJobs: wanted,
       mayRunAlone,
     });
-    const response = writeResponseOf('queueTake', await this.#owner.send(operation));
+    const response = unwrapWriteResponse('queueTake', await this.#owner.send(operation));
     const { revision, token, items, states, rejected, isIdle } = response;
     const isBlocked = response.isBlocked && wanted > 0;
     for (const [at, { claim }] of sent.entries()) {
@@ -116,7 +116,7 @@ export class QueueClaims<Out> {
 
   #hold(item: KvRecord, json: string, token: number): Claim<Out> {
     const [entry, state] = [this.#store.payloads.entry(item), parseJobState(json)];
-    const waitQueue = this.#store.key('running', storedIdOfKey(entry.key));
+    const waitQueue = this.#store.key('running', storedJobIdFromKey(entry.key));
     const job = { entry, state, maxAttempts: maxAttemptsOf(state, this.#owner.settings), waitQueue, token };
     const claim: Claim<Out> = new Claim(job, this.lease, (end) => {
       this.ends.push({ claim, end });

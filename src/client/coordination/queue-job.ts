@@ -3,12 +3,12 @@ import { QuorateError } from '../../wire/errors.ts';
 import type { JobState, JobStatus } from '../../wire/keys/queue-keys.ts';
 import { checkBoolean, checkOptionNames } from '../arguments/checked-options.ts';
 import type { Entry } from '../arguments/entry.ts';
-import { jobIdOfKey } from '../arguments/job-ids.ts';
+import { jobIdFromKey } from '../arguments/job-ids.ts';
 import { checkDelay } from '../arguments/job-options.ts';
 import type { CallOptions } from '../arguments/options.ts';
-import { printAs } from '../arguments/print.ts';
+import { defineCustomInspect } from '../arguments/print.ts';
 import type { RequestSender } from '../requests/request-sender.ts';
-import type { AttemptEnd, Claim } from './queue-claim.ts';
+import type { AttemptOutcome, Claim } from './queue-claim.ts';
 
 const RELEASED = 'the job was released without calling done(); to record a reason, call job.fail(error)';
 
@@ -23,7 +23,7 @@ abstract class JobData<Out> {
   declare readonly value: Out;
 
   constructor(entry: Entry<Out>, state: JobState) {
-    this.id = jobIdOfKey(entry.key);
+    this.id = jobIdFromKey(entry.key);
     this.type = state.type;
     this.entry = entry;
     // `{ ...job }` would skip a getter of the class.
@@ -56,7 +56,7 @@ export class JobInfo<Out = Uint8Array> extends JobData<Out> {
   readonly failedAt: Date | undefined;
 
   static {
-    printAs(this, (job) => job.toJSON());
+    defineCustomInspect(this, (job) => job.toJSON());
   }
 
   constructor(entry: Entry<Out>, state: JobState, status: JobStatus, { remainingMs }: Entry<unknown>) {
@@ -92,7 +92,7 @@ export class Job<Out = Uint8Array> extends JobData<Out> implements AsyncDisposab
   readonly #claim: Claim<Out>;
 
   static {
-    printAs(this, ({ id, type, attempt, maxAttempts, lastError, entry }) => {
+    defineCustomInspect(this, ({ id, type, attempt, maxAttempts, lastError, entry }) => {
       return { id, type, attempt, maxAttempts, lastError, entry };
     });
   }
@@ -151,7 +151,7 @@ export class Job<Out = Uint8Array> extends JobData<Out> implements AsyncDisposab
     await this.release();
   }
 
-  async #end(end: AttemptEnd, options: CallOptions): Promise<void> {
+  async #end(end: AttemptOutcome, options: CallOptions): Promise<void> {
     const [claim, limits] = [this.#claim, this.#calls.limits(options)];
     if ((claim.outcome ?? end.outcome) !== end.outcome)
       throw new QuorateError('FENCED', `attempt ${this.attempt} of ${claim.title} has already finished`);

@@ -10,7 +10,7 @@ import { waitQueuePrefix } from '../../wire/keys/wait-queue-keys.ts';
 import type { TimeoutAndSignal } from '../arguments/checked-options.ts';
 import type { Codec } from '../arguments/codec.ts';
 import { keyText } from '../arguments/keys.ts';
-import { type KeyspaceView, WHOLE_STORE } from '../arguments/keyspace-view.ts';
+import { type KeyspaceView, ROOT_KEYSPACE_VIEW } from '../arguments/keyspace-view.ts';
 import type { Keyspace } from '../keyspace/keyspace.ts';
 import type { CoordinationContext } from './lock-handle.ts';
 import { JobInfo } from './queue-job.ts';
@@ -34,7 +34,7 @@ export class QueueStore<Out> {
     this.context = context;
     this.prefixBytes = waitQueuePrefix('queue', name);
     this.prefix = keyText(this.prefixBytes);
-    this.payloads = WHOLE_STORE.withCodec(codec);
+    this.payloads = ROOT_KEYSPACE_VIEW.withCodec(codec);
     this.#keys = context.store.withCodec(codec);
   }
 

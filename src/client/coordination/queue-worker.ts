@@ -7,7 +7,7 @@ import { isTransient } from '../engine/rules/retry-policy.ts';
 import { CLEANUP_LIMITS, type RequestSender } from '../requests/request-sender.ts';
 import { throwIfRejected } from '../requests/responses.ts';
 import { type LockOptions, TTL_MS } from './lock-handle.ts';
-import { namedError } from './named-errors.ts';
+import { addErrorContext } from './named-errors.ts';
 import type { Claim } from './queue-claim.ts';
 import { type QueueClaimsDeps, PAUSE_MS, QueueClaims } from './queue-claims.ts';
 import { Job } from './queue-job.ts';
@@ -136,7 +136,7 @@ export class QueueWorker<Out> {
         const lease = await this.#repeat(signal, () => this.#store.context.leases.grantRenewed(terms));
         await this.#useLease(new QueueClaims(this.#store, lease, this.#owner));
       } catch (error) {
-        const named = QuorateError.is(error) ? namedError(this.#store.prefix, error) : undefined;
+        const named = QuorateError.is(error) ? addErrorContext(this.#store.prefix, error) : undefined;
         const code = named?.code ?? 'INTERNAL';
         if (code === 'ABORTED' || (code === 'CLOSED' && !wasClosed)) this.stop();
         else if (isTransient(error) || ['LEASE_NOT_FOUND', 'FENCED', 'TOO_MANY_LEASES'].includes(code))
@@ -159,7 +159,7 @@ export class QueueWorker<Out> {
         this.outage = undefined;
         return response;
       } catch (error) {
-        if (isTransient(error)) this.#report((this.outage = namedError(this.#store.prefix, error)));
+        if (isTransient(error)) this.#report((this.outage = addErrorContext(this.#store.prefix, error)));
         throw error;
       }
     });

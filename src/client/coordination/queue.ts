@@ -2,7 +2,7 @@ import { encoder } from '../../wire/bytes/text-coders.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { JOB_STATUSES, type JobStatus } from '../../wire/keys/queue-keys.ts';
 import { checkFunction, checkOptionNames, type TimeoutAndSignal } from '../arguments/checked-options.ts';
-import { withFenceInError } from '../arguments/fence.ts';
+import { withFenceErrorContext } from '../arguments/fence.ts';
 import { toStoredJobId } from '../arguments/job-ids.ts';
 import {
   checkRetryOptions,
@@ -17,9 +17,9 @@ import type { CallOptions } from '../arguments/options.ts';
 import type { Decoded, Value } from '../arguments/values.ts';
 import { alreadyAbortedError } from '../engine/state/request-errors.ts';
 import { CLEANUP_LIMITS, type RequestSender } from '../requests/request-sender.ts';
-import { type PushResult, toPushResult, writeResponseOf } from '../requests/responses.ts';
+import { type PushResult, toPushResult, unwrapWriteResponse } from '../requests/responses.ts';
 import type { CoordinationContext, LockOptions } from './lock-handle.ts';
-import { namedError, withErrorContext } from './named-errors.ts';
+import { addErrorContext, withErrorContext } from './named-errors.ts';
 import type { Job, JobInfo } from './queue-job.ts';
 import { type QueueCounts, QueueStore } from './queue-store.ts';
 import { type JobHandler, QueueWorker, type WorkOptions } from './queue-worker.ts';
@@ -69,8 +69,10 @@ export class Queue<In = Value, Out = Decoded<In>> {
       throw new QuorateError('INVALID_ARGUMENT', message);
     }
     const push = toPush(this.#target, value, options);
-    const written = this.#calls.write(options, push).then((message) => writeResponseOf('queuePush', message));
-    return toPushResult(await this.#named(withFenceInError(push.fence, written)));
+    const written = this.#calls
+      .write(options, push)
+      .then((message) => unwrapWriteResponse('queuePush', message));
+    return toPushResult(await this.#named(withFenceErrorContext(push.fence, written)));
   }
 
   /**
@@ -116,7 +118,7 @@ export class Queue<In = Value, Out = Decoded<In>> {
       worker.stop();
       await this.#calls.waitAtMost(outcome, CLEANUP_LIMITS);
       if (!QuorateError.is(error)) throw error;
-      throw namedError(this.#store.prefix, error.code === 'TIMEOUT' ? (worker.outage ?? error) : error);
+      throw addErrorContext(this.#store.prefix, error.code === 'TIMEOUT' ? (worker.outage ?? error) : error);
     }
   }
 
@@ -139,7 +141,7 @@ export class Queue<In = Value, Out = Decoded<In>> {
     try {
       yield* this.#store.list(status, toStoredJobId(after), this.#calls.limits(options));
     } catch (error) {
-      throw QuorateError.is(error) ? namedError(this.#store.prefix, error) : error;
+      throw QuorateError.is(error) ? addErrorContext(this.#store.prefix, error) : error;
     }
   }
 
@@ -158,7 +160,7 @@ export class Queue<In = Value, Out = Decoded<In>> {
   async retry(id: string, options: CallOptions = {}): Promise<boolean> {
     const job = encoder.encode(toStoredJobId(id));
     const sent = this.#calls.write(this.#limits(options), { type: 'queueRetry', key: this.#target.key, job });
-    return await this.#named(sent.then((message) => writeResponseOf('queueRetry', message).wasDead));
+    return await this.#named(sent.then((message) => unwrapWriteResponse('queueRetry', message).wasDead));
   }
 
   /** Deletes a dead-letter job. Returns false if no dead-letter job has this id. */

@@ -1,5 +1,5 @@
 import { parseWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
-import { printAs } from '../arguments/print.ts';
+import { defineCustomInspect } from '../arguments/print.ts';
 import { checkInteger } from '../arguments/checked-options.ts';
 import {
   LockHandle,
@@ -26,7 +26,7 @@ export class Semaphore {
   readonly #next: string;
 
   static {
-    printAs(this, (it) => ({ name: parseWaitQueue(it.#waitQueue)?.name, permits: it.#permits }));
+    defineCustomInspect(this, (it) => ({ name: parseWaitQueue(it.#waitQueue)?.name, permits: it.#permits }));
   }
 
   /** Internal: applications call `db.semaphore` instead. */

@@ -79,7 +79,7 @@ export function reportedLeader(links: readonly NodeConnection[]): string | null 
  * neither is a member for the other. It is also so if one is its own only member and the other has a newer membership,
  * since only the first could have made that change.
  */
-export function hasTwoLeaders(links: readonly NodeConnection[]): boolean {
+export function hasConflictingLeaders(links: readonly NodeConnection[]): boolean {
   const leaders = links.filter(({ nodeId, view }) => view.leader === nodeId);
   return leaders.some((one) =>
     leaders.some(

@@ -14,14 +14,14 @@ import { QuorateError } from '../../wire/errors.ts';
 import { errorFromFailedMessage } from '../../wire/failure-to-error.ts';
 import { relationTo } from '../../wire/names/lineage.ts';
 import { CLIENT_PROTOCOL } from '../../wire/versions.ts';
-import { ClusterView, hasTwoLeaders, reportedLeader, memberIdsByAddress } from './cluster-view.ts';
+import { ClusterView, hasConflictingLeaders, reportedLeader, memberIdsByAddress } from './cluster-view.ts';
 import { EndpointState, isPermanentRejection } from './state/endpoint.ts';
 import {
   protocolViolation,
   splitBrainError,
   noNodeReachableError,
   pingTimeoutError,
-  replacedError,
+  clusterReplacedError,
 } from './state/request-errors.ts';
 import { type ConnectionId, NodeConnection, type DialRequest } from './state/node-connection.ts';
 import { ReportedRevisions } from './state/proximity.ts';
@@ -72,7 +72,7 @@ export class ConnectionPool {
   #closes: ConnectionId[] = [];
   #nextConnection: ConnectionId = 1;
   #seedsMs = SEED_WAIT_MS;
-  #hasTwoLeaders = false;
+  #hasConflictingLeaders = false;
   /**
    * When the client stops waiting for the addresses of its URL. Infinity before the first handshake; null once settled.
    */
@@ -102,7 +102,8 @@ export class ConnectionPool {
    * Returns an error if the addresses lead to two clusters, unless the application has named one by its id; otherwise null.
    */
   conflict(): QuorateError | null {
-    const isConflict = this.#hasTwoLeaders || (this.#options.clusterId === null && this.#hasOtherCluster());
+    const isConflict =
+      this.#hasConflictingLeaders || (this.#options.clusterId === null && this.#hasOtherCluster());
     return isConflict ? splitBrainError([...this.#endpoints.values()], this.view.clusterId) : null;
   }
 
@@ -175,7 +176,7 @@ export class ConnectionPool {
     if (isDrained || (phase.kind === 'open' && isPermanentRejection(failure))) endpoint.onClosed(now);
     else endpoint.failed(failure, now, this.#random);
     this.#rebuildOpenConnections();
-    this.#hasTwoLeaders &&= hasTwoLeaders(this.#links);
+    this.#hasConflictingLeaders &&= hasConflictingLeaders(this.#links);
     if (!this.#isSeedOrMember(endpoint)) this.#endpoints.delete(endpoint.address);
     if (phase.kind === 'open') this.#events.linkLost(phase.link, failure, now);
   }
@@ -187,9 +188,9 @@ export class ConnectionPool {
       return this.drop(connection, protocolViolation(endpoint.phase.link, 'sent a duplicate handshake'), now);
     }
     const relation = relationTo(this.view, welcome);
-    if (relation === 'replaced') return this.drop(connection, replacedError(), now);
+    if (relation === 'replaced') return this.drop(connection, clusterReplacedError(), now);
     if (relation === 'recoveredCluster') {
-      for (const link of this.#links) this.drop(link.connection, replacedError(), now);
+      for (const link of this.#links) this.drop(link.connection, clusterReplacedError(), now);
       this.view.reset();
     } else if (relation === 'unrelated') {
       const message = `the node belongs to cluster ${welcome.clusterId}, not to ${this.view.clusterId}`;
@@ -235,7 +236,7 @@ export class ConnectionPool {
   }
 
   #applyTopology(topology: Topology, now: Millis): void {
-    this.#hasTwoLeaders = hasTwoLeaders(this.#links);
+    this.#hasConflictingLeaders = hasConflictingLeaders(this.#links);
     if (this.view.update(topology) && this.#options.discover) this.#addMemberEndpoints(topology, now);
     for (const endpoint of this.#endpoints.values())
       if (!this.#isSeedOrMember(endpoint)) this.#removeEndpoint(endpoint, now);

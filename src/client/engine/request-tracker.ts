@@ -24,7 +24,7 @@ import {
   type TimeoutKind,
 } from './state/request.ts';
 import { type RandomFunction, RetryBudget, retryDelayMs } from './rules/retry-policy.ts';
-import { mayResendElsewhere, chooseConnection, type UsableConnections } from './state/routing.ts';
+import { canResendToOtherNode, chooseConnection, type UsableConnections } from './state/routing.ts';
 import { REVISION_READ, type RevisionRollbackDetector } from './state/rollback-detector.ts';
 import { SessionManager } from './sessions/session-manager.ts';
 import {
@@ -307,7 +307,7 @@ export class RequestTracker {
     for (const request of this.#open.dueBy(now)) {
       if (request.phase.at !== 'inFlight') continue;
       const { link } = request.phase;
-      if (!mayResendElsewhere(request, link, routes) || !(request.skipsBudget || this.#budget.take(now))) {
+      if (!canResendToOtherNode(request, link, routes) || !(request.skipsBudget || this.#budget.take(now))) {
         this.#open.setTimer(request, now + MIN_RESEND_MS);
         continue;
       }
@@ -378,7 +378,7 @@ export class RequestTracker {
 
   closeAll(failure: QuorateError | null): void {
     for (const request of this.#open.all()) {
-      this.#fail(request, failures.clientClosedError(failures.outcomeIfFailedNow(request), failure));
+      this.#fail(request, failures.clientClosedError(failures.currentFailureOutcome(request), failure));
     }
   }
 
@@ -431,7 +431,7 @@ export class RequestTracker {
   }
 
   #fail(request: PendingRequest, error: QuorateError): void {
-    const known = failures.withUnknownIfMaybeApplied(request, error);
+    const known = failures.withAmbiguousOutcome(request, error);
     if (!this.#remove(request)) return;
     if (known.outcome === 'unknown') this.#staleRetries.markMaybeApplied(request);
     const { id, receiver, node } = request;

@@ -19,12 +19,16 @@ import { ID_RANGES, RequestIdAllocator } from './rules/request-ids.ts';
 import { isTransient, type RandomFunction, retryDelayMs } from './rules/retry-policy.ts';
 import {
   hasOtherUsableConnection,
-  isFarForWatches,
+  hasCloserWatchConnection,
   type UsableConnections,
   chooseWatchConnection,
 } from './state/routing.ts';
 import type { RevisionRollbackDetector } from './state/rollback-detector.ts';
-import { STABLE_CONNECTION_MS, WATCH_MOVE_MS, WATCH_REJECTED_MS } from './rules/timeouts-and-limits.ts';
+import {
+  STABLE_CONNECTION_MS,
+  WATCH_MOVE_MS,
+  WATCH_REJECTION_BACKOFF_MS,
+} from './rules/timeouts-and-limits.ts';
 
 type WatchMessage = Extract<ServerMessage, { type: 'progress' | 'events' }>;
 type FailedMessage = Extract<ServerMessage, { type: 'failed' }>;
@@ -166,7 +170,7 @@ export class WatchTracker {
     watch.avoid = attachment?.link ?? null;
     // A node that lacks a leader says so when it has one again. Nothing announces the end of any other cause.
     if (watch.avoid !== null && error.code !== 'NO_QUORUM')
-      watch.avoid.rejectsWatchesUntil = now + WATCH_REJECTED_MS;
+      watch.avoid.rejectsWatchesUntil = now + WATCH_REJECTION_BACKOFF_MS;
     watch.bestError = moreInformativeError(watch.bestError, error);
     this.#detach(watch);
     this.#waiting.add(watch);
@@ -195,7 +199,8 @@ export class WatchTracker {
    * retries are off, because a rejection by the next node would end them.
    */
   #moveWatchesIfFar(link: NodeConnection, routes: UsableConnections, now: Millis): void {
-    link.farSince = this.#retry && isFarForWatches(link, routes, now) ? (link.farSince ?? now) : null;
+    link.farSince =
+      this.#retry && hasCloserWatchConnection(link, routes, now) ? (link.farSince ?? now) : null;
     if (link.farSince === null || now < link.farSince + WATCH_MOVE_MS) return;
     link.farSince = null;
     for (const { attachment, terms } of link.watches.values()) {

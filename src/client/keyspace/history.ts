@@ -7,7 +7,7 @@ import type { KeyspaceView } from '../arguments/keyspace-view.ts';
 import type { CallOptions } from '../arguments/options.ts';
 import { queryAtRevision, recordsOf } from '../requests/read-queries-and-pages.ts';
 import type { RequestSender } from '../requests/request-sender.ts';
-import { readResponseOf } from '../requests/responses.ts';
+import { unwrapReadResponse } from '../requests/responses.ts';
 
 export interface HistoryOptions extends CallOptions {
   /**
@@ -63,7 +63,7 @@ export async function readHistory<Out>(
   for (;;) {
     const page = Math.min(PAGE_VERSIONS, limit - versions.length);
     const query = { type: 'keyHistory', key: stored, maxRevision, limit: page } as const;
-    const { result } = readResponseOf('keyHistory', await calls.read(limits(), () => query));
+    const { result } = unwrapReadResponse('keyHistory', await calls.read(limits(), () => query));
     const left = limits();
     try {
       versions.push(

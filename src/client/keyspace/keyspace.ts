@@ -21,7 +21,7 @@ import {
 } from '../arguments/checked-options.ts';
 import { checkCodec, type Codec, IDENTITY_CODEC } from '../arguments/codec.ts';
 import type { Decoded, Value } from '../arguments/values.ts';
-import { type LockNames, toFenceField, withFenceInError } from '../arguments/fence.ts';
+import { type LockNames, toFenceField, withFenceErrorContext } from '../arguments/fence.ts';
 import type { ResponseMessage } from '../engine/state/request.ts';
 import type { Entry } from '../arguments/entry.ts';
 import type { Key } from '../arguments/keys.ts';
@@ -39,7 +39,7 @@ import type {
 import { queryAtRevision, recordsOf } from '../requests/read-queries-and-pages.ts';
 import type { Range } from '../arguments/ranges.ts';
 import {
-  readResponseOf,
+  unwrapReadResponse,
   toIncrementResult,
   toDeleteResult,
   type DeleteResult,
@@ -49,10 +49,10 @@ import {
   type PutResult,
   asReadResponse,
   type EntryWithMetadata,
-  writeResponseOf,
+  unwrapWriteResponse,
 } from '../requests/responses.ts';
 import { countKeysInRange, iterateScanEntries, type ScanPlan } from '../requests/scan.ts';
-import { joinDeletions, splitStep } from '../requests/split-steps.ts';
+import { mergeDeleteResults, splitStep } from '../requests/split-steps.ts';
 import { type HistoryOptions, type KeyHistory, readHistory } from './history.ts';
 import { revert, type RevertOptions, type RevertResult } from './revert.ts';
 import { Turn } from './transaction-turns.ts';
@@ -60,13 +60,13 @@ import { transact, type Transaction } from './transact.ts';
 import { type AnyTxn, toTxn } from './txn-encode.ts';
 import { copySteps, txnResult } from './txn-results.ts';
 import type { AnyTxnResult, StrictTxn, TxnSuccess, TxnResult, TxnStep } from './txn-types.ts';
-import { type KeyspaceView, VIEW, WHOLE_STORE } from '../arguments/keyspace-view.ts';
+import { type KeyspaceView, VIEW, ROOT_KEYSPACE_VIEW } from '../arguments/keyspace-view.ts';
 import { type CacheOptions, NearCache } from '../watch/near-cache.ts';
 import type { WatchOptions } from '../watch/watch-options.ts';
 import { Watch } from '../watch/watch.ts';
 
 const NO_OPTIONS = {};
-const DEFAULT_PUT_FIELDS = toPutFields(NO_OPTIONS, WHOLE_STORE);
+const DEFAULT_PUT_FIELDS = toPutFields(NO_OPTIONS, ROOT_KEYSPACE_VIEW);
 const MAX_ATTEMPTS = 16;
 
 /**
@@ -77,7 +77,7 @@ export class Keyspace<In = Value, Out = Decoded<In>> {
   readonly #calls: RequestSender;
   readonly #view: KeyspaceView<In, Out>;
   readonly #toPutResult = (response: ResponseMessage): PutResult<Out> =>
-    toPutResult(writeResponseOf('put', response), this.#view);
+    toPutResult(unwrapWriteResponse('put', response), this.#view);
   readonly #firstEntry = (response: ResponseMessage): Entry<Out> | undefined =>
     this.#view.entryOrNone(recordsOf(response)[0]);
 
@@ -113,7 +113,7 @@ export class Keyspace<In = Value, Out = Decoded<In>> {
       return { type: 'put', key: this.#view.key(key), value: this.#view.value(value), ...terms };
     };
     const written = this.#calls.writeDeferrable(options, operation).then(this.#toPutResult);
-    return withFenceInError(fence, written);
+    return withFenceErrorContext(fence, written);
   }
 
   /**
@@ -134,7 +134,7 @@ export class Keyspace<In = Value, Out = Decoded<In>> {
       ...fields,
     });
     try {
-      await withFenceInError(fields.fence, written.then(this.#toPutResult));
+      await withFenceErrorContext(fields.fence, written.then(this.#toPutResult));
       return true;
     } catch (error) {
       if (QuorateError.is(error) && error.code === 'CONFLICT') return false;
@@ -199,10 +199,10 @@ export class Keyspace<In = Value, Out = Decoded<In>> {
       .write(options, operation)
       .then((written) =>
         operation.type === 'txn'
-          ? joinDeletions(writeResponseOf('txn', written))
-          : writeResponseOf('delete', written),
+          ? mergeDeleteResults(unwrapWriteResponse('txn', written))
+          : unwrapWriteResponse('delete', written),
       );
-    return toDeleteResult(await withFenceInError(fenced.fence, response), this.#view);
+    return toDeleteResult(await withFenceErrorContext(fenced.fence, response), this.#view);
   }
 
   /**
@@ -227,8 +227,8 @@ export class Keyspace<In = Value, Out = Decoded<In>> {
     };
     const response = this.#calls
       .write(options, operation)
-      .then((received) => writeResponseOf('increment', received));
-    return toIncrementResult(await withFenceInError(fenced.fence, response));
+      .then((received) => unwrapWriteResponse('increment', received));
+    return toIncrementResult(await withFenceErrorContext(fenced.fence, response));
   }
 
   /**
@@ -301,8 +301,8 @@ export class Keyspace<In = Value, Out = Decoded<In>> {
     const operation = toTxn(txn, this.#view);
     const steps = copySteps(txn);
     const response = isReadOnly(operation)
-      ? readResponseOf('txn', await this.#calls.read(options, () => operation)).result
-      : writeResponseOf('txn', await this.#calls.write(options, operation));
+      ? unwrapReadResponse('txn', await this.#calls.read(options, () => operation)).result
+      : unwrapWriteResponse('txn', await this.#calls.write(options, operation));
     return txnResult(steps, response, this.#view);
   }
 
@@ -346,8 +346,8 @@ export class Keyspace<In = Value, Out = Decoded<In>> {
         const fenced = writes.map((step) => ({ ...step, ...checked }));
         const done = this.#calls
           .write(limits(), { type: 'txn', when, do: fenced, otherwise: [] })
-          .then((response) => writeResponseOf('txn', response));
-        return (await withFenceInError(checked.fence, done)).succeeded;
+          .then((response) => unwrapWriteResponse('txn', response));
+        return (await withFenceErrorContext(checked.fence, done)).succeeded;
       },
     });
   }

@@ -17,7 +17,7 @@ import {
   JOB_OPTIONS,
 } from '../arguments/checked-options.ts';
 import type { TimeoutAndSignal } from '../arguments/checked-options.ts';
-import type { AttemptKeys, Turn } from './transaction-turns.ts';
+import type { ReadWriteSet, Turn } from './transaction-turns.ts';
 import type { Entry } from '../arguments/entry.ts';
 import { keyBytes, keyText } from '../arguments/keys.ts';
 import type { Key } from '../arguments/keys.ts';
@@ -104,7 +104,7 @@ interface FinishedRun<Result> {
   readonly result: Result;
   /** What to commit; null if the function has only read. */
   readonly txn: BufferedTxn | null;
-  readonly keys: AttemptKeys;
+  readonly keys: ReadWriteSet;
 }
 
 /** Runs `body` once. Returns null if a compaction requires another run. */
@@ -300,7 +300,7 @@ class Attempt {
     return this.#isCompacted;
   }
 
-  get keys(): AttemptKeys {
+  get keys(): ReadWriteSet {
     return { reads: new Set(this.reads.keys()), writes: new Set(this.writes.keys()) };
   }
 

@@ -15,7 +15,7 @@ import { IS_DEFAULT_TIMEOUT, type TimeoutAndSignal } from '../arguments/checked-
 import type { RequestSender } from '../requests/request-sender.ts';
 
 /** The keys that an attempt has read and written, with the prefix of their namespace. */
-export interface AttemptKeys {
+export interface ReadWriteSet {
   readonly reads: ReadonlySet<string>;
   readonly writes: ReadonlySet<string>;
 }
@@ -43,11 +43,11 @@ type TurnState =
   | { readonly is: 'none' }
   | {
       readonly is: 'waiting';
-      readonly keys: AttemptKeys;
+      readonly keys: ReadWriteSet;
       readonly since: number;
       readonly grant: () => void;
     }
-  | { readonly is: 'held'; readonly keys: AttemptKeys; readonly since: number };
+  | { readonly is: 'held'; readonly keys: ReadWriteSet; readonly since: number };
 
 const TABLES = new WeakMap<RequestSender, TurnTable>();
 
@@ -100,12 +100,12 @@ export class Turn {
   }
 
   /** Whether another call has the turn for these keys. */
-  mustWait(keys: AttemptKeys): boolean {
+  mustWait(keys: ReadWriteSet): boolean {
     return this.#state.is === 'none' && this.#blockerOf(keys) !== null;
   }
 
   /** Waits for the turn, or keeps it for other keys. `limits` throws at the deadline. */
-  async take(keys: AttemptKeys, limits: () => TimeoutAndSignal): Promise<void> {
+  async take(keys: ReadWriteSet, limits: () => TimeoutAndSignal): Promise<void> {
     if (this.#state.is === 'held') return this.#hold(keys, this.#state.since);
     const granted = new Promise<void>((grant) => {
       this.#state = { is: 'waiting', keys, since: this.#table.clock++, grant };
@@ -168,7 +168,7 @@ export class Turn {
     state.grant();
   }
 
-  #blockerOf({ reads, writes }: AttemptKeys): Turn | null {
+  #blockerOf({ reads, writes }: ReadWriteSet): Turn | null {
     return this.#blockerIn(this.#table.readers, writes) ?? this.#blockerIn(this.#table.writers, reads);
   }
 
@@ -178,7 +178,7 @@ export class Turn {
     return null;
   }
 
-  #hold(keys: AttemptKeys, since: number): void {
+  #hold(keys: ReadWriteSet, since: number): void {
     this.#unlist();
     this.#state = { is: 'held', keys, since };
     for (const [holders, key] of this.#rowsOf(keys))
@@ -193,7 +193,7 @@ export class Turn {
     }
   }
 
-  *#rowsOf({ reads, writes }: AttemptKeys): Generator<readonly [TurnTable['readers'], string]> {
+  *#rowsOf({ reads, writes }: ReadWriteSet): Generator<readonly [TurnTable['readers'], string]> {
     for (const key of reads) yield [this.#table.readers, key];
     for (const key of writes) yield [this.#table.writers, key];
   }

@@ -27,7 +27,7 @@ import {
   checkInteger,
 } from '../arguments/checked-options.ts';
 import { toFenceField } from '../arguments/fence.ts';
-import { visibleParts } from '../arguments/internal-keys.ts';
+import { visibleSubranges } from '../arguments/internal-keys.ts';
 import { countQuery } from '../requests/scan.ts';
 import { splitStep } from '../requests/split-steps.ts';
 import { queryAtRevision } from '../requests/read-queries-and-pages.ts';
@@ -173,10 +173,10 @@ function toReadStep(
   view: KeyspaceView<never, unknown>,
 ): WireStep {
   if ('count' in step)
-    return splitStep(visibleParts(view.range(step.count), view.hiddenIn(step.count)), countQuery);
+    return splitStep(visibleSubranges(view.range(step.count), view.hiddenIn(step.count)), countQuery);
   const atRevision = checkAtRevision(step.atRevision);
   if ('scan' in step) {
-    const parts = visibleParts(view.range(step.scan), view.hiddenIn(step.scan));
+    const parts = visibleSubranges(view.range(step.scan), view.hiddenIn(step.scan));
     const { filter, ...terms } = checkScanOptions(step);
     return splitStep<WireStep>(terms.reverse ? parts.toReversed() : parts, (range) =>
       queryAtRevision(atRevision, { type: 'scan', range, ...terms, countOnly: false }, filter),

@@ -10,7 +10,7 @@ import {
 } from '../requests/responses.ts';
 import type { ScanPage, Txn, TxnResult, TxnStep, TxnStepResult } from './txn-types.ts';
 import type { KeyspaceView } from '../arguments/keyspace-view.ts';
-import { joinDeletions, joinScans } from '../requests/split-steps.ts';
+import { mergeDeleteResults, mergeScanResults } from '../requests/split-steps.ts';
 import { viewOf } from './txn-encode.ts';
 
 type AnyStep = TxnStep<unknown>;
@@ -53,9 +53,9 @@ function stepResult<Out>(
   if (result?.type === 'increment') return checkResultType('increment' in step, toIncrementResult(result));
   if (result?.type === 'queuePush') return checkResultType('push' in step, toPushResult(result));
   if (result?.type === 'txn' && 'txn' in step) return txnResult(step.txn, result, view);
-  if (result?.type === 'txn' && 'delete' in step) return toDeleteResult(joinDeletions(result), view);
+  if (result?.type === 'txn' && 'delete' in step) return toDeleteResult(mergeDeleteResults(result), view);
   if (result?.type === 'txn')
-    return stepResult(step, joinScans(result, 'scan' in step ? step.limit : undefined), view);
+    return stepResult(step, mergeScanResults(result, 'scan' in step ? step.limit : undefined), view);
   if (result?.type === 'get') return entriesOf(step, result.records, view);
   if (result?.type === 'scan') return toScanResult(step, result, result.more, view);
   if (result?.type === 'historical') {

@@ -2,7 +2,7 @@ import { MAX_TIMER_MS } from '../../base/clock.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { RENEWALS_PER_TTL } from '../engine/rules/timeouts-and-limits.ts';
 import type { CallOptions } from '../arguments/options.ts';
-import { printAs } from '../arguments/print.ts';
+import { defineCustomInspect } from '../arguments/print.ts';
 import type { ClockReading } from '../requests/platform.ts';
 import { isTransient } from '../engine/rules/retry-policy.ts';
 
@@ -49,7 +49,11 @@ export class Lease implements AsyncDisposable {
   explainLoss: (reason: QuorateError) => QuorateError = (reason) => reason;
 
   static {
-    printAs(this, ({ id, ttlMs, remainingMs }) => ({ id, ttlMs, remainingMs: Math.round(remainingMs) }));
+    defineCustomInspect(this, ({ id, ttlMs, remainingMs }) => ({
+      id,
+      ttlMs,
+      remainingMs: Math.round(remainingMs),
+    }));
   }
 
   /** Internal: applications call `db.lease` instead. */

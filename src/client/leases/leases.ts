@@ -9,7 +9,7 @@ import { keyText } from '../arguments/keys.ts';
 import { Lease } from './lease.ts';
 import { withBigintJson } from '../arguments/bigint-json.ts';
 import type { CallOptions, GrantOptions } from '../arguments/options.ts';
-import { readResponseOf, writeResponseOf } from '../requests/responses.ts';
+import { unwrapReadResponse, unwrapWriteResponse } from '../requests/responses.ts';
 import { resolveWrite, parseWriteId } from '../requests/resolve-write.ts';
 
 /** A lease that the SDK does not renew. It can be passed as the `lease` option of a put. */
@@ -182,7 +182,7 @@ export class Leases {
     const id = options.id === undefined ? 0n : checkLeaseId('id', options.id);
     const ttlMs = checkInteger('ttlMs', options.ttlMs, 1);
     const response = await this.#calls.write(options, { type: 'leaseGrant', id, ttlMs });
-    return withBigintJson({ id: writeResponseOf('leaseGrant', response).lease, ttlMs });
+    return withBigintJson({ id: unwrapWriteResponse('leaseGrant', response).lease, ttlMs });
   }
 
   /**
@@ -194,7 +194,7 @@ export class Leases {
     const operation: Operation = { type: 'leaseRenew', ids: [checkInt64('a lease', lease)] };
     const work = { kind: 'repeat', operation: encodeOperation(operation) } as const;
     const response = await this.#calls.driver.call(work, this.#calls.limits(options));
-    const ttlMs = writeResponseOf('leaseRenew', response).ttlsMs[0] ?? 0;
+    const ttlMs = unwrapWriteResponse('leaseRenew', response).ttlsMs[0] ?? 0;
     if (ttlMs === 0) throw errorFromFailure({ code: 'LEASE_NOT_FOUND', lease });
     return ttlMs;
   }
@@ -206,7 +206,7 @@ export class Leases {
       type: 'leaseRevoke',
       id: checkInt64('a lease', lease),
     });
-    return writeResponseOf('leaseRevoke', response).deleted;
+    return unwrapWriteResponse('leaseRevoke', response).deleted;
   }
 
   /**
@@ -216,7 +216,7 @@ export class Leases {
   async get(lease: bigint, options: CallOptions = NO_OPTIONS): Promise<LeaseDetails | undefined> {
     checkOptionNames('call', options);
     const query = { type: 'leaseInspect', id: checkInt64('a lease', lease), after: null } as const;
-    const { result } = readResponseOf('leaseInspect', await this.#calls.read(options, () => query));
+    const { result } = unwrapReadResponse('leaseInspect', await this.#calls.read(options, () => query));
     return result.lease === null
       ? undefined
       : withBigintJson({ ...result.lease, keys: (result.keys ?? []).map(keyText) });
@@ -225,7 +225,7 @@ export class Leases {
   async limit(options: CallOptions = NO_OPTIONS): Promise<LeaseLimit> {
     checkOptionNames('call', options);
     const response = await this.#calls.read(options, () => ({ type: 'leaseLimit' }));
-    const { maxLeases, leaseCount } = readResponseOf('leaseLimit', response).result;
+    const { maxLeases, leaseCount } = unwrapReadResponse('leaseLimit', response).result;
     return { maxLeases, leaseCount };
   }
 
@@ -236,7 +236,7 @@ export class Leases {
       type: 'leaseLimitSet',
       maxLeases: checkInteger('the limit', maxLeases, 1),
     };
-    writeResponseOf('leaseLimitSet', await this.#calls.write(options, operation));
+    unwrapWriteResponse('leaseLimitSet', await this.#calls.write(options, operation));
   }
 
   /** Iterates over all leases in the order of their ids. */
@@ -245,7 +245,7 @@ export class Leases {
     let after: bigint | null = null;
     for (;;) {
       const response = await this.#calls.read(options, () => ({ type: 'leaseList', after, limit: 0 }));
-      const { leases, more }: { leases: readonly LeaseInfo[]; more: boolean } = readResponseOf(
+      const { leases, more }: { leases: readonly LeaseInfo[]; more: boolean } = unwrapReadResponse(
         'leaseList',
         response,
       ).result;

@@ -5,7 +5,7 @@ import type { RequestSender } from '../requests/request-sender.ts';
 import { checkOptionNames, checkInt64 } from '../arguments/checked-options.ts';
 import { withBigintJson } from '../arguments/bigint-json.ts';
 import type { CallOptions } from '../arguments/options.ts';
-import { readResponseOf, writeResponseOf } from '../requests/responses.ts';
+import { unwrapReadResponse, unwrapWriteResponse } from '../requests/responses.ts';
 
 /** The state of a session when the cluster responded. */
 export interface SessionState {
@@ -36,7 +36,7 @@ export class Sessions {
     let after: bigint | null = null;
     for (;;) {
       const response = await this.#calls.read(options, () => ({ type: 'sessionList', after, limit: 0 }));
-      const { sessions, more }: { sessions: readonly SessionInfo[]; more: boolean } = readResponseOf(
+      const { sessions, more }: { sessions: readonly SessionInfo[]; more: boolean } = unwrapReadResponse(
         'sessionList',
         response,
       ).result;
@@ -62,6 +62,6 @@ export class Sessions {
       { kind: 'repeat', operation },
       this.#calls.limits(options),
     );
-    return writeResponseOf('sessionClose', response).closed;
+    return unwrapWriteResponse('sessionClose', response).closed;
   }
 }

@@ -4,7 +4,7 @@ import { Unpackr } from 'msgpackr/unpack-no-eval';
 import { QuorateError } from '../../wire/errors.ts';
 import { type Codec, withSchema } from '../arguments/codec.ts';
 import type { StandardSchema } from '../arguments/schema.ts';
-import { toOwnRealm } from './own-realm.ts';
+import { toCurrentRealm } from './own-realm.ts';
 
 const OPTIONS = { useRecords: false, variableMapSize: true, moreTypes: true, copyBuffers: true };
 
@@ -21,7 +21,7 @@ export function msgpack(schema?: StandardSchema): Codec<unknown> {
   const unpackr = new Unpackr(OPTIONS);
   return withSchema(schema, {
     encode: (value) => {
-      if (value !== undefined && typeof value !== 'function') return packr.pack(toOwnRealm(value));
+      if (value !== undefined && typeof value !== 'function') return packr.pack(toCurrentRealm(value));
       throw new QuorateError('INVALID_ARGUMENT', `MessagePack cannot represent a ${typeof value}`);
     },
     decode: (bytes) => unpackr.unpack(bytes),

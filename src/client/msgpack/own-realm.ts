@@ -9,7 +9,7 @@ const OwnDate = Date;
 const TypedArray: new () => object = Object.getPrototypeOf(Uint8Array);
 
 /** Returns `value` with all its parts in this realm. It does not change `value`. */
-export function toOwnRealm(value: unknown): unknown {
+export function toCurrentRealm(value: unknown): unknown {
   if (typeof value !== 'object' || value === null) return value;
   if (Array.isArray(value)) return convertAll(value);
   if (ArrayBuffer.isView(value)) return convertView(value);
@@ -21,9 +21,10 @@ function convertInstance(value: object): unknown {
   // As in msgpackr, `toJSON` comes before the class.
   const replacement: unknown =
     'toJSON' in value && typeof value.toJSON === 'function' ? value.toJSON() : value;
-  if (replacement !== value) return toOwnRealm(replacement);
+  if (replacement !== value) return toCurrentRealm(replacement);
   if (isA(value, 'Set')) return new Set(convertAll([...value]));
-  if (isA(value, 'Map')) return new Map([...value].map(([key, item]) => [toOwnRealm(key), toOwnRealm(item)]));
+  if (isA(value, 'Map'))
+    return new Map([...value].map(([key, item]) => [toCurrentRealm(key), toCurrentRealm(item)]));
   if (isA(value, 'RegExp')) return new RegExp(value.source, value.flags);
   if (isA(value, 'ArrayBuffer')) return new Uint8Array(value).slice().buffer;
   return isError(value) ? convertError(value) : convertFields(value);
@@ -38,7 +39,7 @@ function convertFields(value: object): object {
 
 /** Returns the list itself if no item has changed. */
 function convertAll(items: readonly unknown[]): readonly unknown[] {
-  const converted = items.map(toOwnRealm);
+  const converted = items.map(toCurrentRealm);
   return converted.every((item, at) => Object.is(item, items[at])) ? items : converted;
 }
 
@@ -53,7 +54,7 @@ function convertView(view: ArrayBufferView): unknown {
 
 /** Keeps the fields that msgpackr stores. */
 function convertError(error: Error): Error {
-  const cause = toOwnRealm(error.cause);
+  const cause = toCurrentRealm(error.cause);
   if (error instanceof Error && cause === error.cause) return error;
   const own =
     'errors' in error && Array.isArray(error.errors)

@@ -1,6 +1,6 @@
 /** Runs the request engine, which does no I/O itself, by connecting it to promises, sockets and one timer. */
 import { MAX_TIMER_MS } from '../../base/clock.ts';
-import { replacedError } from '../engine/state/request-errors.ts';
+import { clusterReplacedError } from '../engine/state/request-errors.ts';
 import { decodeServerFrame, encodeClientMessages } from '../../wire/messages/client-codec.ts';
 import type { ClientLimits } from '../../wire/messages/client-protocol.ts';
 import { MAX_SERVER_FRAME_BYTES } from '../../wire/defaults.ts';
@@ -325,7 +325,7 @@ export class EngineDriver {
     // A recovered cluster renews no old lease and accepts no old token. Holders learn that before any of its responses.
     if (clusterId !== this.#clusterId) {
       this.#clusterId = clusterId;
-      this.onLeasesLost(replacedError('LEASE_NOT_FOUND'));
+      this.onLeasesLost(clusterReplacedError('LEASE_NOT_FOUND'));
     }
     this.#serviceListeners.update(this.#engine);
     // Settle the callers' promises only after the I/O above, because callers may react by starting new requests.

@@ -8,7 +8,7 @@ import type {
   ScanQuery,
 } from '../../wire/messages/client-protocol.ts';
 import type { ResponseMessage } from '../engine/state/request.ts';
-import { readResponseOf, unexpectedResponse } from './responses.ts';
+import { unwrapReadResponse, unexpectedResponse } from './responses.ts';
 
 /** Wraps a read so that it runs at `revision`, with an optional filter. A null revision reads the current state. */
 export function queryAtRevision(
@@ -25,7 +25,7 @@ const CURRENT_REVISION = 0;
 /** Extracts the records from the response to a get, in the order of the requested keys; null for a missing key. */
 export function recordsOf(response: ResponseMessage): readonly (KvRecord | null)[] {
   if (response.type === 'readResponse' && response.result.type === 'get') return response.result.records;
-  const { result } = readResponseOf('historical', response).result;
+  const { result } = unwrapReadResponse('historical', response).result;
   if (result.type !== 'get') throw unexpectedResponse('get');
   return result.records;
 }
@@ -48,7 +48,7 @@ export function pageOf(response: ResponseMessage, revision: number | null): Reco
     const resume = more ? (records.at(-1)?.key ?? null) : null;
     return { records, count, resume, revision: response.revision };
   }
-  const { result: historical, revision: present } = readResponseOf('historical', response);
+  const { result: historical, revision: present } = unwrapReadResponse('historical', response);
   const { result, resume } = historical;
   if (result.type !== 'scan') throw unexpectedResponse('scan');
   return { records: result.records, count: result.count, resume, revision: revision ?? present };

@@ -15,9 +15,9 @@ import {
   type PushResult,
   toPutResult,
   type PutResult,
-  writeResponseOf,
+  unwrapWriteResponse,
 } from './responses.ts';
-import { WHOLE_STORE } from '../arguments/keyspace-view.ts';
+import { ROOT_KEYSPACE_VIEW } from '../arguments/keyspace-view.ts';
 
 export type ResolvedWrite =
   /**
@@ -61,7 +61,7 @@ export async function resolveWrite(
   write: WriteId,
   limits: TimeoutAndSignal,
 ): Promise<ResolvedWrite> {
-  return toResolvedWrite(writeResponseOf('resolve', await driver.call(resolvePayload(write), limits)));
+  return toResolvedWrite(unwrapWriteResponse('resolve', await driver.call(resolvePayload(write), limits)));
 }
 
 function toResolvedWrite({ resolution }: Extract<OperationResponse, { type: 'resolve' }>): ResolvedWrite {
@@ -76,8 +76,8 @@ function toResolvedWrite({ resolution }: Extract<OperationResponse, { type: 'res
 }
 
 function resultOf(response: OperationResponse): ResolvedResult | undefined {
-  if (response.type === 'put') return toPutResult(response, WHOLE_STORE);
-  if (response.type === 'delete') return toDeleteResult(response, WHOLE_STORE);
+  if (response.type === 'put') return toPutResult(response, ROOT_KEYSPACE_VIEW);
+  if (response.type === 'delete') return toDeleteResult(response, ROOT_KEYSPACE_VIEW);
   if (response.type === 'increment') return toIncrementResult(response);
   if (response.type === 'queuePush') return toPushResult(response);
   if (response.type === 'txn') return { succeeded: response.succeeded };

@@ -64,7 +64,7 @@ export interface EntryWithMetadata<Out = Uint8Array> extends ReadMetadata {
 /**
  * Extracts the response to a write. Throws if the state machine rejected the write, or if the response has another type.
  */
-export function writeResponseOf<T extends OperationResponse['type']>(
+export function unwrapWriteResponse<T extends OperationResponse['type']>(
   type: T,
   message: ResponseMessage,
 ): Extract<OperationResponse, { type: T }> {
@@ -95,7 +95,7 @@ export type TypedReadResponse<T extends QueryResultType> = ReadResponse & {
   readonly result: Extract<AnyQueryResult, { type: T }>;
 };
 
-export function readResponseOf<T extends QueryResultType>(
+export function unwrapReadResponse<T extends QueryResultType>(
   type: T,
   response: ResponseMessage,
 ): TypedReadResponse<T> {

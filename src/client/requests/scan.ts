@@ -9,9 +9,9 @@ import type { Entry } from '../arguments/entry.ts';
 import { queryAtRevision, pageOf } from './read-queries-and-pages.ts';
 import type { RecordPage } from './read-queries-and-pages.ts';
 import type { KeyspaceView } from '../arguments/keyspace-view.ts';
-import { type BoundedRange, isInAny, isInRange, visibleParts } from '../arguments/internal-keys.ts';
-import { readResponseOf } from './responses.ts';
-import { joinScans, splitStep } from './split-steps.ts';
+import { type BoundedRange, isInAnyRange, isInRange, visibleSubranges } from '../arguments/internal-keys.ts';
+import { unwrapReadResponse } from './responses.ts';
+import { mergeScanResults, splitStep } from './split-steps.ts';
 
 export interface ScanPlan {
   readonly range: KeyRange;
@@ -53,7 +53,7 @@ export async function* fetchPages({
   try {
     while (next !== null) {
       const page: RecordPage = pageOf(await next.call.response, next.at);
-      const records = page.records.filter(({ key }) => !isInAny(key, hidden));
+      const records = page.records.filter(({ key }) => !isInAnyRange(key, hidden));
       const rest = page.resume && remainingVisibleRange({ range, hidden }, page.resume, terms.reverse);
       left -= records.length;
       next = null;
@@ -77,10 +77,10 @@ export async function* fetchPages({
  */
 export async function countKeysInRange({ range, hidden, terms, fetch }: ScanPlan): Promise<number> {
   const { minRevision, atRevision } = terms;
-  const parts = visibleParts(range, hidden);
+  const parts = visibleSubranges(range, hidden);
   if (parts.length > 1 && atRevision === null && terms.filter === undefined) {
     const { response } = fetch(splitStep(parts, countQuery), minRevision);
-    return joinScans(readResponseOf('txn', await response).result).count;
+    return mergeScanResults(unwrapReadResponse('txn', await response).result).count;
   }
   let at = atRevision;
   let count = 0;

@@ -20,14 +20,20 @@ export function splitStep<Step>(
     : { type: 'txn', when: [], do: steps, otherwise: [] };
 }
 
-export function joinDeletions({ results, revision }: TxnResponse): Extract<StepResult, { type: 'delete' }> {
+export function mergeDeleteResults({
+  results,
+  revision,
+}: TxnResponse): Extract<StepResult, { type: 'delete' }> {
   const parts = results.filter((result) => result.type === 'delete');
   const deleted = parts.reduce((sum, part) => sum + part.deleted, 0);
   return { type: 'delete', revision, deleted, previous: parts.flatMap(({ previous }) => previous) };
 }
 
 /** Joins the pages up to the first that is incomplete, so that the result has no gap. */
-export function joinScans({ results }: TxnResponse, limit = Infinity): Extract<StepResult, { type: 'scan' }> {
+export function mergeScanResults(
+  { results }: TxnResponse,
+  limit = Infinity,
+): Extract<StepResult, { type: 'scan' }> {
   const all = results.map((result) => {
     const page = result.type === 'historical' ? result.result : result;
     if (page.type !== 'scan') throw unexpectedResponse('scan');

@@ -12,14 +12,14 @@ import type { WatchStatus } from '../engine/watch-tracker.ts';
 import { compareKeys } from '../arguments/keys.ts';
 import type { Key } from '../arguments/keys.ts';
 import type { CallOptions } from '../arguments/options.ts';
-import { printAs } from '../arguments/print.ts';
+import { defineCustomInspect } from '../arguments/print.ts';
 import type { Range } from '../arguments/ranges.ts';
 import type { KeyspaceView } from '../arguments/keyspace-view.ts';
 import { CacheAgeTracker, NEVER } from './cache-age.ts';
 import type { WatchBatch } from './watch-options.ts';
 import { Watch } from './watch.ts';
 import { isTransient } from '../engine/rules/retry-policy.ts';
-import { isInAny } from '../arguments/internal-keys.ts';
+import { isInAnyRange } from '../arguments/internal-keys.ts';
 
 export interface CacheOptions extends CallOptions {
   /**
@@ -72,7 +72,7 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
   #end: QuorateError | null = null;
 
   static {
-    printAs(this, (it) => ({
+    defineCustomInspect(this, (it) => ({
       range: it.#range,
       size: it.#entries?.size,
       revision: it.revision,
@@ -110,7 +110,7 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
   get(key: Key): Entry<Out> | undefined {
     const bytes = this.#view.key(key);
     const name = this.#view.nameOf(bytes);
-    if (!isInAny(bytes, this.#parts)) {
+    if (!isInAnyRange(bytes, this.#parts)) {
       throw new QuorateError('INVALID_ARGUMENT', `"${name}" is outside the cached range`);
     }
     return this.#loadedEntries().get(name);

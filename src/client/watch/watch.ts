@@ -9,7 +9,7 @@ import type { WatchUpdate } from '../engine/state/open-watch.ts';
 import type { WatchStatus } from '../engine/watch-tracker.ts';
 import type { Key } from '../arguments/keys.ts';
 import type { RecordPage } from '../requests/read-queries-and-pages.ts';
-import { printAs } from '../arguments/print.ts';
+import { defineCustomInspect } from '../arguments/print.ts';
 import type { Range } from '../arguments/ranges.ts';
 import { fetchPages } from '../requests/scan.ts';
 import type { KeyspaceView } from '../arguments/keyspace-view.ts';
@@ -21,7 +21,7 @@ import {
   checkWatchOptions,
   type WatchOptions,
 } from './watch-options.ts';
-import { type BoundedRange, isInAny } from '../arguments/internal-keys.ts';
+import { type BoundedRange, isInAnyRange } from '../arguments/internal-keys.ts';
 
 interface ResolvedWatchParams extends CheckedWatchOptions {
   readonly range: KeyRange;
@@ -64,7 +64,7 @@ export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, 
   #release: () => void = () => {};
 
   static {
-    printAs(this, (it) => ({ ...it.status(), closed: it.#closed.signal.aborted }));
+    defineCustomInspect(this, (it) => ({ ...it.status(), closed: it.#closed.signal.aborted }));
   }
 
   /** Internal: applications call `db.watch` instead. */
@@ -177,7 +177,9 @@ export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, 
       case 'changes': {
         const { revision, bytes } = news;
         const events = news.events
-          .filter((event) => !isInAny(event.type === 'delete' ? event.key : event.record.key, plan.hidden))
+          .filter(
+            (event) => !isInAnyRange(event.type === 'delete' ? event.key : event.record.key, plan.hidden),
+          )
           .map((event) => this.#toWatchEvent(event));
         if (events.length > 0)
           return this.#queue.push({ batch: { type: 'changes', revision, events }, bytes });

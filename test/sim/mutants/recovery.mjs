@@ -90,7 +90,7 @@ export const RECOVERY = [
     name: 'recovery-client-keeps-old-connection',
     effect: 'A client that reaches both sites keeps writing to the old one, and those writes are lost.',
     file: 'src/client/engine/connection-pool.ts',
-    find: 'for (const link of this.#links) this.drop(link.connection, replacedError(), now);',
+    find: 'for (const link of this.#links) this.drop(link.connection, clusterReplacedError(), now);',
     replace: '',
     detector: { test: 'test/unit/client/engine-histories.test.ts' },
   },

@@ -4,7 +4,7 @@ import { PendingRequests } from '../../../src/client/engine/state/pending-reques
 import {
   DISCOVERY_DELAY_MS,
   SEED_WAIT_MS,
-  OUTDATED_MS,
+  STALE_LEADER_RESEND_MS,
 } from '../../../src/client/engine/rules/timeouts-and-limits.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
 import type { ClientMessage } from '../../../src/wire/messages/client-protocol.ts';
@@ -413,7 +413,7 @@ describe('a leader that has been replaced', () => {
       .filter(({ type }) => type === 'write');
     bench.passAlive(400, OTHERS);
     for (const address of OTHERS) bench.say(address, newLeader(2, 'n2'));
-    bench.passAlive(OUTDATED_MS, OTHERS);
+    bench.passAlive(STALE_LEADER_RESEND_MS, OTHERS);
     expect(bench.sentTo('a:1')).toEqual([`cancel ${first}`, `cancel ${second}`, `cancel ${read}`]);
     const after = bench.framesTo('b:1').flat();
     expect(after.map((message) => ('id' in message ? message.id : 0))).toEqual([first, second, read]);
@@ -426,9 +426,9 @@ describe('a leader that has been replaced', () => {
     const read = bench.submit(READ);
     bench.forgetSent();
     bench.say('b:1', newLeader(2, 'n2'));
-    bench.passAlive(OUTDATED_MS - 1);
+    bench.passAlive(STALE_LEADER_RESEND_MS - 1);
     for (const address of ['a:1', 'c:1']) bench.say(address, newLeader(2, 'n2'));
-    bench.passAlive(OUTDATED_MS);
+    bench.passAlive(STALE_LEADER_RESEND_MS);
     expect([...bench.sentTo('a:1'), ...bench.sentTo('b:1'), ...bench.sentTo('c:1')]).toEqual([]);
     bench.say('a:1', answered(read));
     expect(bench.result(read)).toBe('ok');

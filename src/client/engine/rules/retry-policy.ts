@@ -3,9 +3,9 @@ import type { Millis } from '../../../base/clock.ts';
 import { exponentialBackoffMs, withEqualJitter } from '../../../base/backoff.ts';
 import { type ErrorCode, QuorateError } from '../../../wire/errors.ts';
 import {
-  BUDGET_CAP,
-  BUDGET_PER_REQUEST,
-  BUDGET_PER_SECOND,
+  RETRY_BUDGET_CAP,
+  RETRY_BUDGET_PER_REQUEST,
+  RETRY_BUDGET_PER_SECOND,
   REDIAL_BASE_MS,
   REDIAL_CAP_MS,
   RETRY_BASE_MS,
@@ -52,15 +52,15 @@ export function redialDelayMs(failures: number, random: RandomFunction): Millis 
  * cluster has capacity again.
  */
 export class RetryBudget {
-  #tokens = BUDGET_CAP;
+  #tokens = RETRY_BUDGET_CAP;
   #filledAt: Millis = 0;
 
   firstAttempt(): void {
-    this.#tokens = Math.min(BUDGET_CAP, this.#tokens + BUDGET_PER_REQUEST);
+    this.#tokens = Math.min(RETRY_BUDGET_CAP, this.#tokens + RETRY_BUDGET_PER_REQUEST);
   }
 
   refund(): void {
-    this.#tokens = Math.min(BUDGET_CAP, this.#tokens + 1);
+    this.#tokens = Math.min(RETRY_BUDGET_CAP, this.#tokens + 1);
   }
 
   take(now: Millis): boolean {
@@ -72,12 +72,12 @@ export class RetryBudget {
 
   /** Returns when the next token is available, at least a millisecond from now. */
   availableAt(now: Millis): Millis {
-    return now + Math.max(1, ((1 - this.#tokens) / BUDGET_PER_SECOND) * 1_000);
+    return now + Math.max(1, ((1 - this.#tokens) / RETRY_BUDGET_PER_SECOND) * 1_000);
   }
 
   #refill(now: Millis): void {
     const seconds = Math.max(0, now - this.#filledAt) / 1_000;
     this.#filledAt = now;
-    this.#tokens = Math.min(BUDGET_CAP, this.#tokens + seconds * BUDGET_PER_SECOND);
+    this.#tokens = Math.min(RETRY_BUDGET_CAP, this.#tokens + seconds * RETRY_BUDGET_PER_SECOND);
   }
 }

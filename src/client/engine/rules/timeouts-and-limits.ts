@@ -5,13 +5,13 @@
  *
  *   PING_IDLE_MS  after the last frame   an idle connection is pinged
  *   PING_BUSY_MS  after the last frame   a connection with requests or watches is pinged
- *   SUSPECT_MS    after the ping         the node gets no new requests, and repeatable ones are resent elsewhere
- *   DEAD_MS       after the ping         the connection is closed, and its requests are retried or fail
+ *   SUSPECT_TIMEOUT_MS    after the ping         the node gets no new requests, and repeatable ones are resent elsewhere
+ *   DEAD_TIMEOUT_MS       after the ping         the connection is closed, and its requests are retried or fail
  */
 export const PING_IDLE_MS = 1_500;
 export const PING_BUSY_MS = 500;
-export const SUSPECT_MS = 500;
-export const DEAD_MS = 3_000;
+export const SUSPECT_TIMEOUT_MS = 500;
+export const DEAD_TIMEOUT_MS = 3_000;
 /**
  * Longest interval between pings, even while the node keeps sending. A node disconnects clients that send nothing for
  * 30 s. Without these pings, it would disconnect a client that only receives watch events.
@@ -19,8 +19,8 @@ export const DEAD_MS = 3_000;
 export const MAX_PING_INTERVAL_MS = 10_000;
 
 /** A node is near if its round trip exceeds the shortest by at most this margin, or by at most this factor. */
-export const NEAR_MARGIN_MS = 1;
-export const NEAR_FACTOR = 1.5;
+export const PROXIMITY_MARGIN_MS = 1;
+export const PROXIMITY_FACTOR = 1.5;
 /** The round trip of a connection is the lowest of this many measurements. On an idle connection they span 12 s. */
 export const ROUND_TRIP_SAMPLES = 8;
 /**
@@ -33,7 +33,7 @@ export const MAX_REPLICATION_LAG_MS = 1_000;
 /** Watches leave a node that has not been among the nearest for this long. Every idle node has been pinged meanwhile. */
 export const WATCH_MOVE_MS: number = PING_IDLE_MS + PING_BUSY_MS;
 /** A node that has rejected or lost a watch gets no watches for this long, unless all nodes have. */
-export const WATCH_REJECTED_MS = 30_000;
+export const WATCH_REJECTION_BACKOFF_MS = 30_000;
 
 /**
  * Timeout for connecting to a node, including the handshake. It is long because a busy node handles handshakes one
@@ -93,7 +93,7 @@ export function resendAfterMs(leftMs: number): number {
  * If a node has not learned of the newest leader within this time, the client resends that node's requests to another
  * node. Healthy nodes learn of a new leader almost immediately, so such a node is probably a partitioned former leader.
  */
-export const OUTDATED_MS = 100;
+export const STALE_LEADER_RESEND_MS = 100;
 
 /**
  * The lowest upload speed that the client assumes (1 Mbit/s), and the estimate until it has measured the speed. The
@@ -112,12 +112,12 @@ export const MAX_FIRST_UPLOAD_BYTES: number = 256 * 1024;
 
 /**
  * Parameters of the retry budget, a token bucket. A retry takes one token, and waits if there is none. Each new request
- * adds 0.1 tokens, and each second adds 20, so that idle clients can retry too. `BUDGET_CAP` tokens are enough for one
+ * adds 0.1 tokens, and each second adds 20, so that idle clients can retry too. `RETRY_BUDGET_CAP` tokens are enough for one
  * failover of a busy client.
  */
-export const BUDGET_PER_REQUEST = 0.1;
-export const BUDGET_PER_SECOND = 20;
-export const BUDGET_CAP = 512;
+export const RETRY_BUDGET_PER_REQUEST = 0.1;
+export const RETRY_BUDGET_PER_SECOND = 20;
+export const RETRY_BUDGET_CAP = 512;
 
 const RESPONSE_MARGIN_SHARE = 0.05;
 const MAX_RESPONSE_MARGIN_MS = 100;
@@ -136,7 +136,7 @@ export const SESSION_TTL_MS = 60_000;
 /** Number of renewals of a session or lease per TTL. Renewing early leaves time to retry a failed renewal. */
 export const RENEWALS_PER_TTL = 3;
 export const RENEW_RETRY_MS = 1_000;
-export const SESSION_REQUEST_MS = 5_000;
+export const SESSION_REQUEST_TIMEOUT_MS = 5_000;
 /**
  * Stored responses count against a share that all clients of a principal have in common. A client that could free more
  * than `MAX_IDLE_RESPONSE_BYTES`, and sends no write for `ACK_DELAY_MS`, renews its session early to acknowledge them.
@@ -194,7 +194,7 @@ export const WATCH_PROGRESS_MS = 5_000;
  * The client reopens a watch if its node sends neither events nor progress reports for three reporting intervals. This
  * constant is the minimum of that timeout.
  */
-export const MIN_WATCH_IDLE_TIMEOUT_MS = DEAD_MS;
+export const MIN_WATCH_IDLE_TIMEOUT_MS = DEAD_TIMEOUT_MS;
 
 /** Maximum number of node addresses, configured and discovered together. Further discovered members are ignored. */
 export const MAX_ENDPOINTS = 32;

@@ -22,7 +22,7 @@ import {
   RENEW_RETRY_MS,
   RENEWALS_PER_TTL,
   SESSION_RETRY_MS,
-  SESSION_REQUEST_MS,
+  SESSION_REQUEST_TIMEOUT_MS,
   SESSION_TTL_MS,
 } from '../rules/timeouts-and-limits.ts';
 import type { RequestPayload } from '../rules/request-payload.ts';
@@ -158,7 +158,7 @@ export class SessionManager {
     const renew = encodeOperation({ type: 'sessionRenew', ids: [session] });
     const acknowledges = { session, sequence: this.#state.sequences.takeAck() };
     const payload = { kind: 'repeat', operation: renew, acknowledges } as const;
-    this.#requests.submit(payload, SESSION_REQUEST_MS, now, (settlement) => {
+    this.#requests.submit(payload, SESSION_REQUEST_TIMEOUT_MS, now, (settlement) => {
       const response = operationResponseOf(settlement);
       if (response?.type === 'sessionRenew' && response.ttlsMs[0] === 0) return this.lost(session);
       if (this.#state.kind !== 'open' || this.#state.sequences.session !== session) return;
@@ -177,7 +177,7 @@ export class SessionManager {
     });
     const request = this.#requests.submit(
       { kind: 'repeat', operation },
-      SESSION_REQUEST_MS,
+      SESSION_REQUEST_TIMEOUT_MS,
       now,
       (settlement) => {
         const response = operationResponseOf(settlement);

@@ -6,14 +6,14 @@ import type { ClientLimits, RequestId, Topology } from '../../../wire/messages/c
 import { RoundTrip } from './proximity.ts';
 import type { OpenWatch } from './open-watch.ts';
 import {
-  DEAD_MS,
+  DEAD_TIMEOUT_MS,
   MAX_FIRST_UPLOAD_BYTES,
   MAX_LINK_BYTES,
-  OUTDATED_MS,
+  STALE_LEADER_RESEND_MS,
   PING_BUSY_MS,
   MAX_PING_INTERVAL_MS,
   PING_IDLE_MS,
-  SUSPECT_MS,
+  SUSPECT_TIMEOUT_MS,
   MIN_UPLOAD_BYTES,
   MIN_UPLOAD_BYTES_PER_MS,
 } from '../rules/timeouts-and-limits.ts';
@@ -193,7 +193,7 @@ export class NodeConnection {
 
   /**
    * Detects a node that has missed a change of leader. Returns true when the node's term has been lower than `term` for
-   * `OUTDATED_MS`, and false on later calls. `term` is the highest term for which any node reports a leader.
+   * `STALE_LEADER_RESEND_MS`, and false on later calls. `term` is the highest term for which any node reports a leader.
    */
   becomesOutdated(term: number, now: Millis): boolean {
     if (this.view.term >= term) this.#outdatedSince = null;
@@ -203,13 +203,13 @@ export class NodeConnection {
     return true;
   }
 
-  /** Whether a ping has been pending for `SUSPECT_MS`. A suspect node gets no new requests. */
+  /** Whether a ping has been pending for `SUSPECT_TIMEOUT_MS`. A suspect node gets no new requests. */
   isSuspect(now: Millis): boolean {
-    return this.#pingedAt !== null && now >= this.#pingedAt + SUSPECT_MS;
+    return this.#pingedAt !== null && now >= this.#pingedAt + SUSPECT_TIMEOUT_MS;
   }
 
   isDead(now: Millis): boolean {
-    return this.#pingedAt !== null && now >= this.#pingedAt + DEAD_MS;
+    return this.#pingedAt !== null && now >= this.#pingedAt + DEAD_TIMEOUT_MS;
   }
 
   silentMs(now: Millis): Millis {
@@ -254,12 +254,14 @@ export class NodeConnection {
    * if the node is up to date. Also Infinity while a frame is arriving, because that frame may report the new leader.
    */
   get #staleTermDeadline(): Millis {
-    return this.#outdatedSince === null || this.isArriving ? Infinity : this.#outdatedSince + OUTDATED_MS;
+    return this.#outdatedSince === null || this.isArriving
+      ? Infinity
+      : this.#outdatedSince + STALE_LEADER_RESEND_MS;
   }
 
   #nextPingCheckAt(now: Millis): Millis {
     if (this.#pingedAt === null) return this.#nextPingDueAt();
-    return this.isSuspect(now) ? this.#pingedAt + DEAD_MS : this.#pingedAt + SUSPECT_MS;
+    return this.isSuspect(now) ? this.#pingedAt + DEAD_TIMEOUT_MS : this.#pingedAt + SUSPECT_TIMEOUT_MS;
   }
 }
 

@@ -11,8 +11,8 @@ import type { Revision, Topology } from '../../../wire/messages/client-protocol.
 import {
   MAX_REPLICATION_LAG_MS,
   HANDSHAKE_ERROR_MS,
-  NEAR_FACTOR,
-  NEAR_MARGIN_MS,
+  PROXIMITY_FACTOR,
+  PROXIMITY_MARGIN_MS,
   ROUND_TRIP_SAMPLES,
 } from '../rules/timeouts-and-limits.ts';
 
@@ -69,7 +69,7 @@ export function nearest<Link extends MeasuredConnection>(links: readonly Link[])
   const led = prefer(links, ({ view }) => view.leader !== null);
   const current = prefer(led, ({ isBehind }) => !isBehind);
   const nearestMs = current.reduce((ms, { roundTrip }) => Math.min(ms, roundTrip.atMostMs), Infinity);
-  const limitMs = Math.max(nearestMs + NEAR_MARGIN_MS, nearestMs * NEAR_FACTOR);
+  const limitMs = Math.max(nearestMs + PROXIMITY_MARGIN_MS, nearestMs * PROXIMITY_FACTOR);
   return current.filter(({ roundTrip }) => roundTrip.atLeastMs <= limitMs);
 }
 

@@ -62,7 +62,7 @@ export function clientClosedError(outcome: Outcome, failure: QuorateError | null
 }
 
 export function abortedError(request: PendingRequest, reason: unknown): QuorateError {
-  const outcome = outcomeIfFailedNow(request);
+  const outcome = currentFailureOutcome(request);
   const effect =
     outcome === 'unknown' ? 'it had been sent and may still be applied' : 'it will not be applied';
   const subject = isWrite(request) ? `the write was aborted; ${effect}` : 'the call was aborted';
@@ -77,14 +77,14 @@ export function alreadyAbortedError({ reason }: AbortSignal): QuorateError {
  * Returns the outcome to report if the request fails now. It is `unknown` for a write that is in flight or whose
  * earlier attempt may have been applied. It is `not-applied` for all other requests.
  */
-export function outcomeIfFailedNow(request: PendingRequest): Outcome {
+export function currentFailureOutcome(request: PendingRequest): Outcome {
   return isWrite(request) && (request.outcomeUnknown || request.phase.at === 'inFlight')
     ? 'unknown'
     : 'not-applied';
 }
 
 /** Changes the error's outcome from `not-applied` to `unknown` if an earlier attempt of the write may take effect. */
-export function withUnknownIfMaybeApplied(request: PendingRequest, error: QuorateError): QuorateError {
+export function withAmbiguousOutcome(request: PendingRequest, error: QuorateError): QuorateError {
   if (!request.outcomeUnknown || !isWrite(request) || error.outcome !== 'not-applied') return error;
   const message = `${error.message}; an earlier attempt may have been applied`;
   return new QuorateError(error.code, message, { outcome: 'unknown', details: error.details, cause: error });
@@ -122,7 +122,7 @@ export function connectionLostError(
   link: NodeConnection,
   cause: QuorateError,
 ): QuorateError {
-  const outcome = outcomeIfFailedNow(request);
+  const outcome = currentFailureOutcome(request);
   const effect = outcome === 'unknown' ? 'before the write was acknowledged' : 'before it responded';
   return new QuorateError(
     'UNAVAILABLE',
@@ -135,7 +135,7 @@ export function connectionLostError(
 }
 
 export function noResponseError(request: PendingRequest, link: NodeConnection, now: Millis): QuorateError {
-  const outcome = outcomeIfFailedNow(request);
+  const outcome = currentFailureOutcome(request);
   const waitedMs = Math.round(now - request.submittedAt);
   const effect = outcome === 'unknown' ? '; the write may have been applied, or may be applied later' : '';
   return new QuorateError('TIMEOUT', `${link.nodeId} did not respond within ${waitedMs} ms${effect}`, {
@@ -193,7 +193,7 @@ export function protocolViolation(link: NodeConnection, what: string): QuorateEr
   return new QuorateError('FRAME_INVALID', `${link.nodeId} ${what}`);
 }
 
-export function replacedError(code: 'UNAVAILABLE' | 'LEASE_NOT_FOUND' = 'UNAVAILABLE'): QuorateError {
+export function clusterReplacedError(code: 'UNAVAILABLE' | 'LEASE_NOT_FOUND' = 'UNAVAILABLE'): QuorateError {
   return new QuorateError(code, 'its cluster was superseded by a recovery');
 }
 

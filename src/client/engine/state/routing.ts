@@ -61,7 +61,7 @@ export function chooseConnection(request: PendingRequest, routes: UsableConnecti
  * Whether a pending request may be resent to another node. A write without a session must stay, because it could be
  * applied twice. A write that was sent to the leader stays too, because another node would only forward it there.
  */
-export function mayResendElsewhere(
+export function canResendToOtherNode(
   request: PendingRequest,
   from: NodeConnection,
   routes: UsableConnections,
@@ -101,7 +101,11 @@ export function chooseWatchConnection(
 }
 
 /** Whether `link` is not among the nearest of the nodes that its watches could move to. */
-export function isFarForWatches(link: NodeConnection, { links }: UsableConnections, now: Millis): boolean {
+export function hasCloserWatchConnection(
+  link: NodeConnection,
+  { links }: UsableConnections,
+  now: Millis,
+): boolean {
   const near = nearest(links.filter((other) => other === link || takesWatches(other, now)));
   return near.length > 0 && !near.includes(link);
 }

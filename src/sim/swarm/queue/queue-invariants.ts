@@ -27,7 +27,7 @@ export type JobOrigin = keyof typeof EXISTENCE;
 type Attempt = Pick<Job, 'id' | 'attempt' | 'lastError' | 'lost'>;
 
 /** How a worker tries to end an attempt. `stored` is a fenced transaction that stores a result and deletes the job. */
-export type AttemptEnd =
+export type AttemptOutcome =
   | { readonly how: 'handled' | 'stored' | 'failed' | 'failedForGood' }
   | { readonly how: 'givenBack'; readonly delayMs: number };
 
@@ -49,7 +49,7 @@ interface TrackedJob {
   id: string | undefined;
   earliestMs: number;
   /** The newest attempt that has begun, and its end. */
-  last: { readonly held: Attempt; end?: AttemptEnd['how'] } | undefined;
+  last: { readonly held: Attempt; end?: AttemptOutcome['how'] } | undefined;
   /** Whether a worker has tried to finish the job without storing a result. */
   wasHandled: boolean;
 }
@@ -124,7 +124,7 @@ export class QueueInvariants {
   }
 
   /** Called just before the worker ends the attempt. The cluster may accept that even if `lost` has aborted. */
-  onEnd(name: string, held: Attempt, end: AttemptEnd): void {
+  onEnd(name: string, held: Attempt, end: AttemptOutcome): void {
     const job = this.#job(name);
     if (job.last?.held !== held) return;
     const isLost = held.lost.aborted;

@@ -16,7 +16,7 @@ import { OperatorScenario } from '../../workload/operator-scenario.ts';
 import { simulatedDriver } from '../../workload/recording/simulated-client.ts';
 import { IdleWorkers } from './idle-workers.ts';
 import { DEDUP_MS, Producer, QUEUE, RECEIPTS } from './producer.ts';
-import { type AttemptEnd, BACKOFF_MS, MAX_ATTEMPTS, QueueInvariants } from './queue-invariants.ts';
+import { type AttemptOutcome, BACKOFF_MS, MAX_ATTEMPTS, QueueInvariants } from './queue-invariants.ts';
 import { WorkerMachine } from './worker-machine.ts';
 
 const RETRY = { maxAttempts: MAX_ATTEMPTS, backoffMs: BACKOFF_MS };
@@ -201,7 +201,7 @@ export class QueueRun extends OperatorScenario {
     }
   }
 
-  #generateEnd({ type }: Job): AttemptEnd {
+  #generateEnd({ type }: Job): AttemptOutcome {
     const draws = this.#jobDraws;
     if (type === 'stores') return { how: 'stored' };
     if (type === 'invalid') return { how: 'failedForGood' };
