@@ -4,7 +4,7 @@ import type { ArgumentsOf } from '../../admin/client.ts';
 import { ClusterTracker } from './cluster-tracker.ts';
 import { EventHistory } from './event-history.ts';
 import { toEventsReport } from './events-report.ts';
-import { HOME_NODE, type NodeHttpClient, type PollResult } from './node-http-client.ts';
+import { ORIGIN_NODE, type NodeHttpClient, type PollResult } from './node-http-client.ts';
 
 const POLL_INTERVAL_MS = 1_000;
 /** How long the page waits for a relayed response before it also asks the member itself. */
@@ -40,7 +40,7 @@ export class HealthMonitor {
 
   /** Returns where to send an action: to a node that the browser reaches, and that leads or is connected to the leader. */
   addressForActions(): string {
-    return this.#via.get(this.cluster.report.leader ?? this.cluster.responding[0] ?? '') ?? HOME_NODE;
+    return this.#via.get(this.cluster.report.leader ?? this.cluster.responding[0] ?? '') ?? ORIGIN_NODE;
   }
 
   /**
@@ -53,11 +53,11 @@ export class HealthMonitor {
     name: Name,
     params: ArgumentsOf<Name>,
   ): Promise<PollResult<Name>> {
-    if (id === null) return await this.#nodes.poll(HOME_NODE, name, params);
+    if (id === null) return await this.#nodes.poll(ORIGIN_NODE, name, params);
     const address = this.cluster.addresses.get(id);
     if (address !== undefined && this.cluster.failure !== null)
       return await this.#nodes.poll(address, name, params);
-    const relayed = this.#nodes.poll(HOME_NODE, name, { ...params, node: id });
+    const relayed = this.#nodes.poll(ORIGIN_NODE, name, { ...params, node: id });
     if (address === undefined) return await relayed;
     const waited = sleep(globalTimers, RELAY_WAIT_MS).then(() => null);
     const early = await Promise.race([relayed, waited]);

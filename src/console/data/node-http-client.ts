@@ -7,12 +7,12 @@ import type { PollFailure } from './cluster-tracker.ts';
 import type { RequestTimes } from './events-report.ts';
 
 export type PollResult<Name extends RouteName> =
-  /** `via` is the address that has responded, or `HOME_NODE`. */
+  /** `via` is the address that has responded, or `ORIGIN_NODE`. */
   | { readonly json: ResponseOf<Name>; readonly via: string; readonly times: RequestTimes }
   | { readonly failure: PollFailure };
 
 /** Stands for the address of the node that served the page. */
-export const HOME_NODE = 'this node';
+export const ORIGIN_NODE = 'this node';
 
 /**
  * Request timeout: long enough for a busy node or a slow connection, and short enough to notice soon that a host is
@@ -37,7 +37,7 @@ export class NodeHttpClient {
     this.#onRejected = onRejected;
   }
 
-  /** Reads from a node, and never rejects. `node` is its HOST:PORT, or `HOME_NODE`. */
+  /** Reads from a node, and never rejects. `node` is its HOST:PORT, or `ORIGIN_NODE`. */
   async poll<Name extends RouteName>(
     node: string,
     name: Name,
@@ -52,7 +52,7 @@ export class NodeHttpClient {
       if (requestFailureKind(error) === 'late') return { failure: 'late' };
       if (requestFailureKind(error) === 'unreachable')
         return { failure: (await isReachable(node)) ? 'rejecting' : 'unreachable' };
-      if (error.code === 'UNAUTHENTICATED' && node === HOME_NODE) this.#onRejected();
+      if (error.code === 'UNAUTHENTICATED' && node === ORIGIN_NODE) this.#onRejected();
       return { failure: AUTH_ERROR_CODES.has(error.code) ? 'locked' : 'rejecting' };
     }
   }
@@ -102,7 +102,7 @@ async function isReachable(node: string): Promise<boolean> {
  * with the page's protocol (HTTP or HTTPS).
  */
 function urlOf(node: string, path: string): string {
-  return node === HOME_NODE
+  return node === ORIGIN_NODE
     ? new URL(`.${path}`, document.baseURI).href
     : `${location.protocol}//${node}${path}`;
 }

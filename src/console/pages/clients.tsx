@@ -2,7 +2,7 @@
 import type { VNode } from 'preact';
 import { formatCount } from '../data/format.ts';
 import { Loaded } from '../parts/feedback.tsx';
-import { useLive, useSession } from '../parts/live.ts';
+import { useLiveQuery, useSession } from '../parts/live.ts';
 import { Table } from '../parts/table.tsx';
 import { Name } from '../parts/text.tsx';
 import { readUsage } from '../store/usage.ts';
@@ -11,7 +11,7 @@ const ROWS_SHOWN = 200;
 
 export function ClientsPage(): VNode {
   const session = useSession();
-  const live = useLive((signal) => readUsage(session, signal), 'poll', [
+  const live = useLiveQuery((signal) => readUsage(session, signal), 'poll', [
     session.health.cluster.responding.length,
   ]);
   return (

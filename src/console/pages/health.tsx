@@ -15,7 +15,7 @@ import { linkTo } from '../store/address.ts';
 import { Charts } from '../views/charts.ts';
 import { LinksTable, NodesTable } from '../views/nodes-view.tsx';
 import { Findings, Summary } from '../views/summary-view.tsx';
-import { Events, Leaders, minutesShown, timelineOf } from '../views/timeline-view.tsx';
+import { Events, Leaders, timeAxisMinutes, buildTimeline } from '../views/timeline-view.tsx';
 import { ZonesTable } from '../views/zones-view.tsx';
 
 const EVENTS_SHOWN = 40;
@@ -112,8 +112,8 @@ function Timeline({
     setCharts(created);
     return () => created?.destroy();
   }, []);
-  const timeline = timelineOf(history, periods, now);
-  const minutes = minutesShown(history.knownSince, now);
+  const timeline = buildTimeline(history, periods, now);
+  const minutes = timeAxisMinutes(history.knownSince, now);
   return (
     <section>
       <h2>Last {minutes === 1 ? 'minute' : `${minutes} minutes`}</h2>

@@ -2,10 +2,10 @@
 import type { VNode } from 'preact';
 import { formatCount } from '../data/format.ts';
 import { Loaded } from '../parts/feedback.tsx';
-import { useLive, useSession } from '../parts/live.ts';
+import { useLiveQuery, useSession } from '../parts/live.ts';
 import { Pager, Table } from '../parts/table.tsx';
 import { Name } from '../parts/text.tsx';
-import { useTimes } from '../parts/times.ts';
+import { useRevisionTimes } from '../parts/times.ts';
 import { type Address, linkTo } from '../store/address.ts';
 import { type RecentChange, readRecentChanges } from '../store/recent-changes.ts';
 
@@ -13,10 +13,11 @@ export function KeyChanges({ params }: Pick<Address, 'params'>): VNode {
   const { db } = useSession();
   const { prefix = '' } = params;
   const until = Number(params['until'] ?? 0);
-  const live = useLive((signal) => readRecentChanges(db, { prefix, until }, signal), { watch: { prefix } }, [
-    prefix,
-    until,
-  ]);
+  const live = useLiveQuery(
+    (signal) => readRecentChanges(db, { prefix, until }, signal),
+    { watch: { prefix } },
+    [prefix, until],
+  );
   return (
     <>
       <h2>Recent changes</h2>
@@ -43,7 +44,7 @@ function Changes({
   readonly changes: readonly RecentChange[];
   readonly prefix: string;
 }): VNode {
-  const times = useTimes(changes.map(({ revision }) => revision));
+  const times = useRevisionTimes(changes.map(({ revision }) => revision));
   return (
     <Table
       label="Recent changes"

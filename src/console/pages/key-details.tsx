@@ -5,10 +5,10 @@ import type { Entry, KeyHistory, KeyVersion } from '../../client/exports.ts';
 import { parseWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
 import { formatCount, formatDuration } from '../data/format.ts';
 import { Loaded, useFeedback } from '../parts/feedback.tsx';
-import { useLive, useSession } from '../parts/live.ts';
+import { useLiveQuery, useSession } from '../parts/live.ts';
 import { Pager } from '../parts/table.tsx';
 import { Name } from '../parts/text.tsx';
-import { useTimes } from '../parts/times.ts';
+import { useRevisionTimes } from '../parts/times.ts';
 import { Diff, Value } from '../parts/value.tsx';
 import { type Address, linkTo } from '../store/address.ts';
 import { readOptions } from '../store/session.ts';
@@ -26,7 +26,7 @@ export function KeyDetails({ name, params }: Props): VNode {
   const { prefix, q, from, tab } = params;
   const list = { prefix, q, from };
   const link = (to?: string): string => linkTo('keys', { ...list, key: name, tab: to });
-  const live = useLive(
+  const live = useLiveQuery(
     async (signal) => ({ entry: await db.get(name, readOptions(db, signal)) }),
     { watch: name },
     [name],
@@ -108,7 +108,7 @@ export function KeyDetails({ name, params }: Props): VNode {
 
 function Facts({ entry }: { readonly entry: Entry }): VNode {
   const { modRevision, version, lease, remainingMs } = entry;
-  const [changed] = useTimes([modRevision]);
+  const [changed] = useRevisionTimes([modRevision]);
   const readAt = useMemo(() => performance.now(), [entry]);
   return (
     <dl class="facts">
@@ -150,7 +150,10 @@ function History(props: HistoryProps): VNode {
   const until = Number(params['until'] ?? 0);
   // The last version of the page is compared with one more.
   const options = { limit: PAGE_VERSIONS + 1, maxRevision: until > 0 ? until : undefined };
-  const live = useLive((signal) => db.history(name, { ...options, signal }), { watch: name }, [name, until]);
+  const live = useLiveQuery((signal) => db.history(name, { ...options, signal }), { watch: name }, [
+    name,
+    until,
+  ]);
   return <Loaded live={live}>{(history) => <Versions {...props} history={history} />}</Loaded>;
 }
 
@@ -165,7 +168,7 @@ function Versions({
   const { versions, compactRevision } = history;
   const page = versions.slice(0, PAGE_VERSIONS);
   const older = versions[PAGE_VERSIONS];
-  const times = useTimes(page.map(({ revision }) => revision));
+  const times = useRevisionTimes(page.map(({ revision }) => revision));
   const revert = ({ revision, entry }: KeyVersion): void =>
     ask({
       title: (

@@ -3,7 +3,7 @@ import type { VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { formatCount } from '../data/format.ts';
 import { Loaded } from '../parts/feedback.tsx';
-import { useLive, useSession } from '../parts/live.ts';
+import { useLiveQuery, useSession } from '../parts/live.ts';
 import { Pager } from '../parts/table.tsx';
 import { Name } from '../parts/text.tsx';
 import { type Address, linkTo } from '../store/address.ts';
@@ -74,7 +74,7 @@ export function KeysPage({ params }: Props): VNode {
 
 function KeyCount({ prefix }: { readonly prefix: string }): VNode {
   const { db } = useSession();
-  const { value } = useLive(
+  const { value } = useLiveQuery(
     (signal) => db.count({ prefix, includeInternal: true }, readOptions(db, signal)),
     { watch: { prefix } },
     [prefix],
@@ -135,7 +135,7 @@ function Directory({ prefix, params }: Props & { readonly prefix: string }): VNo
   const { db } = useSession();
   const isRoot = prefix === (params['prefix'] ?? '');
   const from = isRoot ? (params['from'] ?? '') : '';
-  const live = useLive(
+  const live = useLiveQuery(
     (signal) => listDirectory(db, { prefix, from }, readOptions(db, signal)),
     { watch: { prefix } },
     [prefix, from],
@@ -210,7 +210,7 @@ function KeyRow({ path, label, params }: RowProps): VNode {
 function Matches({ params }: Props): VNode {
   const { db } = useSession();
   const { prefix = '', q = '', from = '' } = params;
-  const live = useLive(
+  const live = useLiveQuery(
     (signal) => searchKeys(db, { prefix, from }, q, readOptions(db, signal)),
     { watch: { prefix } },
     [prefix, from, q],

@@ -3,7 +3,7 @@ import type { VNode } from 'preact';
 import type { LeaseState } from '../../client/exports.ts';
 import { formatCount, formatDuration } from '../data/format.ts';
 import { Loaded, useFeedback } from '../parts/feedback.tsx';
-import { useLive, useSession } from '../parts/live.ts';
+import { useLiveQuery, useSession } from '../parts/live.ts';
 import { Pager, Table } from '../parts/table.tsx';
 import { Name } from '../parts/text.tsx';
 import { type Address, linkTo } from '../store/address.ts';
@@ -22,7 +22,9 @@ export function LeasesPage({ params: { id, skip } }: Pick<Address, 'params'>): V
 
 function AllLeases({ skip }: { readonly skip: number }): VNode {
   const { db } = useSession();
-  const live = useLive((signal) => firstOf(db.leases.list({ signal }), skip + PAGE_LEASES), 'poll', [skip]);
+  const live = useLiveQuery((signal) => firstOf(db.leases.list({ signal }), skip + PAGE_LEASES), 'poll', [
+    skip,
+  ]);
   return (
     <section>
       <h2>Leases</h2>
@@ -43,7 +45,9 @@ function AllLeases({ skip }: { readonly skip: number }): VNode {
 
 function OneLease({ id }: { readonly id: string }): VNode {
   const { db } = useSession();
-  const live = useLive(async (signal) => (await db.leases.get(BigInt(id), { signal })) ?? null, 'poll', [id]);
+  const live = useLiveQuery(async (signal) => (await db.leases.get(BigInt(id), { signal })) ?? null, 'poll', [
+    id,
+  ]);
   return (
     <section>
       <h2>

@@ -4,10 +4,10 @@ import type { Db } from '../../client/exports.ts';
 import { waitQueueNamePrefix } from '../../wire/keys/wait-queue-keys.ts';
 import { formatCount, formatDuration } from '../data/format.ts';
 import { Loaded, useFeedback } from '../parts/feedback.tsx';
-import { useLive, useSession } from '../parts/live.ts';
+import { useLiveQuery, useSession } from '../parts/live.ts';
 import { Pager, PrefixForm, Table } from '../parts/table.tsx';
 import { Name } from '../parts/text.tsx';
-import { useTimes } from '../parts/times.ts';
+import { useRevisionTimes } from '../parts/times.ts';
 import { type Address, linkTo } from '../store/address.ts';
 
 type Lock = Awaited<ReturnType<Db['listLocks']>>['items'][number];
@@ -43,16 +43,16 @@ interface KindProps {
 function LocksOfKind({ kind, title, prefix, after }: KindProps): VNode {
   const { db, permissions } = useSession();
   const { ask } = useFeedback();
-  const live = useLive((signal) => db.listLocks({ kind, prefix, after, limit: PAGE_LOCKS, signal }), 'poll', [
-    kind,
-    prefix,
-    after ?? '',
-  ]);
+  const live = useLiveQuery(
+    (signal) => db.listLocks({ kind, prefix, after, limit: PAGE_LOCKS, signal }),
+    'poll',
+    [kind, prefix, after ?? ''],
+  );
   // A token is the revision at which its holder joined the queue.
   const tokens = (live.value?.items ?? [])
     .flatMap(({ holders }) => holders.map(({ token }) => token))
     .slice(0, PAGE_LOCKS);
-  const times = useTimes(tokens);
+  const times = useRevisionTimes(tokens);
   const release = ({ name, waiting }: Lock, { who, token }: Holder): void =>
     ask({
       title: (

@@ -6,7 +6,7 @@ import type { JobInfo, JobStatus } from '../../client/exports.ts';
 import { waitQueuePrefix } from '../../wire/keys/wait-queue-keys.ts';
 import { formatCount, formatDuration } from '../data/format.ts';
 import { Loaded, useFeedback } from '../parts/feedback.tsx';
-import { useLive, useSession } from '../parts/live.ts';
+import { useLiveQuery, useSession } from '../parts/live.ts';
 import { Pager, Table } from '../parts/table.tsx';
 import { Name, reveal } from '../parts/text.tsx';
 import { Value } from '../parts/value.tsx';
@@ -64,7 +64,7 @@ export function QueueJobs({ queue, params }: OfQueue & Pick<Address, 'params'>):
 
 function StatusTabs({ queue, current }: OfQueue & { readonly current: JobStatus | null }): VNode {
   const { db } = useSession();
-  const { value: counts } = useLive((signal) => db.queue(queue).counts({ signal }), 'poll', [queue]);
+  const { value: counts } = useLiveQuery((signal) => db.queue(queue).counts({ signal }), 'poll', [queue]);
   return (
     <nav class="tabs counted" aria-label="Jobs by status">
       {TABS.map(({ status, title }) => (
@@ -102,7 +102,7 @@ function JobList({
   after,
 }: OfQueue & { readonly status: JobStatus; readonly after: string | undefined }): VNode {
   const { db } = useSession();
-  const live = useLive(
+  const live = useLiveQuery(
     (signal) => firstOf(db.queue(queue).list({ status, after, signal }), PAGE_JOBS),
     // The time until a delayed job starts changes without a write.
     status === 'delayed' ? 'poll' : { watch: { prefix: `${prefixOf(queue)}${status}/` } },
@@ -147,7 +147,7 @@ function JobList({
 
 function JobDetails({ queue, id }: OfQueue & { readonly id: string }): VNode {
   const { db } = useSession();
-  const live = useLive(async (signal) => ({ job: await db.queue(queue).get(id, { signal }) }), 'poll', [
+  const live = useLiveQuery(async (signal) => ({ job: await db.queue(queue).get(id, { signal }) }), 'poll', [
     queue,
     id,
   ]);

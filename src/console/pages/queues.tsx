@@ -2,7 +2,7 @@
 import type { VNode } from 'preact';
 import { formatCount } from '../data/format.ts';
 import { Loaded } from '../parts/feedback.tsx';
-import { useLive, useSession } from '../parts/live.ts';
+import { useLiveQuery, useSession } from '../parts/live.ts';
 import { Pager, PrefixForm, Table } from '../parts/table.tsx';
 import { Name } from '../parts/text.tsx';
 import { type Address, linkTo } from '../store/address.ts';
@@ -18,10 +18,11 @@ export function QueuesPage({ params }: Pick<Address, 'params'>): VNode {
 function QueueList({ params }: Pick<Address, 'params'>): VNode {
   const { db } = useSession();
   const { prefix = '', after } = params;
-  const live = useLive((signal) => db.listQueues({ prefix, after, limit: PAGE_QUEUES, signal }), 'poll', [
-    prefix,
-    after ?? '',
-  ]);
+  const live = useLiveQuery(
+    (signal) => db.listQueues({ prefix, after, limit: PAGE_QUEUES, signal }),
+    'poll',
+    [prefix, after ?? ''],
+  );
   return (
     <>
       <PrefixForm page="queues" prefix={prefix} />

@@ -2,7 +2,7 @@
 import { type ComponentChildren, createContext, type VNode } from 'preact';
 import { useContext, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { QuorateError } from '../../client/exports.ts';
-import type { ListSubject } from '../store/permissions.ts';
+import type { ListingKind } from '../store/permissions.ts';
 import { type Live, useSession } from './live.ts';
 import { Name } from './text.tsx';
 
@@ -33,7 +33,7 @@ export function Loaded<T>({
 }: {
   readonly live: Live<T>;
   /** What the value lists. A login that may not list it all is offered the parts that it may. */
-  readonly subject?: ListSubject;
+  readonly subject?: ListingKind;
   readonly children: (value: T) => ComponentChildren;
 }): VNode {
   if (subject !== undefined && QuorateError.is(live.error) && live.error.code === 'PERMISSION_DENIED')
@@ -48,7 +48,7 @@ export function Loaded<T>({
   );
 }
 
-function ReadableParts({ subject }: { readonly subject: ListSubject }): VNode {
+function ReadableParts({ subject }: { readonly subject: ListingKind }): VNode {
   const parts = useSession().permissions.readableParts(subject);
   if (parts.length === 0) return <p class="empty">You do not have permission to list these {subject}s.</p>;
   return (

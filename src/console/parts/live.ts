@@ -28,7 +28,7 @@ const MIN_PAUSE_MS = 300;
 const PAUSE_FACTOR = 4;
 
 /** Loads a value now and after each trigger. `inputs` are the values that `load` and `trigger` depend on. */
-export function useLive<T>(
+export function useLiveQuery<T>(
   load: (signal: AbortSignal) => Promise<T>,
   trigger: Trigger,
   inputs: readonly (string | number)[],

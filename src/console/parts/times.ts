@@ -3,7 +3,7 @@ import { formatDuration } from '../data/format.ts';
 import { useSession } from './live.ts';
 
 /** Returns in words when each revision was created. It asks all nodes, because one that has restarted knows less. */
-export function useTimes(revisions: readonly number[]): readonly string[] {
+export function useRevisionTimes(revisions: readonly number[]): readonly string[] {
   const { health } = useSession();
   const ids = health.cluster.responding;
   const list = revisions.join();

@@ -3,7 +3,7 @@ import { diffLines } from 'diff';
 import type { VNode } from 'preact';
 import { useMemo } from 'preact/hooks';
 import { formatBytes } from '../data/format.ts';
-import { SHOWN_CHARACTERS, showValue } from '../store/values.ts';
+import { MAX_DISPLAY_CHARACTERS, toDisplayValue } from '../store/values.ts';
 import { reveal } from './text.tsx';
 
 /** The limits of a comparison: the characters of each value, the time, and the lines that are shown. */
@@ -14,7 +14,7 @@ const JSON_TOKEN = /("(?:[^"\\\n]|\\.)*":?|-?\d[\d.e+-]*|true|false|null)/iu;
 
 export function Value({ bytes }: { readonly bytes: Uint8Array }): VNode {
   return useMemo(() => {
-    const { kind, text, isCut } = showValue(bytes);
+    const { kind, text, isCut } = toDisplayValue(bytes);
     return (
       <>
         <pre class={`value ${kind.toLowerCase()}`} tabindex={0} aria-label="Value">
@@ -22,7 +22,7 @@ export function Value({ bytes }: { readonly bytes: Uint8Array }): VNode {
         </pre>
         <p class="quiet">
           {kind}, {formatBytes(bytes.length)}
-          {isCut && `. Only the first ${SHOWN_CHARACTERS.toLocaleString('en')} characters are shown`} ·{' '}
+          {isCut && `. Only the first ${MAX_DISPLAY_CHARACTERS.toLocaleString('en')} characters are shown`} ·{' '}
           <button type="button" class="link" onClick={() => download(new Blob([bytes.slice()]), 'value')}>
             Download
           </button>
@@ -81,7 +81,7 @@ export function Diff({ before, after }: Readonly<Record<'before' | 'after', Uint
 
 function compare(before: Uint8Array | undefined, after: Uint8Array | undefined): readonly DiffLine[] {
   const [old = '', next = ''] = [before, after].map((bytes) =>
-    bytes === undefined ? '' : `${showValue(bytes, DIFF.characters).text}\n`,
+    bytes === undefined ? '' : `${toDisplayValue(bytes, DIFF.characters).text}\n`,
   );
   if (old === next) {
     const isSame =

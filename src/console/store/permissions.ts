@@ -6,9 +6,9 @@ import { parseWaitQueue, type WaitQueueKind } from '../../wire/keys/wait-queue-k
 import { linkTo } from './address.ts';
 
 /** What a list shows: ordinary keys, or the locks, queues and so on of one kind. */
-export type ListSubject = 'key' | WaitQueueKind;
+export type ListingKind = 'key' | WaitQueueKind;
 
-export interface ReadablePart {
+export interface ReadableScope {
   readonly label: string;
   /** Null for a range that no view can list. */
   readonly link: string | null;
@@ -71,7 +71,7 @@ export class LoginPermissions {
   }
 
   /** Returns where a login that may not list everything can go instead. */
-  readableParts(subject: ListSubject): readonly ReadablePart[] {
+  readableParts(subject: ListingKind): readonly ReadableScope[] {
     const parts = this.#permissions
       .filter(({ permission, start }) => permission === 'read' && (ownerOf(start)?.kind ?? 'key') === subject)
       .map(toPart);
@@ -79,7 +79,7 @@ export class LoginPermissions {
   }
 }
 
-function toPart({ start, end }: Permission): ReadablePart {
+function toPart({ start, end }: Permission): ReadableScope {
   const first = keyText(start);
   if (keyText(end) === `${first}\0`) return { label: first, link: linkTo('keys', { key: first }) };
   if (compareKeys(end, prefixRange(start).end ?? end) !== 0)

@@ -2,7 +2,7 @@
 import { connect, type Db, type ReadOptions } from '../../client/index.browser.ts';
 import { CONSOLE_CLIENT_NAME } from '../../wire/versions.ts';
 import { HealthMonitor } from '../data/health-monitor.ts';
-import { HOME_NODE, type Login, NodeHttpClient } from '../data/node-http-client.ts';
+import { ORIGIN_NODE, type Login, NodeHttpClient } from '../data/node-http-client.ts';
 import { LoginPermissions } from './permissions.ts';
 
 export interface Session {
@@ -18,7 +18,7 @@ export interface Session {
 export async function openSession(login: Login | null, onEnded: () => void): Promise<Session | null> {
   const first = { isRejected: false };
   const whoami = await new NodeHttpClient(login, () => (first.isRejected = true)).poll(
-    HOME_NODE,
+    ORIGIN_NODE,
     'permissions',
     {},
   );

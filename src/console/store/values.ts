@@ -2,10 +2,10 @@
 import { strictDecoder } from '../../wire/bytes/text-coders.ts';
 
 /** The characters of a value that are shown. The layout of more would make the page slow. */
-export const SHOWN_CHARACTERS = 20_000;
+export const MAX_DISPLAY_CHARACTERS = 20_000;
 const HEX_ROW_BYTES = 16;
 
-export interface ShownValue {
+export interface DisplayValue {
   readonly kind: 'JSON' | 'Text' | 'Binary';
   readonly text: string;
   readonly isCut: boolean;
@@ -20,7 +20,7 @@ export function textOf(bytes: Uint8Array): string | null {
   }
 }
 
-export function showValue(bytes: Uint8Array, limit = SHOWN_CHARACTERS): ShownValue {
+export function toDisplayValue(bytes: Uint8Array, limit = MAX_DISPLAY_CHARACTERS): DisplayValue {
   const plain = textOf(bytes);
   const kind = plain === null ? 'Binary' : isJson(plain) ? 'JSON' : 'Text';
   const text = plain === null ? hexDump(bytes, limit) : kind === 'JSON' ? formatJson(plain, limit) : plain;

@@ -22,7 +22,7 @@ const MINUTE = 60_000;
 const WINDOW_MINUTES = [1, 2, 5] as const;
 
 /** Returns the length of the time axis in minutes. `knownSince` is the earliest start time of any node. */
-export function minutesShown(knownSince: number, now: number): number {
+export function timeAxisMinutes(knownSince: number, now: number): number {
   return WINDOW_MINUTES.find((minutes) => now - knownSince < minutes * MINUTE) ?? 5;
 }
 
@@ -41,12 +41,12 @@ export interface TimelineData {
   readonly changes: readonly number[];
 }
 
-export function timelineOf(
+export function buildTimeline(
   history: Pick<EventHistory, 'load' | 'bucketsMs' | 'knownSince'>,
   periods: readonly LeaderPeriod[],
   now: number,
 ): TimelineData {
-  const length = minutesShown(history.knownSince, now) * MINUTE;
+  const length = timeAxisMinutes(history.knownSince, now) * MINUTE;
   const stepMs = length / STEPS;
   const to = Math.floor((now - AXIS_LAG_MS) / stepMs) * stepMs;
   const span = { from: to - length, to };

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { linkTo, parseAddress } from '../../../src/console/store/address.ts';
 import { LoginPermissions } from '../../../src/console/store/permissions.ts';
-import { bytesOf, draftOf, showValue } from '../../../src/console/store/values.ts';
+import { bytesOf, draftOf, toDisplayValue } from '../../../src/console/store/values.ts';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
@@ -11,7 +11,7 @@ test.each(['a/../b', 'a&key=b#c?', '100% +', 'é😀\n', '\uDCFF'])('the key %j 
 });
 
 test('formatting JSON changes only white space', () => {
-  expect(showValue(bytes(String.raw`{"2":1e400,"1":"\",{","1":[]}`)).text).toBe(
+  expect(toDisplayValue(bytes(String.raw`{"2":1e400,"1":"\",{","1":[]}`)).text).toBe(
     '{\n  "2": 1e400,\n  "1": "\\",{",\n  "1": []\n}',
   );
 });

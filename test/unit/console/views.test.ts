@@ -1,7 +1,7 @@
 import { type ComponentChildren, toChildArray } from 'preact';
 import { expect, test } from 'vitest';
 import { LinksTable, NodesTable } from '../../../src/console/views/nodes-view.tsx';
-import { minutesShown, timelineOf } from '../../../src/console/views/timeline-view.tsx';
+import { timeAxisMinutes, buildTimeline } from '../../../src/console/views/timeline-view.tsx';
 import {
   formatBytes,
   formatDuration,
@@ -41,9 +41,9 @@ test('the table of links explains its symbols in words, and shows nothing for no
 });
 
 test('the timeline spans one to five minutes depending on the age of the cluster, and one minute without events', () => {
-  expect([20_000, 70_000, 1e9].map((age) => minutesShown(0, age))).toEqual([1, 2, 5]);
+  expect([20_000, 70_000, 1e9].map((age) => timeAxisMinutes(0, age))).toEqual([1, 2, 5]);
   const past = { load: [], bucketsMs: [], knownSince: Number.POSITIVE_INFINITY };
-  expect(timelineOf(past, [], 0).span).toEqual({ from: -63_200, to: -3_200 });
+  expect(buildTimeline(past, [], 0).span).toEqual({ from: -63_200, to: -3_200 });
 });
 
 test('numbers are formatted for people', () => {
