@@ -1,9 +1,9 @@
 import type { IncomingHttpHeaders } from 'node:http2';
 import type { Writable } from 'node:stream';
 import type { CallContext } from './contract/call-context.ts';
-import { CallWrites } from './contract/call-writes.ts';
-import { firstMetadata } from './contract/metadata.ts';
-import type { ClusterActions, EtcdAdapterDeps, CallSender } from './contract/node.ts';
+import { CallWriteTracker } from './contract/call-write-tracker.ts';
+import { firstMetadataValue } from './contract/metadata.ts';
+import type { ClusterActions, EtcdAdapterDeps, CallerIdentity } from './contract/node.ts';
 import { parseGrpcTimeout } from './grpc/server.ts';
 import type { NodeLink } from './link/node-link.ts';
 
@@ -14,7 +14,7 @@ const CLIENT_DISCONNECTED = new Error('the client has disconnected');
 interface ActiveCallOptions {
   readonly node: EtcdAdapterDeps;
   readonly link: NodeLink;
-  readonly sender: CallSender;
+  readonly sender: CallerIdentity;
   readonly headers: IncomingHttpHeaders;
   /** The stream to which the response is written. It closes when the call is complete, canceled or disconnected. */
   readonly response: Writable;
@@ -27,7 +27,7 @@ export class ActiveCall implements CallContext {
   readonly actions: () => ClusterActions;
   readonly isAnonymous: boolean;
   readonly requiresLeader: boolean;
-  readonly writes = new CallWrites();
+  readonly writes = new CallWriteTracker();
   readonly timeoutMs: number;
   readonly #response: Writable;
   #signal: AbortSignal | null = null;
@@ -39,7 +39,8 @@ export class ActiveCall implements CallContext {
     this.isAnonymous = sender.credential === '' && node.needsCredentials;
     // gRPC clients send the `hasleader` metadata as a plain header. JSON clients prefix it with `grpc-metadata-`.
     this.requiresLeader =
-      (firstMetadata(headers, 'hasleader') ?? firstMetadata(headers, 'grpc-metadata-hasleader')) === 'true';
+      (firstMetadataValue(headers, 'hasleader') ?? firstMetadataValue(headers, 'grpc-metadata-hasleader')) ===
+      'true';
     this.timeoutMs = Math.min(parseGrpcTimeout(headers) ?? MAX_TIMEOUT_MS, MAX_TIMEOUT_MS);
     this.#response = response;
   }

@@ -17,7 +17,11 @@ import type { CallContext } from './contract/call-context.ts';
 import type { CallMeter, OpenMemoryAccount } from './contract/call-meter.ts';
 import { ANONYMOUS_GATEWAY_PATHS, ANONYMOUS_GRPC_PATHS } from './contract/anonymous-paths.ts';
 import { maxJsonBytes, sendPlainTextError, serveJson } from './gateway/server.ts';
-import { MAX_ANONYMOUS_REQUEST_BYTES, CALL_BYTES, GrpcConnection } from './grpc/grpc-connection-limits.ts';
+import {
+  MAX_ANONYMOUS_REQUEST_BYTES,
+  CALL_OVERHEAD_BYTES,
+  GrpcConnection,
+} from './grpc/grpc-connection-limits.ts';
 import { OpenStreams } from './grpc/open-streams.ts';
 import { MAX_HEADER_BYTES, ThrottledSocket } from './grpc/throttled-socket.ts';
 import { abortCall, rejectCall, rejectNonPostRequest, serveGrpc } from './grpc/server.ts';
@@ -25,9 +29,9 @@ import { EtcdError, etcdError, GRPC } from './contract/etcd-errors.ts';
 import { LinkPool } from './link/link-pool.ts';
 import { METHODS_BY_GATEWAY_PATH, METHODS_BY_GRPC_PATH } from './methods/method-table.ts';
 import { ActiveCall } from './active-call.ts';
-import { isWatchWithoutLogin, rejectWatches } from './rejected-watch.ts';
+import { isUnauthenticatedWatch, rejectWatches } from './rejected-watch.ts';
 import { CallCounter, type CallCounterDeps } from './call-counter.ts';
-import type { IdentifySender, EtcdAdapterDeps, CallSender } from './contract/node.ts';
+import type { IdentifyCaller, EtcdAdapterDeps, CallerIdentity } from './contract/node.ts';
 
 /**
  * The HTTP/2 flow-control window, which is large enough for a put of the largest value. With the default of 64 KiB,
@@ -66,7 +70,7 @@ interface ServedConnection {
   readonly socket: Socket;
   readonly connection: GrpcConnection;
   readonly streams: OpenStreams;
-  readonly admit: IdentifySender;
+  readonly admit: IdentifyCaller;
 }
 
 export class EtcdAdapter {
@@ -102,7 +106,7 @@ export class EtcdAdapter {
    * Serves gRPC calls on a connection whose first bytes were the HTTP/2 connection preface. `owner` is the principal
    * that the connection itself identifies; null if its calls have to bring tokens.
    */
-  serveGrpcConnection(socket: Socket, admit: IdentifySender, owner: Principal | null): void {
+  serveGrpcConnection(socket: Socket, admit: IdentifyCaller, owner: Principal | null): void {
     if (socket.destroyed) return;
     // TCP keep-alive detects a client whose machine lost power and therefore never closed the connection.
     socket.setKeepAlive(true, KEEP_ALIVE_MS);
@@ -114,7 +118,7 @@ export class EtcdAdapter {
     // - to the placeholder `SHARED_PRINCIPAL` if different clients use the socket, as through a proxy.
     const address: Principal = `address:${socket.remoteAddress}`;
     let principal: Principal | null = null;
-    const admitAndNote: IdentifySender = (headers) => {
+    const admitAndNote: IdentifyCaller = (headers) => {
       const sender = admit(headers);
       if (!('code' in sender))
         principal =
@@ -159,7 +163,7 @@ export class EtcdAdapter {
   }
 
   /** Handles a request to the JSON gateway. */
-  serveGateway(request: IncomingMessage, response: ServerResponse, sender: CallSender): void {
+  serveGateway(request: IncomingMessage, response: ServerResponse, sender: CallerIdentity): void {
     const [path = ''] = (request.url ?? '').split('?');
     const name = path.replace(/^\/v3(?:beta)?/u, '');
     const method = METHODS_BY_GATEWAY_PATH.get(name);
@@ -171,7 +175,7 @@ export class EtcdAdapter {
     if (socket.destroyed) return;
     const isAnonymous = this.#node.needsCredentials && ANONYMOUS_GATEWAY_PATHS.includes(path);
     const account = this.#host.openAccount(isAnonymous ? null : sender.principal, () => socket.destroy());
-    const callBytes = CALL_BYTES + headerBytesOf(request.rawHeaders);
+    const callBytes = CALL_OVERHEAD_BYTES + headerBytesOf(request.rawHeaders);
     account.setHeldBytes(callBytes);
     const countEnd = this.#counter.countJsonCall(method);
     void serveJson(request, response, method, this.#createCall(response, socket, sender, headers), {
@@ -208,7 +212,7 @@ export class EtcdAdapter {
     const { maxConcurrentStreams } = this.#node.limits;
     if ('code' in sender) {
       const hasRoom = !connection.hasTooManyCalls && streams.size <= maxConcurrentStreams;
-      if (hasRoom && isWatchWithoutLogin(path, sender))
+      if (hasRoom && isUnauthenticatedWatch(path, sender))
         return rejectWatches(stream, sender, meter, connection.host);
       return rejectCall(stream, sender);
     }
@@ -239,7 +243,7 @@ export class EtcdAdapter {
   #createCall(
     response: Writable,
     socket: Socket,
-    sender: CallSender,
+    sender: CallerIdentity,
     headers: IncomingHttpHeaders,
   ): CallContext {
     return new ActiveCall({

@@ -2,13 +2,13 @@
 export { EtcdAdapter } from './adapter.ts';
 export { EtcdError, GRPC } from './contract/etcd-errors.ts';
 export type {
-  IdentifySender,
+  IdentifyCaller,
   ClusterActions,
-  PasswordCall,
+  PasswordAuthContext,
   EtcdCluster,
   EtcdMember,
   EtcdAdapterDeps,
-  CallSender,
+  CallerIdentity,
 } from './contract/node.ts';
 export type { OpenMemoryAccount } from './contract/call-meter.ts';
 export { LeaderPresence, type LeaderState } from './contract/leader-presence.ts';

@@ -21,7 +21,7 @@ const CODE_NAMES: ReadonlyMap<string, string> = new Map([
   [ETCD_ERRORS.userEmpty[1], 'InvalidArgument'],
 ]);
 
-export function isWatchWithoutLogin(path: string, { message }: EtcdError): boolean {
+export function isUnauthenticatedWatch(path: string, { message }: EtcdError): boolean {
   return path === '/etcdserverpb.Watch/Watch' && CODE_NAMES.has(message);
 }
 

@@ -341,7 +341,7 @@ class KvStateMachine implements StateMachine {
     this.#state.unfinished.finish();
     this.#state.sortKeysAtIndex = index;
     if (index > this.appliedIndex) order.defer();
-    else this.#state.unfinished.begin(order.sortInSteps());
+    else this.#state.unfinished.begin(order.sortIncrementally());
   }
 
   capture(order: RecordOrder = 'by key'): StateCapture {

@@ -20,8 +20,8 @@ import { EtcdReader, type KeyChange, mapConcurrently, NEWEST } from './etcd-read
 import { type EtcdRules, NO_ETCD_RULES } from './etcd-rules.ts';
 import { beginImport, finishImport, type ImportJob, dryRunFinish, toTtlMs } from './import-job.ts';
 import { failOnLateWrites } from './late-writes.ts';
-import { type MigrationResult, showKey } from './reporter.ts';
-import { RunningRules } from './running-rules.ts';
+import { type MigrationResult, formatKeyForDisplay } from './reporter.ts';
+import { LiveEtcdRules } from './live-etcd-rules.ts';
 
 /** The import finishes when `isAllowed` holds and etcd has had no write for `idleMs`. */
 export interface Cutover {
@@ -43,7 +43,7 @@ const MAX_COMPARISONS = 3;
 export class ClusterImport {
   readonly #job: ImportJob;
   readonly #source: EtcdReader;
-  readonly #rules: RunningRules;
+  readonly #rules: LiveEtcdRules;
   /** The cluster has all changes up to this revision. */
   #revision: Revision = 0;
   /** `key` is null if the writes are unknown. */
@@ -53,7 +53,7 @@ export class ClusterImport {
   constructor(job: ImportJob, client: EtcdClient) {
     this.#job = job;
     this.#source = new EtcdReader(client);
-    this.#rules = new RunningRules(client, job.reporter);
+    this.#rules = new LiveEtcdRules(client, job.reporter);
   }
 
   async run(cutover: Cutover): Promise<MigrationResult> {
@@ -110,7 +110,7 @@ export class ClusterImport {
         rulesCheckedAtMs = performance.now();
       }
       const seconds = Math.floor((performance.now() - atMs) / 1_000);
-      const last = key === null ? '' : `; last write ${seconds} s ago: ${showKey(key)}`;
+      const last = key === null ? '' : `; last write ${seconds} s ago: ${formatKeyForDisplay(key)}`;
       const doing = cutover.isAllowed() ? 'waiting for the writes to stop' : 'following';
       reporter.progress(`${doing}: revision ${this.#revision}, ${writer.records.size} keys${last}`);
       await sleep(systemClock, POLL_MS, signal);

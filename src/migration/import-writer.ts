@@ -11,7 +11,7 @@ import { keyToLatin1, latin1ToBytes } from '../kv/tables/key-text.ts';
 import type { ImportOperation } from '../ops/index.ts';
 import type { KvRecord, Revision } from '../ops/records.ts';
 import { QuorateError } from '../wire/errors.ts';
-import { showKey } from './reporter.ts';
+import { formatKeyForDisplay } from './reporter.ts';
 import { DEFAULT_LIMITS } from '../wire/defaults.ts';
 
 /** Sends an operation until the cluster responds. Rejects if the response is a failure, or if it gives up. */
@@ -174,5 +174,7 @@ function withLargestRecord(error: unknown, records: readonly KvRecord[]): unknow
     largest.key.length > DEFAULT_LIMITS.maxKeyBytes
       ? 'keys are limited to 32 KiB: rename or delete the key in etcd'
       : 'raise the limit on all nodes (docs/reference/limits.md), or delete the key in etcd';
-  return new QuorateError(error.code, `${showKey(largest.key)}: ${error.message}`, { details: { hint } });
+  return new QuorateError(error.code, `${formatKeyForDisplay(largest.key)}: ${error.message}`, {
+    details: { hint },
+  });
 }

@@ -3,7 +3,7 @@ import { keyToLatin1 } from '../kv/tables/key-text.ts';
 import type { Revision } from '../ops/records.ts';
 import { QuorateError } from '../wire/errors.ts';
 import type { EtcdReader } from './etcd-reader.ts';
-import { type Reporter, showKey } from './reporter.ts';
+import { type Reporter, formatKeyForDisplay } from './reporter.ts';
 
 interface CopiedState {
   readonly revision: Revision;
@@ -29,7 +29,7 @@ export async function failOnLateWrites(
           keys.size < MAX_SHOWN_KEYS &&
           (await source.isWrite(change, leaseOf(keyToLatin1(key)), endedLeases))
         )
-          keys.add(showKey(key));
+          keys.add(formatKeyForDisplay(key));
       }
     });
     if (reached === null) keys.add('unknown keys (history compacted)');

@@ -18,6 +18,6 @@ export interface MigrationResult {
 
 const MAX_SHOWN_KEY_BYTES = 200;
 
-export function showKey(key: Bytes): string {
+export function formatKeyForDisplay(key: Bytes): string {
   return escapeControlCharacters(Buffer.from(key.subarray(0, MAX_SHOWN_KEY_BYTES)).toString());
 }

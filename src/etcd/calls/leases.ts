@@ -9,7 +9,7 @@ import { PENDING_BYTES } from '../link/node-link.ts';
 import { type QueryResponse, runLeaseOrFenceQuery } from './run-query.ts';
 import { StreamFailure } from './stream-failure.ts';
 import { executeWrite } from './kv/put-delete-compact.ts';
-import { sortInSteps } from './kv/incremental-map-sort.ts';
+import { sortIncrementally } from './kv/incremental-map-sort.ts';
 
 /** Minimum TTL in seconds. As in etcd, a shorter TTL is raised to this value without an error. */
 const MIN_TTL = 2;
@@ -222,7 +222,11 @@ export async function listLeases(
     leases.push(...result.leases);
     after = result.leases.at(-1)?.id ?? null;
     if (result.more && after !== null) continue;
-    const inOrder = await sortInSteps(leases, (one, other) => one.remainingMs - other.remainingMs, call);
+    const inOrder = await sortIncrementally(
+      leases,
+      (one, other) => one.remainingMs - other.remainingMs,
+      call,
+    );
     return { header: responseHeader(call, response), leases: inOrder.map(({ id }) => ({ ID: id })) };
   }
 }

@@ -2,7 +2,7 @@
 import type { PartialMessage } from '../protobuf/message.ts';
 import type { ResponseHeader } from '../schema/kv.ts';
 import type { NodeLink } from '../link/node-link.ts';
-import type { CallWrites } from './call-writes.ts';
+import type { CallWriteTracker } from './call-write-tracker.ts';
 import type { ClusterActions, EtcdAdapterDeps } from './node.ts';
 
 export interface CallContext {
@@ -14,7 +14,7 @@ export interface CallContext {
   readonly isAnonymous: boolean;
   /** True if the client wants the call to fail as soon as the node has no leader (etcd's `hasleader` metadata). */
   readonly requiresLeader: boolean;
-  readonly writes: CallWrites;
+  readonly writes: CallWriteTracker;
   /** The timeout, in milliseconds, of each request that this call sends to the node. */
   readonly timeoutMs: number;
   /** Aborts when the call is over: it has completed, or the client has canceled it or disconnected. */

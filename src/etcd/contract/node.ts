@@ -73,7 +73,7 @@ export interface EtcdMember {
 }
 
 /** The call that has brought a password; see `CallContext`. */
-export interface PasswordCall {
+export interface PasswordAuthContext {
   readonly link: object;
   readonly signal: AbortSignal;
 }
@@ -84,13 +84,13 @@ export interface PasswordCall {
  */
 export interface ClusterActions {
   /** Returns a login token, or null if the name or the password is wrong. */
-  logIn(name: string, password: string, call: PasswordCall): Promise<string | null>;
+  logIn(name: string, password: string, call: PasswordAuthContext): Promise<string | null>;
   /**
    * Resolves with rules that include every acknowledged change, and the client's user. The caller checks the client's
    * permissions.
    */
   readAccess(timeoutMs: number): Promise<{ readonly state: AccessState; readonly user: string | null }>;
-  hashPassword(password: string, call: PasswordCall): Promise<string>;
+  hashPassword(password: string, call: PasswordAuthContext): Promise<string>;
   /** Returns whether the text is a hash of bcrypt that the rules accept. */
   isBcryptHash(text: string): boolean;
   /** Resolves when the change has taken effect. Rejects with ACCESS_CHANGE_REJECTED if it is not possible. */
@@ -116,7 +116,7 @@ export interface ClusterActions {
 }
 
 /** The client that sent a call. It is identified in the same way as a client of Quorate's own API. */
-export interface CallSender {
+export interface CallerIdentity {
   readonly principal: Principal;
   /** See kv/access/credentials.ts; '' without a login. */
   readonly credential: string;
@@ -133,4 +133,4 @@ export interface CallSender {
 }
 
 /** Authenticates a call from its headers. Returns the sender, or the error with which to reject the call. */
-export type IdentifySender = (headers: IncomingHttpHeaders) => CallSender | EtcdError;
+export type IdentifyCaller = (headers: IncomingHttpHeaders) => CallerIdentity | EtcdError;

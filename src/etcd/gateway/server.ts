@@ -3,7 +3,7 @@ import { type IncomingMessage, type ServerResponse, STATUS_CODES } from 'node:ht
 import type { CallContext } from '../contract/call-context.ts';
 import { EtcdError, toEtcdError, GRPC } from '../contract/etcd-errors.ts';
 import type { MessageFormat, EtcdMethod, EncodedParts } from '../methods/method.ts';
-import { stringifyInSteps } from '../protobuf/large-message.ts';
+import { stringifyIncrementally } from '../protobuf/large-message.ts';
 import { isInMemory, totalLength } from '../protobuf/streamed.ts';
 import { MalformedMessage } from '../protobuf/wire.ts';
 import type { Json } from '../protobuf/types.ts';
@@ -13,7 +13,7 @@ import { type JsonBodyLimits, readJsonMessages } from './json-messages.ts';
 export const JSON_FORMAT: MessageFormat<Json> = {
   read: (type, body) => type.fromJson(body),
   write: (type, draft) => encodeJson(type.toJson(draft)),
-  writeInSteps: stringifyInSteps,
+  writeInSteps: stringifyIncrementally,
 };
 
 const [RESULT_BEGINS, ERROR_BEGINS, LINE_ENDS] = [

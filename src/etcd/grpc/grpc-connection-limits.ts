@@ -21,7 +21,7 @@ import { abortCall } from './server.ts';
  * The memory of a call apart from its headers and messages: the stream in Node.js and in nghttp2, and its handler.
  * Measured on Node.js 20: 11 KiB resident for a call that waits for its message, and 20 KiB for a stream with a watch.
  */
-export const CALL_BYTES = 16 * 1024;
+export const CALL_OVERHEAD_BYTES = 16 * 1024;
 /** The memory of an anonymous connection without calls. `maxConnections` limits the others, like WebSockets. */
 const ANONYMOUS_CONNECTION_BYTES = 64 * 1024;
 
@@ -140,7 +140,7 @@ export class GrpcConnection {
     });
     this.#calls += 1;
     this.#callsSincePause += 1;
-    this.addHeldBytes(CALL_BYTES + headerBytes);
+    this.addHeldBytes(CALL_OVERHEAD_BYTES + headerBytes);
     const served = serve(meter);
     // Look only now, because `serve` has checked whether this call brings credentials.
     const cancel = this.#isAnonymous
@@ -152,7 +152,7 @@ export class GrpcConnection {
     cancel?.();
     meter.setHeldBytes(0);
     this.#calls -= 1;
-    this.addHeldBytes(-CALL_BYTES - headerBytes);
+    this.addHeldBytes(-CALL_OVERHEAD_BYTES - headerBytes);
   }
 
   async #cancelStream(stream: ServerHttp2Stream): Promise<void> {

@@ -5,9 +5,9 @@ import { sleep } from '../../base/wait.ts';
 import type { CallContext } from '../contract/call-context.ts';
 import type { CallMeter } from '../contract/call-meter.ts';
 import { EtcdError, etcdError, NotApplied, toEtcdError, GRPC } from '../contract/etcd-errors.ts';
-import { firstMetadata } from '../contract/metadata.ts';
+import { firstMetadataValue } from '../contract/metadata.ts';
 import type { MessageFormat, EtcdMethod, EncodedParts } from '../methods/method.ts';
-import { encodeInSteps } from '../protobuf/large-message.ts';
+import { encodeIncrementally } from '../protobuf/large-message.ts';
 import { isInMemory, lengthPrefix } from '../protobuf/streamed.ts';
 import { MalformedMessage } from '../protobuf/wire.ts';
 import { unpooled } from '../../wire/bytes/unpooled.ts';
@@ -27,7 +27,7 @@ export const PROTOBUF_FORMAT: MessageFormat<Uint8Array> = {
   read: (type, body) => type.decode(body),
   write: (type, draft) => unpooled(writeLengthPrefix(type.encode(draft, EMPTY_PREFIX))),
   writeInSteps: async (type, draft, pause) => {
-    const parts = await encodeInSteps(type, draft, pause);
+    const parts = await encodeIncrementally(type, draft, pause);
     return [lengthPrefix(parts, encodePrefix), ...parts];
   },
 };
@@ -119,7 +119,7 @@ function drainAndCloseStream(stream: ServerHttp2Stream): void {
 /** Returns the client's timeout in milliseconds from the `grpc-timeout` header; null if the header is missing. */
 export function parseGrpcTimeout(headers: IncomingHttpHeaders): number | null {
   const [, count, unit = 'm'] =
-    /^(\d{1,8})([HMSmun])$/u.exec(firstMetadata(headers, 'grpc-timeout') ?? '') ?? [];
+    /^(\d{1,8})([HMSmun])$/u.exec(firstMetadataValue(headers, 'grpc-timeout') ?? '') ?? [];
   return count === undefined ? null : Math.ceil(Number(count) * (UNIT_MS[unit] ?? 1));
 }
 

@@ -17,7 +17,7 @@ import * as schema from '../schema/kv.ts';
 import * as lease from '../schema/lease.ts';
 import * as locks from '../schema/lock.ts';
 import { WatchRequest, WatchResponse } from '../schema/watch.ts';
-import { type EtcdMethod, streamingMethod, unaryMethod, writingMethod } from './method.ts';
+import { type EtcdMethod, streamingMethod, unaryMethod, mutatingMethod } from './method.ts';
 
 /** One etcd method: its `Service/Method` name, its JSON gateway path (null if it has none), and its handler. */
 type MethodEntry = readonly [name: string, gateway: string | null, method: EtcdMethod];
@@ -25,17 +25,17 @@ type MethodEntry = readonly [name: string, gateway: string | null, method: EtcdM
 const KV: readonly MethodEntry[] = [
   ['KV/Range', '/kv/range', unaryMethod(schema.RangeRequest, schema.RangeResponse, readRange)],
   ['KV/RangeStream', null, streamingMethod(schema.RangeRequest, schema.RangeStreamResponse, streamRange)],
-  ['KV/Put', '/kv/put', writingMethod(schema.PutRequest, schema.PutResponse, kv.put)],
+  ['KV/Put', '/kv/put', mutatingMethod(schema.PutRequest, schema.PutResponse, kv.put)],
   [
     'KV/DeleteRange',
     '/kv/deleterange',
-    writingMethod(schema.DeleteRangeRequest, schema.DeleteRangeResponse, kv.deleteRange),
+    mutatingMethod(schema.DeleteRangeRequest, schema.DeleteRangeResponse, kv.deleteRange),
   ],
-  ['KV/Txn', '/kv/txn', writingMethod(schema.TxnRequest, schema.TxnResponse, txn)],
+  ['KV/Txn', '/kv/txn', mutatingMethod(schema.TxnRequest, schema.TxnResponse, txn)],
   [
     'KV/Compact',
     '/kv/compaction',
-    writingMethod(schema.CompactionRequest, schema.CompactionResponse, kv.compact),
+    mutatingMethod(schema.CompactionRequest, schema.CompactionResponse, kv.compact),
   ],
 ];
 
@@ -43,12 +43,12 @@ const LEASE: readonly MethodEntry[] = [
   [
     'Lease/LeaseGrant',
     '/lease/grant',
-    writingMethod(lease.LeaseGrantRequest, lease.LeaseGrantResponse, leases.grantLease),
+    mutatingMethod(lease.LeaseGrantRequest, lease.LeaseGrantResponse, leases.grantLease),
   ],
   [
     'Lease/LeaseRevoke',
     '/lease/revoke',
-    writingMethod(lease.LeaseRevokeRequest, lease.LeaseRevokeResponse, leases.revokeLease),
+    mutatingMethod(lease.LeaseRevokeRequest, lease.LeaseRevokeResponse, leases.revokeLease),
   ],
   [
     'Lease/LeaseKeepAlive',
@@ -100,20 +100,20 @@ const CLUSTER: readonly MethodEntry[] = [
 ];
 
 const LOCK: readonly MethodEntry[] = [
-  ['Lock/Lock', '/lock/lock', writingMethod(locks.LockRequest, locks.LockResponse, lock.lock)],
-  ['Lock/Unlock', '/lock/unlock', writingMethod(locks.UnlockRequest, locks.UnlockResponse, lock.unlock)],
+  ['Lock/Lock', '/lock/lock', mutatingMethod(locks.LockRequest, locks.LockResponse, lock.lock)],
+  ['Lock/Unlock', '/lock/unlock', mutatingMethod(locks.UnlockRequest, locks.UnlockResponse, lock.unlock)],
 ];
 
 const ELECTION: readonly MethodEntry[] = [
   [
     'Election/Campaign',
     '/election/campaign',
-    writingMethod(locks.CampaignRequest, locks.CampaignResponse, election.campaign),
+    mutatingMethod(locks.CampaignRequest, locks.CampaignResponse, election.campaign),
   ],
   [
     'Election/Proclaim',
     '/election/proclaim',
-    writingMethod(locks.ProclaimRequest, locks.ProclaimResponse, election.proclaim),
+    mutatingMethod(locks.ProclaimRequest, locks.ProclaimResponse, election.proclaim),
   ],
   [
     'Election/Leader',
@@ -128,7 +128,7 @@ const ELECTION: readonly MethodEntry[] = [
   [
     'Election/Resign',
     '/election/resign',
-    writingMethod(locks.ResignRequest, locks.ResignResponse, election.resign),
+    mutatingMethod(locks.ResignRequest, locks.ResignResponse, election.resign),
   ],
 ];
 
@@ -181,48 +181,48 @@ const AUTH: readonly MethodEntry[] = [
     '/auth/status',
     unaryMethod(members.EmptyMessage, access.AuthStatusResponse, auth.authStatus),
   ],
-  ['Auth/AuthEnable', '/auth/enable', writingMethod(EmptyMessage, HeaderResponse, auth.enable)],
-  ['Auth/AuthDisable', '/auth/disable', writingMethod(EmptyMessage, HeaderResponse, auth.disable)],
-  ['Auth/UserAdd', '/auth/user/add', writingMethod(access.UserAddRequest, HeaderResponse, auth.addUser)],
+  ['Auth/AuthEnable', '/auth/enable', mutatingMethod(EmptyMessage, HeaderResponse, auth.enable)],
+  ['Auth/AuthDisable', '/auth/disable', mutatingMethod(EmptyMessage, HeaderResponse, auth.disable)],
+  ['Auth/UserAdd', '/auth/user/add', mutatingMethod(access.UserAddRequest, HeaderResponse, auth.addUser)],
   ['Auth/UserGet', '/auth/user/get', unaryMethod(access.NameRequest, access.RolesResponse, auth.getUser)],
   ['Auth/UserList', '/auth/user/list', unaryMethod(EmptyMessage, access.UserListResponse, auth.listUsers)],
   [
     'Auth/UserDelete',
     '/auth/user/delete',
-    writingMethod(access.NameRequest, HeaderResponse, auth.deleteUser),
+    mutatingMethod(access.NameRequest, HeaderResponse, auth.deleteUser),
   ],
   [
     'Auth/UserChangePassword',
     '/auth/user/changepw',
-    writingMethod(access.UserChangePasswordRequest, HeaderResponse, auth.changePassword),
+    mutatingMethod(access.UserChangePasswordRequest, HeaderResponse, auth.changePassword),
   ],
   [
     'Auth/UserGrantRole',
     '/auth/user/grant',
-    writingMethod(access.UserGrantRoleRequest, HeaderResponse, auth.grantRole),
+    mutatingMethod(access.UserGrantRoleRequest, HeaderResponse, auth.grantRole),
   ],
   [
     'Auth/UserRevokeRole',
     '/auth/user/revoke',
-    writingMethod(access.UserRevokeRoleRequest, HeaderResponse, auth.revokeRole),
+    mutatingMethod(access.UserRevokeRoleRequest, HeaderResponse, auth.revokeRole),
   ],
-  ['Auth/RoleAdd', '/auth/role/add', writingMethod(access.NameRequest, HeaderResponse, auth.addRole)],
+  ['Auth/RoleAdd', '/auth/role/add', mutatingMethod(access.NameRequest, HeaderResponse, auth.addRole)],
   ['Auth/RoleGet', '/auth/role/get', unaryMethod(access.RoleRequest, access.RoleGetResponse, auth.getRole)],
   ['Auth/RoleList', '/auth/role/list', unaryMethod(EmptyMessage, access.RolesResponse, auth.listRoles)],
   [
     'Auth/RoleDelete',
     '/auth/role/delete',
-    writingMethod(access.RoleRequest, HeaderResponse, auth.deleteRole),
+    mutatingMethod(access.RoleRequest, HeaderResponse, auth.deleteRole),
   ],
   [
     'Auth/RoleGrantPermission',
     '/auth/role/grant',
-    writingMethod(access.RoleGrantPermissionRequest, HeaderResponse, auth.grantPermission),
+    mutatingMethod(access.RoleGrantPermissionRequest, HeaderResponse, auth.grantPermission),
   ],
   [
     'Auth/RoleRevokePermission',
     '/auth/role/revoke',
-    writingMethod(access.RoleRevokePermissionRequest, HeaderResponse, auth.revokePermission),
+    mutatingMethod(access.RoleRevokePermissionRequest, HeaderResponse, auth.revokePermission),
   ],
 ];
 

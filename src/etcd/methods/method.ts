@@ -66,7 +66,7 @@ export function unaryMethod<Request, Response>(
 }
 
 /** A unary method that clients repeat only after `NotApplied`. Its handler must pass every write to `call.writes`. */
-export function writingMethod<Request, Response>(
+export function mutatingMethod<Request, Response>(
   request: MessageType<Request>,
   response: MessageType<Response>,
   handle: (request: Request, call: CallContext) => Promise<PartialMessage<Response>>,

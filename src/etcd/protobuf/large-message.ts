@@ -69,7 +69,7 @@ function* splitIntoSteps({ rule, type }: NamedField, value: unknown): Generator<
 }
 
 /** Encodes a message in steps. The returned parts, concatenated, equal the result of `MessageType.encode`. */
-export async function encodeInSteps<T>(
+export async function encodeIncrementally<T>(
   type: MessageType<T>,
   draft: unknown,
   pause: YieldToEventLoop,
@@ -92,7 +92,7 @@ export async function encodeInSteps<T>(
       if ('items' in run) {
         parts.push(encode(run.items));
       } else {
-        const nested = await encodeInSteps(run.type, run.long, pause);
+        const nested = await encodeIncrementally(run.type, run.long, pause);
         parts.push(lengthPrefix(nested, (length) => newWriter().uint32(row.tag).uint32(length).finish()));
         for (const part of nested) parts.push(part);
       }
@@ -102,7 +102,7 @@ export async function encodeInSteps<T>(
 }
 
 /** Encodes a message as JSON in steps. The returned parts, concatenated, are the UTF-8 text of `MessageType.toJson`. */
-export async function stringifyInSteps<T>(
+export async function stringifyIncrementally<T>(
   type: MessageType<T>,
   draft: unknown,
   pause: YieldToEventLoop,
@@ -124,7 +124,7 @@ export async function stringifyInSteps<T>(
         await pause();
         parts.push(encode('items' in run ? run.items : [], isFirst));
         if ('long' in run)
-          for (const part of await stringifyInSteps(run.type, run.long, pause)) parts.push(part);
+          for (const part of await stringifyIncrementally(run.type, run.long, pause)) parts.push(part);
         isFirst = false;
       }
     }

@@ -70,13 +70,13 @@ export function* executeEntryRequests(
   isAwaited: (ordinal: number) => boolean,
 ): Generator<unknown, void> {
   const { order } = state.tables.records;
-  if (!order.isSorted && state.appliedIndex >= state.sortKeysAtIndex) yield* order.sortInSteps();
+  if (!order.isSorted && state.appliedIndex >= state.sortKeysAtIndex) yield* order.sortIncrementally();
   let ordinal = 0;
   for (const request of requests) {
     if (state.isStopped) return;
     if (state.meter.stepUs >= MAX_UNPAUSED_US) yield;
     const { session, operation } = request;
-    if (!order.isSorted && mayReadRange(state, operation)) yield* order.sortInSteps();
+    if (!order.isSorted && mayReadRange(state, operation)) yield* order.sortIncrementally();
     const isInSession = session !== 0n && !isSessionOperation(operation);
     const permissions = state.tables.access.current.permissionsOf(request);
     state.beginOperation(

@@ -20,7 +20,7 @@ function* moveJobsAndRemove(
   for (const text of texts) {
     const key = text.startsWith('~') ? parseQueueKey(text) : null;
     if (key === null) continue;
-    yield* records.order.sortInSteps();
+    yield* records.order.sortIncrementally();
     yield;
     const { dir, id } = key;
     const queue = queues.get(key.queue) ?? new StoredQueue(state, key.queue);

@@ -2,7 +2,7 @@
  * The order of the current keys. While a state is loaded from snapshot and log, the keys are only counted. They are
  * sorted once afterwards, which is several times faster than inserting them one by one:
  *
- *   sorted ── defer ──► deferred ── sortInSteps ──► sorting ──► sorted
+ *   sorted ── defer ──► deferred ── sortIncrementally ──► sorting ──► sorted
  *
  * No response depends on the phase, because `sorted` first does whatever is left.
  */
@@ -36,7 +36,7 @@ export class KeyOrder {
     return this.#phase.type === 'sorted';
   }
 
-  /** The sorted keys. This may block for long, so a node runs `sortInSteps` first. */
+  /** The sorted keys. This may block for long, so a node runs `sortIncrementally` first. */
   get sorted(): OrderedKeys {
     while (this.#phase.type !== 'sorted') this.#sortOneStep();
     return this.#phase.keys;
@@ -57,7 +57,7 @@ export class KeyOrder {
   }
 
   /** Sorts the keys unless they are sorted. No record may be created or deleted between two steps. */
-  *sortInSteps(): Generator<void> {
+  *sortIncrementally(): Generator<void> {
     while (!this.isSorted) {
       this.#sortOneStep();
       if (this.#meter.isStepFull) yield;

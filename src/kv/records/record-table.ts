@@ -48,7 +48,7 @@ export class RecordTable {
   readonly #leases: LeaseKeyIndex;
   readonly #rowOf: KeyHashTable;
   readonly #order: KeyOrder;
-  readonly order: Pick<KeyOrder, 'isSorted' | 'defer' | 'sortInSteps'>;
+  readonly order: Pick<KeyOrder, 'isSorted' | 'defer' | 'sortIncrementally'>;
   readonly #meter: Meter;
   readonly #deadlines: KeyDeadlines;
   /** The keys that expire. Each record has its own deadline, so this is only an index, and not part of the digest. */

@@ -3,7 +3,7 @@ import type { IncomingHttpHeaders } from 'node:http2';
 import type { Socket } from 'node:net';
 import type { Cancel, Clock } from '../../base/clock.ts';
 import { systemClock } from '../../base/system-clock.ts';
-import { firstMetadata } from '../../etcd/contract/metadata.ts';
+import { firstMetadataValue } from '../../etcd/contract/metadata.ts';
 import { listen } from '../../transport/index.ts';
 import type { AnyRequest, HttpRejection, Listener, ListenerOptions } from '../../transport/index.ts';
 import { maxClientFrameBytes, maxPeerFrameBytes } from '../../wire/defaults.ts';
@@ -173,7 +173,7 @@ function rejectNonPeer(
  * those cannot make a call unnoticed: every call is a POST, which a browser sends with its `Origin`.
  */
 function grpcCallToRequest(socket: Socket, headers: IncomingHttpHeaders): AnyRequest {
-  const [url, token] = [headers[':path'], firstMetadata(headers, 'token')];
+  const [url, token] = [headers[':path'], firstMetadataValue(headers, 'token')];
   if (token !== undefined) headers.authorization = `Bearer ${token}`;
   if (headers.host !== undefined) delete headers.host;
   return { socket, url, method: 'POST', headers };

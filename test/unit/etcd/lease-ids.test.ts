@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { systemClock } from '../../../src/base/system-clock.ts';
 import { grantLease } from '../../../src/etcd/calls/leases.ts';
-import { CallWrites } from '../../../src/etcd/contract/call-writes.ts';
+import { CallWriteTracker } from '../../../src/etcd/contract/call-write-tracker.ts';
 import { LeaderPresence } from '../../../src/etcd/contract/leader-presence.ts';
 import { NodeLink } from '../../../src/etcd/link/node-link.ts';
 import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
@@ -47,7 +47,7 @@ test('a generated lease ID is positive and is redrawn after a collision, but a c
     signal,
     actions: unused,
     requiresLeader: false,
-    writes: new CallWrites(),
+    writes: new CallWriteTracker(),
     isAnonymous: false,
     timeoutMs: 1_000,
   };

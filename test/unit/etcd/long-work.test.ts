@@ -2,10 +2,14 @@ import { Readable } from 'node:stream';
 
 import { expect, test } from 'vitest';
 
-import { sortInSteps } from '../../../src/etcd/calls/kv/incremental-map-sort.ts';
+import { sortIncrementally } from '../../../src/etcd/calls/kv/incremental-map-sort.ts';
 import { readJsonMessages } from '../../../src/etcd/gateway/json-messages.ts';
 import { NodeLink } from '../../../src/etcd/link/node-link.ts';
-import { encodeInSteps, isSmallMessage, stringifyInSteps } from '../../../src/etcd/protobuf/large-message.ts';
+import {
+  encodeIncrementally,
+  isSmallMessage,
+  stringifyIncrementally,
+} from '../../../src/etcd/protobuf/large-message.ts';
 import { isInMemory } from '../../../src/etcd/protobuf/streamed.ts';
 import { TooManyFields } from '../../../src/etcd/protobuf/wire.ts';
 import { TxnRequest, TxnResponse } from '../../../src/etcd/schema/kv.ts';
@@ -35,11 +39,11 @@ test('a long response that is encoded in steps has the same bytes as one that is
     false,
     true,
   ]);
-  const bytes = Buffer.concat((await encodeInSteps(TxnResponse, LONG, pause)).filter(isInMemory));
+  const bytes = Buffer.concat((await encodeIncrementally(TxnResponse, LONG, pause)).filter(isInMemory));
   expect(bytes.equals(TxnResponse.encode(LONG))).toBe(true);
   expect(steps).toBeGreaterThan(15);
   const text = Buffer.concat(
-    (await stringifyInSteps(TxnResponse, LONG, pause)).filter(isInMemory),
+    (await stringifyIncrementally(TxnResponse, LONG, pause)).filter(isInMemory),
   ).toString();
   expect(text === JSON.stringify(TxnResponse.toJson(LONG))).toBe(true);
 });
@@ -54,7 +58,7 @@ test('a long list is sorted in steps, and equal items keep their order', async (
     connect: (adapter) => clientPort().open({ principal: 'node', protocol: 'etcd' }, adapter),
     turn: async () => void (steps += 1),
   });
-  expect(await sortInSteps(small, compare, { link })).toEqual(small.toSorted(compare));
+  expect(await sortIncrementally(small, compare, { link })).toEqual(small.toSorted(compare));
   expect(steps).toBeGreaterThan(20);
 });
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { systemClock } from '../../../src/base/system-clock.ts';
 import { readRange } from '../../../src/etcd/calls/kv/range.ts';
-import { CallWrites } from '../../../src/etcd/contract/call-writes.ts';
+import { CallWriteTracker } from '../../../src/etcd/contract/call-write-tracker.ts';
 import { LeaderPresence } from '../../../src/etcd/contract/leader-presence.ts';
 import { NodeLink } from '../../../src/etcd/link/node-link.ts';
 import { toList } from '../../../src/etcd/protobuf/streamed.ts';
@@ -57,7 +57,7 @@ test('the header of a range has the revision of its records, although keys chang
     signal,
     actions: unused,
     requiresLeader: false,
-    writes: new CallWrites(),
+    writes: new CallWriteTracker(),
     isAnonymous: false,
     timeoutMs: 1_000,
   });

@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import { systemClock } from '../../../src/base/system-clock.ts';
 import { watch } from '../../../src/etcd/calls/watch.ts';
 import type { CallContext } from '../../../src/etcd/contract/call-context.ts';
-import { CallWrites } from '../../../src/etcd/contract/call-writes.ts';
+import { CallWriteTracker } from '../../../src/etcd/contract/call-write-tracker.ts';
 import { LeaderPresence } from '../../../src/etcd/contract/leader-presence.ts';
 import { NodeLink } from '../../../src/etcd/link/node-link.ts';
 import { WatchRequest } from '../../../src/etcd/schema/watch.ts';
@@ -64,7 +64,7 @@ function callOver(link: NodeLink): CallContext {
     node,
     actions: unused,
     requiresLeader: false,
-    writes: new CallWrites(),
+    writes: new CallWriteTracker(),
     isAnonymous: false,
     timeoutMs: 1_000,
     signal: new AbortController().signal,

@@ -7,7 +7,7 @@ const STEP_ITEMS = 1_024;
  * Calls `convert` on one slice of the list at a time and concatenates the results. Lets other work run between the
  * slices.
  */
-export async function mapInSlices<Item, Result>(
+export async function mapIncrementally<Item, Result>(
   items: readonly Item[],
   convert: (slice: readonly Item[]) => readonly Result[],
   { link }: Pick<CallContext, 'link'>,
@@ -22,7 +22,7 @@ export async function mapInSlices<Item, Result>(
 }
 
 /** A stable merge sort that returns a new array, like `toSorted`, but lets other work run between its steps. */
-export async function sortInSteps<Item extends object>(
+export async function sortIncrementally<Item extends object>(
   items: readonly Item[],
   compare: (one: Item, other: Item) => number,
   call: Pick<CallContext, 'link'>,
@@ -30,8 +30,8 @@ export async function sortInSteps<Item extends object>(
   await call.link.turn();
   if (items.length <= STEP_ITEMS) return items.toSorted(compare);
   const middle = items.length >>> 1;
-  const left = await sortInSteps(items.slice(0, middle), compare, call);
-  const right = await sortInSteps(items.slice(middle), compare, call);
+  const left = await sortIncrementally(items.slice(0, middle), compare, call);
+  const right = await sortIncrementally(items.slice(middle), compare, call);
   const merged: Item[] = [];
   for (let [atLeft, atRight] = [0, 0]; ; ) {
     const [one, other] = [left[atLeft], right[atRight]];

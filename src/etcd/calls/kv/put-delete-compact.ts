@@ -18,7 +18,7 @@ import type {
 } from '../../schema/kv.ts';
 import { type EtcdError, etcdError } from '../../contract/etcd-errors.ts';
 import { type CallContext, responseHeader } from '../../contract/call-context.ts';
-import { mapInSlices } from './incremental-map-sort.ts';
+import { mapIncrementally } from './incremental-map-sort.ts';
 import { toKeyValue, toKeyRangeOrEmpty } from './key-ranges.ts';
 import { readAllRecords } from './range.ts';
 import { ResponseMemory } from './response-memory.ts';
@@ -73,7 +73,7 @@ export async function deleteRange(
   call: CallContext,
 ): Promise<ResponseDraft<DeleteRangeResponse>> {
   const target = toKeyRangeOrEmpty(request.key, request.range_end);
-  const response = await withRecordsIfTheyFit(async (hasRecords) => {
+  const response = await runWithResultSizeFallback(async (hasRecords) => {
     const returnPrevious = request.prev_kv && hasRecords;
     return await executeWrite('delete', { type: 'delete', target, conditions: [], returnPrevious }, call);
   });
@@ -91,7 +91,7 @@ export async function deleteRange(
  * limit, beyond which the operation fails and changes nothing. It is then run without them, and the caller reads them
  * from history. That is not the first choice, because it is slower, and a compaction can come in between.
  */
-export async function withRecordsIfTheyFit<T>(run: (hasRecords: boolean) => Promise<T>): Promise<T> {
+export async function runWithResultSizeFallback<T>(run: (hasRecords: boolean) => Promise<T>): Promise<T> {
   try {
     return await run(true);
   } catch (error) {
@@ -104,7 +104,7 @@ export async function toKeyValues(
   records: readonly KvRecord[],
   call: CallContext,
 ): Promise<readonly PartialMessage<KeyValue>[]> {
-  return await mapInSlices(records, (slice) => slice.map(toKeyValue), call);
+  return await mapIncrementally(records, (slice) => slice.map(toKeyValue), call);
 }
 
 export async function compact(

@@ -6,7 +6,7 @@ import { UNKNOWN_VALUE } from '../../protobuf/types.ts';
 import type { KeyValue, RangeRequest, RangeResponse } from '../../schema/kv.ts';
 import { type CallContext, responseHeader } from '../../contract/call-context.ts';
 import { type EtcdError, etcdError } from '../../contract/etcd-errors.ts';
-import { mapInSlices, sortInSteps } from './incremental-map-sort.ts';
+import { mapIncrementally, sortIncrementally } from './incremental-map-sort.ts';
 import { toKeyValue, toKeyRange } from './key-ranges.ts';
 import { memoryOf, ResponseMemory } from './response-memory.ts';
 import { type RangeScanOptions, type RecordSource, RevisionReader } from './revision-reader.ts';
@@ -143,11 +143,19 @@ async function scanAndSort(scan: RangeScan, request: RangeRequest): Promise<Scan
     for (const entry of kept) entries.push(entry);
   }
   const compare = sortComparator(request);
-  const sorted = await sortInSteps(entries, (one, other) => compare(one.record, other.record), memory.call);
+  const sorted = await sortIncrementally(
+    entries,
+    (one, other) => compare(one.record, other.record),
+    memory.call,
+  );
   const wanted = sorted.slice(0, limit);
   const found = entries.length;
   if (isComplete || options.keysOnly) {
-    const kvs = await mapInSlices(wanted, (slice) => slice.map(({ record }) => convert(record)), memory.call);
+    const kvs = await mapIncrementally(
+      wanted,
+      (slice) => slice.map(({ record }) => convert(record)),
+      memory.call,
+    );
     return { kvs, found };
   }
   const { maxPageRecords } = memory.call.node.limits;

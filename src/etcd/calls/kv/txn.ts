@@ -27,7 +27,7 @@ import {
   toKeyValues,
   toPutOperation,
   validatePut,
-  withRecordsIfTheyFit,
+  runWithResultSizeFallback,
 } from './put-delete-compact.ts';
 import { readAllRecords, readRangeFrom, singleKeyResponse, validateRange } from './range.ts';
 import { toKeyValue, rangesOverlap, toKeyRangeOrEmpty } from './key-ranges.ts';
@@ -52,7 +52,7 @@ export async function txn(
   const items = countItems(request);
   if (items > maxTxnItems(call.node.limits.maxTxnOps)) throw etcdError('tooManyOps');
   memory.add(items * ITEM_BYTES);
-  const { response, term, hasRecords } = await withRecordsIfTheyFit(async (withRecords) => {
+  const { response, term, hasRecords } = await runWithResultSizeFallback(async (withRecords) => {
     if (items > ITEMS_PER_STEP) await call.link.turn();
     const operation = toTxnOperation(request, withRecords);
     if (items > ITEMS_PER_STEP) await call.link.turn();

@@ -4,13 +4,13 @@ import type { Socket } from 'node:net';
 import type { OpenConnection } from '../../../api/connection.ts';
 import { EtcdAdapter, EtcdError, GRPC, LeaderPresence, METHODS_BY_GRPC_PATH } from '../../../etcd/index.ts';
 import type {
-  IdentifySender,
+  IdentifyCaller,
   EtcdCluster,
   EtcdAdapterDeps,
   OpenMemoryAccount,
-  CallSender,
+  CallerIdentity,
   LeaderState,
-  PasswordCall,
+  PasswordAuthContext,
 } from '../../../etcd/index.ts';
 import type { ClientPrincipal, Principal } from '../../../kv/contract/principal.ts';
 import type { Authenticator } from '../../access/authentication/authenticator.ts';
@@ -108,7 +108,7 @@ export class EtcdPort implements EtcdAdapterDeps {
     // An 'error' event without a listener would end the process.
     socket.on('error', () => socket.destroy());
     if (this.#phase === 'draining' || this.#phase === 'closed') return void socket.destroy();
-    const admit: IdentifySender = (headers) => {
+    const admit: IdentifyCaller = (headers) => {
       const sender = authenticate(headers);
       if ('code' in sender)
         return new EtcdError(GRPC_CODES_BY_STATUS.get(sender.status) ?? GRPC.UNAUTHENTICATED, sender.message);
@@ -127,7 +127,7 @@ export class EtcdPort implements EtcdAdapterDeps {
     this.#ensureAdapter().serveGateway(request, response, this.#createSender(caller));
   }
 
-  #createSender(caller: Caller, follow?: CallSender['watchCredentials']): CallSender {
+  #createSender(caller: Caller, follow?: CallerIdentity['watchCredentials']): CallerIdentity {
     const { principal, credential, address } = caller;
     return {
       principal,
@@ -239,7 +239,7 @@ export class EtcdPort implements EtcdAdapterDeps {
   }
 }
 
-function loginClientOf(call: PasswordCall, address: string): LoginClient {
+function loginClientOf(call: PasswordAuthContext, address: string): LoginClient {
   return { address, connection: call.link, hasLeft: () => call.signal.aborted };
 }
 

@@ -8,7 +8,7 @@ import { ETCD_ERRORS, NotApplied, toEtcdError } from '../../../etcd/contract/etc
 import { JSON_FORMAT } from '../../../etcd/gateway/server.ts';
 import { PREFIX_BYTES } from '../../../etcd/grpc/framing.ts';
 import { PROTOBUF_FORMAT } from '../../../etcd/grpc/server.ts';
-import { CallWrites } from '../../../etcd/contract/call-writes.ts';
+import { CallWriteTracker } from '../../../etcd/contract/call-write-tracker.ts';
 import { LeaderPresence } from '../../../etcd/contract/leader-presence.ts';
 import { NodeLink } from '../../../etcd/link/node-link.ts';
 import { METHODS_BY_GRPC_PATH } from '../../../etcd/methods/method-table.ts';
@@ -268,7 +268,7 @@ function createCallContext({
     timeoutMs,
     signal,
     requiresLeader: false,
-    writes: new CallWrites(),
+    writes: new CallWriteTracker(),
     isAnonymous: false,
     actions: throwUnsupported,
     node: {

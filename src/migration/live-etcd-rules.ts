@@ -28,7 +28,7 @@ interface RulesVersion {
 
 const NO_RULES_VERSION: RulesVersion = { text: '', isComplete: true };
 
-export class RunningRules {
+export class LiveEtcdRules {
   readonly #client: EtcdClient;
   readonly #reporter: Reporter;
   #known = { version: NO_RULES_VERSION, rules: NO_ETCD_RULES };

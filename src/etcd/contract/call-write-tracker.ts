@@ -5,7 +5,7 @@ import { etcdError, GRPC, NotApplied, toEtcdError } from './etcd-errors.ts';
  * Knows whether a call may have changed the store. A call can consist of several requests to the node, so the outcome
  * of the one that failed does not tell whether the client may repeat the call.
  */
-export class CallWrites {
+export class CallWriteTracker {
   /** The writes that were applied, or may be. */
   #count = 0;
 
