@@ -7,7 +7,7 @@ export type { StateCapture } from './state/capture.ts';
 export { ALL_IN_MEMORY, VALUE_BLOCK_BYTES } from './rows/memory-options.ts';
 export type { ColdBlockHandle, ColdBlockStore, MemoryOptions } from './rows/memory-options.ts';
 export { createStateMachine } from './kv-state-machine.ts';
-export { type DueCounts, MAX_FIRST_REVISION, revisionOfTime } from './state/new-cluster.ts';
+export { type ExpiredCounts, MAX_FIRST_REVISION, revisionFromTimestamp } from './state/new-cluster.ts';
 export type * from './contract/operation-and-query-types.ts';
 export { StateRestorer } from './restore.ts';
 export type { StateMachine, TableOccupancies } from './state-machine.ts';

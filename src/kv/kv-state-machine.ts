@@ -10,7 +10,7 @@ import { ChangeLog, type ChangePosition } from './records/change-log.ts';
 import { ALL_IN_MEMORY, type MemoryOptions } from './rows/memory-options.ts';
 import type { HistoryInfo } from './history/compaction.ts';
 import { keyToLatin1 } from './tables/key-text.ts';
-import { type DueCounts, type NewClusterIdentity, resetStateForNewCluster } from './state/new-cluster.ts';
+import { type ExpiredCounts, type NewClusterIdentity, resetStateForNewCluster } from './state/new-cluster.ts';
 import type { Principal, Sender } from './contract/principal.ts';
 import type {
   AnyQuery,
@@ -32,10 +32,10 @@ import type { EventLog } from './event-log/event-log-table.ts';
 import type { StateMachine, TableOccupancies } from './state-machine.ts';
 import { KvState } from './state/state.ts';
 import { estimateKeyCount, estimateReplayKeyCount } from './operations/estimate.ts';
-import { restrictTake } from './operations/queue-operations.ts';
+import { restrictQueueTake } from './operations/queue-operations.ts';
 import { DrainReserve } from './queues/drain-reserve.ts';
 import { runReadTxn } from './operations/txn.ts';
-import { runToCompletion, type Resumable } from './entry/unfinished-entry.ts';
+import { runToCompletion, type Resumable } from './entry/partially-applied-entry.ts';
 import type { ValueStorageStats } from './rows/value-blocks.ts';
 import { Tally } from './cost/meter.ts';
 import { type QueueDepths, queueDepths } from './queues/queue-depths.ts';
@@ -189,8 +189,8 @@ class KvStateMachine implements StateMachine {
     else this.#state.drainReserve ??= new DrainReserve(() => leases.weight + records.expiring.weight);
   }
 
-  restrictTake(take: OperationOf<'queueTake'>, principal: Principal): OperationOf<'queueTake'> | null {
-    return restrictTake(this.#state, take, principal);
+  restrictQueueTake(take: OperationOf<'queueTake'>, principal: Principal): OperationOf<'queueTake'> | null {
+    return restrictQueueTake(this.#state, take, principal);
   }
 
   get tableOccupancies(): TableOccupancies {
@@ -357,7 +357,7 @@ class KvStateMachine implements StateMachine {
     this.#state.tables.access.replace(access);
   }
 
-  beginNewCluster(beginning: NewClusterIdentity): DueCounts {
+  beginNewCluster(beginning: NewClusterIdentity): ExpiredCounts {
     this.#state.unfinished.finish();
     return resetStateForNewCluster(this.#state, beginning);
   }

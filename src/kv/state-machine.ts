@@ -5,7 +5,7 @@ import type { EventLog } from './event-log/event-log-table.ts';
 import type { Principal, Sender } from './contract/principal.ts';
 import type { ImportProgress } from './contract/state-row.ts';
 import type { TableOccupancy } from './tables/principal-quotas.ts';
-import type { DueCounts, NewClusterIdentity } from './state/new-cluster.ts';
+import type { ExpiredCounts, NewClusterIdentity } from './state/new-cluster.ts';
 import type { RecordOrder } from './state/captured-history.ts';
 import type { StateCapture } from './state/capture.ts';
 import type { ChangeLog, ChangePosition } from './records/change-log.ts';
@@ -23,7 +23,7 @@ import type {
   Revision,
 } from './contract/operation-and-query-types.ts';
 import type { PageLimits, CommittedRequest } from './contract/request.ts';
-import type { Resumable } from './entry/unfinished-entry.ts';
+import type { Resumable } from './entry/partially-applied-entry.ts';
 import type { ValueStorageStats } from './rows/value-blocks.ts';
 import type { Tally } from './cost/meter.ts';
 import type { QueueDepths } from './queues/queue-depths.ts';
@@ -125,7 +125,7 @@ export interface StateMachine {
    * Returns the take as it may enter the log of a full store: with truncated texts, and with `maxJobs` 0 if the
    * principal has used up its share of the reserve. In that case, returns null for the first take of a new worker.
    */
-  restrictTake(take: OperationOf<'queueTake'>, principal: Principal): OperationOf<'queueTake'> | null;
+  restrictQueueTake(take: OperationOf<'queueTake'>, principal: Principal): OperationOf<'queueTake'> | null;
 
   /** Whether the key exists. During a partly executed entry, which it does not finish, the result is provisional. */
   hasKey(key: Uint8Array): boolean;
@@ -235,7 +235,7 @@ export interface StateMachine {
    * Turns a state loaded from a backup into the initial state of a new cluster (new-cluster.ts). Never call it in a
    * running node.
    */
-  beginNewCluster(beginning: NewClusterIdentity): DueCounts;
+  beginNewCluster(beginning: NewClusterIdentity): ExpiredCounts;
 
   /** Replaces the access rules of a salvaged or restored state. Never call it in a running node. */
   replaceAccess(access: AccessState): void;

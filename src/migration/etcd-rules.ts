@@ -5,7 +5,7 @@ import type { AccessState } from '../kv/access/access-state.ts';
 import { MAX_ACCESS_BYTES } from '../kv/access/access-table.ts';
 import { isAccessName, isPasswordHash } from '../kv/access/change-codec.ts';
 import type { AccessChange } from '../kv/access/changes.ts';
-import { pagesOfRules } from '../kv/access/difference.ts';
+import { paginateRules } from '../kv/access/difference.ts';
 import { applyChanges } from '../kv/access/rules-draft.ts';
 import { type AccessRules, type KeyGrant, ROOT, targetOf } from '../kv/access/rules.ts';
 import { QuorateError } from '../wire/errors.ts';
@@ -41,7 +41,7 @@ export function mergeRules({ rules, revision }: AccessState, etcd: EtcdRules): M
   if (etcd.isEnabled) changes.push({ type: 'setEnabled', isOn: true });
   const result = applyChanges(rules, changes);
   if ('reason' in result) throw rulesError(`${result.reason} ${result.subject}`.trim());
-  if (changes.length > 0 && JSON.stringify([...pagesOfRules(result)].flat()).length > MAX_ACCESS_BYTES)
+  if (changes.length > 0 && JSON.stringify([...paginateRules(result)].flat()).length > MAX_ACCESS_BYTES)
     throw rulesError(`the access rules would exceed ${MAX_ACCESS_BYTES} bytes`);
   if (changes.length > 0) {
     const count = (type: AccessChange['type']): number => changes.filter((each) => each.type === type).length;

@@ -64,7 +64,7 @@ export const leaseExpire = defineOp({
 
 /** The limit on leases of a new cluster. Each lease takes about 500 bytes of memory. */
 export const DEFAULT_MAX_LEASES = 100_000;
-export const HIGHEST_MAX_LEASES = 1_000_000;
+export const MAX_LEASES_HARD_LIMIT = 1_000_000;
 
 /** Sets how many leases the cluster may have. A lower limit revokes no lease; it only rejects new ones. */
 export const leaseLimitSet = defineOp({
@@ -75,7 +75,7 @@ export const leaseLimitSet = defineOp({
   request: { maxLeases: 'count' },
   response: {},
   check: ({ maxLeases }) =>
-    maxLeases >= 1 && maxLeases <= HIGHEST_MAX_LEASES
+    maxLeases >= 1 && maxLeases <= MAX_LEASES_HARD_LIMIT
       ? null
-      : `the lease limit must be from 1 to ${HIGHEST_MAX_LEASES}`,
+      : `the lease limit must be from 1 to ${MAX_LEASES_HARD_LIMIT}`,
 });

@@ -171,7 +171,7 @@ function textOf(fields: Fields, name: keyof typeof MAX_TEXT_LENGTHS): string | u
 
 /**
  * Returns why a client may not give the key a lease or a TTL; null if it may. The expiry of these keys moves jobs or
- * wakes workers, so forging them would bypass `MAX_CLAIMS` or use up `MAX_WOKEN_WEIGHT` (queues.ts).
+ * wakes workers, so forging them would bypass `MAX_CLAIMS` or use up `MAX_WAKEUP_WEIGHT` (queues.ts).
  */
 export function checkQueueKeyLifetime(
   key: Uint8Array,

@@ -20,10 +20,10 @@ export const WAKE_TIMEOUT_MS = 500;
  * The total `keyWeight` of the `woken/` keys of all queues. Further workers are woken without a timeout. Each expiry can
  * create 128 such keys, even in a full store, so without a limit one request could double the heap.
  */
-export const MAX_WOKEN_WEIGHT = 8_192;
+export const MAX_WAKEUP_WEIGHT = 8_192;
 
 /** Returns the claim limit per worker for the queue with this key prefix. A long queue name lowers the limit. */
-export function maxClaimsOf(prefix: Bytes): number {
+export function maxClaimsPerWorker(prefix: Bytes): number {
   return Math.floor(MAX_CLAIMS / keyWeight(prefix.length + QUEUE_SUFFIX_BYTES));
 }
 
@@ -57,7 +57,7 @@ export const queuePush = defineWrite({
       ? null
       : `queue name and dedupId exceed the key size limit of ${maxKeyBytes} bytes`,
   touches: ({ key, dedupId }) => [
-    { does: 'write', key, isPrefix: true, choosesKeys: true },
+    { does: 'write', key, isPrefix: true, hasDynamicKeys: true },
     ...(dedupId.length > 0 ? [readDedupKey(key, dedupId)] : []),
   ],
 });

@@ -115,7 +115,7 @@ export type KeyAccess =
       /** The state machine appends something to `key`. */
       readonly isPrefix?: boolean | undefined;
       /** The state machine chooses keys under this prefix, so several steps of a transaction may name it. */
-      readonly choosesKeys?: true;
+      readonly hasDynamicKeys?: true;
       /** The write hardly enlarges an existing record, so it is allowed while the cluster lacks space. */
       readonly keepsSize?: true;
     }

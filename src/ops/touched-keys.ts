@@ -29,8 +29,8 @@ export function declaredKeyAccessesOf<N extends WriteName>(
 }
 
 /** Whether the keys that the write changes are known only once it has been executed. */
-export function choosesKeys(write: WriteOperation): boolean {
-  return declaredKeyAccessesOf(write).some((access) => access.does === 'write' && access.choosesKeys);
+export function hasDynamicKeys(write: WriteOperation): boolean {
+  return declaredKeyAccessesOf(write).some((access) => access.does === 'write' && access.hasDynamicKeys);
 }
 
 /** Returns everything that the request may read or change. Both branches of a transaction count. */

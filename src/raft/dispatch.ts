@@ -10,7 +10,7 @@ import {
   onTimeoutNow,
   onVote,
   onVoteResponse,
-  reasonToKeepLeader,
+  voteRejectionReason,
 } from './elections/election.ts';
 import { becomeFollower } from './elections/role-transitions.ts';
 import { onPullRequest } from './elections/serve-pull.ts';
@@ -172,7 +172,7 @@ function becomeFollowerInNewTerm(
 }
 
 function shouldIgnoreCandidate(core: RaftState, { type, term, from: peer }: Message, now: Millis): boolean {
-  const reason = reasonToKeepLeader(core, peer, now);
+  const reason = voteRejectionReason(core, peer, now);
   if (reason === null) return false;
   core.options.explain?.(
     { about: 'election', term, peer },

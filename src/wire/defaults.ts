@@ -123,7 +123,7 @@ export const NODE_CERTIFICATE_UNIT = 'Quorate node';
 export const INIT_MIN_UPTIME_MS = 3_000;
 
 export { MAX_TTL_MS } from '../ops/expiry.ts';
-export { HIGHEST_MAX_LEASES } from '../ops/leases.ts';
+export { MAX_LEASES_HARD_LIMIT } from '../ops/leases.ts';
 
 /** The low disk space condition is raised below the reserve, and clears when this multiple of the reserve is free. */
 export const LOW_SPACE_CLEAR_FACTOR: number = 5 / 4;

@@ -1,7 +1,7 @@
 /** Turns the text of a rules file into what tests need: a state, or the write that sets it. */
 import { AccessState } from '../../src/kv/access/access-state.ts';
 import { encodeChanges } from '../../src/kv/access/change-codec.ts';
-import { differenceOf } from '../../src/kv/access/difference.ts';
+import { diffRules } from '../../src/kv/access/difference.ts';
 import { type AccessRules, NO_RULES } from '../../src/kv/access/rules.ts';
 import type { Operation } from '../../src/kv/contract/operation-and-query-types.ts';
 import { parseRulesFile, rulesOfFile } from '../../src/server/access/authorization/rules-parser.ts';
@@ -19,6 +19,6 @@ export function accessStateOf(text: string): AccessState {
 
 /** Returns the write that `quorate access apply` sends for this text. */
 export function applyRules(text: string, present: AccessRules = NO_RULES): Operation {
-  const changes = encodeChanges(differenceOf(present, rulesOf(text, present)));
+  const changes = encodeChanges(diffRules(present, rulesOf(text, present)));
   return { type: 'accessChange', ifRevision: 0, changes };
 }

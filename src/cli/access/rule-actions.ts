@@ -11,8 +11,8 @@ import { describeChanges } from '../../server/access/authorization/change-descri
 import { formatRules } from '../../server/access/authorization/rules-printer.ts';
 import { AccessState } from '../../kv/access/access-state.ts';
 import type { AccessChange } from '../../kv/access/changes.ts';
-import { differenceOf } from '../../kv/access/difference.ts';
-import { permissionsOfGrant } from '../../kv/access/permissions.ts';
+import { diffRules } from '../../kv/access/difference.ts';
+import { grantToPermissions } from '../../kv/access/permissions.ts';
 import { applyChanges } from '../../kv/access/rules-draft.ts';
 import { NO_RULES } from '../../kv/access/rules.ts';
 import { QuorateError } from '../../wire/errors.ts';
@@ -39,7 +39,7 @@ export async function applyRules(
   const { io, out } = context;
   const wanted = await readRulesFile(file, io);
   const access = await fetchAccess(context);
-  const changes = differenceOf(access.state.rules, rulesOfFile(wanted, access.state.rules));
+  const changes = diffRules(access.state.rules, rulesOfFile(wanted, access.state.rules));
   checkChanges(access.state, changes);
   await printChanges(out, changes);
   if (changes.length === 0) return void io.stderr.write('access rules are already up to date\n');
@@ -79,7 +79,7 @@ export async function checkPermission(
   permission: readonly string[],
   file: string | undefined,
 ): Promise<ExitCode> {
-  const required = parseGrants(permission.map(quoteKey).join(' '), 'PERMISSION').flatMap(permissionsOfGrant);
+  const required = parseGrants(permission.map(quoteKey).join(' '), 'PERMISSION').flatMap(grantToPermissions);
   const sender = { principal: `user:${requireName(user)}` } as const;
   const state =
     file === undefined
@@ -98,7 +98,7 @@ export async function enableRules(context: AccessContext): Promise<void> {
     const root = rules.users.get('root');
     const roles = [...new Set([...(root?.roles ?? []), 'root'])];
     const users = new Map(rules.users).set('root', { passwordHash: root?.passwordHash ?? null, roles });
-    const needed = differenceOf(rules, { ...rules, users, isEnabled: true });
+    const needed = diffRules(rules, { ...rules, users, isEnabled: true });
     checkChanges(state, needed);
     return needed;
   });
@@ -110,7 +110,7 @@ export async function disableRules(
   { anonymous = false }: { readonly anonymous?: boolean },
 ): Promise<void> {
   const changes = await updateAccess(context, ({ rules }) =>
-    differenceOf(rules, { ...rules, isEnabled: false, allowsAnonymous: anonymous }),
+    diffRules(rules, { ...rules, isEnabled: false, allowsAnonymous: anonymous }),
   );
   await printChanges(context.out, changes);
 }

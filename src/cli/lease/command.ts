@@ -1,7 +1,7 @@
 /** Defines `lease …`, for the command line and the shell of `demo`. */
 import { InvalidArgumentError } from 'commander';
 import type { Command } from 'commander';
-import { HIGHEST_MAX_LEASES, MAX_TTL_MS } from '../../wire/defaults.ts';
+import { MAX_LEASES_HARD_LIMIT, MAX_TTL_MS } from '../../wire/defaults.ts';
 import { principalFlag, type PrincipalFlag, selectItemOrPrincipal } from '../command/principal-flag.ts';
 import { flagWithoutEnv, integerParser, quantityParser } from '../command/flags.ts';
 import type { RunWithClient } from '../command/context.ts';
@@ -86,7 +86,7 @@ export function addLeaseCommands(parent: Command, run: RunWithClient): readonly 
         'Show the cluster-wide lease limit, or set it to N. A single principal can use about half of the limit. ' +
           'Lowering it does not revoke existing leases. Keys written with --ttl do not use leases.',
       )
-      .argument('[N]', `from 1 to ${HIGHEST_MAX_LEASES}`, integerParser(1, HIGHEST_MAX_LEASES))
+      .argument('[N]', `from 1 to ${MAX_LEASES_HARD_LIMIT}`, integerParser(1, MAX_LEASES_HARD_LIMIT))
       .action(async (maxLeases: number | undefined, _flags: object, command: Command) => {
         await run(command, async ({ db, out }) => {
           if (maxLeases !== undefined) await db.leases.setLimit(maxLeases);

@@ -9,7 +9,7 @@ import { decodeChanges, encodeChanges } from './change-codec.ts';
 import type { AccessChange, ChangeRejection } from './changes.ts';
 import { applyChanges } from './rules-draft.ts';
 import { NO_RULES } from './rules.ts';
-import { pagesOfRules } from './difference.ts';
+import { paginateRules } from './difference.ts';
 import { COST_US, type Meter } from '../cost/meter.ts';
 
 /**
@@ -72,7 +72,7 @@ export class AccessTable {
     if (isInitial) return [];
     return {
       *[Symbol.iterator]() {
-        for (const page of pagesOfRules(rules))
+        for (const page of paginateRules(rules))
           yield [{ type: 'access', revision, changes: encodeChanges(page) }];
       },
     };
@@ -90,7 +90,7 @@ export class AccessTable {
   /** Replaces all rules and their revision. */
   replace({ rules, revision }: AccessState): void {
     this.#set(new AccessState(NO_RULES, revision), new ItemTotals(null));
-    for (const page of pagesOfRules(rules))
+    for (const page of paginateRules(rules))
       this.restore({ type: 'access', revision, changes: encodeChanges(page) });
   }
 

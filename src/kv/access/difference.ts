@@ -3,11 +3,11 @@ import type { AccessChange } from './changes.ts';
 import { type AccessRules, NO_RULES, type Role, ROOT, type User } from './rules.ts';
 
 /** Returns changes, in an order that `applyChanges` accepts. Revocations of certificates and `usesTls` are never undone. */
-export function differenceOf(from: AccessRules, to: AccessRules): readonly AccessChange[] {
+export function diffRules(from: AccessRules, to: AccessRules): readonly AccessChange[] {
   return [...changesBetween(from, to)];
 }
 
-/** Yields the changes of `differenceOf` one by one, so that the caller can pause between them. */
+/** Yields the changes of `diffRules` one by one, so that the caller can pause between them. */
 function* changesBetween(from: AccessRules, to: AccessRules): Iterable<AccessChange> {
   if (to.usesTls && !from.usesTls) yield { type: 'requireTls' };
   if (from.isEnabled && !to.isEnabled) yield { type: 'setEnabled', isOn: false };
@@ -56,7 +56,7 @@ function* removals(from: AccessRules, to: AccessRules): Iterable<AccessChange> {
 const CHANGES_PER_PAGE = 512;
 
 /** Yields the changes that build the rules from none, in pages. Empty rules have one empty page. */
-export function* pagesOfRules(rules: AccessRules): Iterable<readonly AccessChange[]> {
+export function* paginateRules(rules: AccessRules): Iterable<readonly AccessChange[]> {
   const page: AccessChange[] = [];
   for (const change of changesBetween(NO_RULES, rules)) {
     if (page.length === CHANGES_PER_PAGE) yield page.splice(0);

@@ -24,11 +24,11 @@ export function noPermissions(type: Exclude<Denial['type'], 'missing'>): Permiss
   return { granted: [], check: () => ({ type }), endOfGrantAt: (_, key) => key };
 }
 
-export function codeOfDenial({ type }: Denial): 'UNAUTHENTICATED' | 'PERMISSION_DENIED' {
+export function denialErrorCode({ type }: Denial): 'UNAUTHENTICATED' | 'PERMISSION_DENIED' {
   return type === 'anonymous' || type === 'revoked' ? 'UNAUTHENTICATED' : 'PERMISSION_DENIED';
 }
 
-export function permissionsOfGrant(grant: Grant): readonly AccessPermission[] {
+export function grantToPermissions(grant: Grant): readonly AccessPermission[] {
   switch (grant.permission) {
     case 'read':
     case 'write':
@@ -80,7 +80,7 @@ export class GrantedPermissions implements Permissions {
   }
 
   get granted(): readonly AccessPermission[] {
-    return this.#roles.flatMap((role) => [...role.values()].flatMap(permissionsOfGrant));
+    return this.#roles.flatMap((role) => [...role.values()].flatMap(grantToPermissions));
   }
 
   check(required: readonly AccessPermission[]): Denial | null {

@@ -5,7 +5,7 @@
 import { invariant, unreachable } from '../contract/assert.ts';
 import type { AccessChange, ChangeRejection, ChangeRejectionReason } from './changes.ts';
 import { tokenIdOf } from './credentials.ts';
-import { differenceOf } from './difference.ts';
+import { diffRules } from './difference.ts';
 import {
   type AccessRules,
   type AccessToken,
@@ -20,7 +20,7 @@ import { SortedMap, SortedSet } from './sorted-map.ts';
 
 /**
  * Receives each item that the rules gain (1) or lose (-1). An item is one of the changes that build the rules from none
- * (`differenceOf`).
+ * (`diffRules`).
  */
 export type ItemListener = (sign: 1 | -1, item: AccessChange) => void;
 
@@ -43,7 +43,7 @@ export function applyChanges(
 /** Converts rules that `applyChanges` has not made, such as those of a file. */
 function draftOf(rules: AccessRules): Draft {
   const draft = new Draft(null, () => {});
-  for (const change of differenceOf(NO_RULES, rules))
+  for (const change of diffRules(NO_RULES, rules))
     invariant(draft.apply(change) === null, 'access rules refer to an unknown user or role');
   return draft;
 }

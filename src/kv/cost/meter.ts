@@ -38,7 +38,7 @@ const FULL_STEP_US = 16;
  * An entry pauses between two requests, or two jobs, after this much work. A full batch of small puts needs less, which
  * matters because reads and new writes wait while an entry is partly applied.
  */
-export const MAX_UNPAUSED_US = 8_192;
+export const YIELD_THRESHOLD_US = 8_192;
 /** What reading a record counts, in addition to its key and value. */
 const READ_RECORD_BYTES = 64;
 

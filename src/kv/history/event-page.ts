@@ -36,8 +36,8 @@ export const REVISION = 0;
 export const PREVIOUS = 8;
 export const SKIP_POINTER = 12;
 export const DIGEST = 16;
-export const HELD_BYTES = 32;
-export const KEEPS_VALUE = 40;
+export const RETAINED_BYTES_OFFSET = 32;
+export const RETAINS_VALUE_OFFSET = 40;
 export const EVENT_BYTES = 44;
 /**
  * An event points to an earlier event by storing how many events back it lies. This is the largest distance that fits

@@ -18,8 +18,8 @@ import {
   DIGEST,
   emptyPage,
   EVENT_BYTES,
-  HELD_BYTES,
-  KEEPS_VALUE,
+  RETAINED_BYTES_OFFSET,
+  RETAINS_VALUE_OFFSET,
   SKIP_POINTER,
   hasNoPreviousRecord,
   emptyPreviousRecords,
@@ -105,7 +105,7 @@ export class EventRing implements ValueOwnerTable {
   /** Returns the bytes that the event `number` and all later ones hold. */
   bytesFrom(number: EventNumber): number {
     if (number === this.#next) return 0;
-    const at = this.#slotInPage(number) * EVENT_BYTES + HELD_BYTES;
+    const at = this.#slotInPage(number) * EVENT_BYTES + RETAINED_BYTES_OFFSET;
     return this.#appendedBytes - this.#pageOf(number).fields.getFloat64(at, true);
   }
 
@@ -128,12 +128,15 @@ export class EventRing implements ValueOwnerTable {
   appendKeepingValue(rows: RecordRows, row: RowNumber, revision: Revision, hash: Hash128): EventNumber {
     rows.shareValue(row);
     const number = this.#appendWithRecord(rows, row, revision, hash);
-    this.#pageOf(number).fields.setUint8(this.#slotInPage(number) * EVENT_BYTES + KEEPS_VALUE, 1);
+    this.#pageOf(number).fields.setUint8(this.#slotInPage(number) * EVENT_BYTES + RETAINS_VALUE_OFFSET, 1);
     return number;
   }
 
   keepsValue(number: EventNumber): boolean {
-    return this.#pageOf(number).fields.getUint8(this.#slotInPage(number) * EVENT_BYTES + KEEPS_VALUE) === 1;
+    return (
+      this.#pageOf(number).fields.getUint8(this.#slotInPage(number) * EVENT_BYTES + RETAINS_VALUE_OFFSET) ===
+      1
+    );
   }
 
   #appendWithRecord(rows: RecordRows, row: RowNumber, revision: Revision, hash: Hash128): EventNumber {
@@ -161,8 +164,8 @@ export class EventRing implements ValueOwnerTable {
       true,
     );
     writeHash128(page.fields, at + DIGEST, this.total);
-    page.fields.setFloat64(at + HELD_BYTES, this.#appendedBytes, true);
-    page.fields.setUint8(at + KEEPS_VALUE, 0);
+    page.fields.setFloat64(at + RETAINED_BYTES_OFFSET, this.#appendedBytes, true);
+    page.fields.setUint8(at + RETAINS_VALUE_OFFSET, 0);
     page.texts[this.#slotInPage(number)] = text;
     this.#appendedBytes += EVENT_BYTES + ROW_BYTES + text.length;
     this.#meter.countWrite();

@@ -9,7 +9,7 @@ import type {
 import { ALL_KEYS, keyAfter, keyToLatin1, latin1ToBytes } from '../tables/key-text.ts';
 import type { AccessTable } from '../access/access-table.ts';
 import type { LeaseLimit } from './lease-limit.ts';
-import { hasPermissionToAllKeys, type LeaseClient, maySeeLease, mayUseLease } from './lease-permissions.ts';
+import { hasPermissionToAllKeys, type LeaseClient, canViewLease, canUseLease } from './lease-permissions.ts';
 import { type LeaseTable, type StoredLease, UNKNOWN_LEASE_OWNER } from './lease-table.ts';
 import type {
   Failure,
@@ -20,7 +20,7 @@ import type {
 } from '../contract/operation-and-query-types.ts';
 import type { StateWithTables } from '../entry/apply-progress.ts';
 import type { QueryContext } from '../contract/request.ts';
-import { endKeys } from '../queues/ended-keys.ts';
+import { deleteExpiredKeys } from '../queues/ended-keys.ts';
 import type { QueueTables } from '../queues/stored-queue.ts';
 
 /** The part of the state that operations on leases use. */
@@ -32,8 +32,8 @@ const DENIED = { code: 'PERMISSION_DENIED' } as const;
 /** Returns the lease, or why the client cannot use it (lease-permissions.ts). */
 function findLease(state: StateWithTables<LeaseTables>, id: bigint): StoredLease | Failure {
   const lease = state.tables.leases.find(id);
-  if (lease === null || !maySeeLease(state, lease)) return { code: 'LEASE_NOT_FOUND', lease: id };
-  return mayUseLease(state, lease) ? lease : DENIED;
+  if (lease === null || !canViewLease(state, lease)) return { code: 'LEASE_NOT_FOUND', lease: id };
+  return canUseLease(state, lease) ? lease : DENIED;
 }
 
 /**
@@ -138,7 +138,7 @@ function removeLease(state: LeaseTableState, { id, keys }: StoredLease): number 
   const { leases } = state.tables;
   const { size } = keys;
   leases.remove(id);
-  if (size > 0) endKeys(state, keys.keys(ALL_KEYS, size));
+  if (size > 0) deleteExpiredKeys(state, keys.keys(ALL_KEYS, size));
   return size;
 }
 
@@ -154,7 +154,7 @@ export function inspectLease(
   const permissions = state.tables.access.current.permissionsOf(sender);
   const client = { principal: sender.principal, permissions, meter: state.meter };
   const lease = state.tables.leases.find(query.id);
-  if (lease === null || !maySeeLease(client, lease)) return { type: 'leaseInspect', lease: null, keys: [] };
+  if (lease === null || !canViewLease(client, lease)) return { type: 'leaseInspect', lease: null, keys: [] };
   const info = withoutHiddenOwner(toLeaseInfo(lease, nowMs), client);
   // All keys decide, and not those of the page: a client could otherwise find a name by trying values of `after`.
   if (!hasPermissionToAllKeys(client, 'read', lease))

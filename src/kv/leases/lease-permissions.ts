@@ -23,12 +23,12 @@ function countsAsShared({ isShared, owner }: StoredLease): boolean {
   return isShared || userNameOf(owner.principal) === null;
 }
 
-export function maySeeLease({ principal, permissions }: LeaseClient, lease: StoredLease): boolean {
+export function canViewLease({ principal, permissions }: LeaseClient, lease: StoredLease): boolean {
   return permissions === null || principal === lease.owner.principal || countsAsShared(lease);
 }
 
 /** The client must be one that may see the lease. */
-export function mayUseLease(client: LeaseClient, lease: StoredLease): boolean {
+export function canUseLease(client: LeaseClient, lease: StoredLease): boolean {
   return !countsAsShared(lease) || hasPermissionToAllKeys(client, 'write', lease);
 }
 

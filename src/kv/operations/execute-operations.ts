@@ -10,7 +10,7 @@ import {
 } from '../../ops/index.ts';
 import { executeAccessChange } from '../access/access-table.ts';
 import { requiredPermissions } from '../access/required-permissions.ts';
-import { codeOfDenial } from '../access/permissions.ts';
+import { denialErrorCode } from '../access/permissions.ts';
 import { unreachable } from '../contract/assert.ts';
 import { isInt64, parseCounter, formatCounter } from '../records/counter.ts';
 import { checkFence, FENCE_HANDLERS } from '../fences/fence-operations.ts';
@@ -50,12 +50,12 @@ import {
 import type { KvState } from '../state/state.ts';
 import { withSequentialSuffix } from './sequential-key.ts';
 import { performTxn } from './txn.ts';
-import type { Resumable } from '../entry/unfinished-entry.ts';
-import { COST_US, MAX_UNPAUSED_US } from '../cost/meter.ts';
+import type { Resumable } from '../entry/partially-applied-entry.ts';
+import { COST_US, YIELD_THRESHOLD_US } from '../cost/meter.ts';
 import { ResponseBudget } from '../cost/response-budget.ts';
 import { responseBytes } from '../../ops/response-size.ts';
 import { touchedKeysOf } from '../../ops/touched-keys.ts';
-import { endKeys } from '../queues/ended-keys.ts';
+import { deleteExpiredKeys } from '../queues/ended-keys.ts';
 import { QUEUE_HANDLERS } from './queue-operations.ts';
 
 /**
@@ -74,7 +74,7 @@ export function* executeEntryRequests(
   let ordinal = 0;
   for (const request of requests) {
     if (state.isStopped) return;
-    if (state.meter.stepUs >= MAX_UNPAUSED_US) yield;
+    if (state.meter.stepUs >= YIELD_THRESHOLD_US) yield;
     const { session, operation } = request;
     if (!order.isSorted && mayReadRange(state, operation)) yield* order.sortIncrementally();
     const isInSession = session !== 0n && !isSessionOperation(operation);
@@ -97,7 +97,7 @@ export function* executeEntryRequests(
       const done =
         denial === null
           ? executeOperation(state, operation)
-          : failureResponse(state, { code: codeOfDenial(denial) });
+          : failureResponse(state, { code: denialErrorCode(denial) });
       response = 'next' in done ? yield* done : done;
       const budget = new ResponseBudget(state.limits, admitted);
       const tooLarge = budget.add(response);
@@ -114,7 +114,7 @@ export function* executeEntryRequests(
     }
     state.meter.charge(COST_US.row + COST_US.responseByte * bytes);
     // The server encodes a response as soon as it appears. For a large one, that must not add to storing it.
-    if (COST_US.responseByte * bytes >= MAX_UNPAUSED_US) yield;
+    if (COST_US.responseByte * bytes >= YIELD_THRESHOLD_US) yield;
     responses.push(response);
     const rest = state.takeDeferredWork();
     if (rest !== null) yield* rest;
@@ -265,7 +265,7 @@ function expireKeys(state: KvState, { limit }: OperationOf<'keyExpire'>): Handle
     weight += expiryWeight(key);
     due.push(key);
   }
-  if (due.length > 0) endKeys(state, due);
+  if (due.length > 0) deleteExpiredKeys(state, due);
   return { type: 'keyExpire', revision: state.revision, deleted: due.length };
 }
 

@@ -9,7 +9,7 @@ import {
   workerIdOf,
   type WorkerState,
 } from '../../ops/queue-records.ts';
-import { MAX_BYTES_PER_TAKE, MAX_JOBS_PER_TAKE, maxClaimsOf } from '../../ops/queues.ts';
+import { MAX_BYTES_PER_TAKE, MAX_JOBS_PER_TAKE, maxClaimsPerWorker } from '../../ops/queues.ts';
 import { type Bytes, type KvRecord, NO_LEASE } from '../../ops/records.ts';
 import type { JobEnd } from '../../ops/spec.ts';
 import type { Principal } from '../contract/principal.ts';
@@ -19,7 +19,7 @@ import { encodeJson, encodeState, NO_EXPIRY, NO_VALUE, StoredQueue } from '../qu
 import type { RowNumber } from '../rows/record-rows.ts';
 import type { KvState } from '../state/state.ts';
 import { keyToLatin1, latin1ToBytes, prefixTextRange } from '../tables/key-text.ts';
-import { MAX_UNPAUSED_US } from '../cost/meter.ts';
+import { YIELD_THRESHOLD_US } from '../cost/meter.ts';
 import { withRemainingMs } from '../../ops/expiry.ts';
 
 type Take = OperationOf<'queueTake'>;
@@ -91,8 +91,8 @@ function take(state: KvState, request: Take): FailureResponse | Generator<unknow
   return state.drainReserve?.charge(state.principal, keyToLatin1(request.key), work) ?? work;
 }
 
-/** See `StateMachine.restrictTake`. */
-export function restrictTake(state: KvState, request: Take, principal: Principal): Take | null {
+/** See `StateMachine.restrictQueueTake`. */
+export function restrictQueueTake(state: KvState, request: Take, principal: Principal): Take | null {
   const { records } = state.tables;
   const queue = new StoredQueue(state, keyToLatin1(request.key));
   // Idle workers get only half of the reserve, so that they cannot lock out workers that have jobs to drain.
@@ -132,12 +132,12 @@ function* endAndClaim(
   }
   // The claims come first. A job that ends and waits again must not be claimed in the same revision.
   const batch = new JobBatch(state, queue);
-  const maxJobs = Math.min(request.maxJobs, maxClaimsOf(request.key) - claimCount + ends.size);
+  const maxJobs = Math.min(request.maxJobs, maxClaimsPerWorker(request.key) - claimCount + ends.size);
   const isBlocked = maxJobs <= 0 || (yield* claimJobs(state, queue, batch, { ...request, maxJobs }, ends));
   const claimed = batch.ids.join(' ') || undefined;
   queue.put('worker', self, encodeJson({ ...worker, claimed }), { lease });
   for (const [id, end] of ends) {
-    if (state.meter.stepUs >= MAX_UNPAUSED_US) yield;
+    if (state.meter.stepUs >= YIELD_THRESHOLD_US) yield;
     endAttempt(queue, id, end, worker);
   }
   const { items, states } = batch;
@@ -161,7 +161,7 @@ function* claimJobs(
   ends: ReadonlyMap<string, JobEnd>,
 ): Generator<unknown, boolean> {
   for (const id of queue.ids('waiting', Math.min(maxJobs, MAX_JOBS_PER_TAKE))) {
-    if (meter.stepUs >= MAX_UNPAUSED_US) yield;
+    if (meter.stepUs >= YIELD_THRESHOLD_US) yield;
     if (ends.has(id)) continue;
     const item = queue.find('item', id);
     // A key that fails this test is left over from a change by hand, and is only removed.
@@ -199,7 +199,7 @@ function* repeatTake(
   const { records } = state.tables;
   const batch = new JobBatch(state, queue);
   for (const id of ids) {
-    if (state.meter.stepUs >= MAX_UNPAUSED_US) yield;
+    if (state.meter.stepUs >= YIELD_THRESHOLD_US) yield;
     const claim = queue.find('running', id);
     if (claim === undefined || records.lease(claim) !== lease.id || records.createRevision(claim) !== token)
       continue;

@@ -3,7 +3,7 @@
  * which steps run. Then the steps run in order, and each step sees the changes of the earlier steps. If a step fails,
  * all changes are undone from history, and the store returns to its previous revision.
  */
-import { choosesKeys, declaredKeyAccessesOf, rangeOf } from '../../ops/touched-keys.ts';
+import { hasDynamicKeys, declaredKeyAccessesOf, rangeOf } from '../../ops/touched-keys.ts';
 import { isRead } from '../../ops/index.ts';
 import type { KeyAccess } from '../../ops/spec.ts';
 import { runRead } from '../records/reads.ts';
@@ -29,7 +29,7 @@ import type { RecordTable } from '../records/record-table.ts';
 import type { PageLimits } from '../contract/request.ts';
 import type { KvState } from '../state/state.ts';
 import { withSequentialSuffix } from './sequential-key.ts';
-import type { Resumable } from '../entry/unfinished-entry.ts';
+import type { Resumable } from '../entry/partially-applied-entry.ts';
 import { COST_US } from '../cost/meter.ts';
 import { ResponseBudget } from '../cost/response-budget.ts';
 import type { KeyHistory } from '../history/history.ts';
@@ -66,7 +66,7 @@ export function* performTxn(
     perform: (planned) => {
       if (isRead(planned)) return runRead(state.readView(state.valueMode), planned, TXN_PAGE_LIMITS);
       const step = withSequentialSuffix(state, planned);
-      if (choosesKeys(step)) return changes.checkAfter(() => write(step));
+      if (hasDynamicKeys(step)) return changes.checkAfter(() => write(step));
       return changes.isDuplicate(step) ? DUPLICATE_KEY : write(step);
     },
   });

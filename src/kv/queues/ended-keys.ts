@@ -5,7 +5,7 @@ import type { StateWithTables } from '../entry/apply-progress.ts';
 import { type QueueTables, StoredQueue } from './stored-queue.ts';
 
 /** Creates the revision, and defers the work. All the keys must exist. */
-export function endKeys(state: StateWithTables<QueueTables>, texts: readonly string[]): void {
+export function deleteExpiredKeys(state: StateWithTables<QueueTables>, texts: readonly string[]): void {
   const removal = state.tables.records.removeKeys(texts, state.allocateRevision());
   state.deferWork(moveJobsAndRemove(state, texts, removal));
 }

@@ -12,7 +12,7 @@ import {
   workerIdOf,
   type WorkerState,
 } from '../../ops/queue-records.ts';
-import { MAX_WOKEN_WEIGHT, WAKE_TIMEOUT_MS } from '../../ops/queues.ts';
+import { MAX_WAKEUP_WEIGHT, WAKE_TIMEOUT_MS } from '../../ops/queues.ts';
 import { type Bytes, type Lifetime, NO_LEASE } from '../../ops/records.ts';
 import { COST_US } from '../cost/meter.ts';
 import type { StateWithTables } from '../entry/apply-progress.ts';
@@ -143,7 +143,7 @@ export class StoredQueue {
     for (const [at, id] of idle.entries()) {
       if (at > 0) yield;
       this.remove('idle', id);
-      if (this.#records.expiring.wokenWeight < MAX_WOKEN_WEIGHT)
+      if (this.#records.expiring.wokenWeight < MAX_WAKEUP_WEIGHT)
         this.create('woken', id, NO_VALUE, { lease: NO_LEASE, deadlineMs });
     }
   }

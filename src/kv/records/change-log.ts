@@ -16,7 +16,7 @@ import type { KeyHistory } from '../history/history.ts';
 import { latin1ToBytes } from '../tables/key-text.ts';
 import type { KvRecord, Revision } from '../contract/operation-and-query-types.ts';
 import type { RecordTable } from './record-table.ts';
-import type { UnfinishedEntry } from '../entry/unfinished-entry.ts';
+import type { PartiallyAppliedEntry } from '../entry/partially-applied-entry.ts';
 
 /** The position of a change in this node's history. Positions differ between nodes, so never send or replicate one. */
 export type ChangePosition = EventNumber;
@@ -51,9 +51,9 @@ const ORDINARY_KEY_BYTES = 512;
 export class ChangeLog {
   readonly #records: RecordTable;
   readonly #history: KeyHistory;
-  readonly #unfinished: UnfinishedEntry;
+  readonly #unfinished: PartiallyAppliedEntry;
 
-  constructor(records: RecordTable, history: KeyHistory, unfinished: UnfinishedEntry) {
+  constructor(records: RecordTable, history: KeyHistory, unfinished: PartiallyAppliedEntry) {
     this.#records = records;
     this.#history = history;
     this.#unfinished = unfinished;

@@ -25,7 +25,7 @@ import type {
 } from '../contract/operation-and-query-types.ts';
 import type { RecordTable } from './record-table.ts';
 import type { PageLimits } from '../contract/request.ts';
-import type { Resumable } from '../entry/unfinished-entry.ts';
+import type { Resumable } from '../entry/partially-applied-entry.ts';
 import type { ValueReadMode } from '../rows/value-blocks.ts';
 import type { StateLimits } from '../cost/limits.ts';
 import type { Meter } from '../cost/meter.ts';

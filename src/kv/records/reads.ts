@@ -16,7 +16,7 @@ import type {
 } from '../contract/operation-and-query-types.ts';
 import { runHistoricalQuery, type ReadView } from './historical-reads.ts';
 import type { PageLimits } from '../contract/request.ts';
-import type { Resumable } from '../entry/unfinished-entry.ts';
+import type { Resumable } from '../entry/partially-applied-entry.ts';
 import { ResponseBudget } from '../cost/response-budget.ts';
 
 /** Handles a get or a scan, of the current state or a past revision. Reads within transactions use it too. */

@@ -9,7 +9,7 @@ import type { Revision } from '../contract/operation-and-query-types.ts';
 import { DEFAULT_PAGE_COST } from '../tables/row-page.ts';
 import type { ClusterOrigin, ScalarsRow, StateRow, TableRows } from '../contract/state-row.ts';
 import type { KvState, KvTables } from './state.ts';
-import type { UnfinishedEntry } from '../entry/unfinished-entry.ts';
+import type { PartiallyAppliedEntry } from '../entry/partially-applied-entry.ts';
 
 export interface StateCapture {
   readonly appliedIndex: number;
@@ -44,7 +44,7 @@ export class CopyOnWriteCapture implements StateCapture {
   readonly digest: string;
   readonly #origin: ClusterOrigin;
   readonly #tables: KvTables;
-  readonly #unfinished: UnfinishedEntry;
+  readonly #unfinished: PartiallyAppliedEntry;
   readonly #history: CapturedHistory;
   readonly #leaseLimit: readonly TableRows['leaseLimit'][];
   readonly #imports: readonly TableRows['imports'][];

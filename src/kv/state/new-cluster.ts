@@ -16,7 +16,7 @@
 import { parseQueueKey } from '../../ops/queue-records.ts';
 import { invariant } from '../contract/assert.ts';
 import type { Revision } from '../contract/operation-and-query-types.ts';
-import { runToCompletion } from '../entry/unfinished-entry.ts';
+import { runToCompletion } from '../entry/partially-applied-entry.ts';
 import { abortImport } from '../imports/import-operations.ts';
 import type { KvState } from './state.ts';
 
@@ -28,7 +28,7 @@ export const MAX_FIRST_REVISION = 8e15;
 const ID_OFFSET_BITS = 62;
 
 /** Returns the first revision of a cluster that is restored at this time, given in milliseconds since 1970. */
-export function revisionOfTime(timeOfDayMs: number): Revision {
+export function revisionFromTimestamp(timeOfDayMs: number): Revision {
   return Math.floor((timeOfDayMs - REVISION_EPOCH_MS) * 1_000);
 }
 
@@ -42,7 +42,7 @@ export interface NewClusterIdentity {
 }
 
 /** What has become due by the age of a backup. */
-export interface DueCounts {
+export interface ExpiredCounts {
   readonly keys: number;
   readonly jobs: number;
 }
@@ -50,7 +50,7 @@ export interface DueCounts {
 export function resetStateForNewCluster(
   state: KvState,
   { revision, clusterId, ageMs }: NewClusterIdentity,
-): DueCounts {
+): ExpiredCounts {
   const { leases, sessions, history } = state.tables;
   const clusterTimeMs = state.clusterTimeMs + (ageMs ?? 0);
   invariant(
@@ -78,7 +78,11 @@ export function resetStateForNewCluster(
 }
 
 /** Deletes the keys that are due, and counts the jobs that are. The first leader moves those. */
-function expireUntil({ tables: { records } }: KvState, clusterTimeMs: number, revision: Revision): DueCounts {
+function expireUntil(
+  { tables: { records } }: KvState,
+  clusterTimeMs: number,
+  revision: Revision,
+): ExpiredCounts {
   const due = records.expiring.dueKeys(clusterTimeMs, records.expiring.size);
   const keys = due.filter((key) => parseQueueKey(key)?.dir !== 'delayed');
   for (const key of keys) records.remove(key, records.rowOf(key), revision);

@@ -21,7 +21,7 @@ import { SessionTable } from '../sessions/session-table.ts';
 import type { DrainReserve } from '../queues/drain-reserve.ts';
 import { SetDigest } from '../digest/set-digest.ts';
 import { hashScalars } from '../digest/state-hash.ts';
-import { UnfinishedEntry } from '../entry/unfinished-entry.ts';
+import { PartiallyAppliedEntry } from '../entry/partially-applied-entry.ts';
 import { ValueBlocks, type ValueReadMode } from '../rows/value-blocks.ts';
 import type { Meter } from '../cost/meter.ts';
 
@@ -59,7 +59,7 @@ export class KvState extends ApplyProgress {
   /**
    * The remaining work of a partly applied log entry. Finish it before applying the next entry or reading the state.
    */
-  readonly unfinished = new UnfinishedEntry(this.meter);
+  readonly unfinished = new PartiallyAppliedEntry(this.meter);
   /** See `StateMachine.sortKeysAt`. Not replicated. */
   sortKeysAtIndex = Number.POSITIVE_INFINITY;
 

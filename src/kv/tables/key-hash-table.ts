@@ -25,7 +25,7 @@ const MIN_LOAD_FACTOR = 0.15;
 export const MAX_ITEM: number = 2 ** 32 - 2;
 
 /** A callback that returns the key for a number stored in the hash table. */
-export type KeyOfItemCallback = (item: number) => string;
+export type KeyExtractor = (item: number) => string;
 
 export class KeyHashTable {
   readonly #seed: number;
@@ -33,7 +33,7 @@ export class KeyHashTable {
   readonly #shards: readonly HashShard[];
 
   /** `seed` is the 32-bit hash seed. Clients must not be able to guess it, or they could choose keys that collide. */
-  constructor(meter: Meter, seed: number, textOf: KeyOfItemCallback) {
+  constructor(meter: Meter, seed: number, textOf: KeyExtractor) {
     this.#meter = meter;
     this.#seed = seed;
     this.#shards = Array.from({ length: 1 << SHARD_BITS }, () => new HashShard(textOf));
@@ -74,12 +74,12 @@ export class KeyHashTable {
 
 /** One of the 256 parts of the hash table. Uses open addressing with linear probing. */
 class HashShard {
-  readonly #textOf: KeyOfItemCallback;
+  readonly #textOf: KeyExtractor;
   /** The slots, as pairs of hash and number. Numbers are stored plus one, so that a free slot is all zeros. */
   #cells = new Int32Array(MIN_SLOTS * CELLS);
   #count = 0;
 
-  constructor(textOf: KeyOfItemCallback) {
+  constructor(textOf: KeyExtractor) {
     this.#textOf = textOf;
   }
 

@@ -110,7 +110,7 @@ function extendTimeoutIfVotersSilent(core: RaftState, role: Candidate, now: Mill
  * - The connection to the leader is closed, so the leader is probably down.
  * - The leader's messages have been arriving late for several election timeouts, so they may be stale.
  */
-export function reasonToKeepLeader(core: RaftState, candidate: MemberId, now: Millis): string | null {
+export function voteRejectionReason(core: RaftState, candidate: MemberId, now: Millis): string | null {
   if (core.role.kind === 'leader') return 'this node is the leader';
   if (core.leader === null || core.leader === candidate || core.linksDown.has(core.leader)) return null;
   if (now < core.graceUntil) return 'process was paused; leader messages are pending';
@@ -130,7 +130,7 @@ export function reasonToKeepLeader(core: RaftState, candidate: MemberId, now: Mi
 export function onPreVote(core: RaftState, message: PreVote, now: Millis): void {
   const { term, from: peer } = message;
   const leaderReason =
-    term > core.term ? reasonToKeepLeader(core, peer, now) : `already in term ${core.term}`;
+    term > core.term ? voteRejectionReason(core, peer, now) : `already in term ${core.term}`;
   const mayHelp = leaderReason === null;
   const rejection = leaderReason ?? reasonCandidateLogIsStale(core, message.last);
   const granted = rejection === null;

@@ -2,7 +2,7 @@ import type { Millis } from '../../base/clock.ts';
 import { deferCampaignToOtherNode } from './campaign-timer.ts';
 import type { RaftState, Leader } from '../state/raft-state.ts';
 import { isRemovalCommitted } from '../members/reconfigure.ts';
-import { leaderStallDeadline, timeoutNowDueAt } from './wake-deadlines.ts';
+import { leaderStallDeadline, timeoutNowDeadline } from './wake-deadlines.ts';
 import { becomeFollower } from './role-transitions.ts';
 import type { MemberId, RequestRef } from '../contract/types.ts';
 
@@ -65,7 +65,7 @@ function bestTransferTarget(core: RaftState, leader: Leader, now: Millis): Membe
  */
 export function sendTimeoutNow(core: RaftState, leader: Leader, now: Millis): void {
   const { transfer } = core;
-  if (transfer === null || now < timeoutNowDueAt(core, leader, transfer)) return;
+  if (transfer === null || now < timeoutNowDeadline(core, leader, transfer)) return;
   transfer.timeoutNowSentAt = now;
   core.outbox.push({
     type: 'timeoutNow',

@@ -1,6 +1,6 @@
 import type { Millis } from '../../base/clock.ts';
 import type { RaftState, PendingPull } from '../state/raft-state.ts';
-import { reasonToKeepLeader } from './election.ts';
+import { voteRejectionReason } from './election.ts';
 import type { Entry } from '../contract/entry.ts';
 import { requestFetch } from '../state/fetches.ts';
 import type { PullRequest } from '../contract/message.ts';
@@ -11,7 +11,7 @@ import type { MemberId, LogPosition } from '../contract/types.ts';
  * state. A node that hears from a leader ignores the request, because the leader will send the entries.
  */
 export function onPullRequest(core: RaftState, message: PullRequest, now: Millis): void {
-  if (reasonToKeepLeader(core, message.from, now) !== null) return;
+  if (voteRejectionReason(core, message.from, now) !== null) return;
   const after = message.after;
   // Find the last position at or before `asked` at which the two logs can match.
   const prev = core.log.lastWithTermAtMost(after.index, after.term);

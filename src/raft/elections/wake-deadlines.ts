@@ -22,12 +22,12 @@ export function nextWakeAt(core: RaftState, now: Millis): Millis {
   for (const peer of role.peers.values()) {
     at = Math.min(at, peer.sentAt + heartbeatMs);
     if (peer.commitNotificationDueAt < at && canAnnounceCommit(core, peer)) at = peer.commitNotificationDueAt;
-    if (peer.readSeqSent < role.reads.latest) at = Math.min(at, askAllPeersForReadAt(core, role, now));
+    if (peer.readSeqSent < role.reads.latest) at = Math.min(at, readIndexBroadcastDeadline(core, role, now));
   }
   at = Math.min(at, Math.max(role.quorumDeadline, core.graceUntil));
   return Math.min(
     at,
-    core.transfer === null ? leaderStallDeadline(core, role) : timeoutNowDueAt(core, role, core.transfer),
+    core.transfer === null ? leaderStallDeadline(core, role) : timeoutNowDeadline(core, role, core.transfer),
   );
 }
 
@@ -37,7 +37,7 @@ function canAnnounceCommit({ log }: RaftState, peer: Progress): boolean {
 }
 
 /** Returns when the leader next sends `timeoutNow`; Infinity while the target of the transfer lacks entries. */
-export function timeoutNowDueAt(
+export function timeoutNowDeadline(
   { log, options }: RaftState,
   leader: Leader,
   transfer: LeadershipTransfer,
@@ -47,7 +47,7 @@ export function timeoutNowDueAt(
 }
 
 /** Returns when the leader asks all remaining peers to confirm a read, if the peers asked first have not responded. */
-export function askAllPeersForReadAt({ options }: RaftState, leader: Leader, now: Millis): Millis {
+export function readIndexBroadcastDeadline({ options }: RaftState, leader: Leader, now: Millis): Millis {
   return leader.reads.pendingSince(now) + (options.readHedgeMs ?? 0);
 }
 

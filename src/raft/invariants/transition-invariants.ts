@@ -1,7 +1,7 @@
 import { invariant } from '../contract/assert.ts';
 import type { RaftState } from '../state/raft-state.ts';
 import type { Role } from '../contract/io.ts';
-import { highestValueReachedByQuorum } from '../members/quorum.ts';
+import { highestQuorumValue } from '../members/quorum.ts';
 import type { LogIndex, MemberId, Term } from '../contract/types.ts';
 
 /** A copy of parts of the state, taken before a step so that it can be compared with the state after the step. */
@@ -62,7 +62,7 @@ export function checkCommitIsOnQuorum(
   { role, committed, log, id, writes }: RaftState,
 ): void {
   if (role.kind !== 'leader' || committed === before.committed) return;
-  const quorumIndex = highestValueReachedByQuorum(log.membership, (each) =>
+  const quorumIndex = highestQuorumValue(log.membership, (each) =>
     each === id ? writes.durable.index : (role.peers.get(each)?.maxMatch ?? 0),
   );
   invariant(committed <= quorumIndex, 'entries that a leader commits must be durable on a quorum');

@@ -13,10 +13,7 @@ import type { MemberId } from '../contract/types.ts';
  * The values are deliberately sorted on every call, which is cheap for at most 15 values. In openraft, a bug in an
  * incrementally sorted list committed entries without a quorum (issue 1802).
  */
-export function highestValueReachedByQuorum(
-  membership: Membership,
-  valueOf: (id: MemberId) => number,
-): number {
+export function highestQuorumValue(membership: Membership, valueOf: (id: MemberId) => number): number {
   return Math.min(
     highestValueReachedByMajority(membership.voters, valueOf),
     highestValueReachedByMajority(membership.outgoing, valueOf),

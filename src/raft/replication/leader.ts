@@ -5,7 +5,7 @@ import type { RaftInput, ProposalRejectionReason } from '../contract/io.ts';
 import type { AppendRejected, AppendResponse } from '../contract/message.ts';
 import { commitThrough } from '../state/commit.ts';
 import type { Progress } from '../state/progress.ts';
-import { highestValueReachedByQuorum } from '../members/quorum.ts';
+import { highestQuorumValue } from '../members/quorum.ts';
 import { advanceMembershipChange } from '../members/reconfigure.ts';
 import { becomeFollower } from '../elections/role-transitions.ts';
 import { stepDownIfRemovedOrStalled } from '../elections/leadership-transfer.ts';
@@ -34,7 +34,7 @@ export function checkQuorum(core: RaftState, leader: Leader, now: Millis): void 
 
 /** Returns the latest time at which a quorum is known to have been alive. */
 export function lastQuorumContactAt(core: RaftState, leader: Leader, now: Millis): Millis {
-  return highestValueReachedByQuorum(core.log.membership, (id) =>
+  return highestQuorumValue(core.log.membership, (id) =>
     id === core.id ? now : (leader.peers.get(id)?.contactAt ?? -Infinity),
   );
 }
@@ -121,7 +121,7 @@ function onAppendRejected(core: RaftState, peer: Progress, rejection: AppendReje
  * counts once it is durable.
  */
 export function advanceCommit(core: RaftState, leader: Leader, now: Millis): void {
-  const index = highestValueReachedByQuorum(core.log.membership, (id) =>
+  const index = highestQuorumValue(core.log.membership, (id) =>
     id === core.id ? core.writes.durable.index : (leader.peers.get(id)?.match ?? 0),
   );
   if (index > leader.quorumMatch) {
@@ -206,7 +206,7 @@ export function startReadIndex(core: RaftState, { ref, awaitedBy = null }: ReadI
 
 function releaseConfirmedReads(core: RaftState, leader: Leader): void {
   if (leader.reads.pending === 0) return;
-  const confirmed = highestValueReachedByQuorum(core.log.membership, (id) =>
+  const confirmed = highestQuorumValue(core.log.membership, (id) =>
     id === core.id ? leader.reads.latest : (leader.peers.get(id)?.readSeq ?? 0),
   );
   for (const { ref, index } of leader.reads.takeConfirmed(confirmed, core.committed)) {

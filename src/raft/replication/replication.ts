@@ -2,7 +2,7 @@ import type { Millis } from '../../base/clock.ts';
 import type { Entry } from '../contract/entry.ts';
 import { NONE } from '../contract/io.ts';
 import type { LogIndex, MemberId } from '../contract/types.ts';
-import { askAllPeersForReadAt } from '../elections/wake-deadlines.ts';
+import { readIndexBroadcastDeadline } from '../elections/wake-deadlines.ts';
 import { entryBytes } from '../log/entry-tail.ts';
 import { isQuorum, isVoter } from '../members/quorum.ts';
 import { knownClusterTimeMs } from '../state/cluster-time.ts';
@@ -182,7 +182,7 @@ export function cancelCompactedFetches(core: RaftState): void {
  *   5 nodes, A leads     B and C responded last: asked immediately        D and E: asked after `readHedgeMs`
  */
 function shouldConfirmRead(core: RaftState, leader: Leader, peer: Progress, now: Millis): boolean {
-  if (now >= askAllPeersForReadAt(core, leader, now)) return true;
+  if (now >= readIndexBroadcastDeadline(core, leader, now)) return true;
   return leader.reads.hasUnsent && isInMostResponsiveQuorum(core, leader, peer);
 }
 

@@ -8,7 +8,7 @@ import {
   storedJobId,
   workerIdOf,
 } from '../../ops/queue-records.ts';
-import { MAX_BYTES_PER_TAKE, MAX_JOBS_PER_TAKE, maxClaimsOf } from '../../ops/queues.ts';
+import { MAX_BYTES_PER_TAKE, MAX_JOBS_PER_TAKE, maxClaimsPerWorker } from '../../ops/queues.ts';
 import type { KvRecord } from '../../ops/records.ts';
 import { recordsOfLease } from './leases.ts';
 import type { OperationModels } from './operation-model.ts';
@@ -110,7 +110,7 @@ function endAndClaim(
   const claims = (): string[] =>
     draft.ids(`${queue}running/`).filter((id) => draft.get(`${queue}running/${id}`)?.lease === lease);
   const earlier = new Set(claims());
-  const maxJobs = Math.min(request.maxJobs, maxClaimsOf(request.key) - earlier.size + endOf.size);
+  const maxJobs = Math.min(request.maxJobs, maxClaimsPerWorker(request.key) - earlier.size + endOf.size);
   const first = draft.ids(`${queue}waiting/`).slice(0, Math.min(maxJobs, MAX_JOBS_PER_TAKE));
   const candidates = first.filter((id) => !endOf.has(id));
   const { jobs, isBlocked } = claimJobs(draft, queue, candidates, request);

@@ -1,7 +1,7 @@
 /**
  * A client that sends large requests, each of which writes, compares, reads or deletes about a hundred keys. It also
  * lets leases with that many keys expire. This tests requests that a node executes in steps, over several event-loop
- * turns, while other requests wait (src/kv/entry/unfinished-entry.ts, src/server/loop/writes/long-writes.ts). After the
+ * turns, while other requests wait (src/kv/entry/partially-applied-entry.ts, src/server/loop/writes/long-writes.ts). After the
  * faults have stopped, the client sends a final read through the same SDK instance, to check that the SDK has
  * recovered.
  *

@@ -12,7 +12,7 @@ import { Cluster } from '../../support/harness/cluster.mjs';
 import { waitFor } from '../../support/harness/wait-for.mjs';
 import type { AccessChange } from '../../../src/kv/access/changes.ts';
 import { tokenIdOf } from '../../../src/kv/access/credentials.ts';
-import { differenceOf } from '../../../src/kv/access/difference.ts';
+import { diffRules } from '../../../src/kv/access/difference.ts';
 import { type AccessRules, NO_RULES } from '../../../src/kv/access/rules.ts';
 import { hashToken } from '../../../src/server/access/authentication/tokens.ts';
 import { parseRulesFile, rulesOfFile } from '../../../src/server/access/authorization/rules-parser.ts';
@@ -138,7 +138,7 @@ export class SecuredNode implements AsyncDisposable {
   async setRules(file: string): Promise<void> {
     const holders = TOKENS.map((each) => `user ${each}\ntoken ${each} ${hashToken(tokenOf(each))}\n`);
     const rules = rulesOfFile(parseRulesFile(`${holders.join('')}${file}`, 'rules'), this.#rules);
-    await this.#change(differenceOf(this.#rules, rules));
+    await this.#change(diffRules(this.#rules, rules));
     this.#rules = rules;
   }
 

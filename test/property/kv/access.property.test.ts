@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { AccessTable } from '../../../src/kv/access/access-table.ts';
 import { encodeChanges } from '../../../src/kv/access/change-codec.ts';
 import type { AccessChange } from '../../../src/kv/access/changes.ts';
-import { differenceOf } from '../../../src/kv/access/difference.ts';
+import { diffRules } from '../../../src/kv/access/difference.ts';
 import { KeyRangeSet } from '../../../src/kv/access/key-ranges.ts';
 import { GrantedPermissions } from '../../../src/kv/access/permissions.ts';
 import { NO_RULES, targetOf } from '../../../src/kv/access/rules.ts';
@@ -46,7 +46,7 @@ function expectExactTotals(table: AccessTable): void {
   const restored = new AccessTable(new Meter());
   for (const row of [...table.pages()].flat()) restored.restore(row);
   expect(restored.digest.toHex()).toBe(table.digest.toHex());
-  expect(table.current.bytes).toBe(encodeChanges(differenceOf(NO_RULES, table.current.rules)).length);
+  expect(table.current.bytes).toBe(encodeChanges(diffRules(NO_RULES, table.current.rules)).length);
 }
 
 test('after any accepted and rejected changes, digest and size are those of the same rules built from none', () => {

@@ -2,7 +2,7 @@ import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { AccessChange } from '../../../src/kv/access/changes.ts';
 import { applyChanges } from '../../../src/kv/access/rules-draft.ts';
-import { differenceOf } from '../../../src/kv/access/difference.ts';
+import { diffRules } from '../../../src/kv/access/difference.ts';
 import { type AccessRules, type Grant, NO_RULES } from '../../../src/kv/access/rules.ts';
 import { prefixTextRange } from '../../../src/kv/tables/key-text.ts';
 import {
@@ -69,7 +69,7 @@ test('applying what export has printed changes nothing', () => {
   fc.assert(
     fc.property(rules, (present) => {
       const text = formatRules(present, { withCredentials: true }).join('\n');
-      expect(differenceOf(present, rulesOfFile(parseRulesFile(text, 'export'), present))).toEqual([]);
+      expect(diffRules(present, rulesOfFile(parseRulesFile(text, 'export'), present))).toEqual([]);
     }),
   );
 });
@@ -77,7 +77,7 @@ test('applying what export has printed changes nothing', () => {
 test('the difference of two versions leads from one to the other', () => {
   fc.assert(
     fc.property(rules, rules, (from, to) => {
-      expect(differenceOf(after(from, differenceOf(from, to)), to)).toEqual([]);
+      expect(diffRules(after(from, diffRules(from, to)), to)).toEqual([]);
     }),
   );
 });
@@ -87,7 +87,7 @@ test('a file that does not mention credentials keeps passwords, tokens and revoc
   const text = `user a password ${hash}\nuser b\ntoken a ${'a'.repeat(64)}\ntoken b ${'b'.repeat(64)}\nrevoked 00:1f`;
   const present = rulesOfFile(parseRulesFile(text, 'old'), SECURED);
   expect([...present.revokedSerials]).toEqual(['1F']);
-  expect(differenceOf(present, rulesOfFile(parseRulesFile('user a', 'new'), present))).toEqual([
+  expect(diffRules(present, rulesOfFile(parseRulesFile('user a', 'new'), present))).toEqual([
     { type: 'revokeToken', id: 'b'.repeat(16) },
     { type: 'deleteUser', user: 'b' },
   ]);

@@ -314,7 +314,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     effect:
       'When a lease ends, each of its keys is deleted at a separate revision, so reads and watches see a part of them.',
     file: 'src/kv/leases/lease-operations.ts',
-    find: 'if (size > 0) endKeys(state, keys.keys(ALL_KEYS, size));',
+    find: 'if (size > 0) deleteExpiredKeys(state, keys.keys(ALL_KEYS, size));',
     replace: `for (const text of keys.keys(ALL_KEYS, size)) {
     state.startNewRevision();
     Array.from(state.tables.records.removeKeys([text], state.allocateRevision()));
@@ -326,7 +326,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     effect:
       'With access rules, a principal can use the leases of others. It ends them, and with them deletes keys that it may not write.',
     file: 'src/kv/leases/lease-operations.ts',
-    find: 'lease === null || !maySeeLease(state, lease)',
+    find: 'lease === null || !canViewLease(state, lease)',
     replace: 'lease === null',
     detector: { test: 'test/property/server/authorization.property.test.ts' },
   },

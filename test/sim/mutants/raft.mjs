@@ -265,7 +265,7 @@ export const RAFT = [
     effect:
       'A leader answers reads without confirming its leadership. If it was replaced without noticing, it returns old values.',
     file: 'src/raft/replication/leader.ts',
-    find: 'const confirmed = highestValueReachedByQuorum(core.log.membership, (id) => id === core.id ? leader.reads.latest : (leader.peers.get(id)?.readSeq ?? 0), );',
+    find: 'const confirmed = highestQuorumValue(core.log.membership, (id) => id === core.id ? leader.reads.latest : (leader.peers.get(id)?.readSeq ?? 0), );',
     replace: 'const confirmed = leader.reads.latest;',
     detector: { test: 'test/unit/raft/read-index.test.ts' },
   },

@@ -9,7 +9,7 @@ import {
   requiredPermissionsForQuery,
 } from '../../../src/kv/access/required-permissions.ts';
 import type { AnyQuery, Operation } from '../../../src/kv/contract/operation-and-query-types.ts';
-import { runToCompletion } from '../../../src/kv/entry/unfinished-entry.ts';
+import { runToCompletion } from '../../../src/kv/entry/partially-applied-entry.ts';
 import { type FieldTypes, isWrite, SPECS } from '../../../src/ops/index.ts';
 import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
 import { decodeOperation, encodeOperation } from '../../../src/wire/operations/operation-codec.ts';

@@ -5,8 +5,8 @@ import { parseJobState, storedJobId } from '../../../src/ops/queue-records.ts';
 import {
   MAX_BYTES_PER_TAKE,
   MAX_CLAIMS,
-  MAX_WOKEN_WEIGHT,
-  maxClaimsOf,
+  MAX_WAKEUP_WEIGHT,
+  maxClaimsPerWorker,
   WAKE_TIMEOUT_MS,
 } from '../../../src/ops/queues.ts';
 import { decodeOperation, encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
@@ -191,7 +191,9 @@ test('a worker at its claim limit is blocked until it finishes a job', () => {
   const [store, key] = [withLeases(1n), LONG_QUEUE];
   store.run(...Array.from({ length: 600 }, () => push({ key })));
   const responses = store.run(...[1, 2, 3, 4, 5, 6].map((number) => take(1n, number, { key, maxJobs: 128 })));
-  expect(responses.flatMap((each) => ('items' in each ? each.items : [])).length).toBe(maxClaimsOf(key));
+  expect(responses.flatMap((each) => ('items' in each ? each.items : [])).length).toBe(
+    maxClaimsPerWorker(key),
+  );
   expect(responses.at(-1)).toMatchObject({ isBlocked: true, isIdle: false });
   const next = take(1n, 7, { key, maxJobs: 128, ends: [end(FIRST, 'done')] });
   expect(store.response(next)).toMatchObject({ items: { length: 1 } });
@@ -245,14 +247,14 @@ test('idle workers cannot use up the reserve of a full store, and revoking their
   store.run(push());
   machine.setSpace('full');
   let id = 1n;
-  for (; id < 1_000n && machine.restrictTake(idleTake(id), principal) !== null; id += 1n)
+  for (; id < 1_000n && machine.restrictQueueTake(idleTake(id), principal) !== null; id += 1n)
     store.run({ type: 'leaseGrant', id, ttlMs: 1_000 }, idleTake(id));
   expect(id).toBeLessThan(1_000n);
-  expect(machine.restrictTake(idleTake(1n, 2), principal)).toMatchObject({ maxJobs: 0 });
-  expect(machine.restrictTake(idleTake(id), 'user:other')).toMatchObject({ maxJobs: 1 });
-  expect(machine.restrictTake(take(id, 1), principal)).toMatchObject({ maxJobs: 1 });
+  expect(machine.restrictQueueTake(idleTake(1n, 2), principal)).toMatchObject({ maxJobs: 0 });
+  expect(machine.restrictQueueTake(idleTake(id), 'user:other')).toMatchObject({ maxJobs: 1 });
+  expect(machine.restrictQueueTake(take(id, 1), principal)).toMatchObject({ maxJobs: 1 });
   store.run({ type: 'leaseRevoke', id: 1n }, push());
-  expect(machine.restrictTake(idleTake(id), principal)).not.toBeNull();
+  expect(machine.restrictQueueTake(idleTake(id), principal)).not.toBeNull();
 });
 
 test('the retries of one queue do not stop another queue from draining a full store', () => {
@@ -263,13 +265,13 @@ test('the retries of one queue do not stop another queue from draining a full st
   machine.setSpace('full');
   for (
     let number = 1;
-    machine.restrictTake(take(1n, number, { key }), principal)?.maxJobs === 1;
+    machine.restrictQueueTake(take(1n, number, { key }), principal)?.maxJobs === 1;
     number += 1
   ) {
     expect(number).toBeLessThan(1_200);
     store.run(take(1n, number, { key, ends: [end(storedJobId(number, 0), 'failed')] }));
   }
-  expect(machine.restrictTake(take(2n, 1), principal)).toMatchObject({ maxJobs: 1 });
+  expect(machine.restrictQueueTake(take(2n, 1), principal)).toMatchObject({ maxJobs: 1 });
 });
 
 test('a cascade of wake-ups adds a bounded amount of data', () => {
@@ -280,7 +282,7 @@ test('a cascade of wake-ups adds a bounded amount of data', () => {
   );
   for (const round of [1, 2]) store.runAt(round * WAKE_TIMEOUT_MS, { type: 'keyExpire', limit: 1e6 });
   expect(count(store, 'idle')).toBe(0);
-  expect(store.machine.keyCount, 'the two keys of the job, and woken/ keys').toBe(2 + MAX_WOKEN_WEIGHT / 32);
+  expect(store.machine.keyCount, 'the two keys of the job, and woken/ keys').toBe(2 + MAX_WAKEUP_WEIGHT / 32);
 });
 
 test('no write can give a woken/ key a TTL', () => {
@@ -302,6 +304,6 @@ test('no write can give a woken/ key a TTL', () => {
 test('a full store keeps only the beginning of an error', () => {
   const failure = bytes(JSON.stringify({ error: 'e'.repeat(500), stack: 'at' }));
   const ends = [{ ...end(FIRST, 'failed'), failure }];
-  const restricted = new Store().machine.restrictTake(take(1n, 2, { ends }), 'node');
+  const restricted = new Store().machine.restrictQueueTake(take(1n, 2, { ends }), 'node');
   expect(restricted?.ends.map((each) => text(each.failure))).toEqual([`{"error":"${'e'.repeat(100)}"}`]);
 });

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import {
   isQuorum as isQuorumInCore,
-  highestValueReachedByQuorum,
+  highestQuorumValue,
   tallyVotes,
 } from '../../../src/raft/members/quorum.ts';
 import type { MemberId, Membership } from '../../../src/raft/index.ts';
@@ -39,13 +39,13 @@ function* assignments(values: readonly number[]): Generator<ReadonlyMap<MemberId
   }
 }
 
-test('highestValueReachedByQuorum returns the highest value that a quorum has reached, for simple and joint memberships', () => {
+test('highestQuorumValue returns the highest value that a quorum has reached, for simple and joint memberships', () => {
   const values = [0, 3, 7, 8];
   for (const membership of memberships()) {
     for (const progress of assignments(values)) {
       const reached = (value: number) => (id: MemberId) => (progress.get(id) ?? 0) >= value;
       const naive = values.findLast((value) => isQuorum(membership, reached(value)));
-      const actual = highestValueReachedByQuorum(membership, (id) => progress.get(id) ?? 0);
+      const actual = highestQuorumValue(membership, (id) => progress.get(id) ?? 0);
       if (actual !== naive)
         expect({ membership, progress, actual }).toEqual({ membership, progress, actual: naive });
     }

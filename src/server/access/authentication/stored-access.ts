@@ -4,7 +4,7 @@
  */
 import { AccessState } from '../../../kv/access/access-state.ts';
 import { decodeChanges, encodeChanges } from '../../../kv/access/change-codec.ts';
-import { pagesOfRules } from '../../../kv/access/difference.ts';
+import { paginateRules } from '../../../kv/access/difference.ts';
 import { applyChanges } from '../../../kv/access/rules-draft.ts';
 import { NO_RULES } from '../../../kv/access/rules.ts';
 import { type AccessRecord, decodeAccessRecord } from '../../../storage/index.ts';
@@ -87,7 +87,7 @@ export class StoredAccess {
   async #save({ state, logId, term }: AppliedRules): Promise<void> {
     const { clock, save } = this.#parts;
     const pages: Uint8Array[] = [];
-    for (const page of pagesOfRules(state.rules)) {
+    for (const page of paginateRules(state.rules)) {
       if (pages.length > 0) await new Promise<void>((resolve) => void clock.endOfTurn(resolve));
       pages.push(encodeChanges(page));
     }

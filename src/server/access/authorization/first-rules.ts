@@ -1,7 +1,7 @@
 /** The rules with which `quorate init --access` bootstraps a cluster. */
 import { encodeChanges } from '../../../kv/access/change-codec.ts';
 import { applyChanges } from '../../../kv/access/rules-draft.ts';
-import { differenceOf } from '../../../kv/access/difference.ts';
+import { diffRules } from '../../../kv/access/difference.ts';
 import { NO_RULES } from '../../../kv/access/rules.ts';
 import { MAX_FIRST_RULES_BYTES } from '../../../wire/defaults.ts';
 import { QuorateError } from '../../../wire/errors.ts';
@@ -13,7 +13,7 @@ import { parseRulesFile, rulesOfFile } from './rules-parser.ts';
  */
 export function encodeFirstRules(text: string, { hasTls }: { readonly hasTls: boolean }): string {
   const wanted = rulesOfFile(parseRulesFile(text, 'the rules'), { ...NO_RULES, usesTls: hasTls });
-  const changes = differenceOf(NO_RULES, wanted);
+  const changes = diffRules(NO_RULES, wanted);
   const result = applyChanges(NO_RULES, changes);
   if ('reason' in result) {
     const message = `cluster not bootstrapped: ${result.reason}${result.subject === '' ? '' : ` (${result.subject})`}`;

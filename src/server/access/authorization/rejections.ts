@@ -1,6 +1,6 @@
 /** Why a request is rejected, and the words for a rejection by the access rules. */
 import type { AccessPermission } from '../../../kv/access/required-permissions.ts';
-import { codeOfDenial, type Denial } from '../../../kv/access/permissions.ts';
+import { denialErrorCode, type Denial } from '../../../kv/access/permissions.ts';
 import { type Sender, userNameOf } from '../../../kv/contract/principal.ts';
 import { keyAfter, prefixTextRange, type TextRange } from '../../../kv/tables/key-text.ts';
 import type { ErrorCode, ErrorDetails } from '../../../wire/errors.ts';
@@ -22,7 +22,7 @@ export const DENIAL_DETAILS: ErrorDetails = {
 /** Returns null if `denial` is null. */
 export function describeDenial({ principal }: Sender, denial: Denial | null): RequestRejection | null {
   if (denial === null) return null;
-  const [code, user] = [codeOfDenial(denial), userNameOf(principal)];
+  const [code, user] = [denialErrorCode(denial), userNameOf(principal)];
   switch (denial.type) {
     case 'anonymous':
       return { code, message: 'authentication is required' };

@@ -1,6 +1,6 @@
 /** Sends the results or errors of reads to clients. */
 import type { AnyQueryResult } from '../../../kv/contract/operation-and-query-types.ts';
-import type { Resumable } from '../../../kv/entry/unfinished-entry.ts';
+import type { Resumable } from '../../../kv/entry/partially-applied-entry.ts';
 import type { StateMachine } from '../../../kv/state-machine.ts';
 import type { Raft } from '../../../raft/raft.ts';
 import { QuorateError } from '../../../wire/errors.ts';

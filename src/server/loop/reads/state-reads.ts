@@ -5,7 +5,7 @@
 import type { Millis } from '../../../base/clock.ts';
 import type { AnyQueryResult } from '../../../kv/contract/operation-and-query-types.ts';
 import type { StateMachine } from '../../../kv/state-machine.ts';
-import type { Resumable } from '../../../kv/entry/unfinished-entry.ts';
+import type { Resumable } from '../../../kv/entry/partially-applied-entry.ts';
 import type { ReadLevel } from '../../../wire/messages/client-protocol.ts';
 import { ResponseThrottle } from './response-throttle.ts';
 import { LongReads } from './long-reads.ts';

@@ -15,7 +15,7 @@ import type { Bytes, Operation, TxnStep } from '../../../kv/contract/operation-a
 import { keyToLatin1 } from '../../../kv/tables/key-text.ts';
 import { parseQueueKey } from '../../../ops/queue-records.ts';
 import { touchedKeysOf } from '../../../ops/touched-keys.ts';
-import { membersOf, highestValueReachedByQuorum, votersOf } from '../../../raft/members/quorum.ts';
+import { membersOf, highestQuorumValue, votersOf } from '../../../raft/members/quorum.ts';
 import type { Raft } from '../../../raft/raft.ts';
 import type { MemberId, RequestRef } from '../../../raft/contract/types.ts';
 import {
@@ -136,10 +136,7 @@ export class PressureTracker {
 
   /** Whether the other nodes that are connected and have enough space form a majority without this node. */
   get hasQuorumWithoutSelf(): boolean {
-    return (
-      highestValueReachedByQuorum(this.#raft.membership, (id) => (this.#isConnectedWithSpace(id) ? 1 : 0)) ===
-      1
-    );
+    return highestQuorumValue(this.#raft.membership, (id) => (this.#isConnectedWithSpace(id) ? 1 : 0)) === 1;
   }
 
   /** Whether the peer is connected to this node. */
@@ -180,7 +177,7 @@ export class PressureTracker {
       return `${this.#rejection}, and the reserve for new leases is exhausted`;
     if (operation.type !== 'queueTake')
       return mayGrowStore(operation, this.#keyExists) ? this.#rejection : request;
-    const take = this.#machine.restrictTake(operation, request.principal);
+    const take = this.#machine.restrictQueueTake(operation, request.principal);
     if (take === null) return `${this.#rejection}, and the reserve for new queue workers is exhausted`;
     const encoded = encodeOperation(take);
     return {
@@ -205,7 +202,7 @@ export class PressureTracker {
     const { membership } = this.#raft;
     const gone = this.#longDisconnected(votersOf(membership), now);
     const unable = new Set([...this.membersUnderPressure, ...gone]);
-    const isFull = highestValueReachedByQuorum(membership, (id) => (unable.has(id) ? 0 : 1)) === 0;
+    const isFull = highestQuorumValue(membership, (id) => (unable.has(id) ? 0 : 1)) === 0;
     this.#setRejection(isFull ? this.#pressureMessage(gone) : null);
     if (this.#own.size > 0 && !isFull && this.#view.isLeader) this.#transferLeadership(now);
   }
@@ -260,7 +257,7 @@ export class PressureTracker {
 /**
  * Whether the operation may increase the amount of stored data: it writes a key, in any branch. A write that keeps
  * the size of a record, such as an increment, counts only if its key is missing. Operations on leases, sessions and
- * fenced prefixes do not count, because these are small and have their own limits. So do takes (`restrictTake`).
+ * fenced prefixes do not count, because these are small and have their own limits. So do takes (`restrictQueueTake`).
  */
 export function mayGrowStore(operation: Operation | TxnStep, exists: (key: Bytes) => boolean): boolean {
   if (operation.type === 'importBatch') return operation.records.length > 0;

@@ -1,6 +1,6 @@
 /** `GET /v1/access`: sends the access rules in pieces, because they may have thousands of users. */
 import { ROUTES } from '../../../admin/routes.ts';
-import { pagesOfRules } from '../../../kv/access/difference.ts';
+import { paginateRules } from '../../../kv/access/difference.ts';
 import type { AccessState } from '../../../kv/access/access-state.ts';
 import type { HttpExchange } from './exchange.ts';
 import { parseQuery } from '../../../admin/params.ts';
@@ -17,7 +17,7 @@ export async function sendAccess({ response, url, admin, caller, bodies }: HttpE
 
 function* piecesOfAccess({ revision, rules }: AccessState): Iterable<Uint8Array> {
   let before = `{"revision":${revision},"changes":[`;
-  for (const page of pagesOfRules(rules)) {
+  for (const page of paginateRules(rules)) {
     yield Buffer.from(before + JSON.stringify(page).slice(1, -1));
     before = ',';
   }

@@ -3,14 +3,14 @@
  * The caller supplies the directories, random bytes and the time of day, so the simulator runs the same code.
  */
 import {
-  type DueCounts,
+  type ExpiredCounts,
   MAX_FIRST_REVISION,
   type Revision,
-  revisionOfTime,
+  revisionFromTimestamp,
   type StateMachine,
 } from '../../../kv/index.ts';
 import { encodeChanges } from '../../../kv/access/change-codec.ts';
-import { pagesOfRules } from '../../../kv/access/difference.ts';
+import { paginateRules } from '../../../kv/access/difference.ts';
 import type { MemberRecord, Membership } from '../../../raft/contract/membership.ts';
 import { type DataDirectory, logIdOf, SNAPSHOT_CHUNK_BYTES } from '../../../storage/index.ts';
 import type { SnapshotManifest, SnapshotStore, SnapshotWriter } from '../../../storage/index.ts';
@@ -54,7 +54,7 @@ export interface RestoredCluster {
   readonly start: SnapshotManifest;
   /** The age of the backup; undefined if it is unknown. */
   readonly ageMs: number | undefined;
-  readonly due: DueCounts;
+  readonly due: ExpiredCounts;
 }
 
 /**
@@ -91,8 +91,8 @@ export function ageOfBackup(stateAtMs: number | undefined, timeOfDayMs: number):
   // A time before 2026, or too late for a revision, comes from a wrong clock. It would end every key.
   if (
     stateAtMs === undefined ||
-    revisionOfTime(stateAtMs) < 0 ||
-    revisionOfTime(timeOfDayMs) > MAX_FIRST_REVISION
+    revisionFromTimestamp(stateAtMs) < 0 ||
+    revisionFromTimestamp(timeOfDayMs) > MAX_FIRST_REVISION
   )
     return undefined;
   return Math.max(0, Math.floor(timeOfDayMs - stateAtMs));
@@ -103,7 +103,7 @@ export function firstRevision(
   old: Revision,
   { timeOfDayMs, bumpRevision }: Pick<RestoreOptions, 'timeOfDayMs' | 'bumpRevision'>,
 ): Revision {
-  const ofTime = revisionOfTime(timeOfDayMs);
+  const ofTime = revisionFromTimestamp(timeOfDayMs);
   const isClockPlausible = ofTime > old && ofTime <= MAX_FIRST_REVISION;
   if (bumpRevision !== undefined) {
     const bumped = old + bumpRevision;
@@ -146,7 +146,7 @@ async function writeDirectories(
   const start = await writeFirstSnapshot(stores, { clusterId: genesis.clusterId, term, membership }, restore);
   const { last } = start;
   const { rules, revision, isInitial } = restore.machine.access;
-  const pages = Array.from(pagesOfRules(rules), encodeChanges);
+  const pages = Array.from(paginateRules(rules), encodeChanges);
   for (const directory of directories) {
     if (!isInitial) await directory.saveAccess({ logId: logIdOf(directory.identity), term, revision, pages });
     const { baseIndex } = await directory.openLog(membership);

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { AccessState } from '../../../../src/kv/access/access-state.ts';
-import { differenceOf } from '../../../../src/kv/access/difference.ts';
+import { diffRules } from '../../../../src/kv/access/difference.ts';
 import { NO_RULES } from '../../../../src/kv/access/rules.ts';
 import { NodeAccess } from '../../../../src/server/access/authentication/node-access.ts';
 import {
@@ -45,7 +45,7 @@ async function fileOf(rules: AppliedRules): Promise<Uint8Array> {
 
 test('a restarted node has its rules before it has a state', async () => {
   const { access } = start(await fileOf(applied(5)));
-  expect(differenceOf(access.state?.rules ?? NO_RULES, RULES)).toEqual([]);
+  expect(diffRules(access.state?.rules ?? NO_RULES, RULES)).toEqual([]);
   const recover = (credential: string) =>
     access.check({ principal: 'user:root', credential }, { permission: 'all' }, 'recover');
   expect(recover('root:1F')).toMatchObject({ code: 'UNAUTHENTICATED' });

@@ -20,7 +20,7 @@ export function runToCompletion<T extends object>(work: Resumable<T>): T {
  * consider a node dead if it blocked that long. So an entry is applied in small steps, with other work in between. Code
  * that reads the state must call `finish` first.
  */
-export class UnfinishedEntry {
+export class PartiallyAppliedEntry {
   /** What all entries have read and written. */
   readonly tally = new Tally();
   readonly #meter: Meter;
