@@ -108,7 +108,7 @@ export const TLS_FILES = {
 } as const;
 
 /** The size of the encoded rules that `quorate init` takes: some 500 users. Every node keeps them in its identity file. */
-export const MAX_FIRST_RULES_BYTES: number = 256 * 1024;
+export const MAX_INITIAL_RULES_BYTES: number = 256 * 1024;
 
 /**
  * The organizational unit (OU) in the subject of the node certificates of `quorate certs`. It tells them from client

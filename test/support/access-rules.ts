@@ -4,13 +4,13 @@ import { encodeChanges } from '../../src/kv/access/change-codec.ts';
 import { diffRules } from '../../src/kv/access/difference.ts';
 import { type AccessRules, NO_RULES } from '../../src/kv/access/rules.ts';
 import type { Operation } from '../../src/kv/contract/operation-and-query-types.ts';
-import { parseRulesFile, rulesOfFile } from '../../src/server/access/authorization/rules-parser.ts';
+import { parseRulesFile, rulesFromFile } from '../../src/server/access/authorization/rules-parser.ts';
 
 /** Without TLS, enforced rules need an administrator with a password. No password has this hash. */
 const ROOT_LINE = `user root password scrypt1$${'A'.repeat(22)}$${'A'.repeat(43)}`;
 
 function rulesOf(text: string, present: AccessRules): AccessRules {
-  return rulesOfFile(parseRulesFile(`${ROOT_LINE}\n${text}`, 'rules'), present);
+  return rulesFromFile(parseRulesFile(`${ROOT_LINE}\n${text}`, 'rules'), present);
 }
 
 export function accessStateOf(text: string): AccessState {

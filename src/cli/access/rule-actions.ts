@@ -5,7 +5,7 @@ import {
   parseGrants,
   parseRulesFile,
   type RulesFile,
-  rulesOfFile,
+  rulesFromFile,
 } from '../../server/access/authorization/rules-parser.ts';
 import { describeChanges } from '../../server/access/authorization/change-descriptions.ts';
 import { formatRules } from '../../server/access/authorization/rules-printer.ts';
@@ -39,7 +39,7 @@ export async function applyRules(
   const { io, out } = context;
   const wanted = await readRulesFile(file, io);
   const access = await fetchAccess(context);
-  const changes = diffRules(access.state.rules, rulesOfFile(wanted, access.state.rules));
+  const changes = diffRules(access.state.rules, rulesFromFile(wanted, access.state.rules));
   checkChanges(access.state, changes);
   await printChanges(out, changes);
   if (changes.length === 0) return void io.stderr.write('access rules are already up to date\n');
@@ -68,7 +68,7 @@ export async function exportRules(
 export async function checkRules(out: Output, io: Io, file: string): Promise<void> {
   await printLines(
     out,
-    formatRules(rulesOfFile(await readRulesFile(file, io), NO_RULES), { withCredentials: false }),
+    formatRules(rulesFromFile(await readRulesFile(file, io), NO_RULES), { withCredentials: false }),
   );
 }
 
@@ -84,7 +84,7 @@ export async function checkPermission(
   const state =
     file === undefined
       ? (await fetchAccess(context)).state
-      : new AccessState(rulesOfFile(await readRulesFile(file, context.io), NO_RULES));
+      : new AccessState(rulesFromFile(await readRulesFile(file, context.io), NO_RULES));
   const denial = describeDenial(sender, state.permissionsOf(sender)?.check(required) ?? null);
   const reason = denial?.message ?? (state.rules.isEnabled ? 'allowed by the access rules' : 'auth is off');
   const result = denial === null ? 'yes' : 'no';

@@ -5,7 +5,7 @@ import { systemClock } from '../../base/system-clock.ts';
 import { sleep } from '../../base/wait.ts';
 import type { RunningNode } from '../../server/node/node.ts';
 import { createLogger } from '../../server/runtime/host/json-logger.ts';
-import { divideMemory } from '../../server/config/memory-shares.ts';
+import { computeMemoryAllocation } from '../../server/config/memory-allocation.ts';
 import type { NodeSettings } from '../../server/config/settings.ts';
 import { resolveForHost } from '../../server/config/host-memory.ts';
 import type { SettingsInput } from '../../server/config/sources.ts';
@@ -58,7 +58,7 @@ async function runNode(
   options: StartCommandOptions,
 ): Promise<ExitCode> {
   const parent = options.exitWithParent ? new ParentPipe() : null;
-  tuneV8(divideMemory(settings.memoryBytes).garbage);
+  tuneV8(computeMemoryAllocation(settings.memoryBytes).garbage);
   warnAboutSettings(settings, log);
   ignoreStdoutErrors(io, log);
   ignoreUserSignals(log);

@@ -14,7 +14,7 @@
  *   in use    16 MiB   64 MiB   256 MiB   2 GiB
  *   grows by   700 %    200 %      50 %    25 %
  *
- * In a small container the allowed growth is smaller (src/server/config/memory-shares.ts), because the kernel kills a
+ * In a small container the allowed growth is smaller (src/server/config/memory-allocation.ts), because the kernel kills a
  * process that uses too much memory, even if that memory is garbage.
  */
 import { PerformanceObserver } from 'node:perf_hooks';

@@ -64,7 +64,7 @@ export function requirePermission(
 }
 
 /** Returns how the node checks and runs the requests for the leader. It never passes one on again. */
-export function leaderTasksOf(admin: NodeAdmin): LeaderTasks {
+export function createLeaderTasks(admin: NodeAdmin): LeaderTasks {
   return {
     authorize: async (caller, timeoutMs, task) => {
       await admin.catchUp(timeoutMs);
@@ -74,7 +74,7 @@ export function leaderTasksOf(admin: NodeAdmin): LeaderTasks {
     handle: async (call, caller) => {
       const name = leaderRouteOf(call);
       const params = parseQuery<Route['params']>(ROUTES[name].params, new URLSearchParams(call.query));
-      return JSON.stringify(await handle(name, params, requestWithoutHttp(admin, caller)));
+      return JSON.stringify(await handle(name, params, createInternalRequest(admin, caller)));
     },
   };
 }
@@ -90,11 +90,11 @@ export async function reportToPeer(
   await admin.node.waitForLongStep(caller.principal);
   admin.require(caller, { permission: 'observe' }, name);
   const params = parseQuery<Route['params']>(ROUTES[name].params, new URLSearchParams(query));
-  return JSON.stringify(await handle(name, params, requestWithoutHttp(admin, caller)));
+  return JSON.stringify(await handle(name, params, createInternalRequest(admin, caller)));
 }
 
 /** Returns a request that has come from a peer or through etcd's API. It goes on if its client leaves. */
-export function requestWithoutHttp(admin: NodeAdmin, caller: AdminCaller): AdminRequest {
+export function createInternalRequest(admin: NodeAdmin, caller: AdminCaller): AdminRequest {
   return {
     admin,
     caller,

@@ -11,7 +11,7 @@ import { CopyDetector, type NodeCopy } from './divergence/copy-detector.ts';
 import { notAMemberMessage } from './members/membership-plans.ts';
 import type { ActiveRuntime } from '../runtime/contract/active-runtime.ts';
 import { isName } from '../config/setting-kinds.ts';
-import { isRecoveredFrom, newestGenesisOf } from './members/genesis-members.ts';
+import { isRecoveredFrom, latestGenesisOf } from './members/genesis-members.ts';
 import { isAddress } from './members/peer-address.ts';
 
 interface JoinResponderParts {
@@ -58,7 +58,7 @@ export class JoinResponder {
   #respondToNode(request: JoinRequest, { certified }: ExpectedPeerIds): PeerMessage {
     const { directory, members, forks, links, runtime } = this.#parts;
     const { nodeId, retired } = this.#identity;
-    const newest = newestGenesisOf(directory.identity);
+    const newest = latestGenesisOf(directory.identity);
     if (newest !== null && isRecoveredFrom(newest, request.clusterId))
       return { type: 'recoveredCluster', genesis: newest };
     if (retired !== null)

@@ -12,14 +12,14 @@ import { checkStandaloneDirectory } from './members/standalone.ts';
  */
 export async function openNodeDirectory(host: NodeHost, settings: NodeSettings): Promise<NodeDirectory> {
   const directory = await host.openDirectory(settings);
-  const rejection = checkSettingsFitDirectory(settings, directory.identity);
+  const rejection = checkSettingsMatchDirectory(settings, directory.identity);
   if (rejection === null) return directory;
   await directory.close();
   throw rejection;
 }
 
 /** Returns the error with which a node with these settings rejects the directory, or null. */
-export function checkSettingsFitDirectory(
+export function checkSettingsMatchDirectory(
   settings: NodeSettings,
   identity: IdentityRecord,
 ): QuorateError | null {

@@ -20,7 +20,7 @@ import type {
 import { FEATURE_LEVELS, type VersionRange } from '../../wire/versions.ts';
 import { type Fork, ForkDetector } from './divergence/fork-detector.ts';
 import { BootstrapRunner } from './bootstrap/bootstrap-runner.ts';
-import type { CertifiedPeer } from '../runtime/host/listening.ts';
+import type { AuthenticatedPeer } from '../runtime/host/listening.ts';
 import type { HostClock, NodeDirectory, NodeHost } from '../runtime/host/node-host.ts';
 import { createDecisionLogger } from '../runtime/host/logger.ts';
 import type { LoopEvent } from '../runtime/contract/loop-types.ts';
@@ -29,11 +29,11 @@ import { PeerPoller, type PeerPollerOptions } from './members/peer-poller.ts';
 import { ClusterMembers } from './members/cluster-members.ts';
 import type { NodeCopy } from './divergence/copy-detector.ts';
 import { JoinScheduler } from './members/join-scheduler.ts';
-import { SupportedLevels } from './members/supported-levels.ts';
+import { SupportedFeatureLevels } from './members/supported-feature-levels.ts';
 import type { ActiveRuntime } from '../runtime/contract/active-runtime.ts';
 import type { NodeSettings } from '../config/settings.ts';
 import type { RecentEvents } from '../runtime/events/recent-events.ts';
-import { linkOptions, ownPeerAddress } from './members/link-options.ts';
+import { linkOptions, localPeerAddress } from './members/link-options.ts';
 import { clusterIdOf, isRecoveredFrom, lineageOf } from './members/genesis-members.ts';
 import { type LeaderTasks, LeaderRequests } from './members/leader-requests.ts';
 import { isAddress } from './members/peer-address.ts';
@@ -98,7 +98,7 @@ export class Peers {
   readonly #disconnectedAt = new Map<MemberId, Millis>();
   /** Why the latest handshake with each node of `--peers` has failed. `init` reports it. */
   readonly #linkFailures: Map<string, string | null>;
-  readonly #supportedLevels: SupportedLevels;
+  readonly #supportedLevels: SupportedFeatureLevels;
   readonly #isStandalone: boolean;
   readonly #startedAt: Millis;
   readonly #clock: HostClock;
@@ -124,7 +124,7 @@ export class Peers {
     this.lastClients = new Map(directory.identity.lastClients.map(({ id, address }) => [id, address]));
     this.#linkFailures = new Map(settings.peers.map(({ id }) => [id, null]));
     const levels = host.levels ?? FEATURE_LEVELS;
-    this.#supportedLevels = new SupportedLevels(host.clock, levels.max);
+    this.#supportedLevels = new SupportedFeatureLevels(host.clock, levels.max);
     this.members = new ClusterMembers(settings, directory, {
       levels,
       disconnectedMs: (id) => this.#clock.now() - (this.#disconnectedAt.get(id) ?? this.#startedAt),
@@ -297,7 +297,7 @@ export class Peers {
    *   any other: an unverified peer             changes nothing, and is only told that it is not a member. It claims
    *                                             no registration, since a client could state any address
    */
-  accept(socket: FrameSocket, certified?: CertifiedPeer): void {
+  accept(socket: FrameSocket, certified?: AuthenticatedPeer): void {
     if (certified === undefined || certified.isMarkedAsNode || this.members.hasHeardOf(certified.name))
       this.#links.accept(socket, certified?.name);
     else this.#links.acceptUnverified(socket, certified.name);
@@ -386,7 +386,7 @@ export class Peers {
       isAddress(address) ? { id, address: parseEndpoint(address) } : [],
     );
     const isOurs = (address: string): boolean =>
-      address === ownPeerAddress(settings) ||
+      address === localPeerAddress(settings) ||
       [...this.linked.keys()].some((id) => this.members.isAddressOf(id, address));
     return [...former, ...this.members.others].filter(({ address }) => !isOurs(formatEndpoint(address)));
   }
@@ -536,7 +536,7 @@ function buildJoinRequest(
     clusterId: clusterIdOf(identity),
     nodeId: id,
     incarnation,
-    address: ownPeerAddress(settings),
+    address: localPeerAddress(settings),
     zone,
     memberSince: genesis === null ? null : memberSince,
     replaces: replaces?.incarnation ?? null,

@@ -2,7 +2,7 @@
 import { totalmem } from 'node:os';
 import { getHeapStatistics } from 'node:v8';
 import { QuorateError } from '../../wire/errors.ts';
-import { minMemoryFor } from './memory-shares.ts';
+import { minMemoryFor } from './memory-allocation.ts';
 import { resolveSettings } from './resolve.ts';
 import type { NodeSettings } from './settings.ts';
 import type { SettingsInput } from './sources.ts';

@@ -6,7 +6,7 @@
  *      204 MiB    768 MiB     clients: two thirds for unread responses and incomplete requests, one third for watches
  */
 import { DEFAULT_HISTORY, DEFAULT_LIMITS } from '../../wire/defaults.ts';
-import { divideMemory, IDLE_BYTES } from './memory-shares.ts';
+import { computeMemoryAllocation, BASELINE_MEMORY_BYTES } from './memory-allocation.ts';
 import type { NodeLimits } from './settings.ts';
 
 const MIB = 1_024 * 1_024;
@@ -25,7 +25,7 @@ const GIB = 1_024 * MIB;
 export function memoryBudgetFor(memoryBytes: number): number {
   return Math.min(
     GIB,
-    Math.max(divideMemory(memoryBytes).minValues, Math.floor((memoryBytes - 896 * MIB) / 2)),
+    Math.max(computeMemoryAllocation(memoryBytes).minValues, Math.floor((memoryBytes - 896 * MIB) / 2)),
   );
 }
 
@@ -34,12 +34,15 @@ export function memoryBudgetFor(memoryBytes: number): number {
  * reaches it in the end, and a history of small values is all in memory.
  */
 export function historyBytesFor(memoryBytes: number): number {
-  return Math.min(DEFAULT_HISTORY.retainedBytes, Math.max(MIB, Math.floor((memoryBytes - IDLE_BYTES) / 4)));
+  return Math.min(
+    DEFAULT_HISTORY.retainedBytes,
+    Math.max(MIB, Math.floor((memoryBytes - BASELINE_MEMORY_BYTES) / 4)),
+  );
 }
 
 /** Watches and open calls live on the heap, so a heap that was made small lowers the default too. */
 export function clientMemoryFor(memoryBytes: number, heapBytes: number = Infinity): number {
-  return Math.min(DEFAULT_LIMITS.clientMemoryBytes, divideMemory(memoryBytes).clients, heapBytes);
+  return Math.min(DEFAULT_LIMITS.clientMemoryBytes, computeMemoryAllocation(memoryBytes).clients, heapBytes);
 }
 
 export function maxUnsentBytes({ clientMemoryBytes }: Pick<NodeLimits, 'clientMemoryBytes'>): number {

@@ -11,7 +11,7 @@ import type { HostPort, PeerAddress } from './setting-kinds.ts';
 import { LIMIT_KEYS, type NodeLimits, type NodeSettings, PLAIN_KEYS } from './settings.ts';
 import { UserSettings } from './sources.ts';
 import type { EffectiveSetting, SettingsFile, SettingsInput, SettingSource } from './sources.ts';
-import { divideMemory } from './memory-shares.ts';
+import { computeMemoryAllocation } from './memory-allocation.ts';
 import * as memory from './memory-limits.ts';
 import { SETTINGS } from './setting-definitions.ts';
 import { decodeTextFile } from '../../wire/bytes/text-file.ts';
@@ -217,7 +217,10 @@ function checkConsistency(settings: NodeSettings): void {
   }
   // The largest request must fit into the memory for requests. Otherwise the node would always reject it, or disconnect
   // the client before the request has arrived completely.
-  const most = Math.min(divideMemory(settings.memoryBytes).requests, memory.maxUnsentBytes(limits));
+  const most = Math.min(
+    computeMemoryAllocation(settings.memoryBytes).requests,
+    memory.maxUnsentBytes(limits),
+  );
   if (limits.maxRequestBytes > most) {
     throw configError(
       `maxRequestBytes is ${limits.maxRequestBytes}; allowed: ${most} or less, with ${settings.memoryBytes} bytes of memory and clientMemoryBytes ${limits.clientMemoryBytes}`,

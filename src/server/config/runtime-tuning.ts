@@ -1,5 +1,5 @@
 /** Internal limits and delays of the Raft core and the node's event loop, with the reason for each value. */
-import { divideMemory } from './memory-shares.ts';
+import { computeMemoryAllocation } from './memory-allocation.ts';
 import type { SchedulerOptions } from '../scheduling/scheduler.ts';
 
 export interface RuntimeTuning {
@@ -87,7 +87,7 @@ export const RUNTIME_LIMITS: AllTuning = {
 
 /** Returns the tuning for a process with this much memory. `changes` override it. */
 export function runtimeTuning(memoryBytes: number, changes: Partial<RuntimeTuning> = {}): AllTuning {
-  const { requests, logTail } = divideMemory(memoryBytes);
+  const { requests, logTail } = computeMemoryAllocation(memoryBytes);
   const shares = { maxOpenRequestBytes: requests, maxTailBytes: logTail };
   return { ...RUNTIME_LIMITS, ...shares, ...changes };
 }

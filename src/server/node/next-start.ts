@@ -12,7 +12,7 @@ import { openAuditLog } from '../access/audit/audit-log.ts';
 import { NodeCertificates } from '../access/certificates/node-certificates.ts';
 import { CERTS_HINT } from '../access/certificates/tls-files.ts';
 import { sharedSettings } from '../cluster/members/link-options.ts';
-import { checkSettingsFitDirectory } from '../cluster/node-directory.ts';
+import { checkSettingsMatchDirectory } from '../cluster/node-directory.ts';
 import type { HostPort } from '../config/setting-kinds.ts';
 import type { NodeSettings } from '../config/settings.ts';
 import { isDiskLow } from '../maintenance/space/disk-thresholds.ts';
@@ -108,7 +108,7 @@ async function checkDirectory(next: NodeSettings, run: CurrentRun): Promise<void
     }),
   );
   const identity = run.directory()?.identity;
-  const rejection = identity === undefined ? null : checkSettingsFitDirectory(next, identity);
+  const rejection = identity === undefined ? null : checkSettingsMatchDirectory(next, identity);
   if (rejection !== null) throw rejection;
 }
 

@@ -14,8 +14,8 @@ import type { Genesis } from '../../wire/messages/peer-protocol.ts';
 import { logIdOf, type Run } from '../../storage/index.ts';
 import { CORRUPT_RULES, NodeAccess } from '../access/authentication/node-access.ts';
 import { StoredAccess } from '../access/authentication/stored-access.ts';
-import { encodeFirstRules } from '../access/authorization/first-rules.ts';
-import { leaderTasksOf, reportToPeer } from '../admin/call-route.ts';
+import { encodeInitialRules } from '../access/authorization/first-rules.ts';
+import { createLeaderTasks, reportToPeer } from '../admin/call-route.ts';
 import { ReconnectDelays } from '../loop/clients/reconnect-delays.ts';
 import type { MemberChange } from '../../wire/messages/member-change.ts';
 import { type InitOptions, InitRequests, type InitResult } from '../cluster/bootstrap/init-requests.ts';
@@ -153,7 +153,7 @@ export class RunningNode {
     this.#inits = new InitRequests(host.clock, {
       identity: () => this.#directory?.identity ?? null,
       bootstrapping: () => this.#peers?.bootstrapping ?? null,
-      encodeFirstRules: (text) => encodeFirstRules(text, this.#access),
+      encodeInitialRules: (text) => encodeInitialRules(text, this.#access),
     });
     this.#protocols = createClientProtocols({
       settings,
@@ -397,7 +397,7 @@ export class RunningNode {
         forked: (forked) => this.#rejoinCluster(peers, () => directory.saveForkPoint(forked)),
         superseded: (...recoveredCluster) =>
           this.#rejoinCluster(peers, () => directory.yieldToRecoveredCluster(...recoveredCluster)),
-        leaderTasks: leaderTasksOf(this.#admin),
+        leaderTasks: createLeaderTasks(this.#admin),
         report: (call, sender) => reportToPeer(this.#admin, call, sender),
         timeoutMultiplier: () =>
           this.#lifecycle?.runtime?.raft.timeoutMultiplier(this.#host.clock.now()) ?? 1,

@@ -130,7 +130,7 @@ export function checkHello(own: HandshakeContext, other: PeerHello): HandshakeRe
   const rejected =
     checkCommonFeatureLevel(self, other.nodeId, featureLevelRangeOf(other)) ??
     checkSameCluster(own, other) ??
-    checkCertifiedNodeId(own.certified ?? null, other.nodeId) ??
+    checkCertificateNodeId(own.certified ?? null, other.nodeId) ??
     checkNodeIds(own, other) ??
     checkPeerIsMember(own, other) ??
     checkClusterFeatureLevel(own, other) ??
@@ -196,7 +196,7 @@ function checkSameCluster({ self, genesis }: HandshakeContext, other: PeerHello)
   );
 }
 
-export function checkCertifiedNodeId(certified: string | null, nodeId: string): HandshakeRejected | null {
+export function checkCertificateNodeId(certified: string | null, nodeId: string): HandshakeRejected | null {
   if (certified === null || certified === nodeId) return null;
   return handshakeRejection(
     'WRONG_NODE',

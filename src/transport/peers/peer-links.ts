@@ -16,7 +16,7 @@ import {
   shouldDial,
   checkHello,
   type MemberIncarnations,
-  checkCertifiedNodeId,
+  checkCertificateNodeId,
   checkCommonFeatureLevel,
   createHello,
 } from './handshake.ts';
@@ -347,12 +347,12 @@ export class PeerLinks {
         }
       },
       handleJoinRequest: ({ remote }, question) => {
-        const impostor = checkCertifiedNodeId(remote.certified, question.nodeId);
+        const impostor = checkCertificateNodeId(remote.certified, question.nodeId);
         if (impostor !== null) return { type: 'reject', code: impostor.code, message: impostor.message };
         return this.#handlers.onJoinRequest(question, remote);
       },
       handlePeerStatus: ({ remote }, peerStatus) => {
-        const impostor = checkCertifiedNodeId(remote.certified, nodeNameOf(peerStatus.member));
+        const impostor = checkCertificateNodeId(remote.certified, nodeNameOf(peerStatus.member));
         if (impostor === null && remote.isUnverified !== true) return this.#handlers.onPeerStatus(peerStatus);
         return {
           type: 'reject',

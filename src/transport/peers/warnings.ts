@@ -7,7 +7,7 @@ const REPEAT_MS = 30_000;
  * The maximum number of warnings that are remembered to suppress repeats. A limit is needed, because untrusted senders
  * can cause any number of different warnings.
  */
-const MAX_REMEMBERED = 256;
+const MAX_CACHE_ENTRIES = 256;
 
 /** The maximum length of a warning. It equals the limit for a rejection's message (wire/messages/shared-shapes.ts). */
 const MAX_LENGTH = 4_096;
@@ -34,7 +34,7 @@ export class WarningFilter {
     const key = `${warning.kind} ${warning.peer ?? ''} ${warning.message}`;
     const reportedAt = this.#reportedAt.get(key);
     if (reportedAt !== undefined && nowMs - reportedAt < REPEAT_MS) return false;
-    if (this.#reportedAt.size >= MAX_REMEMBERED) this.#reportedAt.clear();
+    if (this.#reportedAt.size >= MAX_CACHE_ENTRIES) this.#reportedAt.clear();
     this.#reportedAt.set(key, nowMs);
     return true;
   }

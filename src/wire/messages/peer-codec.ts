@@ -6,7 +6,7 @@ import type { Principal } from '../../kv/contract/principal.ts';
 import type { Entry } from '../../raft/contract/entry.ts';
 import type { AppendRejected, AppendResponse, Message } from '../../raft/contract/message.ts';
 import type { ClusterTimeReading, LogOutline, LogPosition, TermRun } from '../../raft/contract/types.ts';
-import { MAX_FIRST_RULES_BYTES } from '../defaults.ts';
+import { MAX_INITIAL_RULES_BYTES } from '../defaults.ts';
 import { isPrincipal } from '../names/principals.ts';
 import type { EncodedRequest } from '../log/envelope.ts';
 import { decodeEntries, encodeEntries } from '../log/entry-codec.ts';
@@ -144,7 +144,7 @@ const recoveryOrigin = record<RecoveryOrigin>({
   formerPeers: list(record<NamedAddress>({ id: name, address: name })),
 });
 
-const firstRules = text(Math.ceil(MAX_FIRST_RULES_BYTES / 3) * 4);
+const firstRules = text(Math.ceil(MAX_INITIAL_RULES_BYTES / 3) * 4);
 
 /**
  * The schema of a genesis record: [cluster id, name, voters], followed by the succession if there is one, or by nil and

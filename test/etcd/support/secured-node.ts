@@ -15,7 +15,7 @@ import { tokenIdOf } from '../../../src/kv/access/credentials.ts';
 import { diffRules } from '../../../src/kv/access/difference.ts';
 import { type AccessRules, NO_RULES } from '../../../src/kv/access/rules.ts';
 import { hashToken } from '../../../src/server/access/authentication/tokens.ts';
-import { parseRulesFile, rulesOfFile } from '../../../src/server/access/authorization/rules-parser.ts';
+import { parseRulesFile, rulesFromFile } from '../../../src/server/access/authorization/rules-parser.ts';
 import { ADMIN_REQUEST_HEADER } from '../../../src/wire/versions.ts';
 
 /** The fields of a message by their numbers. Numbers and lengths are below 128, so each takes one byte. */
@@ -137,7 +137,7 @@ export class SecuredNode implements AsyncDisposable {
   /** Each `Holder` is a user, also if the rules do not mention it. */
   async setRules(file: string): Promise<void> {
     const holders = TOKENS.map((each) => `user ${each}\ntoken ${each} ${hashToken(tokenOf(each))}\n`);
-    const rules = rulesOfFile(parseRulesFile(`${holders.join('')}${file}`, 'rules'), this.#rules);
+    const rules = rulesFromFile(parseRulesFile(`${holders.join('')}${file}`, 'rules'), this.#rules);
     await this.#change(diffRules(this.#rules, rules));
     this.#rules = rules;
   }

@@ -8,7 +8,7 @@ import { prefixTextRange } from '../../../src/kv/tables/key-text.ts';
 import {
   parseGrants,
   parseRulesFile,
-  rulesOfFile,
+  rulesFromFile,
 } from '../../../src/server/access/authorization/rules-parser.ts';
 import { formatRules } from '../../../src/server/access/authorization/rules-printer.ts';
 import { percentEncode } from '../../../src/wire/names/principals.ts';
@@ -62,14 +62,14 @@ function after(rules: AccessRules, changes: readonly AccessChange[]): AccessRule
   return 'reason' in result ? rules : result;
 }
 
-const SECURED = rulesOfFile(parseRulesFile('', 'empty'), { ...NO_RULES, usesTls: true });
+const SECURED = rulesFromFile(parseRulesFile('', 'empty'), { ...NO_RULES, usesTls: true });
 const rules = fc.array(step, { minLength: 30, maxLength: 60 }).map((steps) => steps.reduce(after, SECURED));
 
 test('applying what export has printed changes nothing', () => {
   fc.assert(
     fc.property(rules, (present) => {
       const text = formatRules(present, { withCredentials: true }).join('\n');
-      expect(diffRules(present, rulesOfFile(parseRulesFile(text, 'export'), present))).toEqual([]);
+      expect(diffRules(present, rulesFromFile(parseRulesFile(text, 'export'), present))).toEqual([]);
     }),
   );
 });
@@ -85,9 +85,9 @@ test('the difference of two versions leads from one to the other', () => {
 test('a file that does not mention credentials keeps passwords, tokens and revocations of the users that stay', () => {
   const hash = `scrypt1$${'A'.repeat(22)}$${'B'.repeat(43)}`;
   const text = `user a password ${hash}\nuser b\ntoken a ${'a'.repeat(64)}\ntoken b ${'b'.repeat(64)}\nrevoked 00:1f`;
-  const present = rulesOfFile(parseRulesFile(text, 'old'), SECURED);
+  const present = rulesFromFile(parseRulesFile(text, 'old'), SECURED);
   expect([...present.revokedSerials]).toEqual(['1F']);
-  expect(diffRules(present, rulesOfFile(parseRulesFile('user a', 'new'), present))).toEqual([
+  expect(diffRules(present, rulesFromFile(parseRulesFile('user a', 'new'), present))).toEqual([
     { type: 'revokeToken', id: 'b'.repeat(16) },
     { type: 'deleteUser', user: 'b' },
   ]);

@@ -22,7 +22,7 @@ import type { NodeHost } from '../../runtime/host/node-host.ts';
 import { ExpiringCredentials } from './expiring-credentials.ts';
 import { type LoginLifetimesDeps, LoginLifetimes } from './login-lifetimes.ts';
 import { createLoginToken, LoginTokens } from './login-tokens.ts';
-import { PasswordChecks } from './password-checks.ts';
+import { PasswordVerifier } from './password-verifier.ts';
 import type { PasswordKey } from './passwords.ts';
 import type { AuthFailureLog } from './auth-failures.ts';
 import type { NodeAccess } from './node-access.ts';
@@ -52,7 +52,7 @@ export class Authenticator implements Authentication {
   readonly access: NodeAccess;
   readonly failures: AuthFailureLog;
   readonly #parts: AuthenticatorParts;
-  readonly #passwords: PasswordChecks;
+  readonly #passwords: PasswordVerifier;
   readonly #logins = new LoginTokens();
   readonly #expiring = new ExpiringCredentials();
   readonly #lifetimes: LoginLifetimes;
@@ -63,7 +63,7 @@ export class Authenticator implements Authentication {
     this.#parts = parts;
     this.access = parts.access;
     this.failures = parts.failures;
-    this.#passwords = new PasswordChecks(parts.clock.now);
+    this.#passwords = new PasswordVerifier(parts.clock.now);
     this.#lifetimes = new LoginLifetimes(parts.logins);
   }
 

@@ -10,7 +10,7 @@ import type { Identity } from '../../runtime/host/listening.ts';
 /** How often a connection that stays open counts as a use. */
 const USE_INTERVAL_MS = INCIDENT_WINDOW_MS / 3;
 /** Beyond this, the credential that was unused for longest is forgotten. */
-const MAX_REMEMBERED = 1_000;
+const MAX_CACHE_ENTRIES = 1_000;
 const MAX_LISTED = 20;
 
 export class ExpiringCredentials {
@@ -27,7 +27,7 @@ export class ExpiringCredentials {
     if (nowMs < warnFromMs) return warnFromMs;
     this.#uses.set(key, { identity, atMs: nowMs });
     const [oldest = ''] = this.#uses.keys();
-    if (this.#uses.size > MAX_REMEMBERED) this.#uses.delete(oldest);
+    if (this.#uses.size > MAX_CACHE_ENTRIES) this.#uses.delete(oldest);
     return Math.min(validUntilMs, nowMs + USE_INTERVAL_MS);
   }
 

@@ -33,7 +33,7 @@ interface FileUser {
   readonly roles: Set<string>;
 }
 
-/** What a file says. `rulesOfFile` combines it with the credentials that the cluster has. */
+/** What a file says. `rulesFromFile` combines it with the credentials that the cluster has. */
 export interface RulesFile extends Omit<AccessRules, 'users' | 'usesTls'> {
   readonly users: ReadonlyMap<string, Readonly<FileUser>>;
 }
@@ -58,7 +58,7 @@ export function parseGrants(text: string, source: string): readonly Grant[] {
  * Returns the rules that a cluster has after `apply`. Passwords, tokens and revocations that the file does not mention
  * stay, so that it needs no secrets, and an old file cannot undo a revocation by leaving it out.
  */
-export function rulesOfFile(file: RulesFile, present: AccessRules): AccessRules {
+export function rulesFromFile(file: RulesFile, present: AccessRules): AccessRules {
   const users = [...file.users].map(
     ([name, { roles, passwordHash = present.users.get(name)?.passwordHash ?? null }]) => {
       return [name, { roles: [...roles], passwordHash }] as const;

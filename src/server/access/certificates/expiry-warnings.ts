@@ -5,7 +5,7 @@ import type { Logger } from '../../runtime/host/logger.ts';
 const DAY_MS = 24 * 60 * 60 * 1_000;
 const WARNING_DAYS = EXPIRY_WARNING_MS / DAY_MS;
 /** The maximum number of certificates whose last warning is remembered. This bounds the memory. */
-const MAX_REMEMBERED = 1_000;
+const MAX_CACHE_ENTRIES = 1_000;
 
 export class ExpiryWarnings {
   readonly #log: Logger;
@@ -22,7 +22,7 @@ export class ExpiryWarnings {
   warnIfExpiring(owner: string, expiresAt: number, now: number): void {
     const days = Math.ceil((expiresAt - now) / DAY_MS);
     if (days > WARNING_DAYS || days === this.#warnedDays.get(owner)) return;
-    if (this.#warnedDays.size >= MAX_REMEMBERED) this.#warnedDays.clear();
+    if (this.#warnedDays.size >= MAX_CACHE_ENTRIES) this.#warnedDays.clear();
     this.#warnedDays.set(owner, days);
     const validUntil = new Date(expiresAt).toISOString();
     const renew = 'renew it, for example with quorate certs --dir DIR --renew';

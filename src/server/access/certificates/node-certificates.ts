@@ -12,7 +12,7 @@ import type { SerialSet } from '../../../kv/access/rules.ts';
 import { createPeerTlsContext, TlsDialer } from '../../../transport/index.ts';
 import type { DialPeer, TlsKeys, CertificateCheckResult } from '../../../transport/index.ts';
 import { TLS_FILES } from '../../../wire/defaults.ts';
-import type { CertifiedPeer } from '../../runtime/host/listening.ts';
+import type { AuthenticatedPeer } from '../../runtime/host/listening.ts';
 import type { Logger } from '../../runtime/host/logger.ts';
 import { describeCertificateProblem } from '../authentication/authenticator.ts';
 import { ExpiryWarnings } from './expiry-warnings.ts';
@@ -116,7 +116,7 @@ export class NodeCertificates {
    * Returns the node that the sender's certificate names, or why the sender is no peer. An expired certificate stays
    * accepted until its connection closes, so that the cluster keeps working.
    */
-  identifyPeer(request: TlsRequest): CertifiedPeer | { readonly problem: string } {
+  identifyPeer(request: TlsRequest): AuthenticatedPeer | { readonly problem: string } {
     const certificate = this.#unrevokedCertificateOf(request);
     if (certificate.kind !== 'valid') return { problem: describeCertificateProblem(certificate) };
     if (certificate.node === null) return { problem: 'a client certificate was sent' };

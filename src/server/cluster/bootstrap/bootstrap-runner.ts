@@ -10,8 +10,8 @@ import type {
   PeerHello,
   PeerMessage,
 } from '../../../wire/messages/peer-protocol.ts';
-import { bootstrapStep, existingClusterMemberOf, NOT_STARTED, disconnectedVoters } from './bootstrap.ts';
-import type { BootstrapState, BootstrapAction, BootstrapInput, BootstrapSelf } from './bootstrap.ts';
+import { bootstrapStep, findExistingClusterMember, NOT_STARTED, disconnectedVoters } from './bootstrap.ts';
+import type { BootstrapState, BootstrapAction, BootstrapInput, BootstrapLocalNode } from './bootstrap.ts';
 
 /** Why an attempt of `init` has not bootstrapped a cluster. `isFinal` is false if waiting may help. */
 export interface InitFailureReason {
@@ -34,7 +34,7 @@ export interface BootstrapEffects {
 }
 
 interface BootstrapRunnerParts {
-  readonly self: BootstrapSelf;
+  readonly self: BootstrapLocalNode;
   readonly links: Pick<PeerLinks, 'send' | 'flush' | 'setGenesis'>;
   readonly newClusterId: string;
   readonly clock: Pick<Clock, 'now'>;
@@ -42,7 +42,7 @@ interface BootstrapRunnerParts {
 }
 
 export class BootstrapRunner {
-  readonly #self: BootstrapSelf;
+  readonly #self: BootstrapLocalNode;
   readonly #links: Pick<PeerLinks, 'send' | 'flush' | 'setGenesis'>;
   readonly #effects: BootstrapEffects;
   /** The random cluster id that is used if this node bootstraps the cluster. */
@@ -66,7 +66,7 @@ export class BootstrapRunner {
   /** A status message that says what this node is waiting for before it can serve. */
   get waitingFor(): string {
     if (this.#state.phase !== 'fresh') return 'opening the log';
-    const member = existingClusterMemberOf(this.#state);
+    const member = findExistingClusterMember(this.#state);
     if (member !== null)
       return `this node has no data and is requesting to join ${member}'s existing cluster; do not run quorate init`;
     const missing = disconnectedVoters(this.#self, this.#state);
@@ -77,7 +77,7 @@ export class BootstrapRunner {
 
   /** True while this node is empty and has heard of no cluster. */
   get awaitsInit(): boolean {
-    return this.#state.phase === 'fresh' && existingClusterMemberOf(this.#state) === null;
+    return this.#state.phase === 'fresh' && findExistingClusterMember(this.#state) === null;
   }
 
   get #uptimeMs(): Millis {

@@ -37,7 +37,7 @@ import type {
   PeerHello,
 } from '../../../wire/messages/peer-protocol.ts';
 
-export interface BootstrapSelf {
+export interface BootstrapLocalNode {
   readonly nodeId: string;
   readonly incarnation: string;
   readonly clusterName: string;
@@ -138,7 +138,7 @@ export const NOT_STARTED: BootstrapState = {
  * used if this node bootstraps the cluster: 128 random bits as 32 hex digits, different in each process.
  */
 export function bootstrapStep(
-  self: BootstrapSelf,
+  self: BootstrapLocalNode,
   state: BootstrapState,
   input: BootstrapInput,
   newClusterId: string,
@@ -189,12 +189,12 @@ function cancelInitPoll(state: BootstrapState): BootstrapState {
 
 /** Returns why this node does not agree to a new cluster now, or null if it agrees. */
 function initObjectionOf(
-  self: BootstrapSelf,
+  self: BootstrapLocalNode,
   state: BootstrapState,
   missingUptimeMs: number,
 ): ClusterInitObjection | null {
   if (state.phase !== 'fresh') return { reason: 'cluster', nodes: [self.nodeId] };
-  const member = existingClusterMemberOf(state);
+  const member = findExistingClusterMember(state);
   if (member !== null) return { reason: 'cluster', nodes: [member] };
   const unlinked = disconnectedVoters(self, state);
   if (unlinked.length > 0) return { reason: 'unlinked', nodes: unlinked };
@@ -202,12 +202,12 @@ function initObjectionOf(
 }
 
 /** Returns a node that is, or was, a member of an existing cluster; null if this node has heard of none. */
-export function existingClusterMemberOf({ knownMember, linked }: FreshState): string | null {
+export function findExistingClusterMember({ knownMember, linked }: FreshState): string | null {
   return knownMember ?? [...linked.values()].find(({ clusterId }) => clusterId !== null)?.nodeId ?? null;
 }
 
 /** Returns the other configured voters that are not connected. */
-export function disconnectedVoters(self: BootstrapSelf, { linked }: ConnectedPeers): readonly string[] {
+export function disconnectedVoters(self: BootstrapLocalNode, { linked }: ConnectedPeers): readonly string[] {
   return self.voters.filter((id) => id !== self.nodeId && !linked.has(id));
 }
 
@@ -216,7 +216,7 @@ function failAttempt(state: BootstrapState, by: string, objection: ClusterInitOb
 }
 
 function beginInitPoll(
-  self: BootstrapSelf,
+  self: BootstrapLocalNode,
   state: FreshState,
   { minUptimeMs, uptimeMs, firstRules = null }: Extract<BootstrapInput, { type: 'init' }>,
   newClusterId: string,
@@ -235,7 +235,7 @@ function beginInitPoll(
 }
 
 function onInitMessage(
-  self: BootstrapSelf,
+  self: BootstrapLocalNode,
   state: BootstrapState,
   { from, message, uptimeMs }: Extract<BootstrapInput, { type: 'initMessage' }>,
   newClusterId: string,
@@ -264,7 +264,7 @@ function onInitMessage(
 }
 
 /** Ends a poll in which no other node has objected. This node may have heard of a cluster since the poll began. */
-function onAllAgreed(self: BootstrapSelf, state: FreshState, newClusterId: string): BootstrapStep {
+function onAllAgreed(self: BootstrapLocalNode, state: FreshState, newClusterId: string): BootstrapStep {
   const objection = initObjectionOf(self, state, 0);
   if (objection !== null) return failAttempt(state, self.nodeId, objection);
   const message = {
@@ -278,7 +278,10 @@ function onAllAgreed(self: BootstrapSelf, state: FreshState, newClusterId: strin
 }
 
 /** Returns the data directories of this node and of the connected voters. */
-function connectedGenesisVoters(self: BootstrapSelf, { linked }: ConnectedPeers): readonly InitialVoter[] {
+function connectedGenesisVoters(
+  self: BootstrapLocalNode,
+  { linked }: ConnectedPeers,
+): readonly InitialVoter[] {
   return self.voters.flatMap((id) => {
     const node = id === self.nodeId ? self : linked.get(id);
     return node === undefined ? [] : [{ id, incarnation: node.incarnation }];
@@ -290,7 +293,7 @@ function connectedGenesisVoters(self: BootstrapSelf, { linked }: ConnectedPeers)
  * objection itself, and is connected to exactly the data directories that were polled.
  */
 function bootstrapCluster(
-  self: BootstrapSelf,
+  self: BootstrapLocalNode,
   state: BootstrapState,
   { voters: polled, firstRules }: Extract<ClusterInitMessage, { type: 'initAgreed' }>,
   newClusterId: string,
@@ -316,7 +319,7 @@ function storeGenesis(state: BootstrapState, genesis: Genesis): BootstrapStep {
 }
 
 function onGenesis(
-  self: BootstrapSelf,
+  self: BootstrapLocalNode,
   state: BootstrapState,
   from: string,
   genesis: Genesis,
@@ -340,7 +343,7 @@ interface GenesisRejection {
  * sender.
  */
 function checkGenesisMatchesSelf(
-  self: BootstrapSelf,
+  self: BootstrapLocalNode,
   genesis: Genesis,
   sender: BootstrapPeer | undefined,
 ): GenesisRejection | null {

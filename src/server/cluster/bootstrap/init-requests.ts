@@ -42,7 +42,7 @@ export interface InitRequestsDeps {
   identity(): IdentityRecord | null;
   bootstrapping(): Pick<BootstrapRunner, 'attemptInit' | 'abandonInit' | 'hasSentAgreement'> | null;
   /** Returns the text of a rules file as `Genesis.firstRules`. Throws if a cluster cannot begin with these rules. */
-  encodeFirstRules(text: string): string;
+  encodeInitialRules(text: string): string;
 }
 
 const TIMEOUT_MS: Millis = 30_000;
@@ -91,7 +91,7 @@ export class InitRequests {
       throw new QuorateError('INVALID_ARGUMENT', 'timeoutMs and minUptimeMs must be non-negative integers');
     if (this.#isClosed) throw shuttingDownError();
     if (signal?.aborted === true) throw abortedError();
-    const firstRules = access === undefined ? null : this.#owner.encodeFirstRules(access);
+    const firstRules = access === undefined ? null : this.#owner.encodeInitialRules(access);
     const result = new Deferred<InitResult>();
     const deadline = this.#clock.now() + timeoutMs;
     const request: PendingInit = {

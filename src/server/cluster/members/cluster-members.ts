@@ -40,15 +40,15 @@ import { isName, MAX_MEMBERS } from '../../config/setting-kinds.ts';
 import type { NodeSettings } from '../../config/settings.ts';
 import {
   planJoin,
-  describeUnclaimed,
+  describeUnclaimedRegistrations,
   nodeNamesOf,
   notAMemberMessage,
-  planLevelUpgrade,
+  planFeatureLevelUpgrade,
   planAddressChange,
   planZoneUpdate,
   type MembershipContext,
 } from './membership-plans.ts';
-import type { SupportedLevels } from './supported-levels.ts';
+import type { SupportedFeatureLevels } from './supported-feature-levels.ts';
 import { MovedMembers } from './moved-members.ts';
 import type { MemberChange } from '../../../wire/messages/member-change.ts';
 import { unclaimedAt } from '../../../wire/names/registrations.ts';
@@ -291,10 +291,10 @@ export class ClusterMembers {
    * If this node leads: raises the feature level (format and protocol version) of the cluster if all members support a
    * higher one, and writes the zones that the members report to the log.
    */
-  updateLevelAndZones(runtime: MembershipRuntime | null, supported: SupportedLevels): void {
+  updateLevelAndZones(runtime: MembershipRuntime | null, supported: SupportedFeatureLevels): void {
     if (!isLeading(runtime)) return;
     const context = this.#membershipContext(runtime);
-    proposeMembership(runtime, planLevelUpgrade(context, supported) ?? planZoneUpdate(context));
+    proposeMembership(runtime, planFeatureLevelUpgrade(context, supported) ?? planZoneUpdate(context));
   }
 
   #membershipContext(runtime: MembershipRuntime): MembershipContext {
@@ -404,7 +404,7 @@ export class ClusterMembers {
     // lack the leader's address, so the follower itself replies with instructions for adding that node.
     const isKnown =
       memberSince !== null || nodeNamesOf(committed.membership).has(name) || this.expectsNodeAt(address);
-    const advice = notAMemberMessage(name) + describeUnclaimed(committed.membership, address);
+    const advice = notAMemberMessage(name) + describeUnclaimedRegistrations(committed.membership, address);
     if (!isLeading(runtime)) return isKnown ? this.#referToLeader(runtime) : reject('WRONG_NODE', advice);
     const replaces = request.replaces === null ? null : memberId(name, request.replaces);
     const next = planJoin({ ...memberRecord(id, address, zone), replaces }, this.#membershipContext(runtime));

@@ -25,6 +25,6 @@ export function clusterIdOf({ genesis, replaces }: IdentityRecord): string | nul
 }
 
 /** Returns the genesis record of a node's cluster, or of the recovered cluster for which it has given up its data. */
-export function newestGenesisOf({ genesis, replaces }: IdentityRecord): Genesis | null {
+export function latestGenesisOf({ genesis, replaces }: IdentityRecord): Genesis | null {
   return genesis ?? replaces?.recoveredCluster ?? null;
 }

@@ -72,6 +72,6 @@ export function linkOptions(
 }
 
 /** Returns the address at which the other nodes reach this one, as `host:port`. */
-export function ownPeerAddress({ id, peers, peerListen }: NodeSettings): string {
+export function localPeerAddress({ id, peers, peerListen }: NodeSettings): string {
   return formatEndpoint(peers.find((each) => each.id === id)?.address ?? peerListen);
 }

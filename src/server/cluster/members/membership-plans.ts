@@ -11,7 +11,7 @@ import { memberRecord } from '../../../wire/log/membership-codec.ts';
 import { zoneOf } from '../../../wire/names/zones.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
 import { INITIAL_FEATURE_LEVEL } from '../../../wire/versions.ts';
-import type { SupportedLevels } from './supported-levels.ts';
+import type { SupportedFeatureLevels } from './supported-feature-levels.ts';
 import { isReachable } from './moved-members.ts';
 import { unclaimedAt, withRegistrations } from '../../../wire/names/registrations.ts';
 
@@ -55,7 +55,7 @@ export function notAMemberMessage(name: string): string {
 }
 
 /** Returns a sentence for a node that may have been added with another address than it has; '' if none was. */
-export function describeUnclaimed({ registrations = [] }: Membership, address: string): string {
+export function describeUnclaimedRegistrations({ registrations = [] }: Membership, address: string): string {
   return registrations.some(({ name }) => name === null)
     ? `. If it was added by peer address: no pending member matches its --peers address ${address}`
     : '';
@@ -77,7 +77,7 @@ export function planJoin(joiner: JoiningNode, context: MembershipContext): Membe
   const mayClaim = present.length === 0 && !registrations.some((each) => each.name === name);
   const claimed = mayClaim ? unclaimedAt(membership, joiner.address) : undefined;
   if (present.length === 0 && claimed === undefined && !invited.includes(name))
-    return notAMemberMessage(name) + describeUnclaimed(membership, joiner.address);
+    return notAMemberMessage(name) + describeUnclaimedRegistrations(membership, joiner.address);
   if (present.some(isUp)) return `${name} is already running with another data directory`;
   if (present.some((id) => id !== joiner.replaces && disconnectedMs(id) < REPLACE_AFTER_MS))
     return `the previous ${name} may still reconnect; it will be replaced after ${REPLACE_AFTER_MS / 1_000} s`;
@@ -132,9 +132,9 @@ export function planZoneUpdate({ status, roster }: MembershipContext): Membershi
  * Returns a membership with the highest feature level (format and protocol version) that all members support. Returns
  * null if the level cannot be raised now.
  */
-export function planLevelUpgrade(
+export function planFeatureLevelUpgrade(
   { status, roster }: MembershipContext,
-  supported: Pick<SupportedLevels, 'highestCommonLevel'>,
+  supported: Pick<SupportedFeatureLevels, 'highestCommonLevel'>,
 ): Membership | null {
   const { membership, mayReconfigure } = status;
   const level = supported.highestCommonLevel(membersOf(membership), status.id);

@@ -28,7 +28,7 @@ export function recoveryBlocker(poll: PeerPoll): string | null {
  * and a majority without it. If another node is on record as `initialMember`, a recovered cluster may exist that waits for this node.
  * Then the initial member must say that it is no longer chosen, or the cluster must have removed it.
  */
-export function mayReturn(poll: PeerPoll, initialMember: MemberId | null): boolean {
+export function mayRejoin(poll: PeerPoll, initialMember: MemberId | null): boolean {
   const { own, heard } = poll;
   const leader = leaderIn(poll);
   if (leader === undefined || runningMajority({ ...poll, busy: [] }) === null) return false;

@@ -9,7 +9,7 @@ import type { ClusterActions } from '../../../etcd/index.ts';
 import { isPasswordHash } from '../../../kv/access/change-codec.ts';
 import type { AccessPermission } from '../../../kv/access/required-permissions.ts';
 import { userNameOf } from '../../../kv/contract/principal.ts';
-import { callRoute, requestWithoutHttp } from '../../admin/call-route.ts';
+import { callRoute, createInternalRequest } from '../../admin/call-route.ts';
 import { changeMember } from '../../admin/members.ts';
 import type { AdminCaller, NodeAdmin } from '../../admin/node-admin.ts';
 import { newMemberNumber } from '../../cluster/members/member-numbers.ts';
@@ -22,7 +22,7 @@ export function createClusterActions(
   admin: NodeAdmin,
   caller: AdminCaller,
 ): Omit<ClusterActions, 'logIn' | 'hashPassword'> {
-  const request = requestWithoutHttp(admin, caller);
+  const request = createInternalRequest(admin, caller);
   return {
     readAccess: async (timeoutMs) => ({
       state: await admin.readAccess(caller, timeoutMs),

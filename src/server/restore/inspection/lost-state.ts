@@ -12,7 +12,7 @@ import { lastSharedIndex, takenOverFrom } from '../../../storage/directory/lost-
 import { type IdentityRecord, isDataLoss } from '../../../storage/index.ts';
 import type { OfflineDirectory } from '../../../storage/offline/offline-directory.ts';
 import type { TakenOver } from '../../../wire/messages/peer-protocol.ts';
-import { newestGenesisOf } from '../../cluster/members/genesis-members.ts';
+import { latestGenesisOf } from '../../cluster/members/genesis-members.ts';
 import { openLatestData, readIdentity } from './offline-directory.ts';
 import { replay } from './replay.ts';
 
@@ -91,7 +91,7 @@ async function findTakenOver(
 ): Promise<TakenOver | null> {
   const parent = path.dirname(directory.path);
   const around = await readFile(path.join(parent, IDENTITY_FILE))
-    .then((record) => newestGenesisOf(decodeIdentity(record, parent)))
+    .then((record) => latestGenesisOf(decodeIdentity(record, parent)))
     .catch(() => null);
   const known = [around ?? [], retired?.kind === 'superseded' ? retired.recoveredCluster : []].flat();
   const recoveredCluster = known.find((each) => each.clusterId === clusterId);

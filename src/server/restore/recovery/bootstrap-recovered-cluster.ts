@@ -21,7 +21,7 @@ import { formatEndpoint } from '../../../wire/names/endpoints.ts';
 import { memberId, nodeNameOf } from '../../../wire/names/member-id.ts';
 import { firstRevision, writeFirstSnapshot } from '../backups/restored-directories.ts';
 import { genesisMembership } from '../../cluster/members/genesis-members.ts';
-import { ownPeerAddress } from '../../cluster/members/link-options.ts';
+import { localPeerAddress } from '../../cluster/members/link-options.ts';
 import { MAX_MEMBERS } from '../../config/setting-kinds.ts';
 import type { NodeSettings } from '../../config/settings.ts';
 import type { Logger } from '../../runtime/host/logger.ts';
@@ -174,7 +174,7 @@ function firstMembership(
     voters: [self],
     outgoing: [],
     learners: [],
-    roster: [memberRecord(self, ownPeerAddress(settings), zone)],
+    roster: [memberRecord(self, localPeerAddress(settings), zone)],
     ...(invited.length === 0 ? {} : { invited }),
     ...(level === undefined ? {} : { level }),
     ...(placement === undefined || zone === null

@@ -22,8 +22,8 @@ import { shellQuote } from '../../../wire/bytes/printable.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import type { Genesis } from '../../../wire/messages/peer-protocol.ts';
 import { asMemberId, memberId, nodeNameOf } from '../../../wire/names/member-id.ts';
-import { clusterIdOf, genesisMembership, newestGenesisOf } from '../../cluster/members/genesis-members.ts';
-import { ownPeerAddress } from '../../cluster/members/link-options.ts';
+import { clusterIdOf, genesisMembership, latestGenesisOf } from '../../cluster/members/genesis-members.ts';
+import { localPeerAddress } from '../../cluster/members/link-options.ts';
 import { nodeNamesOf } from '../../cluster/members/membership-plans.ts';
 import { type PeerPoll, recoveryBlocker } from '../../cluster/members/peer-statuses.ts';
 import type { NodeSettings } from '../../config/settings.ts';
@@ -214,12 +214,12 @@ export class Survivor {
       id: settings.id,
       member: `${settings.id}#${incarnation}`,
       zone: settings.zone,
-      peer: ownPeerAddress(settings),
+      peer: localPeerAddress(settings),
       clients: survivors,
       lastClients: lastClients.filter(({ id, address }) => id !== settings.id && isAddress(address)),
       peers: poll === null ? null : findingsOf(poll),
       clusterId: identity === null ? null : clusterIdOf(identity),
-      recoveryOrigin: (identity === null ? null : newestGenesisOf(identity))?.recoveryOrigin ?? null,
+      recoveryOrigin: (identity === null ? null : latestGenesisOf(identity))?.recoveryOrigin ?? null,
       state: identity === null ? { kind: 'busy', reason: waitingFor } : this.#stateOf(identity, timeOfDayMs),
     };
   }

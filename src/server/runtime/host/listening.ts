@@ -96,7 +96,7 @@ export interface AuthenticatedCall {
 }
 
 /** The sender of a peer connection, whose certificate is from the CA for peers and allows `server auth`. */
-export interface CertifiedPeer {
+export interface AuthenticatedPeer {
   readonly name: string;
   /** Whether `quorate certs` has made the certificate for a node. */
   readonly isMarkedAsNode: boolean;
@@ -108,7 +108,7 @@ export interface ListenerHandlers {
   /**
    * Called for a new peer connection. `certified` is the node that the peer's certificate names; missing without TLS.
    */
-  onPeer(socket: FrameSocket, certified?: CertifiedPeer): void;
+  onPeer(socket: FrameSocket, certified?: AuthenticatedPeer): void;
   onHttp(request: IncomingMessage, response: ServerResponse, caller: Caller): void;
   /**
    * Called for a connection that speaks HTTP/2, which only etcd's gRPC clients do. `owner` is the principal that the

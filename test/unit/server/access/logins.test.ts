@@ -5,8 +5,8 @@ import { createLoginToken, LoginTokens } from '../../../../src/server/access/aut
 import {
   ATTEMPT_INTERVAL_MS,
   MAX_ATTEMPTS,
-  PasswordChecks,
-} from '../../../../src/server/access/authentication/password-checks.ts';
+  PasswordVerifier,
+} from '../../../../src/server/access/authentication/password-verifier.ts';
 import { derivePasswordKey } from '../../../../src/server/access/authentication/passwords.ts';
 import {
   HashQueue,
@@ -14,7 +14,7 @@ import {
   MAX_WAITING,
   MAX_WAITING_PER_ADDRESS,
 } from '../../../../src/server/access/authentication/hash-queue.ts';
-import { MAX_REMEMBERED } from '../../../../src/server/access/authentication/remember.ts';
+import { MAX_CACHE_ENTRIES } from '../../../../src/server/access/authentication/remember.ts';
 
 const [key, otherKey] = await Promise.all([derivePasswordKey('secret'), derivePasswordKey('secret')]);
 
@@ -48,7 +48,7 @@ test('after too many wrong passwords even the correct one waits, but only for th
   tags: ['long'],
 }, async () => {
   let nowMs = 0;
-  const checks = new PasswordChecks(() => nowMs);
+  const checks = new PasswordVerifier(() => nowMs);
   const check = (password: string, network = 'a') =>
     checks.check({ user: 'app', password, hash: key.hash, client: from(network) });
   expect(await check('secret')).toMatchObject({ hash: key.hash });
@@ -62,7 +62,7 @@ test('after too many wrong passwords even the correct one waits, but only for th
 });
 
 test('addresses take turns at hashing', async () => {
-  const checks = new PasswordChecks(() => 0);
+  const checks = new PasswordVerifier(() => 0);
   const done: string[] = [];
   const hash = async (network: string): Promise<void> =>
     void done.push(await checks.hash('x', from(network)).then(() => network));
@@ -72,7 +72,7 @@ test('addresses take turns at hashing', async () => {
 
 /** Returns the login of a node whose time stands still, and at which `app` has logged in from the address `home`. */
 async function afterFirstLogin() {
-  const checks = new PasswordChecks(() => 0);
+  const checks = new PasswordVerifier(() => 0);
   const logIn = async (client: LoginClient, password = 'secret', user = 'app'): Promise<string> =>
     await checks.check({ user, password, hash: user === 'app' ? key.hash : null, client }).then(
       (found) => (found === null ? 'wrong' : 'right'),
@@ -95,7 +95,7 @@ test('guesses from 300 addresses get no responses from the cache, and the user s
 test('guesses count without being hashed, and invented names neither restore them nor lock a user out', async () => {
   const logIn = await afterFirstLogin();
   for (let at = 0; at < MAX_ATTEMPTS; at += 1) void logIn(impatient('other'), `guess ${at}`);
-  for (let at = 0; at < MAX_REMEMBERED; at += 1) void logIn(impatient('home'), 'x', `user${at}`);
+  for (let at = 0; at < MAX_CACHE_ENTRIES; at += 1) void logIn(impatient('home'), 'x', `user${at}`);
   expect(await Promise.all([logIn(from('home')), logIn(from('other'))])).toEqual(['right', 'rejected']);
 });
 
@@ -110,7 +110,7 @@ test('a connection keeps its login while its address has no attempts, until it g
 });
 
 test('clients with the same password share one hash, also if the first one leaves', async () => {
-  const checks = new PasswordChecks(() => 0);
+  const checks = new PasswordVerifier(() => 0);
   void checks.hash('x', from('a'));
   const clients = [impatient('a'), ...Array.from({ length: MAX_WAITING_PER_ADDRESS }, () => from('a'))];
   const results = await Promise.allSettled(

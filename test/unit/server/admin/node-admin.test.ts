@@ -1,7 +1,7 @@
 import { EventEmitter } from 'node:events';
 import { expect, test } from 'vitest';
 import { createStateMachine } from '../../../../src/kv/index.ts';
-import { leaderTasksOf } from '../../../../src/server/admin/call-route.ts';
+import { createLeaderTasks } from '../../../../src/server/admin/call-route.ts';
 import type { NodeAdmin } from '../../../../src/server/admin/node-admin.ts';
 import type { LoopEvent } from '../../../../src/server/runtime/contract/loop-types.ts';
 import { NodeMetrics } from '../../../../src/server/runtime/metrics/node-metrics.ts';
@@ -124,7 +124,7 @@ test('the leader checks the permission of a route that a follower has passed on'
     catchUp: () => Promise.resolve(1),
   });
   const transferBy = (principal: `user:${string}`) =>
-    leaderTasksOf(admin).authorize({ principal }, 1_000, { type: 'route', name: 'transfer', query: '' });
+    createLeaderTasks(admin).authorize({ principal }, 1_000, { type: 'route', name: 'transfer', query: '' });
   await expect(transferBy('user:app')).rejects.toMatchObject({ code: 'PERMISSION_DENIED' });
   await transferBy('user:ops');
 });
@@ -132,7 +132,7 @@ test('the leader checks the permission of a route that a follower has passed on'
 test.for(['init', 'recover', 'status', 'snapshot', 'reportBackup', 'constructor'])(
   'the leader does not take %s from a peer',
   async (name) => {
-    const handled = leaderTasksOf(nodeAdmin()).handle(
+    const handled = createLeaderTasks(nodeAdmin()).handle(
       { type: 'route', name, query: '' },
       { principal: 'user:root' },
     );

@@ -3,11 +3,11 @@ import type { Membership, Registration } from '../../../../src/raft/contract/mem
 import type { MemberId } from '../../../../src/raft/contract/types.ts';
 import {
   planJoin,
-  planLevelUpgrade,
+  planFeatureLevelUpgrade,
   planAddressChange,
   type MembershipContext,
 } from '../../../../src/server/cluster/members/membership-plans.ts';
-import { SupportedLevels } from '../../../../src/server/cluster/members/supported-levels.ts';
+import { SupportedFeatureLevels } from '../../../../src/server/cluster/members/supported-feature-levels.ts';
 import { nextMembership } from '../../../../src/server/cluster/placement/choose-voters.ts';
 import { memberId } from '../../../../src/wire/names/member-id.ts';
 import { ManualClock } from '../../transport/manual-clock.ts';
@@ -171,10 +171,10 @@ describe('a learner', () => {
  */
 function raised(others: Readonly<Record<string, number>>, given: Given = {}, connectedMs = 10_000) {
   const clock = new ManualClock();
-  const supported = new SupportedLevels({ now: () => clock.now() }, 5);
+  const supported = new SupportedFeatureLevels({ now: () => clock.now() }, 5);
   for (const [id, level] of Object.entries(others)) supported.linkUp(idOf(id), level);
   clock.advance(connectedMs);
-  return planLevelUpgrade(situation(given), supported);
+  return planFeatureLevelUpgrade(situation(given), supported);
 }
 
 describe('the feature level of the cluster', () => {

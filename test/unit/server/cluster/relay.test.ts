@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { callRoute, reportToPeer, requestWithoutHttp } from '../../../../src/server/admin/call-route.ts';
+import { callRoute, reportToPeer, createInternalRequest } from '../../../../src/server/admin/call-route.ts';
 import type { HandledRouteName } from '../../../../src/server/admin/handler.ts';
 import { Relay } from '../../../../src/server/cluster/relay.ts';
 import { MAX_RELAYED_BYTES, type PeerMessage } from '../../../../src/wire/messages/peer-protocol.ts';
@@ -38,7 +38,7 @@ function twoNodes({ nearRules = RULES, farRules = RULES, status = knownStatus('n
     callRoute(
       name,
       new URLSearchParams(query),
-      requestWithoutHttp(admin, { principal: `user:${user}` }),
+      createInternalRequest(admin, { principal: `user:${user}` }),
     ).catch((error: unknown) => error);
   const deliver = async (response?: Promise<unknown>): Promise<unknown> => {
     for (const message of sent.splice(0)) far.receive(n1, message);

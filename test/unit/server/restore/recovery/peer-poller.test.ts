@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 
 import { PeerPoller } from '../../../../../src/server/cluster/members/peer-poller.ts';
 import {
-  mayReturn,
+  mayRejoin,
   recoveryBlocker,
   splitBrainKindOf,
 } from '../../../../../src/server/cluster/members/peer-statuses.ts';
@@ -63,7 +63,7 @@ test.for([
   ['a recovered cluster answers', false, [SERVING, node('d', { lineage: ['S', 'O'] })], null],
 ] as const)('if %s, "a retired node returns" is %s', ([, expected, heard, initialMember]) => {
   expect(
-    mayReturn({ own: RETIRED, heard, busy: [] }, initialMember === null ? null : asMemberId(initialMember)),
+    mayRejoin({ own: RETIRED, heard, busy: [] }, initialMember === null ? null : asMemberId(initialMember)),
   ).toBe(expected);
 });
 

@@ -38,7 +38,7 @@ interface AttemptBudget {
   restoredAt: Millis;
 }
 
-export class PasswordChecks {
+export class PasswordVerifier {
   readonly #now: () => Millis;
   readonly #queue: HashQueue<PasswordKey | null>;
   readonly #salt = randomBytes(16);

@@ -9,7 +9,7 @@ import type { HostClock } from '../../runtime/host/node-host.ts';
 
 const CONNECTED_MS: Millis = 10_000;
 
-export class SupportedLevels {
+export class SupportedFeatureLevels {
   readonly #clock: Pick<HostClock, 'now'>;
   readonly #own: number;
   readonly #startedAt: Millis;

@@ -11,7 +11,7 @@
 const MIB = 1_024 * 1_024;
 
 /** The memory of an idle node: Node.js, its code and LevelDB. */
-export const IDLE_BYTES = 96 * MIB;
+export const BASELINE_MEMORY_BYTES = 96 * MIB;
 
 /** The least memory that a node needs if no stored value may be larger than `SMALL_VALUE_BYTES`. */
 const MIN_MEMORY_BYTES = 128 * MIB;
@@ -35,7 +35,7 @@ export function minMemoryFor(maxValueBytes: number): number {
 const MIN_REQUESTS = 8 * MIB;
 
 /** How the memory of a node is divided. All fields are in bytes. */
-export interface MemoryShares {
+export interface MemoryAllocation {
   /** How much the heap may grow between two full garbage collections. */
   readonly garbage: number;
   /** The memory for requests that are not answered yet. */
@@ -51,8 +51,8 @@ export interface MemoryShares {
   readonly logTail: number;
 }
 
-export function divideMemory(memoryBytes: number): MemoryShares {
-  const spareBytes = Math.max(0, memoryBytes - IDLE_BYTES);
+export function computeMemoryAllocation(memoryBytes: number): MemoryAllocation {
+  const spareBytes = Math.max(0, memoryBytes - BASELINE_MEMORY_BYTES);
   const share = (part: number, maxMib: number): number =>
     Math.floor(Math.max(MIB, Math.min(maxMib * MIB, spareBytes / part)));
   return {
