@@ -16,7 +16,7 @@ import type { Relay } from '../cluster/relay.ts';
 import type { LogPage } from '../restore/archive/log-page.ts';
 import type { RecoveryRequest } from '../restore/recovery/steps.ts';
 import { BackupJobs } from '../runtime/events/backup-jobs.ts';
-import { scheduleAfter } from '../runtime/events/backup-schedule.ts';
+import { nextBackupSchedule } from '../runtime/events/backup-schedule.ts';
 import { writeToEventLog } from '../runtime/events/event-log.ts';
 import { errorFromFailure } from '../../wire/failure-to-error.ts';
 import { Deferred } from '../runtime/host/deferred.ts';
@@ -38,10 +38,10 @@ import type { NodeLimits } from '../config/settings.ts';
 import type { PinnedSnapshot } from '../maintenance/snapshots/on-demand.ts';
 import type { DescriptorStats } from '../maintenance/space/descriptor-monitor.ts';
 import type { NodeCondition, NodeStatus } from '../../admin/status.ts';
-import { notReadyReason, withoutBacklog } from '../status/readiness.ts';
+import { notReadyReason, ignoreApplyBacklog } from '../status/readiness.ts';
 import type { RecentEvents } from '../runtime/events/recent-events.ts';
 import { rejectionOf } from '../status/phases.ts';
-import type { StartChecker } from '../status/start-checker.ts';
+import type { RestartReadinessChecker } from '../status/restart-readiness-checker.ts';
 import { queueMetrics } from '../status/queue-metrics.ts';
 
 /** The sender of a request. It has no address if a follower has passed the request on. */
@@ -99,7 +99,7 @@ export interface NodeAdminDeps extends Pick<DrillTarget, 'faults'> {
   /** Whether the runtime has replayed its log and the entry that made the node a member. */
   hasState(): boolean;
   readonly audit?: AuditSink | undefined;
-  readonly nextStart?: StartChecker | undefined;
+  readonly nextStart?: RestartReadinessChecker | undefined;
   /** Returns the parts that count connections and their traffic. A part is null until the node has started it. */
   ports(): {
     readonly descriptors: { readonly stats: DescriptorStats } | null;
@@ -203,7 +203,7 @@ export class NodeAdmin {
   async statusForProbe(): Promise<NodeStatus> {
     const status = this.status();
     const isOnlyApplying =
-      status.appliedIndex < status.commitIndex && notReadyReason(withoutBacklog(status), null) === null;
+      status.appliedIndex < status.commitIndex && notReadyReason(ignoreApplyBacklog(status), null) === null;
     if (!isOnlyApplying) return status;
     this.#probeRead ??= this.catchUp(PROBE_TIMEOUT_MS)
       .then(
@@ -213,7 +213,7 @@ export class NodeAdmin {
       .finally(() => {
         this.#probeRead = null;
       });
-    return (await this.#probeRead) ? withoutBacklog(this.status()) : this.status();
+    return (await this.#probeRead) ? ignoreApplyBacklog(this.status()) : this.status();
   }
 
   /** Whether a request with these `Origin` and `Host` headers comes from the console of a member. */
@@ -346,7 +346,7 @@ export class NodeAdmin {
     const { wallClock } = this.status();
     if (wallClock === null) return;
     try {
-      const details = { ...scheduleAfter(this.lastBackup, wallClock.nowMs, everyMs), archivesLog };
+      const details = { ...nextBackupSchedule(this.lastBackup, wallClock.nowMs, everyMs), archivesLog };
       const record = { kind: 'backup', atMs: wallClock.nowMs, details } as const;
       await writeToEventLog(this.ownClient, record, RECORD_TIMEOUT_MS);
     } catch (error) {

@@ -2,7 +2,7 @@
 import { maxClientFrameBytes } from '../../wire/defaults.ts';
 import { ClientMemory } from '../loop/clients/client-memory.ts';
 import { ClientPort } from '../loop/clients/client-port.ts';
-import { FrameIntake } from '../protocols/websocket/frame-intake.ts';
+import { FrameReceiver } from '../protocols/websocket/frame-receiver.ts';
 import { maxUnsentBytes } from '../config/memory-limits.ts';
 import type { NodeLimits } from '../config/settings.ts';
 import type { NodeHost } from '../runtime/host/node-host.ts';
@@ -12,7 +12,7 @@ import { Scheduler } from '../scheduling/scheduler.ts';
 export interface ClientServices {
   readonly memory: ClientMemory;
   readonly scheduler: Scheduler;
-  readonly intake: FrameIntake;
+  readonly intake: FrameReceiver;
   readonly port: ClientPort;
 }
 
@@ -31,7 +31,7 @@ export function createClientServices(
     budgets: runtimeTuning?.budgets,
   });
   const { io } = scheduler;
-  const intake = new FrameIntake({ maxFrameBytes: maxClientFrameBytes(limits.maxRequestBytes) }, io);
+  const intake = new FrameReceiver({ maxFrameBytes: maxClientFrameBytes(limits.maxRequestBytes) }, io);
   const port = new ClientPort({
     post,
     limits,

@@ -24,7 +24,7 @@ import { NEVER_SCRUBBED } from '../maintenance/integrity/scrubber.ts';
 import { NodeMetrics } from '../runtime/metrics/node-metrics.ts';
 import type { HeapStatus } from '../maintenance/space/heap-monitor.ts';
 import type { MemberStatus, NodeStatus, TablesStatus } from '../../admin/status.ts';
-import { isCommittedVoter, isPlacedMember, notReadyReason, type Readiness } from '../status/readiness.ts';
+import { isCommittedVoter, isReplicaEligible, notReadyReason, type Readiness } from '../status/readiness.ts';
 import type { RuntimeLifecycle } from './runtime-lifecycle.ts';
 import type { NodeRuntime } from './node-runtime.ts';
 
@@ -300,7 +300,7 @@ function replicationProgressOf(
     leader: leader === null ? null : nodeNameOf(leader),
     isCatchingUp: runtime.isCatchingUp || (leader !== null && leaderCommitted === null),
     hasVote,
-    isReplica: !hasVote && isPlacedMember(runtime.raft),
+    isReplica: !hasVote && isReplicaEligible(runtime.raft),
     commitIndex: leaderCommitted ?? committed,
     appliedIndex: applied,
   };

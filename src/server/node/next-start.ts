@@ -17,14 +17,14 @@ import type { HostPort } from '../config/setting-kinds.ts';
 import type { NodeSettings } from '../config/settings.ts';
 import { isDiskLow } from '../maintenance/space/disk-thresholds.ts';
 import type { Logger } from '../runtime/host/logger.ts';
-import type { CurrentRun } from '../runtime/host/node-host.ts';
+import type { RunningNodeInfo } from '../runtime/host/node-host.ts';
 import { systemHost } from './system-host.ts';
 import { missingTlsError } from './node-errors.ts';
 
 const SILENT: Logger = { error: () => {}, warn: () => {}, info: () => {}, debug: () => {} };
 
 /** Each step throws or rejects with the error that it finds. */
-const STEPS: readonly ((next: NodeSettings, run: CurrentRun) => Promise<unknown> | void)[] = [
+const STEPS: readonly ((next: NodeSettings, run: RunningNodeInfo) => Promise<unknown> | void)[] = [
   (next) => openAuditLog(next, systemHost, SILENT).then((auditLog) => auditLog.stop()),
   checkTls,
   checkAddresses,
@@ -36,7 +36,7 @@ const STEPS: readonly ((next: NodeSettings, run: CurrentRun) => Promise<unknown>
 /** Never rejects. The steps run one after the other, so a disk that hangs blocks few threads. */
 export async function findStartProblems(
   readSettings: () => Promise<NodeSettings>,
-  run: CurrentRun,
+  run: RunningNodeInfo,
 ): Promise<readonly StartProblem[]> {
   const errors: unknown[] = [];
   const next = await readSettings().catch((error: unknown) => {
@@ -58,7 +58,7 @@ export async function findStartProblems(
 }
 
 /** Replaces the hints that assume a node that is new, or that has stopped. */
-function hintOf(error: unknown, run: CurrentRun): string | null {
+function hintOf(error: unknown, run: RunningNodeInfo): string | null {
   const hint = QuorateError.is(error) ? (error.details.hint ?? null) : null;
   if (hint === CERTS_HINT)
     return 'Install a matching set of TLS files, or restore the previous files; no restart is required.';
@@ -68,12 +68,15 @@ function hintOf(error: unknown, run: CurrentRun): string | null {
     : 'No other node has this data: save a backup while the node is still running, and restore it.';
 }
 
-async function checkTls({ id, tls, insecure }: NodeSettings, { clusterUsesTls }: CurrentRun): Promise<void> {
+async function checkTls(
+  { id, tls, insecure }: NodeSettings,
+  { clusterUsesTls }: RunningNodeInfo,
+): Promise<void> {
   if (tls !== null) await NodeCertificates.open({ id, tls }, SILENT);
   else if (clusterUsesTls && !insecure) throw missingTlsError();
 }
 
-async function checkAddresses(next: NodeSettings, { settings }: CurrentRun): Promise<void> {
+async function checkAddresses(next: NodeSettings, { settings }: RunningNodeInfo): Promise<void> {
   const ownPorts = listenAddressesOf(settings).map(({ port }) => port);
   for (const address of listenAddressesOf(next)) await checkListenAddress(address, ownPorts);
 }
@@ -85,7 +88,7 @@ function listenAddressesOf({ standalone, clientListen, peerListen }: NodeSetting
 /** The running node reports low disk space itself, so only a reserve that was raised matters here. */
 async function checkFreeSpace(
   { dataDir, diskReserveBytes }: NodeSettings,
-  { settings }: CurrentRun,
+  { settings }: RunningNodeInfo,
 ): Promise<void> {
   if (diskReserveBytes <= settings.diskReserveBytes) return;
   const freeBytes = await new Promise<number | null>((resolve) => {
@@ -98,7 +101,7 @@ async function checkFreeSpace(
   );
 }
 
-async function checkDirectory(next: NodeSettings, run: CurrentRun): Promise<void> {
+async function checkDirectory(next: NodeSettings, run: RunningNodeInfo): Promise<void> {
   const check = async (): Promise<void> =>
     await run.directory()?.checkReopening({ path: next.dataDir, nodeId: next.id });
   // A compaction can replace a file between two reads. It does not replace the same file twice.
@@ -113,7 +116,7 @@ async function checkDirectory(next: NodeSettings, run: CurrentRun): Promise<void
 }
 
 /** The connected peers have the present values, or they would have rejected this node. */
-function checkHandshake(next: NodeSettings, { settings, hasLinks }: CurrentRun): void {
+function checkHandshake(next: NodeSettings, { settings, hasLinks }: RunningNodeInfo): void {
   const [before, after] = [settings, next].map(
     (each): Readonly<Record<string, string>> => ({
       ...sharedSettings(each),

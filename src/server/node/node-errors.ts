@@ -31,7 +31,7 @@ export function interruptionError(cause: 'stopping' | 'behind'): QuorateError {
 }
 
 /** Returns a function that logs an exception which has failed a request. It skips repeats, which a client can cause. */
-export function createBugLogger(logger: Logger): (error: unknown) => void {
+export function createInternalErrorLogger(logger: Logger): (error: unknown) => void {
   let last = '';
   return (error) => {
     if (String(error) === last) return;

@@ -20,7 +20,7 @@ import type { ClientUsage } from '../../admin/activity.ts';
 import type { RevisionAge } from '../admin/node-admin.ts';
 import type { ActiveRuntime } from '../runtime/contract/active-runtime.ts';
 import { Deferred } from '../runtime/host/deferred.ts';
-import { toLoopError, createBugLogger } from './node-errors.ts';
+import { toLoopError, createInternalErrorLogger } from './node-errors.ts';
 import { type HostClock, type LoopObserver, type NodeHost, randomUint32 } from '../runtime/host/node-host.ts';
 import { createDecisionLogger, type Logger } from '../runtime/host/logger.ts';
 import type { LoopEvent, LoopDeps } from '../runtime/contract/loop-types.ts';
@@ -101,7 +101,7 @@ export class NodeRuntime implements ActiveRuntime {
     this.#owner = owner;
     this.#tap = host.tap;
     this.#audit = host.audit;
-    this.#logRequestBug = createBugLogger(logger);
+    this.#logRequestBug = createInternalErrorLogger(logger);
     this.#explain = createDecisionLogger('debug', logger);
     this.#trace = createDecisionLogger('trace', logger);
     this.raft = Raft.restore(

@@ -102,7 +102,7 @@ export function lifecycleOf(state: NodeState): RuntimeLifecycle | null {
 }
 
 /** Returns the promise of the work that opens or changes the directory; a resolved one if there is no such work. */
-export function directoryWorkOf(state: NodeState): Promise<void> {
+export function pendingDirectoryOperation(state: NodeState): Promise<void> {
   const open = openStateOf(state);
   return isConnected(open) ? Promise.resolve() : open.done;
 }

@@ -26,7 +26,7 @@ import type { NodeSettings } from '../config/settings.ts';
 import { Deferred } from '../runtime/host/deferred.ts';
 import { AsyncWorkMeter } from '../scheduling/async-work-meter.ts';
 import { asQuorateError, interruptionError, missingTlsError } from './node-errors.ts';
-import type { NodeDirectory, NodeHost, CurrentRun } from '../runtime/host/node-host.ts';
+import type { NodeDirectory, NodeHost, RunningNodeInfo } from '../runtime/host/node-host.ts';
 import type { BoundListeners, NodeHandlers, PortLimits } from '../runtime/host/listening.ts';
 import type { Logger } from '../runtime/host/logger.ts';
 import type { LoopEvent } from '../runtime/contract/loop-types.ts';
@@ -48,11 +48,11 @@ import { logStartProgress } from './start-progress.ts';
 import { conditionOf } from './node-condition.ts';
 import type { Sender } from '../../kv/contract/principal.ts';
 import { createClientEffects, createPeerEffects } from './effects.ts';
-import { StartChecker } from '../status/start-checker.ts';
-import { notServingYet, rejectionOf } from '../status/phases.ts';
+import { RestartReadinessChecker } from '../status/restart-readiness-checker.ts';
+import { notReadyRejection, rejectionOf } from '../status/phases.ts';
 import {
   directoryOf,
-  directoryWorkOf,
+  pendingDirectoryOperation,
   INITIAL_STATE,
   isConnected,
   isStopping,
@@ -89,7 +89,7 @@ export class RunningNode {
   readonly #disk: DiskMonitor;
   readonly #heap: HeapMonitor | null;
   readonly #recentEvents: RecentEvents;
-  readonly #nextStart: StartChecker | undefined;
+  readonly #nextStart: RestartReadinessChecker | undefined;
   #run: Run | undefined;
   #state = INITIAL_STATE;
   #isReady = false;
@@ -126,7 +126,7 @@ export class RunningNode {
     });
     const { findStartProblems } = host;
     this.#nextStart =
-      findStartProblems && new StartChecker(host.clock, () => findStartProblems(this.#currentRun));
+      findStartProblems && new RestartReadinessChecker(host.clock, () => findStartProblems(this.#currentRun));
     this.#admin = new NodeAdmin(
       {
         runtime: () => this.runtime,
@@ -216,7 +216,7 @@ export class RunningNode {
     return lifecycleOf(this.#state);
   }
 
-  get #currentRun(): CurrentRun {
+  get #currentRun(): RunningNodeInfo {
     return {
       settings: this.#settings,
       clusterUsesTls: this.#access.state?.rules.usesTls === true,
@@ -303,7 +303,7 @@ export class RunningNode {
     if (runtime !== null && this.#followAccess()) return this.#clients.port.open(client, adapter);
     const condition = this.#condition;
     const { code, message } =
-      rejectionOf(condition) ?? notServingYet(runtime === null ? condition.waitingFor : WITHOUT_STATE);
+      rejectionOf(condition) ?? notReadyRejection(runtime === null ? condition.waitingFor : WITHOUT_STATE);
     const retryAfterMs = this.#reconnects.nextDelayMs(this.#host.clock.now());
     throw new QuorateError(code, message, { details: { retryAfterMs } });
   };
@@ -439,7 +439,7 @@ export class RunningNode {
       await lifecycle?.storeCommitIndex();
       await work();
     });
-    await directoryWorkOf(this.#state);
+    await pendingDirectoryOperation(this.#state);
   }
 
   /**
@@ -574,7 +574,7 @@ export class RunningNode {
     await this.#peers?.close();
     if (this.#listeners !== null) await closePorts(this.#listeners);
     // Wait for a start in progress to finish. Ignore its error, which is reported through `openNode` or `failed`.
-    await directoryWorkOf(this.#state).catch(() => {});
+    await pendingDirectoryOperation(this.#state).catch(() => {});
     if (isStopping(this.#state) && !this.#hasFailed) await this.#lifecycle?.storeCommitIndex();
     await this.#lifecycle?.close();
     await this.#host.audit?.stop();

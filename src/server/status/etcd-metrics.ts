@@ -3,7 +3,7 @@ import { ETCD_VERSION } from '../../etcd/contract/version.ts';
 import { histogramSamples, type Labels, type MetricSample } from '../runtime/metrics/exposition.ts';
 import type { MethodMetrics } from '../runtime/metrics/grpc-metrics.ts';
 import type { PeerTraffic } from '../runtime/metrics/peer-metrics.ts';
-import { PRESSURE_START_SHARE } from '../maintenance/space/heap-monitor.ts';
+import { PRESSURE_THRESHOLD_RATIO } from '../maintenance/space/heap-monitor.ts';
 import type { MetricDefinition, MetricSources } from './metric-types.ts';
 import type { NodeStatus } from '../../admin/status.ts';
 
@@ -207,7 +207,7 @@ export function quotaBytes(
   const { freeBytes, reserveBytes, heap } = status;
   const bytes = storeBytes(status);
   const byDisk = freeBytes === null ? Infinity : bytes + Math.max(0, freeBytes - reserveBytes);
-  const heapShare = heap === null ? 0 : heap.liveBytes / (PRESSURE_START_SHARE * heap.limitBytes);
+  const heapShare = heap === null ? 0 : heap.liveBytes / (PRESSURE_THRESHOLD_RATIO * heap.limitBytes);
   const byHeap =
     heapShare < MIN_SIGNIFICANT_HEAP_SHARE ? Infinity : Math.round(bytes / Math.min(1, heapShare));
   const quota = Math.min(byDisk, byHeap);

@@ -24,7 +24,7 @@ const PRESET_PROBLEM_COUNTS: readonly (readonly [string, number])[] = [
   ['REPAIRING', 0],
 ];
 
-export const OWN_METRICS: readonly MetricDefinition[] = [
+export const NATIVE_METRICS: readonly MetricDefinition[] = [
   {
     name: 'quorate_node_info',
     type: 'gauge',
@@ -381,9 +381,9 @@ export const OWN_METRICS: readonly MetricDefinition[] = [
   },
 ];
 
-export const ETCD_METRICS = etcdMetricsFrom(OWN_METRICS);
+export const ETCD_METRICS = etcdMetricsFrom(NATIVE_METRICS);
 
-export const METRICS: readonly MetricDefinition[] = [...OWN_METRICS, ...ETCD_METRICS];
+export const METRICS: readonly MetricDefinition[] = [...NATIVE_METRICS, ...ETCD_METRICS];
 
 export function collectMetrics(sources: MetricSources): readonly MetricFamily[] {
   return METRICS.map(({ name, type, help, value }) => {

@@ -20,11 +20,11 @@ interface PhaseRow {
 
 /** `/livez` has no column, because it passes in every phase. */
 const PHASES: Readonly<Record<NodeStatus['phase'], PhaseRow>> = {
-  starting: { rejection: notServingYet, hasStarted: false, isIntact: true, isServing: false },
+  starting: { rejection: notReadyRejection, hasStarted: false, isIntact: true, isServing: false },
   repairing: { rejection: withoutData, hasStarted: true, isIntact: false, isServing: false },
   forked: { rejection: withoutData, hasStarted: true, isIntact: false, isServing: false },
   retired: { rejection: withoutData, hasStarted: true, isIntact: true, isServing: false },
-  stalled: { rejection: notServingYet, hasStarted: true, isIntact: true, isServing: false },
+  stalled: { rejection: notReadyRejection, hasStarted: true, isIntact: true, isServing: false },
   serving: { rejection: null, hasStarted: true, isIntact: true, isServing: true },
   stopping: { rejection: null, hasStarted: true, isIntact: true, isServing: false },
 };
@@ -42,7 +42,7 @@ export function probeFailure(
   return PHASES[phase][probe] ? null : waitingFor;
 }
 
-export function notServingYet(waitingFor: string): Rejection {
+export function notReadyRejection(waitingFor: string): Rejection {
   return { code: 'NO_QUORUM', message: `this node is not serving yet: ${waitingFor}` };
 }
 

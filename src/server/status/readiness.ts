@@ -57,7 +57,7 @@ export function readyCheckFailure(
 }
 
 /** Returns the status as if the node had applied every entry that it knows to be committed. */
-export function withoutBacklog<S extends Readiness>(status: S): S {
+export function ignoreApplyBacklog<S extends Readiness>(status: S): S {
   return { ...status, commitIndex: status.appliedIndex };
 }
 
@@ -107,7 +107,7 @@ export function isCommittedVoter(raft: Pick<Raft, 'status' | 'membershipAt'>): b
  * Whether this node is a committed member that need not vote: there is a placement, or it awaits a promotion. False while it
  * replaces a voter with its name, for the reason above, and once its removal has begun.
  */
-export function isPlacedMember(raft: Pick<Raft, 'status' | 'membershipAt'>): boolean {
+export function isReplicaEligible(raft: Pick<Raft, 'status' | 'membershipAt'>): boolean {
   const { id, membership: latest, committed } = raft.status();
   const { membership } = raft.membershipAt(committed);
   if (!mayLackVote(membership, id) || ![...latest.voters, ...latest.learners].includes(id)) return false;

@@ -1,14 +1,14 @@
-import { ETCD_METRICS, OWN_METRICS } from '../../../src/server/status/metric-definitions.ts';
+import { ETCD_METRICS, NATIVE_METRICS } from '../../../src/server/status/metric-definitions.ts';
 import { markdownTable } from './markdown-table.ts';
 import { MAX_COUNTED_QUEUES, OLDEST_JOB_CANDIDATES } from '../../../src/kv/queues/queue-depths.ts';
 import { MAX_NAMED_QUEUES, MAX_QUEUE_LABEL_LENGTH } from '../../../src/server/status/queue-metrics.ts';
 
 /** Generates docs/reference/metrics.md. Its text is here, and its table comes from the code. */
 export function metricsPage(): string {
-  return [ABOUT, tableOf(OWN_METRICS), ABOUT_QUEUES, ABOUT_ETCD, tableOf(ETCD_METRICS)].join('\n');
+  return [ABOUT, tableOf(NATIVE_METRICS), ABOUT_QUEUES, ABOUT_ETCD, tableOf(ETCD_METRICS)].join('\n');
 }
 
-function tableOf(metrics: typeof OWN_METRICS): string {
+function tableOf(metrics: typeof NATIVE_METRICS): string {
   const rows = metrics.map(({ name, type, help }) => [`\`${name}\``, type, help]);
   return markdownTable(['metric', 'type', 'meaning'], rows);
 }

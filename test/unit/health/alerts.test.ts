@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { type FindingCause, CAUSES } from '../../../src/health/finding-causes.ts';
 import { threshold } from '../../../src/health/thresholds.ts';
 import {
-  FORECAST_AHEAD_MS,
+  FORECAST_HORIZON_MS,
   FORECAST_WINDOW_MS,
 } from '../../../src/server/maintenance/space/disk-forecast.ts';
 
@@ -71,7 +71,7 @@ test.each([
   ['DiskFilling', `< ${threshold('fillingReserves')} * quorate_disk_reserve_bytes`],
   [
     'DiskFilling',
-    `[${FORECAST_WINDOW_MS / 3_600_000}h], ${FORECAST_AHEAD_MS / 1_000}) < quorate_disk_reserve_bytes`,
+    `[${FORECAST_WINDOW_MS / 3_600_000}h], ${FORECAST_HORIZON_MS / 1_000}) < quorate_disk_reserve_bytes`,
   ],
   ['FrequentLeaderChanges', `[15m])) > ${threshold('leaderChanges')}\n`],
   ['EventLoopLag', `[5m]) > ${threshold('saturatedUtilization')}\n`],

@@ -2,11 +2,11 @@ import { expect, test } from 'vitest';
 import { MAX_EVENT_LOG_RECORDS } from '../../../src/kv/event-log/event-log-table.ts';
 import { StateRestorer } from '../../../src/kv/restore.ts';
 import type { EventLogKind } from '../../../src/ops/event-log.ts';
-import { eventLogWriteOf } from '../../../src/server/runtime/events/event-log.ts';
+import { toEventLogWrite } from '../../../src/server/runtime/events/event-log.ts';
 import { Store, text } from './store.ts';
 
 function write(store: Store, kind: EventLogKind, atMs: number, more: object = {}): unknown {
-  return store.response(eventLogWriteOf({ kind, atMs, details: {}, ...more }));
+  return store.response(toEventLogWrite({ kind, atMs, details: {}, ...more }));
 }
 
 function timesOf({ machine }: Store, kind: EventLogKind): readonly number[] {

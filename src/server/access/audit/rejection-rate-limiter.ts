@@ -9,7 +9,7 @@ import { counterKeyFor } from './counter-key.ts';
 
 export const INTERVAL_MS: Millis = 60_000;
 /** The maximum number of rejected requests per principal and minute that each get an audit record of their own. */
-export const MAX_RECORDED = 10;
+export const MAX_RECORDED_REJECTIONS = 10;
 
 interface RejectionCounts {
   recorded: number;
@@ -32,7 +32,7 @@ export class RejectionRateLimiter {
     if (this.#principals.size === 0)
       this.#cancelEnd = this.#clock.schedule(INTERVAL_MS, () => this.endInterval());
     const rejections = this.#countsFor(rejection);
-    if (rejections.recorded < MAX_RECORDED) {
+    if (rejections.recorded < MAX_RECORDED_REJECTIONS) {
       rejections.recorded += 1;
       return this.#record(rejection);
     }

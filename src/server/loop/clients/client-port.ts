@@ -52,7 +52,7 @@ interface ClientPortParts {
   readonly limits: NodeLimits;
   readonly clock: HostClock;
   readonly memory: ClientMemory;
-  /** Tells the scheduler of the requests of etcd and HTTP clients. `FrameIntake` does that for frames. */
+  /** Tells the scheduler of the requests of etcd and HTTP clients. `FrameReceiver` does that for frames. */
   readonly recordArrival?: (principal: Principal) => void;
 }
 

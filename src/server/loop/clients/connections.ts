@@ -23,7 +23,7 @@ import {
   requiredPermissionsForWatch,
 } from '../../../kv/access/required-permissions.ts';
 import { AdmissionControl } from './admission.ts';
-import { bugFailure, toFailedMessage, type RequestFailure } from '../requests/client-failure.ts';
+import { internalErrorFailure, toFailedMessage, type RequestFailure } from '../requests/client-failure.ts';
 import type { ClientUsage } from '../../../admin/activity.ts';
 import { respondToHello, notMemberRejection } from './handshake.ts';
 import type { LeaderView } from '../../runtime/contract/leader-view.ts';
@@ -409,7 +409,7 @@ export class ClientConnections {
       return check();
     } catch (error) {
       this.#deps.logRequestBug?.(error);
-      const [code, message] = bugFailure(error);
+      const [code, message] = internalErrorFailure(error);
       return { code, message };
     }
   }
@@ -417,7 +417,7 @@ export class ClientConnections {
   /** Fails a read whose query has thrown an exception. */
   failReadWithBug(request: ReadRequest, error: unknown): void {
     this.#deps.logRequestBug?.(error);
-    this.fail(request, ...bugFailure(error));
+    this.fail(request, ...internalErrorFailure(error));
   }
 
   #reject(sender: ConnectedClient, id: number, operation: string, rejection: RequestRejection): void {

@@ -22,7 +22,7 @@ import type { LeaderView } from '../../runtime/contract/leader-view.ts';
 import type { LongReads } from './long-reads.ts';
 import type { LoopDeps, NodeLoopOptions } from '../../runtime/contract/loop-types.ts';
 import type { ReadRequest } from '../requests/request-table.ts';
-import { type ReadResponses, type ReadMachine, StateReads } from './state-reads.ts';
+import { type ReadResponses, type ReadableStateMachine, StateReads } from './state-reads.ts';
 import { MIN_SWEEP_LENGTH, RequestQueue } from '../requests/request-queue.ts';
 import { NEVER, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';
 
@@ -48,7 +48,7 @@ interface ReadPathParts {
   readonly raft: Raft;
   readonly view: LeaderView;
   readonly deps: LoopDeps;
-  readonly machine: ReadMachine;
+  readonly machine: ReadableStateMachine;
   readonly responses: ReadResponses;
   readonly timers: TimerQueue;
   readonly options: Pick<NodeLoopOptions, 'heartbeatMs'>;
@@ -61,7 +61,7 @@ export class ReadPath {
   readonly #raft: Raft;
   readonly #view: LeaderView;
   readonly #deps: LoopDeps;
-  readonly #machine: ReadMachine;
+  readonly #machine: ReadableStateMachine;
   readonly #state: StateReads;
   readonly #heartbeatMs: Millis;
 

@@ -14,7 +14,10 @@ import type { ReadRequest } from '../requests/request-table.ts';
 import { RequestQueue } from '../requests/request-queue.ts';
 import type { Micros } from '../../scheduling/lane.ts';
 
-export type ReadMachine = Pick<StateMachine, 'revision' | 'appliedIndex' | 'isUnfinished' | 'workUs'>;
+export type ReadableStateMachine = Pick<
+  StateMachine,
+  'revision' | 'appliedIndex' | 'isUnfinished' | 'workUs'
+>;
 
 /** Computes and sends the responses to reads. `ageMs` is the maximum age of the state; -1 if it is unknown. */
 export interface ReadResponses {
@@ -29,7 +32,7 @@ export interface ReadResponses {
 }
 
 interface StateReadsParts {
-  readonly machine: ReadMachine;
+  readonly machine: ReadableStateMachine;
   readonly responses: ReadResponses;
   readonly deps: Pick<LoopDeps, 'clients' | 'scheduler'>;
   readonly resubmitRead: (request: ReadRequest, now: Millis) => void;
@@ -38,7 +41,7 @@ interface StateReadsParts {
 export class StateReads {
   readonly throttle: ResponseThrottle;
   readonly long: LongReads;
-  readonly #machine: ReadMachine;
+  readonly #machine: ReadableStateMachine;
   readonly #responses: ReadResponses;
   /**
    * Resubmits a read that had to wait. The state has aged meanwhile, so a read's staleness limit must be checked again.

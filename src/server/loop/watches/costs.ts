@@ -14,11 +14,11 @@ export const MAX_CHUNK_BYTES = 512 * 1_024;
  */
 export const MAX_SYNCED_CHANGES = 1_024;
 /** The fixed cost of serving a watch that is catching up. Its range checks, changes and bytes cost extra. */
-export const CHUNK_US: Micros = 3.2;
+export const CHUNK_COST_US: Micros = 3.2;
 /** The cost of checking whether a change is in a watched range. */
-export const RANGE_CHECK_US: Micros = 0.05;
+export const RANGE_CHECK_COST_US: Micros = 0.05;
 /** The cost of reading one change from history. */
-export const CHANGE_US: Micros = 2.4;
+export const CHANGE_COST_US: Micros = 2.4;
 /** Sending this many bytes of new changes takes a microsecond. They are encoded only once for all watches. */
 export const BYTES_PER_US = 1_280;
 /**
@@ -28,11 +28,11 @@ export const BYTES_PER_US = 1_280;
  */
 export const MAX_WATCHES_PER_STEP = 1_024;
 /** The cost of each up-to-date watch that is notified, and of each change sent. */
-export const NOTIFY_US: Micros = 0.4;
+export const NOTIFY_COST_US: Micros = 0.4;
 /** The fixed cost of sending one message of watch events. Its bytes cost extra. */
-export const MESSAGE_US: Micros = 1.6;
+export const MESSAGE_COST_US: Micros = 1.6;
 /** The cost of removing a watch, and of rechecking its access permissions. */
-export const MAINTENANCE_US: Micros = 4;
+export const MAINTENANCE_COST_US: Micros = 4;
 /**
  * If sending live changes to watches lags by more than this many revisions, the affected watches switch to reading from
  * history. History cannot be freed past an unsent live change. So without this limit, history would grow for as

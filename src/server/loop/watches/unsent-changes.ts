@@ -11,7 +11,7 @@
 import type { ChangeLog, ChangePosition } from '../../../kv/records/change-log.ts';
 import type { Micros } from '../../scheduling/lane.ts';
 import { groupByRevision, type RevisionChanges } from './event-batches.ts';
-import { CHANGE_US, MAX_SYNCED_CHANGES, RANGE_CHECK_US, MAX_SCANNED_PER_CHUNK } from './costs.ts';
+import { CHANGE_COST_US, MAX_SYNCED_CHANGES, RANGE_CHECK_COST_US, MAX_SCANNED_PER_CHUNK } from './costs.ts';
 
 export class UnsentChanges {
   readonly #changes: ChangeLog;
@@ -49,7 +49,8 @@ export class UnsentChanges {
       );
       this.#next = next;
       this.#found.push(...positions);
-      if (isMidRevision) yield RANGE_CHECK_US * MAX_SCANNED_PER_CHUNK + CHANGE_US * positions.length;
+      if (isMidRevision)
+        yield RANGE_CHECK_COST_US * MAX_SCANNED_PER_CHUNK + CHANGE_COST_US * positions.length;
       if (isMidRevision && this.#foundWeight < MAX_SYNCED_CHANGES) continue;
       const changes = this.#changes.read(this.#found, next);
       this.#found = [];

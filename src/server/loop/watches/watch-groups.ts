@@ -6,7 +6,7 @@ import type { WatchFilter } from '../../../wire/messages/client-protocol.ts';
 import { groupByRevision } from './event-batches.ts';
 import type { RevisionChanges } from './event-batches.ts';
 import type { Micros } from '../../scheduling/lane.ts';
-import { CHANGE_US, MAX_WATCHES_PER_STEP, RANGE_CHECK_US, MAX_SCANNED_PER_CHUNK } from './costs.ts';
+import { CHANGE_COST_US, MAX_WATCHES_PER_STEP, RANGE_CHECK_COST_US, MAX_SCANNED_PER_CHUNK } from './costs.ts';
 import { RangeIndex } from './range-index.ts';
 import type { WatchGroup, ServerWatch } from './watch-types.ts';
 
@@ -164,7 +164,7 @@ export function readHistoryChunk(
   const places = heldBack === null ? found.positions : [heldBack, ...found.positions];
   const matching = changes.read(places, next).filter((change) => passesFilter(group, change));
   const last = isMidRevision ? matching.pop() : undefined;
-  const costUs = RANGE_CHECK_US * (next - at) + CHANGE_US * places.length;
+  const costUs = RANGE_CHECK_COST_US * (next - at) + CHANGE_COST_US * places.length;
   return {
     revisions: groupByRevision(matching, isMidRevision),
     next,

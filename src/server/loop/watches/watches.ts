@@ -229,7 +229,7 @@ export class Watches {
   #tryChargeMaintenance(): boolean {
     const { background } = this.#deps.scheduler;
     if (background.remainingUs('node') === 0) return false;
-    background.charge('node', costs.MAINTENANCE_US);
+    background.charge('node', costs.MAINTENANCE_COST_US);
     return true;
   }
 
@@ -381,7 +381,7 @@ export class Watches {
   ): Micros {
     const missed = this.#machine.revision - (changes[0]?.revision ?? 0);
     const isLate = !isWhole || missed > costs.MAX_UNSENT_REVISIONS;
-    let costUs = costs.NOTIFY_US * (changes.length + watches.length);
+    let costUs = costs.NOTIFY_COST_US * (changes.length + watches.length);
     if (isLate) {
       const position = changes[0]?.position ?? 0;
       for (const watch of watches) {
@@ -408,7 +408,7 @@ export class Watches {
         }
         count += receivers.length;
         if (receivers.length > 0)
-          costUs += costs.MESSAGE_US + this.#send(connection, receivers, batch) / costs.BYTES_PER_US;
+          costUs += costs.MESSAGE_COST_US + this.#send(connection, receivers, batch) / costs.BYTES_PER_US;
       }
       if (count === 0) break;
     }
@@ -452,7 +452,7 @@ export class Watches {
     this.#history ??= new EventBatchCache(this.#clusterTimeMs);
     this.#deps.scheduler.catchUp.charge(
       watch.principal,
-      costs.CHUNK_US + this.#sendHistory(watch, this.#history),
+      costs.CHUNK_COST_US + this.#sendHistory(watch, this.#history),
     );
     if (watch.at !== null && this.#canReceive(watch)) return 'more';
     this.#catchUpTasks.delete(watch);

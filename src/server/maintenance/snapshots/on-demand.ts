@@ -38,7 +38,7 @@ interface OnDemandOptions {
   readonly pacer: TransferPacer;
 }
 
-export class SnapshotsOnDemand {
+export class OnDemandSnapshots {
   readonly #options: OnDemandOptions;
   readonly #requests = new Set<SnapshotRequest>();
 

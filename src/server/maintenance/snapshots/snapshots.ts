@@ -12,7 +12,7 @@ import type { HostClock } from '../../runtime/host/node-host.ts';
 import type { StageTimer } from '../../runtime/metrics/stage-timer.ts';
 import { type FetcherOptions, SnapshotFetcher } from './fetcher.ts';
 import { type AppliedLogState, type AppliedLogTotals, SnapshotBuilder } from './builder.ts';
-import { type PinnedSnapshot, SnapshotsOnDemand } from './on-demand.ts';
+import { type PinnedSnapshot, OnDemandSnapshots } from './on-demand.ts';
 import { SnapshotRetention } from './retention.ts';
 import { SnapshotSource } from './source.ts';
 import { IMMEDIATELY, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';
@@ -72,7 +72,7 @@ export class Snapshots {
   readonly #newFetcher: (machine: FetcherOptions['machine']) => SnapshotFetcher;
   #fetcher: SnapshotFetcher;
   readonly #retention: SnapshotRetention;
-  readonly #onDemand: SnapshotsOnDemand;
+  readonly #onDemand: OnDemandSnapshots;
   readonly #timer: Timer;
   /** True if each applied entry leads to a review. Otherwise only the entry that makes a snapshot due does. */
   #isActive = true;
@@ -91,7 +91,7 @@ export class Snapshots {
     const isTrusted = ({ last }: SnapshotManifest): boolean =>
       !options.isUnconfirmed() || last.index <= options.agreedIndex();
     this.#source = new SnapshotSource({ ...options, ...effects, isTrusted });
-    this.#onDemand = new SnapshotsOnDemand(options);
+    this.#onDemand = new OnDemandSnapshots(options);
     this.#retention = new SnapshotRetention({
       ...options,
       ...effects,

@@ -41,25 +41,25 @@ class TransferWindow {
   }
 }
 
-export const PARTS_IN_CHUNK = 4;
+export const PARTS_PER_CHUNK = 4;
 /**
  * The most parts that may be requested but not yet on disk. This allows for the parts in transit, plus the parts of one
  * chunk that is being written.
  */
-const MAX_AHEAD = MAX_PARTS + PARTS_IN_CHUNK;
+const MAX_AHEAD = MAX_PARTS + PARTS_PER_CHUNK;
 
 export function countParts({ bytes }: SnapshotManifest, chunkBytes: number): number {
-  return Math.ceil((bytes * PARTS_IN_CHUNK) / chunkBytes);
+  return Math.ceil((bytes * PARTS_PER_CHUNK) / chunkBytes);
 }
 
 export function chunkIndexOf(part: number): number {
-  return Math.floor(part / PARTS_IN_CHUNK);
+  return Math.floor(part / PARTS_PER_CHUNK);
 }
 
 /** Returns the bytes of part number `part`, cut from `chunk`, which must be the chunk that contains it. */
 export function slicePart(chunk: Uint8Array, part: number, chunkBytes: number): Uint8Array {
-  const bytes = chunkBytes / PARTS_IN_CHUNK;
-  const from = (part % PARTS_IN_CHUNK) * bytes;
+  const bytes = chunkBytes / PARTS_PER_CHUNK;
+  const from = (part % PARTS_PER_CHUNK) * bytes;
   return chunk.subarray(from, from + bytes);
 }
 
@@ -76,12 +76,12 @@ export class PartAssembler {
 
   constructor(manifest: SnapshotManifest, chunkBytes: number, firstChunk: number) {
     this.#count = countParts(manifest, chunkBytes);
-    this.#next = firstChunk * PARTS_IN_CHUNK;
+    this.#next = firstChunk * PARTS_PER_CHUNK;
   }
 
   /** Returns the parts to request now. `written` is the number of chunks on disk. */
   *nextRequests(written: number, now: Millis): IterableIterator<number> {
-    const end = Math.min(this.#count, written * PARTS_IN_CHUNK + MAX_AHEAD);
+    const end = Math.min(this.#count, written * PARTS_PER_CHUNK + MAX_AHEAD);
     while (this.#requestedAt.length < this.#window.parts && this.#next + this.#requestedAt.length < end) {
       this.#requestedAt.push(now);
       yield this.#next + this.#requestedAt.length - 1;
@@ -98,7 +98,7 @@ export class PartAssembler {
     this.#window.onPartReceived(now - requestedAt);
     this.#next += 1;
     this.#currentParts.push(bytes);
-    if (this.#next % PARTS_IN_CHUNK === 0 || this.#next === this.#count) {
+    if (this.#next % PARTS_PER_CHUNK === 0 || this.#next === this.#count) {
       this.#chunks.push(Buffer.concat(this.#currentParts));
       this.#currentParts = [];
     }

@@ -2,7 +2,7 @@
 import type { Millis } from '../../../base/clock.ts';
 
 export const FORECAST_WINDOW_MS = 6 * 3_600_000;
-export const FORECAST_AHEAD_MS = 86_400_000;
+export const FORECAST_HORIZON_MS = 86_400_000;
 const SAMPLE_INTERVAL_MS = 60_000;
 /** The window is a count, so that a pause of the process does not leave a line through a few samples. */
 const WINDOW_SAMPLES = FORECAST_WINDOW_MS / SAMPLE_INTERVAL_MS + 1;
@@ -25,7 +25,7 @@ export class DiskForecast {
     if (now - (this.#samples.at(-1)?.at ?? -Infinity) < SAMPLE_INTERVAL_MS) return;
     this.#samples = [...this.#samples, { at: now, freeBytes }].slice(-WINDOW_SAMPLES);
     const hasTrend = this.#samples.length === WINDOW_SAMPLES;
-    this.#projectedFreeBytes = hasTrend ? extrapolate(this.#samples, now + FORECAST_AHEAD_MS) : null;
+    this.#projectedFreeBytes = hasTrend ? extrapolate(this.#samples, now + FORECAST_HORIZON_MS) : null;
   }
 }
 

@@ -26,7 +26,7 @@ const FAST_POLL_INTERVAL_MS = 25;
  */
 const POLLS_BETWEEN_COLLECTIONS = 40;
 const POLLS_PER_REPORT = 4;
-export const PRESSURE_START_SHARE = 0.75;
+export const PRESSURE_THRESHOLD_RATIO = 0.75;
 const LOW_SPACE_CLEAR_FACTOR = 0.65;
 
 export interface HeapStatus {
@@ -80,7 +80,7 @@ export class HeapMonitor {
     this.start();
     this.#pollsSinceCollection += 1;
     // Skip the garbage collection if heap usage, garbage included, is below the pressure threshold.
-    if (!this.#isLow && this.#heap.usedBytes() < PRESSURE_START_SHARE * this.#heap.limitBytes) return;
+    if (!this.#isLow && this.#heap.usedBytes() < PRESSURE_THRESHOLD_RATIO * this.#heap.limitBytes) return;
     const { bytes, collections } = this.#heap.lastFullGc();
     if (this.#awaitedSince === null) {
       if (this.#isLow && this.#pollsSinceCollection % POLLS_PER_REPORT === 0) this.#postPressureEvent();
@@ -97,7 +97,7 @@ export class HeapMonitor {
   #updatePressure(bytes: number): void {
     const { limitBytes } = this.#heap;
     const wasLow = this.#isLow;
-    this.#isLow = bytes >= limitBytes * (wasLow ? LOW_SPACE_CLEAR_FACTOR : PRESSURE_START_SHARE);
+    this.#isLow = bytes >= limitBytes * (wasLow ? LOW_SPACE_CLEAR_FACTOR : PRESSURE_THRESHOLD_RATIO);
     if (this.#isLow && !wasLow) {
       this.#log.warn({ heapBytes: bytes, limitBytes }, 'memory pressure: heap usage is near the limit');
     } else if (wasLow && !this.#isLow) {

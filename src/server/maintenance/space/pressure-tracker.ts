@@ -5,7 +5,7 @@
  *   no majority has enough space   the leader rejects writes that grow the store, before they enter the log
  *   only the leader is low         the leader transfers leadership to a voter that has enough
  *
- * A disconnected voter's last report stays valid for `GONE_AFTER_MS`. After that, the voter counts as unable to store
+ * A disconnected voter's last report stays valid for `VOTER_UNAVAILABLE_AFTER_MS`. After that, the voter counts as unable to store
  * anything. Otherwise writes could fill the disk of a node that the remaining majority needs, and then not even a
  * delete could be committed.
  */
@@ -40,7 +40,7 @@ const REVIEW_INTERVAL_MS = 1_000;
  * A voter that is disconnected for this long counts as unable to store entries. The delay is longer than a restart. The
  * writes accepted during the delay fit into the space that each node keeps free (`diskReserveBytes`).
  */
-export const GONE_AFTER_MS = 10_000;
+export const VOTER_UNAVAILABLE_AFTER_MS = 10_000;
 /**
  * The shortest interval between two attempts to transfer leadership for lack of space. It is long because writes wait
  * during each attempt, and a failed attempt is likely to fail again.
@@ -228,13 +228,13 @@ export class PressureTracker {
     }
   }
 
-  /** Returns the voters that have been disconnected for at least `GONE_AFTER_MS`. */
+  /** Returns the voters that have been disconnected for at least `VOTER_UNAVAILABLE_AFTER_MS`. */
   #longDisconnected(voters: readonly MemberId[], now: Millis): readonly MemberId[] {
     for (const id of voters) {
       if (id === this.#view.self || this.#isConnected(id)) this.#goneSince.delete(id);
       else if (!this.#goneSince.has(id)) this.#goneSince.set(id, now);
     }
-    return voters.filter((id) => now - (this.#goneSince.get(id) ?? now) >= GONE_AFTER_MS);
+    return voters.filter((id) => now - (this.#goneSince.get(id) ?? now) >= VOTER_UNAVAILABLE_AFTER_MS);
   }
 
   #transferLeadership(now: Millis): void {

@@ -23,7 +23,7 @@ import type { IoLane } from '../../scheduling/io-lane.ts';
 import { AsyncWorkMeter } from '../../scheduling/async-work-meter.ts';
 import type { NodeStatus } from '../../../admin/status.ts';
 import { quotaBytes } from '../../status/etcd-metrics.ts';
-import { notReadyReason, withoutBacklog } from '../../status/readiness.ts';
+import { notReadyReason, ignoreApplyBacklog } from '../../status/readiness.ts';
 import { createClusterActions } from './etcd-actions.ts';
 import type { ActiveRuntime } from '../../runtime/contract/active-runtime.ts';
 import { WaitingConnections } from './waiting-connections.ts';
@@ -213,7 +213,7 @@ export class EtcdPort implements EtcdAdapterDeps {
       valueBytes: values.memoryBytes + values.coldBytes,
       quotaBytes: quotaBytes(status),
       isMember: status.hasVote || status.isReplica,
-      notReady: notReadyReason(withoutBacklog(status), null),
+      notReady: notReadyReason(ignoreApplyBacklog(status), null),
       membersOutOfSpace: Array.from(full, (name) => etcdMemberId(name, status)),
       members: etcdMembers(status, this.#deps.isSecure ? 'https' : 'http'),
     };

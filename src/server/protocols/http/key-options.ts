@@ -31,7 +31,7 @@ export function ttlOf({ ttlMs }: ParamsOf<'put' | 'increment'>): { readonly ttlM
   return ttlMs === undefined ? {} : { ttlMs };
 }
 
-export function ttlOrKeepOf(params: ParamsOf<'put'>): { readonly ttlMs?: number | 'keep' } {
+export function parsePutTtl(params: ParamsOf<'put'>): { readonly ttlMs?: number | 'keep' } {
   if (!params.keepTtl) return ttlOf(params);
   if (params.ttlMs !== undefined) throw invalidArgumentError('ttlMs and keepTtl are mutually exclusive');
   return { ttlMs: 'keep' };

@@ -24,7 +24,7 @@ import {
   revisionFilterOf,
   leaseOf,
   ttlOf,
-  ttlOrKeepOf,
+  parsePutTtl,
   type RevisionBounds,
 } from './key-options.ts';
 import { invalidArgumentError, parseQuery } from '../../../admin/params.ts';
@@ -73,7 +73,7 @@ export async function handleKeyRequest(
   switch (method) {
     case 'PUT': {
       const params = parseQuery(ROUTES.put.params, url.searchParams);
-      const lifetime = { ...leaseOf(params), ...ttlOrKeepOf(params) };
+      const lifetime = { ...leaseOf(params), ...parsePutTtl(params) };
       const conditions = conditionsOf(params);
       const value = await body();
       return write(params, client, {

@@ -12,7 +12,7 @@ import { sendJson, sendText } from './responses.ts';
 type CheckResult = readonly [name: ReadyCheck, failure: string | null];
 
 /** Passes while the process responds, whatever the phase of the node: a restart would not help it. */
-export function serveLive({ response, url }: HttpExchange): void {
+export function serveLivenessProbe({ response, url }: HttpExchange): void {
   sendChecks(response, url, [['serializable_read', null]]);
 }
 
@@ -22,7 +22,7 @@ export const CHECK_PATHS: ReadonlyMap<string, 'live' | 'readyCheck'> = new Map([
   ...READY_CHECKS.map((name) => [`/readyz/${name}`, 'readyCheck'] as const),
 ]);
 
-export async function serveReady({ response, url, admin }: HttpExchange): Promise<void> {
+export async function serveReadinessProbe({ response, url, admin }: HttpExchange): Promise<void> {
   const names = READY_CHECKS.filter((name) => url.path === ROUTES.ready.path || url.path.endsWith(name));
   // etcd ignores unknown parameters. A misspelled bound would let a balancer use a node that is far behind.
   const bounds = new URLSearchParams([...url.searchParams].filter(([name]) => /lag/iu.test(name)));
@@ -35,11 +35,11 @@ export async function serveReady({ response, url, admin }: HttpExchange): Promis
   );
 }
 
-export function serveStarted({ response, admin }: HttpExchange): void {
+export function serveStartupProbe({ response, admin }: HttpExchange): void {
   sendProbeResult(response, probeFailure('hasStarted', admin.status()));
 }
 
-export function serveLeads({ response, admin }: HttpExchange): void {
+export function serveLeaderProbe({ response, admin }: HttpExchange): void {
   const { role, leader } = admin.status();
   sendProbeResult(response, role === 'leader' ? null : `the leader is ${leader ?? 'unknown'}`);
 }

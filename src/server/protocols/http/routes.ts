@@ -21,14 +21,21 @@ import { sendError, sendJson, sendPreflightResponse, sendNotAllowed, sendText } 
 import { serveKey } from './kv.ts';
 import { HttpTarget } from './request-target.ts';
 import { CONTENT_TYPE } from '../../runtime/metrics/exposition.ts';
-import { CHECK_PATHS, serveHealth, serveLeads, serveLive, serveReady, serveStarted } from './probes.ts';
+import {
+  CHECK_PATHS,
+  serveHealth,
+  serveLeaderProbe,
+  serveLivenessProbe,
+  serveReadinessProbe,
+  serveStartupProbe,
+} from './probes.ts';
 
 const RAW_HANDLERS: Readonly<Record<RawRouteName, (exchange: HttpExchange) => void | Promise<void>>> = {
-  live: serveLive,
-  started: serveStarted,
-  ready: serveReady,
-  readyCheck: serveReady,
-  leads: serveLeads,
+  live: serveLivenessProbe,
+  started: serveStartupProbe,
+  ready: serveReadinessProbe,
+  readyCheck: serveReadinessProbe,
+  leads: serveLeaderProbe,
   health: serveHealth,
   version: ({ response }) => sendJson(response, 200, ETCD_VERSION),
   get: serveKey,

@@ -15,9 +15,9 @@ import { type ErrorCode, type ErrorDetails, QuorateError } from '../../../wire/e
 import { encodeServerMessages } from '../../../wire/messages/client-codec.ts';
 import type { ReceivedMessage, ServerMessage } from '../../../wire/messages/client-protocol.ts';
 import { isBytes } from '../../../wire/bytes/is-bytes.ts';
-import { bugFailure } from '../../loop/requests/client-failure.ts';
+import { internalErrorFailure } from '../../loop/requests/client-failure.ts';
 import { withoutPool } from '../../../wire/bytes/unpooled.ts';
-import type { FrameIntake, FrameSource } from './frame-intake.ts';
+import type { FrameReceiver, FrameSource } from './frame-receiver.ts';
 
 /** The most bytes of an incomplete message that are kept for a connection that was rejected. */
 const MAX_REJECTED_BYTES = 16 * 1024;
@@ -34,7 +34,7 @@ export function serveWebSocket(
   socket: FrameSocket,
   client: ClientInfo,
   open: OpenConnection,
-  intake: FrameIntake,
+  intake: FrameReceiver,
 ): void {
   try {
     new WebSocketAdapter(socket, client, open, intake).listen();
@@ -51,7 +51,7 @@ export function serveWebSocket(
 class WebSocketAdapter implements ProtocolAdapter, FrameSource {
   readonly principal: Principal;
   readonly #socket: FrameSocket;
-  readonly #intake: FrameIntake;
+  readonly #intake: FrameReceiver;
   readonly #connection: ApiConnection;
   #isSlow = false;
   /** True after an invalid frame. */
@@ -62,7 +62,7 @@ class WebSocketAdapter implements ProtocolAdapter, FrameSource {
   #partialBytes = 0;
   #unsentFrames = 0;
 
-  constructor(socket: FrameSocket, client: ClientInfo, open: OpenConnection, intake: FrameIntake) {
+  constructor(socket: FrameSocket, client: ClientInfo, open: OpenConnection, intake: FrameReceiver) {
     this.principal = client.principal;
     this.#socket = socket;
     this.#intake = intake;
@@ -166,7 +166,7 @@ function replaceIfUnencodable(response: ServerMessage): ServerMessage {
     encodeServerMessages([response]);
     return response;
   } catch (error) {
-    const [code, message, outcome] = bugFailure(
+    const [code, message, outcome] = internalErrorFailure(
       error,
       response.type === 'readResponse' ? 'not-applied' : 'unknown',
     );

@@ -26,7 +26,7 @@ import { MAX_MEMBERS } from '../../config/setting-kinds.ts';
 import type { NodeSettings } from '../../config/settings.ts';
 import type { Logger } from '../../runtime/host/logger.ts';
 import type { NodeDirectory, NodeHost } from '../../runtime/host/node-host.ts';
-import { eventLogWriteOf } from '../../runtime/events/event-log.ts';
+import { toEventLogWrite } from '../../runtime/events/event-log.ts';
 import type { FailoverRecord } from '../../runtime/events/failover-recorder.ts';
 import { applyEntry, restoreState, stateOptions } from '../../maintenance/snapshots/restore.ts';
 import type { BootstrapStep } from './steps.ts';
@@ -214,7 +214,7 @@ function recordRecovery(machine: StateMachine, bootstrapping: Bootstrapping, ter
       firstRevision: machine.revision,
     },
   };
-  const operation = eventLogWriteOf({ kind: 'failover', atMs: since, details });
+  const operation = toEventLogWrite({ kind: 'failover', atMs: since, details });
   const request = { session: 0n, sequence: 0, acknowledgedThrough: 0, principal: 'node', operation } as const;
   machine.apply(machine.appliedIndex + 1, machine.clusterTimeMs, [request], term);
 }

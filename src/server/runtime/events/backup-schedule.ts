@@ -33,7 +33,7 @@ export function hasLogArchive(record: EventLogRecord | undefined): boolean {
  * Returns the schedule after a backup at `atMs`. `snapshot save --every` names its interval (`declaredMs`). That of any
  * other job, such as one of cron, is known after three evenly spaced backups. A backup in between changes nothing.
  */
-export function scheduleAfter(
+export function nextBackupSchedule(
   last: EventLogRecord | undefined,
   atMs: number,
   declaredMs: number | null,

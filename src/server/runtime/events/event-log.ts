@@ -13,7 +13,7 @@ export interface NewEventLogRecord {
   readonly minGapMs?: number;
 }
 
-export function eventLogWriteOf(record: NewEventLogRecord): OperationOf<'eventLogWrite'> {
+export function toEventLogWrite(record: NewEventLogRecord): OperationOf<'eventLogWrite'> {
   return {
     type: 'eventLogWrite',
     kind: EVENT_LOG_KINDS.indexOf(record.kind),
@@ -29,7 +29,7 @@ export async function writeToEventLog(
   record: NewEventLogRecord,
   timeoutMs: number,
 ): Promise<boolean> {
-  const { response } = await client.write({ operation: eventLogWriteOf(record), timeoutMs });
+  const { response } = await client.write({ operation: toEventLogWrite(record), timeoutMs });
   return response.type === 'eventLogWrite' && response.isStored;
 }
 

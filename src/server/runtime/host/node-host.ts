@@ -44,7 +44,7 @@ export interface NodeHost {
   /** Records a start in the open data directory. If this is missing, the node does not know of its restarts. */
   readonly beginRun?: (dataDir: string) => Promise<Run>;
   /** Finds what would stop the next start, and never rejects. If this is missing, the next start is not checked. */
-  readonly findStartProblems?: (run: CurrentRun) => Promise<readonly StartProblem[]>;
+  readonly findStartProblems?: (run: RunningNodeInfo) => Promise<readonly StartProblem[]>;
   /** Reads the stored access rules without opening or changing the data directory; null if there are none. */
   readAccessFile(dataDir: string): Promise<Uint8Array | null>;
   /** Reports the free space for the data directory, or null if it is unknown. */
@@ -92,7 +92,7 @@ export interface NodeHost {
 }
 
 /** What the checks of the next start need to know of the running node. */
-export interface CurrentRun {
+export interface RunningNodeInfo {
   readonly settings: NodeSettings;
   readonly clusterUsesTls: boolean;
   readonly hasLinks: boolean;

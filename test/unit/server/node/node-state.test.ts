@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import {
   directoryOf,
-  directoryWorkOf,
+  pendingDirectoryOperation,
   INITIAL_STATE,
   nextState,
   type NodeState,
@@ -54,6 +54,6 @@ test.each([
 test('a node that is closed while it opens its directory keeps the work to wait for and the directory to close', () => {
   const state = after(['open', 'close', 'directoryOpened']);
   expect(state.type).toBe('closing');
-  expect(directoryWorkOf(state)).toBe(PARTS.done);
+  expect(pendingDirectoryOperation(state)).toBe(PARTS.done);
   expect(directoryOf(state)).toBe(PARTS.directory);
 });

@@ -5,7 +5,7 @@ import {
   histogramSamples,
 } from '../../../../src/server/runtime/metrics/exposition.ts';
 import { quotaBytes } from '../../../../src/server/status/etcd-metrics.ts';
-import { OWN_METRICS } from '../../../../src/server/status/metric-definitions.ts';
+import { NATIVE_METRICS } from '../../../../src/server/status/metric-definitions.ts';
 import { Histogram } from '../../../../src/server/runtime/metrics/histogram.ts';
 import { NodeMetrics } from '../../../../src/server/runtime/metrics/node-metrics.ts';
 import { RecentDurations } from '../../../../src/server/runtime/metrics/recent-durations.ts';
@@ -62,7 +62,7 @@ test('a failed transaction is counted with the cause of its failure', () => {
   expect([...meters.rejections]).toEqual([['NOT_A_COUNTER', 2]]);
 });
 
-test.each(OWN_METRICS)('$name is a valid Prometheus name with a description', ({ name, type, help }) => {
+test.each(NATIVE_METRICS)('$name is a valid Prometheus name with a description', ({ name, type, help }) => {
   expect(name).toMatch(/^(?:quorate|process|nodejs)(?:_[a-z]+)+$/u);
   expect(name.endsWith('_total')).toBe(type === 'counter');
   expect(help).toMatch(/^[A-Z0-9].*[^.]\.$/u);

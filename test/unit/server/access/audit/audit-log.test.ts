@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { MAX_RECORDED } from '../../../../../src/server/access/audit/rejection-rate-limiter.ts';
+import { MAX_RECORDED_REJECTIONS } from '../../../../../src/server/access/audit/rejection-rate-limiter.ts';
 import { openAuditLog } from '../../../../../src/server/access/audit/audit-log.ts';
 import type { AuditRecord } from '../../../../../src/server/runtime/host/audit.ts';
 import { ManualClock } from '../../../transport/manual-clock.ts';
@@ -27,8 +27,8 @@ test('without an audit file, the node log gets every write record and a limited 
     trail.record(WRITE);
   }
   expect(logged.filter((record) => record === WRITE)).toHaveLength(100);
-  expect(logged.filter((record) => record === REJECTED)).toHaveLength(MAX_RECORDED);
+  expect(logged.filter((record) => record === REJECTED)).toHaveLength(MAX_RECORDED_REJECTIONS);
   await trail.stop();
-  expect(logged.at(-1)).toEqual({ ...REJECTED, count: 100 - MAX_RECORDED });
+  expect(logged.at(-1)).toEqual({ ...REJECTED, count: 100 - MAX_RECORDED_REJECTIONS });
   expect(clock.pending).toBe(0);
 });

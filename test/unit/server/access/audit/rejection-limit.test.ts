@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import type { ClientPrincipal } from '../../../../../src/kv/contract/principal.ts';
 import {
   INTERVAL_MS,
-  MAX_RECORDED,
+  MAX_RECORDED_REJECTIONS,
   RejectionRateLimiter,
 } from '../../../../../src/server/access/audit/rejection-rate-limiter.ts';
 import type { AuditRecord } from '../../../../../src/server/runtime/host/audit.ts';
@@ -18,10 +18,10 @@ test('repeated rejections of one principal produce a few audit records and one s
   const limit = new RejectionRateLimiter(clock, (record) => records.push(record));
   for (let count = 0; count < 1_000; count += 1) limit.add(rejection('user:app'));
   limit.add(rejection('user:other'));
-  expect(records).toHaveLength(MAX_RECORDED + 1);
+  expect(records).toHaveLength(MAX_RECORDED_REJECTIONS + 1);
   clock.advance(INTERVAL_MS);
-  expect(records.slice(MAX_RECORDED + 1)).toEqual([
-    { ...rejection('user:app'), count: 1_000 - MAX_RECORDED },
+  expect(records.slice(MAX_RECORDED_REJECTIONS + 1)).toEqual([
+    { ...rejection('user:app'), count: 1_000 - MAX_RECORDED_REJECTIONS },
   ]);
   expect(clock.pending).toBe(0);
   limit.add(rejection('user:app', 'delete'));
@@ -32,9 +32,13 @@ test('rejections of ten thousand principals produce a limited number of audit re
   const records: AuditRecord[] = [];
   const limit = new RejectionRateLimiter(new ManualClock(), (record) => records.push(record));
   for (let count = 0; count < 10_000; count += 1) limit.add(rejection(`address:${count}`));
-  expect(records).toHaveLength(1_000 + MAX_RECORDED);
+  expect(records).toHaveLength(1_000 + MAX_RECORDED_REJECTIONS);
   limit.endInterval();
-  expect(records.at(-1)).toEqual({ ...rejection('user:app'), principal: '*', count: 9_000 - MAX_RECORDED });
+  expect(records.at(-1)).toEqual({
+    ...rejection('user:app'),
+    principal: '*',
+    count: 9_000 - MAX_RECORDED_REJECTIONS,
+  });
 });
 
 test('a principal with a certificate cannot hide its rejections among thousands of addresses', () => {

@@ -2,7 +2,7 @@ import { EventEmitter } from 'node:events';
 import { expect, test } from 'vitest';
 import { ClientPort } from '../../../../../src/server/loop/clients/client-port.ts';
 import type { Principal } from '../../../../../src/kv/contract/principal.ts';
-import { FrameIntake } from '../../../../../src/server/protocols/websocket/frame-intake.ts';
+import { FrameReceiver } from '../../../../../src/server/protocols/websocket/frame-receiver.ts';
 import { ReconnectDelays } from '../../../../../src/server/loop/clients/reconnect-delays.ts';
 import { serveWebSocket } from '../../../../../src/server/protocols/websocket/websocket-adapter.ts';
 import { interruptionError } from '../../../../../src/server/node/node-errors.ts';
@@ -19,11 +19,11 @@ const MIB = 1024 * 1024;
 
 /** A port with the adapter for WebSockets. */
 class WebSocketPort extends ClientPort {
-  readonly #intake: FrameIntake;
+  readonly #intake: FrameReceiver;
 
   constructor(parts: ConstructorParameters<typeof ClientPort>[0]) {
     super(parts);
-    this.#intake = new FrameIntake({ maxFrameBytes: 2 * MIB }, newScheduler({ clock: parts.clock }).io);
+    this.#intake = new FrameReceiver({ maxFrameBytes: 2 * MIB }, newScheduler({ clock: parts.clock }).io);
   }
 
   accept(socket: FrameSocket, principal: Principal): void {
@@ -256,7 +256,7 @@ test('the port tells the loop when a client stops reading, and when it has caugh
 
 test('clients that connect before the node is ready get staggered retry-after times', () => {
   const delays = new ReconnectDelays();
-  const intake = new FrameIntake({ maxFrameBytes: MIB }, newScheduler({ clock: stoppedClock() }).io);
+  const intake = new FrameReceiver({ maxFrameBytes: MIB }, newScheduler({ clock: stoppedClock() }).io);
   const toldMs = (now: number): unknown => {
     const socket = new FullSocket();
     const connect = (): never => {

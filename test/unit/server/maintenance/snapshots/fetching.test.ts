@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { PARTS_IN_CHUNK } from '../../../../../src/server/maintenance/snapshots/transfer-parts.ts';
+import { PARTS_PER_CHUNK } from '../../../../../src/server/maintenance/snapshots/transfer-parts.ts';
 import { atLastChunk, leaderAndNewcomer, type Pair } from './snapshot-nodes.ts';
 import { nodeId } from '../../../storage/log-calls.ts';
 import { CHUNK_BYTES } from '../../../storage/memory-log.ts';
@@ -83,7 +83,7 @@ describe('an interruption of a snapshot fetch', () => {
       const asked = nodes.sent
         .slice(before)
         .flatMap(({ message }) => (message.type === 'partRequest' ? [message] : []));
-      expect(asked[0]?.part).toBe(there * PARTS_IN_CHUNK);
+      expect(asked[0]?.part).toBe(there * PARTS_PER_CHUNK);
       expect(back.found.at(-1)).toBe(there * CHUNK_BYTES);
       expect(back.installed[0]?.machine.digest()).toBe(leader.machine.digest());
       expect(back.said).toEqual([]);
@@ -157,7 +157,7 @@ describe('a fetched snapshot whose digest does not match its manifest', () => {
     );
     expect([away.installed, away.failures]).toEqual([[], []]);
     expect(nodes.count('part', 'n1'), 'what is there is not sent again').toBeLessThan(
-      2 * PARTS_IN_CHUNK * manifest.chunks.length,
+      2 * PARTS_PER_CHUNK * manifest.chunks.length,
     );
   });
 });
@@ -251,7 +251,7 @@ describe('a node that receives a snapshot', () => {
     next.write(20 + more);
     await nodes.until(() => next.made.length === 1);
     away.lacks('n1');
-    await nodes.until(() => nodes.count('part', 'n1') > 4 * PARTS_IN_CHUNK);
+    await nodes.until(() => nodes.count('part', 'n1') > 4 * PARTS_PER_CHUNK);
     const [lost] = leader.made;
     away.snapshots.peerDown(nodeId('n1'));
     await nodes.until(() => {

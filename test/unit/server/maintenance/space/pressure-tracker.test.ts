@@ -4,7 +4,7 @@ import type { Operation } from '../../../../../src/kv/contract/operation-and-que
 import type { MemberId } from '../../../../../src/raft/contract/types.ts';
 import { asMemberId } from '../../../../../src/wire/names/member-id.ts';
 import {
-  GONE_AFTER_MS,
+  VOTER_UNAVAILABLE_AFTER_MS,
   TRANSFER_RETRY_MS,
 } from '../../../../../src/server/maintenance/space/pressure-tracker.ts';
 import type { ClientMessage } from '../../../../../src/wire/messages/client-protocol.ts';
@@ -234,7 +234,7 @@ describe('low disk space', () => {
     const fixture = leader();
     says(fixture, N2, true, 610);
     fixture.loop.step({ type: 'peerDown', peer: N3, closed: true }, 700);
-    const rejections = [0, GONE_AFTER_MS - 1, GONE_AFTER_MS].map((afterMs) => {
+    const rejections = [0, VOTER_UNAVAILABLE_AFTER_MS - 1, VOTER_UNAVAILABLE_AFTER_MS].map((afterMs) => {
       says(fixture, N2, true, 700 + afterMs);
       return fixture.loop.space.rejection;
     });
@@ -244,7 +244,7 @@ describe('low disk space', () => {
   test('is not assumed for a disconnected node while no other node is low on space', () => {
     const fixture = leader();
     fixture.loop.step({ type: 'peerDown', peer: N3, closed: true }, 700);
-    fixture.settle(700 + 2 * GONE_AFTER_MS);
+    fixture.settle(700 + 2 * VOTER_UNAVAILABLE_AFTER_MS);
     expect(fixture.loop.space.rejection).toBeNull();
   });
 });

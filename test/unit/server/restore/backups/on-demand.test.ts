@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 
-import { SnapshotsOnDemand } from '../../../../../src/server/maintenance/snapshots/on-demand.ts';
+import { OnDemandSnapshots } from '../../../../../src/server/maintenance/snapshots/on-demand.ts';
 import type { SnapshotManifest, SnapshotStore } from '../../../../../src/storage/index.ts';
 import { TransferPacer } from '../../../../../src/server/scheduling/transfer-pacer.ts';
 import { stoppedClock } from '../../../../support/stopped-clock.ts';
@@ -14,11 +14,11 @@ function manifestAt(index: number): SnapshotManifest {
 }
 
 /** A store with one snapshot or none. */
-function onDemand(manifests: readonly SnapshotManifest[] = []): SnapshotsOnDemand {
+function onDemand(manifests: readonly SnapshotManifest[] = []): OnDemandSnapshots {
   const store: Pick<SnapshotStore, 'manifests' | 'read'> = { manifests, read: () => Promise.resolve(null) };
   const clock = stoppedClock();
   const pacer = new TransferPacer(clock, () => ({ requests: 0, writtenBytes: 0 }));
-  return new SnapshotsOnDemand({ store, clock, pacer });
+  return new OnDemandSnapshots({ store, clock, pacer });
 }
 
 test('a backup gets the newest snapshot if it is recent enough, and otherwise waits for one that is', async () => {

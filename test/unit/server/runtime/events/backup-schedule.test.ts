@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { EventLogRecord } from '../../../../../src/kv/event-log/event-log-table.ts';
-import { scheduleAfter, scheduleOf } from '../../../../../src/server/runtime/events/backup-schedule.ts';
+import { nextBackupSchedule, scheduleOf } from '../../../../../src/server/runtime/events/backup-schedule.ts';
 
 const HOUR_MS = 3_600_000;
 
@@ -9,7 +9,7 @@ function intervalAfter(backups: readonly (number | readonly [number, number])[])
   let last: EventLogRecord | undefined;
   for (const backup of backups) {
     const [hour, every] = typeof backup === 'number' ? [backup, null] : backup;
-    const schedule = scheduleAfter(last, hour * HOUR_MS, every === null ? null : every * HOUR_MS);
+    const schedule = nextBackupSchedule(last, hour * HOUR_MS, every === null ? null : every * HOUR_MS);
     last = {
       type: 'eventLog',
       kind: 0,

@@ -12,7 +12,7 @@ const FRESH_MS = 100;
 /** How often the checks run while clients poll the status. The status drops a result that is twice as old. */
 const REFRESH_MS = 10_000;
 
-export class StartChecker {
+export class RestartReadinessChecker {
   readonly #clock: HostClock;
   readonly #find: () => Promise<Problems>;
   /** The open requests, each with the time of its arrival. */

@@ -1,6 +1,9 @@
 import { expect, test } from 'vitest';
 import type { Principal, PrincipalWeights } from '../../../../src/kv/contract/principal.ts';
-import { FrameIntake, type FrameSource } from '../../../../src/server/protocols/websocket/frame-intake.ts';
+import {
+  FrameReceiver,
+  type FrameSource,
+} from '../../../../src/server/protocols/websocket/frame-receiver.ts';
 import { encodeClientMessages } from '../../../../src/wire/messages/client-codec.ts';
 import type { ClientMessage, Compare } from '../../../../src/wire/messages/client-protocol.ts';
 import {
@@ -24,7 +27,7 @@ function listOf<T>(length: number, item: (at: number) => T): readonly T[] {
 class Intake {
   readonly #turns = new Set<() => void>();
   readonly clock = new ManualClock();
-  readonly frames: FrameIntake;
+  readonly frames: FrameReceiver;
   readonly lane: IoLane;
 
   constructor(weights?: PrincipalWeights) {
@@ -39,7 +42,7 @@ class Intake {
         },
       },
     }).io;
-    this.frames = new FrameIntake(
+    this.frames = new FrameReceiver(
       { maxFrameBytes: maxClientFrameBytes(DEFAULT_LIMITS.maxRequestBytes) },
       this.lane,
     );

@@ -29,7 +29,7 @@ interface FrameBacklog extends LaneTask {
   bytes: number;
 }
 
-export class FrameIntake {
+export class FrameReceiver {
   readonly #limits: FrameLimits;
   readonly #lane: IoLane;
   readonly #backlogs = new Map<FrameSource, FrameBacklog>();
