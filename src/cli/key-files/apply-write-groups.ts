@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto';
 import { rm } from 'node:fs/promises';
 import { isNotApplied, withOutcome } from '../../admin/failures.ts';
 import type { Db, TxnCompare, TxnStep } from '../../client/index.ts';
-import { ageOfBackup } from '../../server/restore/backups/restored-directories.ts';
+import { computeBackupAge } from '../../server/restore/backups/restored-directories.ts';
 import { type ErrorCode, QuorateError } from '../../wire/errors.ts';
 import { type JobStatus, parseQueueKey } from '../../wire/keys/queue-keys.ts';
 import type { CommandContext } from '../command/context.ts';
@@ -87,7 +87,7 @@ function toConflict(error: unknown): Outcome {
 async function applyGroup(db: Db, group: WriteGroupLine): Promise<Outcome> {
   const checked = await checkGroup(db, group);
   if (checked !== 'applied') return checked;
-  const ageMs = ageOfBackup(group.stateAtMs, Date.now()) ?? 0;
+  const ageMs = computeBackupAge(group.stateAtMs, Date.now()) ?? 0;
   const steps = group.writes.flatMap((write) => stepsOf(db, subtractAge(write, ageMs)));
   steps.push({ put: markerOf(group), value: digestOf(group), ttlMs: MARKER_TTL_MS });
   if ((await db.txn({ when: comparesOf(group), do: steps })).succeeded) return 'applied';
@@ -122,7 +122,7 @@ async function findConflict(db: Db, group: WriteGroupLine): Promise<string | nul
     if (change !== null) return `${bytesToPrintableText(expected.key)} ${change}`;
   }
   // A group of only jobs has no other evidence of an earlier import.
-  const mayHaveExpired = (ageOfBackup(group.stateAtMs, Date.now()) ?? Infinity) >= MARKER_TTL_MS;
+  const mayHaveExpired = (computeBackupAge(group.stateAtMs, Date.now()) ?? Infinity) >= MARKER_TTL_MS;
   const marker = { key: markerOf(group), modRevision: 0 };
   const change = await findChange(db, marker, mayHaveExpired ? sinceRevision : Infinity);
   if (change !== null) return `the group may have been imported before: its marker key ${change}`;

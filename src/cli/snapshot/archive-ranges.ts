@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import path from 'node:path';
 import type { Writable } from 'node:stream';
-import { filesOfKind } from '../../server/restore/archive/archive-directory.ts';
+import { filterFilesByKind } from '../../server/restore/archive/archive-directory.ts';
 import {
   type ArchiveRange,
   corruptionError,
@@ -75,7 +75,7 @@ export function archiveSource(
       warn,
     }).catch(async (error: unknown) => {
       const isRejected = QuorateError.is(error) && error.code === 'INVALID_ARGUMENT';
-      if (isRejected && filesOfKind(await dir.list(), 'snapshot').length === 0)
+      if (isRejected && filterFilesByKind(await dir.list(), 'snapshot').length === 0)
         rejectOtherDataDirectory(location.path, existsSync);
       throw error;
     });

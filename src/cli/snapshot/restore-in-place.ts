@@ -8,7 +8,7 @@ import type {
 } from '../../server/restore/backups/new-cluster.ts';
 import { nullIfDataLoss, readIdentity } from '../../server/restore/inspection/offline-directory.ts';
 import { salvageState } from '../../server/restore/inspection/salvage.ts';
-import { keepStoredRules } from '../../server/restore/inspection/stored-rules.ts';
+import { applyNewerStoredRules } from '../../server/restore/inspection/stored-rules.ts';
 import { listDirectory } from '../../storage/disk/local-disk.ts';
 import type { IdentityRecord } from '../../storage/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
@@ -41,7 +41,7 @@ export async function restoreDataDirectory(
     if (identity !== null) assertSameNames(identity, options);
     if (backup !== null) {
       const loaded = await backup(state);
-      notices = await keepStoredRules(directory.path, loaded.machine, { isComplete: false });
+      notices = await applyNewerStoredRules(directory.path, loaded.machine, { isComplete: false });
       const { voters } = loaded.manifest.membership;
       if (identity !== null && !voters.some((voter) => incarnationOf(voter) === identity.incarnation))
         notices = [

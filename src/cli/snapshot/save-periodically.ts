@@ -4,10 +4,14 @@ import type { Writable } from 'node:stream';
 import { systemClock } from '../../base/system-clock.ts';
 import { sleepUnlessAborted } from '../../base/wait.ts';
 import { exponentialBackoffMs } from '../../base/backoff.ts';
-import { archiveFileName, filesOfKind, timeOfFile } from '../../server/restore/archive/archive-directory.ts';
+import {
+  archiveFileName,
+  filterFilesByKind,
+  archiveFileTime,
+} from '../../server/restore/archive/archive-directory.ts';
 import { LocalArchiveDirectory } from '../../server/restore/archive/local-directory.ts';
 import { lineagesOf, readCatalog, type SnapshotInfo } from '../../server/restore/archive/catalog.ts';
-import { RestorableCheck } from '../../server/restore/archive/restorable-check.ts';
+import { RestorabilityCheck } from '../../server/restore/archive/restorability-check.ts';
 import { deleteOldFiles } from '../../server/restore/archive/retention.ts';
 import type { SnapshotManifest } from '../../server/restore/backups/new-cluster.ts';
 import { QuorateError } from '../../wire/errors.ts';
@@ -50,7 +54,7 @@ export async function savePeriodically(
   await rejectOtherFormats(dir);
   if (schedule.archivesLog) await dir.createLockFile().catch(throwUnusableDirectory(directoryPath));
   await using _ = await dir.lock();
-  const catalog = await readCatalog(dir, { check: 'summaries', names: filesOfKind(names, 'snapshot') });
+  const catalog = await readCatalog(dir, { check: 'summaries', names: filterFilesByKind(names, 'snapshot') });
   const follower = new ClusterReportPoller(withKeepAlive(given.connection), lineagesOf(catalog));
   const options = { ...given, follower, archivesLog: schedule.archivesLog };
   const newReporter = (): FailureReporter => new FailureReporter(stderr, out.format);
@@ -96,7 +100,7 @@ class ScheduledSnapshots {
   /** When the next snapshot is due, by `performance.now()`. */
   #dueAt: number;
   #saving: Promise<SnapshotManifest> | null = null;
-  #newest: { readonly clusterId: string; readonly check: RestorableCheck } | null = null;
+  #newest: { readonly clusterId: string; readonly check: RestorabilityCheck } | null = null;
   #saveFailure: QuorateError | null = null;
   /** Why the newest state cannot be restored; null if it can. */
   #loss: QuorateError | null = null;
@@ -107,12 +111,12 @@ class ScheduledSnapshots {
     const { everyMs } = parts.schedule;
     this.#parts = parts;
     // The age is NaN without a snapshot, and negative if a clock was wrong.
-    const ageMs = Date.now() - timeOfFile(newest?.name ?? '');
+    const ageMs = Date.now() - archiveFileTime(newest?.name ?? '');
     this.#dueAt = performance.now() + (ageMs >= 0 && ageMs < everyMs ? everyMs - ageMs : 0);
     if (newest !== undefined)
       this.#newest = {
         clusterId: newest.last.clusterId,
-        check: new RestorableCheck(parts.dir, newest.name),
+        check: new RestorabilityCheck(parts.dir, newest.name),
       };
   }
 
@@ -190,7 +194,7 @@ class ScheduledSnapshots {
         throw error;
       },
     );
-    this.#newest = { clusterId: manifest.clusterId, check: new RestorableCheck(dir, newest) };
+    this.#newest = { clusterId: manifest.clusterId, check: new RestorabilityCheck(dir, newest) };
     this.#saveFailure = null;
     this.#loss = null;
     this.#dueAt = begunAt + everyMs;

@@ -10,7 +10,7 @@
  *   anything else, or it cannot be read         only by a person
  */
 import type { LogIndex } from '../../raft/contract/types.ts';
-import type { Genesis, LogTail, TakenOver } from '../../wire/messages/peer-protocol.ts';
+import type { Genesis, LogTail, InheritedLog } from '../../wire/messages/peer-protocol.ts';
 import type { DirectoryHandle } from '../contract/interfaces.ts';
 import { LOST_DIRECTORY, lostDirectoriesAmong } from './directory-inspection.ts';
 import { decodeIdentity, IDENTITY_FILE, type IdentityRecord } from './identity.ts';
@@ -48,7 +48,7 @@ export function classifyLostDirectory({ former }: LostDirectory, own: IdentityRe
     // An older copy that was put back beside the directory has not joined after it.
     return own.memberSince > former.memberSince ? { kind: 'superseded' } : CANNOT_TELL;
   }
-  const taken = takenOverFrom(genesis.clusterId, own.genesis ?? own.replaces?.recoveredCluster);
+  const taken = inheritedLogFrom(genesis.clusterId, own.genesis ?? own.replaces?.recoveredCluster);
   const log = retired?.kind === 'superseded' ? retired.log : null;
   if (taken === null || log === null) return CANNOT_TELL;
   const shared = lastSharedIndex(log, taken);
@@ -59,7 +59,10 @@ export function classifyLostDirectory({ former }: LostDirectory, own: IdentityRe
 }
 
 /** Returns what `recoveredCluster` has of the cluster `clusterId`; null if that is none of its original clusters. */
-export function takenOverFrom(clusterId: string, recoveredCluster: Genesis | undefined): TakenOver | null {
+export function inheritedLogFrom(
+  clusterId: string,
+  recoveredCluster: Genesis | undefined,
+): InheritedLog | null {
   const recoveryOrigin = recoveredCluster?.recoveryOrigin;
   if (recoveryOrigin === undefined) return null;
   return (

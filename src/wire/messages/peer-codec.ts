@@ -27,7 +27,7 @@ import type {
   PeerStatus,
   SnapshotManifest,
   RecoveryOrigin,
-  TakenOver,
+  InheritedLog,
 } from './peer-protocol.ts';
 import {
   bool,
@@ -139,7 +139,7 @@ const recoveryOrigin = record<RecoveryOrigin>({
   lastIndex: count,
   revision: count,
   terms: runs,
-  earlier: list(record<TakenOver>({ lastIndex: count, revision: count, terms: runs })),
+  earlier: list(record<InheritedLog>({ lastIndex: count, revision: count, terms: runs })),
   survivors: list(name),
   formerPeers: list(record<NamedAddress>({ id: name, address: name })),
 });

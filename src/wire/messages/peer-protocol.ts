@@ -274,16 +274,16 @@ export interface LogTail {
 }
 
 /** The log that a recovery has taken over, and the revision after it. */
-export interface TakenOver extends LogTail {
+export interface InheritedLog extends LogTail {
   readonly revision: number;
 }
 
 /** What a recovered cluster has taken over from the cluster that it replaces. */
-export interface RecoveryOrigin extends TakenOver {
+export interface RecoveryOrigin extends InheritedLog {
   /** The ids of the replaced cluster and of its own original clusters, the newest first. */
   readonly originalClusters: readonly string[];
   /** What earlier recoveries have taken over from the second and each further one of `originalClusters`. */
-  readonly earlier: readonly TakenOver[];
+  readonly earlier: readonly InheritedLog[];
   /** The names of the initial member and of the nodes that it has invited, sorted. */
   readonly survivors: readonly string[];
   /** The peer addresses of the original clusters' members, the newest first. Another recovered cluster may run there. */

@@ -6,10 +6,14 @@ import { expect, test } from 'vitest';
 
 import { waitFor } from '../../support/harness/wait-for.mjs';
 import { QuorateError } from '../../../src/client/index.ts';
-import { filesOfKind } from '../../../src/server/restore/archive/archive-directory.ts';
+import { filterFilesByKind } from '../../../src/server/restore/archive/archive-directory.ts';
 import { findRanges, readCatalog } from '../../../src/server/restore/archive/catalog.ts';
 import { LocalArchiveDirectory } from '../../../src/server/restore/archive/local-directory.ts';
-import { type ArchiveMark, markOfPage, readLogFile } from '../../../src/server/restore/archive/log-file.ts';
+import {
+  type ArchiveCheckpoint,
+  pageCheckpoint,
+  readLogFile,
+} from '../../../src/server/restore/archive/log-file.ts';
 import { openOfflineDirectory } from '../../../src/server/restore/inspection/offline-directory.ts';
 import { replay } from '../../../src/server/restore/inspection/replay.ts';
 import { type Cluster, type Database, startCluster } from '../../support/cluster.ts';
@@ -151,11 +155,11 @@ class MixedLoad {
   }
 }
 
-async function marksIn(directoryPath: string): Promise<readonly ArchiveMark[]> {
+async function marksIn(directoryPath: string): Promise<readonly ArchiveCheckpoint[]> {
   const dir = new LocalArchiveDirectory(directoryPath);
-  const files = filesOfKind(await dir.list(), 'log', 'log.open').map((name) => readLogFile(dir, name));
+  const files = filterFilesByKind(await dir.list(), 'log', 'log.open').map((name) => readLogFile(dir, name));
   return (await Promise.all(files)).flatMap(
-    (file) => file?.pages.flatMap((page) => markOfPage(page) ?? []) ?? [],
+    (file) => file?.pages.flatMap((page) => pageCheckpoint(page) ?? []) ?? [],
   );
 }
 
@@ -220,7 +224,7 @@ testOverTrials(
 
     // The last write is in the newest snapshot, or in the log after it.
     const names = await readdir(dir);
-    const needed = [...filesOfKind(names, 'snapshot'), ...filesOfKind(names, 'log')];
+    const needed = [...filterFilesByKind(names, 'snapshot'), ...filterFilesByKind(names, 'log')];
     for (const name of needed) {
       const bytes = await readFile(path.join(dir, name));
       bytes[30] = (bytes[30] ?? 0) ^ 4;

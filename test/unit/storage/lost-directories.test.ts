@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { systemClock } from '../../../src/base/system-clock.ts';
 import { readLostState } from '../../../src/server/restore/inspection/lost-state.ts';
 import { type DataDirectory, openDataDirectory } from '../../../src/storage/index.ts';
-import type { Genesis, TakenOver } from '../../../src/wire/messages/peer-protocol.ts';
+import type { Genesis, InheritedLog } from '../../../src/wire/messages/peer-protocol.ts';
 import { put } from '../kv/store.ts';
 import { genesisWith, putOf } from '../server/restore/inspection/survivor.ts';
 import { openDirectory, temporaryDirectory } from './fixtures.ts';
@@ -28,7 +28,7 @@ async function oldNode(): Promise<{ dir: string; directory: DataDirectory }> {
 }
 
 function recoveredClusterOf(old: Genesis, lastIndex: number, terms = [RUN]): Genesis {
-  const earlier: TakenOver[] = old.recoveryOrigin === undefined ? [] : [old.recoveryOrigin];
+  const earlier: InheritedLog[] = old.recoveryOrigin === undefined ? [] : [old.recoveryOrigin];
   const originalClusters = [old.clusterId, ...(old.recoveryOrigin?.originalClusters ?? [])];
   const recoveryOrigin = {
     originalClusters,

@@ -10,7 +10,12 @@ import type { LogIndex } from '../../../raft/contract/types.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import { encodedEntriesBytes } from '../../../wire/log/entry-codec.ts';
 import type { CommittedEntries, NodeAdmin } from '../../admin/node-admin.ts';
-import { encodeLogPage, endOfPage, isSamePosition, type LogPage } from '../../restore/archive/log-page.ts';
+import {
+  encodeLogPage,
+  pageEndPosition,
+  isSamePosition,
+  type LogPage,
+} from '../../restore/archive/log-page.ts';
 import type { HttpExchange } from './exchange.ts';
 import { parseQuery } from '../../../admin/params.ts';
 import { sendBody } from './responses.ts';
@@ -88,7 +93,7 @@ export async function readLogPage(
   const first = await node.readLog(index, pieceBytes);
   const entries: Entry[] = [...first.entries];
   let bytes = encodedEntriesBytes(entries);
-  let last = endOfPage(first);
+  let last = pageEndPosition(first);
   while (last.index < first.lastIndex && bytes < pageBytes) {
     await beforePiece(bytes);
     const piece = await node.readLog(last.index, pieceBytes);
@@ -96,7 +101,7 @@ export async function readLogPage(
     if (piece.entries.length === 0 || !isSamePosition(piece.after, last)) break;
     for (const entry of piece.entries) entries.push(entry);
     bytes += encodedEntriesBytes(piece.entries);
-    last = endOfPage(piece);
+    last = pageEndPosition(piece);
   }
   const currentRevision = last.index >= first.lastIndex ? revision : null;
   return { after: first.after, entries, currentRevision, receivedAtMs: 0 };

@@ -43,13 +43,13 @@ export function archiveFileName(kind: ArchiveFileKind, timeMs: number): string {
 }
 
 /** Returns the time in a file's name, in milliseconds since 1970; NaN for the name of a foreign file. */
-export function timeOfFile(name: string): number {
+export function archiveFileTime(name: string): number {
   const [, day = '', hour = '', minute = '', second = '', rest = ''] = NAME.exec(name) ?? [];
   return Date.parse(`${day}${hour}:${minute}:${second}.${rest}`);
 }
 
 /** Returns the names of the files of these kinds, oldest first. */
-export function filesOfKind(names: readonly string[], ...kinds: readonly ArchiveFileKind[]): string[] {
+export function filterFilesByKind(names: readonly string[], ...kinds: readonly ArchiveFileKind[]): string[] {
   const isOfKind = (name: string): boolean => kinds.some((kind) => NAME.exec(name)?.[6] === kind);
-  return names.filter((name) => isOfKind(name) && !Number.isNaN(timeOfFile(name))).toSorted();
+  return names.filter((name) => isOfKind(name) && !Number.isNaN(archiveFileTime(name))).toSorted();
 }

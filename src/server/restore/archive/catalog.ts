@@ -10,16 +10,16 @@ import type { Revision } from '../../../kv/index.ts';
 import type { TermRun } from '../../../raft/contract/types.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import type { Lineage } from '../../../wire/names/lineage.ts';
-import { type ArchiveDirectory, filesOfKind } from './archive-directory.ts';
+import { type ArchiveDirectory, filterFilesByKind } from './archive-directory.ts';
 import {
-  type ArchiveMark,
+  type ArchiveCheckpoint,
   finalizedLogFileName,
   containsPosition,
   type LogSummary,
   readFooter,
   readLogFile,
 } from './log-file.ts';
-import { type ArchivePosition, endOfSnapshot, isSamePosition } from './log-page.ts';
+import { type ArchivePosition, snapshotEndPosition, isSamePosition } from './log-page.ts';
 
 export interface SnapshotInfo {
   readonly name: string;
@@ -79,18 +79,18 @@ export async function readCatalog(dir: ArchiveDirectory, options: CatalogOptions
     // The job may have deleted the file since the directory was listed.
     if ((await dir.list()).includes(name)) corruption.push({ name, error });
   };
-  for (const name of snapshot === undefined ? filesOfKind(names, 'snapshot') : [snapshot]) {
+  for (const name of snapshot === undefined ? filterFilesByKind(names, 'snapshot') : [snapshot]) {
     try {
       await using backup = await dir.openSnapshot(name);
       if (check === 'every byte') await backup.check(() => interrupt?.throwIfAborted());
       const { revision, originalClusters = [], terms } = backup.manifest;
-      snapshots.push({ name, last: endOfSnapshot(backup.manifest), revision, originalClusters, terms });
+      snapshots.push({ name, last: snapshotEndPosition(backup.manifest), revision, originalClusters, terms });
     } catch (error) {
       await noteFailure(name, error);
     }
   }
-  const closed = new Set(filesOfKind(names, 'log'));
-  for (const name of filesOfKind(names, 'log', 'log.open')) {
+  const closed = new Set(filterFilesByKind(names, 'log'));
+  for (const name of filterFilesByKind(names, 'log', 'log.open')) {
     interrupt?.throwIfAborted();
     // A copy of the directory may have a file under both of its names.
     if (!closed.has(name) && closed.has(finalizedLogFileName(name))) continue;
@@ -188,7 +188,7 @@ function followLog(
   return { first, snapshots, logs, last, lastRevision, times: timesOf(marks) };
 }
 
-function timesOf(marks: readonly ArchiveMark[]): ArchiveRange['times'] {
+function timesOf(marks: readonly ArchiveCheckpoint[]): ArchiveRange['times'] {
   const [from, to] = [marks[0], marks.at(-1)];
   return from === undefined || to === undefined ? null : { fromMs: from.timeMs, toMs: to.timeMs };
 }

@@ -17,7 +17,7 @@ export function chooseHistory(dir: string, whole: Catalog, chosen: string | unde
   const ranges = findRanges(catalog);
   const ends = ranges.filter((range, place) => {
     const next = ranges[place + 1];
-    return next === undefined || !mayFollow(next, range);
+    return next === undefined || !canFollowRange(next, range);
   });
   if (ends.length === 1) return catalog;
   throw choiceError(
@@ -30,7 +30,7 @@ export function chooseHistory(dir: string, whole: Catalog, chosen: string | unde
 }
 
 /** Two ranges of one history share a revision if nothing was written in the gap between them. */
-export function mayFollow({ first }: ArchiveRange, before: ArchiveRange | undefined): boolean {
+export function canFollowRange({ first }: ArchiveRange, before: ArchiveRange | undefined): boolean {
   if (before === undefined) return true;
   const { clusterId, index } = before.last;
   return (

@@ -19,8 +19,8 @@ import { findRanges, readCatalog } from './catalog.ts';
 import {
   type ArchivePosition,
   decodeLogPage,
-  endOfPage,
-  endOfSnapshot,
+  pageEndPosition,
+  snapshotEndPosition,
   isSamePosition,
   type LogPage,
 } from './log-page.ts';
@@ -198,7 +198,7 @@ export class LogArchiver {
       await writer.append(page, now);
       this.#appendedAt = now;
       this.#failure = null;
-      this.#last = endOfPage(page);
+      this.#last = pageEndPosition(page);
     }
     if (page.currentRevision === null) return;
     this.#snapshotPauseMs = RETRY_MS;
@@ -223,7 +223,7 @@ export class LogArchiver {
     if (gap !== null && this.#last !== null)
       this.#options.report({ type: 'gap', reason: reasonOfGap(gap, this.#last, snapshot), snapshot });
     await writer.closeFile();
-    this.#last = endOfSnapshot(snapshot);
+    this.#last = snapshotEndPosition(snapshot);
     this.#nodes = [];
     this.#failedRounds = 0;
     this.#appendedAt = Number.NEGATIVE_INFINITY;

@@ -13,7 +13,7 @@ import { verifyChecksumHeader } from '../../../storage/contract/checksum-header.
 import { encodeChecksummedJson, parseChecksummedJson } from '../../../storage/contract/checksummed-json.ts';
 import { unsupportedFormatError } from '../../../storage/contract/errors.ts';
 import { hexId, integer } from '../../../storage/contract/schemas.ts';
-import { type ArchiveDirectory, archiveFileName, timeOfFile } from './archive-directory.ts';
+import { type ArchiveDirectory, archiveFileName, archiveFileTime } from './archive-directory.ts';
 import {
   ARCHIVE_VERSION,
   type ArchivePosition,
@@ -28,7 +28,7 @@ const LENGTH_BYTES = 4;
 const USUAL_FOOTER_BYTES = 4_096;
 
 /** The end of a current page: at `timeMs` the job had the log up to `index`, which reaches `revision`. */
-export interface ArchiveMark {
+export interface ArchiveCheckpoint {
   readonly index: LogIndex;
   readonly revision: Revision;
   readonly timeMs: number;
@@ -41,7 +41,7 @@ export interface LogSummary {
   readonly termStarts: readonly ArchivePosition[];
   readonly last: ArchivePosition;
   /** The first and the last mark; empty if no page is current. */
-  readonly marks: readonly ArchiveMark[];
+  readonly marks: readonly ArchiveCheckpoint[];
 }
 
 const positionSchema = v.object({ clusterId: hexId, index: integer, term: integer, termId: integer });
@@ -62,7 +62,7 @@ export interface LogFileContent {
 }
 
 /** Returns the summary of a file after `page` was appended. `summary` is null for the first page. */
-export function summaryWithPage(summary: LogSummary | null, page: LogPage): LogSummary {
+export function addPageToSummary(summary: LogSummary | null, page: LogPage): LogSummary {
   const termStarts = [...(summary?.termStarts ?? [])];
   let last = page.after;
   for (const entry of page.entries) {
@@ -71,12 +71,17 @@ export function summaryWithPage(summary: LogSummary | null, page: LogPage): LogS
     if (isNewTerm) termStarts.push(last);
   }
   const earlier = summary?.marks ?? [];
-  const mark = markOfPage(page);
+  const mark = pageCheckpoint(page);
   const marks = mark === null ? earlier : [earlier[0] ?? mark, mark];
   return { after: summary?.after ?? page.after, termStarts, last, marks };
 }
 
-export function markOfPage({ after, entries, currentRevision, receivedAtMs }: LogPage): ArchiveMark | null {
+export function pageCheckpoint({
+  after,
+  entries,
+  currentRevision,
+  receivedAtMs,
+}: LogPage): ArchiveCheckpoint | null {
   if (currentRevision === null) return null;
   return { index: after.index + entries.length, revision: currentRevision, timeMs: receivedAtMs };
 }
@@ -101,7 +106,7 @@ export function encodeFooter(summary: LogSummary): Uint8Array {
 
 /** Returns the name that a log file has once it is closed. */
 export function finalizedLogFileName(name: string): string {
-  return archiveFileName('log', timeOfFile(name));
+  return archiveFileName('log', archiveFileTime(name));
 }
 
 /** Reads and checks a whole log file. Returns null if it does not exist. */
@@ -127,7 +132,7 @@ function parseLogFile(file: Uint8Array, name: string): LogFileContent {
   let next = decodeLogPage(file, name);
   while (next.type === 'page' && isSamePosition(next.page.after, summary?.last ?? next.page.after)) {
     pages.push(next.page);
-    summary = summaryWithPage(summary, next.page);
+    summary = addPageToSummary(summary, next.page);
     at += next.bytes;
     next = decodeLogPage(file.subarray(at), name);
   }

@@ -104,11 +104,11 @@ export function nextPosition(previous: ArchivePosition, entry: Entry): ArchivePo
   };
 }
 
-export function endOfPage({ after, entries }: Pick<LogPage, 'after' | 'entries'>): ArchivePosition {
+export function pageEndPosition({ after, entries }: Pick<LogPage, 'after' | 'entries'>): ArchivePosition {
   return entries.reduce(nextPosition, after);
 }
 
-export function endOfSnapshot({ clusterId, last, terms }: SnapshotManifest): ArchivePosition {
+export function snapshotEndPosition({ clusterId, last, terms }: SnapshotManifest): ArchivePosition {
   return { clusterId, ...last, termId: terms.at(-1)?.id ?? 0 };
 }
 

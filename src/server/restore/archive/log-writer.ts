@@ -1,12 +1,17 @@
 /** Appends pages to the log files of an archive. After any error the writer must be replaced by a new one. */
-import { type ArchiveDirectory, archiveFileName, filesOfKind, timeOfFile } from './archive-directory.ts';
+import {
+  type ArchiveDirectory,
+  archiveFileName,
+  filterFilesByKind,
+  archiveFileTime,
+} from './archive-directory.ts';
 import { corruptFile } from './catalog.ts';
 import {
   finalizedLogFileName,
   encodeFooter,
   type LogSummary,
   readLogFile,
-  summaryWithPage,
+  addPageToSummary,
 } from './log-file.ts';
 import { encodeLogPage, type LogPage } from './log-page.ts';
 
@@ -46,12 +51,12 @@ export class LogWriter {
     onCorruption: (message: string) => void,
   ): Promise<LogWriter> {
     const names = await dir.list();
-    for (const name of filesOfKind(names, 'log.open')) {
+    for (const name of filterFilesByKind(names, 'log.open')) {
       if (!names.includes(finalizedLogFileName(name))) await closeAbandonedFile(dir, name, onCorruption);
       await dir.remove([name]);
     }
-    const newest = filesOfKind(names, 'log', 'log.open').at(-1);
-    return new LogWriter(dir, limits, newest === undefined ? 0 : timeOfFile(newest));
+    const newest = filterFilesByKind(names, 'log', 'log.open').at(-1);
+    return new LogWriter(dir, limits, newest === undefined ? 0 : archiveFileTime(newest));
   }
 
   /** Resolves when the page is durable. It must continue the page before it, unless `closeFile` was called. */
@@ -62,7 +67,7 @@ export class LogWriter {
     if (before !== null) await this.#assertUnchanged(before);
     const encoded = encodeLogPage(page);
     await this.#dir.append(name, encoded);
-    const summary = summaryWithPage(before?.summary ?? null, page);
+    const summary = addPageToSummary(before?.summary ?? null, page);
     this.#file = {
       name,
       begunAt: before?.begunAt ?? now,

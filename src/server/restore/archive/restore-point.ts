@@ -10,7 +10,7 @@ import { decodeBackup, type LoadedBackup } from '../backups/new-cluster.ts';
 import { applyEntry } from '../../maintenance/snapshots/restore.ts';
 import type { StateOptions } from '../../maintenance/snapshots/chunks.ts';
 import type { ArchiveDirectory } from './archive-directory.ts';
-import { chooseHistory, mayFollow } from './histories.ts';
+import { chooseHistory, canFollowRange } from './histories.ts';
 import {
   type ArchiveRange,
   type Catalog,
@@ -21,7 +21,7 @@ import {
   type LogFileInfo,
   readCatalog,
 } from './catalog.ts';
-import { type ArchiveMark, markOfPage, readLogFile } from './log-file.ts';
+import { type ArchiveCheckpoint, pageCheckpoint, readLogFile } from './log-file.ts';
 import type { LogPage } from './log-page.ts';
 
 export type RestoreTarget =
@@ -224,7 +224,7 @@ async function planRestore(
 
 /** Returns the newest of the ranges that have a target. Throws if they may have different records there. */
 function onlyHistory(ranges: readonly ArchiveRange[]): ArchiveRange | undefined {
-  if (ranges.every((range, place) => mayFollow(range, ranges[place - 1]))) return ranges.at(-1);
+  if (ranges.every((range, place) => canFollowRange(range, ranges[place - 1]))) return ranges.at(-1);
   const hint = `specify the first snapshot of one history instead of the directory: ${describeRanges(ranges)}`;
   throw new QuorateError('INVALID_ARGUMENT', 'the restore target matches multiple clusters or histories', {
     details: { hint },
@@ -236,16 +236,16 @@ async function findMark(
   dir: ArchiveDirectory,
   range: ArchiveRange,
   timeMs: number,
-): Promise<ArchiveMark | null> {
-  const isLater = (mark: ArchiveMark): boolean => mark.timeMs > timeMs;
-  let found: ArchiveMark | undefined;
+): Promise<ArchiveCheckpoint | null> {
+  const isLater = (mark: ArchiveCheckpoint): boolean => mark.timeMs > timeMs;
+  let found: ArchiveCheckpoint | undefined;
   for (const file of range.logs) {
     if (!file.marks.some(isLater)) {
       found = file.marks.at(-1) ?? found;
       continue;
     }
     const { pages, corruption } = await readPages(dir, file);
-    const marks = pages.flatMap((page) => markOfPage(page) ?? []);
+    const marks = pages.flatMap((page) => pageCheckpoint(page) ?? []);
     if (!marks.some(isLater)) throw corruption;
     found = marks[marks.findIndex(isLater) - 1] ?? found;
     break;

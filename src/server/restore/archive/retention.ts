@@ -1,5 +1,5 @@
 /** Deletes the old files of an archive. */
-import { type ArchiveDirectory, timeOfFile } from './archive-directory.ts';
+import { type ArchiveDirectory, archiveFileTime } from './archive-directory.ts';
 import { type Catalog, findRanges, mayInclude, readCatalog, type SnapshotInfo } from './catalog.ts';
 import { finalizedLogFileName } from './log-file.ts';
 
@@ -38,7 +38,7 @@ export async function deleteOldFiles(
       name === finalizedLogFileName(name) && last.clusterId === clusterId && last.index < firstNeeded,
   );
   const unfinished = (await dir.list()).filter(
-    (name) => UNFINISHED.test(name) && timeOfFile(name) < unfinishedBeforeMs,
+    (name) => UNFINISHED.test(name) && archiveFileTime(name) < unfinishedBeforeMs,
   );
   await dir.remove([...surplus.map(({ name }) => name), ...unfinished]);
   await dir.remove(unneeded.map(({ name }) => name));

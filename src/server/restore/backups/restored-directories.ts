@@ -77,7 +77,7 @@ export async function restoreIntoDirectories(
     // Quorate, which may not understand the restored data.
     ...(level === undefined ? {} : { level }),
   };
-  const ageMs = ageOfBackup(restore.manifest.stateAtMs, restore.timeOfDayMs);
+  const ageMs = computeBackupAge(restore.manifest.stateAtMs, restore.timeOfDayMs);
   const due = machine.beginNewCluster({
     ageMs: restore.preserveTtls === true ? undefined : ageMs,
     revision: firstRevision(Math.max(machine.revision, restore.issuedRevision ?? 0), restore),
@@ -87,7 +87,7 @@ export async function restoreIntoDirectories(
 }
 
 /** Returns the milliseconds between two Unix times, at least 0; undefined if either is unknown or implausible. */
-export function ageOfBackup(stateAtMs: number | undefined, timeOfDayMs: number): number | undefined {
+export function computeBackupAge(stateAtMs: number | undefined, timeOfDayMs: number): number | undefined {
   // A time before 2026, or too late for a revision, comes from a wrong clock. It would end every key.
   if (
     stateAtMs === undefined ||
@@ -143,7 +143,11 @@ async function writeDirectories(
   }
   const stores = directories.map(({ snapshots }) => snapshots);
   const { term } = restore.manifest.last;
-  const start = await writeFirstSnapshot(stores, { clusterId: genesis.clusterId, term, membership }, restore);
+  const start = await writeInitialSnapshot(
+    stores,
+    { clusterId: genesis.clusterId, term, membership },
+    restore,
+  );
   const { last } = start;
   const { rules, revision, isInitial } = restore.machine.access;
   const pages = Array.from(paginateRules(rules), encodeChanges);
@@ -158,7 +162,7 @@ async function writeDirectories(
 }
 
 /** Writes the state with which a new cluster begins to each of the stores, and returns the manifest. */
-export async function writeFirstSnapshot(
+export async function writeInitialSnapshot(
   stores: readonly SnapshotStore[],
   { clusterId, term, membership }: Pick<SnapshotManifest, 'clusterId' | 'term' | 'membership'>,
   {

@@ -8,10 +8,10 @@ import type { LogIndex } from '../../../raft/contract/types.ts';
 import { readState } from '../../../storage/log/log-records.ts';
 import { decodeWatermarkFile, WATERMARK_FILE } from '../../../storage/log/watermark-slots.ts';
 import { decodeIdentity, IDENTITY_FILE } from '../../../storage/directory/identity.ts';
-import { lastSharedIndex, takenOverFrom } from '../../../storage/directory/lost-directories.ts';
+import { lastSharedIndex, inheritedLogFrom } from '../../../storage/directory/lost-directories.ts';
 import { type IdentityRecord, isDataLoss } from '../../../storage/index.ts';
 import type { OfflineDirectory } from '../../../storage/offline/offline-directory.ts';
-import type { TakenOver } from '../../../wire/messages/peer-protocol.ts';
+import type { InheritedLog } from '../../../wire/messages/peer-protocol.ts';
 import { latestGenesisOf } from '../../cluster/members/genesis-members.ts';
 import { openLatestData, readIdentity } from './offline-directory.ts';
 import { replay } from './replay.ts';
@@ -88,19 +88,19 @@ async function findTakenOver(
   directory: OfflineDirectory,
   { genesis, retired }: IdentityRecord,
   clusterId: string | null,
-): Promise<TakenOver | null> {
+): Promise<InheritedLog | null> {
   const parent = path.dirname(directory.path);
   const around = await readFile(path.join(parent, IDENTITY_FILE))
     .then((record) => latestGenesisOf(decodeIdentity(record, parent)))
     .catch(() => null);
   const known = [around ?? [], retired?.kind === 'superseded' ? retired.recoveredCluster : []].flat();
   const recoveredCluster = known.find((each) => each.clusterId === clusterId);
-  return genesis === null ? null : takenOverFrom(genesis.clusterId, recoveredCluster);
+  return genesis === null ? null : inheritedLogFrom(genesis.clusterId, recoveredCluster);
 }
 
 function sharedIndexOf(
   { genesis, retired, forked }: IdentityRecord,
-  taken: TakenOver | null,
+  taken: InheritedLog | null,
   clusterId: string | null,
 ): LogIndex | null {
   if (forked !== null && genesis?.clusterId === clusterId) return forked.index - 1;

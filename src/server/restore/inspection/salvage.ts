@@ -30,7 +30,7 @@ import { genesisMembership } from '../../cluster/members/genesis-members.ts';
 import { applyEntry, restoreState } from '../../maintenance/snapshots/restore.ts';
 import { dataLossError, EMPTY_MEMBERSHIP, nullIfDataLoss, readIdentity } from './offline-directory.ts';
 import { conflictsWithLog } from './replay.ts';
-import { keepStoredRules } from './stored-rules.ts';
+import { applyNewerStoredRules } from './stored-rules.ts';
 import type { StateOptions } from '../../maintenance/snapshots/chunks.ts';
 
 const UNKNOWN_CLUSTER_ID = '0'.repeat(32);
@@ -97,7 +97,7 @@ export async function salvageState(
     // An unreadable snapshot may hold the missing writes.
     if (readError !== null && losses.length > 0) throw readError;
     if (genesis === null && snapshot.last.index < origin.last.index) losses.push(IDENTITY_LOST);
-    const access = await keepStoredRules(directory.path, machine, { isComplete: losses.length === 0 });
+    const access = await applyNewerStoredRules(directory.path, machine, { isComplete: losses.length === 0 });
     const written = await stat(join(directory.path, WATERMARK_FILE)).catch(() => null);
     const stateAtMs = written === null ? undefined : Math.ceil(written.mtimeMs);
     return {

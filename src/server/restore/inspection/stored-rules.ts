@@ -11,7 +11,7 @@ import { decodeRules, versionOf } from '../../access/authentication/stored-acces
  * Replaces the rules of `machine` if the directory's access file has newer ones, and returns notices for the operator.
  * `isComplete` means that `machine` appears to have every write. Otherwise a corrupt file rejects with CORRUPT.
  */
-export async function keepStoredRules(
+export async function applyNewerStoredRules(
   dataDir: string,
   machine: StateMachine,
   { isComplete }: { readonly isComplete: boolean },

@@ -11,7 +11,7 @@ export interface NodeResponse extends SurvivorReport {
   readonly client: string;
 }
 
-export interface LogHolder extends NodeResponse {
+export interface SurvivorWithLog extends NodeResponse {
   readonly state: Extract<SurvivorState, { log: LogSummary }>;
 }
 
@@ -32,9 +32,9 @@ export interface Assessment extends LossEstimate {
   readonly recoveryOrigin: RecoveryOrigin | null;
   readonly responses: readonly NodeResponse[];
   /** The nodes with a log of that cluster, the newest log first. */
-  readonly survivors: readonly LogHolder[];
+  readonly survivors: readonly SurvivorWithLog[];
   /** The survivor with the newest log among those that have data and a trusted state; null if there is none. */
-  readonly chosen: LogHolder | null;
+  readonly chosen: SurvivorWithLog | null;
   /** The members that have no such log, but respond and can join a recovered cluster. */
   readonly empty: readonly NodeResponse[];
   /** The names of the members that do not respond. */
@@ -59,7 +59,7 @@ export function assess(
   const clusterId = newestClusterOf(responses);
   const own = responses.filter((each) => each.clusterId === clusterId);
   const survivors = own
-    .filter((each): each is LogHolder => 'log' in each.state)
+    .filter((each): each is SurvivorWithLog => 'log' in each.state)
     .toSorted((a, b) => compareLogs(b.state.log.last, a.state.log.last) || (a.id < b.id ? -1 : 1));
   const chosen = survivors.find(({ state }) => state.log.isTrusted && hasData(state.log)) ?? null;
   const { names = [], voterLists = [] } = survivors[0]?.state.log ?? {};
@@ -144,7 +144,7 @@ export function hasData({ last }: LogSummary): boolean {
 }
 
 /** Returns the member id of the initial member that a survivor has on record; null if it has none. */
-export function initialMemberOf({ state }: LogHolder): string | null {
+export function initialMemberOf({ state }: SurvivorWithLog): string | null {
   return state.kind === 'retired' ? state.initialMember : null;
 }
 
@@ -169,7 +169,7 @@ function newestClusterOf(responses: readonly NodeResponse[]): string | null {
  *   A B C D     A B          yes
  *   A B C D E   A B          no
  */
-function estimateLoss(chosen: LogHolder | null, survivors: readonly LogHolder[]): LossEstimate {
+function estimateLoss(chosen: SurvivorWithLog | null, survivors: readonly SurvivorWithLog[]): LossEstimate {
   const leaderLostAtMs = latest(survivors.map(({ state }) => state.log.leaderLostAtMs));
   if (chosen === null) return { isLossless: false, completeUntilMs: null, leaderLostAtMs, outageMs: null };
   const { last, voterLists } = chosen.state.log;

@@ -16,10 +16,10 @@ import type { LogIndex } from '../../../raft/contract/types.ts';
 import type { LogStore } from '../../../storage/index.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import { memberRecord } from '../../../wire/log/membership-codec.ts';
-import type { Genesis, NamedAddress, TakenOver } from '../../../wire/messages/peer-protocol.ts';
+import type { Genesis, NamedAddress, InheritedLog } from '../../../wire/messages/peer-protocol.ts';
 import { formatEndpoint } from '../../../wire/names/endpoints.ts';
 import { memberId, nodeNameOf } from '../../../wire/names/member-id.ts';
-import { firstRevision, writeFirstSnapshot } from '../backups/restored-directories.ts';
+import { firstRevision, writeInitialSnapshot } from '../backups/restored-directories.ts';
 import { genesisMembership } from '../../cluster/members/genesis-members.ts';
 import { localPeerAddress } from '../../cluster/members/link-options.ts';
 import { MAX_MEMBERS } from '../../config/setting-kinds.ts';
@@ -128,7 +128,7 @@ async function storeRecoveredCluster(
   const term = Math.max(1, last.term);
   recordRecovery(machine, bootstrapping, term);
   const source = { machine, randomBytes: (count: number) => host.randomBytes(count), interrupt };
-  const start = await writeFirstSnapshot([directory.snapshots], { clusterId, term, membership }, source);
+  const start = await writeInitialSnapshot([directory.snapshots], { clusterId, term, membership }, source);
   await directory.bootstrapRecoveredCluster(genesis, start);
   const { originalClusters, lastIndex, revision, survivors } = recoveryOrigin;
   bootstrapping.log.warn(
@@ -137,7 +137,7 @@ async function storeRecoveredCluster(
   );
 }
 
-function takenOverBy({ recoveryOrigin }: Genesis): readonly TakenOver[] {
+function takenOverBy({ recoveryOrigin }: Genesis): readonly InheritedLog[] {
   if (recoveryOrigin === undefined) return [];
   const { lastIndex, revision, terms, earlier } = recoveryOrigin;
   return [{ lastIndex, revision, terms }, ...earlier];

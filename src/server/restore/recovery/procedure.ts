@@ -16,9 +16,20 @@ import { ChangeTracker } from '../../../admin/failures.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import type { RecoveryOrigin } from '../../../wire/messages/peer-protocol.ts';
 import { firstRevision } from '../backups/restored-directories.ts';
-import { type NodeResponse, assess, type Assessment, initialMemberOf, type LogHolder } from './assessment.ts';
+import {
+  type NodeResponse,
+  assess,
+  type Assessment,
+  initialMemberOf,
+  type SurvivorWithLog,
+} from './assessment.ts';
 import { search } from './search.ts';
-import { notNeededError, type LossEstimate, type RecoveryRequest, type RecoveryStep } from './steps.ts';
+import {
+  recoveryNotNeededError,
+  type LossEstimate,
+  type RecoveryRequest,
+  type RecoveryStep,
+} from './steps.ts';
 import type { SurvivorReport } from '../../../admin/survivor-report.ts';
 
 /** How long a node may take to report. One that misses this timeout in the first search counts as lost. */
@@ -209,7 +220,7 @@ class Recovery {
   }
 
   /** Returns false if a node has not taken the step. The next survey then shows why. */
-  async #takeStep(assessment: Assessment, chosen: LogHolder, clusterId: string): Promise<boolean> {
+  async #takeStep(assessment: Assessment, chosen: SurvivorWithLog, clusterId: string): Promise<boolean> {
     const { survivors, empty, isLossless, completeUntilMs, leaderLostAtMs, outageMs } = assessment;
     const running = survivors.filter(({ state }) => state.kind === 'running');
     if (running.length > 0) {
@@ -225,7 +236,7 @@ class Recovery {
         survivors.some((each) => initialMemberOf(each) === member),
       );
       const initialMember = { id: chosen.member, address: chosen.peer };
-      const choose = (each: LogHolder): RecoveryStep => ({
+      const choose = (each: SurvivorWithLog): RecoveryStep => ({
         step: 'choose',
         clusterId,
         initialMember,
@@ -254,7 +265,10 @@ class Recovery {
     }));
   }
 
-  async #askAll(nodes: readonly LogHolder[], stepFor: (node: LogHolder) => RecoveryStep): Promise<boolean> {
+  async #askAll(
+    nodes: readonly SurvivorWithLog[],
+    stepFor: (node: SurvivorWithLog) => RecoveryStep,
+  ): Promise<boolean> {
     const reports = await this.changes.all(nodes.map((node) => this.#ask(node.client, stepFor(node))));
     return !reports.includes(null);
   }
@@ -298,9 +312,9 @@ const PASSING_CODES: ReadonlySet<string> = new Set([
 ]);
 
 /** Returns the survivor that must bootstrap the recovered cluster. Throws RECOVERY_REJECTED if no recovery may take place. */
-function requireRecoverable(assessment: Assessment, { without }: RecoveryOptions): LogHolder {
+function requireRecoverable(assessment: Assessment, { without }: RecoveryOptions): SurvivorWithLog {
   const { chosen, blocker, missingInitialMembers } = assessment;
-  if (blocker !== null) throw notNeededError(blocker);
+  if (blocker !== null) throw recoveryNotNeededError(blocker);
   if (chosen === null) throw noDataError(assessment);
   const name = missingInitialMembers.find((each) => !without.includes(each));
   if (name !== undefined)

@@ -71,7 +71,7 @@ export type BootstrapStep = Extract<RecoveryStep, { step: 'bootstrap' }>;
 export type RecoveryRequest = v.InferOutput<typeof requestSchema>;
 
 /** Returns the error with which both the command and a node reject the recovery of a working cluster. */
-export function notNeededError(blocker: string): QuorateError {
+export function recoveryNotNeededError(blocker: string): QuorateError {
   const hint =
     'run quorate doctor with all nodes in --endpoints. A retired node rejoins automatically once it ' +
     'reaches the leader. This check cannot be overridden. To discard the running nodes and their newer writes, stop them first';

@@ -32,7 +32,7 @@ import type { NodeDirectory, NodeHost } from '../../runtime/host/node-host.ts';
 import type { LeaderView } from '../../runtime/contract/leader-view.ts';
 import type { NodeStatus } from '../../../admin/status.ts';
 import { bootstrapRecoveredCluster } from './bootstrap-recovered-cluster.ts';
-import { type BootstrapStep, notNeededError, type RecoveryRequest } from './steps.ts';
+import { type BootstrapStep, recoveryNotNeededError, type RecoveryRequest } from './steps.ts';
 import type {
   LogSummary,
   PeerFindings,
@@ -266,7 +266,7 @@ export class Survivor {
 function requireNoBlocker(id: string, poll: PeerPoll | null): void {
   if (poll === null) throw new QuorateError('UNAVAILABLE', `${id} restarted while polling its peers`);
   const blocker = recoveryBlocker(poll);
-  if (blocker !== null) throw notNeededError(blocker);
+  if (blocker !== null) throw recoveryNotNeededError(blocker);
 }
 
 function findingsOf(poll: PeerPoll): PeerFindings {

@@ -10,7 +10,7 @@ import { ALL_IN_MEMORY, createStateMachine } from '../../../kv/index.ts';
 import type { KvRecord, Revision, StateLimits, StateMachine } from '../../../kv/index.ts';
 import type { Entry } from '../../../raft/index.ts';
 import { type ArchiveRange, findRanges, readCatalog } from '../../../server/restore/archive/catalog.ts';
-import { endOfPage, type LogPage } from '../../../server/restore/archive/log-page.ts';
+import { pageEndPosition, type LogPage } from '../../../server/restore/archive/log-page.ts';
 import { loadRestorePoint } from '../../../server/restore/archive/restore-point.ts';
 import { applyEntry } from '../../../server/maintenance/snapshots/restore.ts';
 import { QuorateError } from '../../../wire/errors.ts';
@@ -126,7 +126,7 @@ export class ArchiveAudit {
     const wrong = page.entries.find(({ index, term }) => committed[index - 1]?.entry.term !== term);
     if (wrong !== undefined)
       world.kernel.fail(this.#violation(ONLY_COMMITTED, `a node sends entry ${wrong.index}@${wrong.term}`));
-    const { index } = endOfPage(page);
+    const { index } = pageEndPosition(page);
     if (page.currentRevision !== null && index < committedBefore)
       world.kernel.fail(
         this.#violation(IS_CURRENT, `a current page ends at ${index}, before ${committedBefore}`),

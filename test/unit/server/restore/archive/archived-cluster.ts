@@ -1,10 +1,13 @@
 /** A log with its state machine, and the real archiver, which copies that log to a directory in memory. */
 import { ALL_IN_MEMORY, createStateMachine, type Operation } from '../../../../../src/kv/index.ts';
 import type { Entry } from '../../../../../src/raft/contract/entry.ts';
-import { archiveFileName, filesOfKind } from '../../../../../src/server/restore/archive/archive-directory.ts';
+import {
+  archiveFileName,
+  filterFilesByKind,
+} from '../../../../../src/server/restore/archive/archive-directory.ts';
 import { findRanges, readCatalog } from '../../../../../src/server/restore/archive/catalog.ts';
 import { type ArchiverEvent, LogArchiver } from '../../../../../src/server/restore/archive/log-archiver.ts';
-import { encodeLogPage, endOfPage } from '../../../../../src/server/restore/archive/log-page.ts';
+import { encodeLogPage, pageEndPosition } from '../../../../../src/server/restore/archive/log-page.ts';
 import {
   loadRestorePoint,
   type RestoreTarget,
@@ -52,9 +55,9 @@ export class LogOfCluster {
     applyEntry(this.machine, entry);
   }
 
-  positionAt(index: number): ReturnType<typeof endOfPage> {
+  positionAt(index: number): ReturnType<typeof pageEndPosition> {
     const after = { clusterId: this.clusterId, index: 0, term: 0, termId: 0 };
-    return endOfPage({ after, entries: this.entries.slice(0, index) });
+    return pageEndPosition({ after, entries: this.entries.slice(0, index) });
   }
 }
 
@@ -98,7 +101,7 @@ export class ArchivedCluster {
   }
 
   get logFiles(): readonly string[] {
-    return filesOfKind([...this.dir.files.keys()], 'log', 'log.open');
+    return filterFilesByKind([...this.dir.files.keys()], 'log', 'log.open');
   }
 
   saveSnapshot(): SnapshotManifest {

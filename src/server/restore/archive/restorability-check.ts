@@ -3,11 +3,11 @@
  * there. Files are read only if their names, sizes or times have changed, so a disk that silently loses bits is found
  * only by `snapshot verify`.
  */
-import { type ArchiveDirectory, filesOfKind } from './archive-directory.ts';
+import { type ArchiveDirectory, filterFilesByKind } from './archive-directory.ts';
 import { corruptFile, findRanges, readCatalog } from './catalog.ts';
 import { readLogFile } from './log-file.ts';
 
-export class RestorableCheck {
+export class RestorabilityCheck {
   readonly #dir: ArchiveDirectory;
   readonly #snapshot: string;
   /** The stamp of each closed file at the last check that has passed. */
@@ -21,12 +21,12 @@ export class RestorableCheck {
 
   /** Rejects with CORRUPT if a needed file is missing or corrupt, or with the error of the disk. */
   async run(interrupt?: AbortSignal): Promise<void> {
-    const logs = filesOfKind(await this.#dir.list(), 'log', 'log.open');
+    const logs = filterFilesByKind(await this.#dir.list(), 'log', 'log.open');
     // The file that was open when the snapshot began has the first entries after it.
     const first = logs.findLastIndex((name) => name < this.#snapshot);
     const names = [this.#snapshot, ...logs.slice(Math.max(0, first))];
     const stamps = new Map<string, string>();
-    for (const name of filesOfKind(names, 'snapshot', 'log'))
+    for (const name of filterFilesByKind(names, 'snapshot', 'log'))
       stamps.set(name, JSON.stringify(await this.#dir.stamp(name)));
     const changed = new Set([...stamps.keys()].filter((name) => stamps.get(name) !== this.#stamps.get(name)));
     if (changed.size === 0 && names.join() === this.#names) return;

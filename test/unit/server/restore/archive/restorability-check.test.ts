@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { RestorableCheck } from '../../../../../src/server/restore/archive/restorable-check.ts';
+import { RestorabilityCheck } from '../../../../../src/server/restore/archive/restorability-check.ts';
 import { ArchivedCluster } from './archived-cluster.ts';
 
 function newestOf({ dir }: ArchivedCluster): string {
@@ -13,7 +13,7 @@ test.each<[string, (cluster: ArchivedCluster) => unknown]>([
   ['an emptied log file', ({ dir, logFiles }) => dir.files.set(logFiles[1] ?? '', new Uint8Array(0))],
 ])('%s is detected, and a new snapshot repairs the directory', async (_what, corruption) => {
   const cluster = await ArchivedCluster.start();
-  const check = new RestorableCheck(cluster.dir, newestOf(cluster));
+  const check = new RestorabilityCheck(cluster.dir, newestOf(cluster));
   for (const key of ['a', 'b', 'c']) {
     await cluster.archiveInFile(key);
     await check.run();
@@ -22,6 +22,6 @@ test.each<[string, (cluster: ArchivedCluster) => unknown]>([
   await expect(check.run()).rejects.toMatchObject({ code: 'CORRUPT' });
   cluster.saveSnapshot();
   await cluster.archiveInFile('d');
-  await new RestorableCheck(cluster.dir, newestOf(cluster)).run();
+  await new RestorabilityCheck(cluster.dir, newestOf(cluster)).run();
   expect(await cluster.restore({ type: 'end' })).toBe('a b c d');
 });
