@@ -9,7 +9,7 @@ const TTL_MS = 15_000;
 const KILLS = 4;
 /** How long each leader leads without a write. Only heartbeats carry this time to its successor. */
 const QUIET_MS = 2_000;
-const MAX_LATE_MS = 1_000;
+const MAX_LATENESS_MS = 1_000;
 const LOOK_EVERY_MS = 20;
 
 // Guarantees: LEASE-3
@@ -30,7 +30,7 @@ test('a lease that is not renewed expires on time while one leader after the oth
     const lease = await db.leases.get(id);
     failoversMs += performance.now() - killedAt;
     if (lease === undefined) break;
-    expect(lease.remainingMs).toBeLessThan(TTL_MS - (killedAt - grantedAt) + failoversMs + MAX_LATE_MS);
+    expect(lease.remainingMs).toBeLessThan(TTL_MS - (killedAt - grantedAt) + failoversMs + MAX_LATENESS_MS);
     await cluster.restart(leader);
   }
   while ((await db.leases.get(id)) !== undefined) await sleep(LOOK_EVERY_MS);
@@ -39,5 +39,5 @@ test('a lease that is not renewed expires on time while one leader after the oth
     `${milliseconds(endedAt - grantedAt - TTL_MS)} late, with failovers of ${milliseconds(failoversMs)}`,
   );
   expect(endedAt - sentAt).toBeGreaterThanOrEqual(TTL_MS);
-  expect(endedAt - grantedAt).toBeLessThan(TTL_MS + failoversMs + MAX_LATE_MS);
+  expect(endedAt - grantedAt).toBeLessThan(TTL_MS + failoversMs + MAX_LATENESS_MS);
 });

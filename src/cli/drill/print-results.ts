@@ -1,7 +1,7 @@
 /** Prints one drill, or the list of all drills and failovers. */
 import { colorize } from '../terminal/format-error.ts';
 import type { Output, OutputRow } from '../terminal/output.ts';
-import { bytesToPrintableText, toPrintableJson } from '../terminal/bytes-text.ts';
+import { bytesToPrintableText, toPrintableJson } from '../terminal/bytes-to-text.ts';
 import type { DrillRequest } from '../../admin/faults.ts';
 import { computeReliability, outageDurationMs } from './failovers.ts';
 import type { ReliabilityStats } from './failovers.ts';

@@ -10,7 +10,7 @@ import { computeBackupAge } from '../../server/restore/backups/restored-director
 import { type ErrorCode, QuorateError } from '../../wire/errors.ts';
 import { type JobStatus, parseQueueKey } from '../../wire/keys/queue-keys.ts';
 import type { CommandContext } from '../command/context.ts';
-import { bytesToPrintableText } from '../terminal/bytes-text.ts';
+import { bytesToPrintableText } from '../terminal/bytes-to-text.ts';
 import { replaceFile } from '../terminal/files.ts';
 import { type ExpectedKey, formatWriteGroupLine, type WriteGroupLine, type GroupWrite } from './key-lines.ts';
 import { jobKey, MARKER_PREFIX, MARKER_TTL_MS } from './lost-groups.ts';

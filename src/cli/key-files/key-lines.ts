@@ -13,7 +13,7 @@ import { createReadStream } from 'node:fs';
 import * as v from 'valibot';
 import { MAX_TTL_MS } from '../../wire/defaults.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { bytesToJson, toPrintableJson } from '../terminal/bytes-text.ts';
+import { bytesToJson, toPrintableJson } from '../terminal/bytes-to-text.ts';
 import { fileError, readFileHeader } from '../terminal/files.ts';
 import { ENCODING_HINT } from '../terminal/text-input.ts';
 import { rejectOtherKind } from '../../wire/snapshots/file-kinds.ts';

@@ -11,7 +11,7 @@ import type {
   TouchOptions,
 } from '../../client/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { bytesToPrintableText, bytesToJson } from '../terminal/bytes-text.ts';
+import { bytesToPrintableText, bytesToJson } from '../terminal/bytes-to-text.ts';
 import type { Output, OutputRow } from '../terminal/output.ts';
 
 export interface PutFlags {

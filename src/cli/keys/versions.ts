@@ -2,7 +2,7 @@
 import type { Db, KeyVersion, RevertOptions } from '../../client/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { CommandContext } from '../command/context.ts';
-import { bytesToJson, bytesToPrintableText } from '../terminal/bytes-text.ts';
+import { bytesToJson, bytesToPrintableText } from '../terminal/bytes-to-text.ts';
 import type { OutputRow } from '../terminal/output.ts';
 import { keyNotFoundError, toEntryJson } from './actions.ts';
 import { fetchRevisionAgesMs } from './revision-ages.ts';

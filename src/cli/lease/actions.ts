@@ -6,7 +6,7 @@ import type { Db, LeaseState } from '../../client/index.ts';
 import { keyBytes } from '../../client/arguments/keys.ts';
 import { RENEWALS_PER_TTL } from '../../client/engine/rules/timeouts-and-limits.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { bytesToPrintableText, bytesToJson } from '../terminal/bytes-text.ts';
+import { bytesToPrintableText, bytesToJson } from '../terminal/bytes-to-text.ts';
 import { removeInBatches, filterByPrincipal } from '../terminal/filter-and-remove.ts';
 import type { Output, OutputRow } from '../terminal/output.ts';
 import type { CommandContext } from '../command/context.ts';

@@ -3,7 +3,7 @@ import type { Db, LockKind, LockSummary } from '../../client/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { CommandContext } from '../command/context.ts';
 import { allPages } from '../command/pages.ts';
-import { bytesToPrintableText } from '../terminal/bytes-text.ts';
+import { bytesToPrintableText } from '../terminal/bytes-to-text.ts';
 import type { OutputRow } from '../terminal/output.ts';
 
 export async function printLocks(

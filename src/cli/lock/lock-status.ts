@@ -1,6 +1,6 @@
 /** The action of `locks --name`. */
 import type { LockContender, Db } from '../../client/index.ts';
-import { bytesToPrintableText } from '../terminal/bytes-text.ts';
+import { bytesToPrintableText } from '../terminal/bytes-to-text.ts';
 import type { Output, OutputRow } from '../terminal/output.ts';
 
 const COLUMNS = ['STATE', 'WHO', 'TOKEN', 'LEASE', 'REMAINING'];

@@ -3,7 +3,7 @@ import { isNotApplied, withOutcome } from '../../admin/failures.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { CommandContext } from '../command/context.ts';
 import { allPages } from '../command/pages.ts';
-import { bytesToJson, bytesToPrintableText } from '../terminal/bytes-text.ts';
+import { bytesToJson, bytesToPrintableText } from '../terminal/bytes-to-text.ts';
 import type { OutputRow } from '../terminal/output.ts';
 
 export async function printQueues({ db, out }: CommandContext, prefix: string): Promise<void> {

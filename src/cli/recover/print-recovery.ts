@@ -8,7 +8,7 @@ import {
 } from '../../server/restore/recovery/assessment.ts';
 import type { RecoveryOptions, RecoveryResult } from '../../server/restore/recovery/procedure.ts';
 import type { LossEstimate } from '../../server/restore/recovery/steps.ts';
-import { bytesToPrintableText, toPrintableJson } from '../terminal/bytes-text.ts';
+import { bytesToPrintableText, toPrintableJson } from '../terminal/bytes-to-text.ts';
 import type { Output } from '../terminal/output.ts';
 
 const ABSENCES: Readonly<Record<Absence, string>> = {

@@ -1,7 +1,7 @@
 /** Formats errors as readable text or as JSON. */
 import { styleText } from 'node:util';
 import { QuorateError } from '../../wire/errors.ts';
-import { toPrintableJson, escapeKeepingNewlines } from './bytes-text.ts';
+import { toPrintableJson, escapeKeepingNewlines } from './bytes-to-text.ts';
 import type { OutputStream } from './io.ts';
 
 /**

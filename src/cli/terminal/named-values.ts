@@ -1,5 +1,5 @@
 /** Prints a set of named values, as a two-column table or as one JSON object. */
-import { toPrintableJson } from './bytes-text.ts';
+import { toPrintableJson } from './bytes-to-text.ts';
 import type { Output } from './output.ts';
 
 export type NamedValues = Readonly<Record<string, string | number | boolean | null | readonly string[]>>;

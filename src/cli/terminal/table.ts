@@ -1,7 +1,7 @@
 /** Aligns table columns by the display width of their text, which can differ from the string length. */
 import { stripVTControlCharacters } from 'node:util';
 import stringWidth from 'string-width';
-import { escapeKeepingStyles } from './bytes-text.ts';
+import { escapeKeepingStyles } from './bytes-to-text.ts';
 
 const GAP = '  ';
 /** A column is never narrowed to fewer characters than this. */

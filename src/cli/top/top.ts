@@ -2,7 +2,7 @@
 import { systemClock } from '../../base/system-clock.ts';
 import { sleep } from '../../base/wait.ts';
 import { ClusterReportPoller } from '../cluster/follow-cluster.ts';
-import { toPrintableJson } from '../terminal/bytes-text.ts';
+import { toPrintableJson } from '../terminal/bytes-to-text.ts';
 import { EXIT } from '../terminal/exit-codes.ts';
 import type { ConnectionSettings } from '../cluster/connection.ts';
 import type { ExitCode } from '../terminal/exit-codes.ts';

@@ -1,7 +1,7 @@
 /** The actions of `txn`, `compact` and `resolve`, which read and write JSON. */
 import type { CompactResult, Db, LockToken, Txn, TxnResult } from '../../client/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { toPrintableJson } from '../terminal/bytes-text.ts';
+import { toPrintableJson } from '../terminal/bytes-to-text.ts';
 import { parseSequentialKey } from '../fence/command.ts';
 import { toEntryJson } from '../keys/actions.ts';
 import type { Output } from '../terminal/output.ts';

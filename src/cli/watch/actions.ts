@@ -2,7 +2,7 @@
 import type { Entry, WatchBatch, WatchEvent } from '../../client/index.ts';
 import { keyBytes } from '../../client/arguments/keys.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { bytesToPrintableText, bytesToJson, toPrintableJson } from '../terminal/bytes-text.ts';
+import { bytesToPrintableText, bytesToJson, toPrintableJson } from '../terminal/bytes-to-text.ts';
 import { EXIT } from '../terminal/exit-codes.ts';
 import { toEntryJson } from '../keys/actions.ts';
 import type { CommandContext } from '../command/context.ts';

@@ -94,7 +94,7 @@ export interface Pushable<In> {
   readonly [PUSH_TARGET]: PushTarget<In>;
 }
 
-const DEDUP_MS = 3_600_000;
+const DEDUP_WINDOW_MS = 3_600_000;
 const MAX_DEDUP_ID_LENGTH = 1_000;
 const MAX_TYPE_LENGTH = MAX_TEXT_LENGTHS.type;
 
@@ -128,7 +128,10 @@ function toDedupFields({ dedupId, dedupMs }: JobOptions): Pick<PushOperation, 'd
     throw invalidArgument(
       `dedupId must be a string of 1 to ${MAX_DEDUP_ID_LENGTH} characters, not ${describeValue(dedupId)}`,
     );
-  return { dedupId: keyBytes(dedupId, undefined), dedupMs: checkDelay('dedupMs', dedupMs ?? DEDUP_MS) };
+  return {
+    dedupId: keyBytes(dedupId, undefined),
+    dedupMs: checkDelay('dedupMs', dedupMs ?? DEDUP_WINDOW_MS),
+  };
 }
 
 /** Returns the retry options that are set, so that the result can be spread over other ones. */

@@ -18,7 +18,7 @@ const MAX_SILENT_HEARTBEATS = 2;
  * If all of the leader's messages arrive late for this many milliseconds, the follower accepts the delay as the new
  * normal latency, and counts the messages as on time again.
  */
-const MAX_LATE_MS = 10_000;
+const MAX_LATENESS_MS = 10_000;
 
 /** Handles an append from this term's leader: checks `prev`, stores new entries and schedules the response. */
 export function onAppend(core: RaftState, message: Append, now: Millis): void {
@@ -81,7 +81,7 @@ function recordLeaderSendTime(core: RaftState, follower: Follower, sentAt: Milli
   core.leaderSentAt = Math.max(core.leaderSentAt, sentAt);
   const { lastOnTime } = follower;
   const sinceMs = now - lastOnTime.receivedAt;
-  if (2 * (core.leaderSentAt - lastOnTime.sentAt) < sinceMs && sinceMs < MAX_LATE_MS) return;
+  if (2 * (core.leaderSentAt - lastOnTime.sentAt) < sinceMs && sinceMs < MAX_LATENESS_MS) return;
   follower.lastOnTime = { sentAt: core.leaderSentAt, receivedAt: now };
 }
 

@@ -17,10 +17,10 @@ import { isBytes } from '../../wire/bytes/is-bytes.ts';
 import type { RandomStream } from '../kernel/random.ts';
 import type { SimulatedNode } from '../node/simulated-node.ts';
 import { createEtcdTranslator } from '../workload/adapters/etcd.ts';
-import { overHttp } from '../workload/adapters/http.ts';
+import { httpTranslator } from '../workload/adapters/http.ts';
 import { NodeCaller } from '../workload/adapters/node-caller.ts';
 import type { ProtocolTranslator } from '../workload/adapters/protocol.ts';
-import { type ClientContext, ClientMachine } from '../workload/recording/simulated-client.ts';
+import { type ClientContext, ClientHost } from '../workload/recording/simulated-client.ts';
 import { bytes, getQuery, singleKey } from '../workload/requests/keys.ts';
 import type { WorkloadRequest } from '../workload/requests/operations.ts';
 import { type AccessInvariants, KEYS, type Login } from './access-invariants.ts';
@@ -30,7 +30,7 @@ export const PUT = { type: 'put', conditions: [], returnPrevious: false } as con
 const TIMEOUT_MS = 1_000;
 const MAX_THINK_MS = 60;
 const WATCH_ID = 1;
-const TRANSLATORS = [overHttp, createEtcdTranslator('grpc'), createEtcdTranslator('json')];
+const TRANSLATORS = [httpTranslator, createEtcdTranslator('grpc'), createEtcdTranslator('json')];
 
 export interface AccessClientDeps extends ClientContext {
   readonly nodes: readonly SimulatedNode[];
@@ -121,7 +121,7 @@ export class AccessClient {
     const { kernel, network, invariants } = this.#world;
     const admit = (authentication: Authentication): Caller | null => this.#admit(visit, authentication);
     const socket = network.dial(
-      new ClientMachine(this.#user, kernel, { admit }),
+      new ClientHost(this.#user, kernel, { admit }),
       visit.node.settings.clientListen,
     );
     const send = (message: ClientMessage): void => socket.send(encodeClientMessages([message]));

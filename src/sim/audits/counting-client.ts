@@ -19,7 +19,7 @@ export const COUNTER: Uint8Array = Buffer.from('counter');
  * the request, which leaves the outcome of the increment unknown.
  */
 const TIMEOUTS_MS = [300, 1_500, 5_000] as const;
-const RESOLVE_MS = 5_000;
+const RESOLVE_TIMEOUT_MS = 5_000;
 const PAUSE_MS = 50;
 
 export interface IncrementCounts {
@@ -86,7 +86,7 @@ export class CountingClient {
   async #resolveUnknownWrite(name: string): Promise<IncrementOutcome> {
     const resolve = resolvePayload(parseWriteId(name));
     for (;;) {
-      const reply = await this.#request(resolve, RESOLVE_MS);
+      const reply = await this.#request(resolve, RESOLVE_TIMEOUT_MS);
       if (QuorateError.is(reply)) {
         await this.#pause();
         continue;

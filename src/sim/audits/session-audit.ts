@@ -23,7 +23,7 @@ import type { SimulationContext } from '../node/simulated-node.ts';
 import { CommittedArchive } from '../swarm/checks/committed-archive.ts';
 import { generatePlan } from '../swarm/plan/generate-plan.ts';
 import { hostsOf, nodeSettingsOf } from '../swarm/plan/node-settings.ts';
-import { ClientMachine, simulatedDriver } from '../workload/recording/simulated-client.ts';
+import { ClientHost, simulatedDriver } from '../workload/recording/simulated-client.ts';
 import { CountingClient } from './counting-client.ts';
 import type { IncrementCounts } from './counting-client.ts';
 
@@ -149,7 +149,7 @@ class SessionAuditRun implements SimulationContext {
   }
 
   #createClients(host: string, endpoints: readonly string[]): CountingClient[] {
-    const machine = new ClientMachine(host, this.kernel);
+    const machine = new ClientHost(host, this.kernel);
     const reach = { seeds: endpoints, discover: true, sessions: true, sessionTtlMs: SESSION_TTL_MS };
     const driver = simulatedDriver(machine, this, this.random.stream(`client ${host} engine`), reach);
     return Array.from({ length: CLIENTS_PER_MACHINE }, (_, turn) => {

@@ -11,7 +11,7 @@ import { type DiskDevice, type WriteOutcome, SECTOR_BYTES } from './device.ts';
 import type { DiskChange } from './image.ts';
 import { temporaryName } from '../../storage/directory/directory-inspection.ts';
 
-export type ProcessEnd = 'exit' | 'power cut';
+export type TerminationKind = 'exit' | 'power cut';
 
 /** A disk write that has begun and is not yet acknowledged to the process. */
 export interface InFlightWrite {
@@ -23,7 +23,7 @@ export interface InFlightWrite {
 export function applyCrashToDisk(
   device: DiskDevice,
   inFlight: readonly InFlightWrite[],
-  how: ProcessEnd,
+  how: TerminationKind,
 ): void {
   const { journal, counts } = device;
   const cached = how === 'power cut' ? journal.entries.filter((each) => each.syncState === 'unsynced') : [];
@@ -54,7 +54,7 @@ function survivingChange(
   device: DiskDevice,
   change: DiskChange,
   survives: boolean,
-  how: ProcessEnd,
+  how: TerminationKind,
 ): DiskChange | null {
   const isTorn = how === 'power cut' && device.streams.crash.chance(device.faults.tornPercent);
   if (change.kind === 'overwrite' && survives && isTorn) return tearWrite(device, change, change.content);

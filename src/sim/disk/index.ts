@@ -1,4 +1,4 @@
-export type { ProcessEnd } from './crash.ts';
+export type { TerminationKind } from './crash.ts';
 export type { Corruption } from './corruption.ts';
 export {
   type DiskFaults,

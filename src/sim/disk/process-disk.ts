@@ -21,7 +21,7 @@ import { ACCESS_FILE } from '../../storage/directory/access-file.ts';
 import { corruptError, lockedError } from '../../storage/contract/errors.ts';
 import { snapshotIdOfFile } from '../../storage/snapshots/manifest.ts';
 import type { Kernel } from '../kernel/kernel.ts';
-import { applyCrashToDisk, type InFlightWrite, type ProcessEnd } from './crash.ts';
+import { applyCrashToDisk, type InFlightWrite, type TerminationKind } from './crash.ts';
 import type { DiskDevice, WriteOutcome } from './device.ts';
 import { systemError } from './faults.ts';
 import type { DiskChange, DiskImage } from './image.ts';
@@ -76,7 +76,7 @@ export class ProcessDisk implements Disk {
    * Detaches a process that has exited or crashed: releases its database lock and decides which of its unfinished
    * writes survive. The process's pending operations never complete. Further calls have no effect.
    */
-  detach(how: ProcessEnd): void {
+  detach(how: TerminationKind): void {
     if (this.#isDetached) return;
     this.#isDetached = true;
     if (this.#device.lockedBy === this) this.#device.lockedBy = null;

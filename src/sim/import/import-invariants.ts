@@ -7,7 +7,7 @@ import { decodeEnvelope } from '../../wire/log/envelope.ts';
 import { InvariantViolation } from '../invariants/model/invariant.ts';
 import { DEFAULT_CONTEXT } from '../model/operation-model.ts';
 import { step } from '../model/operations.ts';
-import { advanceTime, bytesText, EMPTY_STATE, type ModelState } from '../model/state.ts';
+import { advanceTime, bytesToText, EMPTY_STATE, type ModelState } from '../model/state.ts';
 import { getQuery } from '../workload/requests/keys.ts';
 
 export const KEYS: readonly string[] = Array.from({ length: 40 }, (_, number) => `k${number}`);
@@ -100,8 +100,8 @@ function describe(records: readonly (KvRecord | null)[]): string {
   const present = records.filter((record) => record !== null);
   return show(
     present.map((r) => [
-      bytesText(r.key),
-      bytesText(r.value),
+      bytesToText(r.key),
+      bytesToText(r.value),
       r.createRevision,
       r.modRevision,
       r.version,

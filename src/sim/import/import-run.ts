@@ -10,7 +10,7 @@ import { encodeOperation } from '../../wire/operations/operation-codec.ts';
 import type { Observation } from '../invariants/model/invariant.ts';
 import { withLease, withoutLease } from '../model/leases.ts';
 import {
-  bytesText,
+  bytesToText,
   EMPTY_STATE,
   type ModelState,
   NO_LEASE,
@@ -18,7 +18,7 @@ import {
   withRecord,
 } from '../model/state.ts';
 import type { ScenarioPlan } from '../node/scenario.ts';
-import { overHttp } from '../workload/adapters/http.ts';
+import { httpTranslator } from '../workload/adapters/http.ts';
 import { NodeCaller } from '../workload/adapters/node-caller.ts';
 import { createEtcdTranslator } from '../workload/adapters/etcd.ts';
 import { OperatorScenario } from '../workload/operator-scenario.ts';
@@ -30,7 +30,7 @@ const LEASES = [-1n, 1n << 20n, (1n << 63n) - 1n];
 const TTL_MS = 1_000;
 const BATCH_BYTES = 400;
 const FAULTS = 4;
-const TRANSLATORS = [overHttp, createEtcdTranslator('grpc')];
+const TRANSLATORS = [httpTranslator, createEtcdTranslator('grpc')];
 
 export class ImportRun extends OperatorScenario {
   readonly #invariants = new ImportInvariants(() => this.kernel.now());
@@ -92,7 +92,7 @@ export class ImportRun extends OperatorScenario {
       for (const { id, ttlMs } of leases.values())
         if (!writer.leases.has(id)) await writer.addLease(id, ttlMs);
       for (const record of records.values())
-        if (writer.records.get(bytesText(record.key))?.modRevision !== record.modRevision)
+        if (writer.records.get(bytesToText(record.key))?.modRevision !== record.modRevision)
           await writer.put(record);
       for (const key of writer.records.keys()) if (!records.has(key)) await writer.delete(key);
       await writer.keepOnlyLeases(leases.values().map(({ id }) => id));

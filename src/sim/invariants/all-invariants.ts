@@ -6,7 +6,7 @@ import { CommitsOwnTerm } from './raft/commits-own-term.ts';
 import { CommittedOnQuorum } from './raft/committed-on-quorum.ts';
 import { Durability } from './disks/durability.ts';
 import { ElectionSafety } from './raft/election-safety.ts';
-import { EqualDigests } from './service/equal-digests.ts';
+import { DigestConsistency } from './service/digest-consistency.ts';
 import {
   type Invariant,
   InvariantViolation,
@@ -67,7 +67,7 @@ export function createInvariants(
     new CaughtUpVoters(shadows),
     new AppliedInOrder(),
     new StateMachineSafety(history, hashes),
-    new EqualDigests(),
+    new DigestConsistency(),
     new MessageBudget(voters.length, budget),
   ];
 }

@@ -11,10 +11,10 @@ import type { OperationResponse } from '../../kv/contract/operation-and-query-ty
 import { flattenTxn } from '../model/txn.ts';
 import { validateHistory } from './history/validate.ts';
 import { isLinearizable } from '../../wire/messages/read-level.ts';
-import { describeOperation, timeText } from './history/describe.ts';
+import { describeOperation, formatHistoryTime } from './history/describe.ts';
 import { UNSTATED } from './history/history.ts';
 import type { ClientOperation, History } from './history/history.ts';
-import { grantedBy, leaseEnds } from './lease-ends.ts';
+import { leaseGrantedBy, leaseEnds } from './lease-ends.ts';
 import { storeCall, storeModel } from './models/store.ts';
 import { partition } from './partition.ts';
 import type { Partition } from './partition.ts';
@@ -118,7 +118,7 @@ function checkPartition(
   { hint, replayed }: BlackBoxOptions,
 ): BlackBoxVerdict {
   const { keys, leases, operations } = part;
-  const model = storeModel({ keys, leases, granted: new Set(operations.map(grantedBy)) });
+  const model = storeModel({ keys, leases, granted: new Set(operations.map(leaseGrantedBy)) });
   const calls = operations.map((operation) => storeCall(operation, replayed?.get(operation.callId)));
   const hints = hint === undefined ? null : Float64Array.from(operations, hint);
   const options = hints === null ? {} : { hint: (call: number): number => hints[call] ?? Infinity };
@@ -153,7 +153,7 @@ function formatReport(facts: Omit<Refutation, 'report'>, state: string): string 
   const earlier = placedCount - lastPlaced.length;
   return [
     `Not linearizable: ${keys.length === 1 ? 'key' : 'keys'} ${keys.map((key) => JSON.stringify(key)).join(', ')}.`,
-    `The shortest prefix that is illegal ends at ${timeText(untilMs)} ms. The longest valid order:`,
+    `The shortest prefix that is illegal ends at ${formatHistoryTime(untilMs)} ms. The longest valid order:`,
     ...(earlier > 0 ? [`    … ${earlier} earlier`] : []),
     ...lastPlaced.map((operation) => `    ${describeOperation(operation)}`),
     `  Then: ${state}.`,

@@ -57,14 +57,14 @@ export function collectLeaseUsage(history: History): ReadonlyMap<bigint, LeaseUs
   for (const call of history) {
     if (call.type !== 'write') continue;
     for (const lease of attachedLeases(call.operation)) recordUse(lease, call.callMs);
-    const granted = grantedBy(call);
+    const granted = leaseGrantedBy(call);
     if (granted !== null) recordUse(granted, call.callMs).grants += 1;
   }
   return lives;
 }
 
 /** Returns the lease that the call may have granted, or null if there is none or its id is unknown. */
-export function grantedBy(call: ClientOperation): bigint | null {
+export function leaseGrantedBy(call: ClientOperation): bigint | null {
   if (call.type !== 'write' || call.operation.type !== 'leaseGrant') return null;
   const { outcome, operation } = call;
   if (outcome.type === 'ok') return outcome.output.type === 'leaseGrant' ? outcome.output.lease : null;

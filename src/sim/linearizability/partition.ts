@@ -6,13 +6,13 @@
  */
 import type { Bytes, Operation, Query } from '../../kv/contract/operation-and-query-types.ts';
 import { rangeOf, touchedKeysOf } from '../../ops/touched-keys.ts';
-import { SESSION_ROWS } from '../model/sessions.ts';
-import { bytesText, NO_LEASE, prefixSpan, spanOf } from '../model/state.ts';
+import { SESSION_MODELS } from '../model/sessions.ts';
+import { bytesToText, NO_LEASE, prefixSpan, spanOf } from '../model/state.ts';
 import type { KeySpan } from '../model/state.ts';
 import type { ClientOperation, History } from './history/history.ts';
 import { throwNotModeled } from './history/not-modeled.ts';
-import { attachedLeases, grantedBy } from './lease-ends.ts';
-import { QUEUE_ROWS } from '../model/queues.ts';
+import { attachedLeases, leaseGrantedBy } from './lease-ends.ts';
+import { QUEUE_MODELS } from '../model/queues.ts';
 
 export interface Partition {
   /** The sorted keys that the operations name singly. May be empty, for example for a scan of an unused range. */
@@ -69,7 +69,7 @@ function joinOverlapping(groups: UnionFind, used: readonly KeyUse[]): void {
 function spansOf(request: Operation | Query): readonly KeySpan[] {
   if (request.type === 'fenceSet') return [spanOfPrefix(request.prefix), spanOfPrefix(request.waitQueue)];
   if (request.type === 'fenceRemove') return [spanOfPrefix(request.prefix)];
-  if (request.type === 'leaseExpire' || request.type in QUEUE_ROWS || request.type in SESSION_ROWS)
+  if (request.type === 'leaseExpire' || request.type in QUEUE_MODELS || request.type in SESSION_MODELS)
     return throwNotModeled(request.type);
   return touchedKeysOf(request).map((touch) =>
     touch.isPrefix === true ? spanOfPrefix(touch.key) : spanOf(rangeOf(touch)),
@@ -77,7 +77,7 @@ function spansOf(request: Operation | Query): readonly KeySpan[] {
 }
 
 function spanOfPrefix(prefix: Bytes): KeySpan {
-  return prefixSpan(bytesText(prefix));
+  return prefixSpan(bytesToText(prefix));
 }
 
 function leasesOf(call: ClientOperation): readonly bigint[] {
@@ -85,7 +85,7 @@ function leasesOf(call: ClientOperation): readonly bigint[] {
   const { operation } = call;
   if (operation.type === 'leaseRenew') return operation.ids;
   if (operation.type !== 'leaseGrant' && operation.type !== 'leaseRevoke') return attachedLeases(operation);
-  const id = grantedBy(call) ?? operation.id;
+  const id = leaseGrantedBy(call) ?? operation.id;
   return id === NO_LEASE ? [] : [id];
 }
 

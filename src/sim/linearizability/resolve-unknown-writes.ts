@@ -10,7 +10,7 @@ import type { OperationResponse } from '../../kv/contract/operation-and-query-ty
 import type { ClientOperation, History, RecordedWriteOperation } from './history/history.ts';
 import { leaseEnd, collectLeaseUsage } from './lease-ends.ts';
 import { lowerBoundOf } from './replay/lower-bound.ts';
-import type { LeaseEnd } from './replay/replay-log.ts';
+import type { LeaseTermination } from './replay/replay-log.ts';
 import type { ReplayedRequest } from './replay/replayed-request.ts';
 
 export interface ResolvedHistory {
@@ -28,7 +28,7 @@ export function resolveUnknownWrites(
   {
     slots,
     leaseEnds: ended,
-  }: { readonly slots: readonly ReplayedRequest[]; readonly leaseEnds: readonly LeaseEnd[] },
+  }: { readonly slots: readonly ReplayedRequest[]; readonly leaseEnds: readonly LeaseTermination[] },
 ): ResolvedHistory {
   const owned = new Map<number, ReplayedRequest>();
   for (const slot of slots) {
@@ -58,7 +58,7 @@ interface ResolvedLeaseEnd {
 
 function resolveLeaseEnds(
   history: History,
-  ended: readonly LeaseEnd[],
+  ended: readonly LeaseTermination[],
   returns: EarliestReturns,
 ): readonly ResolvedLeaseEnd[] {
   const lives = collectLeaseUsage(history);

@@ -7,7 +7,7 @@
  * The order in which candidates are tried affects only the running time. With a good hint, such as the position in the
  * committed log, a legal history needs almost no backtracking, even with many concurrent calls.
  */
-import { ExactVisited, HashedVisited } from './visited.ts';
+import { ExactVisitedCache, HashedVisitedCache } from './visited.ts';
 import type { VisitedCache } from './visited.ts';
 import type { Model, TimedCall } from './models/model.ts';
 import { Timeline } from './timeline.ts';
@@ -60,10 +60,10 @@ export function search<Input, Output, State>(
 ): SearchResult<State> {
   const hint = options.hint ?? ((call: number): number => calls[call]?.returnMs ?? Infinity);
   const ranks = rankBy(calls.length, hint);
-  const hashed = options.hashed?.(calls.length) ?? new HashedVisited(calls.length);
+  const hashed = options.hashed?.(calls.length) ?? new HashedVisitedCache(calls.length);
   const result = new Search(model, calls, ranks, hashed).run(budget);
   if (result.type !== 'illegal') return result;
-  return new Search(model, calls, ranks, new ExactVisited(calls)).run(budget);
+  return new Search(model, calls, ranks, new ExactVisitedCache(calls)).run(budget);
 }
 
 /** Returns the rank of each call when the calls are sorted by `hint`. Calls with equal hints keep their order. */

@@ -1,6 +1,6 @@
 /**
- * Lowe's cache: remembers which pairs of (set of linearized calls, model state) the search has visited. `HashedVisited`
- * is small and fast, but can have hash collisions. `ExactVisited` has none.
+ * Lowe's cache: remembers which pairs of (set of linearized calls, model state) the search has visited. `HashedVisitedCache`
+ * is small and fast, but can have hash collisions. `ExactVisitedCache` has none.
  *
  * A collision can only make the search skip a valid order. So a legal history may seem illegal, but never the reverse.
  * The search therefore uses the hashed cache first, and confirms an illegal result with the exact cache.
@@ -22,7 +22,7 @@ const FIRST_SLOTS = 1 << 10;
  * A visited-state cache that identifies a set of calls by a 96-bit Zobrist hash. Adding or removing a call costs only
  * three XORs.
  */
-export class HashedVisited implements VisitedCache {
+export class HashedVisitedCache implements VisitedCache {
   readonly #random: Int32Array;
   readonly #hash = new Int32Array(HASHES);
   /**
@@ -96,7 +96,7 @@ export class HashedVisited implements VisitedCache {
  *
  *   f | linearized calls after f | linearized calls without a response | state
  */
-export class ExactVisited implements VisitedCache {
+export class ExactVisitedCache implements VisitedCache {
   readonly #calls: readonly TimedCall<unknown, unknown>[];
   /** The indexes of the answered calls, sorted by call time. */
   readonly #order: Int32Array;

@@ -11,13 +11,13 @@ import type {
 } from '../../kv/contract/operation-and-query-types.ts';
 import { compareRevision } from './reads.ts';
 import type { StepContext, OperationModels } from './operation-model.ts';
-import { bytesText, spanContainsKey, nextRevision, prefixSpan, spanOf, textBytes } from './state.ts';
+import { bytesToText, spanContainsKey, nextRevision, prefixSpan, spanOf, textToBytes } from './state.ts';
 import type { KeySpan, ModelState } from './state.ts';
 
-export const FENCE_ROWS: OperationModels<FenceOperation['type']> = {
+export const FENCE_MODELS: OperationModels<FenceOperation['type']> = {
   fenceSet: {
     step(state, { prefix, waitQueue }) {
-      const fences = new Map(state.fences).set(bytesText(prefix), bytesText(waitQueue));
+      const fences = new Map(state.fences).set(bytesToText(prefix), bytesToText(waitQueue));
       return { state: { ...state, fences }, response: { type: 'fenceSet', revision: state.revision } };
     },
     workload: [],
@@ -25,7 +25,7 @@ export const FENCE_ROWS: OperationModels<FenceOperation['type']> = {
   fenceRemove: {
     step(state, { prefix }) {
       const fences = new Map(state.fences);
-      const removed = fences.delete(bytesText(prefix));
+      const removed = fences.delete(bytesToText(prefix));
       return {
         state: { ...state, fences },
         response: { type: 'fenceRemove', revision: state.revision, removed },
@@ -47,7 +47,7 @@ export function targetOf(write: WriteOperation): KeyRange {
 export function withSequentialKey(state: ModelState, write: WriteOperation): WriteOperation {
   if (write.type !== 'put' || write.sequential === undefined) return write;
   const { sequential: _, ...put } = write;
-  const key = textBytes(bytesText(put.key) + String(nextRevision(state)).padStart(16, '0'));
+  const key = textToBytes(bytesToText(put.key) + String(nextRevision(state)).padStart(16, '0'));
   return { ...put, key, conditions: [{ type: 'absent' }] };
 }
 
@@ -61,7 +61,7 @@ export function checkFence(
   const own =
     write.fence === undefined
       ? null
-      : { waitQueue: bytesText(write.fence.waitQueue), token: write.fence.token };
+      : { waitQueue: bytesToText(write.fence.waitQueue), token: write.fence.token };
   if (own !== null) {
     const holder = holderOf(own.waitQueue);
     if (holder === undefined || !compareRevision(holder, 'createRevision', '=', own.token, context)) {

@@ -1,14 +1,14 @@
 /** Imports in the reference model. */
 import type { ImportName } from '../../ops/index.ts';
 import type { OperationModels } from './operation-model.ts';
-import { recordsOfLease, withLease } from './leases.ts';
-import { bytesText, EMPTY_STATE, NO_LEASE } from './state.ts';
+import { recordsByLease, withLease } from './leases.ts';
+import { bytesToText, EMPTY_STATE, NO_LEASE } from './state.ts';
 import type { ModelState } from './state.ts';
 
 /** The model does not know the reasons. */
 const REJECTED = { code: 'IMPORT_REJECTED', reason: '' } as const;
 
-export const IMPORT_ROWS: OperationModels<ImportName> = {
+export const IMPORT_MODELS: OperationModels<ImportName> = {
   importBegin: {
     step(state, { id }) {
       const response = { type: 'importBegin', revision: state.revision } as const;
@@ -31,10 +31,10 @@ export const IMPORT_ROWS: OperationModels<ImportName> = {
       for (const lease of batch.leases)
         leases = leases.with(lease.id, { ...lease, deadlineMs: Number.MAX_SAFE_INTEGER });
       if (batch.records.some(({ lease }) => lease !== NO_LEASE && !leases.has(lease))) return REJECTED;
-      for (const record of batch.records) records = records.with(bytesText(record.key), record);
-      for (const key of batch.deletedKeys) records = records.without(bytesText(key));
+      for (const record of batch.records) records = records.with(bytesToText(record.key), record);
+      for (const key of batch.deletedKeys) records = records.without(bytesToText(key));
       for (const id of batch.endedLeases)
-        if (recordsOfLease({ ...before, records }, id).length === 0) leases = leases.without(id);
+        if (recordsByLease({ ...before, records }, id).length === 0) leases = leases.without(id);
       const revision = Math.max(last.revision, ...batch.records.map(({ modRevision }) => modRevision));
       const lastImport = { ...last, batchCount: batch.number, revision };
       return { state: { ...before, records, leases, lastImport }, response };

@@ -4,9 +4,9 @@ import { idFromLogPosition } from './operation-model.ts';
 import type { OperationModels } from './operation-model.ts';
 import { NO_LEASE } from './state.ts';
 import type { ModelState } from './state.ts';
-import { withoutEndedRecords } from './queue-draft.ts';
+import { withoutExpiredRecords } from './queue-draft.ts';
 
-export const LEASE_ROWS: OperationModels<LeaseOperation['type']> = {
+export const LEASE_MODELS: OperationModels<LeaseOperation['type']> = {
   leaseGrant: {
     step(state, { id: chosen, ttlMs }, context) {
       const id = chosen === NO_LEASE ? idFromLogPosition(context) : chosen;
@@ -32,7 +32,7 @@ export const LEASE_ROWS: OperationModels<LeaseOperation['type']> = {
     step(before, { id }) {
       if (!before.leases.has(id)) return { code: 'LEASE_NOT_FOUND', lease: id };
       const state = withoutLease(before, id);
-      const deleted = recordsOfLease(before, id).length;
+      const deleted = recordsByLease(before, id).length;
       return { state, response: { type: 'leaseRevoke', revision: state.revision, deleted } };
     },
     workload: [],
@@ -49,7 +49,7 @@ export const LEASE_ROWS: OperationModels<LeaseOperation['type']> = {
       let deleted = 0;
       for (const id of term === context.term ? ids : []) {
         if ((state.leases.get(id)?.deadlineMs ?? Infinity) > state.clusterTimeMs) continue;
-        deleted += recordsOfLease(state, id).length;
+        deleted += recordsByLease(state, id).length;
         state = withoutLease(state, id);
         expired.push(id);
       }
@@ -66,9 +66,9 @@ export function withLease(state: ModelState, id: bigint, ttlMs: number): ModelSt
 
 /** Removes the lease, and deletes its keys in one revision. */
 export function withoutLease(state: ModelState, id: bigint): ModelState {
-  return { ...withoutEndedRecords(state, recordsOfLease(state, id)), leases: state.leases.without(id) };
+  return { ...withoutExpiredRecords(state, recordsByLease(state, id)), leases: state.leases.without(id) };
 }
 
-export function recordsOfLease(state: ModelState, id: bigint): readonly KvRecord[] {
+export function recordsByLease(state: ModelState, id: bigint): readonly KvRecord[] {
   return state.records.values().filter(({ lease }) => lease === id);
 }

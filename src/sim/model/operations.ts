@@ -17,9 +17,9 @@ import type {
 } from '../../kv/contract/operation-and-query-types.ts';
 import { isWrite } from '../../ops/index.ts';
 import type { OperationOf, OpName, WriteName } from '../../ops/index.ts';
-import { checkFence, FENCE_ROWS, withSequentialKey } from './fences.ts';
-import { IMPORT_ROWS, isImporting } from './imports.ts';
-import { LEASE_ROWS } from './leases.ts';
+import { checkFence, FENCE_MODELS, withSequentialKey } from './fences.ts';
+import { IMPORT_MODELS, isImporting } from './imports.ts';
+import { LEASE_MODELS } from './leases.ts';
 import { meetsConditions } from './reads.ts';
 import type {
   StepContext,
@@ -29,20 +29,20 @@ import type {
   OperationModels,
   RandomWriteInputs,
 } from './operation-model.ts';
-import { SESSION_ROWS } from './sessions.ts';
+import { SESSION_MODELS } from './sessions.ts';
 import {
-  bytesText,
+  bytesToText,
   findRecord,
   recordsInRange,
   NO_LEASE,
-  textBytes,
+  textToBytes,
   withoutRecords,
   withRecord,
 } from './state.ts';
 import type { ModelState } from './state.ts';
 import { runTxn } from './txn.ts';
-import { withoutEndedRecords } from './queue-draft.ts';
-import { QUEUE_ROWS } from './queues.ts';
+import { withoutExpiredRecords } from './queue-draft.ts';
+import { QUEUE_MODELS } from './queues.ts';
 
 const MODEL: OperationModels<OpName> = {
   // The rules have a check of their own, and change no key.
@@ -148,14 +148,14 @@ const MODEL: OperationModels<OpName> = {
   increment: {
     step(before, { key, by, ttlMs }) {
       const current = findRecord(before.records, key);
-      const number = current === null ? 0n : parseCounter(bytesText(current.value));
+      const number = current === null ? 0n : parseCounter(bytesToText(current.value));
       if (number === null) return { code: 'NOT_A_COUNTER' };
       const value = number + by;
       if (!isInt64(value)) return { code: 'COUNTER_OVERFLOW', value: number };
       const isMutation = current === null || by !== 0n;
       const deadlineMs = current === null ? deadlineAfter(before, ttlMs) : current.deadlineMs;
       const state = isMutation
-        ? withRecord(before, key, textBytes(String(value)), current?.lease ?? NO_LEASE, deadlineMs)
+        ? withRecord(before, key, textToBytes(String(value)), current?.lease ?? NO_LEASE, deadlineMs)
         : before;
       const left = deadlineMs !== undefined && { remainingMs: Math.max(0, deadlineMs - state.clusterTimeMs) };
       return { state, response: { type: 'increment', revision: state.revision, value, ...left } };
@@ -194,10 +194,10 @@ const MODEL: OperationModels<OpName> = {
         .toSorted((a, b) => (a.deadlineMs ?? 0) - (b.deadlineMs ?? 0))
         .filter(({ key }) => {
           const hasRoom = weight < limit;
-          weight += expiryWeight(bytesText(key));
+          weight += expiryWeight(bytesToText(key));
           return hasRoom;
         });
-      const state = withoutEndedRecords(before, due);
+      const state = withoutExpiredRecords(before, due);
       return { state, response: { type: 'keyExpire', revision: state.revision, deleted: due.length } };
     },
     workload: [],
@@ -216,17 +216,17 @@ const MODEL: OperationModels<OpName> = {
     workload: [],
   },
 
-  ...QUEUE_ROWS,
-  ...LEASE_ROWS,
-  ...IMPORT_ROWS,
-  ...FENCE_ROWS,
-  ...SESSION_ROWS,
+  ...QUEUE_MODELS,
+  ...LEASE_MODELS,
+  ...IMPORT_MODELS,
+  ...FENCE_MODELS,
+  ...SESSION_MODELS,
 };
 
 /** Applies one operation, and returns the new state and the response. */
 export function step(state: ModelState, operation: Operation, context: StepContext): StepOutcome {
-  const isOnLeases = operation.type in LEASE_ROWS && operation.type !== 'leaseLimitSet';
-  const isOnKeys = isWrite(operation) || operation.type === 'txn' || operation.type in QUEUE_ROWS;
+  const isOnLeases = operation.type in LEASE_MODELS && operation.type !== 'leaseLimitSet';
+  const isOnKeys = isWrite(operation) || operation.type === 'txn' || operation.type in QUEUE_MODELS;
   if (isImporting(state) && (isOnKeys || isOnLeases)) return failureOutcome(state, { code: 'IMPORTING' });
   const result = isWrite(operation)
     ? checkFenceAndApplyWrite(state, withSequentialKey(state, operation), context)

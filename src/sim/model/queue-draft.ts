@@ -15,12 +15,12 @@ import {
 import { MAX_JOBS_PER_TAKE, WAKE_TIMEOUT_MS } from '../../ops/queues.ts';
 import type { Bytes, KvRecord } from '../../ops/records.ts';
 import {
-  bytesText,
+  bytesToText,
   type ModelState,
   nextRevision,
   NO_LEASE,
   prefixSpan,
-  textBytes,
+  textToBytes,
   withoutRecords,
   withRecord,
 } from './state.ts';
@@ -44,7 +44,7 @@ export class QueueDraft {
   /** Returns what follows `prefix` in each key that begins with it. */
   ids(prefix: string): string[] {
     const records = this.#state.records.values(prefix, prefixSpan(prefix).end);
-    return records.map(({ key }) => bytesText(key).slice(prefix.length));
+    return records.map(({ key }) => bytesToText(key).slice(prefix.length));
   }
 
   text(key: string): string {
@@ -58,7 +58,7 @@ export class QueueDraft {
   }
 
   put(key: string, value: Bytes, lease = NO_LEASE, deadlineMs?: number): void {
-    this.#state = withRecord(this.#state, textBytes(key), value, lease, deadlineMs);
+    this.#state = withRecord(this.#state, textToBytes(key), value, lease, deadlineMs);
   }
 
   /** Puts a key that neither exists, nor existed before the operation. */
@@ -115,7 +115,7 @@ export class QueueDraft {
       for (const id of this.ids(`${queue}idle/`).toReversed().slice(0, count)) {
         this.delete(`${queue}idle/${id}`);
         const deadlineMs = this.#state.clusterTimeMs + WAKE_TIMEOUT_MS;
-        this.create(`${queue}woken/${id}`, textBytes(''), NO_LEASE, deadlineMs);
+        this.create(`${queue}woken/${id}`, textToBytes(''), NO_LEASE, deadlineMs);
       }
     }
     return { ...this.#state, txnRevision: this.#before.txnRevision };
@@ -123,9 +123,9 @@ export class QueueDraft {
 }
 
 /** Deletes records whose lease or time has ended, in the order of their keys, and moves the jobs among them. */
-export function withoutEndedRecords(state: ModelState, ended: readonly KvRecord[]): ModelState {
+export function withoutExpiredRecords(state: ModelState, ended: readonly KvRecord[]): ModelState {
   const draft = new QueueDraft(state);
-  const keys = ended.map(({ key }) => bytesText(key));
+  const keys = ended.map(({ key }) => bytesToText(key));
   for (const { queue, dir, id } of keys.flatMap((key) => parseQueueKey(key) ?? [])) {
     draft.wake(queue, dir === 'woken' ? MAX_JOBS_PER_TAKE : 0);
     if (parseStoredJobId(id) === null || draft.get(`${queue}item/${id}`) === undefined) continue;

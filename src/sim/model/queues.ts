@@ -10,18 +10,18 @@ import {
 } from '../../ops/queue-records.ts';
 import { MAX_BYTES_PER_TAKE, MAX_JOBS_PER_TAKE, maxClaimsPerWorker } from '../../ops/queues.ts';
 import type { KvRecord } from '../../ops/records.ts';
-import { recordsOfLease } from './leases.ts';
+import { recordsByLease } from './leases.ts';
 import type { OperationModels } from './operation-model.ts';
 import { jsonBytes, QueueDraft, utf8Text } from './queue-draft.ts';
-import { bytesText, nextRevision, NO_LEASE, textBytes } from './state.ts';
+import { bytesToText, nextRevision, NO_LEASE, textToBytes } from './state.ts';
 
 type Take = OperationOf<'queueTake'>;
 
-export const QUEUE_ROWS: OperationModels<QueueName> = {
+export const QUEUE_MODELS: OperationModels<QueueName> = {
   queuePush: {
     step(before, { type, key, value, settings, delayMs, dedupId, dedupMs }) {
-      const [draft, queue] = [new QueueDraft(before), bytesText(key)];
-      const dedup = dedupId.length === 0 ? null : `${queue}dedup/${bytesText(dedupId)}`;
+      const [draft, queue] = [new QueueDraft(before), bytesToText(key)];
+      const dedup = dedupId.length === 0 ? null : `${queue}dedup/${bytesToText(dedupId)}`;
       const first = dedup === null ? null : parseStoredJobId(draft.text(dedup));
       if (first !== null)
         return { state: before, response: { type, revision: before.revision, ...first, isDuplicate: true } };
@@ -32,7 +32,7 @@ export const QUEUE_ROWS: OperationModels<QueueName> = {
       const id = storedJobId(revision, ordinal);
       draft.put(`${queue}item/${id}`, value);
       draft.schedule(queue, id, parseJobState(utf8Text(settings)), delayMs);
-      if (dedup !== null) draft.put(dedup, textBytes(id), NO_LEASE, before.clusterTimeMs + dedupMs + 1);
+      if (dedup !== null) draft.put(dedup, textToBytes(id), NO_LEASE, before.clusterTimeMs + dedupMs + 1);
       const response = { type, revision, pushRevision: revision, ordinal, isDuplicate: false };
       return { state: draft.finish(), response };
     },
@@ -43,11 +43,11 @@ export const QUEUE_ROWS: OperationModels<QueueName> = {
     step(before, request) {
       const { type, lease, number } = request;
       if (!before.leases.has(lease)) return { code: 'LEASE_NOT_FOUND', lease };
-      const [draft, queue] = [new QueueDraft(before), bytesText(request.key)];
+      const [draft, queue] = [new QueueDraft(before), bytesToText(request.key)];
       const workerKey = `${queue}worker/${workerIdOf(lease)}`;
       const last = draft.get(workerKey)?.version;
       const isCopy = number === last;
-      const keys = recordsOfLease(before, lease).map(({ key }) => bytesText(key));
+      const keys = recordsByLease(before, lease).map(({ key }) => bytesToText(key));
       const isNext =
         number === (last ?? 0) + 1 && keys.every((key) => last !== undefined && key.startsWith(queue));
       const lastClaimed = parseWorkerState(draft.text(workerKey)).claimed?.split(' ') ?? [];
@@ -71,7 +71,7 @@ export const QUEUE_ROWS: OperationModels<QueueName> = {
 
   queueRetry: {
     step(before, { type, key, job }) {
-      const [draft, queue, id] = [new QueueDraft(before), bytesText(key), bytesText(job)];
+      const [draft, queue, id] = [new QueueDraft(before), bytesToText(key), bytesToText(job)];
       const dead = `${queue}dead/${id}`;
       const wasDead = parseStoredJobId(id) !== null && before.records.has(dead);
       if (wasDead) {
@@ -105,8 +105,8 @@ function endAndClaim(
   clusterMs: number,
 ): { readonly rejected: readonly number[]; readonly isBlocked: boolean } {
   const { lease, ends } = request;
-  const held = ends.filter(({ job }) => draft.get(`${queue}running/${bytesText(job)}`)?.lease === lease);
-  const endOf = new Map(held.map((end) => [bytesText(end.job), end]));
+  const held = ends.filter(({ job }) => draft.get(`${queue}running/${bytesToText(job)}`)?.lease === lease);
+  const endOf = new Map(held.map((end) => [bytesToText(end.job), end]));
   const claims = (): string[] =>
     draft.ids(`${queue}running/`).filter((id) => draft.get(`${queue}running/${id}`)?.lease === lease);
   const earlier = new Set(claims());
@@ -131,7 +131,7 @@ function endAndClaim(
   }
   const [idle, woken] = [`${queue}idle/${workerIdOf(lease)}`, `${queue}woken/${workerIdOf(lease)}`];
   const wantsMore = jobs.length < maxJobs && jobs[0]?.runsAlone !== true;
-  if (wantsMore && draft.ids(`${queue}waiting/`).length === 0) draft.create(idle, textBytes(''), lease);
+  if (wantsMore && draft.ids(`${queue}waiting/`).length === 0) draft.create(idle, textToBytes(''), lease);
   else draft.delete(idle);
   if (jobs.length === 0 && draft.get(woken) !== undefined) draft.wake(queue, 1);
   draft.delete(woken);

@@ -13,7 +13,7 @@ import type {
 } from '../../kv/contract/operation-and-query-types.ts';
 import { UNKNOWN } from './operation-model.ts';
 import type { StepContext, RevisionField } from './operation-model.ts';
-import { bytesText, findRecord, recordsInRange, recordsAt } from './state.ts';
+import { bytesToText, findRecord, recordsInRange, recordsAt } from './state.ts';
 import type { RecordMap, ModelState } from './state.ts';
 
 export interface PageSize {
@@ -85,8 +85,8 @@ export function evaluateCompare(
 ): boolean {
   const records = recordsInRange(state.records, target);
   if (operand.type === 'value') {
-    const value = bytesText(operand.value);
-    return records.length > 0 && records.every((each) => compare(bytesText(each.value), operator, value));
+    const value = bytesToText(operand.value);
+    return records.length > 0 && records.every((each) => compare(bytesToText(each.value), operator, value));
   }
   if (operand.type === 'lease') {
     if (records.length === 0) return compare(0n, operator, operand.lease);

@@ -3,7 +3,7 @@ import type { Failure, Operation } from '../../kv/contract/operation-and-query-t
 import type { CommittedRequest } from '../../kv/contract/request.ts';
 import { failureOutcome, step } from './operations.ts';
 import type { StepContext, StepOutcome } from './operation-model.ts';
-import { ownedSession, SESSION_ROWS, storedResponse, withResponse, withSession } from './sessions.ts';
+import { ownedSession, SESSION_MODELS, storedResponse, withResponse, withSession } from './sessions.ts';
 import type { ModelSession, ModelState } from './state.ts';
 
 export interface RequestOutcome extends StepOutcome {
@@ -18,7 +18,7 @@ export function stepRequest(
 ): RequestOutcome {
   const { operation, sequence, principal } = request;
   const context: StepContext = { index, term, ordinal, principal, limits };
-  const isOnSessions = operation.type in SESSION_ROWS;
+  const isOnSessions = operation.type in SESSION_MODELS;
   const owned = request.session === 0n ? null : ownedSession(before, request.session, principal);
   const through = Math.min(request.acknowledgedThrough, sequence - 1);
   const session = owned === null || 'code' in owned ? owned : dropAcknowledged(owned, through);

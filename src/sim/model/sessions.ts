@@ -9,7 +9,7 @@ import { idFromLogPosition } from './operation-model.ts';
 import type { OperationModels } from './operation-model.ts';
 import type { ModelSession, ModelState } from './state.ts';
 
-export const SESSION_ROWS: OperationModels<SessionOperation['type']> = {
+export const SESSION_MODELS: OperationModels<SessionOperation['type']> = {
   sessionOpen: {
     // A principal may open a session while it owns fewer sessions than are free.
     step(state, { ttlMs, secret = 0n }, context) {

@@ -30,7 +30,7 @@ export interface ModelState {
   readonly lastImport: ImportProgress | null;
 }
 
-/** The records by the `bytesText` of their keys. */
+/** The records by the `bytesToText` of their keys. */
 export type RecordMap = SortedMap<string, KvRecord>;
 
 /** The put or deletion of one key, in a list from the newest change to the oldest. */
@@ -79,7 +79,7 @@ export function advanceTime(state: ModelState, clusterTimeMs: number): ModelStat
 const SHORT_BYTES = 12;
 
 /** Returns bytes as a string with one character for each byte. Such strings compare and sort like the bytes. */
-export function bytesText(bytes: Bytes): string {
+export function bytesToText(bytes: Bytes): string {
   if (bytes.length > SHORT_BYTES)
     return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1');
   let text = '';
@@ -87,21 +87,21 @@ export function bytesText(bytes: Bytes): string {
   return text;
 }
 
-/** The inverse of `bytesText`. */
-export function textBytes(text: string): Bytes {
+/** The inverse of `bytesToText`. */
+export function textToBytes(text: string): Bytes {
   return new Uint8Array(Buffer.from(text, 'latin1'));
 }
 
-/** The keys in [start, end), as `bytesText`. An `end` of null means no upper bound. */
+/** The keys in [start, end), as `bytesToText`. An `end` of null means no upper bound. */
 export interface KeySpan {
   readonly start: string;
   readonly end: string | null;
 }
 
 export function spanOf({ start, end }: KeyRange): KeySpan {
-  const first = bytesText(start);
+  const first = bytesToText(start);
   if (end === null) return { start: first, end: `${first}\0` };
-  return { start: first, end: end.length === 0 ? null : bytesText(end) };
+  return { start: first, end: end.length === 0 ? null : bytesToText(end) };
 }
 
 export function prefixSpan(prefix: string): KeySpan {
@@ -116,7 +116,7 @@ export function spanContainsKey({ start, end }: KeySpan, key: string): boolean {
 }
 
 export function findRecord(records: RecordMap, key: Bytes): KvRecord | null {
-  return records.get(bytesText(key)) ?? null;
+  return records.get(bytesToText(key)) ?? null;
 }
 
 /** Returns the records of the range, in the order of their keys. */
@@ -152,7 +152,7 @@ export function withRecord(
   deadlineMs?: number,
 ): ModelState {
   const revision = nextRevision(state);
-  const text = bytesText(key);
+  const text = bytesToText(key);
   const before = state.records.get(text) ?? null;
   const createRevision = before?.createRevision ?? revision;
   const after = {
@@ -174,7 +174,7 @@ export function withoutRecords(state: ModelState, deleted: readonly KvRecord[]):
   const revision = nextRevision(state);
   let { records, lastChange } = state;
   for (const before of deleted) {
-    const key = bytesText(before.key);
+    const key = bytesToText(before.key);
     records = records.without(key);
     lastChange = { revision, key, before, after: null, earlier: lastChange };
   }

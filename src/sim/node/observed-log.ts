@@ -10,7 +10,7 @@ import type { LogStore } from '../../storage/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { Kernel } from '../kernel/kernel.ts';
 import { InvariantViolation, type Observation } from '../invariants/model/invariant.ts';
-import { READS_AS_WRITTEN } from '../invariants/disks/log-reads-match-writes.ts';
+import { LOG_READS_MATCH_WRITES } from '../invariants/disks/log-reads-match-writes.ts';
 import type { SimulatedProcess } from './simulated-process.ts';
 
 const PAGE_BYTES = 4 * 1024 * 1024;
@@ -42,7 +42,7 @@ export function observedLog(
     for (const from of new Set([truncateFrom ?? last, last])) {
       read(from, last, PAGE_BYTES, (error) => {
         if (error === null || !self.isAlive || isIoError(error)) return;
-        kernel.fail(new InvariantViolation(READS_AS_WRITTEN, node, kernel.now(), error.message));
+        kernel.fail(new InvariantViolation(LOG_READS_MATCH_WRITES, node, kernel.now(), error.message));
       });
     }
   };

@@ -3,7 +3,7 @@ import { AccessRun } from '../access/access-run.ts';
 import { ImportRun } from '../import/import-run.ts';
 import { QueueRun } from './queue/queue-run.ts';
 import { failOnUnhandledRejection } from './checks/unhandled-rejections.ts';
-import { NOT_HEAVY } from './plan/heavy-load.ts';
+import { NO_HEAVY_LOAD } from './plan/heavy-load.ts';
 import { nodeSettingsOf } from './plan/node-settings.ts';
 import type { RunPlan } from './plan/plan.ts';
 import type { RunResult } from './run-result.ts';
@@ -29,7 +29,7 @@ export async function runPlan(plan: RunPlan, options: RunOptions = {}): Promise<
     if (!plan.faults.some(({ spec }) => spec.kind === kind)) continue;
     const run = new Scenario({
       seed: plan.seed,
-      tuning: { ...plan, ...NOT_HEAVY },
+      tuning: { ...plan, ...NO_HEAVY_LOAD },
       linkQuality: plan.linkQuality,
       settingsOf: (size) => nodeSettingsOf({ ...plan, size, spares: 0, zoning: null }),
       note: options.note,

@@ -23,18 +23,18 @@ import { Network } from '../network/network.ts';
 import { NetworkConditions } from '../network/network-conditions.ts';
 import { SimulatedNode } from '../node/simulated-node.ts';
 import { countInFlight, type AllClients } from '../workload/all-clients.ts';
-import { BY_DEADLINE, RESOLVE_MS } from '../workload/recording/call-recorder.ts';
+import { CALL_DEADLINE_INVARIANT, RESOLVE_TIMEOUT_MS } from '../workload/recording/call-recorder.ts';
 import type { HistorySink } from '../workload/recording/call-recorder.ts';
 import { ForkTolerantChecks } from './checks/fork-tolerant-checks.ts';
 import { ForkAudit } from './checks/fork-audit.ts';
-import { checkAllLeasesEnded, checkLocksReleased, checkNothingPending } from './checks/final-checks.ts';
+import { checkNoLeasesRemain, checkLocksReleased, checkNothingPending } from './checks/final-checks.ts';
 import {
   checkMemberChangesDone,
   maxMemberChangeMs,
   currentMembers,
   checkReadyNodeIsVoter,
 } from './checks/member-changes.ts';
-import { awaitPlacement, reportedAges } from './checks/placement-audit.ts';
+import { awaitPlacement, stalenessObservations } from './checks/placement-audit.ts';
 import { SingleHistoryChecks } from './checks/single-history-checks.ts';
 import { ArchiveAudit } from './checks/archive-audit.ts';
 import { AvailabilityAudit } from './checks/availability-audit.ts';
@@ -49,7 +49,7 @@ import { SimulatedFaultInjector } from './faults/fault-injector.ts';
 import { BackupRestorer } from './faults/backup-restorer.ts';
 import { MAX_RESPONSE_MS, createPlanClients } from './plan-clients.ts';
 import { maxClockGainMs, maxClockLossMs } from './plan/clock-drift.ts';
-import { linksOfZone } from './plan/link-faults.ts';
+import { zoneLinks } from './plan/link-faults.ts';
 import type { RunPlan } from './plan/plan.ts';
 import { hostsOf, nodeSettingsOf } from './plan/node-settings.ts';
 import { Recoveries } from './recoveries/recoveries.ts';
@@ -285,7 +285,7 @@ class Simulation {
     const { rounds, faults, seed } = this.#plan;
     this.network.conditions.linkQuality = this.#plan.linkQuality;
     const hosts = hostsOf(this.#plan);
-    const distant = hosts.zones.flatMap((_, zone) => linksOfZone(zone, hosts));
+    const distant = hosts.zones.flatMap((_, zone) => zoneLinks(zone, hosts));
     this.network.conditions.setDistance(distant, this.#plan.zoning?.delayMs ?? 0);
     for (const node of this.nodes) node.start();
     this.#inits.retryInitUntilSuccess(seed);
@@ -468,7 +468,7 @@ class Simulation {
   #checkPeriodically(): void {
     this.kernel.schedule(CHECK_INTERVAL_MS, () => {
       const nowMs = this.kernel.now();
-      for (const age of reportedAges(this.nodes)) this.observe(age);
+      for (const age of stalenessObservations(this.nodes)) this.observe(age);
       this.#recoveries?.check({ isHealed: this.#isHealed });
       if (this.#recheckIntactMajority()) {
         this.#singleHistory.liveness.check(nowMs);
@@ -489,10 +489,15 @@ class Simulation {
     for (const worker of this.#allClients()) worker.stop();
     this.#singleHistory.liveness.loadStopped(this.kernel.now());
     await this.#recoveries?.finish();
-    await this.kernel.run(this.kernel.now() + MAX_RESPONSE_MS + RESOLVE_MS + 1_000);
+    await this.kernel.run(this.kernel.now() + MAX_RESPONSE_MS + RESOLVE_TIMEOUT_MS + 1_000);
     const open = countInFlight(this.#clients);
     if (open > 0)
-      throw new InvariantViolation(BY_DEADLINE, null, this.kernel.now(), `${open} calls are still open`);
+      throw new InvariantViolation(
+        CALL_DEADLINE_INVARIANT,
+        null,
+        this.kernel.now(),
+        `${open} calls are still open`,
+      );
   }
 
   /** Checks the final state of a cluster that must have recovered by itself. Returns false for any other cluster. */
@@ -507,7 +512,7 @@ class Simulation {
     this.#availability.checkAllServed();
     this.#singleHistory.liveness.check(this.kernel.now());
     checkNothingPending(this.#members, restFromMs, this.kernel.now());
-    checkAllLeasesEnded(this.#members, this.kernel.now());
+    checkNoLeasesRemain(this.#members, this.kernel.now());
     checkLocksReleased(this.#members, this.#locks);
     return true;
   }

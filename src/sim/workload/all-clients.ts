@@ -9,7 +9,7 @@ import type { LockChecker } from '../invariants/service/locks.ts';
 import type { SimulatedNode } from '../node/simulated-node.ts';
 import { AdapterClient } from './adapters/adapter-client.ts';
 import { createEtcdTranslator } from './adapters/etcd.ts';
-import { overHttp } from './adapters/http.ts';
+import { httpTranslator } from './adapters/http.ts';
 import { randomPrincipal } from './recording/principals.ts';
 import { ExpiringKeyWriter } from './expiring-key-writer.ts';
 import { FloodClients } from './flood-clients.ts';
@@ -20,8 +20,8 @@ import { LockHolder } from './lock-holder.ts';
 import type { HistorySink } from './recording/call-recorder.ts';
 import { RandomClient } from './recording/random-client.ts';
 import type { ClientTiming } from './recording/random-client.ts';
-import { SessionAbandoner } from './session-abandoner.ts';
-import { ClientMachine, simulatedDriver } from './recording/simulated-client.ts';
+import { SessionLeakClient } from './session-leak-client.ts';
+import { ClientHost, simulatedDriver } from './recording/simulated-client.ts';
 import type { ClientContext } from './recording/simulated-client.ts';
 import { UnfencedWriter } from './unfenced-writer.ts';
 import { WatchClient } from './watcher.ts';
@@ -47,13 +47,17 @@ const EXPIRING_KEY_WRITERS = 2;
 const LOCK_HOLDERS = 3;
 /** The number of client machines that run an `AdapterClient` for each of `PROTOCOLS`. */
 const ADAPTER_HOSTS = 2;
-const PROTOCOLS = { http: overHttp, grpc: createEtcdTranslator('grpc'), json: createEtcdTranslator('json') };
+const PROTOCOLS = {
+  http: httpTranslator,
+  grpc: createEtcdTranslator('grpc'),
+  json: createEtcdTranslator('json'),
+};
 
 export interface AllClients {
   readonly clients: readonly RandomClient[];
   readonly holders: readonly LeaseHolder[];
   readonly expiringKeyWriters: readonly ExpiringKeyWriter[];
-  readonly sessionAbandoners: readonly SessionAbandoner[];
+  readonly sessionAbandoners: readonly SessionLeakClient[];
   readonly watchers: readonly WatchClient[];
   readonly lockHolders: readonly LockHolder[];
   /** Clients that try to write without holding the lock: one if the run has a lock, otherwise none. */
@@ -129,7 +133,7 @@ export function createClients(
 ): AllClients {
   const holders: LeaseHolder[] = [];
   const expiringKeyWriters: ExpiringKeyWriter[] = [];
-  const sessionAbandoners: SessionAbandoner[] = [];
+  const sessionAbandoners: SessionLeakClient[] = [];
   const lockHolders: LockHolder[] = [];
   const unfencedWriters: UnfencedWriter[] = [];
   const bulkClients: BulkClient[] = [];
@@ -145,7 +149,7 @@ export function createClients(
       sessionTtlMs: shape.pick(SESSION_TTLS_MS),
     };
     const known = randomPrincipal(host, random.stream(`caller ${host}`));
-    const machine = new ClientMachine(host, world.kernel, { principal: known });
+    const machine = new ClientHost(host, world.kernel, { principal: known });
     const driver = simulatedDriver(machine, world, random.stream(`client ${host} engine`), reach);
     const holding = { driver, maxPollMs: timing.maxThinkMs, aheadMs };
     for (let number = 0; number < (hasExpiringKeys ? EXPIRING_KEY_WRITERS : 0); number += 1) {
@@ -164,7 +168,9 @@ export function createClients(
       );
     }
     if (position === 0) {
-      sessionAbandoners.push(new SessionAbandoner(driver, random.stream(`client ${host} visits`), recording));
+      sessionAbandoners.push(
+        new SessionLeakClient(driver, random.stream(`client ${host} visits`), recording),
+      );
     }
     if (locks !== null && position < LOCK_HOLDERS) {
       const locking = { driver, checker: locks };
@@ -214,7 +220,7 @@ export function createClients(
     // Only the first flooding machine uses a session, so that overload is also tested without sessions.
     const reach = { seeds: endpoints, discover: true, sessions: position === 0, sessionTtlMs: 60_000 };
     const known = randomPrincipal(host, random.stream(`caller ${host}`));
-    const machine = new ClientMachine(host, world.kernel, { principal: known });
+    const machine = new ClientHost(host, world.kernel, { principal: known });
     const driver = simulatedDriver(machine, world, random.stream(`crowd ${host} engine`), reach);
     return new FloodClients({ name: host, driver, draws: random.stream(`crowd ${host}`), recording });
   });

@@ -20,7 +20,7 @@ import type { RandomStream } from '../kernel/random.ts';
 import { InvariantViolation } from '../invariants/model/invariant.ts';
 import { bytes, getQuery } from './requests/keys.ts';
 import { generateLargeWrite } from './requests/large-records.ts';
-import { withRandomLevel } from './requests/read-levels.ts';
+import { withRandomReadLevel } from './requests/read-levels.ts';
 import type { WorkloadRequest } from './requests/operations.ts';
 import { leaseGrantRequest, grantedLeaseId, ClientRuntime } from './recording/client-runtime.ts';
 import { CallRecorder } from './recording/call-recorder.ts';
@@ -94,7 +94,7 @@ export class BulkClient {
 
   async #run(): Promise<void> {
     while (this.#loop.shouldRun) {
-      const request = withRandomLevel(await this.#generateRequest(), this.#world.levels, this.#draws);
+      const request = withRandomReadLevel(await this.#generateRequest(), this.#world.levels, this.#draws);
       const reply = await this.#recorder.send(request, this.#draws.pick(this.#world.timeoutsMs));
       if (reply?.type === 'writeResponse') this.#revision = reply.response.revision;
       await this.#runtime.pause(this.#draws.below(MAX_PAUSE_MS));

@@ -19,7 +19,7 @@ import type { RandomStream } from '../kernel/random.ts';
 import type { LeaseHolderContext } from './lease-holder.ts';
 import { CallRecorder, type HistorySink } from './recording/call-recorder.ts';
 import { ClientLoop } from './recording/client-loop.ts';
-import { CALL_MS, ClientRuntime } from './recording/client-runtime.ts';
+import { CALL_TIMEOUT_MS, ClientRuntime } from './recording/client-runtime.ts';
 import { bytes } from './requests/keys.ts';
 
 /** All keys of these clients begin with `e/`. No other client writes or scans them. */
@@ -197,7 +197,7 @@ export class ExpiringKeyWriter {
   }
 
   async #write(operation: Operation): Promise<'applied' | 'rejected' | 'unknown'> {
-    const message = await this.#recorder.send({ type: 'write', operation }, CALL_MS);
+    const message = await this.#recorder.send({ type: 'write', operation }, CALL_TIMEOUT_MS);
     if (message?.type !== 'writeResponse') return 'unknown';
     const { response } = message;
     return response.type === 'failure' || (response.type === 'txn' && !response.succeeded)
@@ -210,7 +210,7 @@ export class ExpiringKeyWriter {
     const query = { type: 'get', keys: [this.#key] } as const;
     const message = await this.#recorder.send(
       { type: 'read', query, level: 'linearizable', minRevision: 0 },
-      CALL_MS,
+      CALL_TIMEOUT_MS,
     );
     if (message?.type !== 'readResponse' || isMetadata(message.result)) return undefined;
     return message.result.type === 'get' ? message.result.records[0] : undefined;

@@ -13,7 +13,12 @@ import { isMetadata } from '../../ops/queries.ts';
 import { encodeOperation } from '../../wire/operations/operation-codec.ts';
 import { InvariantViolation } from '../invariants/model/invariant.ts';
 import type { RandomStream } from '../kernel/random.ts';
-import { CALL_MS, leaseGrantRequest, grantedLeaseId, ClientRuntime } from './recording/client-runtime.ts';
+import {
+  CALL_TIMEOUT_MS,
+  leaseGrantRequest,
+  grantedLeaseId,
+  ClientRuntime,
+} from './recording/client-runtime.ts';
 import { CallRecorder } from './recording/call-recorder.ts';
 import type { HistorySink } from './recording/call-recorder.ts';
 import { ClientLoop } from './recording/client-loop.ts';
@@ -210,7 +215,7 @@ export class LeaseHolder {
   async #readKeyLeases(): Promise<readonly bigint[] | null> {
     const query = { type: 'get', keys: KEYS.map((end) => this.#keyWithSuffix(end)) } as const;
     const request = { type: 'read', query, level: 'linearizable', minRevision: 0 } as const;
-    const response = await this.#recorder.send(request, CALL_MS);
+    const response = await this.#recorder.send(request, CALL_TIMEOUT_MS);
     if (response?.type !== 'readResponse' || isMetadata(response.result) || response.result.type !== 'get')
       return null;
     return response.result.records.flatMap((record) => (record === null ? [] : [record.lease]));
@@ -230,7 +235,7 @@ export class LeaseHolder {
    * expired.
    */
   async #writeLeasedKeys(held: HeldLease, operation: Operation): Promise<boolean> {
-    const response = await this.#recorder.send({ type: 'write', operation }, CALL_MS);
+    const response = await this.#recorder.send({ type: 'write', operation }, CALL_TIMEOUT_MS);
     if (response?.type !== 'writeResponse') {
       this.#generation += 1;
       return false;

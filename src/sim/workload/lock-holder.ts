@@ -28,7 +28,12 @@ import type { RandomStream } from '../kernel/random.ts';
 import type { LockChecker } from '../invariants/service/locks.ts';
 import { COUNT, SET_FENCE, LAST, WAIT_QUEUE, SUM, WAIT_QUEUE_RANGE } from './requests/lock-keys.ts';
 import { bytes, getQuery } from './requests/keys.ts';
-import { CALL_MS, leaseGrantRequest, grantedLeaseId, ClientRuntime } from './recording/client-runtime.ts';
+import {
+  CALL_TIMEOUT_MS,
+  leaseGrantRequest,
+  grantedLeaseId,
+  ClientRuntime,
+} from './recording/client-runtime.ts';
 import { CallRecorder } from './recording/call-recorder.ts';
 import type { HistorySink } from './recording/call-recorder.ts';
 import { ClientLoop } from './recording/client-loop.ts';
@@ -235,7 +240,7 @@ export class LockHolder {
 
   async #read(query: GetQuery | ScanQuery): Promise<readonly (KvRecord | null)[] | null> {
     const request = { type: 'read', query, level: 'linearizable', minRevision: 0 } as const;
-    const response = await this.#recorder.send(request, CALL_MS);
+    const response = await this.#recorder.send(request, CALL_TIMEOUT_MS);
     if (response?.type !== 'readResponse' || isMetadata(response.result)) return null;
     const { result } = response;
     return result.type === 'get' || result.type === 'scan' ? result.records : null;
@@ -243,7 +248,7 @@ export class LockHolder {
 
   /** Sends a recorded write and returns its response; null if the write was not applied or its outcome is unknown. */
   async #write(operation: Operation): Promise<OperationResponse | null> {
-    const response = await this.#recorder.send({ type: 'write', operation }, CALL_MS);
+    const response = await this.#recorder.send({ type: 'write', operation }, CALL_TIMEOUT_MS);
     return response?.type === 'writeResponse' ? response.response : null;
   }
 

@@ -8,7 +8,7 @@ import type { RandomStream } from '../kernel/random.ts';
 import { type ScenarioPlan, ScenarioRun } from '../node/scenario.ts';
 import { SimulatedNode } from '../node/simulated-node.ts';
 import { ClientRuntime } from './recording/client-runtime.ts';
-import { ClientMachine, simulatedDriver } from './recording/simulated-client.ts';
+import { ClientHost, simulatedDriver } from './recording/simulated-client.ts';
 
 const SETTLE_WITHIN_MS = 90_000;
 
@@ -25,7 +25,7 @@ export abstract class OperatorScenario extends ScenarioRun {
     const own = { ...tuning, stateLimits: STATE_LIMITS };
     this.nodes = settingsOf(this.draws.pick([3, 3, 5])).map((each) => new SimulatedNode(each, own, this));
     const seeds = this.nodes.map(({ settings }) => formatEndpoint(settings.clientListen));
-    const machine = new ClientMachine('operator', this.kernel, { principal: () => userPrincipal(ROOT) });
+    const machine = new ClientHost('operator', this.kernel, { principal: () => userPrincipal(ROOT) });
     const reach = { seeds, discover: true, sessions: false, sessionTtlMs: 60_000 };
     const driver = simulatedDriver(machine, this, this.random.stream(`${name} operator`), reach);
     this.operator = new ClientRuntime(driver, this.kernel);

@@ -5,7 +5,7 @@ import type { RandomSource, RandomStream } from '../kernel/random.ts';
 import { bytes, getQuery } from './requests/keys.ts';
 import { CallRecorder } from './recording/call-recorder.ts';
 import type { HistorySink } from './recording/call-recorder.ts';
-import { ClientMachine, simulatedDriver } from './recording/simulated-client.ts';
+import { ClientHost, simulatedDriver } from './recording/simulated-client.ts';
 import type { ClientContext } from './recording/simulated-client.ts';
 
 export interface ProbedNode {
@@ -23,7 +23,7 @@ interface ProberParts {
 
 export class Prober {
   readonly #node: ProbedNode;
-  readonly #machine: ClientMachine;
+  readonly #machine: ClientHost;
   readonly #world: ClientContext;
   readonly #draws: RandomStream;
   readonly #recording: HistorySink;
@@ -32,7 +32,7 @@ export class Prober {
 
   constructor({ node, world, random, recording }: ProberParts) {
     this.#node = node;
-    this.#machine = new ClientMachine(`p-${node.id}`, world.kernel);
+    this.#machine = new ClientHost(`p-${node.id}`, world.kernel);
     this.#world = world;
     this.#draws = random.stream(`prober ${node.id}`);
     this.#recording = recording;

@@ -11,7 +11,7 @@ import type { RandomStream } from '../kernel/random.ts';
 import type { LockChecker } from '../invariants/service/locks.ts';
 import { COUNT, FENCED_RANGE, WAIT_QUEUE, SUM } from './requests/lock-keys.ts';
 import { bytes, getQuery, singleKey } from './requests/keys.ts';
-import { CALL_MS, ClientRuntime } from './recording/client-runtime.ts';
+import { CALL_TIMEOUT_MS, ClientRuntime } from './recording/client-runtime.ts';
 import { CallRecorder } from './recording/call-recorder.ts';
 import type { HistorySink } from './recording/call-recorder.ts';
 import { ClientLoop } from './recording/client-loop.ts';
@@ -85,7 +85,7 @@ export class UnfencedWriter {
 
   /** Returns whether the write was applied. */
   async #write(operation: Operation): Promise<boolean> {
-    const response = await this.#recorder.send({ type: 'write', operation }, CALL_MS);
+    const response = await this.#recorder.send({ type: 'write', operation }, CALL_TIMEOUT_MS);
     return response?.type === 'writeResponse' && response.response.type !== 'failure';
   }
 

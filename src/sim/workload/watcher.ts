@@ -19,7 +19,7 @@ import { type WatchNotification, type WatchHistory, formatEvents } from '../inva
 import type { SimulatedSocket } from '../network/simulated-socket.ts';
 import { randomRange, randomSetKey, singleKey, SET } from './requests/keys.ts';
 import type { HistorySink } from './recording/call-recorder.ts';
-import { ClientMachine } from './recording/simulated-client.ts';
+import { ClientHost } from './recording/simulated-client.ts';
 import type { ClientContext } from './recording/simulated-client.ts';
 
 type EventsMessage = Extract<ServerMessage, { type: 'events' }>;
@@ -53,7 +53,7 @@ export class WatchClient implements WatchHistory {
   readonly previous: boolean;
   readonly notifications: WatchNotification[] = [];
   readonly #endpoints: readonly string[];
-  readonly #machine: ClientMachine;
+  readonly #machine: ClientHost;
   readonly #world: ClientContext;
   readonly #draws: RandomStream;
   readonly #recording: WatchClientParts['recording'];
@@ -79,7 +79,7 @@ export class WatchClient implements WatchHistory {
     this.#world = world;
     this.#draws = draws;
     this.#recording = recording;
-    this.#machine = new ClientMachine(host, world.kernel, { followsStream: true });
+    this.#machine = new ClientHost(host, world.kernel, { followsStream: true });
     this.notifications.push({ type: 'from', revision: this.#next });
   }
 

@@ -21,7 +21,7 @@ import type {
 import type { PageLimits } from '../../../src/kv/contract/request.ts';
 import { RandomSource } from '../../../src/sim/kernel/random.ts';
 import { writeGeneratorsFor } from '../../../src/sim/model/operations.ts';
-import { ClientKnowledge } from '../../../src/sim/workload/requests/client-knowledge.ts';
+import { ClientObservedState } from '../../../src/sim/workload/requests/client-observed-state.ts';
 import { createWriteSource } from '../../../src/sim/workload/requests/writes.ts';
 
 /**
@@ -124,7 +124,11 @@ const USES = ['registers', 'counters', 'set', 'txn'] as const;
 const anyWriteOfTable: fc.Arbitrary<WriteOperation> = fc
   .tuple(fc.constantFrom(...USES.flatMap(writeGeneratorsFor)), fc.nat(), anyKey, anyValue)
   .map(([{ draw }, seed, key, value]) => {
-    const source = createWriteSource(new RandomSource(seed).stream('write'), new ClientKnowledge(), () => '');
+    const source = createWriteSource(
+      new RandomSource(seed).stream('write'),
+      new ClientObservedState(),
+      () => '',
+    );
     return draw({ ...source, key: () => key, value: () => value });
   });
 

@@ -30,7 +30,7 @@ import {
   findRecord,
   recordsInRange,
   recordsAt,
-  textBytes,
+  textToBytes,
 } from '../../../src/sim/model/state.ts';
 import type { KeyChange, ModelState } from '../../../src/sim/model/state.ts';
 import { request } from '../../unit/kv/store.ts';
@@ -102,7 +102,7 @@ export class Reference {
     for (const lease of leases.values())
       digest.add(new LeaseHasher().hash({ ...lease, isInherited: false, isShared: false }, node));
     for (const [prefix, waitQueue] of fences)
-      digest.add(new FenceHasher().hash(textBytes(prefix), textBytes(waitQueue), node));
+      digest.add(new FenceHasher().hash(textToBytes(prefix), textToBytes(waitQueue), node));
     this.#addSessions(digest);
     digest.add(hashScalars(revision, clusterTimeMs, compactRevision, { revision: 1, idOffset: 0n }));
     return digest.toHex();

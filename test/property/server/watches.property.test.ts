@@ -9,7 +9,7 @@ import type { WireWatchEvent } from '../../../src/wire/messages/watch-events.ts'
 import { plainBytes } from '../../support/plain-bytes.ts';
 import { WatchFixture } from '../../unit/server/loop/watches/watcher.ts';
 import { anyKey, anyOperation, anyRange } from '../kv/arbitraries.ts';
-import { textBytes } from '../../../src/sim/model/state.ts';
+import { textToBytes } from '../../../src/sim/model/state.ts';
 import type { KeyChange } from '../../../src/sim/model/state.ts';
 import { Reference } from '../kv/reference.ts';
 import type { SchedulerOptions } from '../../../src/server/scheduling/scheduler.ts';
@@ -173,7 +173,7 @@ class Watcher {
   #event({ revision, key, before, after }: KeyChange): WireWatchEvent {
     const previous = this.#wanted.previous ? before : null;
     return after === null
-      ? { type: 'delete', key: textBytes(key), revision, previous }
+      ? { type: 'delete', key: textToBytes(key), revision, previous }
       : { type: 'put', record: after, previous };
   }
 }

@@ -4,7 +4,7 @@
  */
 import { expect, test } from 'vitest';
 import type { SimulatedNode } from '../../../src/sim/node/simulated-node.ts';
-import { MAX_LATE_MS } from '../../../src/sim/invariants/service/lease-expiry.ts';
+import { MAX_LATENESS_MS } from '../../../src/sim/invariants/service/lease-expiry.ts';
 import { TIME_CHECKPOINT_INTERVAL_MS } from '../../../src/server/loop/leader/expirer.ts';
 import { decodeEnvelope } from '../../../src/wire/log/envelope.ts';
 import { allLinks, link } from '../../support/connectivity.ts';
@@ -117,7 +117,7 @@ test.each([
     let failoversMs = 0;
     while (cluster.endedAtMs(lease) === undefined) {
       expect(cluster.nowMs - lease.sentAtMs - failoversMs, 'a lease expires on time').toBeLessThan(
-        LONG_TTL_MS + MAX_LATE_MS,
+        LONG_TTL_MS + MAX_LATENESS_MS,
       );
       await cluster.run(draws.between(1_000, 2_500));
       leader = await cluster.elected();
@@ -129,7 +129,7 @@ test.each([
       failoversMs += cluster.nowMs - sinceMs;
       bringBack();
     }
-    expect((await cluster.lateMs(lease)) - failoversMs).toBeLessThan(MAX_LATE_MS);
+    expect((await cluster.lateMs(lease)) - failoversMs).toBeLessThan(MAX_LATENESS_MS);
   },
 );
 
@@ -189,6 +189,6 @@ test.each([1, 2, 3])(
     cluster.connectAll();
     expect(await cluster.elected(secondTerm), 'only this node has the no-op').toBe(second);
     const failoversMs = cluster.nowMs - sinceMs;
-    expect((await cluster.lateMs(lease)) - failoversMs).toBeLessThan(MAX_LATE_MS);
+    expect((await cluster.lateMs(lease)) - failoversMs).toBeLessThan(MAX_LATENESS_MS);
   },
 );

@@ -17,11 +17,11 @@ import type { Stage } from './stage.ts';
 
 /** A lease ends at most one failover and one second late (docs/reference/guarantees.md). */
 export const FAILOVER_MS: number = 2 * E_MS;
-export const MAX_LATE_MS: number = FAILOVER_MS + 1_000;
+export const MAX_LATENESS_MS: number = FAILOVER_MS + 1_000;
 const TTLS_MS = [300, 800, 1_500] as const;
 const MAX_RENEWALS = 5;
 const LOOK_EVERY_MS = 30;
-const CALL_MS = 3_000;
+const CALL_TIMEOUT_MS = 3_000;
 /** A lease that still exists after this time is considered endless. */
 const WAIT_TIMEOUT_MS = 20_000;
 
@@ -37,7 +37,7 @@ interface Held {
 export interface AuditOptions {
   readonly holders: number;
   /**
-   * How much later than its TTL a lease may end, as a share of the TTL, in addition to `MAX_LATE_MS`. @default 0
+   * How much later than its TTL a lease may end, as a share of the TTL, in addition to `MAX_LATENESS_MS`. @default 0
    */
   readonly lateShare?: number;
 }
@@ -62,7 +62,7 @@ export class LeaseAudit {
 
   /** Each holder uses one lease after the other until the audit ends. */
   static async begin(stage: Stage, options: AuditOptions): Promise<LeaseAudit> {
-    const db = await stage.cluster.connect({ timeoutMs: CALL_MS });
+    const db = await stage.cluster.connect({ timeoutMs: CALL_TIMEOUT_MS });
     const audit = new LeaseAudit(stage, db, options);
     audit.#holding = Array.from({ length: options.holders }, (_, place) => audit.#hold(place));
     return audit;
@@ -88,7 +88,7 @@ export class LeaseAudit {
     this.#open = false;
     await Promise.all(this.#holding);
     this.#stage.measure('leases that expired', this.#ends, { atLeast: minEnds });
-    this.#stage.measureMs('longest delay of an expiry', this.#latestMs, { atMost: MAX_LATE_MS });
+    this.#stage.measureMs('longest delay of an expiry', this.#latestMs, { atMost: MAX_LATENESS_MS });
   }
 
   async #hold(place: number): Promise<void> {
@@ -110,7 +110,11 @@ export class LeaseAudit {
 
   #client(): RecordingClient {
     this.#clients += 1;
-    return this.#stage.client({ name: `holder-${this.#clients}`, timeoutMs: CALL_MS, sessions: true });
+    return this.#stage.client({
+      name: `holder-${this.#clients}`,
+      timeoutMs: CALL_TIMEOUT_MS,
+      sessions: true,
+    });
   }
 
   async #take(client: RecordingClient, ttlMs: number): Promise<Held | null> {
@@ -165,7 +169,7 @@ export class LeaseAudit {
     const failovers = this.#failoversMs.filter(
       (at) => at > held.renewedByMs - FAILOVER_MS && at < nowMs,
     ).length;
-    // `MAX_LATE_MS` includes one failover. During each further one the lease cannot end either.
+    // `MAX_LATENESS_MS` includes one failover. During each further one the lease cannot end either.
     const lateMs = nowMs - dueMs - Math.max(0, failovers - 1) * FAILOVER_MS;
     this.#latestMs = Math.max(this.#latestMs, lateMs);
   }

@@ -1,6 +1,6 @@
 /** Rows about leases, which must end neither early nor late when leaders fail or clocks are wrong. */
 import type { FaultNode } from '../faults/faultable-cluster.ts';
-import { MAX_LATE_MS, LeaseAudit, putWith } from './lease-audit.ts';
+import { MAX_LATENESS_MS, LeaseAudit, putWith } from './lease-audit.ts';
 import { E_MS } from './scenario.ts';
 import type { Scenario } from './scenario.ts';
 import type { Stage } from './stage.ts';
@@ -158,7 +158,7 @@ export const leasesTogether: Scenario = {
     const sinceMs = endMs - 100;
     await stage.pass(endMs - stage.now);
     while (await someLease(db)) await stage.pass(20);
-    stage.measureMs('all leases expired after', stage.now - endMs, { atMost: MAX_LATE_MS });
+    stage.measureMs('all leases expired after', stage.now - endMs, { atMost: MAX_LATENESS_MS });
     stage.measureMs('longest time without a write', stage.gapSince(sinceMs), { atMost: E_MS });
     stage.require('keys after', await keysOfCrowd(db), { atMost: 0 });
   },

@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url';
 import type { Operation } from '../../../src/kv/contract/operation-and-query-types.ts';
 import { waitQueuePrefix } from '../../../src/wire/keys/wait-queue-keys.ts';
 import type { RecordedResponse } from './recorder.ts';
-import { MAX_LATE_MS, putWith } from './lease-audit.ts';
+import { MAX_LATENESS_MS, putWith } from './lease-audit.ts';
 import type { Scenario } from './scenario.ts';
 import type { Stage } from './stage.ts';
 
@@ -16,7 +16,7 @@ const LOCK = 'one';
 const WAIT_QUEUE = waitQueuePrefix('lock', LOCK);
 const GUARDED = 'guarded/one';
 const TTL_MS = 1_000;
-const CALL_MS = 3_000;
+const CALL_TIMEOUT_MS = 3_000;
 
 export const holderPaused: Scenario = {
   row: 30,
@@ -27,8 +27,8 @@ export const holderPaused: Scenario = {
   needs: [],
   minOperations: 60,
   async play(stage) {
-    const client = stage.client({ name: 'second', timeoutMs: CALL_MS, sessions: true });
-    const db = await stage.cluster.connect({ timeoutMs: CALL_MS });
+    const client = stage.client({ name: 'second', timeoutMs: CALL_TIMEOUT_MS, sessions: true });
+    const db = await stage.cluster.connect({ timeoutMs: CALL_TIMEOUT_MS });
     await using first = await Holder.start(stage);
     const stale = await first.lock();
     const wrote = await first.write(stale, 'first');
@@ -42,7 +42,7 @@ export const holderPaused: Scenario = {
     const write = guardedPut(token, 'second');
     while (revisionOf(await client.ask({ type: 'write', operation: write })) === null) await stage.pass(20);
     stage.measureMs('another client held the lock after', stage.now - pausedMs, {
-      atMost: TTL_MS + MAX_LATE_MS,
+      atMost: TTL_MS + MAX_LATENESS_MS,
     });
 
     first.resume();

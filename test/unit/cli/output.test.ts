@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream';
 import stringWidth from 'string-width';
 import { describe, expect, test } from 'vitest';
-import { bytesToPrintableText, bytesToJson } from '../../../src/cli/terminal/bytes-text.ts';
+import { bytesToPrintableText, bytesToJson } from '../../../src/cli/terminal/bytes-to-text.ts';
 import { removeInBatches } from '../../../src/cli/terminal/filter-and-remove.ts';
 import { EXIT, exitCodeOf } from '../../../src/cli/terminal/exit-codes.ts';
 import { formatError } from '../../../src/cli/terminal/format-error.ts';

@@ -11,10 +11,10 @@ import { type Invariant, InvariantViolation, type Observation } from '../model/i
 import type { ShadowLogs } from '../model/shadow-logs.ts';
 
 // Guarantees: SAFETY-8
-export const READS_AS_WRITTEN = 'a log reads back as it was written';
+export const LOG_READS_MATCH_WRITES = 'a log reads back as it was written';
 
 export class LogReadsMatchWrites implements Invariant {
-  readonly name = READS_AS_WRITTEN;
+  readonly name = LOG_READS_MATCH_WRITES;
   readonly eventTypes = ['read'] as const;
   readonly #shadows: ShadowLogs;
 

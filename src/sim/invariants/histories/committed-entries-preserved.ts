@@ -9,9 +9,9 @@
  */
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
 import { type Invariant, InvariantViolation, type Observation } from '../model/invariant.ts';
-import { areForked, HistoryTree, type HistoryPoint, ancestorAt } from './history-tree.ts';
+import { haveDiverged, HistoryTree, type HistoryPoint, ancestorAt } from './history-tree.ts';
 
-export const ONE_HISTORY = 'only an older copy can begin a second history';
+export const SINGLE_HISTORY_INVARIANT = 'only an older copy can begin a second history';
 
 class TrackedNode {
   member = '';
@@ -103,9 +103,9 @@ export class CommittedEntriesPreserved implements Invariant {
     }
     if (this.#tree.forkCount > 0 && !this.#allowFork) {
       const detail = `another node has applied a different entry than its ${point.index}@${point.term}`;
-      throw new InvariantViolation(ONE_HISTORY, member, nowMs, detail);
+      throw new InvariantViolation(SINGLE_HISTORY_INVARIANT, member, nowMs, detail);
     }
-    if (lastCommitted !== null && areForked(lastCommitted, point)) {
+    if (lastCommitted !== null && haveDiverged(lastCommitted, point)) {
       const detail = `it had applied ${lastCommitted.index}@${lastCommitted.term}, and now has ${point.index}@${point.term} of another history`;
       throw new InvariantViolation(this.name, member, nowMs, detail);
     }
@@ -117,9 +117,9 @@ export class CommittedEntriesPreserved implements Invariant {
     const { member, lastCommitted } = node;
     node.lastCommitted = null;
     const others = [...this.#nodes.values()].map((other) => other.lastCommitted);
-    const forked = others.find((other) => areForked(lastCommitted, other));
+    const forked = others.find((other) => haveDiverged(lastCommitted, other));
     if (lastCommitted === null || forked === undefined) return;
-    if (others.some((other) => areForked(other, forked) && !areForked(other, lastCommitted))) return;
+    if (others.some((other) => haveDiverged(other, forked) && !haveDiverged(other, lastCommitted))) return;
     const detail = `it gives up its directory, the last one with its history up to ${lastCommitted.index}@${lastCommitted.term}`;
     throw new InvariantViolation(this.name, member, nowMs, detail);
   }

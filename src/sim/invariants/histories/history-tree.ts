@@ -85,7 +85,7 @@ function descendsFrom(later: HistoryPoint, earlier: HistoryPoint): boolean {
 }
 
 /** Whether the points belong to two different histories of one cluster. */
-export function areForked(one: HistoryPoint | null, other: HistoryPoint | null): boolean {
+export function haveDiverged(one: HistoryPoint | null, other: HistoryPoint | null): boolean {
   if (one === null || other?.cluster !== one.cluster) return false;
   return !descendsFrom(one, other) && !descendsFrom(other, one);
 }

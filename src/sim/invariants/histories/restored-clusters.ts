@@ -14,11 +14,11 @@ import type { KvRecord, Revision } from '../../../kv/contract/operation-and-quer
 import { InvariantViolation } from '../model/invariant.ts';
 
 // Guarantees: DATA-2, RESTORE-1
-export const REVISIONS_ABOVE_OLD = 'a restored cluster begins above all earlier revisions';
+export const REVISIONS_INCREASE_AFTER_RESTORE = 'a restored cluster begins above all earlier revisions';
 // Guarantees: DATA-2, RESTORE-1
 export const NEW_LEASE_IDS = 'a restored cluster repeats no lease id';
 // Guarantees: RESTORE-2, RECOVERY-7
-export const NO_OLD_TOKEN = 'a restored cluster accepts no earlier token';
+export const NO_PRE_RESTORE_TOKEN = 'a restored cluster accepts no earlier token';
 // Guarantees: RESTORE-2
 export const NO_EARLY_EXPIRY = 'a restored cluster expires no lease early';
 
@@ -43,7 +43,7 @@ export class RestoreInvariants {
   onRestore(firstRevision: Revision): void {
     if (firstRevision <= this.#revision)
       this.#fail(
-        REVISIONS_ABOVE_OLD,
+        REVISIONS_INCREASE_AFTER_RESTORE,
         `it begins at ${firstRevision}, and ${this.#revision} was issued before`,
       );
     this.onRevision(firstRevision);
@@ -62,7 +62,7 @@ export class RestoreInvariants {
   }
 
   failOnAcceptedOldToken(token: Revision, what: string): void {
-    this.#fail(NO_OLD_TOKEN, `${what} succeeds with token ${token} from the backup`);
+    this.#fail(NO_PRE_RESTORE_TOKEN, `${what} succeeds with token ${token} from the backup`);
   }
 
   /** Reports that a lease from the backup has ended. `dueMs` is the earliest time at which it may end. */

@@ -9,7 +9,7 @@ import type { Failure } from '../../../kv/contract/operation-and-query-types.ts'
 import { STATE_LIMITS } from '../../../kv/cost/limits.ts';
 import { createStateMachine, type StateLimits, type StateMachine } from '../../../kv/index.ts';
 import type { CommittedLog } from '../../linearizability/index.ts';
-import type { RejectionAt } from '../../linearizability/replay/check-replay.ts';
+import type { RejectionLookup } from '../../linearizability/replay/check-replay.ts';
 import { InvariantViolation } from '../model/invariant.ts';
 import { applyEmptyEntriesBefore } from './replicas.ts';
 
@@ -23,7 +23,7 @@ export const LIMIT_EVENTS = [
 export type LimitEvent = (typeof LIMIT_EVENTS)[number];
 
 export interface LimitRejections {
-  readonly rejectionAt: RejectionAt;
+  readonly rejectionAt: RejectionLookup;
   readonly counts: Readonly<Partial<Record<LimitEvent, number>>>;
 }
 

@@ -5,7 +5,7 @@
  */
 import { createStateMachine, type StateLimits } from '../../../kv/index.ts';
 import { InvariantViolation } from '../model/invariant.ts';
-import { MAX_LATE_MS, type ProposedEntry } from './lease-expiry.ts';
+import { MAX_LATENESS_MS, type ProposedEntry } from './lease-expiry.ts';
 
 // Guarantees: TTL-3
 export const KEY_EXPIRES_ON_TIME = 'a key expires on time';
@@ -23,7 +23,7 @@ export function checkKeyExpiry(
   for (const { index, term, clusterTimeMs, requests, proposedAtMs } of log) {
     const dueForMs = clusterTimeMs - machine.earliestKeyDeadlineMs;
     const lateMs = dueForMs > 0 ? faultFreeMs(proposedAtMs - dueForMs, proposedAtMs) : 0;
-    if (lateMs > MAX_LATE_MS) {
+    if (lateMs > MAX_LATENESS_MS) {
       const detail = `at entry ${index}, a key has been due for ${lateMs.toFixed(1)} ms without faults`;
       throw new InvariantViolation(KEY_EXPIRES_ON_TIME, null, proposedAtMs, detail);
     }

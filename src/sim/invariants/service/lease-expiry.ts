@@ -39,7 +39,7 @@ export interface LeaseExpiryStats {
   readonly maxLateMs: number;
 }
 
-export const MAX_LATE_MS = 1_000;
+export const MAX_LATENESS_MS = 1_000;
 /** A commit that takes longer than this, a slow disk sync plus a round trip, counts as time without a leader. */
 const MAX_COMMIT_MS = 400;
 
@@ -91,7 +91,7 @@ export function checkLeaseExpiry(
 }
 
 function checkLateness(id: bigint, ttlMs: number, lateMs: number, nowMs: number): void {
-  if (lateMs <= MAX_LATE_MS) return;
+  if (lateMs <= MAX_LATENESS_MS) return;
   const detail = `lease ${id} of ${ttlMs} ms ended ${lateMs.toFixed(1)} ms late, while there was a leader`;
   // Guarantees: LEASE-3
   throw new InvariantViolation('a lease expires on time', null, nowMs, detail);

@@ -13,7 +13,7 @@ import type { StateLimits } from '../../../kv/index.ts';
 import type { OperationResponse, Revision } from '../../../kv/contract/operation-and-query-types.ts';
 import type { StateMachine } from '../../../kv/state-machine.ts';
 import type { CommittedEntry, CommittedLog } from '../../linearizability/index.ts';
-import { SESSION_ROWS } from '../../model/sessions.ts';
+import { SESSION_MODELS } from '../../model/sessions.ts';
 import { InvariantViolation } from '../model/invariant.ts';
 import type { CommittedRequest } from '../../../kv/contract/request.ts';
 
@@ -120,7 +120,7 @@ function storedSequenceKeys(
     return isMarked ? [`${operation.session}/${operation.sequence}`] : [];
   }
   const isRejected = response.type === 'failure' && NOT_STORED.has(response.failure.code);
-  return session === 0n || operation.type in SESSION_ROWS || isRejected ? [] : [`${session}/${sequence}`];
+  return session === 0n || operation.type in SESSION_MODELS || isRejected ? [] : [`${session}/${sequence}`];
 }
 
 /**

@@ -10,7 +10,7 @@ import type {
 } from '../../../kv/contract/operation-and-query-types.ts';
 import { pageOf, read } from '../../model/reads.ts';
 import { UNKNOWN } from '../../model/operation-model.ts';
-import { bytesText, recordsInRange } from '../../model/state.ts';
+import { bytesToText, recordsInRange } from '../../model/state.ts';
 import type { RecordMap } from '../../model/state.ts';
 import { UNSTATED } from './history.ts';
 import { isBytes } from '../../../wire/bytes/is-bytes.ts';
@@ -44,7 +44,7 @@ export function operationKey(operation: Operation): string {
 }
 
 function canonicalText(value: unknown): string {
-  if (isBytes(value)) return `${value.length}:${bytesText(value)}`;
+  if (isBytes(value)) return `${value.length}:${bytesToText(value)}`;
   if (Array.isArray(value)) return `[${value.map(canonicalText).join(',')}]`;
   if (!isObject(value)) return String(value);
   // The history and the log may have the fields of equal operations in different orders.
@@ -125,9 +125,9 @@ export function readMatches(
     return received.resume === null && responsesMatch(read(records, inner), received.result);
   // A page of an earlier revision contains exactly the records up to the key `resume`, where the next page starts, or
   // all records if `resume` is null. The page may be empty.
-  const last = received.resume === null ? null : bytesText(received.resume);
+  const last = received.resume === null ? null : bytesToText(received.resume);
   const found = recordsInRange(records, inner.range).filter(({ key }) => {
-    return last === null || (inner.reverse ? bytesText(key) >= last : bytesText(key) <= last);
+    return last === null || (inner.reverse ? bytesToText(key) >= last : bytesToText(key) <= last);
   });
   const page = pageOf(found, inner, { maxRecords: Infinity, maxBytes: Infinity });
   return !page.more && responsesMatch({ ...page, more: last !== null }, received.result);

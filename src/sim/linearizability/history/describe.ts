@@ -16,7 +16,7 @@ import type {
   TxnStep,
 } from '../../../kv/contract/operation-and-query-types.ts';
 import { isRead } from '../../../ops/index.ts';
-import { bytesText, NO_LEASE } from '../../model/state.ts';
+import { bytesToText, NO_LEASE } from '../../model/state.ts';
 import { UNSTATED } from './history.ts';
 import type { RecordedReadResponse, ClientOperation } from './history.ts';
 import { isBytes } from '../../../wire/bytes/is-bytes.ts';
@@ -26,11 +26,11 @@ const MAX_TEXT = 40;
 /** Returns one line for a report, such as `[12.5 … 14] c2 #7 put a = x if absent → revision 3`. */
 export function describeOperation(operation: ClientOperation): string {
   const { callMs, returnMs, client, callId } = operation;
-  const end = returnMs === Infinity ? '∞' : timeText(returnMs);
-  return `[${timeText(callMs)} … ${end}] ${client} #${callId}  ${describeRequest(operation)} → ${describeOutcome(operation)}`;
+  const end = returnMs === Infinity ? '∞' : formatHistoryTime(returnMs);
+  return `[${formatHistoryTime(callMs)} … ${end}] ${client} #${callId}  ${describeRequest(operation)} → ${describeOutcome(operation)}`;
 }
 
-export function timeText(ms: number): string {
+export function formatHistoryTime(ms: number): string {
   return Number.isInteger(ms) ? String(ms) : ms.toFixed(3);
 }
 
@@ -195,7 +195,7 @@ function revisionText(revision: number): string {
 }
 
 function formatBytes(given: Bytes): string {
-  const text = bytesText(given);
+  const text = bytesToText(given);
   const quoted = /^[\w./:-]+$/u.test(text) ? text : JSON.stringify(text);
   return quoted.length <= MAX_TEXT ? quoted : `${quoted.slice(0, MAX_TEXT)}… (${given.length} bytes)`;
 }

@@ -24,11 +24,11 @@ import type {
   Revision,
   StepFailure,
 } from '../../../kv/contract/operation-and-query-types.ts';
-import { recordsOfLease, withLease, withoutLease } from '../../model/leases.ts';
+import { recordsByLease, withLease, withoutLease } from '../../model/leases.ts';
 import { step } from '../../model/operations.ts';
 import { DEFAULT_CONTEXT, UNKNOWN } from '../../model/operation-model.ts';
 import type { Oracle, RevisionField } from '../../model/operation-model.ts';
-import { bytesText, EMPTY_STATE, NO_LEASE } from '../../model/state.ts';
+import { bytesToText, EMPTY_STATE, NO_LEASE } from '../../model/state.ts';
 import type { ModelState } from '../../model/state.ts';
 import { readMatches, responsesMatch, ANY_HISTORICAL_RESULT, asQueryResult } from '../history/compare.ts';
 import type { OnUnknownFieldLearned } from '../history/compare.ts';
@@ -161,7 +161,7 @@ function missingLeases(operation: Operation, received: OperationResponse): reado
 }
 
 function withoutUnusedLease(state: ModelState, id: bigint): ModelState {
-  return recordsOfLease(state, id).length === 0 ? withoutLease(state, id) : state;
+  return recordsByLease(state, id).length === 0 ? withoutLease(state, id) : state;
 }
 
 /** Returns the failure of a response; for a transaction, the failure of its step. */
@@ -225,7 +225,7 @@ class GuessingOracle implements Oracle {
     if (this.#facts.length === 0) return state;
     let { records } = state;
     for (const { record, field, revision } of this.#facts) {
-      const key = bytesText(record.key);
+      const key = bytesToText(record.key);
       // At version 1 both revisions are equal, so each determines the other.
       for (const name of record.version === 1 ? BOTH_FIELDS : [field]) {
         const current = records.get(key);
@@ -261,7 +261,7 @@ interface EncodedState {
 function createStateKeyFunction(): (state: ModelState) => string {
   const byContent = new Map<string, number>();
   const numberOf = ({ key, value, createRevision, modRevision, version, lease }: KvRecord): number => {
-    const content = `${modRevision} ${createRevision} ${version} ${lease} ${key.length} ${bytesText(key)}${bytesText(value)}`;
+    const content = `${modRevision} ${createRevision} ${version} ${lease} ${key.length} ${bytesToText(key)}${bytesToText(value)}`;
     const known = byContent.get(content);
     if (known !== undefined) return known;
     byContent.set(content, byContent.size);
@@ -295,7 +295,7 @@ function fencesText({ fences }: ModelState): string {
 }
 
 function describeState({ keys, leases }: StoreScope, state: ModelState): string {
-  const all = new Set([...keys, ...state.records.values().map(({ key }) => bytesText(key))]);
+  const all = new Set([...keys, ...state.records.values().map(({ key }) => bytesToText(key))]);
   return [
     ...[...all].toSorted().map((key) => `${key} ${describeRecord(state.records.get(key))}`),
     ...leases.filter((id) => !state.leases.has(id)).map((id) => `there is no lease ${id}`),
@@ -307,5 +307,5 @@ function describeRecord(record: KvRecord | undefined): string {
   if (record === undefined) return 'is absent';
   const revision = record.modRevision === UNKNOWN ? 'an unknown revision' : `revision ${record.modRevision}`;
   const lease = record.lease === NO_LEASE ? '' : `, lease ${record.lease}`;
-  return `= ${JSON.stringify(bytesText(record.value))} (version ${record.version}, ${revision}${lease})`;
+  return `= ${JSON.stringify(bytesToText(record.value))} (version ${record.version}, ${revision}${lease})`;
 }

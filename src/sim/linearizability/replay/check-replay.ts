@@ -22,7 +22,7 @@ import { checkHistoricalReads } from './compact-revisions.ts';
 import { completedReads, checkReadLevel, checkNoFutureReads } from './reads.ts';
 import type { CompletedRead } from './reads.ts';
 import { checkLogOrder, positionOfRead, replayLog } from './replay-log.ts';
-import type { LeaseEnd } from './replay-log.ts';
+import type { LeaseTermination } from './replay-log.ts';
 import type { ReplayedRequest } from './replayed-request.ts';
 import { ViolationCollector } from './violation.ts';
 import type { ReplayViolation } from './violation.ts';
@@ -32,7 +32,7 @@ export type ReplayVerdict =
   | {
       readonly type: 'legal';
       readonly slots: readonly ReplayedRequest[];
-      readonly leaseEnds: readonly LeaseEnd[];
+      readonly leaseEnds: readonly LeaseTermination[];
     }
   | {
       readonly type: 'illegal';
@@ -51,11 +51,11 @@ export interface ReplayOptions {
    * does not model bytes. It checks that such a request had no effect, and that its client received this failure.
    * @default no request
    */
-  readonly rejectionAt?: RejectionAt;
+  readonly rejectionAt?: RejectionLookup;
 }
 
 /** Returns the failure of the request at this position of the log if a limit on bytes caused it; otherwise null. */
-export type RejectionAt = (index: number, ordinal: number) => Failure | null;
+export type RejectionLookup = (index: number, ordinal: number) => Failure | null;
 
 export function checkReplay(
   history: History,

@@ -23,7 +23,7 @@ export interface ReplayedLog {
    * The lease expirations that deleted keys, each with its position in the linearization order. A revocation that
    * deleted keys is listed too, if the history of client operations does not record revocations.
    */
-  readonly leaseEnds: readonly LeaseEnd[];
+  readonly leaseEnds: readonly LeaseTermination[];
   /** The final revision. It can exceed the revision of the last client request, because lease expiry deletes keys. */
   readonly revision: Revision;
 }
@@ -34,7 +34,7 @@ export interface ReplayLogOptions {
 }
 
 /** A lease that was revoked or has expired, and the number of keys that were deleted with it. */
-export interface LeaseEnd {
+export interface LeaseTermination {
   readonly lease: bigint;
   readonly deleted: number;
   readonly position: number;
@@ -71,7 +71,7 @@ export function replayLog(
 ): ReplayedLog {
   let state = EMPTY_STATE;
   const slots: ReplayedRequest[] = [];
-  const leaseEnds: LeaseEnd[] = [];
+  const leaseEnds: LeaseTermination[] = [];
   const due = reads
     .filter(({ dataRevision }) => dataRevision !== null)
     .toSorted((a, b) => readRevision(a) - readRevision(b));
@@ -123,7 +123,7 @@ function toReplayedRequest(
 }
 
 /** Returns the end of a lease, if the request ended one and deleted keys with it. */
-function leaseEndsBy(operation: Operation, response: OperationResponse): readonly LeaseEnd[] {
+function leaseEndsBy(operation: Operation, response: OperationResponse): readonly LeaseTermination[] {
   if ((response.type !== 'leaseRevoke' && response.type !== 'leaseExpire') || response.deleted === 0)
     return [];
   const { deleted, revision } = response;

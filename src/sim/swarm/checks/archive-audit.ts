@@ -19,7 +19,7 @@ import { MemoryArchiveDirectory } from '../../disk/memory-archive-directory.ts';
 import { InvariantViolation } from '../../invariants/model/invariant.ts';
 import type { SimulatedNode, SimulationContext } from '../../node/simulated-node.ts';
 import { ArchiveJob, type ArchiveJobDeps } from '../../workload/archive-job.ts';
-import { NEXT_LEVEL } from '../plan/generate-fault.ts';
+import { NEXT_FEATURE_LEVEL } from '../plan/generate-fault.ts';
 import type { RunPlan } from '../plan/plan.ts';
 import type { SingleHistoryChecks } from './single-history-checks.ts';
 
@@ -40,7 +40,7 @@ const SCAN = {
   countOnly: false,
 } as const;
 /** The restore runs the newest version that a simulated node can have. */
-const LEVELS = { ...FEATURE_LEVELS, max: NEXT_LEVEL };
+const LEVELS = { ...FEATURE_LEVELS, max: NEXT_FEATURE_LEVEL };
 const ONE_PAGE = { maxPageRecords: 1 << 20, maxPageBytes: 1 << 30 };
 
 type ArchiveEvent = 'restores from a log archive' | 'gaps in a log archive';

@@ -101,7 +101,7 @@ function overlapMs(faultFree: FaultFreePeriod, fromMs: number, toMs: number): nu
  * Checks that no node has a lease or a key with a time to live left. Call this long after the last renewal and the last
  * fault.
  */
-export function checkAllLeasesEnded(nodes: readonly SimulatedNode[], nowMs: number): void {
+export function checkNoLeasesRemain(nodes: readonly SimulatedNode[], nowMs: number): void {
   for (const { id, running } of nodes) {
     const left = running?.runtime?.machine.leaseCount ?? 0;
     if (left > 0)

@@ -10,7 +10,7 @@ import { membersOf, votersOf } from '../../../raft/members/quorum.ts';
 import type { MemberId, RaftStatus } from '../../../raft/index.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
 import type { Kernel } from '../../kernel/kernel.ts';
-import { areForked, type HistoryPoint } from '../../invariants/histories/history-tree.ts';
+import { haveDiverged, type HistoryPoint } from '../../invariants/histories/history-tree.ts';
 import { InvariantViolation } from '../../invariants/model/invariant.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
 import { settledMembersOf } from './committed-archive.ts';
@@ -158,7 +158,8 @@ function findForkedMembers(leader: ServingNode, serving: readonly ServingNode[])
   const names = membersOf(leader.status.membership).map(nodeNameOf);
   return serving
     .filter(
-      ({ node, lastCommitted }) => names.includes(node.id) && areForked(lastCommitted, leader.lastCommitted),
+      ({ node, lastCommitted }) =>
+        names.includes(node.id) && haveDiverged(lastCommitted, leader.lastCommitted),
     )
     .map(({ node }) => ({
       invariant: STOPS,
@@ -174,13 +175,14 @@ function findLeaderlessMajority(
 ): readonly ForkProblem[] {
   const side = serving.filter(
     (other) =>
-      other.lastCommitted.cluster === lastCommitted.cluster && !areForked(other.lastCommitted, lastCommitted),
+      other.lastCommitted.cluster === lastCommitted.cluster &&
+      !haveDiverged(other.lastCommitted, lastCommitted),
   );
   if (
     side.some(
       (one) =>
         one.status.role === 'leader' ||
-        side.some((other) => areForked(one.lastCommitted, other.lastCommitted)),
+        side.some((other) => haveDiverged(one.lastCommitted, other.lastCommitted)),
     )
   )
     return [];

@@ -3,7 +3,7 @@ import type { RestoredCluster } from '../../../server/restore/backups/restored-d
 import { type ClusterCreationFacts, ClusterCreation } from '../../invariants/histories/cluster-creation.ts';
 import { MonotonicClientViews } from '../../invariants/histories/client-views.ts';
 import { CommittedEntriesPreserved } from '../../invariants/histories/committed-entries-preserved.ts';
-import { SamePreviousEntry } from '../../invariants/histories/same-previous-entry.ts';
+import { PreviousEntryConsistency } from '../../invariants/histories/previous-entry-consistency.ts';
 import type { Invariant, Observation } from '../../invariants/model/invariant.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
 
@@ -19,7 +19,7 @@ export class ForkTolerantChecks {
       const machine = nodes.find(({ id }) => id === name)?.running?.runtime?.machine;
       return `${machine?.revision} ${machine?.clusterTimeMs}`;
     });
-    this.#invariants = [this.creation, new SamePreviousEntry(), this.committedEntries];
+    this.#invariants = [this.creation, new PreviousEntryConsistency(), this.committedEntries];
   }
 
   /** @throws InvariantViolation */

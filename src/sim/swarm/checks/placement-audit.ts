@@ -2,7 +2,7 @@
 import type { Membership } from '../../../raft/contract/membership.ts';
 import { formatZoneCounts } from '../../../wire/names/zones.ts';
 import { InvariantViolation, type Observation } from '../../invariants/model/invariant.ts';
-import { countVoters } from '../../invariants/service/placed-voters.ts';
+import { countVoters } from '../../invariants/service/voter-placement-invariant.ts';
 import type { Kernel } from '../../kernel/kernel.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
 import type { CommittedArchive } from './committed-archive.ts';
@@ -15,7 +15,7 @@ const LEADER_WITHIN_MS = 630_000;
 const POLL_MS = 1_000;
 
 /** Returns the age of each node's state as the response to a bounded read, for which it must hold as well. */
-export function reportedAges(nodes: readonly SimulatedNode[]): readonly Observation[] {
+export function stalenessObservations(nodes: readonly SimulatedNode[]): readonly Observation[] {
   return nodes.flatMap(({ member, running }): Observation[] => {
     if (running?.runtime?.raft.membership.placement === undefined) return [];
     const { appliedIndex: applied, stalenessMs: ageMs } = running.status();

@@ -11,10 +11,10 @@ import { Invariants } from '../../invariants/all-invariants.ts';
 import { InvariantViolation, type Observation } from '../../invariants/model/invariant.ts';
 import { BoundedStaleness } from '../../invariants/service/bounded-staleness.ts';
 import { Liveness, livenessOptions } from '../../invariants/service/liveness.ts';
-import { PlacedVoters } from '../../invariants/service/placed-voters.ts';
+import { VoterPlacementInvariant } from '../../invariants/service/voter-placement-invariant.ts';
 import type { ClientOperation, History } from '../../linearizability/index.ts';
 import { SERVED } from '../../workload/bulk-client.ts';
-import { BY_DEADLINE } from '../../workload/recording/call-recorder.ts';
+import { CALL_DEADLINE_INVARIANT } from '../../workload/recording/call-recorder.ts';
 import { maxClockLossMs } from '../plan/clock-drift.ts';
 import { zonesOf } from '../plan/node-settings.ts';
 import type { RunPlan } from '../plan/plan.ts';
@@ -41,7 +41,7 @@ export class SingleHistoryChecks {
     this.#plan = plan;
     const boundedAge = new BoundedStaleness((fromMs, toMs) => maxClockLossMs(plan, fromMs, toMs));
     const hasRemovals = plan.faults.some(({ spec }) => spec.kind === 'other members');
-    const placed = new PlacedVoters({ zones: zonesOf(plan), hasRemovals });
+    const placed = new VoterPlacementInvariant({ zones: zonesOf(plan), hasRemovals });
     this.#invariants = new Invariants(initialMembers, { ...plan.timing, others: plan.spares }, [
       new ClaimedRegistrations(),
       boundedAge,
@@ -82,7 +82,7 @@ export class SingleHistoryChecks {
   isExpectedError(error: unknown): boolean {
     const invariant = error instanceof InvariantViolation ? error.invariant : null;
     if (this.tolerance !== 'over') return this.tolerance === 'no majority' && invariant === SERVED;
-    if (invariant !== null) return invariant !== BY_DEADLINE;
+    if (invariant !== null) return invariant !== CALL_DEADLINE_INVARIANT;
     return QuorateError.is(error) && (error.code === 'WRONG_CLUSTER' || error.code === 'HISTORY_FORKED');
   }
 

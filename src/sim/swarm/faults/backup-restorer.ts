@@ -19,7 +19,7 @@ import type { SimulatedNode } from '../../node/simulated-node.ts';
 import type { LeaseHolderContext } from '../../workload/lease-holder.ts';
 import type { HistorySink } from '../../workload/recording/call-recorder.ts';
 import {
-  ClientMachine,
+  ClientHost,
   type ClientContext,
   simulatedDriver,
 } from '../../workload/recording/simulated-client.ts';
@@ -28,10 +28,10 @@ import {
   inheritedStateOf,
   RestoredClusterClient,
 } from '../../workload/restored-cluster-client.ts';
-import { NEXT_LEVEL } from '../plan/generate-fault.ts';
+import { NEXT_FEATURE_LEVEL } from '../plan/generate-fault.ts';
 
 /** The time of day at which every run begins. */
-export const BEGIN_MS = Date.UTC(2026, 6, 1);
+export const SIMULATION_EPOCH_MS = Date.UTC(2026, 6, 1);
 
 export type SimulatedBackup = readonly Entry[];
 
@@ -134,7 +134,7 @@ export class BackupRestorer {
         schedule: (delayMs: number, task: () => void) => kernel.schedule(delayMs, task),
         disk: disk.attach(kernel),
         snapshotChunkBytes: this.#world.snapshotChunkBytes,
-        levels: { ...node.levels, max: NEXT_LEVEL },
+        levels: { ...node.levels, max: NEXT_FEATURE_LEVEL },
       };
       directories.push(await openDataDirectory(options));
     }
@@ -144,7 +144,7 @@ export class BackupRestorer {
       manifest: { last: backup.at(-1) ?? { index: 0, term: 0 }, membership: membershipIn(backup) },
       clusterName: members[0]?.settings.clusterName ?? '',
       members: members.map(({ id, settings }) => ({ id, address: settings.peerListen })),
-      timeOfDayMs: BEGIN_MS + Math.floor(kernel.now()),
+      timeOfDayMs: SIMULATION_EPOCH_MS + Math.floor(kernel.now()),
       randomBytes: (count) => draws.bytes(count),
     });
     await Promise.all(directories.map((directory) => directory.close()));
@@ -163,7 +163,7 @@ export class BackupRestorer {
       sessionTtlMs: 60_000,
       cluster: inheritance.cluster,
     };
-    const driver = simulatedDriver(new ClientMachine(host, kernel), this.#world, random.stream(host), reach);
+    const driver = simulatedDriver(new ClientHost(host, kernel), this.#world, random.stream(host), reach);
     const client = new RestoredClusterClient({
       driver,
       inheritance,

@@ -320,7 +320,7 @@ export class SimulatedFaultInjector {
         .filter((each) => effects.affectsNode(each, node, nodes))
         .map((each) => each.fault.spec);
       node.disk.setFaults(Object.assign({ ...HEALTHY_DISK }, ...own.map(effects.diskFaultsOf)));
-      node.setFreeSpace(effects.freeSpaceShare(own));
+      node.setFreeSpace(effects.freeSpaceRatio(own));
     }
     this.#targets.onFaultsChanged();
   }

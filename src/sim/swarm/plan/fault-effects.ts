@@ -55,7 +55,7 @@ export function floodIntervalMs(specs: readonly FaultSpec[]): number | null {
  * Returns the lowest free disk space that the given faults impose, as a fraction of the space that a node must keep
  * free. Returns null if no fault limits disk space.
  */
-export function freeSpaceShare(specs: readonly FaultSpec[]): number | null {
+export function freeSpaceRatio(specs: readonly FaultSpec[]): number | null {
   const shares = specs.flatMap((spec) => (spec.kind === 'low disk' ? [spec.share] : []));
   return shares.length === 0 ? null : Math.min(...shares);
 }

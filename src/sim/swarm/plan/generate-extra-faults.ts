@@ -9,7 +9,7 @@ import { generateFaultSpec } from './generate-fault.ts';
 import type { ScheduledFault, FaultKind } from './faults.ts';
 import type { RunPlan, FaultRound } from './plan.ts';
 
-export const EXTRA_KINDS: readonly FaultKind[] = [
+export const EXTRA_FAULT_KINDS: readonly FaultKind[] = [
   'lying disk',
   'flood',
   'broken transfer',
@@ -28,7 +28,7 @@ const PERCENT_OF: { readonly [kind in FaultKind]?: number } = { 'other members':
 const BOOTSTRAPPED_MS = 3_000;
 
 /**
- * Generates random faults of the kinds in `EXTRA_KINDS`. If `wanted` is given, only the kinds that it lists are used.
+ * Generates random faults of the kinds in `EXTRA_FAULT_KINDS`. If `wanted` is given, only the kinds that it lists are used.
  * Otherwise the kinds are chosen at random.
  */
 export function generateExtraFaults(
@@ -36,7 +36,7 @@ export function generateExtraFaults(
   wanted: readonly FaultKind[] | undefined,
   { rounds, size }: Pick<RunPlan, 'rounds' | 'size'>,
 ): readonly ScheduledFault[] {
-  return EXTRA_KINDS.flatMap((kind) => {
+  return EXTRA_FAULT_KINDS.flatMap((kind) => {
     const draws = source.stream(`extra ${kind}`);
     const isDrawn = draws.chance(PERCENT_OF[kind] ?? PERCENT);
     if (!(wanted?.includes(kind) ?? isDrawn)) return [];

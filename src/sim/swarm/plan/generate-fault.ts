@@ -5,7 +5,7 @@ import { SPARES } from './faults.ts';
 import type { FaultSpec, FaultKind, FaultTarget } from './faults.ts';
 
 /** The feature level (format version) of a fictitious next release, used to simulate upgrades. */
-export const NEXT_LEVEL = FEATURE_LEVELS.max + 1;
+export const NEXT_FEATURE_LEVEL = FEATURE_LEVELS.max + 1;
 
 const MAX_ZONES = 3;
 
@@ -115,7 +115,16 @@ export function generateFaultSpec(
     case 'other members':
       return { kind, target: draws.chance(50) ? size + draws.below(SPARES) : target };
     case 'other version':
-      return { kind, target, maxLevel: draws.pick([FEATURE_LEVELS.max, NEXT_LEVEL, NEXT_LEVEL, NEXT_LEVEL]) };
+      return {
+        kind,
+        target,
+        maxLevel: draws.pick([
+          FEATURE_LEVELS.max,
+          NEXT_FEATURE_LEVEL,
+          NEXT_FEATURE_LEVEL,
+          NEXT_FEATURE_LEVEL,
+        ]),
+      };
     case 'emptied directories':
       return { kind, group: draws.chance(25) ? allNodeNumbers(size) : randomNodeSubset(draws, size) };
     case 'older copies':

@@ -21,7 +21,7 @@ const PERCENT_OF = [
   ['queue', 10],
 ] as const;
 
-export const LIFECYCLE_KINDS: readonly FaultKind[] = PERCENT_OF.map(([kind]) => kind);
+export const LIFECYCLE_FAULT_KINDS: readonly FaultKind[] = PERCENT_OF.map(([kind]) => kind);
 
 /** A cluster is usually bootstrapped within this many milliseconds. */
 const BOOTSTRAP_MS = 100;

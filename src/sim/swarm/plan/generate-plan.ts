@@ -11,13 +11,19 @@ import type { RandomStream } from '../../kernel/random.ts';
 import { HEALTHY_LINKS } from '../../network/network-conditions.ts';
 import { BOUNDED } from '../../workload/requests/read-levels.ts';
 import { withMinorityOutage } from './minority-outage.ts';
-import { generateLifecycleFaults, LIFECYCLE_KINDS } from './generate-lifecycle-faults.ts';
-import { generateFloodSettings, generateExtraFaults, EXTRA_KINDS } from './generate-extra-faults.ts';
+import { generateLifecycleFaults, LIFECYCLE_FAULT_KINDS } from './generate-lifecycle-faults.ts';
+import { generateFloodSettings, generateExtraFaults, EXTRA_FAULT_KINDS } from './generate-extra-faults.ts';
 import { generateFaultSpec } from './generate-fault.ts';
-import { generateZoneFaults, generateZones, withWindowFor, ZONE_KINDS, zoningOf } from './generate-zones.ts';
+import {
+  generateZoneFaults,
+  generateZones,
+  scaleReplicationWindow,
+  ZONE_FAULT_KINDS,
+  buildZoneLayout,
+} from './generate-zones.ts';
 import { FAULT_KINDS, SPARES } from './faults.ts';
 import type { ScheduledFault, FaultKind } from './faults.ts';
-import { generateHeavyLoad, HEAVY_KINDS, NOT_HEAVY } from './heavy-load.ts';
+import { generateHeavyLoad, HEAVY_LOAD_FAULT_KINDS, NO_HEAVY_LOAD } from './heavy-load.ts';
 import type { RunPlan, FaultRound, RaftTiming } from './plan.ts';
 
 export interface PlanOptions {
@@ -183,14 +189,14 @@ export function generatePlan(seed: number, options: PlanOptions = {}): RunPlan {
     ...(zones === null ? [] : generateZoneFaults(source, zones, { rounds, size })),
   ];
   const nodes = faults.some(({ spec }) => spec.kind === 'other members') ? size + SPARES : edges.grown;
-  const zoning = zones === null ? null : zoningOf(zones, { timing });
-  const tuning = withWindowFor(zoning, source.stream('tuning').pick(TUNINGS));
+  const zoning = zones === null ? null : buildZoneLayout(zones, { timing });
+  const tuning = scaleReplicationWindow(zoning, source.stream('tuning').pick(TUNINGS));
   const scaling = source.stream('near the byte limits');
   const isOrdinary = extras !== 'never' && options.load !== 'heavy' && options.kinds === undefined;
   const isNearLimits = isOrdinary && scaling.chance(NEAR_LIMITS_PERCENT);
   const limits = isNearLimits ? scaling.pick(SCALED_LIMITS) : source.stream('sessions').pick(FEW_SESSIONS);
   return {
-    ...(options.load === 'heavy' ? generateHeavyLoad(source.stream('heavy load')) : NOT_HEAVY),
+    ...(options.load === 'heavy' ? generateHeavyLoad(source.stream('heavy load')) : NO_HEAVY_LOAD),
     seed,
     size: edges.initialMembers,
     spares: nodes - edges.initialMembers,
@@ -240,10 +246,13 @@ function splitIntoFaultRounds(durationMs: number, kinds: readonly FaultKind[]): 
  */
 function allowedFaultKinds({ snapshots, load, kinds: wanted }: PlanOptions): readonly FaultKind[] {
   const all = (wanted ?? FAULT_KINDS).filter(
-    (kind) => !EXTRA_KINDS.includes(kind) && !LIFECYCLE_KINDS.includes(kind) && !ZONE_KINDS.includes(kind),
+    (kind) =>
+      !EXTRA_FAULT_KINDS.includes(kind) &&
+      !LIFECYCLE_FAULT_KINDS.includes(kind) &&
+      !ZONE_FAULT_KINDS.includes(kind),
   );
   if (wanted !== undefined) return all;
-  const kinds = load === 'heavy' ? all : all.filter((kind) => !HEAVY_KINDS.includes(kind));
+  const kinds = load === 'heavy' ? all : all.filter((kind) => !HEAVY_LOAD_FAULT_KINDS.includes(kind));
   return snapshots === 'never' ? kinds.filter((kind) => kind !== 'left behind') : kinds;
 }
 

@@ -8,7 +8,7 @@ import { generateFaultSpec } from './generate-fault.ts';
 import type { FaultKind, ScheduledFault } from './faults.ts';
 import type { FaultRound, RunPlan, Zoning } from './plan.ts';
 
-export const ZONE_KINDS: readonly FaultKind[] = ['zone down', 'zone cut', 'other placement', 'recover'];
+export const ZONE_FAULT_KINDS: readonly FaultKind[] = ['zone down', 'zone cut', 'other placement', 'recover'];
 
 /** The percentage of seeds that have zones. */
 const PERCENT = 20;
@@ -36,10 +36,10 @@ export function generateZones(
   const draws = source.stream('zones');
   const isDrawn = draws.chance(PERCENT);
   const hasOperator = source.stream('recover').chance(RECOVER_PERCENT);
-  const drawnKinds = ZONE_KINDS.filter(
+  const drawnKinds = ZONE_FAULT_KINDS.filter(
     (kind) => isDrawn && (kind === 'recover' ? hasOperator : kind === 'other placement' || draws.chance(60)),
   );
-  const kinds = wanted === undefined ? drawnKinds : ZONE_KINDS.filter((kind) => wanted.includes(kind));
+  const kinds = wanted === undefined ? drawnKinds : ZONE_FAULT_KINDS.filter((kind) => wanted.includes(kind));
   if (kinds.length === 0) return null;
   // An eighth is about 40 ms with the default timeouts.
   return {
@@ -50,7 +50,10 @@ export function generateZones(
   };
 }
 
-export function zoningOf({ count, delayShare }: GeneratedZones, { timing }: Pick<RunPlan, 'timing'>): Zoning {
+export function buildZoneLayout(
+  { count, delayShare }: GeneratedZones,
+  { timing }: Pick<RunPlan, 'timing'>,
+): Zoning {
   return { zones: ['a', 'b', 'c'].slice(0, count), delayMs: delayShare * timing.minElectionTimeoutMs };
 }
 
@@ -59,7 +62,10 @@ export function zoningOf({ count, delayShare }: GeneratedZones, { timing }: Pick
  * trip, and writes do not wait for a minority. With a window below the load, a distant member would fall behind for
  * ever without any fault.
  */
-export function withWindowFor(zoning: Zoning | null, tuning: Partial<RuntimeTuning>): Partial<RuntimeTuning> {
+export function scaleReplicationWindow(
+  zoning: Zoning | null,
+  tuning: Partial<RuntimeTuning>,
+): Partial<RuntimeTuning> {
   const factor = Math.max(1, Math.ceil((2 * (zoning?.delayMs ?? 0)) / CARRIED_ROUND_TRIP_MS));
   const { windowMessages, windowBytes } = tuning;
   return {

@@ -25,7 +25,7 @@ export interface HeavyLoad {
   readonly snapshotChunkBytes: number;
 }
 
-export const NOT_HEAVY: HeavyLoad = {
+export const NO_HEAVY_LOAD: HeavyLoad = {
   bulkClients: 0,
   turnMs: 0,
   socketScale: 1,
@@ -34,7 +34,7 @@ export const NOT_HEAVY: HeavyLoad = {
 };
 
 /** The kinds of faults that have an effect only under a heavy load. */
-export const HEAVY_KINDS: readonly FaultKind[] = ['stalled clients', 'low disk'];
+export const HEAVY_LOAD_FAULT_KINDS: readonly FaultKind[] = ['stalled clients', 'low disk'];
 
 export function generateHeavyLoad(draws: RandomStream): HeavyLoad {
   return {

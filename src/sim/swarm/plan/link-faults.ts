@@ -19,7 +19,7 @@ export function hostsInZone(zone: number, { zones }: HostNames): readonly HostNa
 }
 
 /** Returns the links between this zone and all other nodes. */
-export function linksOfZone(zone: number, hosts: HostNames): readonly DirectedLink[] {
+export function zoneLinks(zone: number, hosts: HostNames): readonly DirectedLink[] {
   const inside = hostsInZone(zone, hosts);
   return linksBetween(
     inside,
@@ -47,7 +47,7 @@ export function blockedLinks(spec: FaultSpec, self: HostName, hosts: HostNames):
     case 'recover':
       return spec.others === 'connected' ? [] : linksOfSite(hostsOf(spec.group), hosts);
     case 'zone cut':
-      return linksOfZone(spec.zone, hosts);
+      return zoneLinks(spec.zone, hosts);
     case 'isolate':
       return isolationLinks(self, spec.way, hosts);
     case 'flap':

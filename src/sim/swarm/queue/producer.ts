@@ -10,7 +10,7 @@ export const QUEUE = 'jobs';
 /** A transaction that pushes a job also puts the job's name into this namespace. */
 export const RECEIPTS = 'receipts/';
 /** Longer than two pushes can take together. */
-export const DEDUP_MS = 12_000;
+export const DEDUP_WINDOW_MS = 12_000;
 
 const TYPES = [
   'plain',
@@ -71,7 +71,7 @@ export class Producer {
     const { name, options } = this.#newJob('repeated');
     for (let left = 2; left > 0; left -= 1) {
       const pushed = await resultOf(
-        db.queue(QUEUE).push(name, { ...options, dedupId: name, dedupMs: DEDUP_MS }),
+        db.queue(QUEUE).push(name, { ...options, dedupId: name, dedupMs: DEDUP_WINDOW_MS }),
       );
       if (typeof pushed === 'string') continue;
       this.#invariants.onPushOutcome(name, 'acknowledged');

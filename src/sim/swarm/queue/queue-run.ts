@@ -11,25 +11,25 @@ import { formatEndpoint } from '../../../wire/names/endpoints.ts';
 import type { Observation } from '../../invariants/model/invariant.ts';
 import type { ScenarioPlan } from '../../node/scenario.ts';
 import { BackupRestorer } from '../faults/backup-restorer.ts';
-import { NOT_HEAVY } from '../plan/heavy-load.ts';
+import { NO_HEAVY_LOAD } from '../plan/heavy-load.ts';
 import { OperatorScenario } from '../../workload/operator-scenario.ts';
 import { simulatedDriver } from '../../workload/recording/simulated-client.ts';
 import { IdleWorkers } from './idle-workers.ts';
-import { DEDUP_MS, Producer, QUEUE, RECEIPTS } from './producer.ts';
+import { DEDUP_WINDOW_MS, Producer, QUEUE, RECEIPTS } from './producer.ts';
 import { type AttemptOutcome, BACKOFF_MS, MAX_ATTEMPTS, QueueInvariants } from './queue-invariants.ts';
-import { WorkerMachine } from './worker-machine.ts';
+import { WorkerHost } from './worker-host.ts';
 
 const RETRY = { maxAttempts: MAX_ATTEMPTS, backoffMs: BACKOFF_MS };
 const WORKERS = 3;
 const FAULTS = 6;
 const NODE_FAULTS = ['crash', 'cut', 'sleep'] as const;
 const TTL_MS = 800;
-const CALL_MS = 3_000;
+const CALL_TIMEOUT_MS = 3_000;
 /** How long the run waits for something that must happen once the faults have ended. */
-const WAIT_TIMEOUT_MS = DEDUP_MS + 18_000;
+const WAIT_TIMEOUT_MS = DEDUP_WINDOW_MS + 18_000;
 
 interface Program {
-  readonly machine: WorkerMachine;
+  readonly machine: WorkerHost;
   readonly driver: EngineDriver;
   readonly db: Db;
   readonly stop: AbortController;
@@ -103,7 +103,7 @@ export class QueueRun extends OperatorScenario {
         random,
         nodes,
         stateLimits: STATE_LIMITS,
-        snapshotChunkBytes: NOT_HEAVY.snapshotChunkBytes,
+        snapshotChunkBytes: NO_HEAVY_LOAD.snapshotChunkBytes,
         recording: { kernel, fail: kernel.fail, note: (line) => this.note(line) },
         aheadMs: () => 0,
         log: () => this.#log,
@@ -129,7 +129,7 @@ export class QueueRun extends OperatorScenario {
 
   #startProgram(): Program {
     const host = `w${this.#programs.length + 1}`;
-    const [machine, draws] = [new WorkerMachine(host, this.kernel), this.random.stream(host)];
+    const [machine, draws] = [new WorkerHost(host, this.kernel), this.random.stream(host)];
     const seeds = this.nodes.map(({ settings }) => formatEndpoint(settings.clientListen));
     const reach = { seeds, discover: true, sessions: draws.chance(70), sessionTtlMs: 60_000 };
     const driver = simulatedDriver(machine, this, draws, reach);
@@ -138,7 +138,13 @@ export class QueueRun extends OperatorScenario {
       machine.kill();
       this.network.closeConnectionsOf(machine);
     };
-    const program = { machine, driver, db: new Db(driver, CALL_MS, host), stop: new AbortController(), kill };
+    const program = {
+      machine,
+      driver,
+      db: new Db(driver, CALL_TIMEOUT_MS, host),
+      stop: new AbortController(),
+      kill,
+    };
     this.#programs.push(program);
     return program;
   }

@@ -8,9 +8,9 @@ import { formatEndpoint } from '../../../wire/names/endpoints.ts';
 import type { Kernel } from '../../kernel/kernel.ts';
 import type { RandomStream } from '../../kernel/random.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
-import { BEGIN_MS } from '../faults/backup-restorer.ts';
+import { SIMULATION_EPOCH_MS } from '../faults/backup-restorer.ts';
 import { type ReachableMajorityDeps, ReachableMajority } from './reachable-majority.ts';
-import type { BootstrapOrder, RecoveryInvariants } from './recovery-invariants.ts';
+import type { BootstrapRequestContext, RecoveryInvariants } from './recovery-invariants.ts';
 
 const COMMAND_MS = 30_000;
 /** How often the command looks whether the process that has its request is still there. */
@@ -75,7 +75,7 @@ export class RecoverCommand {
       ask: (client, request, timeoutMs) => this.#ask(client, request, timeoutMs),
       sleep: (ms) => sleep(kernel, ms),
       now: () => kernel.now(),
-      timeOfDayMs: () => BEGIN_MS + Math.floor(kernel.now()),
+      timeOfDayMs: () => SIMULATION_EPOCH_MS + Math.floor(kernel.now()),
       assessed: (found) => void (assessment = found),
       progress: note,
     };
@@ -148,7 +148,7 @@ export class RecoverCommand {
   #orderFor(
     initialMember: SimulatedNode,
     { clusterId, invited }: Extract<RecoveryRequest, { step: 'bootstrap' }>,
-  ): BootstrapOrder {
+  ): BootstrapRequestContext {
     const { host } = this.#line;
     const names = [initialMember.id, ...invited.map(({ id }) => id)];
     const survivors = [...this.#reports.values()].filter(

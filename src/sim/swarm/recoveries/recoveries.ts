@@ -6,10 +6,10 @@ import { nodeNameOf } from '../../../wire/names/member-id.ts';
 import type { Observation } from '../../invariants/model/invariant.ts';
 import type { RandomSource } from '../../kernel/random.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
-import { type HistorySink, RESOLVE_MS } from '../../workload/recording/call-recorder.ts';
-import { CALL_MS } from '../../workload/recording/client-runtime.ts';
+import { type HistorySink, RESOLVE_TIMEOUT_MS } from '../../workload/recording/call-recorder.ts';
+import { CALL_TIMEOUT_MS } from '../../workload/recording/client-runtime.ts';
 import {
-  ClientMachine,
+  ClientHost,
   type SimulatedClientSettings,
   simulatedDriver,
 } from '../../workload/recording/simulated-client.ts';
@@ -21,8 +21,8 @@ import { OPERATOR_HOSTS } from '../plan/link-faults.ts';
 import type { RunPlan } from '../plan/plan.ts';
 import { ChaosOperator } from './chaos-operator.ts';
 import { ClusterHistories, type ClusterHistory } from './cluster-histories.ts';
-import { LastCopies } from './last-copies.ts';
-import { NEVER_RETURNS, RecoveryInvariants } from './recovery-invariants.ts';
+import { LastCopyTracker } from './last-copy-tracker.ts';
+import { NO_FAILBACK_INVARIANT, RecoveryInvariants } from './recovery-invariants.ts';
 import { RecoveryWriter } from './recovery-writer.ts';
 import { RECOVERS, Reconvergence, type ReconvergenceDeps } from './reconvergence.ts';
 
@@ -53,7 +53,7 @@ export interface RecoveriesDeps extends Omit<ReconvergenceDeps, 'invariants' | '
 export class Recoveries {
   readonly histories: ClusterHistories;
   readonly operator: ChaosOperator;
-  readonly copies: LastCopies;
+  readonly copies: LastCopyTracker;
   readonly #world: RecoveriesDeps;
   readonly #invariants: RecoveryInvariants;
   readonly #reconvergence: Reconvergence;
@@ -67,7 +67,7 @@ export class Recoveries {
     this.#world = world;
     this.histories = histories;
     this.#invariants = invariants;
-    this.copies = new LastCopies(world.nodes, histories, now);
+    this.copies = new LastCopyTracker(world.nodes, histories, now);
     this.operator = new ChaosOperator({ ...world, invariants }, world.random);
     this.#reconvergence = new Reconvergence({ ...world, invariants, histories, operator: this.operator });
     this.#writers = Object.values(OPERATOR_HOSTS).map((host) => this.#createWriter(host));
@@ -132,7 +132,7 @@ export class Recoveries {
     world.count('recoveries without a loss', this.#invariants.losslessCount);
     if (world.isChecked()) world.count('conflicting recovered clusters', this.histories.current.length - 1);
     if (!hasRetired) return;
-    await kernel.run(kernel.now() + CALL_MS + RESOLVE_MS);
+    await kernel.run(kernel.now() + CALL_TIMEOUT_MS + RESOLVE_TIMEOUT_MS);
     if (!world.isChecked()) return;
     this.#invariants.checkRegisters();
     if (leader === null && this.copies.hasDestroyedData) return;
@@ -199,7 +199,7 @@ export class Recoveries {
       onRegisterCall: (clusterId, call) => this.#invariants.onRegisterCall(clusterId, call),
       onConflict: (message) => {
         if (isChecked() && this.histories.current.length === 1)
-          this.#invariants.fail(NEVER_RETURNS, `${name} reports: ${message}`);
+          this.#invariants.fail(NO_FAILBACK_INVARIANT, `${name} reports: ${message}`);
       },
     });
   }
@@ -208,11 +208,6 @@ export class Recoveries {
     const { nodes, kernel, random } = this.#world;
     const seeds = nodes.map((node) => formatEndpoint(node.settings.clientListen));
     const reach = { seeds, discover: true, sessions: true, sessionTtlMs: 60_000, ...settings };
-    return simulatedDriver(
-      new ClientMachine(host, kernel),
-      this.#world,
-      random.stream(`client ${host}`),
-      reach,
-    );
+    return simulatedDriver(new ClientHost(host, kernel), this.#world, random.stream(`client ${host}`), reach);
   }
 }

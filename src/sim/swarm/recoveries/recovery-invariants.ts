@@ -4,18 +4,21 @@ import type { DurableState, Entry, LogIndex, MemberId, Term } from '../../../raf
 import type { FailoverRecord, RecoveryRecord } from '../../../server/runtime/events/failover-recorder.ts';
 import type { SurvivorReport } from '../../../admin/survivor-report.ts';
 import { asMemberId, nodeNameOf } from '../../../wire/names/member-id.ts';
-import { RestoreInvariants, REVISIONS_ABOVE_OLD } from '../../invariants/histories/restored-clusters.ts';
+import {
+  RestoreInvariants,
+  REVISIONS_INCREASE_AFTER_RESTORE,
+} from '../../invariants/histories/restored-clusters.ts';
 import { InvariantViolation, type Observation } from '../../invariants/model/invariant.ts';
 import { checkBlackBox } from '../../linearizability/black-box.ts';
 import type { ClientOperation } from '../../linearizability/index.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
-import { BEGIN_MS } from '../faults/backup-restorer.ts';
+import { SIMULATION_EPOCH_MS } from '../faults/backup-restorer.ts';
 import { maxClockLossMs } from '../plan/clock-drift.ts';
 import type { RunPlan } from '../plan/plan.ts';
 import { type ClusterHistories, type ClusterHistory, requestsOf } from './cluster-histories.ts';
 import type { Reach } from './reachable-majority.ts';
 import type { AcknowledgedWrite } from './recovery-writer.ts';
-import { hasKey, keysOfEntry, keysOfState } from './written-keys.ts';
+import { hasKey, keysInEntry, keysInState } from './written-keys.ts';
 
 const MAJORITY_STAYS = 'a reachable majority is never replaced';
 // Guarantees: RECOVERY-2
@@ -30,10 +33,10 @@ const KEEPS_SURVIVORS_WRITES = 'a recovered cluster has every committed write th
 const WITHIN_AGE = 'a recovered cluster has every write from before the reported time';
 const WRITES_KEPT = 'a cluster keeps the writes that it has acknowledged or taken over';
 // Guarantees: RECOVERY-7
-export const NEVER_RETURNS = 'a client never returns to an original cluster';
+export const NO_FAILBACK_INVARIANT = 'a client never returns to an original cluster';
 
 /** The circumstances in which a command has told a node to bootstrap a recovered cluster. */
-export interface BootstrapOrder {
+export interface BootstrapRequestContext {
   readonly initialMember: MemberId;
   readonly survivors: readonly SurvivorReport[];
   /** The working majorities that the command or a survivor could reach since the command began. */
@@ -42,7 +45,7 @@ export interface BootstrapOrder {
 
 type LoggedOperation = ReturnType<typeof requestsOf>[number]['operation'];
 
-interface Bootstrapping extends BootstrapOrder {
+interface Bootstrapping extends BootstrapRequestContext {
   readonly old: ClusterHistory;
   readonly log: DurableState;
   isLossless: boolean;
@@ -52,7 +55,7 @@ export class RecoveryInvariants {
   /** The invariants that a recovered cluster shares with a restored cluster: tokens and leases. */
   readonly restores: RestoreInvariants;
   /** The orders that no node has rejected. */
-  readonly orders = new Set<BootstrapOrder>();
+  readonly orders = new Set<BootstrapRequestContext>();
   /** The nodes that the operator has ever named with `--without`. */
   readonly givenUp = new Set<string>();
   readonly #plan: RunPlan;
@@ -89,7 +92,7 @@ export class RecoveryInvariants {
     const { index, term } = entry;
     const machine = node.running?.runtime?.machine;
     if (machine === undefined || history.revisions === null) return;
-    for (const key of keysOfEntry(entry))
+    for (const key of keysInEntry(entry))
       if (!history.keys.has(key) && hasKey(machine, key)) history.keys.set(key, index);
     // An unfinished transaction may still fail, and give its revision back.
     const revision = machine.revision - Number(machine.isUnfinished);
@@ -141,7 +144,7 @@ export class RecoveryInvariants {
     const { old, log, initialMember } = bootstrapping;
     if (machine.revision <= (old.revisions?.last ?? 0))
       this.fail(
-        REVISIONS_ABOVE_OLD,
+        REVISIONS_INCREASE_AFTER_RESTORE,
         `${initialMember} begins at ${machine.revision}, not above ${old.revisions?.last}`,
       );
     const { isLossless, completeUntilMs } = recordOf(old.id, machine);
@@ -149,7 +152,7 @@ export class RecoveryInvariants {
     const last = old.checks.archive.committed.at(-1)?.entry;
     if (isLossless && last !== undefined && !contains(log, last.index, last.term))
       this.fail(LOSSLESS, `${initialMember} is missing entry ${last.index}`);
-    const kept = keysOfState(machine);
+    const kept = keysInState(machine);
     for (const key of kept) recoveredCluster.keys.set(key, 0);
     const heldIndex = lastIndexHeld(bootstrapping);
     if ((recoveredCluster.recoveryOrigin?.revision ?? 0) < (old.ofLeadersTerm.get(heldIndex) ?? 0))
@@ -160,7 +163,7 @@ export class RecoveryInvariants {
           isLossless ? LOSSLESS : KEEPS_SURVIVORS_WRITES,
           `${initialMember} is missing ${key} of entry ${index}`,
         );
-    const untilMs = (completeUntilMs ?? 0) - BEGIN_MS - maxClockLossMs(this.#plan, 0, this.#now());
+    const untilMs = (completeUntilMs ?? 0) - SIMULATION_EPOCH_MS - maxClockLossMs(this.#plan, 0, this.#now());
     for (const [key, atMs] of old.acknowledged) {
       if (kept.has(key)) recoveredCluster.acknowledged.set(key, atMs);
       else if (atMs < untilMs) this.fail(WITHIN_AGE, `${initialMember} is missing ${key}`);
@@ -169,7 +172,10 @@ export class RecoveryInvariants {
 
   onAcknowledged({ key, revision, clientsCluster }: AcknowledgedWrite): void {
     if (revision < (this.#histories.withId(clientsCluster)?.revisions?.first ?? 0))
-      this.fail(NEVER_RETURNS, `a client of ${clientsCluster} has written ${key} at revision ${revision}`);
+      this.fail(
+        NO_FAILBACK_INVARIANT,
+        `a client of ${clientsCluster} has written ${key} at revision ${revision}`,
+      );
     this.#histories.all
       .find(
         ({ revisions }) => revisions !== null && revisions.first <= revision && revision <= revisions.last,

@@ -6,7 +6,7 @@ import type { EngineDriver } from '../../../client/requests/driver.ts';
 import type { RandomStream } from '../../kernel/random.ts';
 import type { ClientOperation } from '../../linearizability/index.ts';
 import { CallRecorder, type HistorySink } from '../../workload/recording/call-recorder.ts';
-import { CALL_MS, ClientRuntime } from '../../workload/recording/client-runtime.ts';
+import { CALL_TIMEOUT_MS, ClientRuntime } from '../../workload/recording/client-runtime.ts';
 import { bytes, getQuery } from '../../workload/requests/keys.ts';
 import type { WorkloadRequest } from '../../workload/requests/operations.ts';
 import { KEY_PREFIX } from './written-keys.ts';
@@ -108,7 +108,9 @@ export class RecoveryWriter {
   }
 
   async #send(request: WorkloadRequest): Promise<ClientOperation | null> {
-    await this.#recorder.send(request, CALL_MS).catch((error: unknown) => this.#parts.recording.fail(error));
+    await this.#recorder
+      .send(request, CALL_TIMEOUT_MS)
+      .catch((error: unknown) => this.#parts.recording.fail(error));
     return this.#call;
   }
 }

@@ -9,13 +9,13 @@ const RANGE = { start: bytes(KEY_PREFIX), end: bytes('K0') };
 const ONE_PAGE = { maxPageRecords: 1 << 20, maxPageBytes: 1 << 30 };
 
 /** Returns the keys that an entry tries to put. A write in a session that has ended is in the log, but fails. */
-export function keysOfEntry(entry: Entry): readonly string[] {
+export function keysInEntry(entry: Entry): readonly string[] {
   return requestsOf(entry)
     .flatMap(({ operation }) => (operation.type === 'put' ? Buffer.from(operation.key).toString() : []))
     .filter((key) => key.startsWith(KEY_PREFIX));
 }
 
-export function keysOfState(machine: StateMachine): Set<string> {
+export function keysInState(machine: StateMachine): Set<string> {
   const scan = {
     type: 'scan',
     range: RANGE,

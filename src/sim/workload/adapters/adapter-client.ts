@@ -10,8 +10,8 @@ import { ClientLoop } from '../recording/client-loop.ts';
 import { CallRecorder, type HistorySink } from '../recording/call-recorder.ts';
 import type { ClientTiming } from '../recording/random-client.ts';
 import type { ClientContext } from '../recording/simulated-client.ts';
-import { withRandomLevel } from '../requests/read-levels.ts';
-import { ClientKnowledge } from '../requests/client-knowledge.ts';
+import { withRandomReadLevel } from '../requests/read-levels.ts';
+import { ClientObservedState } from '../requests/client-observed-state.ts';
 import { generateOperation } from '../requests/operations.ts';
 import { GRACE_MS, NodeCaller } from './node-caller.ts';
 import type { ProtocolTranslator, ProtocolRequest } from './protocol.ts';
@@ -33,7 +33,7 @@ export class AdapterClient {
   readonly #parts: AdapterClientParts;
   readonly #loop: ClientLoop;
   readonly #caller: NodeCaller;
-  readonly #knowledge = new ClientKnowledge();
+  readonly #knowledge = new ClientObservedState();
   #count = 0;
   /** The number of requests in flight: 0 or 1. */
   open = 0;
@@ -68,7 +68,7 @@ export class AdapterClient {
     const unique = `${name}.${this.#count}`;
     let drawn: ProtocolRequest | null = null;
     while (drawn === null)
-      drawn = protocol(withRandomLevel(generateOperation(draws, this.#knowledge, unique), levels, draws));
+      drawn = protocol(withRandomReadLevel(generateOperation(draws, this.#knowledge, unique), levels, draws));
     const request = drawn;
     const timeoutMs = draws.pick(timing.timeoutsMs);
     const driver = {

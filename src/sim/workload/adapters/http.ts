@@ -33,7 +33,7 @@ const EMPTY = new Uint8Array(0);
  */
 const LOGGED_FAILURES: ReadonlySet<string> = new Set(['CONFLICT', 'NOT_A_COUNTER', 'COUNTER_OVERFLOW']);
 
-export const overHttp: ProtocolTranslator = (request) =>
+export const httpTranslator: ProtocolTranslator = (request) =>
   request.type === 'read' ? toHttpRead(request) : toHttpWrite(request.operation);
 
 function toHttpWrite(operation: Operation): ProtocolRequest | null {

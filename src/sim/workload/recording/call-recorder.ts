@@ -114,7 +114,7 @@ export class CallRecorder {
     const lateMs = nowMs - callMs - timeoutMs;
     if (lateMs <= TIMER_MS) return;
     const detail = `${client} received the result of ${callId} ${lateMs} ms after its deadline`;
-    throw new InvariantViolation(BY_DEADLINE, null, nowMs, detail);
+    throw new InvariantViolation(CALL_DEADLINE_INVARIANT, null, nowMs, detail);
   }
 
   #recordResponse(
@@ -168,7 +168,7 @@ export class CallRecorder {
     call: RecordedCall,
     operation: string,
   ): Promise<ResponseMessage | null> {
-    const limits = { timeoutMs: RESOLVE_MS, signal: undefined };
+    const limits = { timeoutMs: RESOLVE_TIMEOUT_MS, signal: undefined };
     const response = await this.#driver
       .call(resolvePayload(parseWriteId(operation)), limits)
       .catch((error: unknown) => {
@@ -248,8 +248,8 @@ function toRecordedRequest(request: WorkloadRequest): RecordedRequest {
   return request.type === 'read' ? { ...request, level: readLevelName(request.level) } : request;
 }
 
-export const BY_DEADLINE = 'every call ends by its deadline';
-export const RESOLVE_MS = 4_000;
+export const CALL_DEADLINE_INVARIANT = 'every call ends by its deadline';
+export const RESOLVE_TIMEOUT_MS = 4_000;
 /** How late a call may complete after its deadline. Timers round to whole milliseconds, but virtual time does not. */
 const TIMER_MS = 2;
 

@@ -6,7 +6,7 @@ import { encodeOperation } from '../../../wire/operations/operation-codec.ts';
 import type { Kernel } from '../../kernel/kernel.ts';
 import type { RequestPayload } from '../../../client/engine/rules/request-payload.ts';
 
-export const CALL_MS = 3_000;
+export const CALL_TIMEOUT_MS = 3_000;
 
 export class ClientRuntime {
   readonly #driver: EngineDriver;
@@ -33,7 +33,7 @@ export class ClientRuntime {
   /** Sends a request without recording it in the history. Returns null if the request fails with a QuorateError. */
   async sendUnrecorded(work: RequestPayload): Promise<ResponseMessage | null> {
     try {
-      return await this.#driver.call(work, { timeoutMs: CALL_MS, signal: undefined });
+      return await this.#driver.call(work, { timeoutMs: CALL_TIMEOUT_MS, signal: undefined });
     } catch (error) {
       if (QuorateError.is(error)) return null;
       throw error;

@@ -4,8 +4,8 @@ import type { EngineDriver } from '../../../client/requests/driver.ts';
 import type { ResponseMessage } from '../../../client/engine/state/request.ts';
 import type { RequestedReadLevel } from '../../../wire/messages/client-protocol.ts';
 import type { RandomStream } from '../../kernel/random.ts';
-import { withRandomLevel } from '../requests/read-levels.ts';
-import { ClientKnowledge } from '../requests/client-knowledge.ts';
+import { withRandomReadLevel } from '../requests/read-levels.ts';
+import { ClientObservedState } from '../requests/client-observed-state.ts';
 import { generateOperation } from '../requests/operations.ts';
 import type { RequestMix } from '../requests/operations.ts';
 import { CallRecorder } from './call-recorder.ts';
@@ -38,7 +38,7 @@ export class RandomClient {
   readonly #levels: readonly RequestedReadLevel[];
   readonly #draws: RandomStream;
   readonly #recording: HistorySink;
-  readonly #knowledge = new ClientKnowledge();
+  readonly #knowledge = new ClientObservedState();
   #timing: ClientTiming;
   #working = false;
   #requestCount = 0;
@@ -85,7 +85,7 @@ export class RandomClient {
     this.#requestCount += 1;
     const unique = `${this.#name}.${this.#requestCount}`;
     const drawn = generateOperation(this.#draws, this.#knowledge, unique, this.#mix);
-    const request = withRandomLevel(drawn, this.#levels, this.#draws);
+    const request = withRandomReadLevel(drawn, this.#levels, this.#draws);
     this.#recorder
       .send(request, this.#draws.pick(this.#timing.timeoutsMs))
       .then((response) => this.#learnFromResponse(response))

@@ -30,7 +30,7 @@ export interface SimulatedClientSettings {
 
 type ClientMachineOptions = Required<Pick<HostProcess, 'followsStream' | 'principal' | 'admit'>>;
 
-export class ClientMachine implements HostProcess {
+export class ClientHost implements HostProcess {
   readonly host: string;
   readonly followsStream: boolean;
   readonly principal: () => ClientPrincipal;
@@ -71,7 +71,7 @@ export class ClientMachine implements HostProcess {
 }
 
 export function simulatedDriver(
-  machine: ClientMachine,
+  machine: ClientHost,
   world: ClientContext,
   random: RandomStream,
   { seeds, discover, sessions, sessionTtlMs, cluster }: SimulatedClientSettings,
@@ -88,7 +88,7 @@ export function simulatedDriver(
 }
 
 function simulatedPlatform(
-  machine: ClientMachine,
+  machine: ClientHost,
   { kernel, network }: ClientContext,
   random: RandomStream,
 ): Platform {

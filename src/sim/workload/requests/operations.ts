@@ -15,7 +15,7 @@ import type { RandomStream } from '../../kernel/random.ts';
 import { writeGeneratorsFor } from '../../model/operations.ts';
 import { generateRandomTxn } from './random-transaction.ts';
 import { randomCounterKey, generateGet, generateScan, getQuery, randomRegisterKey } from './keys.ts';
-import type { KnownState } from './client-knowledge.ts';
+import type { KnownState } from './client-observed-state.ts';
 import { generateCompact, generateHistoricalRead } from './historical-reads.ts';
 import { generateReadTxn, generateTxn } from './transactions.ts';
 import { pickWeighted, createWriteSource } from './writes.ts';

@@ -15,7 +15,7 @@ import type { RandomStream } from '../../kernel/random.ts';
 import { writeGeneratorsFor } from '../../model/operations.ts';
 import type { RandomWriteInputs } from '../../model/operation-model.ts';
 import { randomWorkloadKey, randomRange, bytes, generateGet, generateScan, singleKey } from './keys.ts';
-import type { KnownState } from './client-knowledge.ts';
+import type { KnownState } from './client-observed-state.ts';
 import { generateHistoricalRead } from './historical-reads.ts';
 import { pickWeighted, createWriteSource } from './writes.ts';
 

@@ -11,7 +11,7 @@ export const BOUNDED: readonly RequestedReadLevel[] = BOUNDS_MS.map((maxStalenes
  * Sets a read's consistency level to a random element of `levels`, with a probability of 75 %. Returns the request
  * unchanged if it is a write, or if `levels` is empty.
  */
-export function withRandomLevel(
+export function withRandomReadLevel(
   request: WorkloadRequest,
   levels: readonly RequestedReadLevel[],
   draws: RandomStream,

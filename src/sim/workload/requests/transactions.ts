@@ -14,7 +14,7 @@ import type {
 } from '../../../kv/contract/operation-and-query-types.ts';
 import type { RandomStream } from '../../kernel/random.ts';
 import { bytes, getQuery, singleKey, SET } from './keys.ts';
-import type { KnownState } from './client-knowledge.ts';
+import type { KnownState } from './client-observed-state.ts';
 
 export function generateTxn(draws: RandomStream, known: KnownState, unique: string): TxnOperation {
   const kind = draws.below(3);

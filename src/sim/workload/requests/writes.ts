@@ -11,7 +11,7 @@ import {
   randomRegisterKey,
   SET,
 } from './keys.ts';
-import type { KnownState } from './client-knowledge.ts';
+import type { KnownState } from './client-observed-state.ts';
 
 const KEYS = {
   register: randomRegisterKey,

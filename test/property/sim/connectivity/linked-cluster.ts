@@ -21,7 +21,7 @@ import type { RaftTiming } from '../../../../src/sim/swarm/plan/plan.ts';
 import { hostsOf, nodeSettingsOf } from '../../../../src/sim/swarm/plan/node-settings.ts';
 import { createClients } from '../../../../src/sim/workload/all-clients.ts';
 import type { HistorySink } from '../../../../src/sim/workload/recording/call-recorder.ts';
-import { ClientMachine, simulatedDriver } from '../../../../src/sim/workload/recording/simulated-client.ts';
+import { ClientHost, simulatedDriver } from '../../../../src/sim/workload/recording/simulated-client.ts';
 import { SNAPSHOT_CHUNK_BYTES } from '../../../../src/storage/index.ts';
 import { formatEndpoint } from '../../../../src/wire/names/endpoints.ts';
 import { QuorateError } from '../../../../src/wire/errors.ts';
@@ -142,7 +142,7 @@ export class LinkedCluster implements SimulationContext {
     }
     this.nodes[0]?.init({ minUptimeMs: 0 });
     this.#loader = simulatedDriver(
-      new ClientMachine('loader', this.kernel),
+      new ClientHost('loader', this.kernel),
       this,
       this.random.stream('loader'),
       {

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import type { DiskFaults, DiskWriteStage, ProcessEnd } from '../../../../src/sim/disk/index.ts';
+import type { DiskFaults, DiskWriteStage, TerminationKind } from '../../../../src/sim/disk/index.ts';
 import { anyStep, EMPTY, type Step } from '../../storage/model.ts';
 import { runs } from '../../../support/runs.ts';
 import { StorageLife } from './storage-life.ts';
@@ -38,7 +38,7 @@ const TRUNCATIONS: readonly [Script][] = Array.from({ length: 8 }, (_, seed) => 
 /** Runs from an empty disk until the directory is closed or the crash. */
 async function live(
   script: Script,
-  crashesAt: (step: DiskWriteStage) => ProcessEnd | null,
+  crashesAt: (step: DiskWriteStage) => TerminationKind | null,
 ): Promise<StorageLife> {
   const life = new StorageLife(script.seed);
   life.disk.setFaults({ unsynced: script.unsynced, tornPercent: 50 });

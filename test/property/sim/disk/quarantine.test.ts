@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { ProcessEnd } from '../../../../src/sim/disk/index.ts';
+import type { TerminationKind } from '../../../../src/sim/disk/index.ts';
 import { fetchSnapshot, idAt, makeSnapshot, snapshotAt } from '../../../unit/storage/snapshot-calls.ts';
 import { StorageLife } from './storage-life.ts';
 
@@ -44,7 +44,7 @@ async function outcome(life: StorageLife): Promise<string> {
 
 test.each(['exit', 'power cut'] as const)(
   'if replacing a wrong state is interrupted at any point by %s, the next process has the correct state or knows that it is missing',
-  async (how: ProcessEnd) => {
+  async (how: TerminationKind) => {
     const outcomes: string[] = [];
     for (let isWhole = false, steps = 1; !isWhole; steps += 1) {
       const life = await livedIn(steps);

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { DiskWriteStage, ProcessEnd } from '../../../../src/sim/disk/index.ts';
+import type { DiskWriteStage, TerminationKind } from '../../../../src/sim/disk/index.ts';
 import { StorageLife } from './storage-life.ts';
 
 /** A directory with a log of three entries, of a cluster with three nodes. */
@@ -32,7 +32,7 @@ async function outcome(life: StorageLife, before: string): Promise<string> {
 
 test.each(['exit', 'power cut'] as const)(
   'if %s interrupts giving a directory a new incarnation, a restart finds it either unchanged or fully renewed',
-  async (how: ProcessEnd) => {
+  async (how: TerminationKind) => {
     const outcomes: string[] = [];
     for (let steps = 1; outcomes.at(-1) !== 'whole'; steps += 1) {
       const life = await livedIn(steps);

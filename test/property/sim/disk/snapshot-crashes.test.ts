@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import type { DiskWriteStage, ProcessEnd } from '../../../../src/sim/disk/index.ts';
+import type { DiskWriteStage, TerminationKind } from '../../../../src/sim/disk/index.ts';
 import { anyStep, behind, type Model } from '../../storage/model.ts';
 import { runs } from '../../../support/runs.ts';
 import { type Deed, SnapshotLife } from './snapshot-life.ts';
@@ -56,7 +56,7 @@ const LIVES: readonly [Script][] = [-2, 0, 3].map((ahead, seed) => [
 
 async function live(
   script: Script,
-  crashesAt: (step: DiskWriteStage) => ProcessEnd | null,
+  crashesAt: (step: DiskWriteStage) => TerminationKind | null,
 ): Promise<SnapshotLife> {
   const life = new SnapshotLife(script.seed);
   life.disk.setFaults({ tornPercent: 50 });

@@ -4,7 +4,7 @@ import { RandomSource } from '../../../../src/sim/kernel/random.ts';
 import {
   type DiskWriteStage,
   type ProcessDisk,
-  type ProcessEnd,
+  type TerminationKind,
   SimulatedDisk,
 } from '../../../../src/sim/disk/index.ts';
 import { type DataDirectory, type LogStore, openDataDirectory } from '../../../../src/storage/index.ts';
@@ -33,7 +33,7 @@ export class StorageLife {
   /** The known commit index. Entries up to it are never truncated. */
   committed = 0;
   /** Called at every durable step. A result other than null ends the process there. */
-  crashesAt: (step: DiskWriteStage) => ProcessEnd | null = () => null;
+  crashesAt: (step: DiskWriteStage) => TerminationKind | null = () => null;
   readonly #random: RandomSource;
   #process: ProcessDisk | null = null;
   #directory: DataDirectory | null = null;
@@ -147,7 +147,7 @@ export class StorageLife {
     return [this.acknowledged, ...this.attempted];
   }
 
-  crash(how: ProcessEnd): void {
+  crash(how: TerminationKind): void {
     this.isAlive = false;
     this.#process?.detach(how);
   }

@@ -21,7 +21,7 @@ import {
 } from '../../../../src/sim/linearizability/index.ts';
 import type { ClientOperation, CommittedEntry } from '../../../../src/sim/linearizability/index.ts';
 import { RandomSource } from '../../../../src/sim/kernel/random.ts';
-import { ClientKnowledge } from '../../../../src/sim/workload/requests/client-knowledge.ts';
+import { ClientObservedState } from '../../../../src/sim/workload/requests/client-observed-state.ts';
 import { generateOperation } from '../../../../src/sim/workload/requests/operations.ts';
 import { decodeEnvelope, encodeEnvelope } from '../../../../src/wire/log/envelope.ts';
 import { DEFAULT_LIMITS } from '../../../../src/wire/defaults.ts';
@@ -38,7 +38,7 @@ interface Recorded {
 function record(seed: number, length: number): Recorded {
   const machine = createStateMachine();
   const draws = new RandomSource(seed).stream('operations');
-  const memory = new ClientKnowledge();
+  const memory = new ClientObservedState();
   const history: ClientOperation[] = [];
   const log: CommittedEntry[] = [];
   for (let at = 0; at < length; at += 1) {

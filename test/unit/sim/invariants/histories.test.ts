@@ -2,9 +2,9 @@ import { describe, expect, test } from 'vitest';
 import { ClusterCreation } from '../../../../src/sim/invariants/histories/cluster-creation.ts';
 import {
   CommittedEntriesPreserved,
-  ONE_HISTORY,
+  SINGLE_HISTORY_INVARIANT,
 } from '../../../../src/sim/invariants/histories/committed-entries-preserved.ts';
-import { SamePreviousEntry } from '../../../../src/sim/invariants/histories/same-previous-entry.ts';
+import { PreviousEntryConsistency } from '../../../../src/sim/invariants/histories/previous-entry-consistency.ts';
 import type { Invariant } from '../../../../src/sim/invariants/model/invariant.ts';
 import { History } from './history.ts';
 
@@ -41,17 +41,17 @@ function duringInit({ isLost }: { isLost: () => boolean }): Invariant {
 
 describe('a node never appends to a different past', () => {
   test('holds if the receiver has the same entry before', () => {
-    expect(judged(new SamePreviousEntry(), stores('2@2=y'))).not.toThrow();
+    expect(judged(new PreviousEntryConsistency(), stores('2@2=y'))).not.toThrow();
   });
 
   test.for(['2@1=y', '2@2=x'])('is broken if the receiver has %s there', (own) => {
-    expect(judged(new SamePreviousEntry(), stores(own))).toThrow('it stores 3@2 after its own');
+    expect(judged(new PreviousEntryConsistency(), stores(own))).toThrow('it stores 3@2 after its own');
   });
 });
 
 describe('a node keeps its committed entries', () => {
   test('allows a second history only after an older copy was put back', () => {
-    expect(judged(new CommittedEntriesPreserved(() => ''), forked())).toThrow(ONE_HISTORY);
+    expect(judged(new CommittedEntriesPreserved(() => ''), forked())).toThrow(SINGLE_HISTORY_INVARIANT);
     expect(judged(afterOlderCopy(), forked())).not.toThrow();
   });
 

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 
 import { RandomSource } from '../../../../src/sim/kernel/random.ts';
 import type { TimedCall } from '../../../../src/sim/linearizability/index.ts';
-import { ExactVisited, HashedVisited } from '../../../../src/sim/linearizability/visited.ts';
+import { ExactVisitedCache, HashedVisitedCache } from '../../../../src/sim/linearizability/visited.ts';
 import type { VisitedCache } from '../../../../src/sim/linearizability/visited.ts';
 
 const CALLS = 12;
@@ -27,11 +27,11 @@ function onlyHash(part: number): (word: number) => number {
 }
 
 describe.each<[string, () => VisitedCache]>([
-  ['with hashes', () => new HashedVisited(CALLS)],
-  ['with the first hash alone', () => new HashedVisited(CALLS, onlyHash(0))],
-  ['with the second hash alone', () => new HashedVisited(CALLS, onlyHash(1))],
-  ['with the third hash alone', () => new HashedVisited(CALLS, onlyHash(2))],
-  ['with sets', () => new ExactVisited(calls)],
+  ['with hashes', () => new HashedVisitedCache(CALLS)],
+  ['with the first hash alone', () => new HashedVisitedCache(CALLS, onlyHash(0))],
+  ['with the second hash alone', () => new HashedVisitedCache(CALLS, onlyHash(1))],
+  ['with the third hash alone', () => new HashedVisitedCache(CALLS, onlyHash(2))],
+  ['with sets', () => new ExactVisitedCache(calls)],
 ])('the set of visited search states, %s', (_, create) => {
   it('reports a state as new exactly if its combination of ordered calls and model state was not seen before', () => {
     const draws = new RandomSource(1).stream('steps');

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { Kernel } from '../../../../src/sim/kernel/kernel.ts';
 import { WriteDuplicator } from '../../../../src/sim/network/duplicate-writes.ts';
 import { SimulatedSocket } from '../../../../src/sim/network/simulated-socket.ts';
-import { ClientMachine } from '../../../../src/sim/workload/recording/simulated-client.ts';
+import { ClientHost } from '../../../../src/sim/workload/recording/simulated-client.ts';
 import {
   decodeClientFrame,
   encodeClientMessages,
@@ -24,7 +24,7 @@ function responseTo(id: number): Uint8Array {
 }
 
 function socket(): SimulatedSocket {
-  return new SimulatedSocket(new ClientMachine('c1', new Kernel()), NOWHERE);
+  return new SimulatedSocket(new ClientHost('c1', new Kernel()), NOWHERE);
 }
 
 describe('late copies of messages', () => {

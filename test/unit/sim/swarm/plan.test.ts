@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
-import { LIFECYCLE_KINDS } from '../../../../src/sim/swarm/plan/generate-lifecycle-faults.ts';
-import { EXTRA_KINDS } from '../../../../src/sim/swarm/plan/generate-extra-faults.ts';
-import { ZONE_KINDS } from '../../../../src/sim/swarm/plan/generate-zones.ts';
+import { LIFECYCLE_FAULT_KINDS } from '../../../../src/sim/swarm/plan/generate-lifecycle-faults.ts';
+import { EXTRA_FAULT_KINDS } from '../../../../src/sim/swarm/plan/generate-extra-faults.ts';
+import { ZONE_FAULT_KINDS } from '../../../../src/sim/swarm/plan/generate-zones.ts';
 import { FAULT_KINDS } from '../../../../src/sim/swarm/plan/faults.ts';
 import type { ScheduledFault } from '../../../../src/sim/swarm/plan/faults.ts';
-import { HEAVY_KINDS } from '../../../../src/sim/swarm/plan/heavy-load.ts';
+import { HEAVY_LOAD_FAULT_KINDS } from '../../../../src/sim/swarm/plan/heavy-load.ts';
 import { generatePlan } from '../../../../src/sim/swarm/plan/generate-plan.ts';
 import type { RunPlan } from '../../../../src/sim/swarm/plan/plan.ts';
 import { REGRESSIONS } from '../../../sim/regressions.ts';
@@ -16,7 +16,7 @@ function kindsOf(plans: readonly RunPlan[]): readonly string[] {
 }
 
 function isExtra({ spec }: ScheduledFault): boolean {
-  return [...EXTRA_KINDS, ...LIFECYCLE_KINDS, ...ZONE_KINDS].includes(spec.kind);
+  return [...EXTRA_FAULT_KINDS, ...LIFECYCLE_FAULT_KINDS, ...ZONE_FAULT_KINDS].includes(spec.kind);
 }
 
 describe('a simulation plan', () => {
@@ -30,7 +30,9 @@ describe('a simulation plan', () => {
     const plans = SEEDS.map((seed) => generatePlan(seed));
     const unzoned = plans.filter(({ zoning }) => zoning === null);
     expect(new Set(unzoned.map(({ size }) => size))).toEqual(new Set([1, 3, 5]));
-    expect(kindsOf(plans)).toEqual(FAULT_KINDS.filter((kind) => !HEAVY_KINDS.includes(kind)).toSorted());
+    expect(kindsOf(plans)).toEqual(
+      FAULT_KINDS.filter((kind) => !HEAVY_LOAD_FAULT_KINDS.includes(kind)).toSorted(),
+    );
     expect(generatePlan(7, { size: 5 }).size).toBe(5);
   });
 
@@ -108,8 +110,8 @@ describe('a simulation plan', () => {
     });
     expect(withSome.length).toBeGreaterThan(0.2 * SEEDS.length);
     expect(withSome.length).toBeLessThan(SEEDS.length);
-    expect(kindsOf(SEEDS.map((seed) => generatePlan(seed, { kinds: EXTRA_KINDS })))).toEqual(
-      EXTRA_KINDS.toSorted(),
+    expect(kindsOf(SEEDS.map((seed) => generatePlan(seed, { kinds: EXTRA_FAULT_KINDS })))).toEqual(
+      EXTRA_FAULT_KINDS.toSorted(),
     );
   });
 });

@@ -15,7 +15,7 @@ interface ReportedDigest {
   readonly by: MemberId;
 }
 
-export class EqualDigests implements Invariant {
+export class DigestConsistency implements Invariant {
   readonly name = 'equal digests';
   readonly eventTypes = ['applied', 'restored'] as const;
   /** The first state digest (hash) that was reported for each log index, and the node that reported it. */

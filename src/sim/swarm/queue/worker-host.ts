@@ -1,8 +1,8 @@
 import type { Kernel } from '../../kernel/kernel.ts';
-import { ClientMachine } from '../../workload/recording/simulated-client.ts';
+import { ClientHost } from '../../workload/recording/simulated-client.ts';
 
 /** A client machine that can die or stall. */
-export class WorkerMachine extends ClientMachine {
+export class WorkerHost extends ClientHost {
   readonly #kernel: Kernel;
   #isDead = false;
   /** The tasks that have become due during a stall; null if the machine is not stalled. */

@@ -19,7 +19,7 @@ export interface KnownState {
   readonly compactRevision: Revision;
 }
 
-export class ClientKnowledge implements KnownState {
+export class ClientObservedState implements KnownState {
   readonly #records = new Map<string, KvRecord>();
   #revision: Revision = 0;
   #compactRevision: Revision = 0;

@@ -8,7 +8,7 @@ import type { LogIndex, MemberId } from '../../../raft/index.ts';
 import { InvariantViolation, type Observation } from '../../invariants/model/invariant.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
 import type { ClusterHistories } from './cluster-histories.ts';
-import { keysOfEntry, keysOfState } from './written-keys.ts';
+import { keysInEntry, keysInState } from './written-keys.ts';
 
 const LAST_COPY = 'no node deletes the last copy of an acknowledged write';
 const SERVED_OR_REPORTED = 'each acknowledged write is served, or in a lost/ that is reported';
@@ -37,7 +37,7 @@ class NodeCopies {
   }
 }
 
-export class LastCopies {
+export class LastCopyTracker {
   /** Whether a fault or the operator has corrupted or replaced any directory. */
   hasDestroyedData = false;
   readonly #histories: ClusterHistories;
@@ -80,11 +80,11 @@ export class LastCopies {
       // The keys of a recovered cluster are not known before its initial member has loaded them.
       copies.state = new Set(written.length === 0 ? copies.keys : compacted.map(([key]) => key));
       copies.log.clear();
-      for (const entry of seen.entries) copies.log.set(entry.index, keysOfEntry(entry));
+      for (const entry of seen.entries) copies.log.set(entry.index, keysInEntry(entry));
     } else if (seen.type === 'persist') {
       const { truncateFrom, append } = seen.write;
       for (let index = truncateFrom ?? Infinity; copies.log.has(index); index += 1) copies.log.delete(index);
-      for (const entry of append) copies.log.set(entry.index, keysOfEntry(entry));
+      for (const entry of append) copies.log.set(entry.index, keysInEntry(entry));
     }
   }
 
@@ -109,7 +109,7 @@ export class LastCopies {
   /** Checks the end of a run. Returns the number of writes that are only in a `lost/`. @throws InvariantViolation */
   checkServedOrReported(leader: SimulatedNode): number {
     const machine = leader.running?.runtime?.machine;
-    const served = machine === undefined ? new Set() : keysOfState(machine);
+    const served = machine === undefined ? new Set() : keysInState(machine);
     const reported = new Set(
       [...this.#copies].flatMap(([node, { lost }]) =>
         [...lost].flatMap(([former, keys]) => (reportsDataOf(former, node) ? keys : [])),

@@ -12,21 +12,21 @@ import { nodeNameOf } from '../../../wire/names/member-id.ts';
 import { formatZoneCounts } from '../../../wire/names/zones.ts';
 import { type Invariant, InvariantViolation, type Observation } from '../model/invariant.ts';
 
-export interface PlacedVotersOptions {
+export interface VoterPlacementOptions {
   /** The zone of each node, by its name. */
   readonly zones: ReadonlyMap<string, string>;
   /** Whether the run has an operator that removes members. */
   readonly hasRemovals: boolean;
 }
 
-export class PlacedVoters implements Invariant {
+export class VoterPlacementInvariant implements Invariant {
   // Guarantees: MEMBER-7
   readonly name = 'each zone keeps its voters';
   readonly eventTypes = ['applied'] as const;
-  readonly #options: PlacedVotersOptions;
+  readonly #options: VoterPlacementOptions;
   #last: { readonly index: number; readonly membership: Membership } | null = null;
 
-  constructor(options: PlacedVotersOptions) {
+  constructor(options: VoterPlacementOptions) {
     this.#options = options;
   }
 

@@ -9,10 +9,10 @@ import type { RandomStream } from '../kernel/random.ts';
 import type { HistorySink } from './recording/call-recorder.ts';
 
 const TTLS_MS = [100, 1_000, 10_000] as const;
-const CALL_MS = 1_000;
+const CALL_TIMEOUT_MS = 1_000;
 const MAX_IDLE_MS = 2_000;
 
-export class SessionAbandoner {
+export class SessionLeakClient {
   readonly #driver: EngineDriver;
   readonly #draws: RandomStream;
   readonly #recording: HistorySink;
@@ -48,7 +48,10 @@ export class SessionAbandoner {
   async #openSession(): Promise<void> {
     const operation = encodeOperation({ type: 'sessionOpen', ttlMs: this.#draws.pick(TTLS_MS) });
     try {
-      await this.#driver.call({ kind: 'repeat', operation }, { timeoutMs: CALL_MS, signal: undefined });
+      await this.#driver.call(
+        { kind: 'repeat', operation },
+        { timeoutMs: CALL_TIMEOUT_MS, signal: undefined },
+      );
     } catch (error) {
       if (!QuorateError.is(error)) throw error;
     }

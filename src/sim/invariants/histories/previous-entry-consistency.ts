@@ -18,7 +18,7 @@ interface NodeEntries {
   readonly offered: Map<LogIndex, { readonly entry: Entry; readonly before: Entry; readonly by: MemberId }>;
 }
 
-export class SamePreviousEntry implements Invariant {
+export class PreviousEntryConsistency implements Invariant {
   // Guarantees: FORK-2
   readonly name = 'a node never appends to a different past';
   readonly eventTypes = ['started', 'sent', 'persist'] as const;
