@@ -7,7 +7,7 @@ import { randomUUID } from 'node:crypto';
 import { cp, mkdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 
-import { imageId, provideBaseImage } from '../../test/support/engine/base-image.mjs';
+import { imageId, ensureBaseImage } from '../../test/support/engine/base-image.mjs';
 import { attempt, run } from '../../test/support/engine/command.mjs';
 import { withEngine } from '../../test/support/engine/engine.mjs';
 import { LABEL } from '../../test/support/engine/cleanup.mjs';
@@ -90,7 +90,7 @@ async function chooseBase(env) {
   const [, base = ''] = /^ARG BASE_IMAGE=(.+)$/mu.exec(await readFile('cluster/Dockerfile', 'utf8')) ?? [];
   await attempt('docker', ['pull', base], { env });
   if ((await imageId(base, env)) !== null) return { name: 'quorate', base };
-  const local = await provideBaseImage(env);
+  const local = await ensureBaseImage(env);
   process.stdout.write(
     `warning: ${base} cannot be pulled. The image is built on ${local}; do not publish it\n`,
   );

@@ -14,7 +14,7 @@ import { FEATURE_LEVELS, type VersionRange } from '../wire/versions.ts';
 import {
   assertFeatureLevel,
   corruptError,
-  deletedError,
+  pathDeletedError,
   ioError,
   unusableDirectoryError,
   wrongNodeError,
@@ -516,7 +516,7 @@ export class DataDirectory {
   async #wrapDiskErrors(work: () => Promise<void>): Promise<void> {
     await work().catch((error: unknown) => {
       const { path } = this.#parts.handle;
-      throw errorCodeOf(error) === 'ENOENT' ? deletedError(path, error) : wrapIfDiskFailure(path, error);
+      throw errorCodeOf(error) === 'ENOENT' ? pathDeletedError(path, error) : wrapIfDiskFailure(path, error);
     });
   }
 
@@ -559,14 +559,14 @@ export class DataDirectory {
     try {
       await checkPermissions(next);
       if ((await this.#engine.isAt?.(`${next.path}/${LOG_DIRECTORY}`)) === false) {
-        if (next.path === own.path) throw deletedError(`${own.path}, or its log,`);
+        if (next.path === own.path) throw pathDeletedError(`${own.path}, or its log,`);
         const hint = 'Correct the data setting, or move the directory while the node is stopped.';
         throw unusableDirectoryError(next.path, `does not match the active data directory ${own.path}`, hint);
       }
       await assertKnownFormats(next, (await next.list()) ?? []);
       const found = await readIdentity(next, nodeId, this.#parts.options.levels);
       if (found?.incarnation !== this.#identity.incarnation)
-        throw deletedError(`${next.path}/${IDENTITY_FILE}`);
+        throw pathDeletedError(`${next.path}/${IDENTITY_FILE}`);
       await checkContents(next, this.#snapshots);
     } catch (error) {
       throw toUnusableDirectoryError(next.path, error);

@@ -1,7 +1,7 @@
 export type { HttpRejection } from './listener/header-checks.ts';
 export { dialWebSocket } from './sockets/dial-socket.ts';
 export type { DialedSocket, DialPeer, FrameSocket } from './sockets/frame-socket.ts';
-export { shouldDial, checkHello, createHello, SETTINGS_MUST_BE_EQUAL } from './peers/handshake.ts';
+export { shouldDial, checkHello, createHello, CLUSTER_WIDE_SETTINGS } from './peers/handshake.ts';
 export type {
   MemberIncarnations,
   HandshakeContext,
@@ -13,7 +13,7 @@ export type { ExpectedPeerIds, LinkCounters, LinkCloseReason } from './peers/pee
 export {
   allowsClientAuth,
   certificateOf,
-  nodeIdOfCertificate,
+  nodeIdFromCertificate,
   createPeerTlsContext,
 } from './sockets/tls-keys.ts';
 export type { TlsKeys, CertificateCheckResult } from './sockets/tls-keys.ts';

@@ -3,7 +3,7 @@ import { write, writeSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { Writable } from 'node:stream';
 import { WriteStream as Terminal } from 'node:tty';
-import { makeNonBlocking, waitingChunksOf } from '../../transport/node-internals/streams.ts';
+import { makeNonBlocking, bufferedChunksOf } from '../../transport/node-internals/streams.ts';
 import type { Io } from '../terminal/io.ts';
 
 const RETRY_MS = 1_000;
@@ -39,7 +39,7 @@ function createAsyncStderrStream(): Writable {
     },
   });
   process.once('exit', () => {
-    const waiting = waitingChunksOf(stream);
+    const waiting = bufferedChunksOf(stream);
     try {
       if (waiting.length > 0 && performance.now() - begunAtMs < RETRY_MS)
         writeSync(2, Buffer.concat(waiting));

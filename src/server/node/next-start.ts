@@ -5,7 +5,7 @@
  */
 import type { StartProblem } from '../../admin/status.ts';
 import { isDataLoss } from '../../storage/index.ts';
-import { checkListenAddress, SETTINGS_MUST_BE_EQUAL } from '../../transport/index.ts';
+import { checkListenAddress, CLUSTER_WIDE_SETTINGS } from '../../transport/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { messageOf } from '../../wire/thrown.ts';
 import { openAuditLog } from '../access/audit/audit-log.ts';
@@ -123,7 +123,7 @@ function checkHandshake(next: NodeSettings, { settings, hasLinks }: RunningNodeI
       tls: each.tls === null ? 'off' : 'on',
     }),
   );
-  const name = [...SETTINGS_MUST_BE_EQUAL, 'tls'].find((each) => before?.[each] !== after?.[each]);
+  const name = [...CLUSTER_WIDE_SETTINGS, 'tls'].find((each) => before?.[each] !== after?.[each]);
   if (!hasLinks || name === undefined) return;
   const message = `${name} would be ${after?.[name]}, which conflicts with ${before?.[name]} on the other nodes`;
   const hint = 'Revert the change, or apply it to all nodes and restart them together.';

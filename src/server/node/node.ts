@@ -367,7 +367,8 @@ export class RunningNode {
     );
     const directory = await openNodeDirectory(this.#host, this.#settings).finally(stopProgressLog);
     this.#transition({ type: 'directoryOpened', directory });
-    if (this.#host.beginRun !== undefined) this.#run = await this.#host.beginRun(this.#settings.dataDir);
+    if (this.#host.recordNodeStart !== undefined)
+      this.#run = await this.#host.recordNodeStart(this.#settings.dataDir);
     if (directory.identity.retired !== null) await this.survivor.resume(directory);
     this.#joinCluster(directory);
   }

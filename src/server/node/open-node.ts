@@ -1,5 +1,5 @@
 import { systemClock } from '../../base/system-clock.ts';
-import { beginRun } from '../../storage/index.ts';
+import { recordNodeStart } from '../../storage/index.ts';
 import { findBrokenHooks } from '../../transport/index.ts';
 import { messageOf } from '../../wire/thrown.ts';
 import { NodeCertificates } from '../access/certificates/node-certificates.ts';
@@ -51,7 +51,7 @@ async function openMachineHost(
   return {
     ...host,
     brokenHooks: await checkHooks(log),
-    beginRun: (dataDir) => beginRun(dataDir, Date.now()),
+    recordNodeStart: (dataDir) => recordNodeStart(dataDir, Date.now()),
     findStartProblems: (run) => findStartProblems(readNextSettings, run),
   };
 }

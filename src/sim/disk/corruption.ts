@@ -3,7 +3,7 @@
  * LevelDB's write-ahead log removes whole batches from the middle or the end. A flipped bit in a table file makes a
  * read return a wrong value.
  */
-import { snapshotIdOfFile } from '../../storage/snapshots/manifest.ts';
+import { snapshotIdFromFileName } from '../../storage/snapshots/manifest.ts';
 import { decodeStateRecord } from '../../storage/log/log-records.ts';
 import { decodeWatermarkFile, WATERMARK_FILE } from '../../storage/log/watermark-slots.ts';
 import type { DiskDevice } from './device.ts';
@@ -46,7 +46,8 @@ function applyCorruption(device: DiskDevice, corruption: Corruption): boolean {
     case 'bit flip':
       if (corruption.of === 'file')
         return flipInFile(device, (name) => name !== WATERMARK_FILE || !lacksCountedBatches(device));
-      if (corruption.of === 'snapshot') return flipInFile(device, (name) => snapshotIdOfFile(name) !== null);
+      if (corruption.of === 'snapshot')
+        return flipInFile(device, (name) => snapshotIdFromFileName(name) !== null);
       return flipInRecord(device, corruption.of);
     case 'lost record':
       return loseRecord(device);
@@ -148,7 +149,7 @@ function loseDetectableTail({ journal }: DiskDevice, beyond: number): boolean {
 }
 
 function isLostWithLogTail(change: DiskChange): boolean {
-  return change.kind === 'batch' || ('name' in change && snapshotIdOfFile(change.name) !== null);
+  return change.kind === 'batch' || ('name' in change && snapshotIdFromFileName(change.name) !== null);
 }
 
 /**

@@ -18,8 +18,8 @@ import {
 } from '../../storage/directory/directory-inspection.ts';
 import { IDENTITY_FILE } from '../../storage/directory/identity.ts';
 import { ACCESS_FILE } from '../../storage/directory/access-file.ts';
-import { corruptError, lockedError } from '../../storage/contract/errors.ts';
-import { snapshotIdOfFile } from '../../storage/snapshots/manifest.ts';
+import { corruptError, directoryLockedError } from '../../storage/contract/errors.ts';
+import { snapshotIdFromFileName } from '../../storage/snapshots/manifest.ts';
 import type { Kernel } from '../kernel/kernel.ts';
 import { applyCrashToDisk, type InFlightWrite, type TerminationKind } from './crash.ts';
 import type { DiskDevice, WriteOutcome } from './device.ts';
@@ -146,7 +146,7 @@ export class ProcessDisk implements Disk {
    * still alive afterwards.
    */
   #reportStep({ change, isTruncation }: InFlightWrite, moment: DiskWriteStage['moment']): boolean {
-    const isSnapshotFile = 'name' in change && snapshotIdOfFile(change.name) !== null;
+    const isSnapshotFile = 'name' in change && snapshotIdFromFileName(change.name) !== null;
     if (!this.#isDetached) this.onStep({ operation: change.kind, isTruncation, isSnapshotFile, moment });
     return !this.#isDetached;
   }
@@ -211,7 +211,7 @@ class SimulatedDirectory implements DirectoryHandle {
   async openLog({ createIfMissing }: OpenEngineOptions): Promise<KeyValueEngine> {
     const device = this.#device;
     await this.#process.after(device.randomReadLatencyMs(), () => {
-      if (device.lockedBy !== null) throw lockedError(this.path);
+      if (device.lockedBy !== null) throw directoryLockedError(this.path);
       if (!createIfMissing && !device.image.hasLog) {
         throw corruptError(`the log of ${this.path} is missing or has no CURRENT file`);
       }
@@ -233,7 +233,7 @@ class SimulatedDirectory implements DirectoryHandle {
   async quarantineData(): Promise<void> {
     const device = this.#device;
     const names = await this.#process.after(device.randomReadLatencyMs(), () => {
-      if (device.lockedBy !== null) throw lockedError(this.path);
+      if (device.lockedBy !== null) throw directoryLockedError(this.path);
       return [...device.image.files.keys()].filter(
         (name) => !name.startsWith(LOST_DIRECTORY) && name !== ACCESS_FILE,
       );

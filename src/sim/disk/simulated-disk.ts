@@ -10,7 +10,7 @@
 import type { Kernel } from '../kernel/kernel.ts';
 import type { RandomSource } from '../kernel/random.ts';
 import type { MemberId } from '../../raft/index.ts';
-import { lostDirectoriesAmong } from '../../storage/directory/directory-inspection.ts';
+import { filterLostDirectories } from '../../storage/directory/directory-inspection.ts';
 import { memberId } from '../../wire/names/member-id.ts';
 import { decodeIdentity, type IdentityRecord, IDENTITY_FILE } from '../../storage/directory/identity.ts';
 import { type Corruption, endsInHardState, endsInUnrecordedEntries, injectCorruption } from './corruption.ts';
@@ -93,7 +93,7 @@ export class SimulatedDisk {
   /** Returns the name of the directory (`lost`, `lost.2`, …) that has the former data of this member; null if there is none. */
   lostDirectoryOf(member: MemberId): string | null {
     const { image } = this.#device;
-    const found = lostDirectoriesAmong([...image.files.keys()]).find((dir) => {
+    const found = filterLostDirectories([...image.files.keys()]).find((dir) => {
       const former = readIdentity(image, `${dir}/${IDENTITY_FILE}`);
       return former !== null && memberId(former.nodeId, former.incarnation) === member;
     });

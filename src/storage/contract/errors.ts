@@ -52,7 +52,7 @@ export function assertFeatureLevel(
   );
 }
 
-export function lockedError(path: string, cause?: unknown): QuorateError {
+export function directoryLockedError(path: string, cause?: unknown): QuorateError {
   return new QuorateError('DATA_LOCKED', `${path} is locked by another process`, {
     details: { hint: 'Stop that process, or use a separate data directory for this node.' },
     cause,
@@ -60,7 +60,7 @@ export function lockedError(path: string, cause?: unknown): QuorateError {
 }
 
 /** Returns the error for a file or directory of an open data directory that is no longer at its path. */
-export function deletedError(path: string, cause?: unknown): QuorateError {
+export function pathDeletedError(path: string, cause?: unknown): QuorateError {
   const hint =
     'If it was moved, move it back. Otherwise restart only this node to resync it from the remaining quorum. ' +
     'If the other nodes also lost their data, first export the keys from a running node.';

@@ -1,5 +1,5 @@
 /** Reading a file takes a turn of the event loop each to open, read and close it. So this many reads keep a disk busy. */
-export const FILE_READS_AHEAD = 3;
+export const FILE_READ_AHEAD_COUNT = 3;
 
 /**
  * Yields `read(0)`, `read(1)` and so on, until a result is null. The next `count` reads run while the caller works on

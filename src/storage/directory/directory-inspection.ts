@@ -19,7 +19,7 @@ import { IDENTITY_FILE } from './identity.ts';
 import type { DirectoryHandle } from '../contract/interfaces.ts';
 import { corruptError, ioError, unusableDirectoryError } from '../contract/errors.ts';
 import { PEER_WRITE_COUNTS_FILE } from './peer-write-counts.ts';
-import { SNAPSHOT_DIRECTORY, snapshotIdOfFile } from '../snapshots/manifest.ts';
+import { SNAPSHOT_DIRECTORY, snapshotIdFromFileName } from '../snapshots/manifest.ts';
 import { decodeWatermarkFile, WATERMARK_FILE } from '../log/watermark-slots.ts';
 
 export const LOG_DIRECTORY = 'log';
@@ -34,7 +34,7 @@ export const DELETED_DIRECTORY = 'quorate.deleted';
 export const PENDING_RESTORE_DIRECTORY = 'restore.pending';
 
 /** Returns the lost directories among `names`, the oldest first. */
-export function lostDirectoriesAmong(names: readonly string[]): readonly string[] {
+export function filterLostDirectories(names: readonly string[]): readonly string[] {
   return names
     .filter((name) => /^lost(?:\.[1-9]\d{0,5})?$/u.test(name))
     .toSorted((a, b) => numberOf(a) - numberOf(b));
@@ -42,7 +42,7 @@ export function lostDirectoriesAmong(names: readonly string[]): readonly string[
 
 /** Returns the name for a further lost directory. Existing directories keep their names, which an operator may have noted. */
 export function nextLostDirectory(names: readonly string[]): string {
-  const newest = lostDirectoriesAmong(names).at(-1);
+  const newest = filterLostDirectories(names).at(-1);
   return newest === undefined ? LOST_DIRECTORY : `${LOST_DIRECTORY}.${numberOf(newest) + 1}`;
 }
 
@@ -83,7 +83,7 @@ export function classifyDataDirectory(dir: string, names: readonly string[] | nu
     throw corruptError(`${dir} has snapshots but its ${IDENTITY_FILE} file is missing`);
   if (names.includes(PEER_WRITE_COUNTS_FILE))
     throw corruptError(`${dir} is missing its ${IDENTITY_FILE} file`);
-  if (lostDirectoriesAmong(names).length > 0) return 'unfinished renewal';
+  if (filterLostDirectories(names).length > 0) return 'unfinished renewal';
   const unknownFile = names.find((name) => !PARTIAL_CREATION_FILES.has(name));
   if (unknownFile !== undefined) throw notDataDirectoryError(dir, unknownFile);
   return 'fresh';
@@ -106,7 +106,7 @@ export function findClusterEvidence(names: readonly string[]): string | undefine
     SNAPSHOT_DIRECTORY,
     DELETED_DIRECTORY,
     UNFINISHED_LOST_DIRECTORY,
-    ...lostDirectoriesAmong(names),
+    ...filterLostDirectories(names),
     // A node creates these after its identity file, but possibly before it bootstraps.
     ...(names.includes(IDENTITY_FILE) ? [] : [RUNS_FILE, REPLAY_DIRECTORY]),
   ];
@@ -114,7 +114,7 @@ export function findClusterEvidence(names: readonly string[]): string | undefine
 }
 
 export function hasSnapshots(names: readonly string[] | null): boolean {
-  return names?.some((name) => snapshotIdOfFile(name) !== null) ?? false;
+  return names?.some((name) => snapshotIdFromFileName(name) !== null) ?? false;
 }
 
 /**

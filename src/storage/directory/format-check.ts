@@ -3,7 +3,7 @@ import { verifyChecksumHeader } from '../contract/checksum-header.ts';
 import { unsupportedFormatError } from '../contract/errors.ts';
 import type { DirectoryHandle } from '../contract/interfaces.ts';
 import { decodeWatermarkFile, WATERMARK_FILE, WATERMARK_VERSION } from '../log/watermark-slots.ts';
-import { SNAPSHOT_VERSION, snapshotIdOfFile } from '../snapshots/manifest.ts';
+import { SNAPSHOT_VERSION, snapshotIdFromFileName } from '../snapshots/manifest.ts';
 import { ACCESS_FILE, ACCESS_FILE_VERSION } from './access-file.ts';
 import { errorCodeOf, UNFINISHED_LOST_DIRECTORY } from './directory-inspection.ts';
 import { DIRECTORY_VERSION, IDENTITY_FILE } from './identity.ts';
@@ -17,7 +17,9 @@ export async function assertKnownFormats(
   { files, path }: DirectoryHandle,
   names: readonly string[],
 ): Promise<void> {
-  const manifests = names.filter((name) => snapshotIdOfFile(name) !== null && name.endsWith('.manifest'));
+  const manifests = names.filter(
+    (name) => snapshotIdFromFileName(name) !== null && name.endsWith('.manifest'),
+  );
   const versions: readonly (readonly [name: string, version: number])[] = [
     [IDENTITY_FILE, DIRECTORY_VERSION],
     [`${UNFINISHED_LOST_DIRECTORY}/${IDENTITY_FILE}`, DIRECTORY_VERSION],

@@ -12,7 +12,7 @@
 import type { LogIndex } from '../../raft/contract/types.ts';
 import type { Genesis, LogTail, InheritedLog } from '../../wire/messages/peer-protocol.ts';
 import type { DirectoryHandle } from '../contract/interfaces.ts';
-import { LOST_DIRECTORY, lostDirectoriesAmong } from './directory-inspection.ts';
+import { LOST_DIRECTORY, filterLostDirectories } from './directory-inspection.ts';
 import { decodeIdentity, IDENTITY_FILE, type IdentityRecord } from './identity.ts';
 
 export interface LostDirectory {
@@ -90,7 +90,7 @@ export async function readLostDirectories(
   names: readonly string[] | null,
 ): Promise<readonly LostDirectory[]> {
   const dirs: LostDirectory[] = [];
-  for (const name of lostDirectoriesAmong(names ?? [])) {
+  for (const name of filterLostDirectories(names ?? [])) {
     // Old data that cannot be read must not stop the node. The directory is then kept and reported.
     dirs.push({ name, former: await readFormerIdentity(handle, name).catch(() => null) });
   }

@@ -6,7 +6,7 @@ import { callbackify } from 'node:util';
 import { type BatchOperation, type IteratorOptions, Level } from 'level';
 import type { EngineBatch, EngineRecord, KeyValueEngine, OpenEngineOptions } from '../contract/interfaces.ts';
 import { retryIfOutOfDescriptors } from './descriptor-retry.ts';
-import { corruptError, deletedError, ioError, lockedError } from '../contract/errors.ts';
+import { corruptError, pathDeletedError, ioError, directoryLockedError } from '../contract/errors.ts';
 import type { KeyVersion } from '../level-files/table-file.ts';
 import { isError } from '../../wire/thrown.ts';
 
@@ -193,7 +193,7 @@ export class LevelEngine implements KeyValueEngine {
     } catch (error) {
       return unwrapLevelError(error).cause;
     }
-    return deletedError(`${this.#location} (or its LOCK file)`);
+    return pathDeletedError(`${this.#location} (or its LOCK file)`);
   }
 }
 
@@ -222,7 +222,7 @@ const LOCK_FAILURE_PATTERN = /(?:Input\/output|I\/O) error$|No locks available$/
 function openingError(location: string, error: unknown): Error {
   const { code, cause } = unwrapLevelError(error);
   if (code === 'LEVEL_LOCKED' && !LOCK_FAILURE_PATTERN.test(cause.message))
-    return lockedError(location, error);
+    return directoryLockedError(location, error);
   return ioError(`the database ${location} cannot be opened`, cause);
 }
 

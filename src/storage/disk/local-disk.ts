@@ -3,7 +3,7 @@ import { constants } from 'node:fs';
 import { access, chmod, mkdir, readdir, rename, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { ACCESS_FILE } from '../directory/access-file.ts';
-import { takeLock } from './lock.ts';
+import { acquireDirectoryLock } from './lock.ts';
 import { isUnsupported, NodeFileEngine, syncDirectory } from './file-engine.ts';
 import { retryIfOutOfDescriptors } from './descriptor-retry.ts';
 import {
@@ -27,7 +27,7 @@ import { assertNotOpen, openLevelEngine } from './level-engine.ts';
 import { findDatabaseCorruption, readWal } from '../level-files/read-database.ts';
 import { logDatabaseFiles, throwOrWarnOnCorruption } from './log-files.ts';
 import { replayWal } from './wal-replay.ts';
-import { corruptError, lockedError } from '../contract/errors.ts';
+import { corruptError, directoryLockedError } from '../contract/errors.ts';
 import { SNAPSHOT_DIRECTORY } from '../snapshots/manifest.ts';
 
 const PRIVATE_DIRECTORY_MODE = 0o700;
@@ -118,7 +118,7 @@ class LocalDirectory implements DirectoryHandle {
   }
 
   async openLog(options: OpenEngineOptions): Promise<KeyValueEngine> {
-    if (this.#opening.has(this.path)) throw lockedError(this.path);
+    if (this.#opening.has(this.path)) throw directoryLockedError(this.path);
     this.#opening.add(this.path);
     let engine: KeyValueEngine | null = null;
     try {
@@ -145,7 +145,7 @@ class LocalDirectory implements DirectoryHandle {
     await mkdir(this.#replayDirectory, PRIVATE_DIRECTORY_MODE).catch((error: unknown) => {
       if (errorCodeOf(error) !== 'EEXIST') throw error;
     });
-    const unlock = await takeLock(this.#log, this.#replayDirectory);
+    const unlock = await acquireDirectoryLock(this.#log, this.#replayDirectory);
     try {
       const files = logDatabaseFiles((await listDirectory(this.#log)) ?? [], this.files);
       // Confirm corruption with a second read, because a node with peers gives up its data on this evidence.
@@ -161,7 +161,7 @@ class LocalDirectory implements DirectoryHandle {
   }
 
   async #assertUnlocked(): Promise<void> {
-    const unlock = await takeLock(this.#log, this.path);
+    const unlock = await acquireDirectoryLock(this.#log, this.path);
     await unlock();
   }
 

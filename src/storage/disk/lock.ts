@@ -12,7 +12,7 @@ import { messageOf } from '../../wire/thrown.ts';
 import { errorCodeOf, toUnusableDirectoryError } from '../directory/directory-inspection.ts';
 import { isUnsupported } from './file-engine.ts';
 import { openLevelEngine } from './level-engine.ts';
-import { lockedError, unusableDirectoryError } from '../contract/errors.ts';
+import { directoryLockedError, unusableDirectoryError } from '../contract/errors.ts';
 
 const LOCK_FILE = 'LOCK';
 /** Errors that show that no node uses the directory: the lock file is missing, or the disk is read-only. */
@@ -24,7 +24,7 @@ const PERMISSION_CODES: ReadonlySet<string | undefined> = new Set(['EACCES', 'EP
  * directory. `log` is the directory of its LevelDB database. `scratch` is a directory for temporary files, and defaults to
  * the system's temporary directory.
  */
-export async function takeLock(log: string, scratch?: string): Promise<() => Promise<void>> {
+export async function acquireDirectoryLock(log: string, scratch?: string): Promise<() => Promise<void>> {
   const lock = path.join(log, LOCK_FILE);
   try {
     await access(lock, constants.R_OK | constants.W_OK);
@@ -84,7 +84,7 @@ async function lockViaSymlink(scratch: string, lock: string): Promise<() => Prom
   } catch (error) {
     await cleanUp();
     if (QuorateError.is(error) && error.code === 'DATA_LOCKED')
-      throw lockedError(path.dirname(path.dirname(lock)), error);
+      throw directoryLockedError(path.dirname(path.dirname(lock)), error);
     throw error;
   }
 }

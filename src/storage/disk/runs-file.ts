@@ -25,7 +25,7 @@ export interface Run {
 }
 
 /** Records a start. The caller must hold the lock of the data directory until it has ended the run. */
-export async function beginRun(dir: string, atMs: number): Promise<Run> {
+export async function recordNodeStart(dir: string, atMs: number): Promise<Run> {
   const file = path.resolve(dir, RUNS_FILE);
   const before = await readFile(file, 'utf8')
     .then((text) => v.parse(runsSchema, JSON.parse(text)))

@@ -4,7 +4,7 @@
  * keys in memory. To get a value, it reads the value's whole file (a few megabytes) again.
  */
 import { corruptError } from '../contract/errors.ts';
-import { FILE_READS_AHEAD, readAhead } from '../contract/read-ahead.ts';
+import { FILE_READ_AHEAD_COUNT, readAhead } from '../contract/read-ahead.ts';
 import { ByteCursor, MalformedBytesError } from './byte-cursor.ts';
 import { readLogFile } from './log-file.ts';
 import { type LiveFiles, readManifest } from './manifest-file.ts';
@@ -119,7 +119,7 @@ async function findCorruptTable(
   files: DatabaseFiles,
   tables: readonly string[],
 ): Promise<FileCorruption | null> {
-  const contents = readAhead(FILE_READS_AHEAD, async (at) => {
+  const contents = readAhead(FILE_READ_AHEAD_COUNT, async (at) => {
     const file = tables[at];
     return file === undefined ? null : { file, content: await files.read(file) };
   });

@@ -14,7 +14,7 @@ import type {
 import { LOG_DIRECTORY } from '../directory/directory-inspection.ts';
 import { NodeFileEngine } from '../disk/file-engine.ts';
 import { listDataDirectory, listDirectory } from '../disk/local-disk.ts';
-import { takeLock } from '../disk/lock.ts';
+import { acquireDirectoryLock } from '../disk/lock.ts';
 import { logDatabaseFiles, throwOrWarnOnCorruption } from '../disk/log-files.ts';
 import { type DatabaseContents, type FileCorruption, readDatabase } from '../level-files/read-database.ts';
 import { OfflineEngine } from './offline-engine.ts';
@@ -34,7 +34,7 @@ export class OfflineDirectory implements DirectoryHandle, AsyncDisposable {
   /** Locks and opens the directory. Rejects with DATA_LOCKED while a node uses the directory. */
   static async open(dir: string): Promise<OfflineDirectory> {
     const absolute = path.resolve(dir);
-    return new OfflineDirectory(absolute, await takeLock(path.join(absolute, LOG_DIRECTORY)));
+    return new OfflineDirectory(absolute, await acquireDirectoryLock(path.join(absolute, LOG_DIRECTORY)));
   }
 
   list(): Promise<readonly string[] | null> {

@@ -43,7 +43,7 @@ export function snapshotManifestPath(id: string): string {
 }
 
 /** Returns the id of the snapshot that a file belongs to, or null for any other file. */
-export function snapshotIdOfFile(name: string): string | null {
+export function snapshotIdFromFileName(name: string): string | null {
   return FILE.exec(name)?.[1] ?? null;
 }
 

@@ -29,7 +29,7 @@ import {
   isSnapshotId,
   isValidChunk,
   snapshotManifestPath,
-  snapshotIdOfFile,
+  snapshotIdFromFileName,
 } from './manifest.ts';
 import { ReceivedSnapshot } from './received-snapshot.ts';
 import { TrackedFiles } from './tracked-files.ts';
@@ -98,7 +98,7 @@ export class SnapshotFiles implements SnapshotStore {
     if (this.#isLoaded) return;
     if (isNeeded || this.#options.hadSnapshots) {
       const names = new Set(await this.#options.directory.list());
-      for (const id of new Set([...names].map(snapshotIdOfFile))) {
+      for (const id of new Set([...names].map(snapshotIdFromFileName))) {
         if (id !== null && names.has(snapshotManifestPath(id)))
           await this.#loadManifest(id, names.has(snapshotDataPath(id)));
         else if (id !== null) this.#unfinished.add(id);
@@ -221,7 +221,7 @@ export class SnapshotFiles implements SnapshotStore {
     // Delete in reverse name order, so that `x.manifest` is deleted before its data file `x`. A crash then never leaves
     // a manifest without data.
     for (const name of names.toSorted().toReversed()) {
-      const id = snapshotIdOfFile(name);
+      const id = snapshotIdFromFileName(name);
       if (id === null || !shouldDelete(id)) continue;
       this.#unfinished.delete(id);
       try {

@@ -1,7 +1,7 @@
 /** The network, hosts and images of one cluster. `startContainerCluster` and the fault matrix run their nodes on it. */
 import { settleAll } from '../cluster/settle-all.ts';
 import { Engine } from './engine.ts';
-import { provideBaseImage, provideNodeImage, pullImage } from './images.ts';
+import { ensureBaseImage, ensureNodeImage, pullImage } from './images.ts';
 import { nodeCommand, PEER_PORT } from './node-command.ts';
 import { NodeContainer, type NodeContainerOptions } from './node-container.ts';
 import { PacketNetwork } from './packet-network.ts';
@@ -34,9 +34,9 @@ export class Deployment {
   static async open<T>(plan: DeploymentPlan, use: (deployment: Deployment) => Promise<T>): Promise<T> {
     const engine = await Engine.open();
     try {
-      const base = await provideBaseImage(engine);
+      const base = await ensureBaseImage(engine);
       const image = await (plan.image === undefined
-        ? provideNodeImage(engine, base)
+        ? ensureNodeImage(engine, base)
         : pullImage(engine, plan.image));
       await engine.createNetwork();
       const addPod = (name: string): Promise<Pod> => startPod(engine, base, `${engine.scope}-${name}`, plan);

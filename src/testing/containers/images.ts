@@ -25,7 +25,7 @@ const HASH_CHARS = 16;
 const COPY_FILES = `COPY --chown=${NODE_UID}:${NODE_UID} root /`;
 
 /** Returns the name of the base image. Rejects with RESOURCE_UNAVAILABLE if neither way to make it is open. */
-export async function provideBaseImage(engine: Engine): Promise<string> {
+export async function ensureBaseImage(engine: Engine): Promise<string> {
   const tools = Object.keys(TOOLS).flatMap((name) => {
     const file = findProgram(name);
     return file === undefined ? [] : [{ name, file }];
@@ -53,7 +53,7 @@ export async function provideBaseImage(engine: Engine): Promise<string> {
 }
 
 /** Returns the name of an image with the installed package. */
-export async function provideNodeImage(engine: Engine, base: string): Promise<string> {
+export async function ensureNodeImage(engine: Engine, base: string): Promise<string> {
   const files = packageFiles();
   const hash = createHash('sha256').update(String(await imageId(engine, base)));
   for (const [target, source] of files) hash.update(`\0${target}\0`).update(readFileSync(source));

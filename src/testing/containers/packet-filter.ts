@@ -25,7 +25,7 @@ export const PASS: Condition = { kind: 'pass' };
 export const DROP: Condition = { kind: 'drop' };
 
 /** What is dropped between a node and its clients. */
-export type ClientLoss = 'nothing' | 'responses' | 'everything';
+export type ClientPacketLoss = 'nothing' | 'responses' | 'everything';
 
 export interface Counted {
   readonly passedBytes: number;
@@ -33,7 +33,7 @@ export interface Counted {
   readonly slowedBytes: number;
 }
 
-export const NOTHING_COUNTED: Counted = { passedBytes: 0, stoppedBytes: 0, slowedBytes: 0 };
+export const ZERO_COUNTERS: Counted = { passedBytes: 0, stoppedBytes: 0, slowedBytes: 0 };
 
 interface HeardFrom {
   readonly peer: string;
@@ -63,7 +63,7 @@ export class PacketFilter {
   }
 
   /** Replaces all rules at once. */
-  async hear(from: readonly HeardFrom[], clientLoss: ClientLoss): Promise<void> {
+  async hear(from: readonly HeardFrom[], clientLoss: ClientPacketLoss): Promise<void> {
     await this.#pod.run('nft', ['-f', '-'], rulesOf(from, clientLoss));
   }
 
@@ -103,7 +103,7 @@ function tableOf(peers: readonly string[]): string {
   ]);
 }
 
-function rulesOf(from: readonly HeardFrom[], clientLoss: ClientLoss): string {
+function rulesOf(from: readonly HeardFrom[], clientLoss: ClientPacketLoss): string {
   return lines([
     `flush chain ${TABLE} hears`,
     `flush chain ${TABLE} answers`,
@@ -113,7 +113,7 @@ function rulesOf(from: readonly HeardFrom[], clientLoss: ClientLoss): string {
 }
 
 /** Leaves the loopback interface open, through which the control port reaches the node. */
-function clientRules(loss: ClientLoss): readonly string[] {
+function clientRules(loss: ClientPacketLoss): readonly string[] {
   const requests = `add rule ${TABLE} hears iif != lo tcp dport ${CLIENT_PORT} drop`;
   const responses = `add rule ${TABLE} answers oif != lo tcp sport ${CLIENT_PORT} counter name stopped_${RESPONSES} drop`;
   return { nothing: [], responses: [responses], everything: [requests, responses] }[loss];

@@ -1,8 +1,8 @@
 /** All packet filters of a cluster, with the condition and the counters of each link. */
 import { systemClock } from '../../base/system-clock.ts';
 import type { Reachability } from '../cluster/backend.ts';
-import { DROP, NOTHING_COUNTED, PacketFilter, PASS, RESPONSES } from './packet-filter.ts';
-import type { ClientLoss, Condition, Counted } from './packet-filter.ts';
+import { DROP, ZERO_COUNTERS, PacketFilter, PASS, RESPONSES } from './packet-filter.ts';
+import type { ClientPacketLoss, Condition, Counted } from './packet-filter.ts';
 import type { Pod } from './pod.ts';
 
 interface NodeName {
@@ -29,7 +29,7 @@ interface Host {
   readonly halfOpen: Set<string>;
   /** The number of reset connections by peer. */
   readonly cuts: Map<string, number>;
-  clientLoss: ClientLoss;
+  clientLoss: ClientPacketLoss;
 }
 
 export class PacketNetwork {
@@ -139,10 +139,10 @@ export class PacketNetwork {
     for (const to of this.#hosts.values()) {
       const counted = await to.filter.counted();
       for (const from of this.#peersOf(to)) {
-        const bytes = counted.get(from.id) ?? NOTHING_COUNTED;
+        const bytes = counted.get(from.id) ?? ZERO_COUNTERS;
         proofs.push({ from: from.id, to: to.id, ...bytes, cuts: to.cuts.get(from.id) ?? 0 });
       }
-      proofs.push({ from: to.id, to: 'clients', ...(counted.get(RESPONSES) ?? NOTHING_COUNTED), cuts: 0 });
+      proofs.push({ from: to.id, to: 'clients', ...(counted.get(RESPONSES) ?? ZERO_COUNTERS), cuts: 0 });
     }
     return proofs;
   }

@@ -28,7 +28,7 @@ import {
 import { isChunked, isParseError, stopParserAfterLastRequest } from '../node-internals/http-parser.ts';
 import { LISTENER_LIMITS } from './listener-options.ts';
 import type { AnyRequest, ListenerLimits, ListenerOptions, ListenerStats } from './listener-options.ts';
-import { resumeAsPlainHttp, isForWebSocket, afterResponse } from './non-websocket-upgrade.ts';
+import { resumeAsPlainHttp, isWebSocketUpgrade, afterResponse } from './non-websocket-upgrade.ts';
 import { OpenHttp2Requests } from './open-http2-requests.ts';
 import { OpenWebSockets } from './open-websockets.ts';
 import { ConnectionLimit } from './connection-limit.ts';
@@ -131,7 +131,7 @@ export class Listener {
       requireHostHeader: false,
       // Emit `upgrade` only for WebSocket. Older Node.js versions ignore this option and emit the event for every
       // protocol; non-websocket-upgrade.ts handles those requests.
-      shouldUpgradeCallback: isForWebSocket,
+      shouldUpgradeCallback: isWebSocketUpgrade,
     };
     const server =
       tls === undefined
@@ -413,7 +413,7 @@ export class Listener {
   }
 
   #onUpgradeRequest(request: IncomingMessage, socket: Duplex, head: Buffer): void {
-    if (!isForWebSocket(request)) {
+    if (!isWebSocketUpgrade(request)) {
       return afterResponse(socket, this.#activeResponses.get(socket), () => {
         resumeAsPlainHttp(this.#server, request, socket, head);
       });

@@ -10,7 +10,7 @@ import { TLSSocket } from 'node:tls';
 
 const UPGRADE_HEADERS = new Set(['upgrade', 'http2-settings']);
 
-export function isForWebSocket({ headers }: IncomingMessage): boolean {
+export function isWebSocketUpgrade({ headers }: IncomingMessage): boolean {
   return headers.upgrade?.toLowerCase() === 'websocket';
 }
 

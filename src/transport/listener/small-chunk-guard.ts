@@ -16,7 +16,7 @@ import { observeStreamReads, suspendReads } from '../node-internals/streams.ts';
 import { formatRawRejection } from './rejections.ts';
 
 /** The most small pieces of a connection in one turn. */
-export const MAX_PIECES = {
+export const MAX_SMALL_CHUNKS = {
   /** Node.js stops reading a body after 64 KiB until its handler wants more, so chunks of 64 bytes stay below this. */
   chunks: 1_024,
   anonymousRecords: 256,
@@ -63,7 +63,7 @@ export class SmallChunkGuard {
     };
     observeBodyChunks(
       socket,
-      createSmallChunkCounter(this.#options.clock, () => MAX_PIECES.chunks, reject),
+      createSmallChunkCounter(this.#options.clock, () => MAX_SMALL_CHUNKS.chunks, reject),
     );
     if (socket instanceof TLSSocket) observeParserReads(socket, this.#createTlsRecordCounter(socket));
   }
@@ -74,8 +74,11 @@ export class SmallChunkGuard {
   }
 
   #createTlsRecordCounter(socket: Duplex): SmallChunkCounter {
-    const maxIdentified = this.#options.isForNodes ? Number.POSITIVE_INFINITY : MAX_PIECES.identifiedRecords;
-    const max = (): number => (this.identified.has(socket) ? maxIdentified : MAX_PIECES.anonymousRecords);
+    const maxIdentified = this.#options.isForNodes
+      ? Number.POSITIVE_INFINITY
+      : MAX_SMALL_CHUNKS.identifiedRecords;
+    const max = (): number =>
+      this.identified.has(socket) ? maxIdentified : MAX_SMALL_CHUNKS.anonymousRecords;
     return createSmallChunkCounter(this.#options.clock, max, () => this.#dropAbusiveConnection(socket));
   }
 

@@ -15,7 +15,7 @@ import {
   stopParserAfterLastRequest,
 } from './http-parser.ts';
 import { detachFromHttpServer, extractHttp2Preface, PREFACE } from './http2-preface.ts';
-import { makeNonBlocking, observeStreamReads, suspendReads, waitingChunksOf } from './streams.ts';
+import { makeNonBlocking, observeStreamReads, suspendReads, bufferedChunksOf } from './streams.ts';
 
 /** A probe ends when its connection closes. This limit is for a hook that makes the connection hang. */
 const TIMEOUT_MS = 5_000;
@@ -96,7 +96,7 @@ const PROBES: Readonly<Record<string, Probe>> = {
   'writing the last log lines after a crash': () => {
     const stream = new Writable({ write: () => {} });
     for (const line of ['in progress', 'waiting']) stream.write(line);
-    return waitingChunksOf(stream).join() === 'waiting';
+    return bufferedChunksOf(stream).join() === 'waiting';
   },
 };
 

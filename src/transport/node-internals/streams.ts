@@ -32,7 +32,7 @@ export function makeNonBlocking(stream: Writable): boolean {
 }
 
 /** Returns the chunks that wait behind the write in progress. */
-export function waitingChunksOf(stream: Writable): readonly Buffer[] {
+export function bufferedChunksOf(stream: Writable): readonly Buffer[] {
   const waiting: readonly { readonly chunk: Buffer }[] = Reflect.get(stream, 'writableBuffer') ?? [];
   return waiting.map(({ chunk }) => chunk);
 }

@@ -6,7 +6,7 @@
  */
 import type { PeerMessage } from '../../wire/messages/peer-protocol.ts';
 
-export type FramePiece = Extract<PeerMessage, { type: 'piece' }>;
+export type FrameFragment = Extract<PeerMessage, { type: 'piece' }>;
 
 /**
  * Frames above this size are split into pieces. The limit is slightly larger than one piece with its header, so that a
@@ -15,7 +15,7 @@ export type FramePiece = Extract<PeerMessage, { type: 'piece' }>;
  * A higher limit would be risky on slow links. At 1 Mbit/s, an unsplit frame of 64 KiB takes 524 ms, and a follower
  * that receives nothing for so long starts an election. Splitting that frame costs only 30 µs of CPU time.
  */
-export const MAX_WHOLE_FRAME_BYTES = 18 * 1024;
+export const MAX_UNFRAGMENTED_FRAME_BYTES = 18 * 1024;
 const PIECE_BYTES = 16 * 1024;
 /**
  * The minimum size of each received piece of a split frame, except the last piece. The limit protects against a
@@ -24,8 +24,8 @@ const PIECE_BYTES = 16 * 1024;
  */
 const MIN_PIECE_BYTES = 1024;
 
-export function splitFrame(frame: Uint8Array): readonly FramePiece[] {
-  const pieces: FramePiece[] = [];
+export function splitFrame(frame: Uint8Array): readonly FrameFragment[] {
+  const pieces: FrameFragment[] = [];
   for (let from = 0; from < frame.length; from += PIECE_BYTES) {
     const end = from + PIECE_BYTES;
     pieces.push({ type: 'piece', bytes: frame.subarray(from, end), isLast: end >= frame.length });
@@ -48,7 +48,7 @@ export class FrameAssembler {
    * Adds a piece, and returns the frame if it is now complete. Returns 'too fragmented' for an invalid piece: one that
    * is empty, or one that is not the last and is below `MIN_PIECE_BYTES`.
    */
-  add({ bytes, isLast }: FramePiece): Uint8Array | 'incomplete' | 'too large' | 'too fragmented' {
+  add({ bytes, isLast }: FrameFragment): Uint8Array | 'incomplete' | 'too large' | 'too fragmented' {
     if (bytes.length < (isLast ? 1 : MIN_PIECE_BYTES)) return 'too fragmented';
     this.#bytes += bytes.length;
     if (this.#bytes > this.#maxBytes) return 'too large';

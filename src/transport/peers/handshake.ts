@@ -92,7 +92,7 @@ export interface HandshakeRejected {
  *
  * `maxRequestBytes`: the node with the larger value would send frames that the other node rejects as too large.
  */
-export const SETTINGS_MUST_BE_EQUAL: readonly string[] = ['heartbeatMs', 'maxRequestBytes'];
+export const CLUSTER_WIDE_SETTINGS: readonly string[] = ['heartbeatMs', 'maxRequestBytes'];
 
 /** A member gets this from a node that has missed its joining. The code makes both ask for the membership. */
 const UNVERIFIED_PEER_REJECTION: HandshakeRejected = {
@@ -273,7 +273,7 @@ function notMemberRejection(nodeId: string, clusterName: string): HandshakeRejec
 }
 
 function checkEqualSettings(self: PeerIdentity, other: PeerHello): HandshakeRejected | null {
-  const unequal = SETTINGS_MUST_BE_EQUAL.filter((name) => {
+  const unequal = CLUSTER_WIDE_SETTINGS.filter((name) => {
     const [own, theirs] = [self.settings[name], other.settings[name]];
     // Skip a setting that one of the nodes does not report, because that node's version does not have it.
     return own !== undefined && theirs !== undefined && own !== theirs;

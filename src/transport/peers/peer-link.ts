@@ -11,15 +11,15 @@
  */
 import {
   decodePeerFrame,
-  encodePiece,
+  encodeFragment,
   encodeTransientPeerFrame,
   peekFeatureLevels,
 } from '../../wire/messages/peer-codec.ts';
 import { copyFrame } from '../../wire/frames/frame.ts';
 import type { PeerHello, PeerMessage } from '../../wire/messages/peer-protocol.ts';
 import { isBytes } from '../../wire/bytes/is-bytes.ts';
-import { splitFrame, FrameAssembler, MAX_WHOLE_FRAME_BYTES } from './frame-pieces.ts';
-import type { FramePiece } from './frame-pieces.ts';
+import { splitFrame, FrameAssembler, MAX_UNFRAGMENTED_FRAME_BYTES } from './frame-pieces.ts';
+import type { FrameFragment } from './frame-pieces.ts';
 import type { FrameSocket } from '../sockets/frame-socket.ts';
 import type { HandshakeRejected } from './handshake.ts';
 import type {
@@ -136,7 +136,7 @@ export class PeerLink {
 
   flush(): void {
     if (this.#outbox.bytes === 0 || !this.isUp) return;
-    const stream = this.#outbox.bytes > MAX_WHOLE_FRAME_BYTES ? this.#socket.stream : undefined;
+    const stream = this.#outbox.bytes > MAX_UNFRAGMENTED_FRAME_BYTES ? this.#socket.stream : undefined;
     stream?.cork();
     for (const messages of this.#outbox.takeFrames()) this.#sendFrame(messages);
     stream?.uncork();
@@ -297,7 +297,7 @@ export class PeerLink {
     }
   }
 
-  #onPiece(piece: FramePiece): void {
+  #onPiece(piece: FrameFragment): void {
     const frame = this.#partial.add(piece);
     if (frame === 'too large' || frame === 'too fragmented')
       this.#closeAsInvalid(`multipart frame is ${frame}`);
@@ -337,8 +337,9 @@ export class PeerLink {
 
   #sendFrame(messages: readonly PeerMessage[]): void {
     const frame = encodeTransientPeerFrame(messages);
-    if (frame.length <= MAX_WHOLE_FRAME_BYTES) return this.#sendEncoded(copyFrame(frame), messages.length);
-    for (const piece of splitFrame(frame).map(encodePiece)) this.#sendEncoded(piece, 1);
+    if (frame.length <= MAX_UNFRAGMENTED_FRAME_BYTES)
+      return this.#sendEncoded(copyFrame(frame), messages.length);
+    for (const piece of splitFrame(frame).map(encodeFragment)) this.#sendEncoded(piece, 1);
   }
 
   #sendEncoded(frame: Uint8Array, messageCount: number): void {
@@ -350,7 +351,7 @@ export class PeerLink {
   }
 }
 
-function isPiece(message: PeerMessage): message is FramePiece {
+function isPiece(message: PeerMessage): message is FrameFragment {
   return message.type === 'piece';
 }
 

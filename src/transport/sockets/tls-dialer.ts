@@ -5,7 +5,7 @@ import { QuorateError } from '../../wire/errors.ts';
 import { describeCertificateError } from '../../wire/tls-failures.ts';
 import { dial } from './dial-socket.ts';
 import type { DialedSocket, DialPeer } from './frame-socket.ts';
-import { nodeIdOfCertificate } from './tls-keys.ts';
+import { nodeIdFromCertificate } from './tls-keys.ts';
 
 export interface PeerTrust {
   /** Returns the current TLS context. Called for each new connection, because certificates may be renewed. */
@@ -34,7 +34,8 @@ export class TlsDialer {
       // Check the node id in the certificate instead of the host name, because a node may run under any host name.
       checkServerIdentity: (_host, certificate) => {
         const chain = toCertificateChain(certificate);
-        const rejection = checkNodeId(nodeIdOfCertificate(certificate), id) ?? this.#certificateError(chain);
+        const rejection =
+          checkNodeId(nodeIdFromCertificate(certificate), id) ?? this.#certificateError(chain);
         if (rejection === undefined) this.#chains.set(socket, chain);
         return rejection;
       },

@@ -55,7 +55,7 @@ const URI_NAME = /^URI:([a-z][a-z\d+.-]{0,30}:[!-~]{1,224})$/iu;
  * Returns the id of the node that could own the certificate. Returns null if it does not allow `server auth`. Many CAs
  * allow that for clients too, so only the id of a member makes it a node's.
  */
-export function nodeIdOfCertificate({ subject, ext_key_usage: uses }: CertificateNames): string | null {
+export function nodeIdFromCertificate({ subject, ext_key_usage: uses }: CertificateNames): string | null {
   const name = subject?.CN;
   return typeof name === 'string' && (uses?.includes(SERVER_AUTH) ?? true) ? name : null;
 }
@@ -86,7 +86,7 @@ export type CertificateCheckResult =
       readonly kind: 'valid';
       /** The name of its user; null if it has neither a common name nor a URI name. */
       readonly name: string | null;
-      /** See `nodeIdOfCertificate`. null unless the CA for peers has issued it. */
+      /** See `nodeIdFromCertificate`. null unless the CA for peers has issued it. */
       readonly node: string | null;
       /** Set if `quorate certs` has made it for a node. */
       readonly isMarkedAsNode?: boolean;
@@ -111,7 +111,7 @@ export function certificateOf({ socket }: Pick<IncomingMessage, 'socket'>): Cert
   return {
     kind: 'valid',
     name: nameOfCertificate(certificate),
-    node: nodeIdOfCertificate(certificate),
+    node: nodeIdFromCertificate(certificate),
     isMarkedAsNode: isMarkedAsNode(certificate),
     expiresAt: Date.parse(certificate.valid_to),
     serials: [certificate.serialNumber],

@@ -430,13 +430,13 @@ export function encodePeerMessages(messages: readonly PeerMessage[]): Uint8Array
   return packFrame(messages, peerMessage);
 }
 
-/** The result is valid only until the next frame is packed. `encodePiece` leaves it intact. */
+/** The result is valid only until the next frame is packed. `encodeFragment` leaves it intact. */
 export function encodeTransientPeerFrame(messages: readonly PeerMessage[]): Uint8Array {
   return packTransientFrame(messages, peerMessage);
 }
 
 /** Encodes a frame with one piece of less than 64 KiB. It copies the bytes once, and msgpackr would copy them twice. */
-export function encodePiece(piece: Extract<PeerMessage, { type: 'piece' }>): Uint8Array {
+export function encodeFragment(piece: Extract<PeerMessage, { type: 'piece' }>): Uint8Array {
   const { length } = piece.bytes;
   // MessagePack: a list of one list of three, which are the tag, "bin 16", and true or false.
   const header = [0x91, 0x93, PIECE_TAG, 0xc5, length >>> 8, length & 0xff];

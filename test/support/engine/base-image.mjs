@@ -7,9 +7,9 @@ const BUILT = new URL('../../../dist/testing/containers/', import.meta.url).href
 /** A process of its own, because testcontainers takes the engine's address from the variables of its process. */
 const PROGRAM = `
 import { Engine } from ${JSON.stringify(`${BUILT}engine.js`)};
-import { provideBaseImage } from ${JSON.stringify(`${BUILT}images.js`)};
+import { ensureBaseImage } from ${JSON.stringify(`${BUILT}images.js`)};
 const engine = await Engine.open();
-const result = await provideBaseImage(engine).then(
+const result = await ensureBaseImage(engine).then(
   (image) => ({ image }),
   (error) => (error.code === 'RESOURCE_UNAVAILABLE' ? { missing: error.message } : Promise.reject(error)),
 );
@@ -17,7 +17,7 @@ await engine.close();
 console.log(JSON.stringify(result));`;
 
 /** Returns the name of the base image of `quorate/testing`, which has Node.js. @param {Env} env @returns {Promise<string>} */
-export async function provideBaseImage(env) {
+export async function ensureBaseImage(env) {
   const { image, missing } = JSON.parse(
     await run(process.execPath, ['--input-type=module', '--eval', PROGRAM], { env }),
   );

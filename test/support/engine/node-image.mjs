@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-import { imageId, provideBaseImage } from './base-image.mjs';
+import { imageId, ensureBaseImage } from './base-image.mjs';
 import { linesOf, run } from './command.mjs';
 
 /** @typedef {Readonly<Record<string, string>>} Env */
@@ -23,7 +23,7 @@ const HASH_CHARS = 16;
  * @returns {Promise<string>} the name of the image
  */
 export async function provideImage(env, print) {
-  const base = await provideBaseImage(env);
+  const base = await ensureBaseImage(env);
   const files = filesOfImage();
   const node = `${REPOSITORY}:${digestOf(String(await imageId(base, env)), files)}`;
   if ((await imageId(node, env)) === null) {

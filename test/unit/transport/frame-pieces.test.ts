@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { decodePeerFrame, encodePiece } from '../../../src/wire/messages/peer-codec.ts';
+import { decodePeerFrame, encodeFragment } from '../../../src/wire/messages/peer-codec.ts';
 
 import { splitFrame, FrameAssembler } from '../../../src/transport/peers/frame-pieces.ts';
 import { encodePeerMessages } from '../../../src/wire/messages/peer-codec.ts';
@@ -52,7 +52,7 @@ test.each([1, 255, 256, 16_384])(
   'a frame whose last piece has %i bytes is decoded as it was split',
   (bytes) => {
     for (const piece of splitFrame(Uint8Array.from({ length: 16_384 + bytes }, (_, at) => at % 251)))
-      expect(decodePeerFrame(encodePiece(piece), { maxFrameBytes: 20_000 })).toEqual({
+      expect(decodePeerFrame(encodeFragment(piece), { maxFrameBytes: 20_000 })).toEqual({
         ok: true,
         value: [piece],
       });

@@ -17,7 +17,7 @@ import { listen } from '../../../src/transport/listener/listener.ts';
 import type { Listener } from '../../../src/transport/listener/listener.ts';
 import type { AnyRequest, ListenerOptions } from '../../../src/transport/listener/listener-options.ts';
 import { formatRawRejection } from '../../../src/transport/listener/rejections.ts';
-import { MAX_PIECES } from '../../../src/transport/listener/small-chunk-guard.ts';
+import { MAX_SMALL_CHUNKS } from '../../../src/transport/listener/small-chunk-guard.ts';
 import { CLIENT_SUBPROTOCOL, PEER_SUBPROTOCOL } from '../../../src/wire/versions.ts';
 import { ManualClock } from './manual-clock.ts';
 import { quiet, until } from './test-node.ts';
@@ -276,7 +276,7 @@ if (await nodeJoinsChunks()) {
     await using port = await open({ onRequest: (sent) => void requests.push(sent.on('error', () => {})) });
     const socket = await raw(port, `${CHUNKED}${'1\r\nx\r\n'.repeat(5_000)}0\r\n\r\n`);
     await until('the request', () => requests.length > 0);
-    expect(requests[0]?.readableLength).toBeLessThanOrEqual(MAX_PIECES.chunks + 1);
+    expect(requests[0]?.readableLength).toBeLessThanOrEqual(MAX_SMALL_CHUNKS.chunks + 1);
     await expect(textOf(requests[0] ?? expect.unreachable())).rejects.toThrow(/Premature close/u);
     await until('the end', () => socket.closed);
     expect(socket.said).toMatch(/^HTTP\/1.1 400 the body has too many small chunks/u);
@@ -325,8 +325,8 @@ test('small chunks are accepted in any number if they arrive in different turns'
   await using port = await open({ clock, onRequest });
   const socket = await raw(port, CHUNKED);
   for (let turn = 1; turn <= 3; turn += 1) {
-    socket.write('1\r\nx\r\n'.repeat(MAX_PIECES.chunks));
-    await until('the chunks', () => bytes === turn * MAX_PIECES.chunks);
+    socket.write('1\r\nx\r\n'.repeat(MAX_SMALL_CHUNKS.chunks));
+    await until('the chunks', () => bytes === turn * MAX_SMALL_CHUNKS.chunks);
     clock.advance(1);
   }
   expect(port.listener.stats().invalidRequests).toBe(0);

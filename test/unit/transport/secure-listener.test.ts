@@ -11,7 +11,7 @@ import { certificateOf, type TlsKeys } from '../../../src/transport/sockets/tls-
 import { listen } from '../../../src/transport/listener/listener.ts';
 import type { Listener } from '../../../src/transport/listener/listener.ts';
 import type { ListenerOptions } from '../../../src/transport/listener/listener-options.ts';
-import { MAX_PIECES } from '../../../src/transport/listener/small-chunk-guard.ts';
+import { MAX_SMALL_CHUNKS } from '../../../src/transport/listener/small-chunk-guard.ts';
 import { PEER_SUBPROTOCOL } from '../../../src/wire/versions.ts';
 import { TestAuthority } from '../../support/test-authority.ts';
 import { ManualClock } from './manual-clock.ts';
@@ -138,7 +138,7 @@ test.each(['http/1.1', 'h2'])(
       ALPNProtocols: [protocol],
     });
     await once(socket.on('error', () => {}).resume(), 'secureConnect');
-    await sendByteByByte(socket, MAX_PIECES.anonymousRecords + 1);
+    await sendByteByByte(socket, MAX_SMALL_CHUNKS.anonymousRecords + 1);
     await until('the end', () => socket.closed);
     expect(port.listener.stats().invalidRequests).toBe(1);
   },
@@ -152,7 +152,7 @@ test('a client with credentials may send more small TLS records', async () => {
   for (let round = 0; round < 2; round += 1) {
     socket.write('GET / HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n');
     await once(socket, 'data');
-    await sendByteByByte(socket, MAX_PIECES.identifiedRecords / 2);
+    await sendByteByByte(socket, MAX_SMALL_CHUNKS.identifiedRecords / 2);
   }
   await until('the end', () => socket.closed);
 });

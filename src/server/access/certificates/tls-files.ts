@@ -4,7 +4,7 @@
  */
 import { createHash, createPrivateKey, X509Certificate } from 'node:crypto';
 import path from 'node:path';
-import { allowsClientAuth, type TlsKeys, nodeIdOfCertificate } from '../../../transport/index.ts';
+import { allowsClientAuth, type TlsKeys, nodeIdFromCertificate } from '../../../transport/index.ts';
 import { TLS_FILES } from '../../../wire/defaults.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import { isError } from '../../../wire/thrown.ts';
@@ -79,7 +79,7 @@ export function parseNodeKeys(texts: TlsFileContents, dir: string, id: string, n
   if (own === undefined) throw unusableFileError(files.cert, 'contains no certificate');
   if (!matchesPrivateKey(own, texts.key, files.key))
     throw unusableFileError(files.key, `does not match the certificate ${files.cert}`);
-  const named = nodeIdOfCertificate(own.toLegacyObject());
+  const named = nodeIdFromCertificate(own.toLegacyObject());
   if (named !== id) {
     const message = `${files.cert} was issued to ${named ?? 'a non-node identity'}, not to ${id}`;
     const hint =

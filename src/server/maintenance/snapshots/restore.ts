@@ -6,7 +6,7 @@ import { createStateMachine } from '../../../kv/index.ts';
 import type { StateMachine } from '../../../kv/index.ts';
 import type { Entry } from '../../../raft/contract/entry.ts';
 import type { LogIndex, LogPosition } from '../../../raft/contract/types.ts';
-import { FILE_READS_AHEAD, readAhead, type SnapshotStore } from '../../../storage/index.ts';
+import { FILE_READ_AHEAD_COUNT, readAhead, type SnapshotStore } from '../../../storage/index.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import { decodeEnvelope } from '../../../wire/log/envelope.ts';
 import type { Genesis, SnapshotManifest } from '../../../wire/messages/peer-protocol.ts';
@@ -45,7 +45,7 @@ export async function restoreState(
         manifest,
         options,
         (index) => store.read(manifest.id, index),
-        FILE_READS_AHEAD,
+        FILE_READ_AHEAD_COUNT,
       );
     } catch (error) {
       if (!QuorateError.is(error) || error.code !== 'CORRUPT') throw error;

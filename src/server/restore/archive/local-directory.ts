@@ -3,7 +3,7 @@ import { open, readdir, rename, rm, stat, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { errorCodeOf } from '../../../storage/directory/directory-inspection.ts';
 import { syncDirectory } from '../../../storage/disk/file-engine.ts';
-import { takeLock } from '../../../storage/disk/lock.ts';
+import { acquireDirectoryLock } from '../../../storage/disk/lock.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import { messageOf } from '../../../wire/thrown.ts';
 import { fileSource } from '../backups/byte-source.ts';
@@ -25,7 +25,7 @@ export class LocalArchiveDirectory implements ArchiveDirectory {
 
   /** Rejects with DATA_LOCKED while another job has the directory. The lock is released at the latest when the process exits. */
   async lock(): Promise<AsyncDisposable> {
-    const release = await takeLock(path.resolve(this.path)).catch((cause: unknown) => {
+    const release = await acquireDirectoryLock(path.resolve(this.path)).catch((cause: unknown) => {
       if (!QuorateError.is(cause) || cause.code !== 'DATA_LOCKED') throw cause;
       const details = { hint: 'stop the other job, or use a separate directory' };
       throw new QuorateError('DATA_LOCKED', `another backup job is using ${this.path}`, { details, cause });

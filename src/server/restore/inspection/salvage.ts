@@ -10,7 +10,7 @@ import { unsupportedFormatError } from '../../../storage/contract/errors.ts';
 import { chainStart } from '../../../storage/contract/hash-chain.ts';
 import {
   findClusterEvidence,
-  lostDirectoriesAmong,
+  filterLostDirectories,
 } from '../../../storage/directory/directory-inspection.ts';
 import { walkLog } from '../../../storage/offline/log-walk.ts';
 import type { OfflineDirectory } from '../../../storage/offline/offline-directory.ts';
@@ -203,7 +203,7 @@ async function describeEmptyResult(directory: OfflineDirectory, losses: readonly
   const names = (await directory.list()) ?? [];
   if (losses.length === 0 && findClusterEvidence(names) === undefined)
     throw new QuorateError('DATA_DIR_UNUSABLE', `${path} has no data: its node has not joined a cluster yet`);
-  const older = lostDirectoriesAmong(names).at(-1);
+  const older = filterLostDirectories(names).at(-1);
   const alternative =
     older === undefined ? '' : `; quorate snapshot save --data can read the older data in ${path}/${older}`;
   return `no data can be recovered, so the store is empty${alternative}`;

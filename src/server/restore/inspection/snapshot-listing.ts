@@ -8,7 +8,7 @@ import type { SnapshotManifest } from '../../../storage/index.ts';
 import {
   snapshotDataPath,
   snapshotManifestPath,
-  snapshotIdOfFile,
+  snapshotIdFromFileName,
 } from '../../../storage/snapshots/manifest.ts';
 
 export interface SnapshotSummary {
@@ -20,7 +20,7 @@ export interface SnapshotSummary {
 
 export async function* listSnapshots(place: OfflineDirectory): AsyncGenerator<SnapshotSummary> {
   const names = new Set(await place.list());
-  const ids = new Set([...names].flatMap((name) => snapshotIdOfFile(name) ?? []));
+  const ids = new Set([...names].flatMap((name) => snapshotIdFromFileName(name) ?? []));
   for (const id of [...ids].toSorted()) {
     const record = await place.files.read(snapshotManifestPath(id));
     const manifest = record === null ? null : decodeManifest(record, SNAPSHOT_CHUNK_BYTES);

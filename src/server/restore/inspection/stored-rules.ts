@@ -2,7 +2,7 @@
 import path from 'node:path';
 import { needsLogin } from '../../../kv/access/rules.ts';
 import type { StateMachine } from '../../../kv/index.ts';
-import { lostDirectoriesAmong } from '../../../storage/directory/directory-inspection.ts';
+import { filterLostDirectories } from '../../../storage/directory/directory-inspection.ts';
 import { ACCESS_FILE, readAccessFile } from '../../../storage/index.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import { decodeRules, versionOf } from '../../access/authentication/stored-access.ts';
@@ -18,7 +18,7 @@ export async function applyNewerStoredRules(
 ): Promise<readonly string[]> {
   const own = await readAccessFile(dataDir);
   // When data moves to `lost/`, the access file stays in the parent, where a later cluster may update it.
-  const isQuarantined = own === null && lostDirectoriesAmong([path.basename(dataDir)]).length > 0;
+  const isQuarantined = own === null && filterLostDirectories([path.basename(dataDir)]).length > 0;
   if (isQuarantined && isComplete) return [];
   const dir = isQuarantined ? path.dirname(dataDir) : dataDir;
   const file = isQuarantined ? await readAccessFile(dir) : own;

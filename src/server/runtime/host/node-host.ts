@@ -42,7 +42,7 @@ export interface NodeHost {
   newProcessId(): string;
   openDirectory(settings: NodeSettings): Promise<NodeDirectory>;
   /** Records a start in the open data directory. If this is missing, the node does not know of its restarts. */
-  readonly beginRun?: (dataDir: string) => Promise<Run>;
+  readonly recordNodeStart?: (dataDir: string) => Promise<Run>;
   /** Finds what would stop the next start, and never rejects. If this is missing, the next start is not checked. */
   readonly findStartProblems?: (run: RunningNodeInfo) => Promise<readonly StartProblem[]>;
   /** Reads the stored access rules without opening or changing the data directory; null if there are none. */
