@@ -14,7 +14,7 @@ import { restoreFullHelp } from './command/short-help.ts';
 import { hintForEtcdFlag } from './command/etcd-flags.ts';
 import { PACKAGE_VERSION } from '../server/runtime/host/package-files.ts';
 import type { RunWithClient } from './command/context.ts';
-import { withoutLogin } from '../wire/names/endpoints.ts';
+import { stripUrlCredentials } from '../wire/names/endpoints.ts';
 
 export interface ProgramContext {
   readonly io: Io;
@@ -129,7 +129,7 @@ function wantsJson(argv: readonly string[], io: Io): boolean {
 function findClusterFlags(argv: readonly string[]): string {
   const found = [...argumentsAsLines(argv).matchAll(/^(--endpoints|--context)[=\n](.+)$/gm)];
   return found
-    .map(([, flag, value = '']) => ` ${flag} ${flag === '--endpoints' ? withoutLogin(value) : value}`)
+    .map(([, flag, value = '']) => ` ${flag} ${flag === '--endpoints' ? stripUrlCredentials(value) : value}`)
     .join('');
 }
 

@@ -2,9 +2,9 @@ import {
   DEFAULT_ENDPOINTS,
   formatEndpoint,
   hasTlsScheme,
-  loginOfUrl,
+  credentialsFromUrl,
   parseEndpoints,
-  withoutLogin,
+  stripUrlCredentials,
 } from '../wire/names/endpoints.ts';
 import { QuorateError } from '../wire/errors.ts';
 import { checkConnectOptions, describeValue } from './arguments/checked-options.ts';
@@ -21,9 +21,9 @@ export async function connectWithPlatform(
 ): Promise<Db> {
   const { timeoutMs, signal, lazy, tls, accessToken, login, ...engine } = checkConnectOptions(
     options,
-    loginOfUrl(checkUrl(url)),
+    credentialsFromUrl(checkUrl(url)),
   );
-  const seeds = new Set(parseEndpoints(withoutLogin(url)).map(formatEndpoint));
+  const seeds = new Set(parseEndpoints(stripUrlCredentials(url)).map(formatEndpoint));
   // Use TLS whenever a certificate or an access token is given, so that a token is never sent in plain text.
   const isSafe = hasTlsScheme(url) || tls !== null || accessToken !== null;
   const credentials = { tls: tls ?? (isSafe ? {} : null), token: accessToken ?? login };

@@ -1,6 +1,11 @@
 /** Reads the address and the credentials of a cluster from the variables that the command line also reads. */
 import { QuorateError } from '../wire/errors.ts';
-import { DEFAULT_ENDPOINTS, loginOfUrl, parseEndpoints, withoutLogin } from '../wire/names/endpoints.ts';
+import {
+  DEFAULT_ENDPOINTS,
+  credentialsFromUrl,
+  parseEndpoints,
+  stripUrlCredentials,
+} from '../wire/names/endpoints.ts';
 import { checkOptionNames } from './arguments/checked-options.ts';
 import type { ConnectOptions } from './arguments/options.ts';
 import { trimFileValue } from '../wire/bytes/text-file.ts';
@@ -17,7 +22,8 @@ export function connectionFromEnvironment(
 ): readonly [url: string, options: ConnectOptions] {
   checkOptionNames('connect', options);
   const url = endpointsOf(env);
-  const hasLogin = (options.accessToken ?? options.user ?? options.password ?? loginOfUrl(url)) !== undefined;
+  const hasLogin =
+    (options.accessToken ?? options.user ?? options.password ?? credentialsFromUrl(url)) !== undefined;
   const tls = options.tls ?? variable(env, 'QUORATE_TLS');
   return [url, { ...options, tls, ...(hasLogin ? {} : loginOf(env)) }];
 }
@@ -25,7 +31,7 @@ export function connectionFromEnvironment(
 function endpointsOf(env: Environment): string {
   const url = variable(env, 'QUORATE_ENDPOINTS') ?? DEFAULT_ENDPOINTS;
   try {
-    parseEndpoints(withoutLogin(url));
+    parseEndpoints(stripUrlCredentials(url));
     return url;
   } catch (error) {
     if (!QuorateError.is(error)) throw error;

@@ -1,9 +1,9 @@
 /** Says for each zone what its loss would mean now, and finds zones that are lost or isolated. */
 import {
   formatZoneCounts,
-  LAST_ZONE_LOSS_TEXT,
+  LAST_ZONE_LOSS_MESSAGE,
   voterShare,
-  ZONE_LOSS_TEXTS,
+  ZONE_LOSS_MESSAGES,
   type VoterShare,
 } from '../wire/names/zones.ts';
 import { type HealthCheckInput, replicatingVoters, type RespondingNode } from './health-check-input.ts';
@@ -67,7 +67,7 @@ function describeZone(facts: HealthCheckInput, zone: string, members: readonly M
     // Without a leader the age of a state grows although nothing is written, so it is left out.
     ifLost: runningMembers(facts).some(isOutside)
       ? describeLoss(missingShare, facts.leader === null ? [] : survivors)
-      : LAST_ZONE_LOSS_TEXT,
+      : LAST_ZONE_LOSS_MESSAGE,
     utilizationIfLost: spreadLoad(
       facts.responding,
       survivors.filter(({ id }) => working.includes(id)),
@@ -121,8 +121,8 @@ function stateOfZone(facts: HealthCheckInput, nodes: readonly string[]): ZoneHea
 function describeLoss(share: VoterShare, survivors: readonly RespondingNode[]): string {
   const agesMs = survivors.flatMap(({ status }) => status.stalenessMs ?? []);
   return share === 'majority' && agesMs.length > 0
-    ? `${ZONE_LOSS_TEXTS[share]} (up to ${formatDuration(Math.min(...agesMs))})`
-    : ZONE_LOSS_TEXTS[share];
+    ? `${ZONE_LOSS_MESSAGES[share]} (up to ${formatDuration(Math.min(...agesMs))})`
+    : ZONE_LOSS_MESSAGES[share];
 }
 
 function spreadLoad(all: readonly RespondingNode[], left: readonly RespondingNode[]): number | null {

@@ -52,7 +52,7 @@ export const DEFAULT_LIMITS = {
  * Upper limit for the number of keys in one read, and for the setting `maxPageRecords`. A node does not fully decode a
  * longer list of keys.
  */
-export const MAX_KEYS_IN_READ = 10_000;
+export const MAX_KEYS_PER_READ = 10_000;
 
 /** How much history a node keeps. A change is compacted once it exceeds any of the limits. */
 export const DEFAULT_HISTORY = {

@@ -84,7 +84,7 @@ export type ErrorCode = keyof typeof ERROR_CODES;
  * The meaning of each error code, for docs/reference/errors.md. It is separate from `ERROR_CODES`, so that bundlers can leave it
  * out of browser builds.
  */
-export const ERROR_MEANINGS = {
+export const ERROR_DESCRIPTIONS = {
   CONFLICT: 'A write condition failed.',
   FENCED: "The write's fencing token is missing or stale.",
   LOCK_LOST: 'The lock or leadership was lost while the withLock callback or the command was running.',

@@ -24,7 +24,7 @@ export const FEATURE_LEVELS: VersionRange = { min: 3, max: 3 };
 export const INITIAL_FEATURE_LEVEL = 3;
 
 /** Returns the Quorate release that introduced a feature level; for example, `0.3` for level 3. */
-export function releaseOfLevel(level: number): string {
+export function releaseForFeatureLevel(level: number): string {
   return `${Math.floor(level / 1000)}.${level % 1000}`;
 }
 
@@ -33,8 +33,8 @@ export function releaseOfLevel(level: number): string {
  * returns a phrase for an error message that names the required release, such as "Quorate 0.3 or later".
  */
 export function describeRequiredRelease(level: number, { min, max }: VersionRange): string | null {
-  if (level > max) return `Quorate ${releaseOfLevel(level)} or later`;
-  return level < min ? `a version of Quorate that still supports ${releaseOfLevel(level)}` : null;
+  if (level > max) return `Quorate ${releaseForFeatureLevel(level)} or later`;
+  return level < min ? `a version of Quorate that still supports ${releaseForFeatureLevel(level)}` : null;
 }
 
 /**

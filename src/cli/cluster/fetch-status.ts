@@ -6,7 +6,7 @@ import type { ClusterReport, NodeReport } from '../../health/report.ts';
 import type { MemberStatus } from '../../admin/status.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { describeFailures, formatEndpoint, parseEndpoints } from '../../wire/names/endpoints.ts';
-import { type Lineage, recoveredClusterAmong } from '../../wire/names/lineage.ts';
+import { type Lineage, findRecoveredCluster } from '../../wire/names/lineage.ts';
 import type { ConnectionSettings } from './connection.ts';
 import { nodeClient } from './node-client.ts';
 
@@ -81,7 +81,7 @@ export function excludeSuperseded(
   const lineages = [...known, ...responses.flatMap(({ status }) => status ?? [])];
   return responses.map((response) => {
     const clusterId = response.status?.clusterId ?? null;
-    const recoveredCluster = recoveredClusterAmong(lineages, clusterId);
+    const recoveredCluster = findRecoveredCluster(lineages, clusterId);
     if (clusterId === null || recoveredCluster === undefined) return response;
     const error = `superseded by recovered cluster ${recoveredCluster.clusterId}`;
     return { client: response.client, status: null, error, otherClusterId: clusterId };

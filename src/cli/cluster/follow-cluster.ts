@@ -1,7 +1,7 @@
 /** Keeps commands away from a cluster that a recovery has replaced, by the rule of the SDK (wire/names/lineage.ts). */
 import { SEED_WAIT_MS } from '../../client/engine/rules/timeouts-and-limits.ts';
 import type { ClusterReport } from '../../health/report.ts';
-import { type Lineage, relationTo, recoveredClusterAmong } from '../../wire/names/lineage.ts';
+import { type Lineage, compareLineage, findRecoveredCluster } from '../../wire/names/lineage.ts';
 import {
   fetchAllStatuses,
   fetchNodeStatus,
@@ -28,7 +28,7 @@ export class ClusterReportPoller {
   }
 
   isReplaced(clusterId: string | null): boolean {
-    return recoveredClusterAmong(this.#known, clusterId) !== undefined;
+    return findRecoveredCluster(this.#known, clusterId) !== undefined;
   }
 
   /** Like `fetchClusterReport`. */
@@ -64,7 +64,7 @@ export class ClusterReportPoller {
     const wanted = [...this.#known.slice(-1), ...given];
     if (wanted.length === 0) return responses;
     return responses.filter(
-      ({ status }) => status === null || wanted.some((each) => relationTo(each, status) !== 'unrelated'),
+      ({ status }) => status === null || wanted.some((each) => compareLineage(each, status) !== 'unrelated'),
     );
   }
 }

@@ -13,7 +13,7 @@ import { QuorateError } from '../../wire/errors.ts';
 import type { Io } from '../terminal/io.ts';
 import { CONNECTION_FIELDS, findContext, type NamedContext, readContexts } from './contexts-file.ts';
 import { applyEnvVariables } from './flags.ts';
-import { loginOfUrl, withoutLogin } from '../../wire/names/endpoints.ts';
+import { credentialsFromUrl, stripUrlCredentials } from '../../wire/names/endpoints.ts';
 import { trimFileValue } from '../../wire/bytes/text-file.ts';
 
 type ConnectionFlags = Partial<NamedContext> & { readonly context?: string; readonly data?: string };
@@ -32,7 +32,7 @@ export async function resolveConnection(command: Command, io: Io): Promise<void>
   const login = logins.find(({ accessToken, user }) => (accessToken ?? user) !== undefined) ?? context;
   const url = given.endpoints ?? context.endpoints;
   const resolved = {
-    endpoints: url === undefined ? undefined : withoutLogin(url),
+    endpoints: url === undefined ? undefined : stripUrlCredentials(url),
     tls: given.tls ?? context.tls,
     accessToken: login.accessToken === undefined ? undefined : trimFileValue(login.accessToken),
     user: login.user === undefined ? undefined : await withPassword(login.user, io),
@@ -43,7 +43,7 @@ export async function resolveConnection(command: Command, io: Io): Promise<void>
 }
 
 function urlLoginOf({ endpoints = '' }: ConnectionFlags): ConnectionFlags {
-  const user = loginOfUrl(endpoints);
+  const user = credentialsFromUrl(endpoints);
   return user === undefined ? {} : { user };
 }
 

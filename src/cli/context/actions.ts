@@ -2,7 +2,7 @@
 import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
 import { QuorateError } from '../../wire/errors.ts';
-import { loginOfUrl, parseEndpoints, withoutLogin } from '../../wire/names/endpoints.ts';
+import { credentialsFromUrl, parseEndpoints, stripUrlCredentials } from '../../wire/names/endpoints.ts';
 import {
   type Contexts,
   contextsPath,
@@ -21,8 +21,8 @@ export async function setContext(
   name: string,
   { endpoints: url, tls, accessToken, user: givenUser }: NamedContext,
 ): Promise<void> {
-  const endpoints = withoutLogin(url);
-  const user = givenUser ?? (accessToken === undefined ? loginOfUrl(url) : undefined);
+  const endpoints = stripUrlCredentials(url);
+  const user = givenUser ?? (accessToken === undefined ? credentialsFromUrl(url) : undefined);
   parseEndpoints(endpoints);
   const context = {
     endpoints,
@@ -56,7 +56,7 @@ export async function removeContext(io: Io, name: string): Promise<void> {
 export async function listContexts(io: Io, out: Output): Promise<void> {
   const { current, contexts } = readContexts(io.env);
   const rows = [...contexts].map(([name, { endpoints: url, tls, accessToken, user }]) => {
-    const endpoints = withoutLogin(url);
+    const endpoints = stripUrlCredentials(url);
     const login = user === undefined ? accessToken && 'token' : `user ${user.split(':')[0]}`;
     const isCurrent = name === current;
     const cells = [name, isCurrent ? 'yes' : 'no', endpoints, tls ?? '-', login ?? '-'];

@@ -16,8 +16,8 @@ import { QuorateError } from '../../wire/errors.ts';
 import { bytesToJson, toPrintableJson } from '../terminal/bytes-to-text.ts';
 import { fileError, readFileHeader } from '../terminal/files.ts';
 import { ENCODING_HINT } from '../terminal/text-input.ts';
-import { rejectOtherKind } from '../../wire/snapshots/file-kinds.ts';
-import { decodeTextFile, encodingOf, type TextEncoding } from '../../wire/bytes/text-file.ts';
+import { rejectWrongFileKind } from '../../wire/snapshots/file-kinds.ts';
+import { decodeTextFile, detectEncoding, type TextEncoding } from '../../wire/bytes/text-file.ts';
 
 export interface KeyLine {
   readonly key: Uint8Array;
@@ -122,7 +122,7 @@ export async function* readKeyLines(
   name: string,
 ): AsyncGenerator<KeyLine | WriteGroupLine> {
   const head = await readFileHeader(file);
-  const encoding = encodingOf(head);
+  const encoding = detectEncoding(head);
   let state: 'empty' | 'keys' | 'in-export' = 'empty';
   let number = 0;
   for await (const bytes of splitLines(file, LINE_BREAKS[encoding])) {
@@ -146,7 +146,7 @@ export async function* readKeyLines(
       }
     } catch (cause) {
       if (QuorateError.is(cause) && cause.code === 'FORMAT_UNSUPPORTED') throw cause;
-      if (state === 'empty') rejectOtherKind(head, name, { kind: 'keys', code: 'INVALID_ARGUMENT' });
+      if (state === 'empty') rejectWrongFileKind(head, name, { kind: 'keys', code: 'INVALID_ARGUMENT' });
       const why = cause instanceof Error ? cause.message : String(cause);
       const details = state === 'empty' ? { hint: FORMAT_HINT } : {};
       throw new QuorateError('INVALID_ARGUMENT', `line ${number}: ${why}`, { cause, details });

@@ -23,7 +23,7 @@ import { resolveEtcdAddress, type EtcdFlags, invalid, quorateEtcdAddress } from 
 import { listExpiringKeys } from './expiring-keys.ts';
 import { ImportChannel } from './import-channel.ts';
 import { ProgressLine } from '../terminal/progress-line.ts';
-import { rejectOtherDataDirectory, rejectOtherKind } from '../../wire/snapshots/file-kinds.ts';
+import { rejectForeignDataDirectory, rejectWrongFileKind } from '../../wire/snapshots/file-kinds.ts';
 
 interface ImportFlags extends EtcdFlags<'from'> {
   readonly fromSnapshot?: string;
@@ -65,7 +65,7 @@ export async function importEtcd(context: MigrationContext, flags: ImportFlags):
 }
 
 async function fromFile(job: ImportJob, path: string, name: string): Promise<MigrationResult> {
-  rejectOtherDataDirectory(path, existsSync);
+  rejectForeignDataDirectory(path, existsSync);
   await using file = await openFile(path);
   if (!(await file.stat()).isFile())
     throw invalid(`${name} is not a file; in an etcd data directory, the database is member/snap/db`);
@@ -74,7 +74,7 @@ async function fromFile(job: ImportJob, path: string, name: string): Promise<Mig
     return await importSnapshot(job, file.fd, name);
   } catch (error) {
     if (QuorateError.is(error) && error.code === 'FORMAT_UNSUPPORTED')
-      rejectOtherKind(await readFileHeader(path), name, { kind: 'etcdSnapshot' });
+      rejectWrongFileKind(await readFileHeader(path), name, { kind: 'etcdSnapshot' });
     throw error;
   }
 }

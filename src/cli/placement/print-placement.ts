@@ -1,9 +1,9 @@
 /** Prints a placement with one row for each zone. */
 import {
   formatPlacement,
-  LAST_ZONE_LOSS_TEXT,
+  LAST_ZONE_LOSS_MESSAGE,
   type Placement,
-  ZONE_LOSS_TEXTS,
+  ZONE_LOSS_MESSAGES,
   zoneLosses,
 } from '../../wire/names/zones.ts';
 import type { MemberStatus } from '../../admin/status.ts';
@@ -49,7 +49,7 @@ export async function printPlacement(
         zone ?? '-',
         voters.map((id) => (id === leader ? `${id} (leader)` : id)).join(', ') || '-',
         replicas.join(', ') || '-',
-        share === null ? '-' : zones.length === 1 ? LAST_ZONE_LOSS_TEXT : ZONE_LOSS_TEXTS[share],
+        share === null ? '-' : zones.length === 1 ? LAST_ZONE_LOSS_MESSAGE : ZONE_LOSS_MESSAGES[share],
       ],
     })),
     Number.POSITIVE_INFINITY,

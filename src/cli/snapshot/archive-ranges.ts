@@ -16,7 +16,7 @@ import type { BackupSource } from '../../server/restore/backups/new-cluster.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { Output, OutputRow } from '../terminal/output.ts';
 import type { ProgressLine } from '../terminal/progress-line.ts';
-import { rejectOtherDataDirectory } from '../../wire/snapshots/file-kinds.ts';
+import { rejectForeignDataDirectory } from '../../wire/snapshots/file-kinds.ts';
 
 /** A restored state that is older than its target by more than this gets a warning. */
 const USUAL_LAG_MS = 5_000;
@@ -32,7 +32,7 @@ export async function verifyArchive(out: Output, dir: string, interrupt: AbortSi
   const corruption = corruptionError(catalog.corruption, hint);
   if (corruption !== null) throw corruption;
   if (ranges.length > 0) return;
-  rejectOtherDataDirectory(dir, existsSync);
+  rejectForeignDataDirectory(dir, existsSync);
   throw new QuorateError('INVALID_ARGUMENT', `${dir} has no snapshot`, {
     details: { hint: 'specify a directory written by quorate snapshot save --every, or a snapshot file' },
   });
@@ -76,7 +76,7 @@ export function archiveSource(
     }).catch(async (error: unknown) => {
       const isRejected = QuorateError.is(error) && error.code === 'INVALID_ARGUMENT';
       if (isRejected && filterFilesByKind(await dir.list(), 'snapshot').length === 0)
-        rejectOtherDataDirectory(location.path, existsSync);
+        rejectForeignDataDirectory(location.path, existsSync);
       throw error;
     });
     const { machine, clusterId, receivedAtMs } = point;

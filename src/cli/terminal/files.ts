@@ -8,7 +8,7 @@ import { pipeline } from 'node:stream/promises';
 import { deleteAtExit } from '../../server/restore/backups/delete-at-exit.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { type Io, readAll } from './io.ts';
-import { HEAD_BYTES, rejectOtherDataDirectory } from '../../wire/snapshots/file-kinds.ts';
+import { HEAD_BYTES, rejectForeignDataDirectory } from '../../wire/snapshots/file-kinds.ts';
 
 /**
  * Calls `use` with the path of a file that can be read more than once. Standard input (`-`) and named pipes are first
@@ -44,7 +44,7 @@ export function inputName(name: string): string {
 /** Returns enough of a file to tell its kind. Rejects with INVALID_ARGUMENT. */
 export async function readFileHeader(file: string): Promise<Uint8Array> {
   return await readAll(createReadStream(file, { end: HEAD_BYTES - 1 })).catch((cause: unknown) => {
-    rejectOtherDataDirectory(file, existsSync);
+    rejectForeignDataDirectory(file, existsSync);
     throw fileError('INVALID_ARGUMENT', `${file} cannot be read`, cause);
   });
 }

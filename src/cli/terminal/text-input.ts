@@ -1,6 +1,6 @@
 /** Reads text from the files that a command line names, and from standard input. */
 import { createReadStream, existsSync } from 'node:fs';
-import { rejectOtherDataDirectory, rejectOtherKind } from '../../wire/snapshots/file-kinds.ts';
+import { rejectForeignDataDirectory, rejectWrongFileKind } from '../../wire/snapshots/file-kinds.ts';
 import { decodeTextFile, trimFileValue } from '../../wire/bytes/text-file.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { fileError } from './files.ts';
@@ -13,11 +13,11 @@ const MAX_TEXT_BYTES = 128 * 1024 * 1024;
 /** Returns the bytes of a text file. `what` names its content in errors. */
 export async function readTextBytes(file: string, what: string): Promise<Uint8Array> {
   const bytes = await readAll(createReadStream(file, { end: MAX_TEXT_BYTES })).catch((cause: unknown) => {
-    rejectOtherDataDirectory(file, existsSync);
+    rejectForeignDataDirectory(file, existsSync);
     throw fileError('INVALID_ARGUMENT', `${what} cannot be read`, cause);
   });
   if (bytes.length <= MAX_TEXT_BYTES) return bytes;
-  rejectOtherKind(bytes, file, { code: 'INVALID_ARGUMENT' });
+  rejectWrongFileKind(bytes, file, { code: 'INVALID_ARGUMENT' });
   throw new QuorateError('INVALID_ARGUMENT', `${file} exceeds ${MAX_TEXT_BYTES} bytes`);
 }
 
@@ -32,7 +32,7 @@ export function parseText<Parsed>(
     if (text !== null) return parse(text);
     throw new QuorateError('INVALID_ARGUMENT', `${name} is not UTF-8`, { details: { hint: encodingHint } });
   } catch (error) {
-    rejectOtherKind(bytes, name, { code: 'INVALID_ARGUMENT' });
+    rejectWrongFileKind(bytes, name, { code: 'INVALID_ARGUMENT' });
     throw error;
   }
 }

@@ -12,7 +12,7 @@ import type { Millis } from '../../base/clock.ts';
 import type { ServerMessage, Topology } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { errorFromFailedMessage } from '../../wire/failure-to-error.ts';
-import { relationTo } from '../../wire/names/lineage.ts';
+import { compareLineage } from '../../wire/names/lineage.ts';
 import { CLIENT_PROTOCOL } from '../../wire/versions.ts';
 import { ClusterView, hasConflictingLeaders, reportedLeader, memberIdsByAddress } from './cluster-view.ts';
 import { EndpointState, isPermanentRejection } from './state/endpoint.ts';
@@ -187,7 +187,7 @@ export class ConnectionPool {
     if (endpoint.phase.kind === 'open') {
       return this.drop(connection, protocolViolation(endpoint.phase.link, 'sent a duplicate handshake'), now);
     }
-    const relation = relationTo(this.view, welcome);
+    const relation = compareLineage(this.view, welcome);
     if (relation === 'replaced') return this.drop(connection, clusterReplacedError(), now);
     if (relation === 'recoveredCluster') {
       for (const link of this.#links) this.drop(link.connection, clusterReplacedError(), now);

@@ -1,5 +1,5 @@
 import type { Fence, Operation } from '../../wire/messages/client-protocol.ts';
-import { MAX_KEYS_IN_READ } from '../../wire/defaults.ts';
+import { MAX_KEYS_PER_READ } from '../../wire/defaults.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { isReadOnly } from '../../wire/operations/txn-check.ts';
 import type { RequestSender } from '../requests/request-sender.ts';
@@ -383,8 +383,8 @@ export class Keyspace<In = Value, Out = Decoded<In>> {
 }
 
 function checkKeyCount<K>(keys: readonly K[]): readonly K[] {
-  if (keys.length <= MAX_KEYS_IN_READ) return keys;
-  const message = `read too large: ${keys.length} keys, limit ${MAX_KEYS_IN_READ}`;
+  if (keys.length <= MAX_KEYS_PER_READ) return keys;
+  const message = `read too large: ${keys.length} keys, limit ${MAX_KEYS_PER_READ}`;
   throw new QuorateError('REQUEST_TOO_LARGE', message);
 }
 

@@ -2,7 +2,7 @@
 import { buildClusterReport, currentMembers, NO_RESPONSE } from '../../health/report.ts';
 import type { ClusterReport, NodeReport } from '../../health/report.ts';
 import { isConnectedTo, type NodeStatus } from '../../admin/status.ts';
-import { type Lineage, relationTo } from '../../wire/names/lineage.ts';
+import { type Lineage, compareLineage } from '../../wire/names/lineage.ts';
 
 /**
  * Why the page has no status from a node. `unreachable`: the connection fails. `late`: the node does not respond in time.
@@ -100,7 +100,7 @@ export class ClusterTracker {
   /** Records a status from the node that served the page, and thereby learns that node's ID. */
   recordHomeStatus(report: NodeStatus, now: number, requestTime?: NodeReport['requestTime']): void {
     this.#home = report.id;
-    if (this.#followed.clusterId === null || relationTo(this.#followed, report) === 'unrelated')
+    if (this.#followed.clusterId === null || compareLineage(this.#followed, report) === 'unrelated')
       this.#followed = report;
     this.#failure = null;
     this.recordStatus(report.id, report, now, requestTime);
@@ -108,7 +108,7 @@ export class ClusterTracker {
 
   /** Whether the status comes from another cluster than the one that the page shows. */
   isOtherCluster(report: NodeStatus): boolean {
-    return relationTo(this.#followed, report) !== 'same';
+    return compareLineage(this.#followed, report) !== 'same';
   }
 
   /** Switches to a recovered cluster, and forgets what the nodes of the replaced cluster have reported. */
@@ -120,7 +120,7 @@ export class ClusterTracker {
   }
 
   recordStatus(id: string, report: NodeStatus, now: number, requestTime?: NodeReport['requestTime']): void {
-    if (relationTo(this.#followed, report) === 'recoveredCluster') this.#follow(report);
+    if (compareLineage(this.#followed, report) === 'recoveredCluster') this.#follow(report);
     if (this.isOtherCluster(report))
       return this.recordFailure(id, 'rejecting', now, report.clusterId ?? undefined);
     const received = { report, now, requestTime };

@@ -15,7 +15,7 @@ import { computeMemoryAllocation } from './memory-allocation.ts';
 import * as memory from './memory-limits.ts';
 import { SETTINGS } from './setting-definitions.ts';
 import { decodeTextFile } from '../../wire/bytes/text-file.ts';
-import { rejectOtherKind } from '../../wire/snapshots/file-kinds.ts';
+import { rejectWrongFileKind } from '../../wire/snapshots/file-kinds.ts';
 
 export interface ResolvedSettings {
   readonly settings: NodeSettings;
@@ -108,7 +108,7 @@ export async function readSettingsFile(path: string): Promise<SettingsFile> {
     if (decoded === null) throw new Error('the encoding is neither UTF-8 nor UTF-16 with a byte order mark');
     return { path, content: JSON.parse(decoded) };
   } catch (cause) {
-    rejectOtherKind(bytes, path, { code: 'CONFIG_INVALID' });
+    rejectWrongFileKind(bytes, path, { code: 'CONFIG_INVALID' });
     // A file may be cut off within a character.
     const text = decoded ?? bytes.toString('latin1');
     const why = messageOf(cause);

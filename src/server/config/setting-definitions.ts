@@ -9,7 +9,7 @@ import {
   DEFAULT_CLIENT_PORT,
   DEFAULT_HISTORY,
   DEFAULT_LIMITS,
-  MAX_KEYS_IN_READ,
+  MAX_KEYS_PER_READ,
   REQUEST_BYTES_HARD_LIMIT,
   TLS_FILES,
 } from '../../wire/defaults.ts';
@@ -290,7 +290,7 @@ const TABLE = {
   },
   /** Maximum number of records per scan page. */
   maxPageRecords: {
-    kind: kinds.integer('count', 1, MAX_KEYS_IN_READ),
+    kind: kinds.integer('count', 1, MAX_KEYS_PER_READ),
     group: 'limits',
     about: 'Maximum number of records per scan page. While a page is read, other requests wait.',
     fallback: { type: 'value', value: DEFAULT_LIMITS.maxPageRecords },

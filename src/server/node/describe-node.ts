@@ -7,7 +7,7 @@ import type { RaftStatus } from '../../raft/status.ts';
 import type { IdentityRecord, Run } from '../../storage/index.ts';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
 import { nodeNameOf } from '../../wire/names/member-id.ts';
-import { releaseOfLevel } from '../../wire/versions.ts';
+import { releaseForFeatureLevel } from '../../wire/versions.ts';
 import { configuredMembers, type MemberInfo } from '../cluster/members/member-list.ts';
 import { sharedSettings } from '../cluster/members/link-options.ts';
 import type { Peers } from '../cluster/peers.ts';
@@ -186,7 +186,7 @@ function recentPast(
 
 function featureLevelOf({ identity, peers }: StatusSources): string | null {
   const isMember = (identity?.genesis ?? null) !== null;
-  return isMember && peers !== null ? releaseOfLevel(peers.members.level) : null;
+  return isMember && peers !== null ? releaseForFeatureLevel(peers.members.level) : null;
 }
 
 function accessStatus({ state, needsLogin }: Pick<NodeAccess, 'state' | 'needsLogin'>): NodeStatus['access'] {

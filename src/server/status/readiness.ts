@@ -6,7 +6,7 @@ import { membersOf } from '../../raft/members/quorum.ts';
 import { nodeNameOf } from '../../wire/names/member-id.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { NodeStatus } from '../../admin/status.ts';
-import { mayLackVote } from '../../wire/names/registrations.ts';
+import { canRemainNonVoter } from '../../wire/names/registrations.ts';
 import { probeFailure } from './phases.ts';
 
 export type Readiness = Pick<
@@ -110,7 +110,8 @@ export function isCommittedVoter(raft: Pick<Raft, 'status' | 'membershipAt'>): b
 export function isReplicaEligible(raft: Pick<Raft, 'status' | 'membershipAt'>): boolean {
   const { id, membership: latest, committed } = raft.status();
   const { membership } = raft.membershipAt(committed);
-  if (!mayLackVote(membership, id) || ![...latest.voters, ...latest.learners].includes(id)) return false;
+  if (!canRemainNonVoter(membership, id) || ![...latest.voters, ...latest.learners].includes(id))
+    return false;
   const namesakes = membersOf(membership).filter((member) => nodeNameOf(member) === nodeNameOf(id));
   return namesakes.length === 1 && namesakes[0] === id;
 }

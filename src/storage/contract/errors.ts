@@ -4,7 +4,7 @@ import { QuorateError } from '../../wire/errors.ts';
 import {
   INITIAL_FEATURE_LEVEL,
   describeRequiredRelease,
-  releaseOfLevel,
+  releaseForFeatureLevel,
   type VersionRange,
 } from '../../wire/versions.ts';
 
@@ -47,7 +47,7 @@ export function assertFeatureLevel(
   if (needed === null) return;
   throw new QuorateError(
     'FORMAT_UNSUPPORTED',
-    `${what} has feature level ${releaseOfLevel(level)}, which this version does not support`,
+    `${what} has feature level ${releaseForFeatureLevel(level)}, which this version does not support`,
     { details: { hint: `Start ${needed}; nothing was changed.` } },
   );
 }

@@ -34,7 +34,7 @@ import {
   INITIAL_FEATURE_LEVEL,
   negotiateVersion,
   describeRequiredRelease,
-  releaseOfLevel,
+  releaseForFeatureLevel,
   type VersionRange,
 } from '../../wire/versions.ts';
 
@@ -148,7 +148,7 @@ function featureLevelRangeOf({ minLevel: min, maxLevel: max }: PeerIdentity): Ve
 }
 
 function formatLevelRange({ min, max }: VersionRange): string {
-  return `${releaseOfLevel(min)} to ${releaseOfLevel(max)}`;
+  return `${releaseForFeatureLevel(min)} to ${releaseForFeatureLevel(max)}`;
 }
 
 export function checkCommonFeatureLevel(
@@ -174,7 +174,7 @@ function checkClusterFeatureLevel(
   if (needed === null) return null;
   return handshakeRejection(
     'FORMAT_UNSUPPORTED',
-    `cluster "${self.clusterName}" has feature level ${releaseOfLevel(level)}, which ${other.nodeId} does not support`,
+    `cluster "${self.clusterName}" has feature level ${releaseForFeatureLevel(level)}, which ${other.nodeId} does not support`,
     `run ${needed} on ${other.nodeId}`,
   );
 }

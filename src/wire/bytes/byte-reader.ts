@@ -3,7 +3,7 @@ import { UINT53_BYTES, uint53FromHalves } from './uint53.ts';
 const NOTHING = new Uint8Array(0);
 
 /** Stands in place of the 2-byte length of a key that has this many bytes or more. A 4-byte length follows. */
-export const LONG_KEY = 0xffff;
+export const LONG_KEY_MARKER = 0xffff;
 
 /**
  * Reads binary fields in order. A read past the end returns zero or empty bytes instead of throwing, so the caller
@@ -68,13 +68,13 @@ export class ByteReader {
     return this.#readBytes(this.byte());
   }
 
-  /** Reads a byte string that is prefixed with a 2-byte length, or with `LONG_KEY` and a 4-byte length. */
+  /** Reads a byte string that is prefixed with a 2-byte length, or with `LONG_KEY_MARKER` and a 4-byte length. */
   key(): Uint8Array {
     const length = this.uint16();
-    if (length < LONG_KEY) return this.#readBytes(length);
+    if (length < LONG_KEY_MARKER) return this.#readBytes(length);
     const key = this.bytes32();
     // Reject the long form of a short key, so that every key has one encoding.
-    this.#isTruncated ||= key.length < LONG_KEY;
+    this.#isTruncated ||= key.length < LONG_KEY_MARKER;
     return key;
   }
 

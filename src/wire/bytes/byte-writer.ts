@@ -1,6 +1,6 @@
 import type { Bytes } from '../../kv/contract/operation-and-query-types.ts';
 import { allocate } from './allocate.ts';
-import { LONG_KEY } from './byte-reader.ts';
+import { LONG_KEY_MARKER } from './byte-reader.ts';
 import { QuorateError } from '../errors.ts';
 import { setUint53, UINT53_BYTES } from './uint53.ts';
 
@@ -58,8 +58,8 @@ export class ByteWriter {
   }
 
   key(key: Bytes): void {
-    this.length16(Math.min(key.length, LONG_KEY));
-    if (key.length >= LONG_KEY) this.value(key);
+    this.length16(Math.min(key.length, LONG_KEY_MARKER));
+    if (key.length >= LONG_KEY_MARKER) this.value(key);
     else this.#append(key);
   }
 

@@ -4,7 +4,7 @@ import { lenientDecoder, strictDecoder } from './text-coders.ts';
 export type TextEncoding = 'utf-8' | 'utf-16le' | 'utf-16be';
 
 /** Returns the encoding of a file that begins with `head`. UTF-16 needs a byte order mark, as PowerShell writes it. */
-export function encodingOf([first, second]: Uint8Array): TextEncoding {
+export function detectEncoding([first, second]: Uint8Array): TextEncoding {
   if (first === 0xff && second === 0xfe) return 'utf-16le';
   return first === 0xfe && second === 0xff ? 'utf-16be' : 'utf-8';
 }
@@ -13,7 +13,10 @@ export function encodingOf([first, second]: Uint8Array): TextEncoding {
  * Decodes a file, or a line of a file with this `encoding`. The result has no byte order mark, and its lines end with
  * `\n`. Returns null if the bytes are not text: a replaced character would silently change a key or a password.
  */
-export function decodeTextFile(bytes: Uint8Array, encoding: TextEncoding = encodingOf(bytes)): string | null {
+export function decodeTextFile(
+  bytes: Uint8Array,
+  encoding: TextEncoding = detectEncoding(bytes),
+): string | null {
   try {
     const decoder = encoding === 'utf-8' ? strictDecoder : new TextDecoder(encoding, { fatal: true });
     const text = decoder.decode(bytes);

@@ -60,7 +60,10 @@ const REQUEST_HEADER_BYTES = 8 + 8 + 4 + 4;
  * Limits that accept any size, for decoding log entries. An operation's sizes were checked before it entered the log,
  * and the configured limits may have changed since.
  */
-export const ANY_SIZE = { maxKeyBytes: Number.MAX_SAFE_INTEGER, maxValueBytes: Number.MAX_SAFE_INTEGER };
+export const NO_SIZE_LIMITS = {
+  maxKeyBytes: Number.MAX_SAFE_INTEGER,
+  maxValueBytes: Number.MAX_SAFE_INTEGER,
+};
 
 /**
  * Returns an upper bound for the bytes that the request adds to a log entry. The result includes the client's name,
@@ -160,7 +163,7 @@ export function decodeEnvelope(data: Uint8Array): Envelope {
     const operationAt = at + REQUEST_HEADER_BYTES;
     const end = operationAt + view.getUint32(at + 20);
     if (end > data.length) throw new Error(`batched request ${ordinal} is truncated`);
-    const decoded = decodeOperationWithAck(data, ANY_SIZE, operationAt, end);
+    const decoded = decodeOperationWithAck(data, NO_SIZE_LIMITS, operationAt, end);
     if (!decoded.ok) throw new Error(`batched request ${ordinal}: ${decoded.message}`);
     const { ackDistance, operation } = decoded.value;
     const sequence = readUint53OrThrow(view, at + 8);

@@ -20,7 +20,7 @@ import type {
   ForwardResult,
   Genesis,
   InitialVoter,
-  ClusterInitObjection,
+  ClusterInitRejection,
   LogTail,
   NamedAddress,
   PeerMessage,
@@ -178,8 +178,8 @@ const genesis: Shape<Genesis> = {
   },
 };
 
-const initObjection = record<ClusterInitObjection>({
-  reason: enumShape<ClusterInitObjection['reason']>('cluster', 'unlinked', 'young'),
+const initObjection = record<ClusterInitRejection>({
+  reason: enumShape<ClusterInitRejection['reason']>('cluster', 'unlinked', 'young'),
   nodes: list(name),
 });
 

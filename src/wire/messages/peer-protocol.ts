@@ -136,7 +136,7 @@ export type PeerMessage =
 export type ClusterInitMessage =
   /** Asks whether the receiver objects to a new cluster. It must object if it has run for less than `minUptimeMs`. */
   | { readonly type: 'initPoll'; readonly round: number; readonly minUptimeMs: number }
-  | { readonly type: 'initResponse'; readonly round: number; readonly objection: ClusterInitObjection | null }
+  | { readonly type: 'initResponse'; readonly round: number; readonly objection: ClusterInitRejection | null }
   /** Tells the node with the smallest id that none of these data directories has objected. */
   | {
       readonly type: 'initAgreed';
@@ -151,7 +151,7 @@ export type ClusterInitMessage =
  *   unlinked   the node is not connected to `nodes`
  *   young      the node has only just started, so the members of an existing cluster may not have reached it yet
  */
-export interface ClusterInitObjection {
+export interface ClusterInitRejection {
   readonly reason: 'cluster' | 'unlinked' | 'young';
   readonly nodes: readonly string[];
 }

@@ -22,7 +22,7 @@ import type {
 import { type OpName, type ResponseFieldTypes, type ResponseOf, SPECS } from '../../ops/index.ts';
 import { QUERY_SPECS, type QueryFields, type QueryName } from '../../ops/queries.ts';
 import type { QueryFieldTypes } from '../../ops/query-spec.ts';
-import { MAX_KEYS_IN_READ } from '../defaults.ts';
+import { MAX_KEYS_PER_READ } from '../defaults.ts';
 import { isErrorCode, QuorateError } from '../errors.ts';
 import type { ErrorCode, ErrorDetails, Outcome } from '../errors.ts';
 import { decodeOperation, encodeOperation } from '../operations/operation-codec.ts';
@@ -51,7 +51,7 @@ export const count: Shape<number> = integer();
 export const name: Shape<string> = text(256);
 
 /** Limits that accept any size while decoding. The receiving node checks its own limits afterwards. */
-const ANY_SIZE = { maxKeyBytes: Infinity, maxValueBytes: Infinity };
+const NO_SIZE_LIMITS = { maxKeyBytes: Infinity, maxValueBytes: Infinity };
 
 const MAX_FREE_TEXT_LENGTH = 4_096;
 
@@ -136,7 +136,7 @@ export const kvRecord: Shape<KvRecord> = record<KvRecord>({
  * The keys of a get. The decoder keeps at most one key more than the limit and skips the rest. That extra key lets the
  * node detect and reject an overlong list.
  */
-const keys = list(bytes, MAX_KEYS_IN_READ + 1);
+const keys = list(bytes, MAX_KEYS_PER_READ + 1);
 const get = { tag: 1, fields: { keys } };
 const scan = {
   tag: 2,
@@ -158,7 +158,7 @@ const historical = { tag: 3, fields: { revision: count, read: getOrScan, filter 
 
 /** Decodes a transaction that only reads. */
 export function decodeReadTxn(encoded: Uint8Array): ReadTxn {
-  const decoded = decodeOperation(encoded, ANY_SIZE);
+  const decoded = decodeOperation(encoded, NO_SIZE_LIMITS);
   if (!decoded.ok)
     throw new SchemaMismatchError(decoded.message, {
       cause: new QuorateError(decoded.code, decoded.message),

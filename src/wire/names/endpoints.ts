@@ -20,12 +20,12 @@ export function hasTlsScheme(url: string): boolean {
 /** The scheme and the login of a URL. The login extends to the last @, so that no part of a password counts as a host. */
 const LOGIN = /^([^:@]*:\/\/)?(.*)@/su;
 
-export function withoutLogin(url: string): string {
+export function stripUrlCredentials(url: string): string {
   return url.replace(LOGIN, '$1');
 }
 
 /** Returns the login of a URL such as `quorate://ann:secret@a,b` as `NAME` or `NAME:PASSWORD`, with its escapes decoded. */
-export function loginOfUrl(url: string): string | undefined {
+export function credentialsFromUrl(url: string): string | undefined {
   const login = LOGIN.exec(url)?.[2];
   try {
     return login === undefined ? undefined : decodeURIComponent(login);

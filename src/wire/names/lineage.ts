@@ -11,7 +11,7 @@ export interface Lineage {
 }
 
 /** Returns what `other` is to a client of `ours`. A missing id contradicts nothing, and counts as the same. */
-export function relationTo(
+export function compareLineage(
   ours: Lineage,
   other: Lineage,
 ): 'same' | 'recoveredCluster' | 'replaced' | 'unrelated' {
@@ -22,9 +22,9 @@ export function relationTo(
 }
 
 /** Returns one of the `known` clusters that has replaced the cluster with this id. */
-export function recoveredClusterAmong(
+export function findRecoveredCluster(
   known: readonly Lineage[],
   clusterId: string | null,
 ): Lineage | undefined {
-  return known.find((each) => relationTo(each, { clusterId, originalClusters: [] }) === 'replaced');
+  return known.find((each) => compareLineage(each, { clusterId, originalClusters: [] }) === 'replaced');
 }

@@ -11,17 +11,20 @@ const PEER_URL = /^https?:\/\/(?:[^/?#@]*@)?([^/?#@]+:\d+)(?:[?#].*)?$/u;
 const NUMBER = /^[1-9a-f][0-9a-f]{0,15}$/u;
 
 /** Returns the `host:port` of a URL such as `http://10.0.0.4:2380`, in lower case; null if it has another form. */
-export function addressOfPeerUrl(url: string): string | null {
+export function addressFromPeerUrl(url: string): string | null {
   return STORABLE.test(url) ? (PEER_URL.exec(url)?.[1]?.toLowerCase() ?? null) : null;
 }
 
 /** Whether one of the URLs has this `host:port`. Host names are compared as text, and are not resolved. */
 export function hasAddress({ peerUrls }: Pick<Registration, 'peerUrls'>, address: string): boolean {
-  return peerUrls.some((url) => addressOfPeerUrl(url) === address.toLowerCase());
+  return peerUrls.some((url) => addressFromPeerUrl(url) === address.toLowerCase());
 }
 
 /** Returns the registration that a node with this peer address may claim. */
-export function unclaimedAt({ registrations = [] }: Membership, address: string): Registration | undefined {
+export function findUnclaimedRegistration(
+  { registrations = [] }: Membership,
+  address: string,
+): Registration | undefined {
   return registrations.find((each) => each.name === null && hasAddress(each, address));
 }
 
@@ -31,7 +34,7 @@ export function awaitsPromotion({ registrations = [] }: Membership, id: MemberId
 }
 
 /** Whether the member, if it has no vote, is a replica: it does not become a voter merely by catching up. */
-export function mayLackVote(membership: Membership, id: MemberId): boolean {
+export function canRemainNonVoter(membership: Membership, id: MemberId): boolean {
   return membership.placement !== undefined || awaitsPromotion(membership, id);
 }
 
@@ -57,7 +60,7 @@ export function areWellFormedRegistrations(all: readonly Registration[]): boolea
         number > (all[at - 1]?.number ?? '') &&
         (name === null ? peerUrls.length > 0 : name !== '') &&
         peerUrls.length <= MAX_PEER_URLS &&
-        peerUrls.every((url) => addressOfPeerUrl(url) !== null),
+        peerUrls.every((url) => addressFromPeerUrl(url) !== null),
     )
   );
 }

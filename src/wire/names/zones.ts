@@ -24,14 +24,14 @@ export interface ZoneLoss extends ZoneCount {
 }
 
 /** What the loss of a zone means, as a clause for tables and messages. */
-export const ZONE_LOSS_TEXTS: Readonly<Record<VoterShare, string>> = {
+export const ZONE_LOSS_MESSAGES: Readonly<Record<VoterShare, string>> = {
   minority: 'the cluster stays available; no data loss',
   half: 'quorum loss; quorate recover preserves all writes',
   majority: 'quorum loss; quorate recover may lose recent writes',
 };
 
 /** What the loss of the only zone means. */
-export const LAST_ZONE_LOSS_TEXT = 'all nodes are lost; restore from a backup';
+export const LAST_ZONE_LOSS_MESSAGE = 'all nodes are lost; restore from a backup';
 
 export function voterShare(count: number, total: number): VoterShare {
   if (2 * count === total) return 'half';

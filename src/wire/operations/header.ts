@@ -30,7 +30,7 @@ const TYPE_OF_TAG: (OpName | undefined)[] = [];
 for (const type of Object.keys(OPS).filter((name): name is OpName => name in OPS))
   TYPE_OF_TAG[OPS[type].tag] = type;
 
-export function operationTypeOfTag(tag: number): OpName | undefined {
+export function operationTypeFromTag(tag: number): OpName | undefined {
   return TYPE_OF_TAG[tag];
 }
 

@@ -21,7 +21,7 @@ import { checkKeyLength, checkValueSize, decodeFailure } from './decode-result.t
 import type { Decoded, OperationLimits } from './decode-result.ts';
 import { INVALID_FLAGS, readFields } from './field-readers.ts';
 import { writeFields } from './field-writers.ts';
-import { FLAGS_OFFSET, FORMAT, HEADER_BYTES, operationTypeOfTag } from './header.ts';
+import { FLAGS_OFFSET, FORMAT, HEADER_BYTES, operationTypeFromTag } from './header.ts';
 import { decodeTxn } from './txn-codec.ts';
 import { TxnDecodeBudget } from './txn-decode-budget.ts';
 import { isBytes } from '../bytes/is-bytes.ts';
@@ -96,7 +96,7 @@ export function readOperation(
   const format = reader.byte();
   if (format !== FORMAT) return decodeFailure('INVALID_ARGUMENT', `unknown operation format ${format}`);
   const tag = reader.byte();
-  const type = operationTypeOfTag(tag);
+  const type = operationTypeFromTag(tag);
   if (type === undefined) return decodeFailure('INVALID_ARGUMENT', `unknown operation kind ${tag}`);
   const flags = reader.byte();
   const conditions = decodeConditions(reader);

@@ -3,7 +3,7 @@
  * own parser has rejected the file, so a wrong guess never rejects a valid one.
  */
 import { shellQuote } from '../bytes/printable.ts';
-import { encodingOf } from '../bytes/text-file.ts';
+import { detectEncoding } from '../bytes/text-file.ts';
 import { QuorateError } from '../errors.ts';
 
 /** A kind is recognized by this many bytes at the beginning of a file. */
@@ -135,7 +135,7 @@ interface Expectation {
 }
 
 /** Throws an error that says what to do with the file, if `bytes` are the beginning of another known kind. */
-export function rejectOtherKind(bytes: Uint8Array, name: string, { kind, code }: Expectation): void {
+export function rejectWrongFileKind(bytes: Uint8Array, name: string, { kind, code }: Expectation): void {
   const found = kindOf(bytes.subarray(0, HEAD_BYTES));
   if (found === undefined || (kind !== undefined && found === KINDS[kind])) return;
   throw new QuorateError(code ?? 'FORMAT_UNSUPPORTED', `${name} is ${found.is}`, {
@@ -145,14 +145,14 @@ export function rejectOtherKind(bytes: Uint8Array, name: string, { kind, code }:
 
 function kindOf(head: Uint8Array): FileKind | undefined {
   const hex = Array.from(head, (byte) => byte.toString(16).padStart(2, '0')).join('');
-  const text = new TextDecoder(encodingOf(head)).decode(head);
+  const text = new TextDecoder(detectEncoding(head)).decode(head);
   return Object.values<FileKind>(KINDS).find(({ begins }) =>
     'hex' in begins ? begins.hex.test(hex) : begins.text.test(text),
   );
 }
 
 /** Throws an error that says what to do with the directory, if another store keeps its data there. */
-export function rejectOtherDataDirectory(dir: string, exists: (file: string) => boolean): void {
+export function rejectForeignDataDirectory(dir: string, exists: (file: string) => boolean): void {
   const find = (...names: readonly string[]): string | undefined =>
     names.map((name) => `${dir.replace(/\/$/u, '')}/${name}`).find((file) => exists(file));
   const reject = (store: string, hint: string): never => {

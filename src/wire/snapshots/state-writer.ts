@@ -15,7 +15,7 @@ import type { Lifetime } from '../../ops/records.ts';
 import { QuorateError } from '../errors.ts';
 import { packFrame } from '../frames/frame.ts';
 import { FORMAT, IMPORT_PHASES, storedResponse, KIND, LENGTH_BYTES, MAX_ROW_BYTES } from './state-codec.ts';
-import { LONG_KEY } from '../bytes/byte-reader.ts';
+import { LONG_KEY_MARKER } from '../bytes/byte-reader.ts';
 import { setUint53, UINT53_BYTES } from '../bytes/uint53.ts';
 import { encoder } from '../bytes/text-coders.ts';
 
@@ -167,7 +167,7 @@ export class StateRowWriter {
   }
 
   #writeKey(key: Bytes): void {
-    if (key.length >= LONG_KEY) throw unwritable(`a key of ${key.length} bytes`);
+    if (key.length >= LONG_KEY_MARKER) throw unwritable(`a key of ${key.length} bytes`);
     this.#view.setUint16(this.#filled, key.length);
     this.#filled += 2;
     this.#buffer.set(key, this.#filled);

@@ -5,8 +5,8 @@ const built = async (name) => await import(new URL(`../../../dist/${name}.js`, i
 
 /** Returns the highest feature level of the built package, such as `0.3`. @returns {Promise<string>} */
 export async function builtLevel() {
-  const { FEATURE_LEVELS, releaseOfLevel } = await built('wire/versions');
-  return releaseOfLevel(FEATURE_LEVELS.max);
+  const { FEATURE_LEVELS, releaseForFeatureLevel } = await built('wire/versions');
+  return releaseForFeatureLevel(FEATURE_LEVELS.max);
 }
 
 export async function formatTables() {

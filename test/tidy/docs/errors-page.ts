@@ -1,4 +1,4 @@
-import { ERROR_CODES, ERROR_MEANINGS, isErrorCode } from '../../../src/wire/errors.ts';
+import { ERROR_CODES, ERROR_DESCRIPTIONS, isErrorCode } from '../../../src/wire/errors.ts';
 import { markdownTable } from './markdown-table.ts';
 
 /** Generates docs/reference/errors.md. Its text is here, and its table comes from the code. */
@@ -6,7 +6,7 @@ export function errorsPage(): string {
   const names = Object.keys(ERROR_CODES).filter(isErrorCode);
   const codes = names.map((code) => {
     const { retryable, outcome } = ERROR_CODES[code];
-    return [`\`${code}\``, retryable ? 'yes' : 'no', outcome, ERROR_MEANINGS[code]];
+    return [`\`${code}\``, retryable ? 'yes' : 'no', outcome, ERROR_DESCRIPTIONS[code]];
   });
   return [
     ABOUT,

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { ERROR_CODES, ERROR_MEANINGS, isErrorCode, QuorateError } from '../../../src/wire/errors.ts';
+import { ERROR_CODES, ERROR_DESCRIPTIONS, isErrorCode, QuorateError } from '../../../src/wire/errors.ts';
 import { errorFromFailedMessage, errorFromFailure } from '../../../src/wire/failure-to-error.ts';
 import { SERVER_MESSAGES } from './samples.ts';
 
@@ -21,10 +21,13 @@ describe('the table of error codes', () => {
     expect(Object.keys(ERROR_CODES).toSorted()).toEqual(FIXED.toSorted());
   });
 
-  it.each(Object.entries(ERROR_MEANINGS))('%s describes in one sentence what happened', (code, meaning) => {
-    expect(code).toMatch(/^[A-Z]+(?:_[A-Z]+)*$/u);
-    expect(meaning).toMatch(/^[A-Z].{15,100}[^.]\.$/u);
-  });
+  it.each(Object.entries(ERROR_DESCRIPTIONS))(
+    '%s describes in one sentence what happened',
+    (code, meaning) => {
+      expect(code).toMatch(/^[A-Z]+(?:_[A-Z]+)*$/u);
+      expect(meaning).toMatch(/^[A-Z].{15,100}[^.]\.$/u);
+    },
+  );
 
   it('contains only its own names, not inherited properties of objects', () => {
     expect(['CONFLICT', 'conflict', 'toString', '__proto__', ''].map(isErrorCode)).toEqual([

@@ -11,9 +11,9 @@ import { MAX_SESSION_TTL_MS } from '../../../kv/sessions/session-table.ts';
 import { type FieldTypes, featureLevelOf, SPECS } from '../../../ops/index.ts';
 import { decodeOperationWithAck } from '../../../wire/operations/acknowledged-operation.ts';
 import { checkValueSize } from '../../../wire/operations/decode-result.ts';
-import { MAX_KEYS_IN_READ } from '../../../wire/defaults.ts';
+import { MAX_KEYS_PER_READ } from '../../../wire/defaults.ts';
 import { checkTxn, checkTxnSize } from '../../../wire/operations/txn-check.ts';
-import { releaseOfLevel } from '../../../wire/versions.ts';
+import { releaseForFeatureLevel } from '../../../wire/versions.ts';
 import type { AccessState } from '../../../kv/access/access-state.ts';
 import { decodeChanges } from '../../../kv/access/change-codec.ts';
 import { requiredPermissions } from '../../../kv/access/required-permissions.ts';
@@ -91,7 +91,7 @@ function checkAccessChanges(bytes: Bytes): RequestRejection | null {
 function featureLevelRejection({ type }: Operation, needed: number, level: number): RequestRejection {
   return {
     code: 'PROTOCOL_MISMATCH',
-    message: `this ${type} requires feature level ${releaseOfLevel(needed)}, but the cluster is at ${releaseOfLevel(level)}; run Quorate ${releaseOfLevel(needed)} or later on all members`,
+    message: `this ${type} requires feature level ${releaseForFeatureLevel(needed)}, but the cluster is at ${releaseForFeatureLevel(level)}; run Quorate ${releaseForFeatureLevel(needed)} or later on all members`,
   };
 }
 
@@ -145,7 +145,7 @@ export function checkQuery(query: AnyQuery, limits: NodeLimits): RequestRejectio
   if (query.type === 'scan') return query.range.end === null ? checkKeys([query.range.start], limits) : null;
   const { keys } = query;
   if (keys.length > limits.maxPageRecords) {
-    const count = keys.length > MAX_KEYS_IN_READ ? `more than ${MAX_KEYS_IN_READ}` : keys.length;
+    const count = keys.length > MAX_KEYS_PER_READ ? `more than ${MAX_KEYS_PER_READ}` : keys.length;
     const message = `${count} keys in one read; the limit is ${limits.maxPageRecords}`;
     return { code: 'REQUEST_TOO_LARGE', message };
   }

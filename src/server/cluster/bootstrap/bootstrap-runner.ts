@@ -6,7 +6,7 @@ import type { Millis, Clock } from '../../../base/clock.ts';
 import type { PeerLinks } from '../../../transport/index.ts';
 import type {
   Genesis,
-  ClusterInitObjection,
+  ClusterInitRejection,
   PeerHello,
   PeerMessage,
 } from '../../../wire/messages/peer-protocol.ts';
@@ -137,7 +137,7 @@ export class BootstrapRunner {
     this.#links.flush();
   }
 
-  #explainObjection(by: string, { reason, nodes }: ClusterInitObjection): InitFailureReason {
+  #explainObjection(by: string, { reason, nodes }: ClusterInitRejection): InitFailureReason {
     const named = nodes.join(', ');
     switch (reason) {
       case 'cluster': {

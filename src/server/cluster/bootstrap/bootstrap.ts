@@ -33,7 +33,7 @@ import type {
   Genesis,
   InitialVoter,
   ClusterInitMessage,
-  ClusterInitObjection,
+  ClusterInitRejection,
   PeerHello,
 } from '../../../wire/messages/peer-protocol.ts';
 
@@ -113,7 +113,7 @@ export type BootstrapAction =
   | { readonly type: 'send'; readonly peer: string; readonly genesis: Genesis }
   | { readonly type: 'sendInit'; readonly peer: string; readonly message: ClusterInitMessage }
   /** Reports that an attempt of `init` has failed, because the node `by` objects. It may be this node. */
-  | { readonly type: 'objected'; readonly by: string; readonly objection: ClusterInitObjection }
+  | { readonly type: 'objected'; readonly by: string; readonly objection: ClusterInitRejection }
   /** The genesis record (cluster id and first voters) is on disk: the node must open its log and may begin to vote. */
   | { readonly type: 'bootstrapped'; readonly genesis: Genesis }
   /** Reports that a genesis record (cluster id and first voters) from a peer was rejected. The state is unchanged. */
@@ -192,7 +192,7 @@ function initObjectionOf(
   self: BootstrapLocalNode,
   state: BootstrapState,
   missingUptimeMs: number,
-): ClusterInitObjection | null {
+): ClusterInitRejection | null {
   if (state.phase !== 'fresh') return { reason: 'cluster', nodes: [self.nodeId] };
   const member = findExistingClusterMember(state);
   if (member !== null) return { reason: 'cluster', nodes: [member] };
@@ -211,7 +211,7 @@ export function disconnectedVoters(self: BootstrapLocalNode, { linked }: Connect
   return self.voters.filter((id) => id !== self.nodeId && !linked.has(id));
 }
 
-function failAttempt(state: BootstrapState, by: string, objection: ClusterInitObjection): BootstrapStep {
+function failAttempt(state: BootstrapState, by: string, objection: ClusterInitRejection): BootstrapStep {
   return { state: cancelInitPoll(state), actions: [{ type: 'objected', by, objection }] };
 }
 

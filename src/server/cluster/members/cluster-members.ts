@@ -29,7 +29,7 @@ import type {
 import {
   INITIAL_FEATURE_LEVEL,
   describeRequiredRelease,
-  releaseOfLevel,
+  releaseForFeatureLevel,
   type VersionRange,
 } from '../../../wire/versions.ts';
 import { genesisMembership } from './genesis-members.ts';
@@ -51,7 +51,7 @@ import {
 import type { SupportedFeatureLevels } from './supported-feature-levels.ts';
 import { MovedMembers } from './moved-members.ts';
 import type { MemberChange } from '../../../wire/messages/member-change.ts';
-import { unclaimedAt } from '../../../wire/names/registrations.ts';
+import { findUnclaimedRegistration } from '../../../wire/names/registrations.ts';
 import { planMemberChange } from './member-change-plans.ts';
 import { configuredMembers, listMembers, type MemberList } from './member-list.ts';
 import { memberNumberOf, type Numbering } from './member-numbers.ts';
@@ -219,7 +219,9 @@ export class ClusterMembers {
 
   /** Whether a member was added by this peer address, and no node has claimed it yet. */
   expectsNodeAt(address: string): boolean {
-    return this.#memberships.some((membership) => unclaimedAt(membership, address) !== undefined);
+    return this.#memberships.some(
+      (membership) => findUnclaimedRegistration(membership, address) !== undefined,
+    );
   }
 
   /** Whether the log, the data directory or the settings name `name` as a present or a former node. */
@@ -389,7 +391,7 @@ export class ClusterMembers {
     if (needed !== null)
       return reject(
         'FORMAT_UNSUPPORTED',
-        `cluster "${own}" has feature level ${releaseOfLevel(this.level)}, which ${name} does not support; run ${needed} there`,
+        `cluster "${own}" has feature level ${releaseForFeatureLevel(this.level)}, which ${name} does not support; run ${needed} there`,
       );
     const id = memberId(name, incarnation);
     const present = membersOf(committed.membership).filter((each) => nodeNameOf(each) === name);

@@ -4,7 +4,7 @@ import { type ErrorCode, QuorateError } from '../../../wire/errors.ts';
 import type { MemberChange, MemberRejection } from '../../../wire/messages/member-change.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
 import {
-  addressOfPeerUrl,
+  addressFromPeerUrl,
   hasAddress,
   MAX_PEER_URLS,
   withRegistrations,
@@ -29,7 +29,7 @@ export function describeMemberChange(change: MemberChange): string {
   if (change.type === 'place')
     return change.placement === null ? 'clear the placement' : `place ${formatPlacement(change.placement)}`;
   const role = 'isReplica' in change && change.isReplica ? ' as a replica' : '';
-  const where = 'peerUrls' in change ? ` at ${change.peerUrls.map(addressOfPeerUrl).join()}` : '';
+  const where = 'peerUrls' in change ? ` at ${change.peerUrls.map(addressFromPeerUrl).join()}` : '';
   return `${change.type === 'register' ? 'add' : change.type} ${change.id}${role}${where}`;
 }
 
@@ -40,7 +40,7 @@ export function checkMemberChange(change: MemberChange): void {
   if (!valid.ok) throw new QuorateError('INVALID_ARGUMENT', `invalid node ID "${change.id}": ${valid.rule}`);
   if (!('peerUrls' in change)) return;
   const { peerUrls } = change;
-  const areValid = peerUrls.every((url) => isAddress(addressOfPeerUrl(url) ?? ''));
+  const areValid = peerUrls.every((url) => isAddress(addressFromPeerUrl(url) ?? ''));
   if (!areValid || peerUrls.length === 0 || peerUrls.length > MAX_PEER_URLS)
     throw rejection(
       'invalidAddress',
@@ -239,7 +239,7 @@ function planUpdate(
   const found = requireMember(change.id, membership);
   const { name, registration } = found;
   const { peerUrls } = change;
-  const address = addressOfPeerUrl(peerUrls[0] ?? '') ?? '';
+  const address = addressFromPeerUrl(peerUrls[0] ?? '') ?? '';
   checkAddressesAreFree(change, found, membership);
   if (name !== null && !isReachable(address, addressesExcept(name, context.roster)))
     throw rejection('invalidAddress', `the other members cannot reach ${name} at ${address}`);
@@ -264,7 +264,7 @@ function checkAddressesAreFree(
   });
   const taken = [
     ...addressesExcept(own.name ?? '', roster),
-    ...registered.flatMap(({ peerUrls }) => peerUrls.flatMap((url) => addressOfPeerUrl(url) ?? [])),
+    ...registered.flatMap(({ peerUrls }) => peerUrls.flatMap((url) => addressFromPeerUrl(url) ?? [])),
   ].find((address) => hasAddress(wanted, address));
   if (taken !== undefined)
     throw rejection('addressInUse', `peer address ${taken} is already used by another member`);

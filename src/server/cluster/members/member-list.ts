@@ -3,7 +3,7 @@ import type { Membership, Placement, Registration } from '../../../raft/contract
 import type { MemberId } from '../../../raft/contract/types.ts';
 import { formatEndpoint } from '../../../wire/names/endpoints.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
-import { mayLackVote } from '../../../wire/names/registrations.ts';
+import { canRemainNonVoter } from '../../../wire/names/registrations.ts';
 import type { NodeSettings } from '../../config/settings.ts';
 
 export interface MemberInfo {
@@ -60,6 +60,6 @@ export function configuredMembers({ id: self, peers, zone }: NodeSettings): Memb
 function roleOf(id: MemberId, membership: Membership): MemberInfo['role'] {
   const { voters, outgoing, learners } = membership;
   if (!(outgoing.length === 0 ? voters : outgoing).includes(id))
-    return mayLackVote(membership, id) ? 'replica' : 'learner';
+    return canRemainNonVoter(membership, id) ? 'replica' : 'learner';
   return [...voters, ...learners].some((each) => nodeNameOf(each) === nodeNameOf(id)) ? 'voter' : 'leaving';
 }

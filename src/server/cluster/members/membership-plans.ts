@@ -13,7 +13,7 @@ import { nodeNameOf } from '../../../wire/names/member-id.ts';
 import { INITIAL_FEATURE_LEVEL } from '../../../wire/versions.ts';
 import type { SupportedFeatureLevels } from './supported-feature-levels.ts';
 import { isReachable } from './moved-members.ts';
-import { unclaimedAt, withRegistrations } from '../../../wire/names/registrations.ts';
+import { findUnclaimedRegistration, withRegistrations } from '../../../wire/names/registrations.ts';
 
 export interface JoiningNode extends MemberRecord {
   /** If the joining node reports that it has lost its data directory, its previous member id; otherwise null. */
@@ -75,7 +75,7 @@ export function planJoin(joiner: JoiningNode, context: MembershipContext): Membe
   const { invited = [], registrations = [] } = membership;
   // A node keeps its number. So one that is a member, or that has a registration, claims no other registration.
   const mayClaim = present.length === 0 && !registrations.some((each) => each.name === name);
-  const claimed = mayClaim ? unclaimedAt(membership, joiner.address) : undefined;
+  const claimed = mayClaim ? findUnclaimedRegistration(membership, joiner.address) : undefined;
   if (present.length === 0 && claimed === undefined && !invited.includes(name))
     return notAMemberMessage(name) + describeUnclaimedRegistrations(membership, joiner.address);
   if (present.some(isUp)) return `${name} is already running with another data directory`;

@@ -12,7 +12,7 @@ import type { Membership } from '../../../raft/contract/membership.ts';
 import type { MemberId } from '../../../raft/contract/types.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
 import { zoneOf } from '../../../wire/names/zones.ts';
-import { mayLackVote, withRegistrations } from '../../../wire/names/registrations.ts';
+import { canRemainNonVoter, withRegistrations } from '../../../wire/names/registrations.ts';
 
 /** What the leader knows of another member. */
 export interface MemberCondition {
@@ -66,7 +66,8 @@ export function nextMembership(
     };
   const promoted = learners.find(
     (id) =>
-      conditionOf(id).isCaughtUp && (!mayLackVote(membership, id) || originalClusterOf(id) !== undefined),
+      conditionOf(id).isCaughtUp &&
+      (!canRemainNonVoter(membership, id) || originalClusterOf(id) !== undefined),
   );
   if (promoted !== undefined) {
     const others = voters.filter((id) => id !== originalClusterOf(promoted));

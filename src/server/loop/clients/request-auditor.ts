@@ -16,7 +16,7 @@ import type { StateMachine } from '../../../kv/state-machine.ts';
 import { OPS } from '../../../ops/index.ts';
 import { EVENT_LOG_KINDS } from '../../../ops/event-log.ts';
 import { decodeOperationWithAck } from '../../../wire/operations/acknowledged-operation.ts';
-import { ANY_SIZE } from '../../../wire/log/envelope.ts';
+import { NO_SIZE_LIMITS } from '../../../wire/log/envelope.ts';
 import type { ErrorCode, Outcome } from '../../../wire/errors.ts';
 import { errorFromFailure } from '../../../wire/failure-to-error.ts';
 import { nameOfOperation, peekOperationSpec } from '../../../wire/operations/header.ts';
@@ -290,7 +290,7 @@ function isDenial(code: string): code is 'PERMISSION_DENIED' | 'UNAUTHENTICATED'
 }
 
 function decodeWrite({ operation }: WriteRequest): Operation {
-  const decoded = decodeOperationWithAck(operation, ANY_SIZE);
+  const decoded = decodeOperationWithAck(operation, NO_SIZE_LIMITS);
   if (!decoded.ok) throw new Error(`failed to decode a validated write: ${decoded.message}`);
   return decoded.value.operation;
 }

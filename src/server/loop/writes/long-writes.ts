@@ -12,7 +12,7 @@ import { declaredKeyAccessesOf, rangeOf } from '../../../ops/touched-keys.ts';
 import { isWrite } from '../../../ops/index.ts';
 import type { LogIndex, Term } from '../../../raft/contract/types.ts';
 import { decodeOperationWithAck } from '../../../wire/operations/acknowledged-operation.ts';
-import { ANY_SIZE, type EncodedRequest, maxEncodedRequestBytes } from '../../../wire/log/envelope.ts';
+import { NO_SIZE_LIMITS, type EncodedRequest, maxEncodedRequestBytes } from '../../../wire/log/envelope.ts';
 import {
   FLAG_RANGE,
   isBlindPut,
@@ -54,7 +54,7 @@ export function estimateKeys(
 ): number {
   const replayKeys = session === 0n ? 0 : machine.estimateReplayKeyCount(session, sequence);
   const decoded =
-    isBlindPut(operation) || isRenewal(operation) ? null : decodeOperationWithAck(operation, ANY_SIZE);
+    isBlindPut(operation) || isRenewal(operation) ? null : decodeOperationWithAck(operation, NO_SIZE_LIMITS);
   const keys = decoded?.ok ? machine.estimateKeyCount(decoded.value.operation, MAX_COUNTED_KEYS) : 0;
   return Math.min(replayKeys + keys, MAX_COUNTED_KEYS);
 }
@@ -65,7 +65,7 @@ export function mayAffectManyKeys(operation: Bytes): boolean {
     return (
       peekOperationFlag(operation, FLAG_RANGE) || peekOperationSpec(operation)?.deletesUnnamedKeys === true
     );
-  const decoded = decodeOperationWithAck(operation, ANY_SIZE);
+  const decoded = decodeOperationWithAck(operation, NO_SIZE_LIMITS);
   return decoded.ok && hasRange(decoded.value.operation);
 }
 

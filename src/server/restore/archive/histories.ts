@@ -1,7 +1,7 @@
 /** Makes the operator choose if a directory has several histories: each may have writes that the others lack. */
 import path from 'node:path';
 import { QuorateError } from '../../../wire/errors.ts';
-import { recoveredClusterAmong } from '../../../wire/names/lineage.ts';
+import { findRecoveredCluster } from '../../../wire/names/lineage.ts';
 import { type ArchiveRange, type Catalog, findRanges, lineagesOf } from './catalog.ts';
 
 /** Returns the files of the cluster `chosen`, or all. Throws INVALID_ARGUMENT unless they are of one history. */
@@ -55,7 +55,7 @@ function describeClusters(catalog: Catalog): readonly string[] {
   const newest = new Map(findRanges(catalog).map((range) => [range.last.clusterId, range]));
   return [...newest].map(([clusterId, { lastRevision, times }]) => {
     const until = times === null ? '' : ` at ${new Date(times.toMs).toISOString()}`;
-    const fate = recoveredClusterAmong(lineages, clusterId) === undefined ? '' : ', superseded by a recovery';
+    const fate = findRecoveredCluster(lineages, clusterId) === undefined ? '' : ', superseded by a recovery';
     return `--history ${clusterId} (up to revision ${lastRevision}${until}${fate})`;
   });
 }

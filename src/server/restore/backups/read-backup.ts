@@ -9,7 +9,7 @@ import {
   SNAPSHOT_CHUNK_BYTES,
 } from '../../../storage/index.ts';
 import { QuorateError } from '../../../wire/errors.ts';
-import { HEAD_BYTES, rejectOtherKind } from '../../../wire/snapshots/file-kinds.ts';
+import { HEAD_BYTES, rejectWrongFileKind } from '../../../wire/snapshots/file-kinds.ts';
 import { FEATURE_LEVELS } from '../../../wire/versions.ts';
 import { messageOf } from '../../../wire/thrown.ts';
 import {
@@ -53,7 +53,7 @@ export async function readBackup(path: string, file: ByteSource): Promise<Backup
     const head = await file.read(HEADER_BYTES);
     if (head.length === 0) throw corruptBackupError(path, 'is not a snapshot: it is empty');
     if (!head.subarray(0, MAGIC.length).equals(MAGIC)) {
-      rejectOtherKind(Buffer.concat([head, await file.read(HEAD_BYTES)]), path, { kind: 'backup' });
+      rejectWrongFileKind(Buffer.concat([head, await file.read(HEAD_BYTES)]), path, { kind: 'backup' });
       const message = `${path} is not a snapshot created by quorate snapshot save, or its header is corrupt`;
       const hint = 'Decompress or decrypt it first if necessary; otherwise use another snapshot file.';
       throw new QuorateError('CORRUPT', message, { details: { hint } });

@@ -25,7 +25,7 @@ import {
 import { QuorateError } from '../../../wire/errors.ts';
 import { FEATURE_LEVELS } from '../../../wire/versions.ts';
 import { genesisMembership } from '../../cluster/members/genesis-members.ts';
-import { rejectOtherDataDirectory } from '../../../wire/snapshots/file-kinds.ts';
+import { rejectForeignDataDirectory } from '../../../wire/snapshots/file-kinds.ts';
 
 export type { IdentityRecord };
 
@@ -60,7 +60,7 @@ async function assertReadable(offline: OfflineDirectory, dir: string): Promise<v
     !names.some((name) => name.startsWith('quorate.') || name === 'log') &&
     findClusterEvidence(names) === undefined
   ) {
-    rejectOtherDataDirectory(dir, existsSync);
+    rejectForeignDataDirectory(dir, existsSync);
     throw notADataDirectoryError(dir);
   }
   await assertKnownFormats(offline, names);

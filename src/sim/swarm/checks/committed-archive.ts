@@ -4,7 +4,7 @@ import type { LogIndex, MemberId, Term } from '../../../raft/contract/types.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
 import type { Observation } from '../../invariants/model/invariant.ts';
 import type { EntryWithTimes } from './final-checks.ts';
-import { mayLackVote } from '../../../wire/names/registrations.ts';
+import { canRemainNonVoter } from '../../../wire/names/registrations.ts';
 
 /** Keeps every entry that was ever committed, even after the nodes have compacted it out of their logs. */
 export class CommittedArchive {
@@ -97,6 +97,6 @@ export class CommittedArchive {
 
 export function settledMembersOf(membership: Membership): readonly MemberId[] {
   const { voters, learners } = membership;
-  const replicas = learners.filter((id) => mayLackVote(membership, id));
+  const replicas = learners.filter((id) => canRemainNonVoter(membership, id));
   return [...voters, ...replicas.filter((id) => !voters.map(nodeNameOf).includes(nodeNameOf(id)))];
 }

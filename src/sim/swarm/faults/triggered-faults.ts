@@ -7,7 +7,7 @@ import type { Membership, Placement } from '../../../raft/contract/membership.ts
 import { isChangeApplied } from '../../../server/cluster/members/member-change-plans.ts';
 import type { MemberChange } from '../../../wire/messages/member-change.ts';
 import { formatEndpoint } from '../../../wire/names/endpoints.ts';
-import { awaitsPromotion, unclaimedAt } from '../../../wire/names/registrations.ts';
+import { awaitsPromotion, findUnclaimedRegistration } from '../../../wire/names/registrations.ts';
 import type { DiskWriteStage } from '../../disk/index.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
 import type { FaultSpec } from '../plan/faults.ts';
@@ -145,7 +145,8 @@ function chooseMemberChange(
 ): MemberChange {
   const address = formatEndpoint(settings.peerListen);
   const registration =
-    membership.registrations?.find(({ name }) => name === id) ?? unclaimedAt(membership, address);
+    membership.registrations?.find(({ name }) => name === id) ??
+    findUnclaimedRegistration(membership, address);
   if (!onlyAdds && (membersOf(membership).includes(member) || registration?.name === null))
     return { type: 'remove', id: registration?.number ?? id };
   const isReplica = !onlyAdds && draw % 2 === 0;

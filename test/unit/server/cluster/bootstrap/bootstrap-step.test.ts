@@ -9,7 +9,7 @@ import type {
 import type {
   Genesis,
   ClusterInitMessage,
-  ClusterInitObjection,
+  ClusterInitRejection,
 } from '../../../../../src/wire/messages/peer-protocol.ts';
 
 const VOTERS = ['a', 'b', 'c'];
@@ -79,7 +79,7 @@ describe('the bootstrap of a node', () => {
   const foreign: BootstrapInput = { type: 'linkUp', hello: { ...fresh('c'), clusterId: 'other' } };
   const greeted: BootstrapInput = { type: 'clusterExists', member: 'd' };
 
-  test.for<[string, readonly BootstrapInput[], ClusterInitObjection]>([
+  test.for<[string, readonly BootstrapInput[], ClusterInitRejection]>([
     [
       'a peer has disconnected',
       [up('b'), { type: 'linkDown', peer: 'b' }, up('c')],
