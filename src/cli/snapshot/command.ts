@@ -73,7 +73,7 @@ function addSaveCommand(parent: Command, io: Io, interruptible: RunInterruptible
     .addOption(
       envFlag(
         '--timeout <TIME>',
-        'idle timeout before switching to another node ' + '(at least 3s while downloading); default 5s',
+        'idle timeout before switching to another node (at least 3s while downloading); default 5s',
         parseDuration,
       ),
     )

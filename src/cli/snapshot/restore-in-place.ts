@@ -6,11 +6,8 @@ import type {
   NewCluster,
   NewClusterOptions,
 } from '../../server/restore/backups/new-cluster.ts';
-import { nullIfDataLoss, readIdentity } from '../../server/restore/inspection/offline-directory.ts';
 import { salvageState } from '../../server/restore/inspection/salvage.ts';
 import { applyNewerStoredRules } from '../../server/restore/inspection/stored-rules.ts';
-import { listDirectory } from '../../storage/disk/local-disk.ts';
-import type { IdentityRecord } from '../../storage/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { incarnationOf } from '../../wire/names/member-id.ts';
 import { formatSalvageCommand } from '../terminal/format-salvage-command.ts';
@@ -31,14 +28,8 @@ export async function restoreDataDirectory(
   const { output, backup, members, clusterName, interrupt } = options;
   if (members.length !== 1)
     throw new QuorateError('INVALID_ARGUMENT', '--data requires exactly one member in --peers');
-  if (backup === null && ((await listDirectory(output)) ?? []).length === 0) {
-    const details = { hint: 'check --data and that the volume is mounted, or specify a backup to restore' };
-    throw new QuorateError('DATA_DIR_UNUSABLE', `${output} is missing or empty`, { details });
-  }
   let notices: readonly string[] = [];
-  const result = await restoreInPlace(options, (directory) => async (state) => {
-    const identity = await readIdentity(directory).catch(nullIfDataLoss);
-    if (identity !== null) assertSameNames(identity, options);
+  const result = await restoreInPlace(options, (directory, identity) => async (state) => {
     if (backup !== null) {
       const loaded = await backup(state);
       notices = await applyNewerStoredRules(directory.path, loaded.machine, { isComplete: false });
@@ -67,16 +58,4 @@ export async function restoreDataDirectory(
     notices = [`completed the interrupted restore of ${output}; no other source was read`];
   for (const notice of notices) stderr.write(`${notice}\n`);
   return typeof result === 'string' ? null : { ...result, directories: [output] };
-}
-
-/** Rejects a mistyped name, with which the node's usual start command would fail after the restore. */
-function assertSameNames(
-  { nodeId, genesis }: IdentityRecord,
-  { output, members, clusterName }: InPlaceOptions,
-): void {
-  if (genesis === null || (genesis.clusterName === clusterName && members[0]?.id === nodeId)) return;
-  const message = `${output} belongs to node ${nodeId} of cluster ${genesis.clusterName}`;
-  throw new QuorateError('INVALID_ARGUMENT', message, {
-    details: { hint: 'use these names in --peers and --cluster' },
-  });
 }

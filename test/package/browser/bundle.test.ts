@@ -59,7 +59,7 @@ afterEach(() => {
 test('the bundle contains nothing of Node.js, ws or the server, and only msgpackr as a package', () => {
   const inputs = Object.keys(result.metafile.inputs);
   const foreign = inputs.filter(
-    (name) => !/^(?:src\/(?:client|ops|wire)|node_modules\/msgpackr)\//u.test(name),
+    (name) => !/^(?:src\/(?:base|client|ops|wire)|node_modules\/msgpackr)\//u.test(name),
   );
   expect(foreign).toEqual([]);
   expect(result.warnings).toEqual([]);

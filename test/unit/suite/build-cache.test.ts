@@ -1,9 +1,13 @@
-import { mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+/** Runs the build script in a tiny project, whose compiler copies one file and fails if it says so. */
+import { spawnSync } from 'node:child_process';
+import { cpSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { beforeEach, expect, onTestFinished, test } from 'vitest';
 
-import { buildIfStale } from '../../../scripts/build/build-cache.mjs';
+const COMPILER = `const fs = require('node:fs');
+fs.cpSync('src/kv', 'dist', { recursive: true });
+if (fs.readFileSync('dist/a.ts', 'utf8') === 'type error') process.exit(2);`;
 
 let root: string;
 const at = (name: string): string => path.join(root, name);
@@ -13,20 +17,17 @@ function write(name: string, text: string): void {
   writeFileSync(at(name), text);
 }
 
-function rebuilds(): boolean {
-  let hasBuilt = false;
-  buildIfStale(root, () => {
-    write('dist/a.js', 'output');
-    hasBuilt = true;
-  });
-  return hasBuilt;
-}
+const build = () => spawnSync(process.execPath, [at('scripts/build/build.mjs')], { encoding: 'utf8' });
+const rebuilds = (): boolean => build().stderr.includes('Building');
 
 beforeEach(() => {
   root = mkdtempSync(path.join(tmpdir(), 'quorate-build-'));
   onTestFinished(() => rmSync(root, { recursive: true }));
+  cpSync(path.join(import.meta.dirname, '../../../scripts/build'), at('scripts/build'), { recursive: true });
+  write('scripts/build/bundle.mjs', '');
+  write('node_modules/typescript/bin/tsc', COMPILER);
   write('src/kv/a.ts', '1');
-  rebuilds();
+  expect(build().status).toBe(0);
 });
 
 test('new timestamps and documentation do not trigger a build', () => {
@@ -39,20 +40,15 @@ test.each([
   ['an edit of the same size', () => write('src/kv/a.ts', '2')],
   ['a renamed source file', () => renameSync(at('src/kv/a.ts'), at('src/kv/b.ts'))],
   ['an updated dependency', () => write('node_modules/.package-lock.json', '{}')],
-  ['a deleted output file', () => rmSync(at('dist/a.js'))],
+  ['a deleted output file', () => rmSync(at('dist/a.ts'))],
 ])('%s triggers one build', (_, change) => {
   change();
   expect([rebuilds(), rebuilds()]).toEqual([true, false]);
 });
 
 test('the output of a failed build is not reused, even after the edit is reverted', () => {
-  write('src/kv/a.ts', '2');
-  expect(() =>
-    buildIfStale(root, () => {
-      write('dist/a.js', 'partial');
-      throw new Error('type error');
-    }),
-  ).toThrow('type error');
+  write('src/kv/a.ts', 'type error');
+  expect([build().status, build().status]).toEqual([2, 2]);
   write('src/kv/a.ts', '1');
   expect(rebuilds()).toBe(true);
 });

@@ -13,7 +13,7 @@ import { hasOtherVoters } from '../../../storage/directory/data-loss.ts';
 import { PENDING_RESTORE_DIRECTORY } from '../../../storage/directory/directory-inspection.ts';
 import { IDENTITY_FILE } from '../../../storage/directory/identity.ts';
 import { listDirectory } from '../../../storage/disk/local-disk.ts';
-import { isDataLoss, LOCAL_DISK } from '../../../storage/index.ts';
+import { type IdentityRecord, isDataLoss, LOCAL_DISK } from '../../../storage/index.ts';
 import { OfflineDirectory } from '../../../storage/offline/offline-directory.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import {
@@ -38,17 +38,25 @@ import { STAGING_PREFIX, syncDirectory } from './staging-directory.ts';
  * DATA_LOCKED while a node runs, and with INVALID_ARGUMENT if the directory's cluster has other voters.
  */
 export async function restoreInPlace(
-  options: Omit<NewClusterOptions, 'backup'>,
-  sourceOf: (directory: OfflineDirectory) => BackupSource,
+  options: Omit<NewClusterOptions, 'backup'> & { readonly backup: BackupSource | null },
+  sourceOf: (directory: OfflineDirectory, identity: IdentityRecord | null) => BackupSource,
 ): Promise<NewCluster | 'intact' | 'resumed'> {
   const { output } = options;
   const names = (await listDirectory(output)) ?? [];
+  if (options.backup === null && names.length === 0) {
+    const details = { hint: 'check --data and that the volume is mounted, or specify a backup to restore' };
+    throw new QuorateError('DATA_DIR_UNUSABLE', `${output} is missing or empty`, { details });
+  }
   let result: NewCluster | 'resumed' = 'resumed';
   if (!names.includes(PENDING_RESTORE_DIRECTORY)) {
     const isEmpty = names.every((name) => name.startsWith(STAGING_PREFIX));
     await using directory = await (isEmpty ? OfflineDirectory.open(output) : openOfflineDirectory(output));
-    if (await isIntact(directory)) return 'intact';
-    const restore = { ...options, backup: sourceOf(directory) };
+    const identity = await readIdentity(directory).catch(nullIfDataLoss);
+    if (identity !== null) {
+      if (await isIntact(directory, identity)) return 'intact';
+      assertSameNames(identity, options);
+    }
+    const restore = { ...options, backup: sourceOf(directory, identity) };
     result = await withScratchFile(output, (state) =>
       restoreWithStateOptions(restore, state, [PENDING_RESTORE_DIRECTORY]),
     );
@@ -57,9 +65,7 @@ export async function restoreInPlace(
   return result;
 }
 
-async function isIntact(directory: OfflineDirectory): Promise<boolean> {
-  const identity = await readIdentity(directory).catch(nullIfDataLoss);
-  if (identity === null) return false;
+async function isIntact(directory: OfflineDirectory, identity: IdentityRecord): Promise<boolean> {
   if (hasOtherVoters(identity, identity.replaces !== null)) {
     const hint =
       'start the node, which repairs itself from its peers. To restore the whole cluster, use --dir';
@@ -90,4 +96,16 @@ async function installPendingRestore(dir: string): Promise<void> {
   for (const name of names) if (name !== IDENTITY_FILE) await install(name);
   await rmdir(pending);
   await syncDirectory(dir);
+}
+
+/** Rejects a mistyped name, with which the node's usual start command would fail after the restore. */
+function assertSameNames(
+  { nodeId, genesis }: IdentityRecord,
+  { output, members, clusterName }: Omit<NewClusterOptions, 'backup'>,
+): void {
+  if (genesis === null || (genesis.clusterName === clusterName && members[0]?.id === nodeId)) return;
+  const message = `${output} belongs to node ${nodeId} of cluster ${genesis.clusterName}`;
+  throw new QuorateError('INVALID_ARGUMENT', message, {
+    details: { hint: 'use these names in --peers and --cluster' },
+  });
 }
