@@ -63,7 +63,7 @@ export function createProgram(
     .version(PACKAGE_VERSION, '-V, --version', 'print the version')
     // Accept global options only before the command name. Otherwise `quorate put key -V` would print the version.
     .enablePositionalOptions()
-    .helpCommand('help [COMMAND]', 'Show help for a command; --all shows everything')
+    .helpCommand('help [COMMAND]', 'Show help for a command (full help with --all)')
     .hook('preAction', (_program, command) => resolveConnection(command, io))
     .addHelpText('after', PROGRAM_HELP);
   // Configure parsing before adding the commands, because they inherit the configuration when they are created.

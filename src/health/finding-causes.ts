@@ -168,7 +168,7 @@ const TABLE = {
     level: 'warning',
     meaning: 'A replica is lagging: its local reads are stale, and recovering from it would lose writes.',
   },
-  'placement-pending': { level: 'warning', meaning: 'The current voters do not match the placement.' },
+  'placement-pending': { level: 'warning', meaning: 'The current voters do not match the placement policy.' },
   'disk-low': { level: 'warning', check: 'fails', meaning: 'A disk has less free space than its reserve.' },
   'memory-pressure': {
     level: 'warning',

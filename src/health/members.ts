@@ -39,7 +39,7 @@ export function checkQuorum(facts: HealthCheckInput): readonly Finding[] {
     return [{ cause: size === 1 ? 'single-node' : 'two-nodes', nodes: [], what, command }];
   }
   if (size < 3 && replica !== undefined) {
-    const what = `the placement has only ${size === 1 ? 'one voter' : 'two voters'}, so the cluster has no fault tolerance: configure three voters`;
+    const what = `the placement policy specifies only ${size === 1 ? 'one voter' : 'two voters'}, so the cluster has no fault tolerance: configure three voters`;
     return [
       { cause: size === 1 ? 'single-node' : 'two-nodes', nodes: [], what, command: 'quorate placement' },
     ];

@@ -180,7 +180,7 @@ function checkVotersMatchPlacement(
   const [wanted, actual] = [formatZoneCounts(placement.voters), formatZoneCounts(counts)];
   const wantedSize = placement.voters.reduce((sum, { count }) => sum + count, 0);
   if (wanted === actual && wantedSize === facts.size) return [];
-  const what = `the placement requires voters ${wanted}, but the cluster has ${facts.size} (${actual}): waiting for enough connected, caught-up members in each zone`;
+  const what = `the placement policy requires voters ${wanted}, but the cluster has ${facts.size} (${actual}): waiting for enough connected, caught-up members in each zone`;
   return [{ cause: 'placement-pending', nodes: [], what, command: 'quorate placement' }];
 }
 

@@ -172,8 +172,8 @@ Users authenticate with a client certificate, a token or a password. Example rul
   user alice    role reader  observe
 
   read, write, readwrite KEYS    KEYS is one key (config/db), a prefix (config/*), all keys (*) or a range ("a".."c").
-                                 Conditions, previous values and counters also need read
-  lock NAME                      same for election, semaphore and queue; NAME may be a prefix (jobs/*)
+                                 Conditional writes, increments and returning previous values also require read
+  lock NAME                      use a lock; NAME may be a prefix (jobs/*). Same syntax for election, semaphore, queue
   use KEYS                       readwrite, plus locks, elections, semaphores and queues with matching names
   observe                        status, events, metrics, quorate report, and lists of sessions, leases and fences
   snapshot                       back up all data; includes observe

@@ -28,7 +28,7 @@ export function addCertsCommand(parent: Command, io: Io): void {
     .addOption(
       flagWithoutEnv(
         '--peers <ID=HOST:PORT,…>',
-        'all members, as for quorate start; on later runs, new or moved members',
+        'all members, as for quorate start; for an existing directory, only new members and changed addresses',
       ),
     )
     .addOption(

@@ -13,8 +13,8 @@ export function addDoctorCommand(parent: Command, io: Io, setExitCode: (code: Ex
     .description(
       'Check all members and list problems by severity, one line per cause, with a suggested fix. Covers the ' +
         'current state, the last 15 minutes, and anything that would prevent a node from restarting. Findings are ' +
-        'rechecked after one second, or for up to ten seconds if nodes have just started. Exit code 7 if a ' +
-        'finding needs attention; notes do not affect the exit code.',
+        'rechecked after one second, or for up to ten seconds if nodes have just started. Exits with code 7 on ' +
+        'warnings or errors, but not on informational notes.',
     )
     .addHelpText(
       'after',

@@ -74,7 +74,7 @@ export function requireNoConflicts({ conflicts }: WriteGroupCounts, report: stri
     'quorate import skips conflicting groups. To force a group and overwrite the current values, copy its lines to a new file, remove "conflict" and "ifUnchanged", and import that file';
   throw new QuorateError(
     'CONFLICT',
-    `groups of lost writes that cannot be re-applied: ${conflicts}; see ${report ?? 'the lines above'}`,
+    `write groups that cannot be re-applied: ${conflicts}; see ${report ?? 'the lines above'}`,
     { details: { hint } },
   );
 }

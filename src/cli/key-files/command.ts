@@ -28,7 +28,7 @@ export function addExportKeysCommand(parent: Command, run: RunWithClient): Comma
     .addOption(
       flagWithoutEnv(
         '--lost <DIR>',
-        "export lost writes from a node's lost/ directory",
+        "export the writes saved in a node's lost/ directory",
         parseDirectoryPath,
       ).conflicts('revision'),
     )
@@ -65,7 +65,7 @@ export function addImportKeysCommand(parent: Command, io: Io, run: RunWithClient
 }
 
 const LOST_HELP = `
-With --lost, lost writes (puts, deletes and jobs) are grouped by the keys their revisions modify. FILE contains all
+With --lost, revisions (puts, deletes and jobs) that modify the same key form one write group. FILE contains all
 groups. Conflicting groups are also written to FILE.conflicts (exit code 4). The command fails if either file exists.
 The node does not need to be stopped.`;
 

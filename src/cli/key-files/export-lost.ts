@@ -62,7 +62,7 @@ export async function exportLostKeys(
   const report = file === '-' ? null : `${file}.conflicts`;
   const counts = await applyWriteGroups(context, groups(), { report, isDryRun: true });
   const { applied: applicable, skipped, conflicts } = counts;
-  const sentence = `exported the lost writes through revision ${state.revision}; groups: ${applicable} applicable, ${skipped} already applied, ${conflicts} conflicting`;
+  const sentence = `exported the saved writes through revision ${state.revision}; groups: ${applicable} applicable, ${skipped} already applied, ${conflicts} conflicting`;
   if (file === '-') printNotice(sentence);
   else
     await out.printOne({
@@ -143,7 +143,7 @@ async function* compareStates(
 function requireNewFile(name: string): void {
   if (!existsSync(name)) return;
   const hint =
-    'specify a different FILE or move the existing one, which may contain lost writes from another directory';
+    'specify a different FILE or move the existing one, which may contain writes exported from another directory';
   throw new QuorateError('INVALID_ARGUMENT', `${name} already exists`, { details: { hint } });
 }
 

@@ -88,7 +88,7 @@ async function importGroups(
     },
   );
   const { applied, skipped, conflicts } = counts;
-  const sentence = `groups of lost writes: ${applied} applied, ${skipped} already applied, ${conflicts} conflicting`;
+  const sentence = `write groups: ${applied} applied, ${skipped} already applied, ${conflicts} conflicting`;
   await context.out.printOne({ json: counts, raw: String(applied), cells: [sentence] });
   if (conflicts > 0 && context.out.format === 'raw') context.printNotice(sentence);
   requireNoConflicts(counts, report);

@@ -11,7 +11,7 @@ export function addLockAndElectCommands(parent: Command, io: Io, setExitCode: (c
     .command('lock')
     .summary('Run a command while holding a lock')
     .description(
-      `Wait for a lock, and run a command while holding it. ${describeEnvVariables('LOCK')} ${TERMINATION_HELP}`,
+      `Wait for a lock, and run a command while holding it. ${describeEnvVariables('LOCK')} ${describeTermination('releases the lock')}`,
     )
     .addOption(
       flagWithoutEnv(
@@ -25,7 +25,7 @@ export function addLockAndElectCommands(parent: Command, io: Io, setExitCode: (c
     .command('elect')
     .summary('Run a command as the elected leader')
     .description(
-      `Campaign in an election, and run a command as leader. ${describeEnvVariables('ELECTION')} ${TERMINATION_HELP}`,
+      `Campaign in an election, and run a command as leader. ${describeEnvVariables('ELECTION')} ${describeTermination('resigns leadership')}`,
     )
     .addOption(
       flagWithoutEnv(
@@ -42,14 +42,14 @@ export function addLockAndElectCommands(parent: Command, io: Io, setExitCode: (c
       .addOption(
         flagWithoutEnv(
           '--ttl <TIME>',
-          'lease TTL, after which the lock is released if this host fails; default 20s',
+          `lease TTL, after which ${kind === 'lock' ? 'the lock' : 'leadership'} is released if this host fails; default 20s`,
           parseTtl,
         ),
       )
       .addOption(
         flagWithoutEnv(
           '--timeout <TIME>',
-          'how long to wait for the lock; default: no limit. QUORATE_TIMEOUT does not apply',
+          `how long to wait ${kind === 'lock' ? 'for the lock' : 'to be elected'}; default: no limit. QUORATE_TIMEOUT does not apply`,
           parseDuration,
         ),
       )
@@ -67,21 +67,24 @@ function describeEnvVariables(kind: 'LOCK' | 'ELECTION'): string {
   );
 }
 
-const TERMINATION_HELP =
-  'Stop signals are forwarded to the command and its child processes. Once all these processes have exited, quorate ' +
-  "releases the lock and exits with the command's exit code (128 + N if terminated by signal N). If the lease " +
-  'is not renewed, the processes receive SIGTERM after 2/3 of --ttl and SIGKILL after 9/10, so they exit before ' +
-  'another host can acquire the lock. On revocation, they receive SIGTERM immediately and SIGKILL within 5 s. In both ' +
-  'cases quorate exits with code 8.';
+function describeTermination(release: string): string {
+  return (
+    'Termination signals are forwarded to the command and its child processes. Once they have all exited, quorate ' +
+    `${release} and exits with the command's exit code (128 + N if terminated by signal N). If the lease ` +
+    'is not renewed, they receive SIGTERM after two thirds of the TTL and SIGKILL after 90%, so they exit before ' +
+    'another host can take over. On revocation, they receive SIGTERM immediately and SIGKILL within 5 s. In both ' +
+    'cases quorate exits with code 8.'
+  );
+}
 
 const PLATFORM_HELP = `
 quorate signals and waits for the following processes:
   Linux        the command and its child processes
-  other Unix   the same, but only the command if standard input is a terminal; add < /dev/null to include the children
+  other Unix   as on Linux, but child processes are excluded if standard input is a terminal (use < /dev/null)
   Windows      only the command
 If standard input is a terminal, the command can use the terminal, and on Linux quorate recognizes child processes by
-the variable QUORATE_PROCESS_GROUP. With any other input, the command runs in a new Unix session. quorate never waits
-for a daemon that starts a session of its own.
+the variable QUORATE_PROCESS_GROUP. With any other input, the command runs in a new Unix session. quorate does not
+wait for processes that create their own session, such as daemons.
 `;
 
 const LOCK_EXAMPLES = `${PLATFORM_HELP}

@@ -5,8 +5,8 @@ import type { Io } from '../terminal/io.ts';
 import type { NoticePrinter } from './actions.ts';
 
 const ABOUT = `
-A member is identified by its name (--id). A node whose data is lost, corrupt or an older copy, or that has moved to
-another host, rejoins automatically: start it as usual. Only a new or previously removed name needs member add.
+A member is identified by its name (--id). A node with missing or corrupt data, or on a new host, rejoins
+automatically when started with its existing configuration. Only a new or previously removed name needs member add.
 Membership changes do not require updating --peers on the other nodes.
 
 Examples:
@@ -33,7 +33,7 @@ export function addMemberCommands(parent: Command, io: Io): Command {
   addClientFlags(member.command('list').alias('ls'))
     .summary('List members and their addresses')
     .description(
-      'List the committed members and those pending a join. Without a leader, print ' +
+      'List current and pending members. Without a leader, print ' +
         'the most recent list available from a voter, with a warning.',
     )
     .action(async (_flags: object, command: Command) => {
@@ -75,7 +75,7 @@ export function addMemberCommands(parent: Command, io: Io): Command {
     .summary('Promote a replica to voter')
     .description(
       'Promote a node added with --replica to voter. Waits up to --timeout for the node to catch up. Rejected ' +
-        'if the cluster has a placement, which selects the voters.',
+        'if the cluster has a placement policy, which selects the voters.',
     )
     .argument('<ID>', 'node name (--id)')
     .action(async (id: string, _flags: object, command: Command) => {
@@ -102,7 +102,7 @@ export function addMemberCommands(parent: Command, io: Io): Command {
     .summary('Remove a member')
     .description(
       'Remove a running or stopped node. The node stops serving requests. Rejected if the cluster would lose quorum, ' +
-        'or if its zone would have too few members for the placement.',
+        'or if its zone would have too few members for the placement policy.',
     )
     .argument('<ID>', MEMBER_ID)
     .action(async (id: string, _flags: object, command: Command) => {

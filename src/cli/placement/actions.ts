@@ -120,7 +120,7 @@ async function awaitPlacement(context: PlacementContext, placement: Placement | 
 
 /** Returns how the members that this node knows differ from the placement, or null if they match it. */
 function describeMismatch(status: NodeStatus, placement: Placement | null): string | null {
-  if (!isDeepStrictEqual(status.placement, placement)) return `${status.id} has a different placement`;
+  if (!isDeepStrictEqual(status.placement, placement)) return `${status.id} has a different placement policy`;
   if (status.role === 'leader' && !status.hasVote) return `${status.id} is still transferring leadership`;
   const { members } = status;
   if (placement === null) {

@@ -13,7 +13,7 @@ Examples:
   quorate placement
   quorate placement set --voters a=1,b=1,c=1                # three zones; extra nodes are spares
   quorate placement set --voters a=2,b=2,c=1 --leader a,b   # two sites and a witness
-  quorate placement set --voters a=3                        # all nodes outside of a are a standby site
+  quorate placement set --voters a=3                        # nodes outside zone a are standbys
   quorate placement set --voters b=3 --dry-run              # check a switchover to b`;
 
 /** Returns the subcommands, to which the caller adds the flags of a client. `run` provides the cluster and the output. */
@@ -24,19 +24,23 @@ export function addPlacementCommands(
   const placement = parent
     .command('placement')
     .summary('Manage voter and leader placement across zones')
-    .description('Show or change the number of voters per zone. Without a placement, every member votes.')
+    .description(
+      'Show or change the number of voters per zone. Without a placement policy, every member votes.',
+    )
     .addHelpText('after', ABOUT);
   addDefaultCommand(placement, 'show')
-    .summary('Show the placement and the impact of zone failures (default)')
-    .description('Show the placement, the voters and replicas per zone, and the impact of each zone failure.')
+    .summary('Show the placement policy and zone failure impact (default)')
+    .description(
+      'Show the placement policy, the voters and replicas per zone, and the impact of each zone failure.',
+    )
     .action(async (_flags: object, command: Command) => {
       await run(command, (await import('./actions.ts')).showPlacement);
     });
   placement
     .command('set')
-    .summary('Set the placement')
+    .summary('Set the placement policy')
     .description(
-      'Replace the placement and wait for it to take effect, for up to --timeout plus 10s. Clients keep ' +
+      'Replace the placement policy and wait for it to take effect, for up to --timeout plus 10s. Clients keep ' +
         'their sessions, locks and watches. Rejected if a zone has too few connected members.',
     )
     .addOption(flagWithoutEnv('--voters <ZONE=N,…>', 'number of voters per zone').makeOptionMandatory())
@@ -48,16 +52,16 @@ export function addPlacementCommands(
         quantityParser('duration', REPLACE_AFTER_RANGE_MS.min, REPLACE_AFTER_RANGE_MS.max),
       ),
     )
-    .addOption(flagWithoutEnv('--dry-run', 'validate and preview the placement without applying it'))
+    .addOption(flagWithoutEnv('--dry-run', 'validate and preview the policy without applying it'))
     .action(async (flags: PlacementFlags, command: Command) => {
       const { setPlacement } = await import('./actions.ts');
       await run(command, (context) => setPlacement(context, flags));
     });
   placement
     .command('clear')
-    .summary('Remove the placement')
+    .summary('Remove the placement policy')
     .description(
-      'Remove the placement, and wait until every connected member is a voter, including those in remote zones.',
+      'Remove the placement policy, and wait until every connected member is a voter, including those in remote zones.',
     )
     .action(async (_flags: object, command: Command) => {
       await run(command, (await import('./actions.ts')).clearPlacement);

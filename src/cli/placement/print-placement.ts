@@ -37,7 +37,9 @@ export async function printPlacement(
     return await out.printOne({ json: { placement, leader, zones }, raw: '', cells: [] });
   if (out.format === 'table') {
     const summary =
-      placement === null ? 'no placement: every member votes' : `placement ${formatPlacement(placement)}`;
+      placement === null
+        ? 'no placement policy: every member votes'
+        : `placement ${formatPlacement(placement)}`;
     await out.printOne({ json: null, raw: '', cells: [summary] });
   }
   await out.printMany(

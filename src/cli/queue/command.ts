@@ -24,7 +24,7 @@ export function addQueueCommands(parent: Command, run: RunWithClient): readonly 
     .command('dead')
     .summary('List dead-letter jobs and their last errors')
     .description(
-      'List jobs that exhausted their attempts, with the time, error and cause of their last failure. --output json adds the stack.',
+      'List jobs that exhausted their attempts, with the time, error and cause of their last failure. --output json includes the stack trace.',
     )
     .argument('<NAME>', '', utf8Parser('name'))
     .action(async (name: string) => {

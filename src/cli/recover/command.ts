@@ -32,7 +32,7 @@ export function addRecoverCommand(parent: Command, io: Io): Command {
     .addOption(
       flagWithoutEnv(
         '--bump-revision <N>',
-        'advance the revision by at least N; needed only if the clock-based revision is too low',
+        'advance the revision by at least N; needed only if a revision derived from the system clock is too low',
         integerParser(1),
       ),
     )
@@ -66,7 +66,7 @@ export function addRecoverCommand(parent: Command, io: Io): Command {
 }
 
 const RECOVER_HELP = `
-If the lost nodes can be restarted, do that instead: the cluster then resumes automatically without data loss.
+Use this command only if the failed nodes cannot be restarted. Restarting them restores quorum without data loss.
 
 Shut down the other nodes first: if they form a quorum that is partitioned from this command and the survivors, they
 accept writes that will be lost. If half of the voters are missing, confirm their shutdown with --without, to prevent

@@ -11,7 +11,7 @@ export function addSessionCommands(parent: Command, run: RunWithClient): readonl
     .summary('List and close client sessions')
     .description(
       'Manage sessions. A client opens a session with its first write, so that each write takes effect at most once. ' +
-        'By default, a principal can use at most half of the session slots not used by others.',
+        'By default, a principal can use at most half of the session capacity left by other principals.',
     )
     .addHelpText('after', SESSION_EXAMPLES);
   return [

@@ -61,7 +61,7 @@ export function addSimCommand(parent: Command, io: Io, setExitCode: (code: ExitC
     .addOption(
       flagWithoutEnv(
         '--reads <LEVELS>',
-        'read levels: "plain" for linearizable and local, or "every" to add bounded; default: chosen by the seed',
+        'read consistency levels: "plain" (linearizable, local) or "every" (also bounded); default: chosen by the seed',
         choiceParser('every', 'plain'),
       ),
     )
@@ -82,13 +82,13 @@ export function addSimCommand(parent: Command, io: Io, setExitCode: (code: ExitC
     .addOption(
       flagWithoutEnv(
         '--extras <WHEN>',
-        'whether to include newer fault types: often, or never to replay older seeds; default: same as --locks',
+        'enable the extended fault set: often or never (to replay older seeds); default: same as --locks',
         choiceParser('often', 'never'),
       ),
     )
     .addOption(
       flagWithoutEnv(
-        '--protocols <WHICH>',
+        '--protocols <SET>',
         'client protocols: websocket, or all to include HTTP and etcd; default websocket',
         choiceParser('all', 'websocket'),
       ),

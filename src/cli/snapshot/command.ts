@@ -221,7 +221,7 @@ function addRestoreCommand(parent: Command, io: Io, interruptible: RunInterrupti
     .addOption(
       flagWithoutEnv(
         '--bump-revision <N>',
-        'advance the revision by at least N; needed only if the clock-based revision is too low',
+        'advance the revision by at least N; needed only if a revision derived from the system clock is too low',
         integerParser(1),
       ),
     );
@@ -294,7 +294,7 @@ A restore preserves every key with its value, revisions and version. The followi
   leases      restart with their full TTL, and cannot be renewed. On expiry, their keys are deleted and
               their locks are released. To keep such a key, put it again with a new lease or none
   sessions    are closed; clients of the old cluster must reconnect
-  placement   is not restored, so every member votes. Set it again with quorate placement set
+  placement   the policy is not restored, so every member votes. Reapply it with quorate placement set
 The old and the new cluster reject each other's nodes and clients.
 
 With --data, the directory must be corrupt or empty, and may be a mount point. Its old files move to DIR/lost, and its

@@ -159,7 +159,7 @@ function describeRestoredAccess({ access }: NewCluster): string {
   if (!usesTls && users.size === 0 && revokedSerials.size === 0) return '';
   return (
     `Access rules were restored from the backup (users: ${users.size}, tokens: ${tokens.size}, revoked certificates: ${revokedSerials.size}). ` +
-    'Certificates, tokens and passwords that were revoked or changed later are valid again: reapply those changes with quorate access.\n' +
+    'Certificates, tokens and passwords that were revoked or changed after the backup was taken are valid again: reapply those changes with quorate access.\n' +
     (usesTls ? 'The cluster used TLS, so its nodes need --tls.\n' : '')
   );
 }

@@ -124,17 +124,17 @@ async function readSettingsInput(
 const START_HELP = `
 Every setting can also be given as an environment variable or in the configuration file. Flags
 override variables, and variables override the file. Exit codes: 0 stopped, 1 failed
-(ADDRESS_IN_USE, DATA_LOCKED, DATA_DIR_UNUSABLE, WRONG_CLUSTER, …), 2 invalid settings, 4 another
-process runs as this node (MEMBER_RUNNING), 7 disk failure or corrupt data (IO_FAILED, CORRUPT).
+(ADDRESS_IN_USE, DATA_LOCKED, DATA_DIR_UNUSABLE, WRONG_CLUSTER, …), 2 invalid settings, 4 node ID
+already in use (MEMBER_RUNNING), 7 disk failure or corrupt data (IO_FAILED, CORRUPT).
 
 If a listen address, host name, certificate or other required file is unavailable, the node
 retries for one minute, unless run interactively, then exits with code 1 (RESOURCE_UNAVAILABLE).
 
-A node with an empty data directory waits. For a new cluster, start all its nodes and run quorate
-init once. With --standalone, the node instead bootstraps a permanent single-node cluster.
-A node whose data is lost or corrupt rejoins automatically as long as the others have quorum:
-start it as usual, without init. Never start a node on an older copy of its data; use an empty
-directory.
+A node with an empty data directory waits to be bootstrapped or to join a cluster. For a new
+cluster, start all nodes and run quorate init once. --standalone instead bootstraps a permanent
+single-node cluster. A node with missing or corrupt data rejoins automatically if the others have
+quorum: start it with its existing configuration, without init. Never start a node on an older
+copy of its data; use an empty directory.
 
 Examples:
   quorate start --id n1 --data /var/lib/quorate --cluster prod --tls /etc/quorate \\

@@ -52,7 +52,8 @@ const HINTS: Partial<Record<QuorateError['code'], string>> = {
   LOCK_LOST:
     'raise --ttl to survive longer pauses; put --fence "$QUORATE_FENCE" is rejected once the lock is lost',
   COMPACTED: 'by default, history retention is limited to one million revisions or 1 GiB',
-  DATA_LOCKED: 'another process is using this directory; every node needs its own --data',
+  DATA_LOCKED:
+    'the data directory is in use by another process; specify a separate --data directory for each node',
   MEMBER_RUNNING:
     'two processes are running with the same --id: stop one of them; its data directory was not changed',
   INTERNAL: 'this is a bug in Quorate; please report it with the lines above',

@@ -10,8 +10,8 @@ export function addTransferCommand(parent: Command, io: Io): Command {
     .description(
       'Transfer leadership to another node, for example before host maintenance. Requests are delayed by a few ' +
         'milliseconds but do not fail. The transfer is rejected, and nothing changes, if the target is lagging, ' +
-        'recovering its data or unreachable, or if there is no other node. A placement with --leader moves the leadership ' +
-        'back to its zones.',
+        'recovering its data or unreachable, or if there is no other node. If the placement policy specifies leader zones, ' +
+        'leadership returns to one of them.',
     )
     .addOption(flagWithoutEnv('--to <NODE>', 'target node; default: the best eligible voter'))
     .addHelpText(

@@ -17,7 +17,7 @@ export async function runTxn(db: Db, out: Output, input: Uint8Array): Promise<vo
     const branch = succeeded ? 'do' : 'otherwise';
     const rows = json.results.map((each, index) => [`${branch}[${index}]`, toPrintableJson(each)]);
     await out.printMany(
-      ['STEP', 'RESULT'],
+      ['OPERATION', 'RESULT'],
       [...rows, [branch, `revision ${revision}`]].map((cells) => ({ json, raw: '', cells })),
     );
   } else {
@@ -52,7 +52,7 @@ export async function resolveWrite(db: Db, out: Output, operation: string): Prom
   const resolved = await db.resolve(operation);
   if (resolved.outcome === 'not-applied') {
     const why = resolved.error === undefined ? '' : `: ${resolved.error.message}`;
-    throw new QuorateError('WRITE_CANCELED', `the write did not take effect, and never will${why}`);
+    throw new QuorateError('WRITE_CANCELED', `the write was not applied${why}`);
   }
   const { outcome, revision } = resolved;
   const cells = [`the write took effect (revision ${revision})`];

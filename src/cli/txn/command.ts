@@ -8,8 +8,8 @@ export function addTxnCommand(parent: Command, run: RunWithClient): Command {
     .command('txn')
     .summary('Run an atomic, conditional transaction')
     .description(
-      'Run a transaction, read as JSON from FILE or standard input. If every condition in "when" holds, the steps ' +
-        'in "do" run as one revision; if not, the steps in "otherwise" run. Without "otherwise", a failed condition ' +
+      'Run a transaction, read as JSON from FILE or standard input. If every condition in "when" holds, the operations ' +
+        'in "do" run as one revision; if not, those in "otherwise" run. Without "otherwise", a failed condition ' +
         'is a conflict (exit code 4).',
     )
     .argument('[FILE]', 'transaction file; omit or use - for standard input')
@@ -52,8 +52,8 @@ export function addResolveCommand(parent: Command, run: RunWithClient): Command 
     .command('resolve')
     .summary('Check whether a write took effect')
     .description(
-      'Check whether a write with an unknown outcome (exit code 6) took effect. Exit code 4 means that it did ' +
-        'not and never will. Run this within a minute of the write, before its session expires.',
+      'Check whether a write with an unknown outcome (exit code 6) took effect. Exit code 4 means that it was ' +
+        'not applied and is safe to retry. Run this within a minute of the write, before its session expires.',
     )
     .argument('<OPERATION>', 'SESSION/SEQUENCE from the error message', parseOperationId)
     .addHelpText('after', RESOLVE_EXAMPLES)
@@ -78,10 +78,10 @@ const TXN_HELP = `
 Conditions {"key": K | "prefix": P | "start": K, "end": K,  "operator": "=" | "!=" | "<" | ">",  and one of
             "value": V, "version": N, "createRevision": N, "modRevision": N, "lease": "N"}
             the default operator is "="; a key that does not exist has version 0
-Steps      {"put": K, "value": V}   {"delete": K or {"prefix": P}}   {"increment": K, "by": "N"}
+Operations {"put": K, "value": V}   {"delete": K or {"prefix": P}}   {"increment": K, "by": "N"}
             {"get": K}   {"getMany": [K]}   {"scan": {"prefix": P}}   {"count": {"prefix": P}}   {"txn": {…}}
-            a step takes the options of its command, named as in the SDK: ifAbsent, ifRevision, ttlMs, limit, …
-Fences     in a put, delete or increment step, "fence": "$QUORATE_FENCE" is equivalent to --fence, as is
+            each takes the options of its command, named as in the SDK: ifAbsent, ifRevision, ttlMs, limit, …
+Fences     in a put, delete or increment, "fence": "$QUORATE_FENCE" is equivalent to --fence, as is
             "fence": {"lock": L, "token": N}
 Bytes      a string, or {"b64": "…"}; 64-bit numbers are strings of digits
 

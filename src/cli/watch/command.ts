@@ -20,7 +20,7 @@ export function addWatchCommand(parent: Command, run: RunWithClient): Command {
     .addOption(flagWithoutEnv('--snapshot', 'first print the existing keys, then their changes'))
     .addOption(
       flagWithoutEnv(
-        '--filter <WHICH>',
+        '--filter <TYPE>',
         'filter by event type: puts or deletes',
         choiceParser('puts', 'deletes'),
       ),

@@ -187,12 +187,13 @@ function toReadStep(
 }
 
 function checkStepFields(step: TxnStep<unknown>): void {
-  if (typeof step !== 'object' || step === null) throw invalidArgument('a step must be an object');
+  if (typeof step !== 'object' || step === null)
+    throw invalidArgument('a transaction operation must be an object');
   const [verb, ...more] = Object.keys(STEP_FIELDS).filter((each) => each in step);
   if (verb === undefined || more.length > 0) {
-    throw invalidArgument(`a step requires one of ${Object.keys(STEP_FIELDS).join(', ')}`);
+    throw invalidArgument(`a transaction operation requires one of ${Object.keys(STEP_FIELDS).join(', ')}`);
   }
-  checkNoUnknownFields(`the ${verb} step`, step, [
+  checkNoUnknownFields(`the ${verb} operation`, step, [
     verb,
     ...(STEP_FIELDS[verb] ?? []),
     ...(verb === 'push' ? [] : ['in']),

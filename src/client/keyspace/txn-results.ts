@@ -64,12 +64,12 @@ function stepResult<Out>(
       : toScanResult(step, result.result, result.resume !== null, view);
   }
   // This includes the result of a write for which the SDK has no step.
-  throw unexpectedResponse('a step');
+  throw unexpectedResponse('a transaction operation');
 }
 
 function checkResultType<Result>(matchesStep: boolean, result: Result): Result {
   if (matchesStep) return result;
-  throw unexpectedResponse('a step');
+  throw unexpectedResponse('a transaction operation');
 }
 
 function entriesOf<Out>(
@@ -89,6 +89,6 @@ function toScanResult<Out>(
   view: KeyspaceView<never, Out>,
 ): ScanPage<Out> | number {
   if ('count' in step) return count;
-  if (!('scan' in step)) throw unexpectedResponse('a step');
+  if (!('scan' in step)) throw unexpectedResponse('a transaction operation');
   return { entries: records.map((record) => view.entry(record, step)), more };
 }

@@ -95,7 +95,7 @@ function describeEvent(
       return `${leader} elected leader${gap} (term ${termOf(first)})`;
     }
     case 'leader-lost':
-      if (hasEndedTerm(first, reports, events)) return `Leader ${leader} was lost`;
+      if (hasEndedTerm(first, reports, events)) return `Lost contact with leader ${leader}`;
       return nodes === leader ? `${nodes}: stepped down` : `${nodes}: no contact with a leader`;
     case 'leader-transfer':
       return `Leader ${leader} is transferring leadership`;

@@ -15,8 +15,8 @@ export interface HealthSummary
 
 /** The headlines of a page that has no status to diagnose. */
 const WITHOUT_STATUS: Readonly<Record<PollFailure, string>> = {
-  unreachable: 'The node that served this page is not responding',
-  late: 'The node that served this page is not responding',
+  unreachable: 'The console server is not responding',
+  late: 'The console server is not responding',
   rejecting: 'This node rejected the status request',
   locked: 'Viewing cluster health requires the "observe" permission',
 };

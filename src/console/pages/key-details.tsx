@@ -113,7 +113,7 @@ function Facts({ entry }: { readonly entry: Entry }): VNode {
   return (
     <dl class="facts">
       <div>
-        <dt>Changed</dt>
+        <dt>Modified</dt>
         <dd>{changed}</dd>
       </div>
       <div>
@@ -198,7 +198,7 @@ function Versions({
             <li key={revision}>
               <div class="row heading">
                 <h3>
-                  {entry === undefined ? 'Deleted' : entry.version === 1 ? 'Created' : 'Changed'}{' '}
+                  {entry === undefined ? 'Deleted' : entry.version === 1 ? 'Created' : 'Modified'}{' '}
                   <span class="quiet">
                     {times[index]} · revision {formatCount(revision)}
                   </span>

@@ -36,7 +36,7 @@ export function KeyEditor({ name, entry, list }: EditorProps): VNode {
   const { submit, isRunning, error } = useAction(async () => {
     await db.put(key, bytesOf(draft), optionsFor(base, ttl)).catch((cause: unknown) => {
       const isTaken = base === undefined && QuorateError.is(cause) && cause.code === 'CONFLICT';
-      throw isTaken ? new Error('the key already exists; open it to edit it', { cause }) : cause;
+      throw isTaken ? new Error('the key already exists', { cause }) : cause;
     });
     tell('Key saved.');
     leaveTo(key);

@@ -223,7 +223,7 @@ function Matches({ params }: Props): VNode {
             <p class="empty">
               {next === null
                 ? 'No matching keys.'
-                : `No matches in these ${formatCount(MAX_SEARCHED_KEYS)} keys. Go to the next page to continue searching.`}
+                : `No matches in the ${formatCount(MAX_SEARCHED_KEYS)} keys searched. Go to the next page to continue searching.`}
             </p>
           )}
           <ul>

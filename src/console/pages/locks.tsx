@@ -83,7 +83,7 @@ function LocksOfKind({ kind, title, prefix, after }: KindProps): VNode {
       isDestructive: true,
       act: async () => {
         if (await db.forceRelease(name, token, { kind })) return `The ${kind} was released.`;
-        throw new Error(`token ${token} no longer holds the ${kind}, so nothing was changed`);
+        throw new Error(`${kind} not released: fencing token ${token} is stale`);
       },
     });
   return (

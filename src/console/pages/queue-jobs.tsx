@@ -185,7 +185,7 @@ function Failure({ job: { failedAt, error, cause, stack } }: { readonly job: Job
       <h3>Last failure</h3>
       <Facts facts={{ Time: failedAt?.toLocaleString(), Error: error, Cause: cause }} />
       {stack !== undefined && (
-        <pre class="value" tabindex={0} aria-label="Stack">
+        <pre class="value" tabindex={0} aria-label="Stack trace">
           {reveal(stack)}
         </pre>
       )}

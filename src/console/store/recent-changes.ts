@@ -3,7 +3,7 @@ import { type Db, QuorateError } from '../../client/exports.ts';
 
 export interface RecentChange {
   readonly key: string;
-  readonly type: 'Created' | 'Changed' | 'Deleted';
+  readonly type: 'Created' | 'Modified' | 'Deleted';
   readonly revision: number;
 }
 
@@ -76,7 +76,7 @@ async function replay(
     if (revision > last) break;
     if (events.length > 0 && writes.add(revision).size > REPLAYED_WRITES) return null;
     const added = events.slice(0, MAX_CHANGES).map(({ key, entry }): RecentChange => {
-      const type = entry === undefined ? 'Deleted' : entry.version === 1 ? 'Created' : 'Changed';
+      const type = entry === undefined ? 'Deleted' : entry.version === 1 ? 'Created' : 'Modified';
       return { key, type, revision };
     });
     changes = [...added, ...changes].slice(0, MAX_CHANGES);

@@ -197,7 +197,7 @@ function asStepFailure(failure: Failure): StepFailure {
     case 'IMPORTING':
     case 'IMPORT_REJECTED':
       throw new InvariantError(
-        'a transaction step must not fail with a session, quota, grant or login error',
+        'a transaction operation must not fail with a session, quota, grant or login error',
       );
     case 'PERMISSION_DENIED':
     case 'CONFLICT':

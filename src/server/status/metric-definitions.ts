@@ -74,7 +74,7 @@ export const NATIVE_METRICS: readonly MetricDefinition[] = [
   {
     name: 'quorate_staleness_seconds',
     type: 'gauge',
-    help: 'Upper bound on staleness. Requires a placement; equals the uptime until the node first catches up.',
+    help: 'Upper bound on staleness. Requires a placement policy; equals the uptime until the node first catches up.',
     value: ({ status }) =>
       status.placement === null && !status.isReplica ? [] : (status.stalenessMs ?? status.uptimeMs) / 1_000,
   },

@@ -67,7 +67,7 @@ function decodeBlockToItems(
     };
   }
   if (decoded.kind === 'corrupt' || decoded.block.previous.index + 1 !== first) {
-    const what = `the block of ${value.length} bytes at this index failed verification`;
+    const what = `log block failed verification (${value.length} bytes)`;
     return { pieces: [...pieces, corruptionItem(first, what)], end: null };
   }
   const { previous, entries, end } = decoded.block;

@@ -57,7 +57,7 @@ test('two commands create all certificates for a cluster and its clients, and wi
 
   const restore = ['--peers', there.peers, '--cluster', 'one', '--dir', path.join(there.dir, 'restored')];
   expect((await quorate(['snapshot', 'restore', path.join(there.dir, 'saved'), ...restore])).err).toMatch(
-    /revoked or changed later are valid again.*\n.*need --tls/u,
+    /revoked or changed after the backup was taken are valid again.*\n.*need --tls/u,
   );
 
   const token = (await quorate(['access', 'token', 'add', 'ci', ...endpoints, ...tls])).out.trim();

@@ -72,7 +72,7 @@ test('with the keyboard alone, a user finds when a key changed and what it was, 
   await reads(page, '"id": 9007199254740993', '.value');
   await look(page, 'value');
   await choose(page, 'History');
-  await reads(page, /Changed about \d+ s ago/u, '.versions');
+  await reads(page, /Modified about \d+ s ago/u, '.versions');
   await reads(page, '"pool": 20,', '.removed');
   await look(page, 'history');
   await choose(page, 'Revert to this version');

@@ -108,7 +108,7 @@ test('when the node that served the page is killed, the page shows the next lead
 
   // A page that is opened now must also show earlier events.
   const late = await open(`http://${next.client}/`);
-  await reads(late.page, `Leader ${old.id} was lost`, '#events');
+  await reads(late.page, `Lost contact with leader ${old.id}`, '#events');
   expect([...complaints, ...late.complaints]).toEqual([]);
 });
 

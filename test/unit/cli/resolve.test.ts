@@ -62,7 +62,7 @@ test('resolve exits with 4 for a write that was not applied, and gives the reaso
   const operation = await unheard(store, 'put a 2 --if-absent');
   const rejected = await quorate(store, `resolve ${operation}`);
   expect(rejected).toMatchObject({ code: 4, out: '' });
-  expect(rejected.err).toContain('never will: condition failed');
+  expect(rejected.err).toContain('the write was not applied: condition failed');
   const [session] = operation.split('/');
   const never = await quorate(store, `resolve ${session}/7`);
   expect(never).toMatchObject({ code: 4, out: '' });

@@ -34,7 +34,7 @@ test('txn reads JSON from standard input and prints a result for each step', asy
   expect(second.code).toBe(0);
   const table = await quorate(store, 'txn -o table', JSON.stringify(txn));
   expect(table.out).toMatch(
-    /^STEP +RESULT\notherwise\[0\] +\{"key":"owner".*\notherwise\[1\] +2 *\notherwise +revision 2/,
+    /^OPERATION +RESULT\notherwise\[0\] +\{"key":"owner".*\notherwise\[1\] +2 *\notherwise +revision 2/,
   );
 });
 

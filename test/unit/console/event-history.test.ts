@@ -28,7 +28,7 @@ const FAILOVER: readonly NodeEvent[] = [
 test('a failover that several nodes report is shown once, with the newest event first', () => {
   expect(mergeEvents(FAILOVER).map(({ text }) => text)).toEqual([
     'n2 elected leader after 295 ms without a leader (term 2)',
-    'Leader n1 was lost',
+    'Lost contact with leader n1',
     'n2 and n3: connection to n1 closed',
     'n2 and n3: ready',
   ]);
@@ -48,8 +48,8 @@ function listed(
 
 test('two leaders that are lost within a second are shown as two events', () => {
   expect(listed(['n2', 0, 'leader-lost', 'n2', 2], ['n3', 900, 'leader-lost', 'n3', 3])).toEqual([
-    'Leader n2 was lost',
-    'Leader n3 was lost',
+    'Lost contact with leader n2',
+    'Lost contact with leader n3',
   ]);
 });
 
@@ -78,7 +78,7 @@ test('a node that was partitioned neither dates a failover, nor measures it, nor
     ['n2', 50_000, 'leader-lost', 'n1', 1],
     ['n2', 50_300, 'leader', 'n2', 2, 300],
   ] as const;
-  const start = ['n3: no contact with a leader', 'Leader n1 was lost'];
+  const start = ['n3: no contact with a leader', 'Lost contact with leader n1'];
   expect(listed(...before, ['n3', 90_000, 'leader', 'n2', 2, 90_000])).toEqual([
     ...start,
     'n2 elected leader after 300 ms without a leader (term 2)',

@@ -337,7 +337,7 @@ function requireStepResult<Type extends StepResult['type']>(
   type: Type,
 ): Extract<StepResult, { type: Type }> {
   if (result !== undefined && hasType(result, type)) return result;
-  throw new QuorateError('INTERNAL', `unexpected response to a transaction step: ${result?.type}`);
+  throw new QuorateError('INTERNAL', `unexpected response to a transaction operation: ${result?.type}`);
 }
 
 // Validates a transaction as etcd does, with the same errors in the same order. A key that is written twice is not

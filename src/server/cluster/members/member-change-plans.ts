@@ -27,7 +27,9 @@ type ChangeOfType<T extends MemberChange['type']> = Extract<MemberChange, { type
 /** Describes a change for the audit log and for traces. It leaves out the parts of a URL that may hold a password. */
 export function describeMemberChange(change: MemberChange): string {
   if (change.type === 'place')
-    return change.placement === null ? 'clear the placement' : `place ${formatPlacement(change.placement)}`;
+    return change.placement === null
+      ? 'clear the placement policy'
+      : `place ${formatPlacement(change.placement)}`;
   const role = 'isReplica' in change && change.isReplica ? ' as a replica' : '';
   const where = 'peerUrls' in change ? ` at ${change.peerUrls.map(addressFromPeerUrl).join()}` : '';
   return `${change.type === 'register' ? 'add' : change.type} ${change.id}${role}${where}`;

@@ -104,7 +104,7 @@ export function checkRemoval(name: string, placement: Placement, members: readon
   const own = members.find(({ id }) => id === name)?.zone;
   const { zone, count = 0 } = placement.voters.find((each) => each.zone === own) ?? {};
   if (members.filter((member) => member.zone === zone && member.id !== name).length >= count) return;
-  const message = `without ${name}, zone "${zone}" would have too few members for the placement ${zone}=${count}`;
+  const message = `without ${name}, zone "${zone}" would have too few members for the placement policy ${zone}=${count}`;
   const hint = 'first add another node to that zone, or lower its voter count with quorate placement set';
   throw new QuorateError('INVALID_ARGUMENT', message, { details: { hint } });
 }

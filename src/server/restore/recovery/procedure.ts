@@ -374,7 +374,7 @@ function lossError({ survivors }: Assessment): QuorateError {
 function lostSurvivorError(clusterId: string, name: string): QuorateError {
   return rejection(
     `the recovered cluster ${clusterId} is already serving, and is waiting for ${name}: writes may not be replicated`,
-    `run quorate member remove ${name}. If a placement is configured, first update it to not require ${name}`,
+    `run quorate member remove ${name}. If a placement policy is configured, first update it to not require ${name}`,
   );
 }
 

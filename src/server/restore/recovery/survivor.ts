@@ -296,7 +296,7 @@ export function describeRetirement(
   if (replaces === null || recoveryOrigin === undefined) return null;
   const kept = retainedDirectories.map(
     ({ path, fromIndex }) =>
-      `${nodeId} has preserved potentially lost writes${fromIndex === null ? '' : `, starting at index ${fromIndex}`}: ` +
+      `${nodeId} has saved writes that may be missing from the recovered cluster${fromIndex === null ? '' : `, starting at index ${fromIndex}`}: ` +
       `run quorate export lost.jsonl --lost ${shellQuote(path)} to save them`,
   );
   const next = recoveryOrigin.survivors.includes(nodeId)

@@ -54,7 +54,7 @@ export class VoterPlacementInvariant implements Invariant {
     const wanted = formatZoneCounts(before.placement.voters);
     return present === former || present === wanted
       ? null
-      : `changes the voters from ${former} to ${present}, but the placement is ${wanted}`;
+      : `changes the voters from ${former} to ${present}, but the placement policy is ${wanted}`;
   }
 }
 

@@ -298,7 +298,7 @@ function fromEtcdResponseOp({
   if (put !== undefined) return fromEtcdPutResponse(put);
   if (deletion !== undefined) return fromEtcdDeleteResponse(deletion);
   if (range !== undefined) return fromEtcdRangeResponse(range);
-  throw new Error('a step of a transaction has no response');
+  throw new Error('a transaction operation has no response');
 }
 
 function fromEtcdPutResponse(response: schema.PutResponse): Extract<StepResult, { type: 'put' }> {

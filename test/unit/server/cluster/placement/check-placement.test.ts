@@ -62,7 +62,9 @@ test.each([
 
 test('a member can be removed only if its zone keeps enough members', () => {
   const placement = placementOf('a=2,b=1');
-  expect(() => checkRemoval('n2', placement, MEMBERS)).toThrow('too few members for the placement a=2');
+  expect(() => checkRemoval('n2', placement, MEMBERS)).toThrow(
+    'too few members for the placement policy a=2',
+  );
   for (const name of ['n3', 'n4', 'n6', 'invited'])
     expect(() => checkRemoval(name, placement, MEMBERS)).not.toThrow();
 });
