@@ -14,7 +14,7 @@ export function addDoctorCommand(parent: Command, io: Io, setExitCode: (code: Ex
       'Check all members and list problems by severity, one line per cause, with a suggested fix. Covers the ' +
         'current state, the last 15 minutes, and anything that would prevent a node from restarting. Findings are ' +
         'rechecked after one second, or for up to ten seconds if nodes have just started. Exits with code 7 on ' +
-        'warnings or errors, but not on informational notes.',
+        'warnings or critical findings, but not on notes.',
     )
     .addHelpText(
       'after',
