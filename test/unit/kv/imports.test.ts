@@ -99,7 +99,7 @@ test('an import does not finish if the cluster has other records than were read,
   const { store, writer } = await importing();
   const rejected = { ifRevision: 0, changes: [{ type: 'setEnabled', isOn: true } as const] };
   await expect(writer.finish(20, rejected)).rejects.toThrow('root user does not exist');
-  await expect(writer.finish(7, NO_CHANGES)).rejects.toThrow('above 7');
+  await expect(writer.finish(7, NO_CHANGES)).rejects.toThrow('exceeds the final revision 7');
   const lists = { leases: [], records: [record('a', 6)], deletedKeys: [], endedLeases: [] };
   store.run({ type: 'importBatch', id: 1n, number: 2, ...lists });
   await expect(writer.finish(20, NO_CHANGES)).rejects.toThrow('differ');

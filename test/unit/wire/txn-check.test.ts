@@ -134,14 +134,14 @@ describe('a transaction', () => {
       'compact is not allowed in a transaction',
     ],
     [
-      'a compare of what there is not',
+      'a comparison of an unknown field',
       '01050000 0001 06 01 00 0001 61 0000000000000000 0000 0000',
-      'compare',
+      'in comparison',
     ],
     [
-      'a compare by what there is not',
+      'an unknown comparison operator',
       '01050000 0001 02 05 00 0001 61 0000000000000000 0000 0000',
-      'compare',
+      'in comparison',
     ],
     ['a step that there is not', '01050000 0000 0001 09 0000', 'step kind 9'],
     ['a historical read that is not a read', '01050000 0000 0001 04 0000000000000001 01 0000', 'step kind 1'],

@@ -34,7 +34,7 @@ test('without a usable temporary directory, the error suggests setting TMPDIR', 
   onTestFinished(() => void vi.unstubAllEnvs());
   await expect(openOfflineDirectory(dir)).rejects.toMatchObject({
     code: 'DATA_DIR_UNUSABLE',
-    message: expect.stringContaining('/nowhere cannot store'),
+    message: expect.stringContaining('/nowhere cannot be used for temporary'),
     details: { hint: expect.stringContaining('TMPDIR') },
   });
   await rm(dir, { recursive: true });
