@@ -3,7 +3,7 @@ import * as v from 'valibot';
 import { describeRange, parseQuantity, type Quantity } from '../base/units.ts';
 import { isBytes } from '../wire/bytes/is-bytes.ts';
 import { DEFAULT_TIMEOUT_MS } from '../wire/defaults.ts';
-import { QuorateError } from '../wire/errors.ts';
+import { invalidArgumentError } from '../wire/errors.ts';
 
 export const MAX_TIMEOUT_MS = 60_000;
 
@@ -111,8 +111,4 @@ function valueOf(name: string, given: string, type: string): unknown {
   if (type === 'number' && /^-?\d+$/u.test(given)) return Number(given);
   if (type === 'boolean' && ['', 'true', 'false'].includes(given)) return given !== 'false';
   return given;
-}
-
-export function invalidArgumentError(message: string): QuorateError {
-  return new QuorateError('INVALID_ARGUMENT', message);
 }

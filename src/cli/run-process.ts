@@ -8,7 +8,7 @@ import { watchNpmParent } from './terminal/npm-parent.ts';
 import { runProgram } from './run-program.ts';
 import type { AddCommands } from './run-program.ts';
 import { stdoutClosed, markStdoutClosed } from './terminal/stop-signals.ts';
-import { QuorateError } from '../wire/errors.ts';
+import { errorWithHint } from '../wire/errors.ts';
 
 /**
  * How long to wait at exit for standard output to be read, as in `quorate scan | less`. This is the longest delay that
@@ -32,10 +32,12 @@ export async function runProcess(addCommands: AddCommands): Promise<void> {
     // The reader has closed the pipe (`quorate scan | head`) or the terminal. Stop printing, but do not treat it as an
     // error.
     if (error.code === 'EPIPE' || (error.code === 'EIO' && process.stdout.isTTY)) return markStdoutClosed();
-    const failure = new QuorateError('IO_FAILED', `failed to write to standard output: ${error.message}`, {
-      outcome: 'not-applied',
-      details: { hint: 'only the output was lost; a write may still have been applied' },
-    });
+    const failure = errorWithHint(
+      'IO_FAILED',
+      `failed to write to standard output: ${error.message}`,
+      'only the output was lost; a write may still have been applied',
+      { outcome: 'not-applied' },
+    );
     process.stderr.write(formatError(failure, false));
     process.exit(EXIT.failed);
   });

@@ -262,3 +262,18 @@ export function withoutStackTrace(make: () => QuorateError): QuorateError {
     Reflect.set(Error, 'stackTraceLimit', stackTraceLimit);
   }
 }
+
+/** Creates an error whose `details.hint` tells the user what to do next. */
+export function errorWithHint(
+  code: ErrorCode,
+  message: string,
+  hint: string,
+  init: Omit<QuorateErrorInit, 'details'> = {},
+): QuorateError {
+  return new QuorateError(code, message, { ...init, details: { hint } });
+}
+
+/** Creates an INVALID_ARGUMENT error. `hint` tells the user what to do next. */
+export function invalidArgumentError(message: string, hint?: string): QuorateError {
+  return new QuorateError('INVALID_ARGUMENT', message, hint === undefined ? {} : { details: { hint } });
+}

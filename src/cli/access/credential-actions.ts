@@ -8,7 +8,7 @@ import type { AccessState } from '../../kv/access/access-state.ts';
 import type { AccessChange } from '../../kv/access/changes.ts';
 import { normalizeSerial, tokenIdOf } from '../../kv/access/credentials.ts';
 import { TLS_FILES } from '../../wire/defaults.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import { errorWithHint, invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import { derivePasswordKey } from '../../server/access/authentication/passwords.ts';
 import type { Io } from '../terminal/io.ts';
 import { type AccessContext, fetchAccess, updateAccess } from './access-client.ts';
@@ -44,10 +44,9 @@ export async function setPassword(
 async function readPassword(io: Io): Promise<string> {
   const isTyped = io.stdin.isTTY === true;
   const password = isTyped ? await ask(io, 'new password: ', { isSecret: true }) : await readSecretLine(io);
-  if (password === '')
-    throw new QuorateError('INVALID_ARGUMENT', 'the password is empty; use --remove to remove a password');
+  if (password === '') throw invalidArgumentError('the password is empty; use --remove to remove a password');
   if (isTyped && password !== (await ask(io, 'confirm password: ', { isSecret: true })))
-    throw new QuorateError('INVALID_ARGUMENT', 'passwords do not match');
+    throw invalidArgumentError('passwords do not match');
   return password;
 }
 
@@ -103,8 +102,8 @@ export async function revokeTokens(context: AccessContext, names: readonly strin
         id === name || id === tokenIdOf(hashToken(name)) || user === requireName(name) ? id : [],
       );
       if (found.length > 0) return found;
-      const details = { hint: 'run quorate access token list to find token IDs' };
-      throw new QuorateError('NOT_FOUND', `no token matches argument ${at + 1}`, { details });
+      const hint = 'run quorate access token list to find token IDs';
+      throw errorWithHint('NOT_FOUND', `no token matches argument ${at + 1}`, hint);
     });
     return [...new Set(ids)].map((id) => ({ type: 'revokeToken', id }));
   });
@@ -146,12 +145,9 @@ async function certificateOf(argument: string): Promise<NamedCertificate> {
     return await readCertificate(found.isDirectory() ? path.join(argument, TLS_FILES.cert) : argument);
   const serial = argument.length >= MIN_BARE_SERIAL_LENGTH ? parseSerial(argument) : null;
   if (serial !== null) return { serial, about: '' };
-  const details = {
-    hint: 'list serial numbers with quorate certs --dir DIR --serials NAME; prefix short serial numbers with serial=, as in serial=1F',
-  };
-  throw new QuorateError('INVALID_ARGUMENT', `${argument} is not a file, a directory or a serial number`, {
-    details,
-  });
+  const hint =
+    'list serial numbers with quorate certs --dir DIR --serials NAME; prefix short serial numbers with serial=, as in serial=1F';
+  throw invalidArgumentError(`${argument} is not a file, a directory or a serial number`, hint);
 }
 
 async function readCertificate(file: string): Promise<NamedCertificate> {
@@ -161,8 +157,8 @@ async function readCertificate(file: string): Promise<NamedCertificate> {
       throw new QuorateError('INVALID_ARGUMENT', `failed to read certificate ${file}`, { cause });
     });
   if (ca && subject === issuer) {
-    const details = { hint: "to stop trusting it, remove it from each node's CA file" };
-    throw new QuorateError('INVALID_ARGUMENT', `${file} is a root CA, which cannot be revoked`, { details });
+    const hint = "to stop trusting it, remove it from each node's CA file";
+    throw invalidArgumentError(`${file} is a root CA, which cannot be revoked`, hint);
   }
   return {
     serial: normalizeSerial(serialNumber),

@@ -15,7 +15,7 @@ import { diffRules } from '../../kv/access/difference.ts';
 import { grantToPermissions } from '../../kv/access/permissions.ts';
 import { applyChanges } from '../../kv/access/rules-draft.ts';
 import { NO_RULES } from '../../kv/access/rules.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import { EXIT, type ExitCode } from '../terminal/exit-codes.ts';
 import { type Io, readAll } from '../terminal/io.ts';
 import type { Output } from '../terminal/output.ts';
@@ -129,10 +129,7 @@ export async function readRulesFile(file: string, { stdin, stderr }: Io): Promis
   const rules = parseText(bytes, { name: inputName(file) }, (text) => {
     // An empty file would delete every user. It is more likely the result of a command that has failed.
     if (text.trim() === '')
-      throw new QuorateError(
-        'INVALID_ARGUMENT',
-        `${file} is empty; to delete all other users, specify only "user root"`,
-      );
+      throw invalidArgumentError(`${file} is empty; to delete all other users, specify only "user root"`);
     return parseRulesFile(text, file);
   });
   for (const [role, grants] of rules.roles)
@@ -147,7 +144,7 @@ export async function readRulesFile(file: string, { stdin, stderr }: Io): Promis
 
 export function requireName(text: string): string {
   const name = parseAccessName(text);
-  if (name === null) throw new QuorateError('INVALID_ARGUMENT', 'user name is empty or too long');
+  if (name === null) throw invalidArgumentError('user name is empty or too long');
   return name;
 }
 

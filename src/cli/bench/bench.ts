@@ -4,7 +4,7 @@ import { createHistogram } from 'node:perf_hooks';
 import { systemClock } from '../../base/system-clock.ts';
 import { sleep } from '../../base/wait.ts';
 import { connect } from '../../client/index.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import { type ConnectionSettings, credentialsOf } from '../cluster/connection.ts';
 import { withCliUnavailableHint } from '../terminal/format-error.ts';
 import type { Io } from '../terminal/io.ts';
@@ -42,8 +42,7 @@ export async function runBench(
   const { connection, timeoutMs, out, io, interrupt } = context;
   const { keys, valueBytes, concurrency } = flags;
   if (keys * valueBytes > MAX_DATA_BYTES)
-    throw new QuorateError(
-      'INVALID_ARGUMENT',
+    throw invalidArgumentError(
       `total data size (--keys * --value-bytes) must not exceed ${MAX_DATA_BYTES} bytes`,
     );
   const prefix = `${flags.prefix}${randomBytes(8).toString('hex')}/`;

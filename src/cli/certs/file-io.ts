@@ -1,7 +1,8 @@
 /** Reads and writes the files of `quorate certs`. */
 import { chmod, readdir, readFile, rename, writeFile } from 'node:fs/promises';
-import { QuorateError } from '../../wire/errors.ts';
+import { errorWithHint } from '../../wire/errors.ts';
 import { decodePemFile } from '../../wire/bytes/text-file.ts';
+import { messageOf } from '../../wire/thrown.ts';
 
 /** Returns the text of a file; null if the file does not exist. */
 export async function readTextIfExists(file: string): Promise<string | null> {
@@ -37,10 +38,8 @@ export async function writeAtomically(
 }
 
 export function throwWriteError(cause: unknown): never {
-  const why = cause instanceof Error ? cause.message : String(cause);
-  throw new QuorateError('IO_FAILED', `failed to write certificates: ${why}`, {
-    outcome: 'not-applied',
-    cause,
-    details: { hint: 'specify a different --dir' },
-  });
+  const why = messageOf(cause);
+  const message = `failed to write certificates: ${why}`;
+  const hint = 'specify a different --dir';
+  throw errorWithHint('IO_FAILED', message, hint, { outcome: 'not-applied', cause });
 }

@@ -6,7 +6,7 @@ import { readSettingsFile, resolveSettings } from '../../server/config/resolve.t
 import { name, peers as peersKind } from '../../server/config/setting-kinds.ts';
 import type { HostPort, PeerAddress } from '../../server/config/setting-kinds.ts';
 import type { NodeSettings } from '../../server/config/settings.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import { invalidArgumentError } from '../../wire/errors.ts';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
 import { parseFlagValue } from '../command/commander-setup.ts';
 import { listDirectories } from './file-io.ts';
@@ -67,9 +67,8 @@ async function readNodes(output: string): Promise<readonly ExistingNode[]> {
     const file = await readSettingsFile(filePath);
     const { settings } = resolveSettings({ file });
     if (settings.id !== dir) {
-      throw new QuorateError('INVALID_ARGUMENT', `${filePath} has node ID ${settings.id}, expected ${dir}`, {
-        details: { hint: `correct the ID, or move that directory out of ${output}` },
-      });
+      const hint = `correct the ID, or move that directory out of ${output}`;
+      throw invalidArgumentError(`${filePath} has node ID ${settings.id}, expected ${dir}`, hint);
     }
     nodes.push({ content: Object(file.content), settings });
   }
@@ -81,14 +80,11 @@ function clusterNameOf(
   existing: readonly ExistingNode[],
 ): string | undefined {
   if (cluster === undefined) return existing[0]?.settings.clusterName;
-  if (peers === undefined && existing.length === 0)
-    throw new QuorateError('INVALID_ARGUMENT', '--cluster requires --peers');
+  if (peers === undefined && existing.length === 0) throw invalidArgumentError('--cluster requires --peers');
   const other = existing.find(({ settings }) => settings.clusterName !== cluster)?.settings;
   if (other === undefined) return parseFlagValue('--cluster', name, cluster);
   const message = `${path.join(dir, other.id)} belongs to cluster ${other.clusterName}, not ${cluster}`;
-  throw new QuorateError('INVALID_ARGUMENT', message, {
-    details: { hint: 'use a separate --dir for each cluster' },
-  });
+  throw invalidArgumentError(message, 'use a separate --dir for each cluster');
 }
 
 function ownPeer({ settings }: ExistingNode): readonly PeerAddress[] {

@@ -3,7 +3,7 @@ import { X509Certificate } from 'node:crypto';
 import path from 'node:path';
 import { peers, hostName, listOf, name } from '../../server/config/setting-kinds.ts';
 import { TLS_FILES } from '../../wire/defaults.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import { errorWithHint, invalidArgumentError, type QuorateError } from '../../wire/errors.ts';
 import { parseFlagValue } from '../command/commander-setup.ts';
 import { isServerCertificate } from './certificate.ts';
 import type { CertificateSubject } from './certificate.ts';
@@ -46,26 +46,19 @@ export async function resolveCertificateOwners(flags: CertsFlags): Promise<reado
 
 function parseOwners({ peers: members, clients }: CertsFlags, more: readonly string[]): CertificateOwner[] {
   if (members === undefined && clients === undefined) {
-    throw new QuorateError('INVALID_ARGUMENT', '--peers is required', {
-      details: { hint: 'for an existing cluster, use --clients NAME or --renew' },
-    });
+    const hint = 'for an existing cluster, use --clients NAME or --renew';
+    throw invalidArgumentError('--peers is required', hint);
   }
   if (members === undefined && more.length > 0)
-    throw new QuorateError(
-      'INVALID_ARGUMENT',
-      '--names applies only to nodes and requires --peers or --renew',
-    );
+    throw invalidArgumentError('--names applies only to nodes and requires --peers or --renew');
   const nodes = members === undefined ? [] : parseFlagValue('--peers', peers, members);
   if (nodes.some(({ id }) => id === ROOT))
-    throw new QuorateError(
-      'INVALID_ARGUMENT',
-      `"${ROOT}" is reserved for the administrator; choose a different node ID`,
-    );
+    throw invalidArgumentError(`"${ROOT}" is reserved for the administrator; choose a different node ID`);
   const others = parseFlagValue('--clients', NAMES, clients ?? 'client');
   const twice = others.find(
     (client, at) => others.indexOf(client) < at || nodes.some(({ id }) => id === client),
   );
-  if (twice !== undefined) throw new QuorateError('INVALID_ARGUMENT', `duplicate name "${twice}"`);
+  if (twice !== undefined) throw invalidArgumentError(`duplicate name "${twice}"`);
   return [
     ...nodes.map(
       ({ id, address }) =>
@@ -85,13 +78,8 @@ async function withPrevious(output: string, owner: CertificateOwner): Promise<Ce
   const use = useOf(previous);
   if (use === owner.use) return { ...owner, previous };
   const file = path.join(output, owner.name, TLS_FILES.cert);
-  throw new QuorateError(
-    'INVALID_ARGUMENT',
-    `${file} is a ${use} certificate, not a ${owner.use} certificate`,
-    {
-      details: { hint: `choose another name for the ${owner.use}, or remove that directory` },
-    },
-  );
+  const hint = `choose another name for the ${owner.use}, or remove that directory`;
+  throw invalidArgumentError(`${file} is a ${use} certificate, not a ${owner.use} certificate`, hint);
 }
 
 async function ownersToRenew(
@@ -113,11 +101,9 @@ async function ownersToRenew(
 }
 
 function nothingToRenewError(dir: string): QuorateError {
-  return new QuorateError('INVALID_ARGUMENT', `${dir} has no certificate to renew`, {
-    details: {
-      hint: 'set --dir to the directory containing ca.key, or issue new certificates with --peers or --clients',
-    },
-  });
+  const hint =
+    'set --dir to the directory containing ca.key, or issue new certificates with --peers or --clients';
+  return invalidArgumentError(`${dir} has no certificate to renew`, hint);
 }
 
 async function readPrevious(output: string, dir: string): Promise<X509Certificate | null> {
@@ -126,8 +112,8 @@ async function readPrevious(output: string, dir: string): Promise<X509Certificat
   try {
     return text === null ? null : new X509Certificate(text);
   } catch (cause) {
-    const details = { hint: 'remove its directory and reissue it with --peers or --clients' };
-    throw new QuorateError('INVALID_ARGUMENT', `${file} is not a certificate`, { cause, details });
+    const hint = 'remove its directory and reissue it with --peers or --clients';
+    throw errorWithHint('INVALID_ARGUMENT', `${file} is not a certificate`, hint, { cause });
   }
 }
 

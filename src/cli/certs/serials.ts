@@ -5,7 +5,7 @@
 import type { X509Certificate } from 'node:crypto';
 import path from 'node:path';
 import { listOf, name as nameKind } from '../../server/config/setting-kinds.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import { invalidArgumentError } from '../../wire/errors.ts';
 import type { Output } from '../terminal/output.ts';
 import { parseFlagValue } from '../command/commander-setup.ts';
 import { readTextIfExists, writeAtomically } from './file-io.ts';
@@ -28,11 +28,8 @@ export async function printSerials(out: Output, dir: string, listed: string): Pr
   const rows = names.flatMap((name) => {
     const own = issued.filter((line) => line.endsWith(` ${name}`));
     if (own.length === 0) {
-      throw new QuorateError('INVALID_ARGUMENT', `no certificate was issued for "${name}" in ${dir}`, {
-        details: {
-          hint: 'to revoke an externally issued certificate, pass its file to quorate access revoke',
-        },
-      });
+      const hint = 'to revoke an externally issued certificate, pass its file to quorate access revoke';
+      throw invalidArgumentError(`no certificate was issued for "${name}" in ${dir}`, hint);
     }
     const serials = own.map((line) => line.slice(0, line.indexOf(' ')));
     return serials.map((serial) => ({ json: { serial, name }, raw: serial, cells: [serial, name] }));

@@ -4,7 +4,7 @@ import { SPLIT_BRAIN_HINT, describeSplitBrain } from '../../health/cluster-ident
 import { buildClusterReport, currentMembers, NO_RESPONSE } from '../../health/report.ts';
 import type { ClusterReport, NodeReport } from '../../health/report.ts';
 import type { MemberStatus } from '../../admin/status.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import { errorWithHint, QuorateError } from '../../wire/errors.ts';
 import { describeFailures, formatEndpoint, parseEndpoints } from '../../wire/names/endpoints.ts';
 import { type Lineage, findRecoveredCluster } from '../../wire/names/lineage.ts';
 import type { ConnectionSettings } from './connection.ts';
@@ -101,7 +101,7 @@ export function buildSingleClusterReport(
   if (conflict === null) return buildReport(responses, nodeIdsByAddress);
   const hasOneId = responses.every(({ status }) => (status?.clusterId ?? own) === own);
   if (own === undefined || others.length > 0 || hasOneId) {
-    throw new QuorateError('WRONG_CLUSTER', conflict, { details: { hint: SPLIT_BRAIN_HINT } });
+    throw errorWithHint('WRONG_CLUSTER', conflict, SPLIT_BRAIN_HINT);
   }
   const ofOwn = responses.map((response): StatusResult => {
     const clusterId = response.status?.clusterId ?? own;

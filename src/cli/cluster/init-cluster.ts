@@ -5,7 +5,7 @@ import { withOutcome } from '../../admin/failures.ts';
 import { type ResponseOf, ROUTES } from '../../admin/routes.ts';
 import { describePeerMismatch, formatMemberIds } from '../../health/cluster-identity.ts';
 import { STATUS_TIMEOUT_MS } from '../../wire/defaults.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import { errorWithHint, QuorateError } from '../../wire/errors.ts';
 import {
   describeFailures,
   DEFAULT_ENDPOINTS,
@@ -123,8 +123,8 @@ function chooseInitEndpoint(
   if (first === undefined) return new QuorateError('UNAVAILABLE', `no node responded (tried ${tried})`);
   const difference = describePeerMismatch(open.map(({ status }) => status));
   if (difference !== null) {
-    const details = { hint: 'start all nodes with the same --peers, then rerun init' };
-    return new QuorateError('NOT_BOOTSTRAPPED', `cannot bootstrap a cluster: ${difference}`, { details });
+    const hint = 'start all nodes with the same --peers, then rerun init';
+    return errorWithHint('NOT_BOOTSTRAPPED', `cannot bootstrap a cluster: ${difference}`, hint);
   }
   // More endpoints than peers suggest that the cluster has grown since `--peers` was written.
   if (
@@ -135,7 +135,7 @@ function chooseInitEndpoint(
     const message = `cannot bootstrap a cluster: ${first.status.id} lists only the peers ${formatMemberIds(first.status)}, and additional endpoints are not responding (${tried})`;
     const hint =
       'if they are members of its cluster, start them and do not run init; otherwise remove them from --endpoints';
-    return new QuorateError('UNAVAILABLE', message, { details: { hint } });
+    return errorWithHint('UNAVAILABLE', message, hint);
   }
   return first.client;
 }

@@ -3,8 +3,9 @@ import { fstatSync } from 'node:fs';
 import { addAbortSignal } from 'node:stream';
 import type { Command } from 'commander';
 import { DEFAULT_TIMEOUT_MS } from '../../wire/defaults.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import { DEFAULT_ENDPOINTS } from '../../wire/names/endpoints.ts';
+import { messageOf } from '../../wire/thrown.ts';
 import { applyEnvVariables, parseDuration, parseDirectoryPath, envFlag, choiceParser } from './flags.ts';
 import { withCliUnavailableHint, hasColor } from '../terminal/format-error.ts';
 import type { Io } from '../terminal/io.ts';
@@ -137,7 +138,7 @@ async function readValueFromStdin({ stdin, stderr }: Io, signal: AbortSignal): P
   // Reject a directory as standard input. Node.js would read it as an empty file, so the command would store an empty
   // value.
   if (stdin.fd !== undefined && fstatSync(stdin.fd).isDirectory()) {
-    throw new QuorateError('INVALID_ARGUMENT', 'standard input is a directory');
+    throw invalidArgumentError('standard input is a directory');
   }
   const printNotice = (line: string): void => void stderr.write(`${line}\n`);
   const hasTerminal = stdin.isTTY === true;
@@ -149,7 +150,7 @@ async function readValueFromStdin({ stdin, stderr }: Io, signal: AbortSignal): P
   try {
     return await readAll(addAbortSignal(signal, stdin));
   } catch (cause) {
-    const why = cause instanceof Error ? cause.message : String(cause);
+    const why = messageOf(cause);
     throw new QuorateError('INVALID_ARGUMENT', `failed to read standard input: ${why}`, { cause });
   } finally {
     clearTimeout(notice);

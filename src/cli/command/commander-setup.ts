@@ -1,7 +1,7 @@
 /** Configures Commander, the library that parses arguments. Quorate prints errors and sets the exit code itself. */
 import type { Command, CommanderError } from 'commander';
 import type { SettingKind } from '../../server/config/setting-kinds.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import { errorWithHint, invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import type { Io } from '../terminal/io.ts';
 
 const HELP_WIDTH = 100;
@@ -61,10 +61,7 @@ export function toUsageError(
   const unknown = /^unknown option '--?([\w-]+)/u.exec(sentence)?.[1];
   const optionHint = unknown === undefined ? null : hintForOption?.(unknown);
   const hint = optionHint ?? (suggestion === '' ? dashes + quotes : suggestion) + help;
-  return new QuorateError('INVALID_ARGUMENT', rewordCommanderError(sentence), {
-    cause: error,
-    details: { hint },
-  });
+  return errorWithHint('INVALID_ARGUMENT', rewordCommanderError(sentence), hint, { cause: error });
 }
 
 /** Rewrites Commander's message for an invalid value to the form `--timeout is "5": it must be a time like 3s`. */
@@ -83,5 +80,5 @@ function rewordCommanderError(sentence: string): string {
 export function parseFlagValue<T>(flag: string, kind: SettingKind<T>, text: string): T {
   const result = kind.parse(text);
   if (result.ok) return result.value;
-  throw new QuorateError('INVALID_ARGUMENT', `${flag} is "${text}"; allowed: ${result.rule}`);
+  throw invalidArgumentError(`${flag} is "${text}"; allowed: ${result.rule}`);
 }

@@ -3,7 +3,7 @@ import { readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 import * as v from 'valibot';
 import { shellQuote } from '../../wire/bytes/printable.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import { errorWithHint, invalidArgumentError, type QuorateError } from '../../wire/errors.ts';
 import type { ConnectionSettings } from '../cluster/connection.ts';
 import type { Io } from '../terminal/io.ts';
 import { decodeTextFile } from '../../wire/bytes/text-file.ts';
@@ -69,7 +69,7 @@ export function findContext({ contexts }: Contexts, name: string): NamedContext 
     contexts.size === 0
       ? 'create one with quorate context set'
       : `available contexts: ${[...contexts.keys()].join(', ')}`;
-  throw new QuorateError('INVALID_ARGUMENT', `context "${name}" not found`, { details: { hint } });
+  throw invalidArgumentError(`context "${name}" not found`, hint);
 }
 
 /** Returns null if the file is absent, or in a directory that this user cannot enter, as after `sudo -u`. */
@@ -92,5 +92,5 @@ function parseContexts(file: string): Contexts | null {
 }
 
 function invalidFile(file: string, why: string, hint: string): QuorateError {
-  return new QuorateError('CONFIG_INVALID', `cannot load ${file}: ${why}`, { details: { hint } });
+  return errorWithHint('CONFIG_INVALID', `cannot load ${file}: ${why}`, hint);
 }

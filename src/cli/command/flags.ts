@@ -6,8 +6,9 @@
 import { InvalidArgumentError, Option } from 'commander';
 import type { Command } from 'commander';
 import { describeRange, parseQuantity, type Quantity } from '../../base/units.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import { trimFileValue } from '../../wire/bytes/text-file.ts';
+import { messageOf } from '../../wire/thrown.ts';
 
 const variables = new WeakMap<Option, string>();
 const choices = new WeakMap<object, readonly string[]>();
@@ -46,7 +47,7 @@ function parseEnvValue(option: Option, variable: string, text: string): unknown 
   try {
     return option.parseArg === undefined ? text : option.parseArg(text, undefined);
   } catch (error) {
-    const why = error instanceof Error ? error.message : String(error);
+    const why = messageOf(error);
     throw new QuorateError('INVALID_ARGUMENT', `${variable} is "${text}": ${why}`, { cause: error });
   }
 }
@@ -103,7 +104,7 @@ export function utf8Parser(what: keyof typeof NON_UTF8_HINTS): (typed: string) =
   return (typed) => {
     if (!typed.includes('\uFFFD')) return typed;
     const message = `the ${what} "${typed}" is not valid UTF-8, or contains the replacement character U+FFFD`;
-    throw new QuorateError('INVALID_ARGUMENT', message, { details: { hint: NON_UTF8_HINTS[what] } });
+    throw invalidArgumentError(message, NON_UTF8_HINTS[what]);
   };
 }
 

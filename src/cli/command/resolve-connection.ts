@@ -9,7 +9,7 @@
  * A login in the URL of --endpoints or QUORATE_ENDPOINTS ranks after the flags, and before the variables.
  */
 import type { Command } from 'commander';
-import { QuorateError } from '../../wire/errors.ts';
+import { invalidArgumentError } from '../../wire/errors.ts';
 import type { Io } from '../terminal/io.ts';
 import { CONNECTION_FIELDS, findContext, type NamedContext, readContexts } from './contexts-file.ts';
 import { applyEnvVariables } from './flags.ts';
@@ -62,9 +62,8 @@ async function withPassword(user: string, io: Io): Promise<string> {
   if (user.includes(':')) return user;
   // The message leaves out the value, which may be a password without its name.
   if (io.stdin.isTTY !== true) {
-    throw new QuorateError('INVALID_ARGUMENT', '--user and QUORATE_USER require NAME:PASSWORD', {
-      details: { hint: 'prompting for a password requires a terminal on standard input' },
-    });
+    const hint = 'prompting for a password requires a terminal on standard input';
+    throw invalidArgumentError('--user and QUORATE_USER require NAME:PASSWORD', hint);
   }
   const { ask } = await import('../terminal/prompt.ts');
   return `${user}:${await ask(io, `password for ${user}: `, { isSecret: true })}`;

@@ -1,7 +1,7 @@
 /** The actions of `context …`. */
 import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
-import { QuorateError } from '../../wire/errors.ts';
+import { invalidArgumentError } from '../../wire/errors.ts';
 import { credentialsFromUrl, parseEndpoints, stripUrlCredentials } from '../../wire/names/endpoints.ts';
 import {
   type Contexts,
@@ -78,17 +78,14 @@ async function readSecret(io: Io, flag: string, given: string): Promise<string> 
       ? await ask(io, `value for ${flag}: `, { isSecret: true })
       : await readSecretLine(io);
   const secret = given === '-' ? await read() : given;
-  if (secret === '') throw new QuorateError('INVALID_ARGUMENT', `${flag} is empty`);
+  if (secret === '') throw invalidArgumentError(`${flag} is empty`);
   return secret;
 }
 
 async function writeContexts({ env }: Io, { current, contexts }: Contexts): Promise<void> {
   const file = contextsPath(env);
   if (file === null)
-    throw new QuorateError(
-      'INVALID_ARGUMENT',
-      'no configuration directory for contexts: set HOME or XDG_CONFIG_HOME',
-    );
+    throw invalidArgumentError('no configuration directory for contexts: set HOME or XDG_CONFIG_HOME');
   await mkdir(path.dirname(file), { recursive: true, mode: 0o700 }).catch((cause: unknown) => {
     throw fileError('IO_FAILED', `failed to write ${file}`, cause);
   });

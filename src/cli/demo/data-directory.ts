@@ -6,7 +6,8 @@ import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promis
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import * as v from 'valibot';
-import { QuorateError } from '../../wire/errors.ts';
+import { errorWithHint, type QuorateError } from '../../wire/errors.ts';
+import { messageOf } from '../../wire/thrown.ts';
 
 export interface DemoDirectory {
   readonly path: string;
@@ -51,7 +52,7 @@ export async function prepareDataDirectory(
   } catch (cause) {
     // Clean up the temporary directory. On a full disk, the directory may have been created even though the write failed.
     if (persistentPath === undefined) await rm(dir, { recursive: true, force: true });
-    throw unusableDirectoryError(dir, cause instanceof Error ? cause.message : String(cause), cause);
+    throw unusableDirectoryError(dir, messageOf(cause), cause);
   }
   return { path: dir, temporary: persistentPath === undefined, isBootstrapped: marker.isBootstrapped };
 }
@@ -82,8 +83,7 @@ export function deleteDirectoryIfTemporarySync(dir: DemoDirectory): void {
 }
 
 function unusableDirectoryError(dir: string, why: string, cause?: unknown): QuorateError {
-  return new QuorateError('DATA_DIR_UNUSABLE', `cannot use ${dir} as the demo directory: ${why}`, {
-    cause,
-    details: { hint: 'use a new or empty directory, or one from an earlier demo' },
-  });
+  const message = `cannot use ${dir} as the demo directory: ${why}`;
+  const hint = 'use a new or empty directory, or one from an earlier demo';
+  return errorWithHint('DATA_DIR_UNUSABLE', message, hint, { cause });
 }

@@ -9,7 +9,7 @@ import { isConnectedTo } from '../../admin/status.ts';
 import { toEnvName } from '../../server/config/flag-and-env-names.ts';
 import { clientMemoryFor, memoryBudgetFor } from '../../server/config/memory-limits.ts';
 import type { SettingKey } from '../../server/config/setting-definitions.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import { setPlacement } from '../placement/actions.ts';
 import { Output } from '../terminal/output.ts';
 import { hostMemoryBytes } from '../../server/config/host-memory.ts';
@@ -126,9 +126,7 @@ export class DemoCluster {
     const found = this.nodes.filter(({ id, zone }) => id === name || zone === name);
     if (found.length > 0) return found;
     const kinds = this.hasZones ? 'nodes and zones' : 'nodes';
-    throw new QuorateError('INVALID_ARGUMENT', `node "${name}" not found`, {
-      details: { hint: `available ${kinds}: ${this.names.join(', ')}` },
-    });
+    throw invalidArgumentError(`node "${name}" not found`, `available ${kinds}: ${this.names.join(', ')}`);
   }
 
   async #leader(): Promise<NodeProcess> {
@@ -136,9 +134,8 @@ export class DemoCluster {
     if (leader === null) throw new QuorateError('NO_QUORUM', 'the cluster currently has no leader');
     const found = this.nodes.find((node) => node.id === leader);
     if (found !== undefined) return found;
-    throw new QuorateError('INVALID_ARGUMENT', `the leader ${leader} was not started by this demo`, {
-      details: { hint: 'run transfer to make another node the leader' },
-    });
+    const hint = 'run transfer to make another node the leader';
+    throw invalidArgumentError(`the leader ${leader} was not started by this demo`, hint);
   }
 
   async fetchReport(): Promise<ClusterReport> {

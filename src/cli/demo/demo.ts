@@ -2,7 +2,7 @@
 import { fetchEndpointStatuses } from '../cluster/init-cluster.ts';
 import type { OutputFormat } from '../terminal/output.ts';
 import { DEFAULT_CLIENT_PORT } from '../../wire/defaults.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import { errorWithHint } from '../../wire/errors.ts';
 import { EXIT } from '../terminal/exit-codes.ts';
 import type { ExitCode } from '../terminal/exit-codes.ts';
 import { hasColor, colorize } from '../terminal/format-error.ts';
@@ -105,18 +105,13 @@ function resolveLayout(
   if (marker === null)
     return { nodes: sites ? SITES.zones.length : (nodes ?? DEFAULT_NODES), hasSites: sites };
   if (sites && !marker.hasSites) {
-    throw new QuorateError('CONFIG_INVALID', `${data} contains a cluster created without --sites`, {
-      details: { hint: 'omit --sites, or use another --data' },
-    });
+    const hint = 'omit --sites, or use another --data';
+    throw errorWithHint('CONFIG_INVALID', `${data} contains a cluster created without --sites`, hint);
   }
   if (nodes === undefined || nodes === marker.nodes) return marker;
-  throw new QuorateError(
-    'CONFIG_INVALID',
-    `${data} contains a cluster of ${marker.nodes} nodes, not ${nodes}`,
-    {
-      details: { hint: 'omit --nodes, or use another --data' },
-    },
-  );
+  const message = `${data} contains a cluster of ${marker.nodes} nodes, not ${nodes}`;
+  const hint = 'omit --nodes, or use another --data';
+  throw errorWithHint('CONFIG_INVALID', message, hint);
 }
 
 interface DemoContext {

@@ -6,8 +6,7 @@ import path from 'node:path';
 import { createInterface } from 'node:readline';
 import { type Readable, Writable } from 'node:stream';
 import * as v from 'valibot';
-import { ERROR_CODES, QuorateError } from '../../wire/errors.ts';
-import type { ErrorCode } from '../../wire/errors.ts';
+import { errorWithHint, isErrorCode, type QuorateError } from '../../wire/errors.ts';
 import type { NodePorts } from './ports.ts';
 
 /** The path of this executable. */
@@ -173,13 +172,7 @@ function readLastLoggedError(
   const match = /^error\[([A-Z_]+)\]: (.*)$/.exec(lines[at] ?? '');
   const hint = /^hint: (.*)$/.exec(lines[at + 1] ?? '')?.[1] ?? `see the log in ${logFile}`;
   const [, name = '', sentence = ''] = match ?? [];
-  if (isErrorCode(name)) return new QuorateError(name, `${id}: ${sentence}`, { details: { hint } });
+  if (isErrorCode(name)) return errorWithHint(name, `${id}: ${sentence}`, hint);
   const how = signal === null ? `exit code ${code}` : signal;
-  return new QuorateError('UNAVAILABLE', `${id} exited before it was ready (${how}): ${lines.at(-1)}`, {
-    details: { hint },
-  });
-}
-
-function isErrorCode(name: string): name is ErrorCode {
-  return Object.hasOwn(ERROR_CODES, name);
+  return errorWithHint('UNAVAILABLE', `${id} exited before it was ready (${how}): ${lines.at(-1)}`, hint);
 }

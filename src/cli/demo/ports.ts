@@ -1,6 +1,6 @@
 /** Chooses the ports of a demo's nodes, and checks that they are free. */
 import { createServer } from 'node:net';
-import { QuorateError } from '../../wire/errors.ts';
+import { errorWithHint, invalidArgumentError, type QuorateError } from '../../wire/errors.ts';
 
 export interface NodePorts {
   readonly id: string;
@@ -18,13 +18,8 @@ const MAX_PORT = 65_535;
 export function assignPorts(count: number, port: number): readonly NodePorts[] {
   const highest = port + PORT_STRIDE * (count - 1) + 1;
   if (highest > MAX_PORT) {
-    throw new QuorateError(
-      'INVALID_ARGUMENT',
-      `${count} nodes from port ${port} would need port ${highest}`,
-      {
-        details: { hint: `--port must not exceed ${MAX_PORT - PORT_STRIDE * (count - 1) - 1}` },
-      },
-    );
+    const hint = `--port must not exceed ${MAX_PORT - PORT_STRIDE * (count - 1) - 1}`;
+    throw invalidArgumentError(`${count} nodes from port ${port} would need port ${highest}`, hint);
   }
   return Array.from({ length: count }, (_, index) => ({
     id: `n${index + 1}`,
@@ -60,9 +55,7 @@ async function portInUseError(
     other === null
       ? 'stop the other process, or choose a different --port'
       : `try quorate demo --port ${other}`;
-  return new QuorateError('ADDRESS_IN_USE', `port ${port} is already in use (${purpose})`, {
-    details: { hint },
-  });
+  return errorWithHint('ADDRESS_IN_USE', `port ${port} is already in use (${purpose})`, hint);
 }
 
 /**

@@ -14,7 +14,7 @@ import type { OutputFormat } from '../terminal/output.ts';
 import { configureCommander } from '../command/commander-setup.ts';
 import type { Db } from '../../client/index.ts';
 import { DEFAULT_TIMEOUT_MS } from '../../wire/defaults.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import { invalidArgumentError, type QuorateError } from '../../wire/errors.ts';
 import { flagWithoutEnv } from '../command/flags.ts';
 import { addPlacementCommands } from '../placement/command.ts';
 import { transferLeadership } from '../transfer/transfer.ts';
@@ -101,9 +101,7 @@ function createCommandOutput(command: Command, { io, format }: ShellContext): Ou
 function missingInputError(command: string): QuorateError {
   const isPut = command === 'put';
   const hint = isPut ? "put KEY VALUE; use '' for an empty value" : `${command} FILE`;
-  return new QuorateError('INVALID_ARGUMENT', `${command} requires a ${isPut ? 'value' : 'file'}`, {
-    details: { hint },
-  });
+  return invalidArgumentError(`${command} requires a ${isPut ? 'value' : 'file'}`, hint);
 }
 
 function addStatusCommand(program: Command, context: ShellContext): void {
@@ -188,7 +186,7 @@ function addPartitionCommands(program: Command, { cluster, printNotice }: ShellC
       const side = await selectNodes(cluster, names);
       const others = cluster.nodes.filter((node) => !side.includes(node));
       if (others.length === 0)
-        throw new QuorateError('INVALID_ARGUMENT', 'at least one node must remain outside the partition');
+        throw invalidArgumentError('at least one node must remain outside the partition');
       await cluster.partition(side);
       const [inside, outside] = [side, others].map((nodes) => nodes.map(({ id }) => id).join(', '));
       printNotice(`${inside} partitioned from ${outside}; run heal to reconnect`);

@@ -7,7 +7,7 @@ import type { ExitCode } from '../terminal/exit-codes.ts';
 import { formatError, hasColor, colorize, toQuorateError, withHint } from '../terminal/format-error.ts';
 import type { Io } from '../terminal/io.ts';
 import { rewriteHelpCommand, toUsageError } from '../command/commander-setup.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import { invalidArgumentError, type QuorateError } from '../../wire/errors.ts';
 import type { DemoCluster } from './demo-cluster.ts';
 import { SHELL_COMMANDS, buildShellProgram } from './shell-program.ts';
 import type { ShellContext } from './shell-program.ts';
@@ -165,9 +165,7 @@ function completeInput(line: string, cluster: DemoCluster): [string[], string] {
 export function splitWords(line: string): readonly string[] {
   const words = trySplitWords(withoutComment(line));
   if (words !== null) return words;
-  throw new QuorateError('INVALID_ARGUMENT', 'unterminated quote', {
-    details: { hint: `write a literal quote as \\" or \\'` },
-  });
+  throw invalidArgumentError('unterminated quote', `write a literal quote as \\" or \\'`);
 }
 
 /** Splits text into words by shell rules. Returns null if a quote is not closed. */

@@ -1,6 +1,6 @@
 /** `drill` and `report`: make the leader fail on purpose, measure the effect, and list earlier results. */
 import type { Command } from 'commander';
-import { QuorateError } from '../../wire/errors.ts';
+import { invalidArgumentError } from '../../wire/errors.ts';
 import { flagWithoutEnv, choiceParser, quantityParser } from '../command/flags.ts';
 import { FAULT_DURATION_MS, FAULTS, type FaultName } from '../../admin/faults.ts';
 import type { RunWithClient } from '../command/context.ts';
@@ -31,8 +31,7 @@ export function addDrillCommands(parent: Command, run: RunWithClient): readonly 
     .addOption(flagWithoutEnv('--dry-run', 'check preconditions and show the plan without injecting a fault'))
     .addHelpText('after', DRILL_HELP)
     .action(async (fault: FaultName | undefined, flags: DrillFlags, command: Command) => {
-      if (fault === undefined)
-        throw new QuorateError('INVALID_ARGUMENT', `FAULT is required: ${FAULTS.join(' or ')}`);
+      if (fault === undefined) throw invalidArgumentError(`FAULT is required: ${FAULTS.join(' or ')}`);
       await run(command, async (session) => {
         const { runDrill } = await import('./run-drill.ts');
         const faultRequest = { fault, forMs: flags.for ?? FAULT_DURATION_MS.default };

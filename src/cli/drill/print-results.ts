@@ -1,7 +1,7 @@
 /** Prints one drill, or the list of all drills and failovers. */
 import { colorize } from '../terminal/format-error.ts';
 import type { Output, OutputRow } from '../terminal/output.ts';
-import { bytesToPrintableText, toPrintableJson } from '../terminal/bytes-to-text.ts';
+import { toPrintableText, toPrintableJson } from '../terminal/bytes-to-text.ts';
 import type { DrillRequest } from '../../admin/faults.ts';
 import { computeReliability, outageDurationMs } from './failovers.ts';
 import type { ReliabilityStats } from './failovers.ts';
@@ -154,7 +154,7 @@ function toDrillRow({ at, fault, node, measured }: DrillRecord): OutputRow {
  * Builds a table row from a drill or failover record. The text is escaped, because any client can write such records.
  */
 function toReportRow(at: string, rest: readonly string[]): OutputRow {
-  const cells = [at.replace(/\.\d+Z$/u, 'Z'), ...rest].map((text) => bytesToPrintableText(Buffer.from(text)));
+  const cells = [at.replace(/\.\d+Z$/u, 'Z'), ...rest].map(toPrintableText);
   return { json: null, raw: cells.join('\t'), cells };
 }
 

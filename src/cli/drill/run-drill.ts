@@ -9,7 +9,7 @@ import { systemClock } from '../../base/system-clock.ts';
 import { sleep } from '../../base/wait.ts';
 import { STATUS_TIMEOUT_MS } from '../../wire/defaults.ts';
 import { isNotApplied, withOutcome } from '../../admin/failures.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import { errorWithHint, QuorateError } from '../../wire/errors.ts';
 import { unhealthyReason } from '../../health/diagnose.ts';
 import { fetchClusterReport, fetchNodeStatus } from '../cluster/fetch-status.ts';
 import { type ClusterReport, type NodeReport, currentVoters } from '../../health/report.ts';
@@ -182,9 +182,8 @@ export function requireLeaderForDrill(report: ClusterReport): NodeReport {
   const why = drillRejectionReason(report);
   const leader = report.nodes.find(({ id }) => id === report.leader);
   if (why === null && leader !== undefined) return leader;
-  throw new QuorateError('DRILL_REJECTED', `cannot start a drill: ${why ?? 'there is no leader'}`, {
-    details: { hint: 'check the nodes with quorate status' },
-  });
+  const hint = 'check the nodes with quorate status';
+  throw errorWithHint('DRILL_REJECTED', `cannot start a drill: ${why ?? 'there is no leader'}`, hint);
 }
 
 // Watches how the other nodes replace the failed leader.

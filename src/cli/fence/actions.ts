@@ -2,7 +2,7 @@
 import type { Db, FencedPrefixInfo } from '../../client/index.ts';
 import { keyBytes } from '../../client/arguments/keys.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { bytesToPrintableText, bytesToJson } from '../terminal/bytes-to-text.ts';
+import { toPrintableText, bytesToPrintableText, bytesToJson } from '../terminal/bytes-to-text.ts';
 import { removeInBatches, filterByPrincipal } from '../terminal/filter-and-remove.ts';
 import type { Output, OutputRow } from '../terminal/output.ts';
 
@@ -28,7 +28,7 @@ async function* toFenceRows(fences: AsyncIterable<FencedPrefixInfo>): AsyncGener
       cells: [
         bytesToPrintableText(prefixBytes),
         bytesToPrintableText(waitQueueBytes),
-        bytesToPrintableText(Buffer.from(principal)),
+        toPrintableText(principal),
       ],
     };
   }

@@ -14,7 +14,7 @@ import { replay } from '../../server/restore/inspection/replay.ts';
 import { listSnapshots } from '../../server/restore/inspection/snapshot-listing.ts';
 import type { SnapshotSummary } from '../../server/restore/inspection/snapshot-listing.ts';
 import { WITHOUT_VALUES } from '../../server/restore/inspection/offline-state.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import { errorWithHint, invalidArgumentError } from '../../wire/errors.ts';
 import { nodeNameOf } from '../../wire/names/member-id.ts';
 import { type NamedValues, printNamedValues } from '../terminal/named-values.ts';
 import type { Output, OutputRow } from '../terminal/output.ts';
@@ -86,7 +86,7 @@ function throwIfCorrupt(
   const [first, ...more] = corruption;
   if (first === undefined) return;
   const rest = more.length === 0 ? '' : `, and ${more.length} more`;
-  throw new QuorateError('CORRUPT', `${path} is corrupt: ${first}${rest}`, { details: { hint } });
+  throw errorWithHint('CORRUPT', `${path} is corrupt: ${first}${rest}`, hint);
 }
 
 export async function inspectState(
@@ -149,9 +149,8 @@ export async function inspectIdentity(out: Output, path: string): Promise<void> 
 
 export async function inspectSnapshot(out: Output, path: string): Promise<void> {
   if (await isFile(path)) {
-    throw new QuorateError('INVALID_ARGUMENT', `${path} is a file, not a data directory`, {
-      details: { hint: `use quorate snapshot verify ${path} to check a snapshot file` },
-    });
+    const hint = `use quorate snapshot verify ${path} to check a snapshot file`;
+    throw invalidArgumentError(`${path} is a file, not a data directory`, hint);
   }
   await using directory = await openOfflineDirectory(path);
   const corruption: string[] = [];

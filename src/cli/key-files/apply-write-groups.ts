@@ -7,7 +7,7 @@ import { rm } from 'node:fs/promises';
 import { isNotApplied, withOutcome } from '../../admin/failures.ts';
 import type { Db, TxnCompare, TxnStep } from '../../client/index.ts';
 import { computeBackupAge } from '../../server/restore/backups/restored-directories.ts';
-import { type ErrorCode, QuorateError } from '../../wire/errors.ts';
+import { errorWithHint, type ErrorCode, QuorateError } from '../../wire/errors.ts';
 import { type JobStatus, parseQueueKey } from '../../wire/keys/queue-keys.ts';
 import type { CommandContext } from '../command/context.ts';
 import { bytesToPrintableText } from '../terminal/bytes-to-text.ts';
@@ -72,11 +72,8 @@ export function requireNoConflicts({ conflicts }: WriteGroupCounts, report: stri
   if (conflicts === 0) return;
   const hint =
     'quorate import skips conflicting groups. To force a group and overwrite the current values, copy its lines to a new file, remove "conflict" and "ifUnchanged", and import that file';
-  throw new QuorateError(
-    'CONFLICT',
-    `write groups that cannot be re-applied: ${conflicts}; see ${report ?? 'the lines above'}`,
-    { details: { hint } },
-  );
+  const message = `write groups that cannot be re-applied: ${conflicts}; see ${report ?? 'the lines above'}`;
+  throw errorWithHint('CONFLICT', message, hint);
 }
 
 function toConflict(error: unknown): Outcome {

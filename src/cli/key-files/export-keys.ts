@@ -1,7 +1,7 @@
 /** The action of `export keys`. */
 import type { Db, Entry } from '../../client/index.ts';
 import { shellQuote } from '../../wire/bytes/printable.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import { invalidArgumentError } from '../../wire/errors.ts';
 import { parseWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
 import type { CommandContext } from '../command/context.ts';
 import { replaceFile } from '../terminal/files.ts';
@@ -22,8 +22,8 @@ export async function exportKeys(
   flags: ExportFlags,
 ): Promise<void> {
   if (file.endsWith('/')) {
-    const details = { hint: `to export keys with this prefix, use --prefix ${shellQuote(file)}` };
-    throw new QuorateError('INVALID_ARGUMENT', `${file} is not a valid file name`, { details });
+    const hint = `to export keys with this prefix, use --prefix ${shellQuote(file)}`;
+    throw invalidArgumentError(`${file} is not a valid file name`, hint);
   }
   const revision = flags.revision ?? (await db.txn({ do: [] })).revision;
   const counts = { exported: 0, expired: 0, leased: 0, coordination: 0 };

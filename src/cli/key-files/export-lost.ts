@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import path from 'node:path';
 import { shellQuote } from '../../wire/bytes/printable.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import { errorWithHint, invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import { DEFAULT_LIMITS } from '../../wire/defaults.ts';
 import { type LostState, readLostState } from '../../server/restore/inspection/lost-state.ts';
 import { NOT_A_DATA_DIRECTORY_HINT } from '../../server/restore/inspection/offline-directory.ts';
@@ -144,7 +144,7 @@ function requireNewFile(name: string): void {
   if (!existsSync(name)) return;
   const hint =
     'specify a different FILE or move the existing one, which may contain writes exported from another directory';
-  throw new QuorateError('INVALID_ARGUMENT', `${name} already exists`, { details: { hint } });
+  throw invalidArgumentError(`${name} already exists`, hint);
 }
 
 /** Replaces the hints that are meant for the data directory of a stopped node. */
@@ -160,12 +160,12 @@ async function rethrowWithDirectoryHint(dir: string, error: unknown): Promise<ne
     ? `the directory is empty; remove it to clear the quorate doctor finding: rmdir ${shellQuote(dir)}`
     : 'leave the node running and specify DIR/lost, where DIR is its data directory; quorate doctor lists ' +
       'affected nodes';
-  throw new QuorateError(error.code, error.message, { details: { hint }, cause: error });
+  throw errorWithHint(error.code, error.message, hint, { cause: error });
 }
 
 function corruptionError(dir: string, corruption: readonly string[]): QuorateError {
   const hint =
     'the export contains only readable data and may be incomplete or incorrect; prefer another original ' +
     "node's directory";
-  return new QuorateError('CORRUPT', `${dir} is corrupt: ${corruption.join('; ')}`, { details: { hint } });
+  return errorWithHint('CORRUPT', `${dir} is corrupt: ${corruption.join('; ')}`, hint);
 }

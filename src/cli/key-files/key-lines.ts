@@ -12,12 +12,13 @@
 import { createReadStream } from 'node:fs';
 import * as v from 'valibot';
 import { MAX_TTL_MS } from '../../wire/defaults.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import { errorWithHint, invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import { bytesToJson, toPrintableJson } from '../terminal/bytes-to-text.ts';
 import { fileError, readFileHeader } from '../terminal/files.ts';
 import { ENCODING_HINT } from '../terminal/text-input.ts';
 import { rejectWrongFileKind } from '../../wire/snapshots/file-kinds.ts';
 import { decodeTextFile, detectEncoding, type TextEncoding } from '../../wire/bytes/text-file.ts';
+import { messageOf } from '../../wire/thrown.ts';
 
 export interface KeyLine {
   readonly key: Uint8Array;
@@ -147,17 +148,14 @@ export async function* readKeyLines(
     } catch (cause) {
       if (QuorateError.is(cause) && cause.code === 'FORMAT_UNSUPPORTED') throw cause;
       if (state === 'empty') rejectWrongFileKind(head, name, { kind: 'keys', code: 'INVALID_ARGUMENT' });
-      const why = cause instanceof Error ? cause.message : String(cause);
+      const why = messageOf(cause);
       const details = state === 'empty' ? { hint: FORMAT_HINT } : {};
       throw new QuorateError('INVALID_ARGUMENT', `line ${number}: ${why}`, { cause, details });
     }
   }
-  if (state === 'empty') throw new QuorateError('INVALID_ARGUMENT', 'the input is empty');
+  if (state === 'empty') throw invalidArgumentError('the input is empty');
   if (state === 'in-export')
-    throw new QuorateError(
-      'INVALID_ARGUMENT',
-      `the export is truncated after line ${number}: missing end marker`,
-    );
+    throw invalidArgumentError(`the export is truncated after line ${number}: missing end marker`);
 }
 
 function assertFormat(format: unknown, name: string): void {
@@ -166,7 +164,7 @@ function assertFormat(format: unknown, name: string): void {
     throw new Error(`expected format ${FORMAT}`);
   const message = `${name} has the format ${format}; this version of Quorate reads ${FORMAT}`;
   const hint = 'import it with the version of Quorate that exported it';
-  throw new QuorateError('FORMAT_UNSUPPORTED', message, { details: { hint } });
+  throw errorWithHint('FORMAT_UNSUPPORTED', message, hint);
 }
 
 /** Ends with the beginning of a line that is too long. */

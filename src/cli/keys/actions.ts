@@ -10,8 +10,8 @@ import type {
   ScanOptions,
   TouchOptions,
 } from '../../client/index.ts';
-import { QuorateError } from '../../wire/errors.ts';
-import { bytesToPrintableText, bytesToJson } from '../terminal/bytes-to-text.ts';
+import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
+import { toPrintableText, bytesToPrintableText, bytesToJson } from '../terminal/bytes-to-text.ts';
 import type { Output, OutputRow } from '../terminal/output.ts';
 
 export interface PutFlags {
@@ -176,7 +176,7 @@ function readOptions({ level, maxStaleness, minRevision, revision }: ReadFlags):
   const meant = level ?? (maxStaleness === undefined ? undefined : 'bounded');
   if ((meant === 'bounded') !== (maxStaleness !== undefined)) {
     const message = '--max-staleness is required for --level bounded and invalid for other levels';
-    throw new QuorateError('INVALID_ARGUMENT', message);
+    throw invalidArgumentError(message);
   }
   return { level: meant, maxStalenessMs: maxStaleness, minRevision, atRevision: revision };
 }
@@ -208,5 +208,5 @@ function entryMetadata({
 }
 
 export function keyNotFoundError(key: string): QuorateError {
-  return new QuorateError('NOT_FOUND', `key "${bytesToPrintableText(Buffer.from(key))}" not found`);
+  return new QuorateError('NOT_FOUND', `key "${toPrintableText(key)}" not found`);
 }

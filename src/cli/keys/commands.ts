@@ -3,7 +3,7 @@ import { Argument, InvalidArgumentError } from 'commander';
 import type { Command } from 'commander';
 import { MAX_TTL_MS } from '../../wire/defaults.ts';
 import type { LockToken } from '../../client/index.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import { invalidArgumentError } from '../../wire/errors.ts';
 import {
   flagWithoutEnv,
   parseDuration,
@@ -141,16 +141,14 @@ export function addDeleteCommand(parent: Command, run: RunWithClient): Command {
 function deleteTarget(key: string | undefined, flags: DeleteFlags): string | { readonly prefix: string } {
   const { prefix, ifRevision, yes = false } = flags;
   if ((key === undefined) === (prefix === undefined)) {
-    throw new QuorateError('INVALID_ARGUMENT', 'delete requires either KEY or --prefix PREFIX');
+    throw invalidArgumentError('delete requires either KEY or --prefix PREFIX');
   }
   if (key !== undefined) return key;
   if (ifRevision !== undefined) {
-    throw new QuorateError('INVALID_ARGUMENT', '--if-revision cannot be used with --prefix');
+    throw invalidArgumentError('--if-revision cannot be used with --prefix');
   }
   if (prefix === '' && !yes) {
-    throw new QuorateError('INVALID_ARGUMENT', 'an empty prefix matches all keys', {
-      details: { hint: 'add --yes to delete all keys' },
-    });
+    throw invalidArgumentError('an empty prefix matches all keys', 'add --yes to delete all keys');
   }
   return { prefix: prefix ?? '' };
 }
@@ -198,7 +196,7 @@ export function addScanCommand(parent: Command, run: RunWithClient): Command {
     .addHelpText('after', SCAN_EXAMPLES)
     .action(async (prefix: string, flags: ScanFlags, command: Command) => {
       if (flags.count === true && flags.limit !== undefined) {
-        throw new QuorateError('INVALID_ARGUMENT', '--count cannot be used with --limit');
+        throw invalidArgumentError('--count cannot be used with --limit');
       }
       await run(command, async ({ db, out }) => {
         const { scanKeys } = await import('./actions.ts');

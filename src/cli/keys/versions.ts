@@ -1,6 +1,6 @@
 /** The actions of `history` and `revert`. */
 import type { Db, KeyVersion, RevertOptions } from '../../client/index.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import { errorWithHint } from '../../wire/errors.ts';
 import type { CommandContext } from '../command/context.ts';
 import { bytesToJson, bytesToPrintableText } from '../terminal/bytes-to-text.ts';
 import type { OutputRow } from '../terminal/output.ts';
@@ -55,9 +55,8 @@ async function beforeLastChange(
   const [last, previous] = (await db.history(key, { limit: 2 })).versions;
   if (last === undefined) throw keyNotFoundError(key);
   if (previous === undefined) {
-    throw new QuorateError('NOT_FOUND', 'no earlier version of this key found', {
-      details: { hint: 'use quorate history to list versions, or quorate delete to remove the key' },
-    });
+    const hint = 'use quorate history to list versions, or quorate delete to remove the key';
+    throw errorWithHint('NOT_FOUND', 'no earlier version of this key found', hint);
   }
   return { revision: previous.revision, conditions: { ifRevision: last.entry?.modRevision ?? 0 } };
 }

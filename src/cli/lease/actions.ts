@@ -5,8 +5,8 @@ import { sleep } from '../../base/wait.ts';
 import type { Db, LeaseState } from '../../client/index.ts';
 import { keyBytes } from '../../client/arguments/keys.ts';
 import { RENEWALS_PER_TTL } from '../../client/engine/rules/timeouts-and-limits.ts';
-import { QuorateError } from '../../wire/errors.ts';
-import { bytesToPrintableText, bytesToJson } from '../terminal/bytes-to-text.ts';
+import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
+import { toPrintableText, bytesToPrintableText, bytesToJson } from '../terminal/bytes-to-text.ts';
 import { removeInBatches, filterByPrincipal } from '../terminal/filter-and-remove.ts';
 import type { Output, OutputRow } from '../terminal/output.ts';
 import type { CommandContext } from '../command/context.ts';
@@ -69,15 +69,9 @@ export async function keepAlive(
 }
 
 function notInShellError(): QuorateError {
-  return new QuorateError(
-    'INVALID_ARGUMENT',
-    'this command runs until interrupted, which the demo shell does not support',
-    {
-      details: {
-        hint: 'use lease keep-alive ID --once, or run quorate lease keep-alive in another terminal',
-      },
-    },
-  );
+  const message = 'this command runs until interrupted, which the demo shell does not support';
+  const hint = 'use lease keep-alive ID --once, or run quorate lease keep-alive in another terminal';
+  return invalidArgumentError(message, hint);
 }
 
 export async function revokeLease(db: Db, out: Output, id: bigint): Promise<void> {
@@ -141,12 +135,6 @@ function toLeaseRow({
   return {
     json: { lease: id.toString(), principal, ttlMs, remainingMs, keyCount },
     raw: id.toString(),
-    cells: [
-      id.toString(),
-      bytesToPrintableText(Buffer.from(principal)),
-      `${ttlMs} ms`,
-      `${remainingMs} ms`,
-      String(keyCount),
-    ],
+    cells: [id.toString(), toPrintableText(principal), `${ttlMs} ms`, `${remainingMs} ms`, String(keyCount)],
   };
 }

@@ -7,6 +7,7 @@ import { systemClock } from '../../base/system-clock.ts';
 import { sleep } from '../../base/wait.ts';
 import { exponentialBackoffMs } from '../../base/backoff.ts';
 import { QuorateError } from '../../wire/errors.ts';
+import { messageOf } from '../../wire/thrown.ts';
 import { createProcessGroup } from './process-group.ts';
 import type { ProcessGroup } from './process-group.ts';
 import { Watchdog } from './watchdog.ts';
@@ -42,7 +43,7 @@ export async function startCommand(
     return command;
   } catch (cause) {
     watchdog[Symbol.dispose]();
-    const message = `failed to run the command: ${cause instanceof Error ? cause.message : String(cause)}`;
+    const message = `failed to run the command: ${messageOf(cause)}`;
     const details = /\s/u.test(file) ? { hint: "for a shell command use sh -c '…'" } : {};
     throw new QuorateError('INVALID_ARGUMENT', message, { cause, details });
   }

@@ -1,9 +1,9 @@
 /** The actions of `locks` and `unlock`. */
 import type { Db, LockKind, LockSummary } from '../../client/index.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import { errorWithHint } from '../../wire/errors.ts';
 import type { CommandContext } from '../command/context.ts';
 import { allPages } from '../command/pages.ts';
-import { bytesToPrintableText } from '../terminal/bytes-to-text.ts';
+import { toPrintableText } from '../terminal/bytes-to-text.ts';
 import type { OutputRow } from '../terminal/output.ts';
 
 export async function printLocks(
@@ -24,9 +24,8 @@ export async function unlock(
   kind: LockKind,
 ): Promise<void> {
   if (!(await db.forceRelease(name, token, { kind }))) {
-    throw new QuorateError('CONFLICT', `token ${token} does not hold ${kind} "${name}"`, {
-      details: { hint: "nothing was changed; run quorate locks to see each holder's kind and token" },
-    });
+    const hint = "nothing was changed; run quorate locks to see each holder's kind and token";
+    throw errorWithHint('CONFLICT', `token ${token} does not hold ${kind} "${name}"`, hint);
   }
   await out.printOne({
     json: { kind, name, token },
@@ -51,6 +50,6 @@ function toLockRow(lock: LockSummary): OutputRow {
     holders.map(({ token }) => token).join(', '),
     holders.map(({ remainingMs }) => (remainingMs === undefined ? '-' : `${remainingMs} ms`)).join(', '),
     String(waitingCount),
-  ].map((cell) => bytesToPrintableText(Buffer.from(cell)));
+  ].map(toPrintableText);
   return { json: lock, raw: cells.join('\t'), cells };
 }

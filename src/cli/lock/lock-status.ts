@@ -1,6 +1,6 @@
 /** The action of `locks --name`. */
 import type { LockContender, Db } from '../../client/index.ts';
-import { bytesToPrintableText } from '../terminal/bytes-to-text.ts';
+import { toPrintableText } from '../terminal/bytes-to-text.ts';
 import type { Output, OutputRow } from '../terminal/output.ts';
 
 const COLUMNS = ['STATE', 'WHO', 'TOKEN', 'LEASE', 'REMAINING'];
@@ -21,6 +21,6 @@ function toContenderRow(
 ): OutputRow {
   const left = remainingMs === undefined ? '' : `${remainingMs} ms`;
   // Show `-` if the client's name (`who`) is empty. Browsers and older clients store no name.
-  const cells = [state, bytesToPrintableText(Buffer.from(who)) || '-', String(token), String(lease), left];
+  const cells = [state, toPrintableText(who) || '-', String(token), String(lease), left];
   return { json: { state, who, token, lease: String(lease), remainingMs }, raw: cells.join('\t'), cells };
 }

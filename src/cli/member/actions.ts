@@ -4,8 +4,9 @@ import { sleep } from '../../base/wait.ts';
 import { type ArgumentsOf, isTransient } from '../../admin/client.ts';
 import type { ResponseOf } from '../../admin/routes.ts';
 import { STATUS_TIMEOUT_MS } from '../../wire/defaults.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import { errorWithHint, QuorateError } from '../../wire/errors.ts';
 import { formatEndpoint, hasTlsScheme, parseEndpoints } from '../../wire/names/endpoints.ts';
+import { messageOf } from '../../wire/thrown.ts';
 import { clusterClient } from '../cluster/cluster-client.ts';
 import { fetchClusterReport } from '../cluster/fetch-status.ts';
 import { pendingMembersOf, currentMembers, currentPlacement, statusesOf } from '../../health/report.ts';
@@ -100,11 +101,11 @@ function newestKnownMembers(
 ): MemberList {
   const voters = nodes.flatMap(({ status }) => (status?.hasVote === true ? [status] : []));
   const [furthest] = voters.toSorted((one, other) => other.appliedIndex - one.appliedIndex);
-  const reason = error instanceof Error ? error.message : String(error);
+  const reason = messageOf(error);
   if (furthest === undefined) {
     const hint =
       'add the address of a running member to --endpoints; quorate status shows the state of each node';
-    throw new QuorateError('UNAVAILABLE', `no voter is reachable (${reason})`, { details: { hint } });
+    throw errorWithHint('UNAVAILABLE', `no voter is reachable (${reason})`, hint);
   }
   warn(`warning: this member list is from ${furthest.id} and may be stale (${reason})`);
   return furthest;
@@ -250,7 +251,7 @@ function unreachableMemberError({ id, peer, role }: MemberStatus): QuorateError 
           `if the address is wrong, start the node with the correct address in --peers; to cancel, run quorate member remove ${id}`,
         ];
   const message = `${id} ${what}: the leader cannot connect to it at ${peer}`;
-  return new QuorateError('UNAVAILABLE', message, { details: { hint } });
+  return errorWithHint('UNAVAILABLE', message, hint);
 }
 
 async function printChangeResult(

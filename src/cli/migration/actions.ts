@@ -15,15 +15,16 @@ import {
   type Reporter,
   toMigrationError,
 } from '../../migration/index.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import { errorWithHint, invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import { inputName, readFileHeader, withInputFile } from '../terminal/files.ts';
 import type { Io } from '../terminal/io.ts';
 import type { MigrationContext } from './context.ts';
-import { resolveEtcdAddress, type EtcdFlags, invalid, quorateEtcdAddress } from './etcd-address.ts';
+import { resolveEtcdAddress, type EtcdFlags, quorateEtcdAddress } from './etcd-address.ts';
 import { listExpiringKeys } from './expiring-keys.ts';
 import { ImportChannel } from './import-channel.ts';
 import { ProgressLine } from '../terminal/progress-line.ts';
 import { rejectForeignDataDirectory, rejectWrongFileKind } from '../../wire/snapshots/file-kinds.ts';
+import { messageOf } from '../../wire/thrown.ts';
 
 interface ImportFlags extends EtcdFlags<'from'> {
   readonly fromSnapshot?: string;
@@ -37,8 +38,9 @@ const QUIET_AFTER_ENTER_MS = 1_000;
 export async function importEtcd(context: MigrationContext, flags: ImportFlags): Promise<void> {
   const { from, fromSnapshot, idleTimeout, skipUsers = false } = flags;
   if ((from === undefined) === (fromSnapshot === undefined))
-    throw invalid('specify either --from or --from-snapshot');
-  if (from === undefined && idleTimeout !== undefined) throw invalid('--idle-timeout requires --from');
+    throw invalidArgumentError('specify either --from or --from-snapshot');
+  if (from === undefined && idleTimeout !== undefined)
+    throw invalidArgumentError('--idle-timeout requires --from');
   const channel = new ImportChannel(context);
   using reporter = new ProgressLine(context.io.stderr);
   const writer = new ImportWriter(
@@ -68,7 +70,9 @@ async function fromFile(job: ImportJob, path: string, name: string): Promise<Mig
   rejectForeignDataDirectory(path, existsSync);
   await using file = await openFile(path);
   if (!(await file.stat()).isFile())
-    throw invalid(`${name} is not a file; in an etcd data directory, the database is member/snap/db`);
+    throw invalidArgumentError(
+      `${name} is not a file; in an etcd data directory, the database is member/snap/db`,
+    );
   rejectUnclosedMember(path);
   try {
     return await importSnapshot(job, file.fd, name);
@@ -91,14 +95,14 @@ function rejectUnclosedMember(database: string): void {
   const message = `${database} may be missing recent writes: ${spare} indicates that etcd is running or was killed`;
   const hint =
     'start etcd (with --force-new-cluster after quorum loss), and use --from URL. To accept the loss, copy the file to another directory and import it';
-  throw new QuorateError('IMPORT_REJECTED', message, { details: { hint } });
+  throw errorWithHint('IMPORT_REJECTED', message, hint);
 }
 
 async function openFile(name: string): Promise<FileHandle> {
   try {
     return await open(name);
   } catch (error) {
-    throw invalid(`failed to read ${name}: ${error instanceof Error ? error.message : String(error)}`);
+    throw invalidArgumentError(`failed to read ${name}: ${messageOf(error)}`);
   }
 }
 
@@ -142,9 +146,7 @@ class EnterCutover implements Cutover, Disposable {
     if (this.#state !== 'closed') return this.#state === 'allowed';
     const hint =
       'without a terminal, use --idle-timeout, or write a line to standard input when the writers have stopped';
-    throw new QuorateError('INVALID_ARGUMENT', 'standard input was closed before the cutover was confirmed', {
-      details: { hint },
-    });
+    throw invalidArgumentError('standard input was closed before the cutover was confirmed', hint);
   }
 
   [Symbol.dispose](): void {

@@ -3,10 +3,11 @@ import { readFileSync } from 'node:fs';
 import { createSecureContext } from 'node:tls';
 import { readTlsDirectory } from '../../client/tls-directory.ts';
 import type { EtcdAddress } from '../../migration/index.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import { invalidArgumentError } from '../../wire/errors.ts';
 import { formatEndpoint, parseEndpoints } from '../../wire/names/endpoints.ts';
 import { type ConnectionSettings, isSecure } from '../cluster/connection.ts';
 import { decodePemFile } from '../../wire/bytes/text-file.ts';
+import { messageOf } from '../../wire/thrown.ts';
 
 type Side = 'from' | 'to';
 export type EtcdFlags<S extends Side> = {
@@ -16,25 +17,25 @@ export type EtcdFlags<S extends Side> = {
 export function resolveEtcdAddress(side: Side, flags: EtcdFlags<Side>): EtcdAddress {
   const [ca, cert, key] = [flags[`${side}Ca`], flags[`${side}Cert`], flags[`${side}Key`]].map(readPem);
   if ((cert === undefined) !== (key === undefined))
-    throw invalid(`--${side}-cert and --${side}-key must be specified together`);
+    throw invalidArgumentError(`--${side}-cert and --${side}-key must be specified together`);
   try {
     createSecureContext({ ca, cert, key });
   } catch (error) {
-    throw invalid(`--${side}-cert and --${side}-key are not a valid key pair: ${String(error)}`);
+    throw invalidArgumentError(`--${side}-cert and --${side}-key are not a valid key pair: ${String(error)}`);
   }
   const hasTls = ca !== undefined || cert !== undefined;
   const urls = (flags[side] ?? '').split(',').map((given) => {
     if (side === 'from' && /^[./]|\.(?:db|snap|snapshot)$/u.test(given))
-      throw invalid('--from expects etcd client URLs; for a file, use --from-snapshot');
+      throw invalidArgumentError('--from expects etcd client URLs; for a file, use --from-snapshot');
     const url = given.includes('://') ? given : `${hasTls ? 'https' : 'http'}://${given}`;
     if (!URL.canParse(url) || !/^https?:\/\/[^/@]+\/?$/u.test(url))
-      throw invalid(`--${side} expects etcd client URLs, such as http://10.0.0.1:2379`);
+      throw invalidArgumentError(`--${side} expects etcd client URLs, such as http://10.0.0.1:2379`);
     if (hasTls && url.startsWith('http:'))
-      throw invalid(`certificates were specified, but ${url} is not an https URL`);
+      throw invalidArgumentError(`certificates were specified, but ${url} is not an https URL`);
     return url;
   });
   const user = flags[`${side}User`];
-  if (user?.includes(':') === false) throw invalid(`--${side}-user expects NAME:PASSWORD`);
+  if (user?.includes(':') === false) throw invalidArgumentError(`--${side}-user expects NAME:PASSWORD`);
   return { urls, tls: { ca, cert, key }, login: loginOf(user) };
 }
 
@@ -59,11 +60,7 @@ function readPem(file: string | undefined): string | undefined {
     const text = decodePemFile(readFileSync(file === '-' ? 0 : file));
     if (text.includes('-----BEGIN ')) return text;
   } catch (error) {
-    throw invalid(`failed to read ${file}: ${error instanceof Error ? error.message : String(error)}`);
+    throw invalidArgumentError(`failed to read ${file}: ${messageOf(error)}`);
   }
-  throw invalid(`${file} is not in PEM format; specify the file that etcdctl uses`);
-}
-
-export function invalid(message: string): QuorateError {
-  return new QuorateError('INVALID_ARGUMENT', message);
+  throw invalidArgumentError(`${file} is not in PEM format; specify the file that etcdctl uses`);
 }

@@ -7,7 +7,7 @@ import type { ResponseOf } from '../../admin/routes.ts';
 import { type ClusterReport, statusesOf, currentMembers } from '../../health/report.ts';
 import type { NodeStatus, MemberStatus } from '../../admin/status.ts';
 import { STATUS_TIMEOUT_MS } from '../../wire/defaults.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import { errorWithHint } from '../../wire/errors.ts';
 import type { Placement } from '../../wire/names/zones.ts';
 import { clusterClient } from '../cluster/cluster-client.ts';
 import { fetchClusterReport } from '../cluster/fetch-status.ts';
@@ -109,10 +109,7 @@ async function awaitPlacement(context: PlacementContext, placement: Placement | 
     } else if (timeout.aborted) {
       const hint =
         'replicas are promoted automatically once they catch up; check progress with quorate status';
-      throw new QuorateError('TIMEOUT', `the change is committed, but ${lack}`, {
-        outcome: 'applied',
-        details: { hint },
-      });
+      throw errorWithHint('TIMEOUT', `the change is committed, but ${lack}`, hint, { outcome: 'applied' });
     }
     await sleep(systemClock, POLL_INTERVAL_MS);
   }

@@ -8,7 +8,7 @@ import {
 } from '../../server/restore/recovery/assessment.ts';
 import type { RecoveryOptions, RecoveryResult } from '../../server/restore/recovery/procedure.ts';
 import type { LossEstimate } from '../../server/restore/recovery/steps.ts';
-import { bytesToPrintableText, toPrintableJson } from '../terminal/bytes-to-text.ts';
+import { toPrintableText, toPrintableJson } from '../terminal/bytes-to-text.ts';
 import type { Output } from '../terminal/output.ts';
 
 const ABSENCES: Readonly<Record<Absence, string>> = {
@@ -31,7 +31,9 @@ export async function printAssessment(
   ];
   await out.printMany(
     ['NODE', 'ZONE', 'TERM', 'INDEX', 'STATE'],
-    rows.map((cells) => cells.map(printable)).map((cells) => ({ json: null, raw: cells.join('\t'), cells })),
+    rows
+      .map((cells) => cells.map(toPrintableText))
+      .map((cells) => ({ json: null, raw: cells.join('\t'), cells })),
   );
   const { chosen, blocker, isLossless } = assessment;
   if (chosen === null || blocker !== null) return;
@@ -154,9 +156,5 @@ function toJson(result: RecoveryResult, before: Assessment | null): object {
 }
 
 async function printLines(out: Output, lines: readonly string[]): Promise<void> {
-  await out.write(lines.map((line) => `${printable(line)}\n`).join(''));
-}
-
-function printable(text: string): string {
-  return bytesToPrintableText(Buffer.from(text));
+  await out.write(lines.map((line) => `${toPrintableText(line)}\n`).join(''));
 }

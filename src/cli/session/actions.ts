@@ -1,7 +1,7 @@
 /** The actions of the `session` commands. */
 import type { Db, SessionState } from '../../client/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { bytesToPrintableText } from '../terminal/bytes-to-text.ts';
+import { toPrintableText } from '../terminal/bytes-to-text.ts';
 import { removeInBatches, filterByPrincipal } from '../terminal/filter-and-remove.ts';
 import type { Output, OutputRow } from '../terminal/output.ts';
 
@@ -19,13 +19,7 @@ async function* toSessionRows(sessions: AsyncIterable<SessionState>): AsyncGener
     yield {
       json,
       raw,
-      cells: [
-        raw,
-        bytesToPrintableText(Buffer.from(principal)),
-        ...times,
-        String(responseCount),
-        String(responseBytes),
-      ],
+      cells: [raw, toPrintableText(principal), ...times, String(responseCount), String(responseBytes)],
     };
   }
 }

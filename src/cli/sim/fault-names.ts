@@ -1,5 +1,5 @@
 /** Names of faults without spaces, for the command line: `slow-disk`. */
-import { QuorateError } from '../../wire/errors.ts';
+import { invalidArgumentError } from '../../wire/errors.ts';
 import { FAULT_KINDS } from '../../sim/index.ts';
 import type { FaultKind } from '../../sim/index.ts';
 
@@ -11,8 +11,7 @@ export function parseFaultKinds(names: readonly string[]): readonly FaultKind[] 
   return names.map((name) => {
     const kind = FAULT_KINDS.find((each) => toCliFaultName(each) === toCliFaultName(name));
     if (kind !== undefined) return kind;
-    throw new QuorateError('INVALID_ARGUMENT', `unknown fault "${name}"`, {
-      details: { hint: `--faults accepts ${FAULT_KINDS.map(toCliFaultName).join(', ')}` },
-    });
+    const hint = `--faults accepts ${FAULT_KINDS.map(toCliFaultName).join(', ')}`;
+    throw invalidArgumentError(`unknown fault "${name}"`, hint);
   });
 }

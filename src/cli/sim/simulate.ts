@@ -2,7 +2,7 @@
  * `quorate sim`: runs one seed after another, until the seed count or the time limit is reached or the user interrupts.
  */
 import { randomInt } from 'node:crypto';
-import { QuorateError } from '../../wire/errors.ts';
+import { invalidArgumentError } from '../../wire/errors.ts';
 import { generatePlan, runPlan, RunTotals, withFaults } from '../../sim/index.ts';
 import type { RunPlan, PlanOptions } from '../../sim/index.ts';
 import { createOutput } from '../command/client-flags.ts';
@@ -188,9 +188,7 @@ function toPlanOptions(flags: SimFlags): PlanOptions {
 /** Returns how many seeds to run; null if only `--until` limits their number. */
 function seedCount({ seed, seeds, only, until }: SimFlags): number | null {
   if (only !== undefined && (seed === undefined || (seeds ?? 1) !== 1)) {
-    throw new QuorateError('INVALID_ARGUMENT', '--only requires exactly one seed', {
-      details: { hint: 'pass --seed and omit --seeds' },
-    });
+    throw invalidArgumentError('--only requires exactly one seed', 'pass --seed and omit --seeds');
   }
   if (seeds !== undefined) return seeds;
   if (until !== undefined && only === undefined) return null;
@@ -202,12 +200,7 @@ function selectFaultIndexes(plan: RunPlan, { only }: SimFlags): readonly number[
   if (only === undefined) return all;
   const missing = only.find((index) => !all.includes(index));
   if (missing === undefined) return all.filter((index) => only.includes(index));
-  throw new QuorateError('INVALID_ARGUMENT', `seed ${plan.seed} has no fault ${missing}`, {
-    details: {
-      hint:
-        all.length === 0
-          ? 'this seed injects no faults'
-          : `its faults are numbered from 0 to ${all.length - 1}`,
-    },
-  });
+  const hint =
+    all.length === 0 ? 'this seed injects no faults' : `its faults are numbered from 0 to ${all.length - 1}`;
+  throw invalidArgumentError(`seed ${plan.seed} has no fault ${missing}`, hint);
 }

@@ -11,6 +11,7 @@ import {
 import type { SimFlags } from './flags.ts';
 import { columnWidths, formatTableRow } from '../terminal/table.ts';
 import { toCliFaultName } from './fault-names.ts';
+import { messageOf } from '../../wire/thrown.ts';
 
 /** Maximum number of reruns used to find out which faults make a seed fail. Each rerun simulates the whole seed. */
 const MAX_MINIMIZE_RUNS = 40;
@@ -68,7 +69,7 @@ export async function minimizeFailure(
   return {
     seed,
     invariant,
-    message: error instanceof Error ? error.message : String(error),
+    message: messageOf(error),
     plan: whole,
     faultIndexes: kept,
     runs: minimal.runs,

@@ -13,7 +13,7 @@ import {
 import { LocalArchiveDirectory } from '../../server/restore/archive/local-directory.ts';
 import { loadRestorePoint, type RestoreTarget } from '../../server/restore/archive/restore-point.ts';
 import type { BackupSource } from '../../server/restore/backups/new-cluster.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import type { Output, OutputRow } from '../terminal/output.ts';
 import type { ProgressLine } from '../terminal/progress-line.ts';
 import { rejectForeignDataDirectory } from '../../wire/snapshots/file-kinds.ts';
@@ -33,9 +33,11 @@ export async function verifyArchive(out: Output, dir: string, interrupt: AbortSi
   if (corruption !== null) throw corruption;
   if (ranges.length > 0) return;
   rejectForeignDataDirectory(dir, existsSync);
-  throw new QuorateError('INVALID_ARGUMENT', `${dir} has no snapshot`, {
-    details: { hint: 'specify a directory written by quorate snapshot save --every, or a snapshot file' },
-  });
+  const message = `${dir} has no snapshot`;
+  throw invalidArgumentError(
+    message,
+    'specify a directory written by quorate snapshot save --every, or a snapshot file',
+  );
 }
 
 function toRow({ first, snapshots, logs, lastRevision, times }: ArchiveRange): OutputRow {

@@ -5,7 +5,7 @@ import path from 'node:path';
 import { deleteAtExit } from '../../server/restore/backups/delete-at-exit.ts';
 import type { SnapshotManifest } from '../../server/restore/backups/new-cluster.ts';
 import { syncDirectory } from '../../server/restore/backups/staging-directory.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import { errorWithHint, type QuorateError } from '../../wire/errors.ts';
 import { printNamedValues } from '../terminal/named-values.ts';
 import type { Output } from '../terminal/output.ts';
 import { manifestFields } from './verify-restore.ts';
@@ -46,8 +46,6 @@ async function resolveTargetPath(file: string): Promise<string> {
 }
 
 export function invalidTargetError(file: string, why: string, cause?: unknown): QuorateError {
-  return new QuorateError('INVALID_ARGUMENT', `cannot save a snapshot to ${file}: ${why}`, {
-    cause,
-    details: { hint: 'specify the path of a new file, or of a regular file to replace' },
-  });
+  const hint = 'specify the path of a new file, or of a regular file to replace';
+  return errorWithHint('INVALID_ARGUMENT', `cannot save a snapshot to ${file}: ${why}`, hint, { cause });
 }

@@ -2,7 +2,7 @@
 import { InvalidArgumentError } from 'commander';
 import type { Command } from 'commander';
 import { UNITS } from '../../base/units.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import { invalidArgumentError } from '../../wire/errors.ts';
 import { addEndpointsFlag, addOutputFlag, createOutput, readClientFlags } from '../command/client-flags.ts';
 import type { ClientFlags } from '../command/client-flags.ts';
 import {
@@ -141,16 +141,11 @@ function addSaveCommand(parent: Command, io: Io, interruptible: RunInterruptible
 
 function checkSaveFlags(file: string, { every, keep, log, data, acceptLoss }: SaveFlags): void {
   if (data === undefined && acceptLoss !== undefined)
-    throw new QuorateError('INVALID_ARGUMENT', '--accept-loss requires --data');
-  if (every === undefined && log !== undefined)
-    throw new QuorateError('INVALID_ARGUMENT', '--log requires --every');
-  if (every === undefined && keep !== undefined)
-    throw new QuorateError('INVALID_ARGUMENT', '--keep requires --every');
+    throw invalidArgumentError('--accept-loss requires --data');
+  if (every === undefined && log !== undefined) throw invalidArgumentError('--log requires --every');
+  if (every === undefined && keep !== undefined) throw invalidArgumentError('--keep requires --every');
   if (every !== undefined && file === '-')
-    throw new QuorateError(
-      'INVALID_ARGUMENT',
-      '--every requires a directory, and cannot write to standard output',
-    );
+    throw invalidArgumentError('--every requires a directory, and cannot write to standard output');
 }
 
 function addVerifyCommand(parent: Command, io: Io, interruptible: RunInterruptible): void {

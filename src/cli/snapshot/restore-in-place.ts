@@ -8,7 +8,7 @@ import type {
 } from '../../server/restore/backups/new-cluster.ts';
 import { salvageState } from '../../server/restore/inspection/salvage.ts';
 import { applyNewerStoredRules } from '../../server/restore/inspection/stored-rules.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import { errorWithHint, invalidArgumentError } from '../../wire/errors.ts';
 import { incarnationOf } from '../../wire/names/member-id.ts';
 import { formatSalvageCommand } from '../terminal/format-salvage-command.ts';
 import { describeDataLoss, requireNoDataLoss, toSalvageError } from './salvage-report.ts';
@@ -26,8 +26,7 @@ export async function restoreDataDirectory(
   options: InPlaceOptions,
 ): Promise<NewCluster | null> {
   const { output, backup, members, clusterName, interrupt } = options;
-  if (members.length !== 1)
-    throw new QuorateError('INVALID_ARGUMENT', '--data requires exactly one member in --peers');
+  if (members.length !== 1) throw invalidArgumentError('--data requires exactly one member in --peers');
   let notices: readonly string[] = [];
   const result = await restoreInPlace(options, (directory, identity) => async (state) => {
     if (backup !== null) {
@@ -50,8 +49,8 @@ export async function restoreDataDirectory(
     throw toSalvageError(output, error);
   });
   if (result === 'intact' && backup !== null) {
-    const details = { hint: 'start the node, or restore into a new directory with --dir' };
-    throw new QuorateError('DATA_DIR_UNUSABLE', `${output} is intact, and was not overwritten`, { details });
+    const hint = 'start the node, or restore into a new directory with --dir';
+    throw errorWithHint('DATA_DIR_UNUSABLE', `${output} is intact, and was not overwritten`, hint);
   }
   if (result === 'intact') notices = [`${output} is intact; nothing was changed`];
   if (result === 'resumed')

@@ -1,6 +1,6 @@
 /** Tells the operator what could not be salvaged from a data directory. */
 import type { SalvagedState } from '../../server/restore/inspection/salvage.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import { errorWithHint, QuorateError } from '../../wire/errors.ts';
 import { isError } from '../../wire/thrown.ts';
 import { withHint } from '../terminal/format-error.ts';
 
@@ -15,9 +15,7 @@ export function requireNoDataLoss(salvaged: SalvagedState, consent: string): voi
   salvaged.machine.close();
   const summary = `acknowledged writes may be lost: the data can be salvaged up to revision ${revision} (keys: ${keyCount})`;
   const hint = `nothing was changed. If you have no newer backup or copy, and accept the loss, ${consent}`;
-  throw new QuorateError('CORRUPT', [summary, ...describeDataLoss(salvaged)].join('\n- '), {
-    details: { hint },
-  });
+  throw errorWithHint('CORRUPT', [summary, ...describeDataLoss(salvaged)].join('\n- '), hint);
 }
 
 /** Converts a failed system call to IO_FAILED, and replaces the hints that are meant for a starting node. */
@@ -25,7 +23,7 @@ export function toSalvageError(dataDir: string, error: unknown): unknown {
   const hint =
     'check the disk (space, permissions, health) and rerun the command. If a file stays unreadable, use a copy made with ddrescue';
   if (isError(error) && 'syscall' in error)
-    return new QuorateError('IO_FAILED', `${dataDir}: ${error.message}`, { cause: error, details: { hint } });
+    return errorWithHint('IO_FAILED', `${dataDir}: ${error.message}`, hint, { cause: error });
   if (!QuorateError.is(error)) return error;
   if (error.code === 'DATA_LOCKED')
     return withHint(

@@ -14,7 +14,7 @@ import { lineagesOf, readCatalog, type SnapshotInfo } from '../../server/restore
 import { RestorabilityCheck } from '../../server/restore/archive/restorability-check.ts';
 import { deleteOldFiles } from '../../server/restore/archive/retention.ts';
 import type { SnapshotManifest } from '../../server/restore/backups/new-cluster.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import { errorWithHint, QuorateError } from '../../wire/errors.ts';
 import { ClusterReportPoller } from '../cluster/follow-cluster.ts';
 import { withKeepAlive } from '../cluster/connection.ts';
 import { withHint } from '../terminal/format-error.ts';
@@ -81,9 +81,9 @@ async function rejectOtherFormats(dir: LocalArchiveDirectory): Promise<void> {
 
 function throwUnusableDirectory(dir: string): (cause: Error) => never {
   return (cause) => {
-    const details = { hint: 'with --every, specify an existing, writable directory' };
+    const hint = 'with --every, specify an existing, writable directory';
     const message = `cannot save snapshots in ${dir}: ${cause.message}`;
-    throw new QuorateError('INVALID_ARGUMENT', message, { cause, details });
+    throw errorWithHint('INVALID_ARGUMENT', message, hint, { cause });
   };
 }
 

@@ -2,7 +2,7 @@
 import { readSync, writeFileSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import type { SnapshotManifest } from '../../server/restore/backups/new-cluster.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import { errorWithHint, QuorateError } from '../../wire/errors.ts';
 import { messageOf } from '../../wire/thrown.ts';
 import type { OutputStream } from '../terminal/io.ts';
 import { verifyWithProgress } from './save-progress.ts';
@@ -64,10 +64,7 @@ async function* writeAndReadBack(
 }
 
 function throwWriteError(cause: unknown): never {
-  const details = { hint: 'Use a file on a disk with more space; the incomplete file was removed.' };
-  throw new QuorateError('IO_FAILED', `failed to write the snapshot: ${messageOf(cause)}`, {
-    outcome: 'not-applied',
-    details,
-    cause,
-  });
+  const hint = 'Use a file on a disk with more space; the incomplete file was removed.';
+  const message = `failed to write the snapshot: ${messageOf(cause)}`;
+  throw errorWithHint('IO_FAILED', message, hint, { outcome: 'not-applied', cause });
 }

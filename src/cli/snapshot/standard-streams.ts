@@ -8,7 +8,8 @@ import {
   type LoadedSnapshot,
 } from '../../server/restore/backups/new-cluster.ts';
 import { readBackup } from '../../server/restore/backups/read-backup.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
+import { messageOf } from '../../wire/thrown.ts';
 import { withHint } from '../terminal/format-error.ts';
 import type { Io } from '../terminal/io.ts';
 import { verifyWithProgress } from './save-progress.ts';
@@ -26,11 +27,8 @@ export class SnapshotOutput {
   constructor(io: Io, interrupt: AbortSignal) {
     const { isTTY, fd } = io.stdout;
     if (isTTY === true) {
-      throw new QuorateError('INVALID_ARGUMENT', 'cannot write a snapshot to a terminal', {
-        details: {
-          hint: 'specify a file, or use a pipe: quorate snapshot save - | gzip >backup.snapshot.gz',
-        },
-      });
+      const hint = 'specify a file, or use a pipe: quorate snapshot save - | gzip >backup.snapshot.gz';
+      throw invalidArgumentError('cannot write a snapshot to a terminal', hint);
     }
     this.#io = io;
     this.#interrupt = interrupt;
@@ -91,7 +89,7 @@ export class SnapshotOutput {
     try {
       await write();
     } catch (cause) {
-      const message = `failed to write to standard output: ${cause instanceof Error ? cause.message : String(cause)}`;
+      const message = `failed to write to standard output: ${messageOf(cause)}`;
       throw new QuorateError('IO_FAILED', message, { outcome: 'not-applied', cause });
     }
   }
@@ -100,11 +98,8 @@ export class SnapshotOutput {
 /** Returns the snapshot on standard input. Throws INVALID_ARGUMENT if that is a terminal. */
 export function standardInputSource({ stdin }: Io, interrupt: AbortSignal): BackupSource<LoadedSnapshot> {
   if (stdin.isTTY === true) {
-    throw new QuorateError('INVALID_ARGUMENT', 'cannot read a snapshot from a terminal', {
-      details: {
-        hint: 'specify a file, or use a pipe: gunzip <backup.snapshot.gz | quorate snapshot verify -',
-      },
-    });
+    const hint = 'specify a file, or use a pipe: gunzip <backup.snapshot.gz | quorate snapshot verify -';
+    throw invalidArgumentError('cannot read a snapshot from a terminal', hint);
   }
   let isRead = false;
   return async (options) => {

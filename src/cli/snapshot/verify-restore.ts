@@ -14,7 +14,7 @@ import type {
 import { openBackup } from '../../server/restore/backups/read-backup.ts';
 import { WITHOUT_VALUES } from '../../server/restore/inspection/offline-state.ts';
 import { name, peers } from '../../server/config/setting-kinds.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import { errorWithHint, invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import { nodeNameOf } from '../../wire/names/member-id.ts';
 import { type NamedValues, printNamedValues } from '../terminal/named-values.ts';
 import { ProgressLine, SLOW_COMMAND_MS } from '../terminal/progress-line.ts';
@@ -43,10 +43,7 @@ async function restoreSourceOf(
     return sourceOf(io, file, interrupt);
   }
   if (file === '-')
-    throw new QuorateError(
-      'INVALID_ARGUMENT',
-      '--revision, --time and --history require a log archive directory',
-    );
+    throw invalidArgumentError('--revision, --time and --history require a log archive directory');
   // Reports a file that is missing or is no snapshot.
   await using _ = await openBackup(file);
   return archiveSource(line, { path: file, kind: 'snapshot file', history }, target, interrupt);
@@ -89,7 +86,7 @@ export async function restoreSnapshot(
   interrupt: AbortSignal,
 ): Promise<void> {
   const { peers: members, data, dir: output = data, cluster, bumpRevision, preserveTtls } = flags;
-  if (output === undefined) throw new QuorateError('INVALID_ARGUMENT', '--dir or --data is required');
+  if (output === undefined) throw invalidArgumentError('--dir or --data is required');
   const clusterName = parseFlagValue('--cluster', name, cluster);
   const parsedMembers = parseFlagValue('--peers', peers, members);
   const ids = parsedMembers.map(({ id }) => id);
@@ -170,8 +167,8 @@ function describeRestoredAccess({ access }: NewCluster): string {
  */
 function rethrowWithOutputHint(error: unknown): never {
   if (!QuorateError.is(error) || (error.code !== 'IO_FAILED' && error.code !== 'NO_SPACE')) throw error;
-  const details = { hint: 'use a --dir on a disk with more space; the incomplete output was removed' };
-  throw new QuorateError(error.code, error.message, { outcome: 'not-applied', details, cause: error });
+  const hint = 'use a --dir on a disk with more space; the incomplete output was removed';
+  throw errorWithHint(error.code, error.message, hint, { outcome: 'not-applied', cause: error });
 }
 
 export interface RestoreFlags {

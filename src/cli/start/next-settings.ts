@@ -5,7 +5,7 @@ import { resolveForHost } from '../../server/config/host-memory.ts';
 import { readSettingsFile } from '../../server/config/resolve.ts';
 import type { NodeSettings } from '../../server/config/settings.ts';
 import type { SettingsInput } from '../../server/config/sources.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import { errorWithHint } from '../../wire/errors.ts';
 import { messageOf } from '../../wire/thrown.ts';
 
 /**
@@ -27,6 +27,6 @@ async function requireProgram(file: string, mode: number): Promise<void> {
   await access(file, mode).catch((cause: unknown) => {
     const hint = 'Reinstall Quorate. If the service now starts another installation, restart the node.';
     const message = `cannot run the Quorate executable: ${messageOf(cause)}`;
-    throw new QuorateError('RESOURCE_UNAVAILABLE', message, { cause, details: { hint } });
+    throw errorWithHint('RESOURCE_UNAVAILABLE', message, hint, { cause });
   });
 }

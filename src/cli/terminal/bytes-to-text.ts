@@ -24,6 +24,11 @@ export function bytesToPrintableText(bytes: Uint8Array): string {
   return escapeControlCharacters(text);
 }
 
+/** Formats text for one line of a terminal, like its UTF-8 encoding in `bytesToPrintableText`. */
+export function toPrintableText(text: string): string {
+  return bytesToPrintableText(Buffer.from(text));
+}
+
 /** Escapes control characters except line breaks. Used for error messages, which may quote text from other clients. */
 export function escapeKeepingNewlines(text: string): string {
   return text.split('\n').map(escapeControlCharacters).join('\n');

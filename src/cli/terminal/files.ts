@@ -6,9 +6,10 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { deleteAtExit } from '../../server/restore/backups/delete-at-exit.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import { type Io, readAll } from './io.ts';
 import { HEAD_BYTES, rejectForeignDataDirectory } from '../../wire/snapshots/file-kinds.ts';
+import { messageOf } from '../../wire/thrown.ts';
 
 /**
  * Calls `use` with the path of a file that can be read more than once. Standard input (`-`) and named pipes are first
@@ -23,7 +24,7 @@ export async function withInputFile<Result>(
   const found = name === '-' ? null : await stat(name).catch(() => null);
   if (name !== '-' && found?.isFIFO() !== true) return await use(name);
   if (name === '-' && stdin.isTTY === true)
-    throw new QuorateError('INVALID_ARGUMENT', 'standard input is a terminal; specify a file, or use a pipe');
+    throw invalidArgumentError('standard input is a terminal; specify a file, or use a pipe');
   const dir = await mkdtemp(path.join(tmpdir(), 'quorate-')).catch(throwCopyError);
   using _ = deleteAtExit(dir);
   try {
@@ -57,7 +58,7 @@ function throwCopyError(cause: unknown): never {
 export async function replaceFile(name: string, content: string | AsyncIterable<string>): Promise<void> {
   const file = await realpath(name).catch(() => name);
   const found = await stat(file).catch(() => null);
-  if (found?.isFile() === false) throw new QuorateError('INVALID_ARGUMENT', `${name} is not a regular file`);
+  if (found?.isFile() === false) throw invalidArgumentError(`${name} is not a regular file`);
   const temporary = `${file}.${randomBytes(4).toString('hex')}.new`;
   using _ = deleteAtExit(temporary);
   try {
@@ -76,6 +77,5 @@ export function fileError(
   cause: unknown,
 ): QuorateError {
   if (QuorateError.is(cause)) return cause;
-  const why = cause instanceof Error ? cause.message : String(cause);
-  return new QuorateError(code, `${what}: ${why}`, { outcome: 'not-applied', cause });
+  return new QuorateError(code, `${what}: ${messageOf(cause)}`, { outcome: 'not-applied', cause });
 }

@@ -2,7 +2,7 @@
 import { createReadStream, existsSync } from 'node:fs';
 import { rejectForeignDataDirectory, rejectWrongFileKind } from '../../wire/snapshots/file-kinds.ts';
 import { decodeTextFile, trimFileValue } from '../../wire/bytes/text-file.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import { invalidArgumentError } from '../../wire/errors.ts';
 import { fileError } from './files.ts';
 import { type Io, readAll } from './io.ts';
 
@@ -18,7 +18,7 @@ export async function readTextBytes(file: string, what: string): Promise<Uint8Ar
   });
   if (bytes.length <= MAX_TEXT_BYTES) return bytes;
   rejectWrongFileKind(bytes, file, { code: 'INVALID_ARGUMENT' });
-  throw new QuorateError('INVALID_ARGUMENT', `${file} exceeds ${MAX_TEXT_BYTES} bytes`);
+  throw invalidArgumentError(`${file} exceeds ${MAX_TEXT_BYTES} bytes`);
 }
 
 /** Decodes and parses a text. If that fails for a file of another known kind, the error says what to do with it. */
@@ -30,7 +30,7 @@ export function parseText<Parsed>(
   try {
     const text = decodeTextFile(bytes);
     if (text !== null) return parse(text);
-    throw new QuorateError('INVALID_ARGUMENT', `${name} is not UTF-8`, { details: { hint: encodingHint } });
+    throw invalidArgumentError(`${name} is not UTF-8`, encodingHint);
   } catch (error) {
     rejectWrongFileKind(bytes, name, { code: 'INVALID_ARGUMENT' });
     throw error;
@@ -42,6 +42,6 @@ export async function readSecretLine({ stdin }: Io): Promise<string> {
   return parseText(await readAll(stdin), { name: 'standard input' }, (text) => {
     const line = trimFileValue(text);
     if (!line.includes('\n')) return line;
-    throw new QuorateError('INVALID_ARGUMENT', 'standard input has multiple lines; provide only the secret');
+    throw invalidArgumentError('standard input has multiple lines; provide only the secret');
   });
 }

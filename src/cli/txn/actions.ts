@@ -1,6 +1,7 @@
 /** The actions of `txn`, `compact` and `resolve`, which read and write JSON. */
 import type { CompactResult, Db, LockToken, Txn, TxnResult } from '../../client/index.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
+import { messageOf } from '../../wire/thrown.ts';
 import { toPrintableJson } from '../terminal/bytes-to-text.ts';
 import { parseSequentialKey } from '../fence/command.ts';
 import { toEntryJson } from '../keys/actions.ts';
@@ -66,7 +67,7 @@ function parseTxn(text: string): Txn {
     return JSON.parse(text, reviveTxnValue) as Txn;
   } catch (cause) {
     if (QuorateError.is(cause)) throw cause;
-    const why = cause instanceof Error ? cause.message : String(cause);
+    const why = messageOf(cause);
     throw new QuorateError('INVALID_ARGUMENT', `the transaction is not valid JSON: ${why}`, { cause });
   }
 }
@@ -77,7 +78,7 @@ function parseTxn(text: string): Txn {
  */
 function reviveTxnValue(name: string, value: unknown): unknown {
   if (name === 'fence' && typeof value === 'string') return parseFence(value);
-  if (name === 'push') throw new QuorateError('INVALID_ARGUMENT', 'only the SDK can push a job');
+  if (name === 'push') throw invalidArgumentError('only the SDK can push a job');
   if (name === 'by' || name === 'lease') return toBigInt(value);
   if (typeof value !== 'object' || value === null || Array.isArray(value)) return value;
   if ('b64' in value) return decodeBase64(value);
@@ -90,15 +91,14 @@ function decodeBase64({ b64, ...more }: { readonly b64: unknown }): Uint8Array {
   if (bytes.toString('base64') === b64 && Object.keys(more).length === 0) return new Uint8Array(bytes);
   const message = `${toPrintableJson({ b64, ...more })} must be {"b64": "…"} with valid base64`;
   const hint = 'pad base64 with = to a multiple of four characters';
-  throw new QuorateError('INVALID_ARGUMENT', message, { details: { hint } });
+  throw invalidArgumentError(message, hint);
 }
 
 function parseFence(text: string): LockToken {
   try {
     return parseSequentialKey(text);
   } catch (cause) {
-    const why = cause instanceof Error ? cause.message : String(cause);
-    throw new QuorateError('INVALID_ARGUMENT', `invalid fence "${text}": ${why}`, { cause });
+    throw new QuorateError('INVALID_ARGUMENT', `invalid fence "${text}": ${messageOf(cause)}`, { cause });
   }
 }
 

@@ -1,7 +1,7 @@
 /** The action of `watch`. */
 import type { Entry, WatchBatch, WatchEvent } from '../../client/index.ts';
 import { keyBytes } from '../../client/arguments/keys.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import { invalidArgumentError, type QuorateError } from '../../wire/errors.ts';
 import { bytesToPrintableText, bytesToJson, toPrintableJson } from '../terminal/bytes-to-text.ts';
 import { EXIT } from '../terminal/exit-codes.ts';
 import { toEntryJson } from '../keys/actions.ts';
@@ -34,15 +34,10 @@ export async function watch(
 }
 
 function notInShellError(): QuorateError {
-  return new QuorateError(
-    'INVALID_ARGUMENT',
-    'this command runs until interrupted, which the demo shell does not support',
-    {
-      details: {
-        hint: 'use watch … --limit 1 to wait for one change; for more, run quorate watch in another terminal',
-      },
-    },
-  );
+  const message = 'this command runs until interrupted, which the demo shell does not support';
+  const hint =
+    'use watch … --limit 1 to wait for one change; for more, run quorate watch in another terminal';
+  return invalidArgumentError(message, hint);
 }
 
 function toBatchJson(batch: WatchBatch): object {

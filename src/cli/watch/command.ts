@@ -1,6 +1,6 @@
 /** Defines `watch`, for the command line and the shell of `demo`. */
 import type { Command } from 'commander';
-import { QuorateError } from '../../wire/errors.ts';
+import { invalidArgumentError, type QuorateError } from '../../wire/errors.ts';
 import { flagWithoutEnv, choiceParser, utf8Parser, integerParser } from '../command/flags.ts';
 import type { WatchFlags } from './actions.ts';
 import type { RunWithClient } from '../command/context.ts';
@@ -40,7 +40,7 @@ export function addWatchCommand(parent: Command, run: RunWithClient): Command {
 }
 
 function conflictingFlagsError(what: string): QuorateError {
-  return new QuorateError('INVALID_ARGUMENT', `watch accepts either ${what}, not both`);
+  return invalidArgumentError(`watch accepts either ${what}, not both`);
 }
 
 const WATCH_EXAMPLES = `

@@ -1,10 +1,10 @@
 /** Changes the users, roles, tokens and revocations (docs/operate/access.md), and tells a caller its permissions. */
-import { invalidArgumentError } from '../../admin/params.ts';
 import type { KvClient } from '../../api/local-client.ts';
 import { MAX_ACCESS_BYTES } from '../../kv/access/access-table.ts';
 import { encodeChanges, isChangeList } from '../../kv/access/change-codec.ts';
 import type { AccessChange } from '../../kv/access/changes.ts';
 import type { Handler } from './handler.ts';
+import { invalidArgumentError } from '../../wire/errors.ts';
 
 export const handleAccessChange: Handler<'changeAccess'> = async (
   { ifRevision = 0, timeoutMs },

@@ -2,11 +2,12 @@
  * Does for a request what its row says: checks the permission and the parameters, runs the handler here or on another node, and
  * writes the audit record. The node that the client has asked writes that record, because it knows the client's address.
  */
-import { formatQuery, invalidArgumentError, parseQuery } from '../../admin/params.ts';
+import { formatQuery, parseQuery } from '../../admin/params.ts';
 import { isMutation, isRelayable, type Route } from '../../admin/route.ts';
 import { ROUTES } from '../../admin/routes.ts';
 import { DEFAULT_TIMEOUT_MS } from '../../wire/defaults.ts';
 import type { RouteCall } from '../../wire/messages/peer-protocol.ts';
+import { invalidArgumentError } from '../../wire/errors.ts';
 import type { LeaderTasks } from '../cluster/members/leader-requests.ts';
 import type { AdminRequest, HandledRouteName } from './handler.ts';
 import { HANDLERS } from './handlers.ts';

@@ -1,9 +1,9 @@
 /** Reads the records of backups, drills and failovers, and adds the measurements that complete a drill's record. */
-import { invalidArgumentError } from '../../admin/params.ts';
 import type { EventLogRecord } from '../../kv/event-log/event-log-table.ts';
 import { MAX_EVENT_LOG_DETAILS_BYTES } from '../../ops/event-log.ts';
 import { detailsOf, writeToEventLog } from '../runtime/events/event-log.ts';
 import type { Handler } from './handler.ts';
+import { invalidArgumentError } from '../../wire/errors.ts';
 
 export const handleEventLog: Handler<'eventLog'> = async ({ timeoutMs }, { admin, caller }) => {
   const { backup, drill, failover } = await admin.readEventLog(timeoutMs);

@@ -1,9 +1,8 @@
 /** The handler of each row of admin/routes.ts that is not raw. A missing one does not compile. */
-import { invalidArgumentError } from '../../admin/params.ts';
 import { MAX_ACCESS_BYTES } from '../../kv/access/access-table.ts';
 import { isImport } from '../../ops/index.ts';
 import { maxClientFrameBytes } from '../../wire/defaults.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import { decodeOperation } from '../../wire/operations/operation-codec.ts';
 import { sumUsage } from '../loop/clients/client-usage.ts';
 import { parseRecoveryRequest } from '../restore/recovery/steps.ts';

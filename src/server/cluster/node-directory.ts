@@ -1,5 +1,5 @@
 /** Opens the data directory of this node, and checks that its cluster is the one in the settings. */
-import { QuorateError } from '../../wire/errors.ts';
+import { errorWithHint, type QuorateError } from '../../wire/errors.ts';
 import type { Genesis } from '../../wire/messages/peer-protocol.ts';
 import type { IdentityRecord } from '../../storage/index.ts';
 import type { NodeDirectory, NodeHost } from '../runtime/host/node-host.ts';
@@ -38,15 +38,9 @@ export function checkSettingsMatchDirectory(
  */
 function checkClusterName({ clusterName, dataDir }: NodeSettings, genesis: Genesis): QuorateError | null {
   if (clusterName === genesis.clusterName) return null;
-  return new QuorateError(
-    'WRONG_CLUSTER',
-    `${dataDir} belongs to cluster "${genesis.clusterName}", not to "${clusterName}"`,
-    {
-      details: {
-        hint: `Start it with the cluster name "${genesis.clusterName}", or specify the data directory for "${clusterName}".`,
-      },
-    },
-  );
+  const message = `${dataDir} belongs to cluster "${genesis.clusterName}", not to "${clusterName}"`;
+  const hint = `Start it with the cluster name "${genesis.clusterName}", or specify the data directory for "${clusterName}".`;
+  return errorWithHint('WRONG_CLUSTER', message, hint);
 }
 
 /**
@@ -67,5 +61,5 @@ function checkPeerAddresses(
   const hint =
     'editing peers does not change membership: add the missing addresses; ' +
     'to change membership, see quorate member --help';
-  return new QuorateError('CONFIG_INVALID', message, { details: { hint } });
+  return errorWithHint('CONFIG_INVALID', message, hint);
 }

@@ -1,7 +1,7 @@
 /** Fits the settings to the memory of this machine. */
 import { totalmem } from 'node:os';
 import { getHeapStatistics } from 'node:v8';
-import { QuorateError } from '../../wire/errors.ts';
+import { errorWithHint } from '../../wire/errors.ts';
 import { minMemoryFor } from './memory-allocation.ts';
 import { resolveSettings } from './resolve.ts';
 import type { NodeSettings } from './settings.ts';
@@ -30,5 +30,5 @@ function assertEnoughMemory({ memoryBytes, limits: { maxValueBytes } }: NodeSett
   const message = `this host or container has ${has} MiB of memory; with values up to ${maxValueBytes} bytes a node requires ${needs} MiB`;
   const least = Math.floor(minMemoryFor(0) / MIB);
   const hint = `add memory, or lower maxValueBytes on all nodes: 65536 requires only ${least} MiB`;
-  throw new QuorateError('CONFIG_INVALID', message, { details: { hint } });
+  throw errorWithHint('CONFIG_INVALID', message, hint);
 }

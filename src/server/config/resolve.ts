@@ -4,7 +4,7 @@
 import { readFile } from 'node:fs/promises';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
 import { DEFAULT_HISTORY } from '../../wire/defaults.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import { errorWithHint, QuorateError } from '../../wire/errors.ts';
 import { isLoopback } from '../../wire/names/networks.ts';
 import { messageOf } from '../../wire/thrown.ts';
 import type { HostPort, PeerAddress } from './setting-kinds.ts';
@@ -115,17 +115,16 @@ export async function readSettingsFile(path: string): Promise<SettingsFile> {
     const message = `${path}${errorLineSuffix(text, why)} is not valid JSON: ${why}`;
     if (isTruncatedJson(text)) {
       const hint = 'the file is empty or truncated (no closing "}")';
-      throw new QuorateError('RESOURCE_UNAVAILABLE', message, { cause, details: { hint } });
+      throw errorWithHint('RESOURCE_UNAVAILABLE', message, hint, { cause });
     }
-    throw new QuorateError('CONFIG_INVALID', message, {
-      cause,
-      details: {
-        hint:
-          decoded === null
-            ? 'save it as UTF-8'
-            : 'put a comma after each entry except the last; a comment is a key that begins with "//"',
-      },
-    });
+    throw errorWithHint(
+      'CONFIG_INVALID',
+      message,
+      decoded === null
+        ? 'save it as UTF-8'
+        : 'put a comma after each entry except the last; a comment is a key that begins with "//"',
+      { cause },
+    );
   }
 }
 

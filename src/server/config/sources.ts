@@ -3,7 +3,7 @@
  * default. Unknown keys are errors, because a misspelled setting must not be ignored.
  */
 import { inspect } from 'node:util';
-import { QuorateError } from '../../wire/errors.ts';
+import { errorWithHint, QuorateError } from '../../wire/errors.ts';
 import { closestSpelling } from './spelling.ts';
 import { toFlagName, toEnvName } from './flag-and-env-names.ts';
 import {
@@ -159,7 +159,7 @@ export class UserSettings {
       this.#options === undefined
         ? `set ${toFlagName(key)} ${kind.metavar}, ${toEnvName(key)}, or "${key}" in a --config file${flagAdvice}`
         : `set "${key}" in ${this.#options.name}`;
-    throw new QuorateError('CONFIG_INVALID', `${key} is not set. ${about}`, { details: { hint } });
+    throw errorWithHint('CONFIG_INVALID', `${key} is not set. ${about}`, hint);
   }
 
   /** Returns the values of the given settings. Throws CONFIG_INVALID if one is invalid. */
@@ -211,7 +211,7 @@ function unknownSettingError(
 ): QuorateError {
   const hint =
     meant === null ? 'run quorate config print to list all settings' : `did you mean ${name(meant)}?`;
-  return new QuorateError('CONFIG_INVALID', `${what} is not a setting`, { details: { hint } });
+  return errorWithHint('CONFIG_INVALID', `${what} is not a setting`, hint);
 }
 
 function quote(key: string): string {

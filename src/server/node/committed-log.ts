@@ -2,7 +2,7 @@
 import type { Raft } from '../../raft/raft.ts';
 import type { LogIndex } from '../../raft/contract/types.ts';
 import type { LogStore } from '../../storage/index.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import { errorWithHint, QuorateError } from '../../wire/errors.ts';
 import type { CommittedEntries } from '../admin/node-admin.ts';
 
 export interface CommittedLog {
@@ -39,6 +39,6 @@ export async function readCommittedEntries(
 }
 
 function compactedError(index: LogIndex): QuorateError {
-  const details = { hint: 'use another node, or save a snapshot and resume after its index' };
-  return new QuorateError('COMPACTED', `log entry ${index + 1} has been compacted on this node`, { details });
+  const hint = 'use another node, or save a snapshot and resume after its index';
+  return errorWithHint('COMPACTED', `log entry ${index + 1} has been compacted on this node`, hint);
 }

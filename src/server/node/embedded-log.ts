@@ -1,6 +1,6 @@
 /** Chooses the log of a node that runs inside another application. */
 import { Writable } from 'node:stream';
-import { QuorateError } from '../../wire/errors.ts';
+import { errorWithHint } from '../../wire/errors.ts';
 import type { NodeSettings } from '../config/settings.ts';
 import type { Logger } from '../runtime/host/logger.ts';
 
@@ -13,15 +13,11 @@ export function checkLogOptions(log: unknown, logLevel: unknown): void {
   if (log === undefined) return;
   if (!LEVELS.every((level) => typeof Object(log)[level] === 'function')) {
     const hint = "pass a pino logger or console; to log to standard error, set logLevel: 'info' instead";
-    throw new QuorateError('CONFIG_INVALID', `log must have the methods ${LEVELS.join(', ')}`, {
-      details: { hint },
-    });
+    throw errorWithHint('CONFIG_INVALID', `log must have the methods ${LEVELS.join(', ')}`, hint);
   }
   if (logLevel !== undefined) {
     const hint = 'set the level in your logger, and omit logLevel';
-    throw new QuorateError('CONFIG_INVALID', 'log and logLevel are mutually exclusive', {
-      details: { hint },
-    });
+    throw errorWithHint('CONFIG_INVALID', 'log and logLevel are mutually exclusive', hint);
   }
 }
 

@@ -6,7 +6,7 @@
 import type { StartProblem } from '../../admin/status.ts';
 import { isDataLoss } from '../../storage/index.ts';
 import { checkListenAddress, CLUSTER_WIDE_SETTINGS } from '../../transport/index.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import { errorWithHint, QuorateError } from '../../wire/errors.ts';
 import { messageOf } from '../../wire/thrown.ts';
 import { openAuditLog } from '../access/audit/audit-log.ts';
 import { NodeCertificates } from '../access/certificates/node-certificates.ts';
@@ -127,5 +127,5 @@ function checkHandshake(next: NodeSettings, { settings, hasLinks }: RunningNodeI
   if (!hasLinks || name === undefined) return;
   const message = `${name} would be ${after?.[name]}, which conflicts with ${before?.[name]} on the other nodes`;
   const hint = 'Revert the change, or apply it to all nodes and restart them together.';
-  throw new QuorateError('CONFIG_INVALID', message, { details: { hint } });
+  throw errorWithHint('CONFIG_INVALID', message, hint);
 }

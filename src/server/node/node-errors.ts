@@ -1,5 +1,5 @@
 /** Builds the error that a node reports to the application that started it, when the node stops because of a failure. */
-import { QuorateError } from '../../wire/errors.ts';
+import { errorWithHint, QuorateError } from '../../wire/errors.ts';
 import { messageOf } from '../../wire/thrown.ts';
 import type { Logger } from '../runtime/host/logger.ts';
 
@@ -46,7 +46,5 @@ export function createInternalErrorLogger(logger: Logger): (error: unknown) => v
 /** The error of a node without TLS in a cluster that uses it. Any process could ask its peer port for the data. */
 export function missingTlsError(): QuorateError {
   const hint = 'start it with --tls DIR, or override with --insecure (clients must still authenticate)';
-  return new QuorateError('CONFIG_INVALID', 'this cluster uses TLS, but TLS is disabled on this node', {
-    details: { hint },
-  });
+  return errorWithHint('CONFIG_INVALID', 'this cluster uses TLS, but TLS is disabled on this node', hint);
 }

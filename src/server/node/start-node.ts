@@ -1,6 +1,6 @@
 /** Starts a node inside another application, from plain options. */
 import { inspect } from 'node:util';
-import { QuorateError } from '../../wire/errors.ts';
+import { errorWithHint, QuorateError } from '../../wire/errors.ts';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
 import type { InitOptions, InitResult } from '../cluster/bootstrap/init-requests.ts';
 import { FREE_PORT, withBoundPorts } from '../config/bound-ports.ts';
@@ -53,7 +53,7 @@ export async function startNode(options: NodeOptions): Promise<EmbeddedNode> {
   if (typeof options !== 'object' || options === null) {
     const message = `startNode options must be an object, got ${inspect(options)}`;
     const hint = "for example startNode({ id: 'n1', data: './data' })";
-    throw new QuorateError('CONFIG_INVALID', message, { details: { hint } });
+    throw errorWithHint('CONFIG_INVALID', message, hint);
   }
   const { port, log, ...given } = options;
   checkLogOptions(log, given.logLevel);
@@ -77,8 +77,8 @@ export async function startNode(options: NodeOptions): Promise<EmbeddedNode> {
 function clientAddressOf(port: number | undefined, client: string | undefined): string | undefined {
   if (port === undefined) return client;
   if (client !== undefined) {
-    const details = { hint: "specify the port in client: 'HOST:PORT'" };
-    throw new QuorateError('CONFIG_INVALID', 'port and client are mutually exclusive', { details });
+    const hint = "specify the port in client: 'HOST:PORT'";
+    throw errorWithHint('CONFIG_INVALID', 'port and client are mutually exclusive', hint);
   }
   if (Number.isInteger(port) && port >= 0 && port <= 65_535) return formatEndpoint({ ...FREE_PORT, port });
   const message = `port is ${inspect(port)} in the options of startNode; allowed: a whole number from 0 to 65535`;

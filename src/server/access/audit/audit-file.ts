@@ -13,7 +13,7 @@
 import { constants } from 'node:fs';
 import { open } from 'node:fs/promises';
 import type { Millis, Cancel, Clock } from '../../../base/clock.ts';
-import { QuorateError } from '../../../wire/errors.ts';
+import { errorWithHint } from '../../../wire/errors.ts';
 import { messageOf } from '../../../wire/thrown.ts';
 import type { AuditRecord } from '../../runtime/host/audit.ts';
 import { Deferred } from '../../runtime/host/deferred.ts';
@@ -82,7 +82,7 @@ export class AuditFile {
     } catch (cause) {
       const hint = 'check that the directory exists and is writable by this user';
       const message = `failed to write the audit log: ${messageOf(cause)}`;
-      throw new QuorateError('RESOURCE_UNAVAILABLE', message, { cause, details: { hint } });
+      throw errorWithHint('RESOURCE_UNAVAILABLE', message, hint, { cause });
     }
     return file;
   }

@@ -4,7 +4,7 @@ import { applyChanges } from '../../../kv/access/rules-draft.ts';
 import { diffRules } from '../../../kv/access/difference.ts';
 import { NO_RULES } from '../../../kv/access/rules.ts';
 import { MAX_INITIAL_RULES_BYTES } from '../../../wire/defaults.ts';
-import { QuorateError } from '../../../wire/errors.ts';
+import { errorWithHint, QuorateError } from '../../../wire/errors.ts';
 import { parseRulesFile, rulesFromFile } from './rules-parser.ts';
 
 /**
@@ -23,5 +23,5 @@ export function encodeInitialRules(text: string, { hasTls }: { readonly hasTls: 
   if (bytes.length <= MAX_INITIAL_RULES_BYTES) return Buffer.from(bytes).toString('base64');
   const message = `cluster not bootstrapped: the access rules (${bytes.length} bytes) exceed the init limit of ${MAX_INITIAL_RULES_BYTES} bytes`;
   const hint = 'pass only the administrators to init, then run quorate access apply FILE';
-  throw new QuorateError('REQUEST_TOO_LARGE', message, { details: { hint } });
+  throw errorWithHint('REQUEST_TOO_LARGE', message, hint);
 }

@@ -4,7 +4,7 @@
  */
 import { constants } from 'node:fs';
 import { open } from 'node:fs/promises';
-import { QuorateError } from '../../../wire/errors.ts';
+import { errorWithHint, QuorateError } from '../../../wire/errors.ts';
 import { messageOf } from '../../../wire/thrown.ts';
 import { decodePemFile } from '../../../wire/bytes/text-file.ts';
 
@@ -27,14 +27,14 @@ export async function readProtectedFile(file: string, what: string, hint?: strin
     await using opened = await open(file, constants.O_RDONLY | constants.O_NONBLOCK);
     const found = await opened.stat();
     if (!found.isFile()) {
-      const details = { hint: 'use a regular file, not a pipe: the node rereads it every second' };
-      throw new QuorateError('CONFIG_INVALID', `${file} is not a regular file`, { details });
+      const hint = 'use a regular file, not a pipe: the node rereads it every second';
+      throw errorWithHint('CONFIG_INVALID', `${file} is not a regular file`, hint);
     }
     // Skip the check on Windows, which has no Unix permission bits: Node.js reports every file as world-writable.
     const permissions = process.platform === 'win32' ? 0 : found.mode & 0o777;
     if ((permissions & OTHERS_WRITE) !== 0) {
       const message = `${file} is world-writable (mode ${permissions.toString(8)})`;
-      throw new QuorateError('CONFIG_INVALID', message, { details: { hint: `chmod o-w ${file}` } });
+      throw errorWithHint('CONFIG_INVALID', message, `chmod o-w ${file}`);
     }
     return {
       text: decodePemFile(await opened.readFile()),

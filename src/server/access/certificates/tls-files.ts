@@ -6,7 +6,7 @@ import { createHash, createPrivateKey, X509Certificate } from 'node:crypto';
 import path from 'node:path';
 import { allowsClientAuth, type TlsKeys, nodeIdFromCertificate } from '../../../transport/index.ts';
 import { TLS_FILES } from '../../../wire/defaults.ts';
-import { QuorateError } from '../../../wire/errors.ts';
+import { errorWithHint, type QuorateError } from '../../../wire/errors.ts';
 import { isError } from '../../../wire/thrown.ts';
 import { readProtectedFile } from './protected-file.ts';
 import { buildChain, earliestExpiryOf, isRootCa, TrustStore } from './trust-store.ts';
@@ -86,11 +86,11 @@ export function parseNodeKeys(texts: TlsFileContents, dir: string, id: string, n
       named === null
         ? CERTS_HINT
         : `If this node is ${named}, fix its settings. If it is ${id}, install the TLS files for ${id}.`;
-    throw new QuorateError('CONFIG_INVALID', message, { details: { hint } });
+    throw errorWithHint('CONFIG_INVALID', message, hint);
   }
   if (!allowsClientAuth(own.toLegacyObject())) {
     const message = `${files.cert} does not allow client auth, which is required for peer connections`;
-    throw new QuorateError('CONFIG_INVALID', message, { details: { hint: CERTS_HINT } });
+    throw errorWithHint('CONFIG_INVALID', message, CERTS_HINT);
   }
   const trust = new TrustStore(authorities, clientAuthorities);
   const chain = buildChain(own, intermediates, authorities);
@@ -166,8 +166,5 @@ function matchesPrivateKey(certificate: X509Certificate, key: string, file: stri
 }
 
 function unusableFileError(file: string, what: string, cause?: unknown): QuorateError {
-  return new QuorateError('RESOURCE_UNAVAILABLE', `${file} ${what}`, {
-    cause,
-    details: { hint: CERTS_HINT },
-  });
+  return errorWithHint('RESOURCE_UNAVAILABLE', `${file} ${what}`, CERTS_HINT, { cause });
 }

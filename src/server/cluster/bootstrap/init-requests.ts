@@ -6,7 +6,7 @@
 import type { Millis, Cancel, Clock } from '../../../base/clock.ts';
 import type { IdentityRecord } from '../../../storage/index.ts';
 import { INIT_MIN_UPTIME_MS } from '../../../wire/defaults.ts';
-import { QuorateError } from '../../../wire/errors.ts';
+import { errorWithHint, invalidArgumentError, QuorateError } from '../../../wire/errors.ts';
 import { Deferred } from '../../runtime/host/deferred.ts';
 import type { BootstrapRunner, InitFailureReason } from './bootstrap-runner.ts';
 
@@ -88,7 +88,7 @@ export class InitRequests {
     signal,
   }: InitOptions): Promise<InitResult> {
     if (![timeoutMs, minUptimeMs].every((ms) => Number.isSafeInteger(ms) && ms >= 0))
-      throw new QuorateError('INVALID_ARGUMENT', 'timeoutMs and minUptimeMs must be non-negative integers');
+      throw invalidArgumentError('timeoutMs and minUptimeMs must be non-negative integers');
     if (this.#isClosed) throw shuttingDownError();
     if (signal?.aborted === true) throw abortedError();
     const firstRules = access === undefined ? null : this.#owner.encodeInitialRules(access);
@@ -162,20 +162,20 @@ export class InitRequests {
 function timeoutError(obstacle: InitFailureReason | null): QuorateError {
   const reason = obstacle === null ? '' : `: ${obstacle.message}`;
   const hint = obstacle?.isFinal === true ? REJECTED_HINT : 'rerun init to resume the bootstrap';
-  return new QuorateError('TIMEOUT', `init timed out${reason}`, { details: { hint } });
+  return errorWithHint('TIMEOUT', `init timed out${reason}`, hint);
 }
 
 function initError(obstacle: InitFailureReason): QuorateError {
   const [code, hint] = obstacle.isFinal
     ? (['INIT_REJECTED', REJECTED_HINT] as const)
     : (['NOT_BOOTSTRAPPED', NOT_BOOTSTRAPPED_HINT] as const);
-  return new QuorateError(code, `cannot bootstrap a cluster: ${obstacle.message}`, { details: { hint } });
+  return errorWithHint(code, `cannot bootstrap a cluster: ${obstacle.message}`, hint);
 }
 
 function otherRulesError(clusterId: string): QuorateError {
   const message = `nothing was changed: cluster ${clusterId} already exists and was not bootstrapped with these rules`;
   const hint = 'run quorate access apply FILE to review and apply the differences';
-  return new QuorateError('INIT_REJECTED', message, { details: { hint } });
+  return errorWithHint('INIT_REJECTED', message, hint);
 }
 
 function shuttingDownError(): QuorateError {

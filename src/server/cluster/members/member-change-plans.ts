@@ -1,6 +1,6 @@
 /** Calculates the next membership for a change that a client asks for. Pure functions. */
 import type { Membership, Placement, Registration } from '../../../raft/contract/membership.ts';
-import { type ErrorCode, QuorateError } from '../../../wire/errors.ts';
+import { invalidArgumentError, type ErrorCode, QuorateError } from '../../../wire/errors.ts';
 import type { MemberChange, MemberRejection } from '../../../wire/messages/member-change.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
 import {
@@ -39,7 +39,7 @@ export function describeMemberChange(change: MemberChange): string {
 export function checkMemberChange(change: MemberChange): void {
   if (change.type === 'place') return;
   const valid = nameKind.parse(change.id);
-  if (!valid.ok) throw new QuorateError('INVALID_ARGUMENT', `invalid node ID "${change.id}": ${valid.rule}`);
+  if (!valid.ok) throw invalidArgumentError(`invalid node ID "${change.id}": ${valid.rule}`);
   if (!('peerUrls' in change)) return;
   const { peerUrls } = change;
   const areValid = peerUrls.every((url) => isAddress(addressFromPeerUrl(url) ?? ''));
@@ -176,7 +176,7 @@ function planInvitation(
   const { name: present, registration } = findMember(name, membership);
   if (isReplica && placement !== undefined) throw placementDecides();
   if (!isInvited && (present !== null || registration !== null))
-    throw new QuorateError('INVALID_ARGUMENT', `${name} is already a member; to re-add it, remove it first`);
+    throw invalidArgumentError(`${name} is already a member; to re-add it, remove it first`);
   if (!isInvited) checkRoom(membership);
   const next = isInvited ? membership : { ...membership, invited: [...invited, name].toSorted() };
   if (!isReplica) return next;
@@ -186,7 +186,7 @@ function planInvitation(
 function checkRoom(membership: Membership): void {
   const unnamed = (membership.registrations ?? []).filter(({ name }) => name === null);
   if (nodeNamesOf(membership).size + unnamed.length >= MAX_MEMBERS)
-    throw new QuorateError('INVALID_ARGUMENT', `a cluster can have at most ${MAX_MEMBERS} members`);
+    throw invalidArgumentError(`a cluster can have at most ${MAX_MEMBERS} members`);
 }
 
 function planRemoval(

@@ -6,7 +6,7 @@
 import type { Membership } from '../../../raft/contract/membership.ts';
 import { membersOf } from '../../../raft/members/quorum.ts';
 import type { IdentityRecord } from '../../../storage/index.ts';
-import { QuorateError } from '../../../wire/errors.ts';
+import { errorWithHint, QuorateError } from '../../../wire/errors.ts';
 import type { MemberChange } from '../../../wire/messages/member-change.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
 import type { NodeSettings } from '../../config/settings.ts';
@@ -59,7 +59,5 @@ export function checkStandaloneChange(
 function notAloneError({ id, dataDir }: NodeSettings, fact: string): QuorateError {
   const hint =
     'start it with its cluster name and peers. If the other members are permanently lost, run quorate recover after it starts';
-  return new QuorateError('CONFIG_INVALID', `${id} cannot run standalone: ${dataDir} ${fact}`, {
-    details: { hint },
-  });
+  return errorWithHint('CONFIG_INVALID', `${id} cannot run standalone: ${dataDir} ${fact}`, hint);
 }

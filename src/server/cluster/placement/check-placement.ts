@@ -1,6 +1,6 @@
 /** Parses the placement that an operator asks for, and checks it against the members. Pure functions. */
 import type { Placement, ZoneCount } from '../../../raft/contract/membership.ts';
-import { QuorateError } from '../../../wire/errors.ts';
+import { errorWithHint, invalidArgumentError } from '../../../wire/errors.ts';
 import { DEFAULT_REPLACE_AFTER_MS } from '../../../wire/names/zones.ts';
 import { isName, MAX_MEMBERS } from '../../config/setting-kinds.ts';
 import { type Candidate, chooseVoters } from './choose-voters.ts';
@@ -26,10 +26,10 @@ export function parsePlacement(text: PlacementText): Placement {
   const zones = voters.map(({ zone }) => zone);
   const leaderZones = text.leader === null ? [] : splitList(text.leader);
   const repeated = [zones, leaderZones].flatMap((list) => list.filter((zone, at) => list.indexOf(zone) < at));
-  if (repeated.length > 0) throw invalid(`zone "${repeated[0]}" is listed twice`);
+  if (repeated.length > 0) throw invalidArgumentError(`zone "${repeated[0]}" is listed twice`);
   const voteless = leaderZones.find((zone) => !zones.includes(zone));
   if (voteless !== undefined)
-    throw invalid(
+    throw invalidArgumentError(
       `the leader cannot be in zone "${voteless}", which has no voters; choose one of ${zones.join(', ')}`,
     );
   return {
@@ -46,10 +46,12 @@ function splitList(text: string): readonly string[] {
 function parseZoneCount(text: string): ZoneCount {
   const [, zone, digits] = /^(.*)=(\d+)$/u.exec(text) ?? [];
   if (!isName(zone))
-    throw invalid(`"${text}" is not in ZONE=NUMBER format; expected a list such as a=2,b=2,c=1`);
+    throw invalidArgumentError(`"${text}" is not in ZONE=NUMBER format; expected a list such as a=2,b=2,c=1`);
   const count = Number(digits);
   if (count >= 1 && count <= MAX_MEMBERS) return { zone, count };
-  throw invalid(`"${text}": a zone must have 1 to ${MAX_MEMBERS} voters; omit zones that have only replicas`);
+  throw invalidArgumentError(
+    `"${text}": a zone must have 1 to ${MAX_MEMBERS} voters; omit zones that have only replicas`,
+  );
 }
 
 /**
@@ -70,9 +72,7 @@ export function checkPlacement(
         ? `zone "${zone}" has no members`
         : `zone "${zone}" has too few members for ${count} voters`;
     const hint = "set a node's zone with quorate start --zone, or add a node with quorate member add ID";
-    throw new QuorateError('INVALID_ARGUMENT', `${problem} (${describeZones(members)})`, {
-      details: { hint },
-    });
+    throw invalidArgumentError(`${problem} (${describeZones(members)})`, hint);
   }
   const choice = chooseVoters(
     placement,
@@ -87,9 +87,9 @@ export function checkPlacement(
         ]
       : ['the new voters would have no quorum', members.filter(({ id }) => choice.voters.includes(id))];
   const missing = concerned.flatMap(({ id, isConnected }) => (isConnected ? [] : id)).join(', ');
-  throw new QuorateError('UNAVAILABLE', `${problem}: the leader is not connected to ${missing}`, {
+  const message = `${problem}: the leader is not connected to ${missing}`;
+  throw errorWithHint('UNAVAILABLE', message, 'start these nodes, or request fewer voters in their zone', {
     outcome: 'not-applied',
-    details: { hint: 'start these nodes, or request fewer voters in their zone' },
   });
 }
 
@@ -106,7 +106,7 @@ export function checkRemoval(name: string, placement: Placement, members: readon
   if (members.filter((member) => member.zone === zone && member.id !== name).length >= count) return;
   const message = `without ${name}, zone "${zone}" would have too few members for the placement policy ${zone}=${count}`;
   const hint = 'first add another node to that zone, or lower its voter count with quorate placement set';
-  throw new QuorateError('INVALID_ARGUMENT', message, { details: { hint } });
+  throw invalidArgumentError(message, hint);
 }
 
 /** Returns a text such as `a: n1, n2; no zone: n3`. */
@@ -115,8 +115,4 @@ function describeZones(members: readonly PlacedMember[]): string {
     members.flatMap((member) => (member.zone === zone ? member.id : [])).join(', ');
   const zones = new Set(members.map(({ zone }) => zone));
   return [...zones].map((zone) => `${zone ?? 'no zone'}: ${namesIn(zone)}`).join('; ');
-}
-
-function invalid(message: string): QuorateError {
-  return new QuorateError('INVALID_ARGUMENT', message);
 }

@@ -23,8 +23,7 @@ export type RequestFailure = readonly [
 
 /** Describes the failure of a request whose checking, reading or response has thrown an exception. */
 export function internalErrorFailure(error: unknown, outcome: Outcome = 'not-applied'): RequestFailure {
-  const reason = messageOf(error);
-  return ['INTERNAL', `request failed due to a bug in Quorate: ${reason}`, outcome];
+  return ['INTERNAL', `request failed due to a bug in Quorate: ${messageOf(error)}`, outcome];
 }
 
 /**

@@ -66,7 +66,8 @@ const EMPTY_LOG: AppliedLogTotals = { bytes: 0, replayMs: 0 };
 /** A value below every revision. `#compactRevisionKnown` has this value until the size of a snapshot is first known. */
 const NEVER = -1;
 
-export interface BuilderOptions {
+/** What the node provides for making snapshots. */
+export interface BuilderDeps {
   readonly store: SnapshotStore;
   readonly machine: StateMachine;
   readonly clock: HostClock;
@@ -90,6 +91,10 @@ export interface BuilderOptions {
   readonly isLowOnMemory: () => boolean;
   /** Returns the term that is stored on this node's disk. */
   readonly durableTerm: () => Term;
+  readonly explain?: DecisionLogger | undefined;
+}
+
+export interface BuilderOptions extends BuilderDeps {
   /** Called when a snapshot could not be made. */
   readonly notMade: (error: QuorateError) => void;
   /**
@@ -105,7 +110,6 @@ export interface BuilderOptions {
   readonly warn: (message: string) => void;
   /** Called if a value of the state cannot be read from the scratch file. The node must stop. */
   readonly failed: (error: unknown) => void;
-  readonly explain?: DecisionLogger | undefined;
 }
 
 /** Totals for the log entries that were applied since this runtime started. */

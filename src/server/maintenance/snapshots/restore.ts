@@ -7,7 +7,7 @@ import type { StateMachine } from '../../../kv/index.ts';
 import type { Entry } from '../../../raft/contract/entry.ts';
 import type { LogIndex, LogPosition } from '../../../raft/contract/types.ts';
 import { FILE_READ_AHEAD_COUNT, readAhead, type SnapshotStore } from '../../../storage/index.ts';
-import { QuorateError } from '../../../wire/errors.ts';
+import { errorWithHint, QuorateError } from '../../../wire/errors.ts';
 import { decodeEnvelope } from '../../../wire/log/envelope.ts';
 import type { Genesis, SnapshotManifest } from '../../../wire/messages/peer-protocol.ts';
 import type { NodeHost } from '../../runtime/host/node-host.ts';
@@ -62,14 +62,11 @@ export async function restoreState(
     };
   }
   if (store.readError !== null) throw store.readError;
-  throw new QuorateError(
+  const hint = 'Restore the directory from a copy, or restore a snapshot (quorate snapshot restore).';
+  throw errorWithHint(
     'REPAIRING',
     `all snapshots are corrupt, and the log begins after index ${logBase}`,
-    {
-      details: {
-        hint: 'Restore the directory from a copy, or restore a snapshot (quorate snapshot restore).',
-      },
-    },
+    hint,
   );
 }
 

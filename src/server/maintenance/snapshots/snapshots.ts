@@ -1,17 +1,10 @@
 /** Manages the snapshots of a running node: makes them, sends them to peers, and fetches one if the node is behind. */
 import type { Principal } from '../../../kv/contract/principal.ts';
-import type { StateMachine } from '../../../kv/index.ts';
-import type { DecisionLogger } from '../../../raft/contract/io.ts';
-import type { LogIndex, MemberId, Term } from '../../../raft/contract/types.ts';
-import type { SnapshotStore } from '../../../storage/index.ts';
+import type { LogIndex, MemberId } from '../../../raft/contract/types.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import type { PeerMessage, SnapshotManifest } from '../../../wire/messages/peer-protocol.ts';
-import type { BackgroundRateLimiter } from './background-rate-limiter.ts';
-import type { TransferPacer } from '../../scheduling/transfer-pacer.ts';
-import type { HostClock } from '../../runtime/host/node-host.ts';
-import type { StageTimer } from '../../runtime/metrics/stage-timer.ts';
 import { type FetcherOptions, SnapshotFetcher } from './fetcher.ts';
-import { type AppliedLogState, type AppliedLogTotals, SnapshotBuilder } from './builder.ts';
+import { type AppliedLogState, type AppliedLogTotals, type BuilderDeps, SnapshotBuilder } from './builder.ts';
 import { type PinnedSnapshot, OnDemandSnapshots } from './on-demand.ts';
 import { SnapshotRetention } from './retention.ts';
 import { SnapshotSource } from './source.ts';
@@ -22,34 +15,15 @@ const ACTIVE_REVIEW_MS = 50;
 /** How often they are reviewed otherwise. Free disk space is measured at this interval. */
 const IDLE_REVIEW_MS = 1_000;
 
-export interface SnapshotsOptions {
+export interface SnapshotsOptions extends BuilderDeps {
   readonly timers: TimerQueue;
   /** Returns the position, term and membership of the state as it is now. */
   readonly appliedState: () => AppliedLogState;
-  readonly store: SnapshotStore;
-  readonly machine: StateMachine;
-  readonly clock: HostClock;
-  readonly pacer: TransferPacer;
-  readonly writeLimiter: BackgroundRateLimiter;
-  readonly stages: StageTimer;
-  readonly clusterId: string;
-  readonly committedAtStart: LogIndex;
-  readonly everyLogBytes: number;
   readonly installer: FetcherOptions['installer'];
-  readonly randomSuffix: () => string;
-  /** Returns how many bytes of disk a new snapshot may use, given that the node can delete `freesBytes` afterwards. */
-  readonly spaceFor: (freesBytes: number) => number;
-  /** Returns true while disk space is low. The node then deletes the snapshots and the log that it can do without. */
-  readonly isLowOnDisk: () => boolean;
-  /** Returns true while keys nearly fill this node's heap. */
-  readonly isLowOnMemory: () => boolean;
-  /** Returns the term that is stored on this node's disk. */
-  readonly durableTerm: () => Term;
   /** Returns true if another node's state differs from this node's, and no majority shows which state is right. */
   readonly isUnconfirmed: () => boolean;
   /** Returns the last log index at which a comparison of state hashes showed that a majority agrees with this node. */
   readonly agreedIndex: () => LogIndex;
-  readonly explain?: DecisionLogger | undefined;
 }
 
 export interface SnapshotsEffects {

@@ -9,7 +9,7 @@
  * If the first check cannot determine the free space, no further checks are made.
  */
 import type { Cancel } from '../../../base/clock.ts';
-import { QuorateError } from '../../../wire/errors.ts';
+import { errorWithHint, type QuorateError } from '../../../wire/errors.ts';
 import type { HostClock, NodeHost } from '../../runtime/host/node-host.ts';
 import type { Logger } from '../../runtime/host/logger.ts';
 import type { LoopEvent } from '../../runtime/contract/loop-types.ts';
@@ -160,7 +160,7 @@ export class DiskMonitor {
     if (this.#nearlyFullPolls < POLLS_BEFORE_STOPPING) return;
     const message = `only ${formatMebibytes(freeBytes)} of disk space left: stopping this node before the disk fills up; other nodes keep running`;
     const hint = `free up space and restart the node; it resumes once it has ${this.#spaceNeededMessage}`;
-    this.#node.fail(new QuorateError('IO_FAILED', message, { outcome: 'not-applied', details: { hint } }));
+    this.#node.fail(errorWithHint('IO_FAILED', message, hint, { outcome: 'not-applied' }));
   }
 }
 

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { CODE_DIRECTORY } from '../../runtime/host/package-files.ts';
-import { sendBytes, sendText } from './responses.ts';
+import { sendResponse } from './responses.ts';
 
 const DIRECTORY = new URL('console/', CODE_DIRECTORY);
 
@@ -57,8 +57,8 @@ export function isConsoleRequest({ headers }: IncomingMessage, path: string): bo
 export function serveConsole(response: ServerResponse, path: string): void {
   const file = FILES[path];
   const bytes = CONTENTS.get(path);
-  if (!file || !bytes) return sendText(response, 404, `${path} has not been built: run npm run build\n`);
+  if (!file || !bytes) return sendResponse(response, 404, `${path} has not been built: run npm run build\n`);
   response.setHeader('content-security-policy', CONTENT_SECURITY_POLICY);
   response.setHeader('referrer-policy', 'no-referrer');
-  sendBytes(response, 200, bytes, file.type);
+  sendResponse(response, 200, bytes, file.type);
 }

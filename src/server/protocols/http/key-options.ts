@@ -1,8 +1,8 @@
 /** Translates the parameters of `/v1/kv` into the fields of operations and queries. */
-import { invalidArgumentError } from '../../../admin/params.ts';
 import type { ParamsOf } from '../../../admin/routes.ts';
 import type { Condition, RevisionFilter } from '../../../kv/contract/operation-and-query-types.ts';
 import { REVISION_BOUNDS, type RevisionFilterFieldName } from '../../../wire/operations/revision-bounds.ts';
+import { invalidArgumentError } from '../../../wire/errors.ts';
 
 export type RevisionBounds = Pick<ParamsOf<'scan'>, RevisionFilterFieldName>;
 

@@ -13,7 +13,7 @@ import type {
   ScanResult,
 } from '../../../kv/contract/operation-and-query-types.ts';
 import { isMetadata } from '../../../ops/queries.ts';
-import { QuorateError } from '../../../wire/errors.ts';
+import { invalidArgumentError, QuorateError } from '../../../wire/errors.ts';
 import { prefixRange } from '../../../wire/keys/ranges.ts';
 import { parseReadLevel } from '../../../wire/messages/read-level.ts';
 import type { HttpExchange } from './exchange.ts';
@@ -27,7 +27,7 @@ import {
   parsePutTtl,
   type RevisionBounds,
 } from './key-options.ts';
-import { invalidArgumentError, parseQuery } from '../../../admin/params.ts';
+import { parseQuery } from '../../../admin/params.ts';
 import { bytesJson, recordsBody, valueBody } from './record-bodies.ts';
 import { type HttpTarget, percentDecode } from './request-target.ts';
 import { readBody } from './bodies.ts';

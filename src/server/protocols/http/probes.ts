@@ -7,7 +7,7 @@ import { READY_CHECKS, type ReadyCheck, readyCheckFailure } from '../../status/r
 import type { HttpExchange } from './exchange.ts';
 import { parseQuery } from '../../../admin/params.ts';
 import type { HttpTarget } from './request-target.ts';
-import { sendJson, sendText } from './responses.ts';
+import { sendResponse, sendJson } from './responses.ts';
 
 type CheckResult = readonly [name: ReadyCheck, failure: string | null];
 
@@ -45,8 +45,8 @@ export function serveLeaderProbe({ response, admin }: HttpExchange): void {
 }
 
 function sendProbeResult(response: ServerResponse, rejection: string | null): void {
-  if (rejection === null) sendText(response, 200, 'ok\n');
-  else sendText(response, 503, `${rejection}\n`);
+  if (rejection === null) sendResponse(response, 200, 'ok\n');
+  else sendResponse(response, 503, `${rejection}\n`);
 }
 
 function sendChecks(
@@ -59,8 +59,8 @@ function sendChecks(
   const lines = results
     .map(([name, failure]) => (failure === null ? `[+]${name} ok\n` : `[-]${name} failed: ${failure}\n`))
     .join('');
-  if (results.some(([, failure]) => failure !== null)) sendText(response, 503, `${lines}\n`);
-  else sendText(response, 200, searchParams.has('verbose') ? `${lines}ok\n` : 'ok\n');
+  if (results.some(([, failure]) => failure !== null)) sendResponse(response, 503, `${lines}\n`);
+  else sendResponse(response, 200, searchParams.has('verbose') ? `${lines}ok\n` : 'ok\n');
 }
 
 export async function serveHealth({ response, url, admin }: HttpExchange): Promise<void> {

@@ -3,7 +3,7 @@
  * key as path navigation, so a request for the key `a/../b` would write `b`.
  */
 import type { Bytes } from '../../../kv/contract/operation-and-query-types.ts';
-import { QuorateError } from '../../../wire/errors.ts';
+import { invalidArgumentError } from '../../../wire/errors.ts';
 
 const ESCAPE = /%([0-9a-f]{2})/giu;
 const BROKEN_ESCAPE = /%(?![0-9a-f]{2})/iu;
@@ -40,7 +40,7 @@ function paramNameOf(pair: string): string | undefined {
 /** Decodes percent-encoded text into bytes. The result need not be UTF-8: `%ff` is one byte. */
 export function percentDecode(text: string): Bytes {
   if (BROKEN_ESCAPE.test(text)) {
-    throw new QuorateError('INVALID_ARGUMENT', 'invalid percent-encoding in the URL');
+    throw invalidArgumentError('invalid percent-encoding in the URL');
   }
   // latin1 maps each character to one byte. That is safe, because Node.js rejects URLs with non-ASCII characters.
   return Buffer.from(text.replaceAll(ESCAPE, decodeEscape), 'latin1');

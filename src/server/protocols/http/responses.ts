@@ -8,21 +8,8 @@ import type { ResponseBody, HttpBodies } from './bodies.ts';
 const SMALL_BYTES = 16 * 1024;
 const PLAIN_TEXT = 'text/plain; charset=utf-8';
 
-export function sendText(response: ServerResponse, status: number, text: string, type = PLAIN_TEXT): void {
-  send(response, status, type, text);
-}
-
 export function sendJson(response: ServerResponse, status: number, value: unknown): void {
-  send(response, status, 'application/json', `${JSON.stringify(value)}\n`);
-}
-
-export function sendBytes(
-  response: ServerResponse,
-  status: number,
-  bytes: Uint8Array,
-  type = 'application/octet-stream',
-): void {
-  send(response, status, type, bytes);
+  sendResponse(response, status, `${JSON.stringify(value)}\n`, 'application/json');
 }
 
 export function sendError(response: ServerResponse, error: QuorateError): void {
@@ -40,7 +27,7 @@ export function sendBody(
   body: ResponseBody,
   { bodies, principal }: { readonly bodies: HttpBodies; readonly principal: Principal },
 ): void {
-  if (body.bytes <= SMALL_BYTES) return send(response, 200, type, Buffer.concat([...body.pieces]));
+  if (body.bytes <= SMALL_BYTES) return sendResponse(response, 200, Buffer.concat([...body.pieces]), type);
   if (response.headersSent || response.destroyed) return;
   response.writeHead(200, headersOf(type));
   if (response.req.method === 'HEAD') response.end();
@@ -60,10 +47,16 @@ export function sendPreflightResponse(response: ServerResponse, page: 'console' 
 
 export function sendNotAllowed(response: ServerResponse, allowed: string): void {
   response.setHeader('allow', allowed);
-  sendText(response, 405, `method not allowed; use ${allowed}\n`);
+  sendResponse(response, 405, `method not allowed; use ${allowed}\n`);
 }
 
-function send(response: ServerResponse, status: number, type: string, body: string | Uint8Array): void {
+/** Sends a complete response in one piece. */
+export function sendResponse(
+  response: ServerResponse,
+  status: number,
+  body: string | Uint8Array,
+  type = PLAIN_TEXT,
+): void {
   if (response.headersSent || response.destroyed) return;
   response.writeHead(status, {
     ...headersOf(type),

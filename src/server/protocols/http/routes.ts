@@ -6,7 +6,7 @@ import type { ServerResponse } from 'node:http';
 import { groupOf, ROUTE_GROUPS } from '../../../admin/route.ts';
 import { type RawRouteName, ROUTE_NAMES, ROUTES, type RouteName } from '../../../admin/routes.ts';
 import { ETCD_VERSION } from '../../../etcd/contract/version.ts';
-import { QuorateError } from '../../../wire/errors.ts';
+import { invalidArgumentError, QuorateError } from '../../../wire/errors.ts';
 import { ADMIN_REQUEST_HEADER } from '../../../wire/versions.ts';
 import { isError } from '../../../wire/thrown.ts';
 import { callRoute, hasHandler, requirePermission } from '../../admin/call-route.ts';
@@ -17,7 +17,7 @@ import { sendAccess } from './serve-access.ts';
 import { serveBackup } from './serve-backup.ts';
 import { serveLog } from './serve-log.ts';
 import { isConsoleRequest, serveConsole, CONSOLE_PATHS } from './console-files.ts';
-import { sendError, sendJson, sendPreflightResponse, sendNotAllowed, sendText } from './responses.ts';
+import { sendResponse, sendError, sendJson, sendPreflightResponse, sendNotAllowed } from './responses.ts';
 import { serveKey } from './kv.ts';
 import { HttpTarget } from './request-target.ts';
 import { CONTENT_TYPE } from '../../runtime/metrics/exposition.ts';
@@ -46,7 +46,7 @@ const RAW_HANDLERS: Readonly<Record<RawRouteName, (exchange: HttpExchange) => vo
   metrics: async ({ response, admin, caller }) => {
     // Counting the jobs of many queues takes milliseconds.
     await admin.node.waitForLongStep(caller.principal);
-    sendText(response, 200, admin.metrics(caller), CONTENT_TYPE);
+    sendResponse(response, 200, admin.metrics(caller), CONTENT_TYPE);
   },
   access: sendAccess,
   snapshot: serveBackup,
@@ -115,10 +115,11 @@ function adminRequestOf({ response, admin, caller, bodies }: HttpExchange): Admi
 /** Serves what has no row: the files of the console, and the list of routes. */
 function servePage({ response, url: { path } }: HttpExchange): void {
   const { method } = response.req;
-  if (!CONSOLE_PATHS.includes(path)) sendText(response, 404, `unknown path ${path}; GET / lists all paths\n`);
+  if (!CONSOLE_PATHS.includes(path))
+    sendResponse(response, 404, `unknown path ${path}; GET / lists all paths\n`);
   else if (method !== 'GET' && method !== 'HEAD') sendNotAllowed(response, 'GET, HEAD');
   else if (isConsoleRequest(response.req, path)) serveConsole(response, path);
-  else sendText(response, 200, routeIndex());
+  else sendResponse(response, 200, routeIndex());
 }
 
 /**
@@ -129,7 +130,7 @@ function servePage({ response, url: { path } }: HttpExchange): void {
  */
 function sendHeaderMissing(response: ServerResponse): void {
   const message = `this request requires the header "${ADMIN_REQUEST_HEADER}: 1" for CSRF protection (curl -H '${ADMIN_REQUEST_HEADER}: 1')`;
-  sendJson(response, 403, new QuorateError('INVALID_ARGUMENT', message));
+  sendJson(response, 403, invalidArgumentError(message));
 }
 
 /** Returns the response to `GET /` for a client that is not a browser. */

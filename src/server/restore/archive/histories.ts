@@ -1,6 +1,6 @@
 /** Makes the operator choose if a directory has several histories: each may have writes that the others lack. */
 import path from 'node:path';
-import { QuorateError } from '../../../wire/errors.ts';
+import { invalidArgumentError, type QuorateError } from '../../../wire/errors.ts';
 import { findRecoveredCluster } from '../../../wire/names/lineage.ts';
 import { type ArchiveRange, type Catalog, findRanges, lineagesOf } from './catalog.ts';
 
@@ -61,7 +61,5 @@ function describeClusters(catalog: Catalog): readonly string[] {
 }
 
 function choiceError(message: string, choices: readonly string[]): QuorateError {
-  return new QuorateError('INVALID_ARGUMENT', message, {
-    details: { hint: `choose ${choices.join(', or ')}` },
-  });
+  return invalidArgumentError(message, `choose ${choices.join(', or ')}`);
 }

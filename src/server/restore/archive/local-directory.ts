@@ -4,7 +4,7 @@ import path from 'node:path';
 import { errorCodeOf } from '../../../storage/directory/directory-inspection.ts';
 import { syncDirectory } from '../../../storage/disk/file-engine.ts';
 import { acquireDirectoryLock } from '../../../storage/disk/lock.ts';
-import { QuorateError } from '../../../wire/errors.ts';
+import { errorWithHint, QuorateError } from '../../../wire/errors.ts';
 import { messageOf } from '../../../wire/thrown.ts';
 import { fileSource } from '../backups/byte-source.ts';
 import { openBackup } from '../backups/read-backup.ts';
@@ -27,8 +27,8 @@ export class LocalArchiveDirectory implements ArchiveDirectory {
   async lock(): Promise<AsyncDisposable> {
     const release = await acquireDirectoryLock(path.resolve(this.path)).catch((cause: unknown) => {
       if (!QuorateError.is(cause) || cause.code !== 'DATA_LOCKED') throw cause;
-      const details = { hint: 'stop the other job, or use a separate directory' };
-      throw new QuorateError('DATA_LOCKED', `another backup job is using ${this.path}`, { details, cause });
+      const hint = 'stop the other job, or use a separate directory';
+      throw errorWithHint('DATA_LOCKED', `another backup job is using ${this.path}`, hint, { cause });
     });
     return { [Symbol.asyncDispose]: release };
   }

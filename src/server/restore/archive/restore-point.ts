@@ -3,7 +3,7 @@ import type { Revision, StateMachine } from '../../../kv/index.ts';
 import type { Entry } from '../../../raft/contract/entry.ts';
 import type { LogIndex } from '../../../raft/contract/types.ts';
 import { assertFeatureLevel } from '../../../storage/index.ts';
-import { QuorateError } from '../../../wire/errors.ts';
+import { errorWithHint, invalidArgumentError, QuorateError } from '../../../wire/errors.ts';
 import { decodeEnvelope } from '../../../wire/log/envelope.ts';
 import { FEATURE_LEVELS, type VersionRange } from '../../../wire/versions.ts';
 import { decodeBackup, type LoadedBackup } from '../backups/new-cluster.ts';
@@ -154,9 +154,7 @@ async function replay(
   }
   if (machine.revision >= minRevision) return;
   const message = `the log in ${dir.path} replays to revision ${machine.revision}; expected at least ${minRevision}`;
-  throw new QuorateError('CORRUPT', message, {
-    details: { hint: 'restore an earlier revision, or a snapshot file' },
-  });
+  throw errorWithHint('CORRUPT', message, 'restore an earlier revision, or a snapshot file');
 }
 
 /** Returns the intact pages of a file, and the error for a caller that needs more than those. */
@@ -226,9 +224,7 @@ async function planRestore(
 function onlyHistory(ranges: readonly ArchiveRange[]): ArchiveRange | undefined {
   if (ranges.every((range, place) => canFollowRange(range, ranges[place - 1]))) return ranges.at(-1);
   const hint = `specify the first snapshot of one history instead of the directory: ${describeRanges(ranges)}`;
-  throw new QuorateError('INVALID_ARGUMENT', 'the restore target matches multiple clusters or histories', {
-    details: { hint },
-  });
+  throw invalidArgumentError('the restore target matches multiple clusters or histories', hint);
 }
 
 /** Returns the last mark before the first one that is later than `timeMs`. So a clock that was set back adds no write. */
@@ -280,7 +276,7 @@ function unreachableTargetError(
       : `use --revision or --time to restore ${describeRanges(ranges)}`;
   const message = `${dir.path} ${ranges.length === 0 ? 'has no snapshot' : `does not contain ${describeTarget(target)}`}`;
   const corrupt = corruptionError(corruption, hint);
-  if (corrupt === null) return new QuorateError('INVALID_ARGUMENT', message, { details: { hint } });
+  if (corrupt === null) return invalidArgumentError(message, hint);
   return new QuorateError(corrupt.code, `${message}: ${corrupt.message}`, corrupt);
 }
 

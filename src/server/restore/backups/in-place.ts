@@ -15,7 +15,7 @@ import { IDENTITY_FILE } from '../../../storage/directory/identity.ts';
 import { listDirectory } from '../../../storage/disk/local-disk.ts';
 import { type IdentityRecord, isDataLoss, LOCAL_DISK } from '../../../storage/index.ts';
 import { OfflineDirectory } from '../../../storage/offline/offline-directory.ts';
-import { QuorateError } from '../../../wire/errors.ts';
+import { errorWithHint, invalidArgumentError } from '../../../wire/errors.ts';
 import {
   checkNodeCanStart,
   nullIfDataLoss,
@@ -44,8 +44,8 @@ export async function restoreInPlace(
   const { output } = options;
   const names = (await listDirectory(output)) ?? [];
   if (options.backup === null && names.length === 0) {
-    const details = { hint: 'check --data and that the volume is mounted, or specify a backup to restore' };
-    throw new QuorateError('DATA_DIR_UNUSABLE', `${output} is missing or empty`, { details });
+    const hint = 'check --data and that the volume is mounted, or specify a backup to restore';
+    throw errorWithHint('DATA_DIR_UNUSABLE', `${output} is missing or empty`, hint);
   }
   let result: NewCluster | 'resumed' = 'resumed';
   if (!names.includes(PENDING_RESTORE_DIRECTORY)) {
@@ -70,7 +70,7 @@ async function isIntact(directory: OfflineDirectory, identity: IdentityRecord): 
     const hint =
       'start the node, which repairs itself from its peers. To restore the whole cluster, use --dir';
     const message = `${directory.path} belongs to a cluster with other voters`;
-    throw new QuorateError('INVALID_ARGUMENT', message, { details: { hint } });
+    throw invalidArgumentError(message, hint);
   }
   const check = await checkNodeCanStart(directory);
   if (check.verdict === 'rejected' && !isDataLoss(check.error)) throw check.error;
@@ -105,7 +105,5 @@ function assertSameNames(
 ): void {
   if (genesis === null || (genesis.clusterName === clusterName && members[0]?.id === nodeId)) return;
   const message = `${output} belongs to node ${nodeId} of cluster ${genesis.clusterName}`;
-  throw new QuorateError('INVALID_ARGUMENT', message, {
-    details: { hint: 'use these names in --peers and --cluster' },
-  });
+  throw invalidArgumentError(message, 'use these names in --peers and --cluster');
 }

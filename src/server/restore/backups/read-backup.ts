@@ -8,7 +8,7 @@ import {
   isValidChunk,
   SNAPSHOT_CHUNK_BYTES,
 } from '../../../storage/index.ts';
-import { QuorateError } from '../../../wire/errors.ts';
+import { errorWithHint, QuorateError } from '../../../wire/errors.ts';
 import { HEAD_BYTES, rejectWrongFileKind } from '../../../wire/snapshots/file-kinds.ts';
 import { FEATURE_LEVELS } from '../../../wire/versions.ts';
 import { messageOf } from '../../../wire/thrown.ts';
@@ -39,8 +39,7 @@ interface BackupCorruption {
  */
 export async function openBackup(path: string): Promise<BackupFile> {
   const unreadable = (cause: unknown): never => {
-    const why = messageOf(cause);
-    throw new QuorateError('INVALID_ARGUMENT', `${path} cannot be read: ${why}`, { cause });
+    throw new QuorateError('INVALID_ARGUMENT', `${path} cannot be read: ${messageOf(cause)}`, { cause });
   };
   // Only regular files are accepted: opening a pipe would block until it has a writer.
   if (!(await stat(path).catch(unreadable)).isFile()) unreadable('it is not a regular file');
@@ -56,7 +55,7 @@ export async function readBackup(path: string, file: ByteSource): Promise<Backup
       rejectWrongFileKind(Buffer.concat([head, await file.read(HEAD_BYTES)]), path, { kind: 'backup' });
       const message = `${path} is not a snapshot created by quorate snapshot save, or its header is corrupt`;
       const hint = 'Decompress or decrypt it first if necessary; otherwise use another snapshot file.';
-      throw new QuorateError('CORRUPT', message, { details: { hint } });
+      throw errorWithHint('CORRUPT', message, hint);
     }
     const length = head.length === HEADER_BYTES ? head.readUInt32BE(MAGIC.length) : 0;
     const record = await file.read(Math.min(length, MAX_MANIFEST_BYTES));
@@ -155,5 +154,5 @@ function formatList(corruption: readonly string[]): string {
 
 function corruptBackupError(path: string, what: string): QuorateError {
   const hint = 'The snapshot cannot be restored; use another snapshot file.';
-  return new QuorateError('CORRUPT', `${path} ${what}`, { details: { hint } });
+  return errorWithHint('CORRUPT', `${path} ${what}`, hint);
 }

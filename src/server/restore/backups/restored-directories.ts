@@ -15,7 +15,7 @@ import type { MemberRecord, Membership } from '../../../raft/contract/membership
 import { type DataDirectory, logIdOf, SNAPSHOT_CHUNK_BYTES } from '../../../storage/index.ts';
 import type { SnapshotManifest, SnapshotStore, SnapshotWriter } from '../../../storage/index.ts';
 import type { PeerEndpoint } from '../../../transport/index.ts';
-import { QuorateError } from '../../../wire/errors.ts';
+import { invalidArgumentError } from '../../../wire/errors.ts';
 import { formatEndpoint } from '../../../wire/names/endpoints.ts';
 import { memberId } from '../../../wire/names/member-id.ts';
 import type { Genesis } from '../../../wire/messages/peer-protocol.ts';
@@ -109,7 +109,7 @@ export function firstRevision(
     const bumped = old + bumpRevision;
     if (bumped <= MAX_FIRST_REVISION) return isClockPlausible ? Math.max(ofTime, bumped) : bumped;
     const message = `--bump-revision must be at most ${MAX_FIRST_REVISION - old} for this snapshot, not ${bumpRevision}`;
-    throw new QuorateError('INVALID_ARGUMENT', message);
+    throw invalidArgumentError(message);
   }
   if (isClockPlausible) return ofTime;
   const problem = ofTime > old ? 'too high' : `not above the snapshot's revision ${old}`;
@@ -119,7 +119,7 @@ export function firstRevision(
   const hint =
     'correct the system clock. If it is already correct, pass --bump-revision N, where N exceeds the number of revisions ' +
     'issued since the snapshot by the old cluster and all earlier restores';
-  throw new QuorateError('INVALID_ARGUMENT', message, { details: { hint } });
+  throw invalidArgumentError(message, hint);
 }
 
 function toHex(bytes: Uint8Array): string {

@@ -3,7 +3,7 @@ import { mkdir, mkdtemp, readdir, rename, rm, rmdir } from 'node:fs/promises';
 import path from 'node:path';
 import { syncDirectory } from '../../../storage/disk/file-engine.ts';
 import { errorCodeOf } from '../../../storage/directory/directory-inspection.ts';
-import { QuorateError } from '../../../wire/errors.ts';
+import { errorWithHint } from '../../../wire/errors.ts';
 import { deleteAtExit } from './delete-at-exit.ts';
 
 export { syncDirectory };
@@ -45,7 +45,7 @@ export class StagingDirectory implements AsyncDisposable {
       const target = path.join(output, name);
       if (await isMissingOrEmpty(target)) continue;
       const hint = 'Nothing was overwritten. Choose another --dir, or move the existing files.';
-      throw new QuorateError('DATA_DIR_UNUSABLE', `${target} already exists`, { details: { hint } });
+      throw errorWithHint('DATA_DIR_UNUSABLE', `${target} already exists`, hint);
     }
   }
 
@@ -100,9 +100,6 @@ function throwUnusable(target: string): (error: unknown) => never {
   return (cause) => {
     const why = errorCodeOf(cause) ?? String(cause);
     const hint = 'Specify a writable directory with --dir.';
-    throw new QuorateError('DATA_DIR_UNUSABLE', `${target} cannot be used (${why})`, {
-      details: { hint },
-      cause,
-    });
+    throw errorWithHint('DATA_DIR_UNUSABLE', `${target} cannot be used (${why})`, hint, { cause });
   };
 }

@@ -22,7 +22,7 @@ import {
   isDataLoss,
   openDataDirectory,
 } from '../../../storage/index.ts';
-import { QuorateError } from '../../../wire/errors.ts';
+import { errorWithHint, QuorateError } from '../../../wire/errors.ts';
 import { FEATURE_LEVELS } from '../../../wire/versions.ts';
 import { genesisMembership } from '../../cluster/members/genesis-members.ts';
 import { rejectForeignDataDirectory } from '../../../wire/snapshots/file-kinds.ts';
@@ -77,8 +77,8 @@ export function nullIfDataLoss(error: unknown): null {
 export const NOT_A_DATA_DIRECTORY_HINT = 'Specify the data directory of a node (--data).';
 
 function notADataDirectoryError(dir: string): QuorateError {
-  const details = { hint: NOT_A_DATA_DIRECTORY_HINT };
-  return new QuorateError('DATA_DIR_UNUSABLE', `${dir} is not a Quorate data directory`, { details });
+  const message = `${dir} is not a Quorate data directory`;
+  return errorWithHint('DATA_DIR_UNUSABLE', message, NOT_A_DATA_DIRECTORY_HINT);
 }
 
 /**

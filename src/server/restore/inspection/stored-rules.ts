@@ -4,7 +4,7 @@ import { needsLogin } from '../../../kv/access/rules.ts';
 import type { StateMachine } from '../../../kv/index.ts';
 import { filterLostDirectories } from '../../../storage/directory/directory-inspection.ts';
 import { ACCESS_FILE, readAccessFile } from '../../../storage/index.ts';
-import { QuorateError } from '../../../wire/errors.ts';
+import { errorWithHint } from '../../../wire/errors.ts';
 import { decodeRules, versionOf } from '../../access/authentication/stored-access.ts';
 
 /**
@@ -36,5 +36,5 @@ export async function applyNewerStoredRules(
   const hint =
     'to continue without the current rules, block untrusted clients, delete that file and rerun the command. Then check the rules with quorate access';
   const message = `${path.join(dir, ACCESS_FILE)} is corrupt, so the current access rules are unknown`;
-  throw new QuorateError('CORRUPT', message, { details: { hint } });
+  throw errorWithHint('CORRUPT', message, hint);
 }

@@ -1,6 +1,6 @@
 /** Evaluates the node reports: which cluster they belong to, whose log is the newest, and whether it is complete. */
 import type { LogPosition } from '../../../raft/contract/types.ts';
-import { QuorateError } from '../../../wire/errors.ts';
+import { errorWithHint } from '../../../wire/errors.ts';
 import type { RecoveryOrigin } from '../../../wire/messages/peer-protocol.ts';
 import { asMemberId, nodeNameOf } from '../../../wire/names/member-id.ts';
 import type { LossEstimate } from './steps.ts';
@@ -156,7 +156,7 @@ function newestClusterOf(responses: readonly NodeResponse[]): string | null {
   if (first === undefined || other === undefined) return first?.clusterId ?? null;
   const message = `the nodes belong to different clusters: ${first.id} to ${first.clusterId}, ${other.id} to ${other.clusterId}`;
   const hint = 'stop the nodes of the unwanted cluster, or exclude them with --without';
-  throw new QuorateError('WRONG_CLUSTER', message, { details: { hint } });
+  throw errorWithHint('WRONG_CLUSTER', message, hint);
 }
 
 /**

@@ -13,7 +13,7 @@
  */
 import type { Millis } from '../../../base/clock.ts';
 import { ChangeTracker } from '../../../admin/failures.ts';
-import { QuorateError } from '../../../wire/errors.ts';
+import { errorWithHint, invalidArgumentError, QuorateError } from '../../../wire/errors.ts';
 import type { RecoveryOrigin } from '../../../wire/messages/peer-protocol.ts';
 import { firstRevision } from '../backups/restored-directories.ts';
 import {
@@ -110,10 +110,8 @@ class Recovery {
       const result = await this.#advance(assessment, staleLeaderDeadline);
       if (result !== null) return result;
       if (this.#deps.now() >= this.#deadline) {
-        const details = { hint: 'rerun quorate recover to resume the recovery' };
-        throw new QuorateError('TIMEOUT', `recovery timed out: ${this.#activity}`, {
-          details,
-        });
+        const hint = 'rerun quorate recover to resume the recovery';
+        throw errorWithHint('TIMEOUT', `recovery timed out: ${this.#activity}`, hint);
       }
       assessment = this.#searchState === 'due' ? await this.#search() : await this.#survey();
     }
@@ -341,7 +339,7 @@ function requireKnownNames(without: readonly string[], found: readonly NodeRespo
     recoveryOrigin?.formerPeers.some(({ id }) => id === unknown),
   );
   if (unknown !== undefined && !isFormer && found.some(({ state }) => 'log' in state))
-    throw new QuorateError('INVALID_ARGUMENT', `unknown member "${unknown}" in --without`);
+    throw invalidArgumentError(`unknown member "${unknown}" in --without`);
 }
 
 function requireOtherHalfOff({ otherHalf }: Assessment, { without }: RecoveryOptions): void {
@@ -379,7 +377,7 @@ function lostSurvivorError(clusterId: string, name: string): QuorateError {
 }
 
 function rejection(message: string, hint: string): QuorateError {
-  return new QuorateError('RECOVERY_REJECTED', message, { details: { hint } });
+  return errorWithHint('RECOVERY_REJECTED', message, hint);
 }
 
 function namesOf(nodes: readonly NodeResponse[]): string {

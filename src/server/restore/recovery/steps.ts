@@ -1,7 +1,7 @@
 /** The requests that `quorate recover` sends to a node. admin/survivor-report.ts has its response. */
 import * as v from 'valibot';
 import { MAX_TTL_MS } from '../../../wire/defaults.ts';
-import { QuorateError } from '../../../wire/errors.ts';
+import { errorWithHint, invalidArgumentError, type QuorateError } from '../../../wire/errors.ts';
 import { isAddress } from '../../cluster/members/peer-address.ts';
 import { isName, MAX_MEMBERS } from '../../config/setting-kinds.ts';
 
@@ -64,7 +64,6 @@ const stepSchema = v.variant('step', [
 /** `timeOfDayMs` is the clock of the command, in milliseconds since 1970. All times of a recovery are by that clock. */
 const requestSchema = v.intersect([v.object({ timeOfDayMs: time }), stepSchema]);
 
-export type InitialMember = v.InferOutput<typeof initialMemberSchema>;
 export type LossEstimate = v.InferOutput<typeof lossEstimateSchema>;
 export type RecoveryStep = v.InferOutput<typeof stepSchema>;
 export type BootstrapStep = Extract<RecoveryStep, { step: 'bootstrap' }>;
@@ -75,9 +74,7 @@ export function recoveryNotNeededError(blocker: string): QuorateError {
   const hint =
     'run quorate doctor with all nodes in --endpoints. A retired node rejoins automatically once it ' +
     'reaches the leader. This check cannot be overridden. To discard the running nodes and their newer writes, stop them first';
-  return new QuorateError('RECOVERY_REJECTED', `the cluster does not need recovery: ${blocker}`, {
-    details: { hint },
-  });
+  return errorWithHint('RECOVERY_REJECTED', `the cluster does not need recovery: ${blocker}`, hint);
 }
 
 /** Parses the name of a step and the JSON of its other fields. Throws INVALID_ARGUMENT. */
@@ -85,6 +82,6 @@ export function parseRecoveryRequest(step: string | null, json: string | null): 
   const others = v.safeParse(v.pipe(v.string(), v.parseJson(), v.looseObject({})), json);
   const request = v.safeParse(requestSchema, others.success ? { ...others.output, step } : null);
   if (request.success) return request.output;
-  const details = { hint: 'run quorate recover with the same version as the nodes' };
-  throw new QuorateError('INVALID_ARGUMENT', 'invalid recovery step', { details });
+  const hint = 'run quorate recover with the same version as the nodes';
+  throw invalidArgumentError('invalid recovery step', hint);
 }
