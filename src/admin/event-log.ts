@@ -4,15 +4,24 @@ import { fields, list } from './json.ts';
 
 const clientImpactSchema = v.object({
   answered: v.number(),
+  /** The number of failed calls for each error code. */
   failed: v.record(v.string(), v.number()),
+  /** The longest time without a successful response. */
   gapMs: v.number(),
+  /**
+   * The time from the fault until the first successful response to a call that began after the fault; null if there was
+   * no such response.
+   */
   firstMs: v.nullable(v.number()),
+  /** The longest duration of a successful call. */
   slowestMs: v.number(),
 });
 
 /** The results of a drill, as measured by its test clients. For the nodes' own measurements, see docs/reference/metrics.md. */
 const measuredSchema = v.object({
+  /** When another node first suspected that the leader had failed. */
   noticedMs: v.nullable(v.number()),
+  /** When one of the other nodes first reported a new leader, which may be that node itself. */
   electedMs: v.nullable(v.number()),
   leader: v.nullable(v.string()),
   /**
@@ -50,8 +59,10 @@ export type DrillRecord = v.InferOutput<typeof drillSchema>;
 
 export const failoverSchema = v.object({
   at: v.string(),
+  /** The last leader before the outage; empty if it is unknown. */
   from: v.string(),
   fromTerm: v.number(),
+  /** The new leader. It equals `from` if the old leader was elected again, or was only paused. */
   to: v.string(),
   term: v.number(),
   /** `noticedMs`, `electedMs` and `servedMs` are measured from the last contact with the old leader. */
@@ -62,12 +73,18 @@ export const failoverSchema = v.object({
    * The times are null, and `at` is the end of the outage, if no node that saw it begin was running at its end.
    */
   servedMs: v.nullable(v.number()),
-  /** Present if `quorate recover` has ended the outage. `from` is then the ID of the cluster that was replaced. */
+  /**
+   * Present if `quorate recover` has ended the outage. `from` is then the ID of the cluster that was replaced.
+   * The times then count from when the leader was missed.
+   */
   recovery: v.optional(
     v.object({
+      /** False if the outage began earlier than the record says, because no survivor had seen a leader since its start. */
       isStartKnown: v.boolean(),
       isLossless: v.boolean(),
+      /** Every write that was acknowledged before this time, in milliseconds since 1970, was kept; null if unknown. */
       completeUntilMs: v.nullable(v.number()),
+      /** The revision at which the recovered cluster began. */
       firstRevision: v.optional(v.number()),
     }),
   ),

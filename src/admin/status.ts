@@ -164,10 +164,17 @@ export const statusSchema = fields({
   digest: v.string(),
   /** The results of comparing the state with other nodes, and of checking the disk. */
   integrity: fields({
+    /** The last index at which a majority, including this node, had the same state; 0 until there is one. */
     agreedIndex: v.number(),
+    /**
+     * Describes a mismatch of state digests in which no state has a majority (logged as CORRUPT); null if there is none.
+     */
     undecided: v.nullable(v.string()),
+    /** The time since the scrubber finished its last pass over the disk; -1 before the first pass has finished. */
     scrubbedMsAgo: v.number(),
+    /** The number of bytes that the last pass read. */
     scrubbedBytes: v.number(),
+    /** Describes each corrupt snapshot or part of the log that the last pass found. */
     corrupt: strings,
   }),
   /** The directories of old data that may have acknowledged writes that the cluster lacks. Only a person deletes them. */

@@ -1,4 +1,4 @@
-import { isError } from './thrown.ts';
+import { isError, messageOf } from './thrown.ts';
 
 /**
  * Defines the error codes and `QuorateError`. Each code has two properties. `retryable` means that the same call may
@@ -276,4 +276,14 @@ export function errorWithHint(
 /** Creates an INVALID_ARGUMENT error. `hint` tells the user what to do next. */
 export function invalidArgumentError(message: string, hint?: string): QuorateError {
   return new QuorateError('INVALID_ARGUMENT', message, hint === undefined ? {} : { details: { hint } });
+}
+
+/** Creates an error with the message "`what`: message of `cause`". */
+export function wrapError(
+  code: ErrorCode,
+  what: string,
+  cause: unknown,
+  init: Omit<QuorateErrorInit, 'cause'> = {},
+): QuorateError {
+  return new QuorateError(code, `${what}: ${messageOf(cause)}`, { ...init, cause });
 }

@@ -38,8 +38,7 @@ export async function writeAtomically(
 }
 
 export function throwWriteError(cause: unknown): never {
-  const why = messageOf(cause);
-  const message = `failed to write certificates: ${why}`;
+  const message = `failed to write certificates: ${messageOf(cause)}`;
   const hint = 'specify a different --dir';
   throw errorWithHint('IO_FAILED', message, hint, { outcome: 'not-applied', cause });
 }

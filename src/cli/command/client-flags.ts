@@ -3,9 +3,8 @@ import { fstatSync } from 'node:fs';
 import { addAbortSignal } from 'node:stream';
 import type { Command } from 'commander';
 import { DEFAULT_TIMEOUT_MS } from '../../wire/defaults.ts';
-import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
+import { invalidArgumentError, wrapError } from '../../wire/errors.ts';
 import { DEFAULT_ENDPOINTS } from '../../wire/names/endpoints.ts';
-import { messageOf } from '../../wire/thrown.ts';
 import { applyEnvVariables, parseDuration, parseDirectoryPath, envFlag, choiceParser } from './flags.ts';
 import { withCliUnavailableHint, hasColor } from '../terminal/format-error.ts';
 import type { Io } from '../terminal/io.ts';
@@ -150,8 +149,7 @@ async function readValueFromStdin({ stdin, stderr }: Io, signal: AbortSignal): P
   try {
     return await readAll(addAbortSignal(signal, stdin));
   } catch (cause) {
-    const why = messageOf(cause);
-    throw new QuorateError('INVALID_ARGUMENT', `failed to read standard input: ${why}`, { cause });
+    throw wrapError('INVALID_ARGUMENT', 'failed to read standard input', cause);
   } finally {
     clearTimeout(notice);
   }

@@ -4,6 +4,7 @@ import type { Db } from '../../client/index.ts';
 import type { RequestContext } from '../cluster/connection.ts';
 import type { ExitCode } from '../terminal/exit-codes.ts';
 import type { Output } from '../terminal/output.ts';
+import { invalidArgumentError, type QuorateError } from '../../wire/errors.ts';
 
 export interface CommandContext extends RequestContext {
   readonly db: Db;
@@ -25,3 +26,9 @@ export type RunWithClient = (
   command: Command,
   use: (session: CommandContext) => Promise<void>,
 ) => Promise<void>;
+
+/** Creates the error of a command that needs `interrupt`, for use where that is null. */
+export function notInShellError(hint: string): QuorateError {
+  const message = 'this command runs until interrupted, which the demo shell does not support';
+  return invalidArgumentError(message, hint);
+}

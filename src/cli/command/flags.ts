@@ -6,9 +6,8 @@
 import { InvalidArgumentError, Option } from 'commander';
 import type { Command } from 'commander';
 import { describeRange, parseQuantity, type Quantity } from '../../base/units.ts';
-import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
+import { invalidArgumentError, wrapError } from '../../wire/errors.ts';
 import { trimFileValue } from '../../wire/bytes/text-file.ts';
-import { messageOf } from '../../wire/thrown.ts';
 
 const variables = new WeakMap<Option, string>();
 const choices = new WeakMap<object, readonly string[]>();
@@ -47,8 +46,7 @@ function parseEnvValue(option: Option, variable: string, text: string): unknown 
   try {
     return option.parseArg === undefined ? text : option.parseArg(text, undefined);
   } catch (error) {
-    const why = messageOf(error);
-    throw new QuorateError('INVALID_ARGUMENT', `${variable} is "${text}": ${why}`, { cause: error });
+    throw wrapError('INVALID_ARGUMENT', `${variable} is "${text}"`, error);
   }
 }
 
@@ -126,3 +124,19 @@ const MAX_TIMEOUT_MS = 600_000;
 
 /** Parses a timeout or an interval from 1ms to 10m. The unit is required. */
 export const parseDuration = quantityParser('duration', 1, MAX_TIMEOUT_MS);
+
+export function ifRevisionFlag(): Option {
+  return flagWithoutEnv(
+    '--if-revision <N>',
+    'only if the key was last modified at revision N',
+    integerParser(1),
+  );
+}
+
+export function bumpRevisionFlag(): Option {
+  return flagWithoutEnv(
+    '--bump-revision <N>',
+    'advance the revision by at least N; needed only if a revision derived from the system clock is too low',
+    integerParser(1),
+  );
+}

@@ -2,6 +2,7 @@
  * Measures the interruption that clients saw, from the times of their calls. All times are milliseconds of one
  * monotonic clock.
  */
+import type { DrillMeasurements } from '../../admin/event-log.ts';
 
 export interface ProbeCall {
   readonly begunAt: number;
@@ -10,20 +11,7 @@ export interface ProbeCall {
   readonly failure: string | null;
 }
 
-export interface ClientImpact {
-  readonly answered: number;
-  /** The number of failed calls for each error code. */
-  readonly failed: Readonly<Record<string, number>>;
-  /** The longest time without a successful response. */
-  readonly gapMs: number;
-  /**
-   * The time from the fault until the first successful response to a call that began after the fault; null if there was
-   * no such response.
-   */
-  readonly firstMs: number | null;
-  /** The longest duration of a successful call. */
-  readonly slowestMs: number;
-}
+export type ClientImpact = Readonly<DrillMeasurements['writes']>;
 
 /**
  * Summarizes the calls that were in progress at the time `from` or began later. A gap between responses that spans `from`

@@ -192,13 +192,7 @@ const ELECTION_POLL_MS = 10;
 const NODE_TIMEOUT_MS = 1_000;
 
 /** How the leader was replaced. Times are milliseconds since the fault; null for an event that was not observed. */
-interface ElectionTiming {
-  /** When another node first suspected that the leader had failed. */
-  readonly noticedMs: number | null;
-  /** When one of the other nodes first reported a new leader, which may be that node itself. */
-  readonly electedMs: number | null;
-  readonly leader: string | null;
-}
+type ElectionTiming = Readonly<Pick<DrillMeasurements, 'noticedMs' | 'electedMs' | 'leader'>>;
 
 /** Polls the status of the other nodes until one of them reports a new leader, or `end` aborts. */
 async function measureElection(

@@ -12,13 +12,12 @@
 import { createReadStream } from 'node:fs';
 import * as v from 'valibot';
 import { MAX_TTL_MS } from '../../wire/defaults.ts';
-import { errorWithHint, invalidArgumentError, QuorateError } from '../../wire/errors.ts';
+import { errorWithHint, invalidArgumentError, QuorateError, wrapError } from '../../wire/errors.ts';
 import { bytesToJson, toPrintableJson } from '../terminal/bytes-to-text.ts';
 import { fileError, readFileHeader } from '../terminal/files.ts';
 import { ENCODING_HINT } from '../terminal/text-input.ts';
 import { rejectWrongFileKind } from '../../wire/snapshots/file-kinds.ts';
 import { decodeTextFile, detectEncoding, type TextEncoding } from '../../wire/bytes/text-file.ts';
-import { messageOf } from '../../wire/thrown.ts';
 
 export interface KeyLine {
   readonly key: Uint8Array;
@@ -148,9 +147,8 @@ export async function* readKeyLines(
     } catch (cause) {
       if (QuorateError.is(cause) && cause.code === 'FORMAT_UNSUPPORTED') throw cause;
       if (state === 'empty') rejectWrongFileKind(head, name, { kind: 'keys', code: 'INVALID_ARGUMENT' });
-      const why = messageOf(cause);
       const details = state === 'empty' ? { hint: FORMAT_HINT } : {};
-      throw new QuorateError('INVALID_ARGUMENT', `line ${number}: ${why}`, { cause, details });
+      throw wrapError('INVALID_ARGUMENT', `line ${number}`, cause, { details });
     }
   }
   if (state === 'empty') throw invalidArgumentError('the input is empty');

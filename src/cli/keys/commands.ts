@@ -11,6 +11,7 @@ import {
   utf8Parser,
   integerParser,
   quantityParser,
+  ifRevisionFlag,
 } from '../command/flags.ts';
 import type { IncrementFlags, PutFlags, ReadFlags, ScanFlags } from './actions.ts';
 import { fenceFlag } from '../fence/command.ts';
@@ -31,13 +32,7 @@ export function addPutCommand(parent: Command, run: RunWithClient): Command {
     .argument('[VALUE]', '', utf8Parser('value'))
     .addOption(flagWithoutEnv('--if-absent', 'only if the key does not exist (otherwise exit code 4)'))
     .addOption(flagWithoutEnv('--if-present', 'only if the key exists'))
-    .addOption(
-      flagWithoutEnv(
-        '--if-revision <N>',
-        'only if the key was last modified at revision N',
-        integerParser(1),
-      ),
-    )
+    .addOption(ifRevisionFlag())
     .addOption(
       flagWithoutEnv(
         '--if-version <N>',
@@ -114,13 +109,7 @@ export function addDeleteCommand(parent: Command, run: RunWithClient): Command {
     )
     .argument('[KEY]', '', utf8Parser('key'))
     .addOption(flagWithoutEnv('--prefix <PREFIX>', 'delete all keys with this prefix', utf8Parser('prefix')))
-    .addOption(
-      flagWithoutEnv(
-        '--if-revision <N>',
-        'only if the key was last modified at revision N',
-        integerParser(1),
-      ),
-    )
+    .addOption(ifRevisionFlag())
     .addOption(flagWithoutEnv('--yes', 'allow the empty prefix, which deletes all keys'))
     .addOption(fenceFlag())
     .addHelpText('after', DELETE_EXAMPLES)

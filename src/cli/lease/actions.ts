@@ -5,11 +5,11 @@ import { sleep } from '../../base/wait.ts';
 import type { Db, LeaseState } from '../../client/index.ts';
 import { keyBytes } from '../../client/arguments/keys.ts';
 import { RENEWALS_PER_TTL } from '../../client/engine/rules/timeouts-and-limits.ts';
-import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
+import { QuorateError } from '../../wire/errors.ts';
 import { toPrintableText, bytesToPrintableText, bytesToJson } from '../terminal/bytes-to-text.ts';
 import { removeInBatches, filterByPrincipal } from '../terminal/filter-and-remove.ts';
 import type { Output, OutputRow } from '../terminal/output.ts';
-import type { CommandContext } from '../command/context.ts';
+import { type CommandContext, notInShellError } from '../command/context.ts';
 
 /**
  * Delay before retrying a failed renewal. It is short because the failed call has usually already waited for its whole
@@ -51,7 +51,10 @@ export async function keepAlive(
   { db, out, interrupt, printNotice }: CommandContext,
   id: bigint,
 ): Promise<void> {
-  if (interrupt === null) throw notInShellError();
+  if (interrupt === null)
+    throw notInShellError(
+      'use lease keep-alive ID --once, or run quorate lease keep-alive in another terminal',
+    );
   try {
     for (;;) {
       const ttlMs = await renewLease(db, out, id).catch((error: unknown) => {
@@ -66,12 +69,6 @@ export async function keepAlive(
   } catch (error) {
     if (!interrupt.aborted) throw error;
   }
-}
-
-function notInShellError(): QuorateError {
-  const message = 'this command runs until interrupted, which the demo shell does not support';
-  const hint = 'use lease keep-alive ID --once, or run quorate lease keep-alive in another terminal';
-  return invalidArgumentError(message, hint);
 }
 
 export async function revokeLease(db: Db, out: Output, id: bigint): Promise<void> {

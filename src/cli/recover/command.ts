@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { addEndpointsFlag, addOutputFlag, readClientFlags } from '../command/client-flags.ts';
-import { flagWithoutEnv, integerParser, parseDuration } from '../command/flags.ts';
+import { flagWithoutEnv, parseDuration, bumpRevisionFlag } from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';
 
 /** Long enough for the survivors to fetch a large state. */
@@ -29,13 +29,7 @@ export function addRecoverCommand(parent: Command, io: Io): Command {
         'confirm that these nodes (such as n1,n2) are shut down, and exclude them',
       ),
     )
-    .addOption(
-      flagWithoutEnv(
-        '--bump-revision <N>',
-        'advance the revision by at least N; needed only if a revision derived from the system clock is too low',
-        integerParser(1),
-      ),
-    )
+    .addOption(bumpRevisionFlag())
     .addOption(
       flagWithoutEnv('--timeout <TIME>', `recovery timeout; default ${TIMEOUT_MS / 60_000}m`, parseDuration),
     );

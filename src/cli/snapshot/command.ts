@@ -14,6 +14,7 @@ import {
   parseDirectoryPath,
   integerParser,
   quantityParser,
+  bumpRevisionFlag,
 } from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';
 import type { RestoreFlags } from './verify-restore.ts';
@@ -213,13 +214,7 @@ function addRestoreCommand(parent: Command, io: Io, interruptible: RunInterrupti
     .addOption(
       flagWithoutEnv('--cluster <NAME>', 'name of the new cluster, as for quorate start').default('restored'),
     )
-    .addOption(
-      flagWithoutEnv(
-        '--bump-revision <N>',
-        'advance the revision by at least N; needed only if a revision derived from the system clock is too low',
-        integerParser(1),
-      ),
-    );
+    .addOption(bumpRevisionFlag());
   addOutputFlag(restore)
     .addHelpText('after', RESTORE_HELP)
     .action(async (file: string | undefined) => {

@@ -2,7 +2,7 @@
 import { readSync, writeFileSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import type { SnapshotManifest } from '../../server/restore/backups/new-cluster.ts';
-import { errorWithHint, QuorateError } from '../../wire/errors.ts';
+import { errorWithHint, wrapError } from '../../wire/errors.ts';
 import { messageOf } from '../../wire/thrown.ts';
 import type { OutputStream } from '../terminal/io.ts';
 import { verifyWithProgress } from './save-progress.ts';
@@ -21,9 +21,7 @@ export async function writeSnapshotFile(
   stderr?: OutputStream,
 ): Promise<SnapshotManifest> {
   await using target = await open(file, 'w+', 0o600).catch((cause: unknown) => {
-    throw new QuorateError('INVALID_ARGUMENT', `cannot create the snapshot file: ${messageOf(cause)}`, {
-      cause,
-    });
+    throw wrapError('INVALID_ARGUMENT', 'cannot create the snapshot file', cause);
   });
   return await verifyWithProgress(file, writeAndReadBack(target, pieces), stderr);
 }

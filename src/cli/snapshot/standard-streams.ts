@@ -8,8 +8,7 @@ import {
   type LoadedSnapshot,
 } from '../../server/restore/backups/new-cluster.ts';
 import { readBackup } from '../../server/restore/backups/read-backup.ts';
-import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
-import { messageOf } from '../../wire/thrown.ts';
+import { invalidArgumentError, QuorateError, wrapError } from '../../wire/errors.ts';
 import { withHint } from '../terminal/format-error.ts';
 import type { Io } from '../terminal/io.ts';
 import { verifyWithProgress } from './save-progress.ts';
@@ -89,8 +88,7 @@ export class SnapshotOutput {
     try {
       await write();
     } catch (cause) {
-      const message = `failed to write to standard output: ${messageOf(cause)}`;
-      throw new QuorateError('IO_FAILED', message, { outcome: 'not-applied', cause });
+      throw wrapError('IO_FAILED', 'failed to write to standard output', cause, { outcome: 'not-applied' });
     }
   }
 }

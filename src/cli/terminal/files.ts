@@ -6,10 +6,9 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { deleteAtExit } from '../../server/restore/backups/delete-at-exit.ts';
-import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
+import { invalidArgumentError, QuorateError, wrapError } from '../../wire/errors.ts';
 import { type Io, readAll } from './io.ts';
 import { HEAD_BYTES, rejectForeignDataDirectory } from '../../wire/snapshots/file-kinds.ts';
-import { messageOf } from '../../wire/thrown.ts';
 
 /**
  * Calls `use` with the path of a file that can be read more than once. Standard input (`-`) and named pipes are first
@@ -77,5 +76,5 @@ export function fileError(
   cause: unknown,
 ): QuorateError {
   if (QuorateError.is(cause)) return cause;
-  return new QuorateError(code, `${what}: ${messageOf(cause)}`, { outcome: 'not-applied', cause });
+  return wrapError(code, what, cause, { outcome: 'not-applied' });
 }

@@ -1,7 +1,6 @@
 /** The actions of `txn`, `compact` and `resolve`, which read and write JSON. */
 import type { CompactResult, Db, LockToken, Txn, TxnResult } from '../../client/index.ts';
-import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
-import { messageOf } from '../../wire/thrown.ts';
+import { invalidArgumentError, QuorateError, wrapError } from '../../wire/errors.ts';
 import { toPrintableJson } from '../terminal/bytes-to-text.ts';
 import { parseSequentialKey } from '../fence/command.ts';
 import { toEntryJson } from '../keys/actions.ts';
@@ -67,8 +66,7 @@ function parseTxn(text: string): Txn {
     return JSON.parse(text, reviveTxnValue) as Txn;
   } catch (cause) {
     if (QuorateError.is(cause)) throw cause;
-    const why = messageOf(cause);
-    throw new QuorateError('INVALID_ARGUMENT', `the transaction is not valid JSON: ${why}`, { cause });
+    throw wrapError('INVALID_ARGUMENT', 'the transaction is not valid JSON', cause);
   }
 }
 
@@ -98,7 +96,7 @@ function parseFence(text: string): LockToken {
   try {
     return parseSequentialKey(text);
   } catch (cause) {
-    throw new QuorateError('INVALID_ARGUMENT', `invalid fence "${text}": ${messageOf(cause)}`, { cause });
+    throw wrapError('INVALID_ARGUMENT', `invalid fence "${text}"`, cause);
   }
 }
 

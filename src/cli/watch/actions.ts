@@ -1,11 +1,10 @@
 /** The action of `watch`. */
 import type { Entry, WatchBatch, WatchEvent } from '../../client/index.ts';
 import { keyBytes } from '../../client/arguments/keys.ts';
-import { invalidArgumentError, type QuorateError } from '../../wire/errors.ts';
 import { bytesToPrintableText, bytesToJson, toPrintableJson } from '../terminal/bytes-to-text.ts';
 import { EXIT } from '../terminal/exit-codes.ts';
 import { toEntryJson } from '../keys/actions.ts';
-import type { CommandContext } from '../command/context.ts';
+import { type CommandContext, notInShellError } from '../command/context.ts';
 
 export interface WatchFlags {
   readonly key?: string;
@@ -21,7 +20,10 @@ export async function watch(
   target: string | { readonly prefix: string },
   { from, snapshot = false, filter, previous, limit = Number.POSITIVE_INFINITY }: WatchFlags,
 ): Promise<void> {
-  if (interrupt === null && limit === Number.POSITIVE_INFINITY) throw notInShellError();
+  if (interrupt === null && limit === Number.POSITIVE_INFINITY)
+    throw notInShellError(
+      'use watch … --limit 1 to wait for one change; for more, run quorate watch in another terminal',
+    );
   const options = { from: snapshot ? 'snapshot' : from, filter, previous } as const;
   const keys = typeof target === 'string' ? target : { ...target, includeInternal: true };
   let revisions = 0;
@@ -31,13 +33,6 @@ export async function watch(
     if (revisions >= limit) return;
   }
   setExitCode(EXIT.interrupted);
-}
-
-function notInShellError(): QuorateError {
-  const message = 'this command runs until interrupted, which the demo shell does not support';
-  const hint =
-    'use watch … --limit 1 to wait for one change; for more, run quorate watch in another terminal';
-  return invalidArgumentError(message, hint);
 }
 
 function toBatchJson(batch: WatchBatch): object {

@@ -64,17 +64,13 @@ export async function saveBackup(
   });
 }
 
-export function enforceMinDownloadRate(): Transform {
-  return enforceMinRate(MIN_DOWNLOAD_RATE);
-}
-
 export interface MinRate {
   readonly bytes: number;
   readonly everyMs: number;
 }
 
 /** Returns a pass-through stream that fails if its reader consumes fewer than `bytes` bytes per `everyMs`. */
-export function enforceMinRate({ bytes, everyMs }: MinRate): Transform {
+export function enforceMinRate({ bytes, everyMs }: MinRate = MIN_DOWNLOAD_RATE): Transform {
   let readBytes = 0;
   const timer = setInterval(() => {
     if (readBytes >= bytes) readBytes = 0;

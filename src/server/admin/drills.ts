@@ -172,7 +172,7 @@ export function checkDrillPreconditions(
   );
   const silent = members.filter((each) => each.id !== id && !(each.linked && responsive.has(each.id)));
   if (silent.length > 0)
-    return `not all nodes are up: ${id} is not connected to ${silent.map(idOf).join(', ')}`;
+    return `not all nodes are up: ${id} is not connected to ${silent.map((member) => member.id).join(', ')}`;
   const behind = followers.filter(
     ({ state, match }) => state !== 'replicate' || match < commitIndex - MAX_ENTRIES_BEHIND,
   );
@@ -180,8 +180,4 @@ export function checkDrillPreconditions(
     return `not all nodes are caught up: ${behind.map((each) => nodeNameOf(each.id)).join(', ')}`;
   if (lowDiskMembers.length > 0) return `low disk space: ${lowDiskMembers.join(', ')}`;
   return duplicateIds.length > 0 ? `two processes are running as ${duplicateIds.join(', ')}` : null;
-}
-
-function idOf({ id }: { readonly id: string }): string {
-  return id;
 }

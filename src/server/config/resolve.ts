@@ -4,7 +4,7 @@
 import { readFile } from 'node:fs/promises';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
 import { DEFAULT_HISTORY } from '../../wire/defaults.ts';
-import { errorWithHint, QuorateError } from '../../wire/errors.ts';
+import { errorWithHint, QuorateError, wrapError } from '../../wire/errors.ts';
 import { isLoopback } from '../../wire/names/networks.ts';
 import { messageOf } from '../../wire/thrown.ts';
 import type { HostPort, PeerAddress } from './setting-kinds.ts';
@@ -76,9 +76,10 @@ function isStandalone(given: UserSettings, { options }: SettingsInput): boolean 
 
 function standaloneMembers(given: UserSettings, id: string): Pick<NodeSettings, 'clusterName' | 'peers'> {
   if (given.get('peers') !== undefined) {
-    throw configError('standalone and peers are mutually exclusive', {
-      hint: 'remove standalone if the cluster has, or will have, other members',
-    });
+    throw configError(
+      'standalone and peers are mutually exclusive',
+      'remove standalone if the cluster has, or will have, other members',
+    );
   }
   return {
     clusterName: given.get('cluster') ?? STANDALONE_CLUSTER,
@@ -98,10 +99,7 @@ export function listEffectiveSettings(input: SettingsInput): readonly EffectiveS
  */
 export async function readSettingsFile(path: string): Promise<SettingsFile> {
   const bytes = await readFile(path).catch((cause: unknown) => {
-    const why = messageOf(cause);
-    throw new QuorateError('RESOURCE_UNAVAILABLE', `failed to read the configuration file: ${why}`, {
-      cause,
-    });
+    throw wrapError('RESOURCE_UNAVAILABLE', 'failed to read the configuration file', cause);
   });
   const decoded = decodeTextFile(bytes);
   try {
@@ -145,9 +143,10 @@ function ownAddress(id: string, peers: readonly PeerAddress[]): HostPort {
   const own = peers.find((peer) => peer.id === id);
   if (own !== undefined) return own.address;
   const ids = peers.map((peer) => peer.id).join(', ');
-  throw configError(`peers does not include this node: id is "${id}", peers has ${ids}`, {
-    hint: `add ${id}=HOST:7401 to peers, and use the same list on every node`,
-  });
+  throw configError(
+    `peers does not include this node: id is "${id}", peers has ${ids}`,
+    `add ${id}=HOST:7401 to peers, and use the same list on every node`,
+  );
 }
 
 /**
@@ -172,19 +171,19 @@ function checkConsistency(settings: NodeSettings): void {
   const { clientListen, peerListen, insecure, limits, tls } = settings;
   const { heartbeatMs, minElectionTimeoutMs: minMs, maxElectionTimeoutMs: maxMs } = settings;
   if (insecure && tls !== null) {
-    throw configError('insecure and tls are mutually exclusive', {
-      hint: 'remove one of them',
-    });
+    throw configError('insecure and tls are mutually exclusive', 'remove one of them');
   }
   if (tls === null && settings.requireClientCertificate)
-    throw configError('requireClientCertificate requires tls', {
-      hint: 'generate certificates with quorate certs and add --tls DIR',
-    });
+    throw configError(
+      'requireClientCertificate requires tls',
+      'generate certificates with quorate certs and add --tls DIR',
+    );
   if (tls === null) rejectExposedPorts(settings);
   if (peerListen.port === 0 && ownAddress(settings.id, settings.peers).port !== 0) {
-    throw configError(`peer is ${formatEndpoint(peerListen)}, but the other nodes need a fixed port`, {
-      hint: 'omit peer to listen on this node’s address in peers',
-    });
+    throw configError(
+      `peer is ${formatEndpoint(peerListen)}, but the other nodes need a fixed port`,
+      'omit peer to listen on this node’s address in peers',
+    );
   }
   if (
     settings.standalone !== true &&
@@ -242,14 +241,11 @@ function rejectExposedAddress(key: string, address: HostPort): void {
   if (isLoopback(address.host)) return;
   throw configError(
     `${key} is ${formatEndpoint(address)}, which is reachable from other hosts, but TLS is disabled`,
-    {
-      hint:
-        'enable TLS (quorate certs, then --tls DIR), or listen on 127.0.0.1; ' +
-        'on a trusted network, use --insecure to override',
-    },
+    'enable TLS (quorate certs, then --tls DIR), or listen on 127.0.0.1; ' +
+      'on a trusted network, use --insecure to override',
   );
 }
 
-function configError(message: string, details: { readonly hint?: string } = {}): QuorateError {
-  return new QuorateError('CONFIG_INVALID', message, { details });
+function configError(message: string, hint?: string): QuorateError {
+  return new QuorateError('CONFIG_INVALID', message, hint === undefined ? {} : { details: { hint } });
 }

@@ -1,13 +1,11 @@
 /** Builds the error that a node reports to the application that started it, when the node stops because of a failure. */
-import { errorWithHint, QuorateError } from '../../wire/errors.ts';
-import { messageOf } from '../../wire/thrown.ts';
+import { errorWithHint, QuorateError, wrapError } from '../../wire/errors.ts';
 import type { Logger } from '../runtime/host/logger.ts';
 
 /** Returns the reason for a failure as a QuorateError. */
 export function asQuorateError(cause: unknown): QuorateError {
   if (QuorateError.is(cause)) return cause;
-  const message = messageOf(cause);
-  return new QuorateError('INTERNAL', `the node stopped: ${message}`, { cause });
+  return wrapError('INTERNAL', 'the node stopped', cause);
 }
 
 /** Converts an exception from the node's event loop into the error with which the node stops. */
@@ -15,10 +13,7 @@ export function toLoopError(error: unknown): QuorateError {
   // A QuorateError from the event loop is an I/O failure, such as a failed read of a value that was moved to disk.
   // Return it unchanged; only other errors are reported as bugs.
   if (QuorateError.is(error)) return error;
-  const message = messageOf(error);
-  return new QuorateError('INTERNAL', `the node stopped due to a bug in Quorate: ${message}`, {
-    cause: error,
-  });
+  return wrapError('INTERNAL', 'the node stopped due to a bug in Quorate', error);
 }
 
 /**

@@ -10,9 +10,8 @@ import type { DecisionLogger, LogWrite } from '../../raft/contract/io.ts';
 import { Raft } from '../../raft/raft.ts';
 import type { LogIndex, MemberId } from '../../raft/contract/types.ts';
 import type { LogStore, SnapshotStore } from '../../storage/index.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import { QuorateError, wrapError } from '../../wire/errors.ts';
 import type { Genesis } from '../../wire/messages/peer-protocol.ts';
-import { messageOf } from '../../wire/thrown.ts';
 import type { NodeSettings } from '../config/settings.ts';
 import { BackgroundRateLimiter } from '../maintenance/snapshots/background-rate-limiter.ts';
 import { runtimeTuning, stallTimeoutMs } from '../config/runtime-tuning.ts';
@@ -425,7 +424,6 @@ export class NodeRuntime implements ActiveRuntime {
   #diskFailed(cause: unknown): void {
     this.halt();
     if (QuorateError.is(cause)) return this.#node.failed(cause);
-    const message = messageOf(cause);
-    this.#node.failed(new QuorateError('IO_FAILED', `disk failure: ${message}`, { cause }));
+    this.#node.failed(wrapError('IO_FAILED', 'disk failure', cause));
   }
 }

@@ -67,11 +67,6 @@ export class PolledFile<Content, Value> {
     return this.#value;
   }
 
-  /** The reason why the file cannot be read or parsed at present; null if the file is valid. */
-  get fault(): string | null {
-    return this.#fault;
-  }
-
   /**
    * Polls the file once. If it is unreadable or invalid, the previous value stays in use and the reason is logged once.
    */

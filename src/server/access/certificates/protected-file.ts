@@ -4,8 +4,7 @@
  */
 import { constants } from 'node:fs';
 import { open } from 'node:fs/promises';
-import { errorWithHint, QuorateError } from '../../../wire/errors.ts';
-import { messageOf } from '../../../wire/thrown.ts';
+import { errorWithHint, QuorateError, wrapError } from '../../../wire/errors.ts';
 import { decodePemFile } from '../../../wire/bytes/text-file.ts';
 
 const OTHERS_WRITE = 0o002;
@@ -27,8 +26,8 @@ export async function readProtectedFile(file: string, what: string, hint?: strin
     await using opened = await open(file, constants.O_RDONLY | constants.O_NONBLOCK);
     const found = await opened.stat();
     if (!found.isFile()) {
-      const hint = 'use a regular file, not a pipe: the node rereads it every second';
-      throw errorWithHint('CONFIG_INVALID', `${file} is not a regular file`, hint);
+      const pipeHint = 'use a regular file, not a pipe: the node rereads it every second';
+      throw errorWithHint('CONFIG_INVALID', `${file} is not a regular file`, pipeHint);
     }
     // Skip the check on Windows, which has no Unix permission bits: Node.js reports every file as world-writable.
     const permissions = process.platform === 'win32' ? 0 : found.mode & 0o777;
@@ -42,9 +41,7 @@ export async function readProtectedFile(file: string, what: string, hint?: strin
     };
   } catch (cause) {
     if (QuorateError.is(cause)) throw cause;
-    const why = messageOf(cause);
-    throw new QuorateError('RESOURCE_UNAVAILABLE', `failed to read ${what}: ${why}`, {
-      cause,
+    throw wrapError('RESOURCE_UNAVAILABLE', `failed to read ${what}`, cause, {
       details: hint === undefined ? {} : { hint },
     });
   }

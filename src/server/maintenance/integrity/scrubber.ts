@@ -16,6 +16,7 @@ import type { LogIndex } from '../../../raft/contract/types.ts';
 import type { LogCheckCursor, LogStore, SnapshotManifest, SnapshotStore } from '../../../storage/index.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import type { HostClock, ScrubSchedule } from '../../runtime/host/node-host.ts';
+import type { NodeStatus } from '../../../admin/status.ts';
 
 export const SCRUB_SCHEDULE: ScrubSchedule = {
   /** How fast the scrubber (a background check for corrupt data) reads. Even a slow disk is 25 times as fast. */
@@ -47,14 +48,7 @@ export interface ScrubberOptions {
   readonly failed: (error: unknown) => void;
 }
 
-export interface ScrubStatus {
-  /** The time since the scrubber finished its last pass over the disk; -1 before the first pass has finished. */
-  readonly scrubbedMsAgo: Millis;
-  /** The number of bytes that the last pass read. */
-  readonly scrubbedBytes: number;
-  /** Describes each corrupt snapshot or part of the log that the last pass found. */
-  readonly corrupt: readonly string[];
-}
+export type ScrubStatus = Pick<NodeStatus['integrity'], 'scrubbedMsAgo' | 'scrubbedBytes' | 'corrupt'>;
 
 export const NEVER_SCRUBBED: ScrubStatus = { scrubbedMsAgo: -1, scrubbedBytes: 0, corrupt: [] };
 

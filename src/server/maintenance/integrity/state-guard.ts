@@ -13,11 +13,11 @@
 import type { Millis, Cancel } from '../../../base/clock.ts';
 import type { LogIndex, MemberId } from '../../../raft/contract/types.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
-import type { PeerMessage } from '../../../wire/messages/peer-protocol.ts';
 import type { HostClock } from '../../runtime/host/node-host.ts';
 import type { LoopEvent } from '../../runtime/contract/loop-types.ts';
 import type { ActiveRuntime } from '../../runtime/contract/active-runtime.ts';
-import { StateComparison } from './state-comparison.ts';
+import { StateComparison, type ComparisonOptions } from './state-comparison.ts';
+import type { NodeStatus } from '../../../admin/status.ts';
 
 /**
  * How long this node waits for a snapshot from one peer before it asks the next. The peer may have to make the snapshot
@@ -25,16 +25,12 @@ import { StateComparison } from './state-comparison.ts';
  */
 const NEXT_PEER_AFTER_MS = 15_000;
 
-export interface StateGuardOptions {
+export interface StateGuardOptions extends Omit<ComparisonOptions, 'onDiverged'> {
   readonly clock: HostClock;
-  readonly self: MemberId;
-  readonly voters: () => readonly MemberId[];
   /** The interval at which the request for a snapshot is repeated while the state is wrong. */
   readonly retryEveryMs: Millis;
-  readonly send: (peer: MemberId, message: PeerMessage) => void;
   /** Called when this node's state is found to be wrong. The node must stop serving requests from it. */
   readonly onDiverged: (reason: string) => void;
-  readonly warn: (message: string) => void;
 }
 
 interface Quarantine {
@@ -49,14 +45,7 @@ interface Quarantine {
 
 type GuardedRuntime = Pick<ActiveRuntime, 'machine' | 'markStateCorrupt' | 'refetchSnapshot'>;
 
-export interface ComparisonStatus {
-  /** The last index at which a majority, including this node, had the same state; 0 until there is one. */
-  readonly agreedIndex: LogIndex;
-  /**
-   * Describes a mismatch of state digests in which no state has a majority (logged as CORRUPT); null if there is none.
-   */
-  readonly undecided: string | null;
-}
+export type ComparisonStatus = Pick<NodeStatus['integrity'], 'agreedIndex' | 'undecided'>;
 
 export class StateGuard {
   readonly #options: StateGuardOptions;

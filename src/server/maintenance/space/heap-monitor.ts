@@ -11,6 +11,7 @@ import type { Cancel } from '../../../base/clock.ts';
 import type { HeapMeter, HostClock } from '../../runtime/host/node-host.ts';
 import type { Logger } from '../../runtime/host/logger.ts';
 import type { LoopEvent } from '../../runtime/contract/loop-types.ts';
+import type { NodeStatus } from '../../../admin/status.ts';
 
 /** The interval between heap checks. It is short, because a heap of 256 MiB can fill up within seconds. */
 export const POLL_INTERVAL_MS = 250;
@@ -29,10 +30,7 @@ const POLLS_PER_REPORT = 4;
 export const PRESSURE_THRESHOLD_RATIO = 0.75;
 const LOW_SPACE_CLEAR_FACTOR = 0.65;
 
-export interface HeapStatus {
-  readonly liveBytes: number;
-  readonly limitBytes: number;
-}
+export type HeapStatus = NonNullable<NodeStatus['heap']>;
 
 interface HeapMonitorParts {
   readonly heap: HeapMeter;

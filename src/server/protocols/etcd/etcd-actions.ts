@@ -14,7 +14,7 @@ import { changeMember } from '../../admin/members.ts';
 import type { AdminCaller, NodeAdmin } from '../../admin/node-admin.ts';
 import { newMemberNumber } from '../../cluster/members/member-numbers.ts';
 import { changeAccess } from '../../admin/access.ts';
-import { enforceMinDownloadRate, saveBackup } from '../../admin/backups.ts';
+import { enforceMinRate, saveBackup } from '../../admin/backups.ts';
 
 const NEEDS_ALL_PERMISSIONS: AccessPermission = { permission: 'all' };
 
@@ -45,16 +45,12 @@ export function createClusterActions(
       admin.require(caller, { permission: 'snapshot' }, 'snapshot');
       await saveBackup(request, { timeoutMs, everyMs: null }, async ({ bytes, pieces }) => {
         let left = bytes;
-        await pipeline(
-          Readable.from(pieces),
-          enforceMinDownloadRate(),
-          async (source: AsyncIterable<Uint8Array>) => {
-            for await (const piece of source) {
-              left -= piece.length;
-              await send(piece, left);
-            }
-          },
-        );
+        await pipeline(Readable.from(pieces), enforceMinRate(), async (source: AsyncIterable<Uint8Array>) => {
+          for await (const piece of source) {
+            left -= piece.length;
+            await send(piece, left);
+          }
+        });
       });
     },
   };

@@ -6,7 +6,7 @@
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { ROUTES } from '../../../admin/routes.ts';
-import { enforceMinDownloadRate, saveBackup } from '../../admin/backups.ts';
+import { enforceMinRate, saveBackup } from '../../admin/backups.ts';
 import type { HttpExchange } from './exchange.ts';
 import { parseQuery } from '../../../admin/params.ts';
 
@@ -29,7 +29,7 @@ export async function serveBackup({ response, url, admin, caller }: HttpExchange
       'cache-control': 'no-store',
       'x-content-type-options': 'nosniff',
     });
-    await pipeline(Readable.from(pieces), enforceMinDownloadRate(), response);
+    await pipeline(Readable.from(pieces), enforceMinRate(), response);
   });
   await save.finally(() => clearInterval(keepAlive));
 }

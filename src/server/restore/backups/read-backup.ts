@@ -8,10 +8,9 @@ import {
   isValidChunk,
   SNAPSHOT_CHUNK_BYTES,
 } from '../../../storage/index.ts';
-import { errorWithHint, QuorateError } from '../../../wire/errors.ts';
+import { errorWithHint, type QuorateError, wrapError } from '../../../wire/errors.ts';
 import { HEAD_BYTES, rejectWrongFileKind } from '../../../wire/snapshots/file-kinds.ts';
 import { FEATURE_LEVELS } from '../../../wire/versions.ts';
-import { messageOf } from '../../../wire/thrown.ts';
 import {
   type BackupManifest,
   hasValidBackupFields,
@@ -39,7 +38,7 @@ interface BackupCorruption {
  */
 export async function openBackup(path: string): Promise<BackupFile> {
   const unreadable = (cause: unknown): never => {
-    throw new QuorateError('INVALID_ARGUMENT', `${path} cannot be read: ${messageOf(cause)}`, { cause });
+    throw wrapError('INVALID_ARGUMENT', `${path} cannot be read`, cause);
   };
   // Only regular files are accepted: opening a pipe would block until it has a writer.
   if (!(await stat(path).catch(unreadable)).isFile()) unreadable('it is not a regular file');

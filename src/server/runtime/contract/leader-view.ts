@@ -40,10 +40,6 @@ export class LeaderView {
     return this.#leader;
   }
 
-  get role(): Role {
-    return this.#role;
-  }
-
   get isLeader(): boolean {
     return this.#role === 'leader';
   }

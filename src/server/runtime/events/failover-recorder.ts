@@ -22,6 +22,7 @@ import { detailsOf, writeToEventLog } from '../events/event-log.ts';
 import type { HostClock } from '../host/node-host.ts';
 import type { LeaderView } from '../contract/leader-view.ts';
 import type { Logger } from '../host/logger.ts';
+import type { FailoverRecord as ReportedFailover } from '../../../admin/event-log.ts';
 
 const TIMEOUT_MS = 10_000;
 /** The pause before a failed request is retried. A follower also gives the leader this long to store its record. */
@@ -33,31 +34,11 @@ const TOLERANCE_MS = 2_000;
 /** The share by which the speed of two nodes' clocks may differ. */
 const CLOCK_DRIFT = 0.001;
 
-export interface FailoverRecord {
-  /** The last leader before the outage; empty if it is unknown. */
-  readonly from: string;
-  readonly fromTerm: Term;
-  /** The new leader. It equals `from` if the old leader was elected again, or was only paused. */
-  readonly to: string;
-  readonly term: Term;
-  /** Milliseconds from the start of the outage until the node noticed it. The three times are null if the start is unknown. */
-  readonly noticedMs: Millis | null;
-  readonly electedMs: Millis | null;
-  /** Milliseconds from the start of the outage until the new leader could serve requests. */
-  readonly servedMs: Millis | null;
-  /** Present if `quorate recover` has ended the outage. The times then count from when the leader was missed. */
-  readonly recovery?: RecoveryRecord;
-}
+export type FailoverRecord = Readonly<
+  Omit<ReportedFailover, 'at' | 'recovery'> & { recovery?: RecoveryRecord }
+>;
 
-export interface RecoveryRecord {
-  /** False if the outage began earlier than the record says, because no survivor had seen a leader since its start. */
-  readonly isStartKnown: boolean;
-  readonly isLossless: boolean;
-  /** Every write that was acknowledged before this time, in milliseconds since 1970, was kept; null if unknown. */
-  readonly completeUntilMs: number | null;
-  /** The revision at which the recovered cluster began. */
-  readonly firstRevision: number;
-}
+export type RecoveryRecord = Readonly<ReportedFailover['recovery'] & { firstRevision: number }>;
 
 export interface ObservedRuntime {
   readonly raft: Pick<Raft, 'clusterTimeMs' | 'committed' | 'termsThrough'> & {
