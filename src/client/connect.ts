@@ -6,7 +6,7 @@ import {
   parseEndpoints,
   stripUrlCredentials,
 } from '../wire/names/endpoints.ts';
-import { QuorateError } from '../wire/errors.ts';
+import { invalidArgumentError } from '../wire/errors.ts';
 import { checkConnectOptions, describeValue } from './arguments/checked-options.ts';
 import { Db } from './db.ts';
 import { EngineDriver } from './requests/driver.ts';
@@ -36,7 +36,7 @@ export async function connectWithPlatform(
 export function checkUrl(url: unknown): string {
   if (typeof url === 'string') return url;
   const message = `the URL must be a string such as "${DEFAULT_ENDPOINTS}", not ${describeValue(url)}`;
-  throw new QuorateError('INVALID_ARGUMENT', message);
+  throw invalidArgumentError(message);
 }
 
 async function awaitFirstHandshake(

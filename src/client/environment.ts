@@ -1,5 +1,5 @@
 /** Reads the address and the credentials of a cluster from the variables that the command line also reads. */
-import { QuorateError } from '../wire/errors.ts';
+import { QuorateError, invalidArgumentError } from '../wire/errors.ts';
 import {
   DEFAULT_ENDPOINTS,
   credentialsFromUrl,
@@ -44,9 +44,9 @@ function loginOf(env: Environment): ConnectOptions {
   const [accessToken, login] = [variable(env, 'QUORATE_ACCESS_TOKEN'), variable(env, 'QUORATE_USER')];
   if (login === undefined) return { accessToken };
   if (accessToken !== undefined)
-    throw new QuorateError('INVALID_ARGUMENT', 'set either QUORATE_ACCESS_TOKEN or QUORATE_USER, not both');
+    throw invalidArgumentError('set either QUORATE_ACCESS_TOKEN or QUORATE_USER, not both');
   const colon = login.indexOf(':');
-  if (colon === -1) throw new QuorateError('INVALID_ARGUMENT', 'QUORATE_USER must be NAME:PASSWORD');
+  if (colon === -1) throw invalidArgumentError('QUORATE_USER must be NAME:PASSWORD');
   return { user: login.slice(0, colon), password: login.slice(colon + 1) };
 }
 

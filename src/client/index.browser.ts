@@ -1,6 +1,6 @@
 /** The SDK's entry point for browsers. It uses the browser's built-in WebSocket. */
 /// <reference lib="esnext.disposable" preserve="true" />
-import { QuorateError } from '../wire/errors.ts';
+import { invalidArgumentError } from '../wire/errors.ts';
 import { connectWithPlatform } from './connect.ts';
 import type { Db } from './db.ts';
 import type { ConnectOptions } from './arguments/options.ts';
@@ -20,7 +20,7 @@ export * from './exports.ts';
  */
 export async function connect(url: string, options: ConnectOptions = {}): Promise<Db> {
   if (options.tls !== undefined) {
-    throw new QuorateError('INVALID_ARGUMENT', 'tls is not supported in browsers');
+    throw invalidArgumentError('tls is not supported in browsers');
   }
   return await connectWithPlatform(browser, url, options);
 }

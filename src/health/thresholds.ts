@@ -1,5 +1,5 @@
 /** The limits above which a check reports a finding. docs/reference/doctor.md shows this table. */
-import { EXPIRY_WARNING_MS } from '../wire/defaults.ts';
+import { EXPIRY_WARNING_MS } from '../wire/node-defaults.ts';
 
 interface Threshold {
   readonly what: string;

@@ -12,7 +12,7 @@ import type { ImportOperation } from '../ops/index.ts';
 import type { KvRecord, Revision } from '../ops/records.ts';
 import { QuorateError } from '../wire/errors.ts';
 import { formatKeyForDisplay } from './reporter.ts';
-import { DEFAULT_LIMITS } from '../wire/defaults.ts';
+import { DEFAULT_LIMITS } from '../wire/node-defaults.ts';
 
 /** Sends an operation until the cluster responds. Rejects if the response is a failure, or if it gives up. */
 export type SendOperation = (operation: ImportOperation) => Promise<void>;

@@ -4,7 +4,6 @@ import { readdir } from 'node:fs/promises';
 import path from 'node:path';
 import { shellQuote } from '../../wire/bytes/printable.ts';
 import { errorWithHint, invalidArgumentError, QuorateError } from '../../wire/errors.ts';
-import { DEFAULT_LIMITS } from '../../wire/defaults.ts';
 import { type LostState, readLostState } from '../../server/restore/inspection/lost-state.ts';
 import { NOT_A_DATA_DIRECTORY_HINT } from '../../server/restore/inspection/offline-directory.ts';
 import type { CommandContext } from '../command/context.ts';
@@ -14,6 +13,7 @@ import { applyWriteGroups, requireNoConflicts } from './apply-write-groups.ts';
 import { formatHeaderLine, formatWriteGroupLine, type WriteGroupLine, FOOTER_LINE } from './key-lines.ts';
 import { groupRevisions, isReapplied, type LostWriteGroup, reconstruct } from './lost-groups.ts';
 import { compareKeys } from './lost-keys.ts';
+import { DEFAULT_LIMITS } from '../../wire/node-defaults.ts';
 
 /** The highest value of the setting `maxTxnOps`. The cluster enforces its own. */
 const MAX_GROUP_WRITES = 10_000;

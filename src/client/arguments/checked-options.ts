@@ -12,7 +12,7 @@ import type {
   RequestedReadLevel,
 } from '../../wire/messages/client-protocol.ts';
 import { DEFAULT_TIMEOUT_MS, MAX_TTL_MS } from '../../wire/defaults.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import { invalidArgumentError } from '../../wire/errors.ts';
 import { parseReadLevel } from '../../wire/messages/read-level.ts';
 import { REVISION_BOUNDS, type RevisionFilterFieldName } from '../../wire/operations/revision-bounds.ts';
 import type {
@@ -100,12 +100,12 @@ export function checkOptionNames(kind: keyof typeof OPTION_NAMES, options: objec
   checkIsObject(options, kind);
   // These have no fields of their own, so they would pass as empty options.
   if (isSignal(options) || 'getTime' in options || 'then' in options)
-    throw invalidArgument(
+    throw invalidArgumentError(
       `options must be an object with any of ${[...OPTION_NAMES[kind]].join(', ')}, not a signal, date or promise`,
     );
   for (const name of Object.keys(options)) {
     if (!OPTION_NAMES[kind].has(name)) {
-      throw invalidArgument(`unknown option "${name}"; allowed: ${[...OPTION_NAMES[kind]].join(', ')}`);
+      throw invalidArgumentError(`unknown option "${name}"; allowed: ${[...OPTION_NAMES[kind]].join(', ')}`);
     }
   }
 }
@@ -120,7 +120,7 @@ function checkIsObject(options: unknown, kind: keyof typeof OPTION_NAMES | null)
     kind === null ? 'such as { timeoutMs: 1000 }' : `with any of ${[...OPTION_NAMES[kind]].join(', ')}`;
   // Text in the place of the options of `connect` is probably a password or a token.
   const given = kind === 'connect' && typeof options === 'string' ? 'a string' : describeValue(options);
-  throw invalidArgument(`options must be an object ${like}, not ${given}`);
+  throw invalidArgumentError(`options must be an object ${like}, not ${given}`);
 }
 
 /**
@@ -129,11 +129,11 @@ function checkIsObject(options: unknown, kind: keyof typeof OPTION_NAMES | null)
  */
 export function checkNoUnknownFields(what: string, given: object, fields: readonly string[]): void {
   if (typeof given !== 'object' || given === null || Array.isArray(given)) {
-    throw invalidArgument(`${what} must be an object, not ${describeValue(given)}`);
+    throw invalidArgumentError(`${what} must be an object, not ${describeValue(given)}`);
   }
   for (const field of Object.keys(given)) {
     if (!fields.includes(field))
-      throw invalidArgument(`unknown field "${field}" in ${what}; allowed: ${fields.join(', ')}`);
+      throw invalidArgumentError(`unknown field "${field}" in ${what}; allowed: ${fields.join(', ')}`);
   }
 }
 
@@ -145,7 +145,7 @@ export function toTimeoutAndSignal(
   checkIsObject(options, null);
   const { timeoutMs = connectionTimeoutMs, signal } = options;
   if (signal !== undefined && !isSignal(signal))
-    throw invalidArgument(`signal must be an AbortSignal, not ${describeValue(signal)}`);
+    throw invalidArgumentError(`signal must be an AbortSignal, not ${describeValue(signal)}`);
   if (timeoutMs === undefined) return { timeoutMs: DEFAULT_TIMEOUT_MS, signal, [IS_DEFAULT_TIMEOUT]: true };
   const limits = { timeoutMs: checkTimeout(timeoutMs), signal };
   return IS_DEFAULT_TIMEOUT in options ? { ...limits, [IS_DEFAULT_TIMEOUT]: true } : limits;
@@ -158,7 +158,7 @@ function isSignal(value: unknown): boolean {
 
 export function checkArray<T>(name: string, list: readonly T[]): readonly T[] {
   if (Array.isArray(list)) return list;
-  throw invalidArgument(`${name} must be an array, not ${describeValue(list)}`);
+  throw invalidArgumentError(`${name} must be an array, not ${describeValue(list)}`);
 }
 
 /**
@@ -175,7 +175,7 @@ export function describeValue(value: unknown): string {
 
 function checkTimeout(timeoutMs: number): number {
   if (typeof timeoutMs === 'number' && timeoutMs > 0 && timeoutMs <= MAX_TIMER_MS) return timeoutMs;
-  throw invalidArgument(
+  throw invalidArgumentError(
     `timeoutMs must be a positive number up to ${MAX_TIMER_MS}, not ${describeValue(timeoutMs)}`,
   );
 }
@@ -200,11 +200,11 @@ export function checkConnectOptions(options: ConnectOptions, urlLogin?: string):
   checkOptionNames('connect', options);
   const clientName = options.clientName ?? CLIENT_NAME;
   if (typeof clientName !== 'string' || clientName.length > MAX_NAME_LENGTH) {
-    throw invalidArgument(`clientName must be a string of at most ${MAX_NAME_LENGTH} characters`);
+    throw invalidArgumentError(`clientName must be a string of at most ${MAX_NAME_LENGTH} characters`);
   }
   const clusterId = options.clusterId ?? null;
   if (clusterId !== null && (typeof clusterId !== 'string' || clusterId.length > MAX_NAME_LENGTH)) {
-    throw invalidArgument(`clusterId must be a string of at most ${MAX_NAME_LENGTH} characters`);
+    throw invalidArgumentError(`clusterId must be a string of at most ${MAX_NAME_LENGTH} characters`);
   }
   return {
     ...toTimeoutAndSignal(options, DEFAULT_TIMEOUT_MS),
@@ -243,7 +243,7 @@ function checkLogin({ user, password, accessToken }: ConnectOptions): string | n
     typeof password !== 'string' ||
     accessToken !== undefined
   )
-    throw invalidArgument(
+    throw invalidArgumentError(
       'password authentication requires user (without a colon) and password, and no accessToken',
     );
   const base64 = btoa(String.fromCharCode(...encoder.encode(`${user}:${password}`)));
@@ -255,7 +255,7 @@ function checkAccessToken(token: string | undefined): string | null {
   if (token === undefined) return null;
   const trimmed = typeof token === 'string' ? trimFileValue(token) : null;
   if (trimmed !== null && TOKEN_PATTERN.test(trimmed)) return trimmed;
-  throw invalidArgument('accessToken must be letters, digits, dashes and underscores');
+  throw invalidArgumentError('accessToken must be letters, digits, dashes and underscores');
 }
 
 export interface CheckedReadOptions {
@@ -337,7 +337,7 @@ export function toConditions(options: PutOptions & DeleteOptions): readonly Cond
 function toLeaseField(options: LeaseOptions): { readonly lease?: bigint | 'keep' } {
   const keeps = checkBoolean('keepLease', options.keepLease, false);
   if (!('lease' in options)) return keeps ? { lease: 'keep' } : {};
-  if (keeps) throw invalidArgument('lease and keepLease are mutually exclusive');
+  if (keeps) throw invalidArgumentError('lease and keepLease are mutually exclusive');
   const { lease } = options;
   return { lease: checkLeaseId('lease', typeof lease === 'object' && lease !== null ? lease.id : lease) };
 }
@@ -350,9 +350,10 @@ export function toLifetimeFields(options: LeaseOptions & TtlOptions): {
   const leased = toLeaseField(options);
   const keeps = checkBoolean('keepTtl', options.keepTtl, false);
   if (!keeps && options.ttlMs === undefined) return leased;
-  if (keeps && options.ttlMs !== undefined) throw invalidArgument('ttlMs and keepTtl are mutually exclusive');
+  if (keeps && options.ttlMs !== undefined)
+    throw invalidArgumentError('ttlMs and keepTtl are mutually exclusive');
   if (leased.lease !== undefined && !(keeps && leased.lease === 'keep'))
-    throw invalidArgument('a key cannot have both a lease and a TTL');
+    throw invalidArgumentError('a key cannot have both a lease and a TTL');
   return keeps ? { ...leased, ttlMs: 'keep' } : toTtlField(options);
 }
 
@@ -362,7 +363,7 @@ export function toTtlField({ ttlMs }: Pick<TtlOptions, 'ttlMs'>): { readonly ttl
 
 export function checkKeyTtl(ttlMs: number): number {
   if (Number.isInteger(ttlMs) && ttlMs >= 1 && ttlMs <= MAX_TTL_MS) return ttlMs;
-  throw invalidArgument(`ttlMs must be an integer from 1 to 2^40, not ${describeValue(ttlMs)}`);
+  throw invalidArgumentError(`ttlMs must be an integer from 1 to 2^40, not ${describeValue(ttlMs)}`);
 }
 
 export function sequentialOptionOf(options: SequentialOption & KeyConditions): {
@@ -370,51 +371,47 @@ export function sequentialOptionOf(options: SequentialOption & KeyConditions): {
 } {
   if (!checkBoolean('sequential', options.sequential, false)) return {};
   if (toConditions(options).length === 0) return { sequential: true };
-  throw invalidArgument('a sequential put cannot have conditions');
+  throw invalidArgumentError('a sequential put cannot have conditions');
 }
 
 export function checkLeaseId(name: string, value: bigint | undefined): bigint {
   const id = checkInt64(name, value);
-  if (id === 0n) throw invalidArgument('lease ID cannot be 0');
+  if (id === 0n) throw invalidArgumentError('lease ID cannot be 0');
   return id;
 }
 
 export function checkBoolean(name: string, value: boolean | undefined, fallback: boolean): boolean {
   if (value === undefined) return fallback;
   if (typeof value === 'boolean') return value;
-  throw invalidArgument(`${name} must be a boolean, not ${describeValue(value)}`);
+  throw invalidArgumentError(`${name} must be a boolean, not ${describeValue(value)}`);
 }
 
 export function checkInteger(name: string, value: number | undefined, min: number): number {
   if (value !== undefined && Number.isSafeInteger(value) && value >= min) return value;
-  throw invalidArgument(`${name} must be an integer >= ${min}, not ${describeValue(value)}`);
+  throw invalidArgumentError(`${name} must be an integer >= ${min}, not ${describeValue(value)}`);
 }
 
 export function checkInt64(name: string, value: bigint | undefined): bigint {
   if (typeof value === 'bigint' && BigInt.asIntN(64, value) === value) return value;
-  throw invalidArgument(`${name} must be a 64-bit bigint, such as 1n, not ${describeValue(value)}`);
+  throw invalidArgumentError(`${name} must be a 64-bit bigint, such as 1n, not ${describeValue(value)}`);
 }
 
 /** Checks the amount of an increment. A number must be an integer that it represents exactly. */
 export function checkAmount(by: number | bigint): bigint {
   if (typeof by === 'bigint' ? BigInt.asIntN(64, by) === by : Number.isSafeInteger(by)) return BigInt(by);
-  throw invalidArgument(`increment must be a safe integer or a 64-bit bigint, not ${describeValue(by)}`);
+  throw invalidArgumentError(`increment must be a safe integer or a 64-bit bigint, not ${describeValue(by)}`);
 }
 
 /** Throws if a method that has no options was given some. `usage` shows its parameters. */
 export function checkNoOptions(usage: string, options: unknown): void {
   // A number is allowed, because `map` and `forEach` pass an index.
   if (options !== undefined && typeof options !== 'number')
-    throw invalidArgument(`too many arguments for ${usage}`);
+    throw invalidArgumentError(`too many arguments for ${usage}`);
 }
 
 export function checkFunction(name: string, value: unknown): void {
   if (typeof value !== 'function')
-    throw invalidArgument(`${name} must be a function, not ${describeValue(value)}`);
-}
-
-function invalidArgument(message: string): QuorateError {
-  return new QuorateError('INVALID_ARGUMENT', message);
+    throw invalidArgumentError(`${name} must be a function, not ${describeValue(value)}`);
 }
 
 /**

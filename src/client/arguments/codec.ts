@@ -1,5 +1,5 @@
 /** Codecs, which convert an application's values to the bytes that are stored, and back. */
-import { QuorateError } from '../../wire/errors.ts';
+import { invalidArgumentError } from '../../wire/errors.ts';
 import { type StandardSchema, createValidator } from './schema.ts';
 import { type Value, valueBytes } from './values.ts';
 import { strictDecoder } from '../../wire/bytes/text-coders.ts';
@@ -24,10 +24,7 @@ export const IDENTITY_CODEC: Codec<Value, Uint8Array> = {
 /** Throws if `codec` is not a codec. This reports early the common mistake of passing `json` instead of `json()`. */
 export function checkCodec<In, Out>(codec: Codec<In, Out>): Codec<In, Out> {
   if (isCodec(codec)) return codec;
-  throw new QuorateError(
-    'INVALID_ARGUMENT',
-    'codec must implement encode and decode: use json(), or json(schema)',
-  );
+  throw invalidArgumentError('codec must implement encode and decode: use json(), or json(schema)');
 }
 
 function isCodec(codec: unknown): boolean {
@@ -53,7 +50,7 @@ export function json(schema?: StandardSchema): Codec<unknown> {
     encode: (value) => {
       const text: unknown = JSON.stringify(value);
       if (typeof text === 'string') return text;
-      throw new QuorateError('INVALID_ARGUMENT', `JSON cannot represent a ${typeof value}`);
+      throw invalidArgumentError(`JSON cannot represent a ${typeof value}`);
     },
     decode: (bytes) => JSON.parse(stripByteOrderMark(strictDecoder.decode(bytes))),
   });

@@ -3,7 +3,7 @@
  * write to prove that the client still holds the lock.
  */
 import type { Fence } from '../../wire/messages/client-protocol.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import { QuorateError, invalidArgumentError } from '../../wire/errors.ts';
 import { describeWaitQueue, waitQueuePrefix } from '../../wire/keys/wait-queue-keys.ts';
 import { checkInteger } from './checked-options.ts';
 import { keyBytes, keyText } from './keys.ts';
@@ -46,5 +46,5 @@ export function toWaitQueuePrefix(id: LockIdentifier | undefined, names: LockNam
     if ('lock' in id) return waitQueuePrefix('lock', names.fullName('lock', id.lock));
     if ('election' in id) return waitQueuePrefix('election', names.fullName('election', id.election));
   }
-  throw new QuorateError('INVALID_ARGUMENT', 'fence requires a token and a lock or election');
+  throw invalidArgumentError('fence requires a token and a lock or election');
 }

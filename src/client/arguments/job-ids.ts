@@ -1,5 +1,5 @@
 /** Converts between the id of a job that applications see, such as `42-1`, and the padded one that ends its keys. */
-import { QuorateError } from '../../wire/errors.ts';
+import { invalidArgumentError } from '../../wire/errors.ts';
 import { parseStoredJobId, storedJobId } from '../../wire/keys/queue-keys.ts';
 import { describeValue } from './checked-options.ts';
 
@@ -23,5 +23,5 @@ export function toStoredJobId(id: string): string {
   const [, revision, ordinal = 0] = /^(\d{1,16})(?:-(\d{1,5}))?$/u.exec(id) ?? [];
   if (revision !== undefined) return storedJobId(Number(revision), Number(ordinal));
   const message = `expected a job ID returned by push, such as "42" or "42-1", not ${describeValue(id)}`;
-  throw new QuorateError('INVALID_ARGUMENT', message);
+  throw invalidArgumentError(message);
 }

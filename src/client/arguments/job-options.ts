@@ -1,5 +1,5 @@
 /** The options of jobs, and the operation that pushes one, alone or in a transaction. */
-import { QuorateError } from '../../wire/errors.ts';
+import { invalidArgumentError } from '../../wire/errors.ts';
 import { checkInteger, describeValue } from './checked-options.ts';
 import type { CallOptions, FenceOptions } from './options.ts';
 import { toFenceField } from './fence.ts';
@@ -102,7 +102,7 @@ const MAX_TYPE_LENGTH = MAX_TEXT_LENGTHS.type;
 export function pushTargetOf<In>(queue: Pushable<In>, view: KeyspaceView<never, unknown>): PushTarget<In> {
   const target = queue?.[PUSH_TARGET];
   if (view.hasSameClient(target?.view)) return target;
-  throw invalidArgument('push requires a queue from the same client, such as db.queue("mails")');
+  throw invalidArgumentError('push requires a queue from the same client, such as db.queue("mails")');
 }
 
 export function toPush<In>(
@@ -125,7 +125,7 @@ export function toPush<In>(
 function toDedupFields({ dedupId, dedupMs }: JobOptions): Pick<PushOperation, 'dedupId' | 'dedupMs'> {
   if (dedupId === undefined && dedupMs === undefined) return { dedupId: new Uint8Array(0), dedupMs: 0 };
   if (typeof dedupId !== 'string' || dedupId === '' || dedupId.length > MAX_DEDUP_ID_LENGTH)
-    throw invalidArgument(
+    throw invalidArgumentError(
       `dedupId must be a string of 1 to ${MAX_DEDUP_ID_LENGTH} characters, not ${describeValue(dedupId)}`,
     );
   return {
@@ -149,25 +149,21 @@ const MIN_RUN_AT_MS = 1e11;
 /** Returns the delay that `delayMs` or `runAt` asks for. `wallMs` is the time of day. */
 function delayOf({ delayMs, runAt }: JobOptions, wallMs: number): number {
   if (runAt === undefined) return checkDelay('delayMs', delayMs ?? 0);
-  if (delayMs !== undefined) throw invalidArgument('delayMs and runAt are mutually exclusive');
+  if (delayMs !== undefined) throw invalidArgumentError('delayMs and runAt are mutually exclusive');
   const atMs: unknown = runAt?.valueOf();
   if (typeof atMs === 'number' && (atMs === 0 || atMs >= MIN_RUN_AT_MS) && atMs - wallMs <= MAX_DELAY_MS)
     return Math.max(0, Math.ceil(atMs - wallMs));
-  throw invalidArgument(
+  throw invalidArgumentError(
     `runAt must be a valid Date or milliseconds (not seconds) since 1970, at most 17 years ahead, not ${describeValue(atMs ?? runAt)}`,
   );
 }
 
 function checkJobType(type: string | undefined): string | undefined {
   if (type === undefined || (typeof type === 'string' && type.length <= MAX_TYPE_LENGTH)) return type;
-  throw invalidArgument(`job type must be a string of at most ${MAX_TYPE_LENGTH} characters`);
+  throw invalidArgumentError(`job type must be a string of at most ${MAX_TYPE_LENGTH} characters`);
 }
 
 export function checkDelay(name: string, ms: number): number {
   if (typeof ms === 'number' && ms >= 0 && ms <= MAX_DELAY_MS) return Math.ceil(ms);
-  throw invalidArgument(`${name} must be a number from 0 to ${MAX_DELAY_MS}, not ${describeValue(ms)}`);
-}
-
-function invalidArgument(message: string): QuorateError {
-  return new QuorateError('INVALID_ARGUMENT', message);
+  throw invalidArgumentError(`${name} must be a number from 0 to ${MAX_DELAY_MS}, not ${describeValue(ms)}`);
 }

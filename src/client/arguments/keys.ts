@@ -11,7 +11,7 @@
  */
 import { isBytes } from '../../wire/bytes/is-bytes.ts';
 import { REQUEST_BYTES_HARD_LIMIT } from '../../wire/defaults.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import { QuorateError, invalidArgumentError } from '../../wire/errors.ts';
 import { encoder, strictDecoder } from '../../wire/bytes/text-coders.ts';
 
 /** A key, as text or bytes. Text is stored as UTF-8. */
@@ -29,7 +29,7 @@ const NO_PREFIX: Uint8Array = new Uint8Array(0);
  */
 export function keyBytes(key: Key, maxBytes: number | undefined, prefix = NO_PREFIX): Uint8Array {
   const bytes = rangeBoundBytes(key, maxBytes, prefix);
-  if (bytes.length === 0) throw new QuorateError('INVALID_ARGUMENT', 'a key cannot be empty');
+  if (bytes.length === 0) throw invalidArgumentError('a key cannot be empty');
   return bytes;
 }
 
@@ -55,7 +55,7 @@ function concatBytes(prefix: Uint8Array, key: Uint8Array): Uint8Array {
 
 function copyKeyBytes(key: unknown): Uint8Array {
   if (isBytes(key)) return new Uint8Array(key);
-  throw new QuorateError('INVALID_ARGUMENT', `key must be a string or a Uint8Array, not ${typeNameOf(key)}`);
+  throw invalidArgumentError(`key must be a string or a Uint8Array, not ${typeNameOf(key)}`);
 }
 
 function typeNameOf(value: unknown): string {
@@ -73,7 +73,7 @@ function bytesOfText(text: string): Uint8Array {
     else if (code >= ESCAPE_BASE + 0x80 && code <= ESCAPE_BASE + 0xff) bytes.push(code - ESCAPE_BASE);
     else {
       const shown = `U+${code.toString(16).toUpperCase()}`;
-      throw new QuorateError('INVALID_ARGUMENT', `the key cannot be encoded: lone surrogate ${shown}`);
+      throw invalidArgumentError(`the key cannot be encoded: lone surrogate ${shown}`);
     }
   }
   return Uint8Array.from(bytes);

@@ -1,6 +1,6 @@
 /** Applies a namespace and a codec: adds and removes the key prefix, and encodes and decodes values. */
 import type { KeyRange, KvRecord } from '../../wire/messages/client-protocol.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import { QuorateError, invalidArgumentError } from '../../wire/errors.ts';
 import { checkWaitQueueName, parseWaitQueue, type WaitQueueKind } from '../../wire/keys/wait-queue-keys.ts';
 import { messageOf } from '../../wire/thrown.ts';
 import type { Codec } from './codec.ts';
@@ -67,7 +67,7 @@ export class KeyspaceView<In, Out> {
   switchTo<NewIn, NewOut>(keys: Viewed<NewIn, NewOut>): KeyspaceView<NewIn, NewOut> {
     if (this.hasSameClient(keys?.[VIEW])) return keys[VIEW];
     const message = '"in" requires a namespace from the same client, such as db.namespace("users/")';
-    throw new QuorateError('INVALID_ARGUMENT', message);
+    throw invalidArgumentError(message);
   }
 
   /** The prefix of the namespace as text; empty for the whole store. */
@@ -104,8 +104,7 @@ export class KeyspaceView<In, Out> {
   target(target: Key | Range): KeyRange {
     // With the prefix before it the key would not exist, and the job would stay although the call succeeds.
     if (this.#prefix?.length && typeof target === 'string' && parseWaitQueue(target)?.kind === 'queue')
-      throw new QuorateError(
-        'INVALID_ARGUMENT',
+      throw invalidArgumentError(
         'job keys are not namespaced; use the root client, or pass it as the "in" option',
       );
     return keyOrRangeToWire(target, this.#limits().maxKeyBytes, this.#prefix);

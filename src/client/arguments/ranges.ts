@@ -1,5 +1,5 @@
 import type { KeyRange } from '../../wire/messages/client-protocol.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import { invalidArgumentError } from '../../wire/errors.ts';
 import { isBytes } from '../../wire/bytes/is-bytes.ts';
 import { prefixRange } from '../../wire/keys/ranges.ts';
 import { describeValue } from './checked-options.ts';
@@ -29,16 +29,16 @@ const RANGE_USAGE = 'range must be { prefix } or { start, end }';
  */
 export function toKeyRange(range: Range, maxKeyBytes: number | undefined, prefix?: Uint8Array): KeyRange {
   if (typeof range !== 'object' || range === null || Array.isArray(range))
-    throw invalidArgument(`${RANGE_USAGE}, not ${describeValue(range)}`);
+    throw invalidArgumentError(`${RANGE_USAGE}, not ${describeValue(range)}`);
   for (const field of Object.keys(range)) {
     if (field !== 'prefix' && field !== 'start' && field !== 'end' && field !== 'includeInternal')
-      throw invalidArgument(`${RANGE_USAGE}, not { ${field} }`);
+      throw invalidArgumentError(`${RANGE_USAGE}, not { ${field} }`);
   }
   if ('prefix' in range) {
-    if ('start' in range || 'end' in range) throw invalidArgument(`${RANGE_USAGE}, not both`);
+    if ('start' in range || 'end' in range) throw invalidArgumentError(`${RANGE_USAGE}, not both`);
     return prefixRange(rangeBoundBytes(range.prefix, maxKeyBytes, prefix));
   }
-  if (!('start' in range)) throw invalidArgument(`${RANGE_USAGE}; prefix or start is missing`);
+  if (!('start' in range)) throw invalidArgumentError(`${RANGE_USAGE}; prefix or start is missing`);
   const start = rangeBoundBytes(range.start, maxKeyBytes, prefix);
   return { start, end: toRangeEnd(range.end ?? '', maxKeyBytes, prefix) };
 }
@@ -60,8 +60,4 @@ export function keyOrRangeToWire(
     return { start: keyBytes(target, maxKeyBytes, prefix), end: null };
   }
   return toKeyRange(target, maxKeyBytes, prefix);
-}
-
-function invalidArgument(message: string): QuorateError {
-  return new QuorateError('INVALID_ARGUMENT', message);
 }

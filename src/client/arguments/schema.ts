@@ -1,5 +1,5 @@
 /** Validates values with a Standard Schema (https://standardschema.dev), as zod, valibot and ArkType make them. */
-import { QuorateError } from '../../wire/errors.ts';
+import { QuorateError, invalidArgumentError } from '../../wire/errors.ts';
 
 /** The part of version 1 of the standard that the SDK uses. It is copied so that the package needs no dependency. */
 export interface StandardSchema<In = unknown, Out = In> {
@@ -24,12 +24,12 @@ const MAX_SHOWN_ISSUES = 3;
 export function createValidator<Out>(schema: StandardSchema<unknown, Out>): (value: unknown) => Out {
   const standard = schema?.['~standard'];
   if (typeof standard?.validate !== 'function')
-    throw new QuorateError('INVALID_ARGUMENT', 'schema must implement Standard Schema (e.g. zod or valibot)');
+    throw invalidArgumentError('schema must implement Standard Schema (e.g. zod or valibot)');
   return (value) => {
     const result = standard.validate(value);
     if ('then' in result) {
       result.catch(() => {});
-      throw new QuorateError('INVALID_ARGUMENT', 'the schema is asynchronous; use one without async checks');
+      throw invalidArgumentError('the schema is asynchronous; use one without async checks');
     }
     if (result.issues === undefined) return result.value;
     const message = Array.from(result.issues, describeIssue).slice(0, MAX_SHOWN_ISSUES).join('; ');

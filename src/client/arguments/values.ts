@@ -1,5 +1,5 @@
 import { isBytes } from '../../wire/bytes/is-bytes.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import { QuorateError, invalidArgumentError } from '../../wire/errors.ts';
 import { encoder } from '../../wire/bytes/text-coders.ts';
 
 /** A value, as text or bytes. Text is stored as UTF-8, in which a lone surrogate is replaced with U+FFFD. */
@@ -23,5 +23,5 @@ function checkValueBytes(value: unknown): Uint8Array {
   if (isBytes(value)) return value;
   const found = value === null ? 'null' : typeof value;
   const advice = value === undefined ? '' : '; for other values use db.withCodec(json())';
-  throw new QuorateError('INVALID_ARGUMENT', `value must be a string or a Uint8Array, not ${found}${advice}`);
+  throw invalidArgumentError(`value must be a string or a Uint8Array, not ${found}${advice}`);
 }

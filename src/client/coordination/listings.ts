@@ -1,5 +1,5 @@
 /** Lists the locks, elections, semaphores and queues that exist, and frees a lock. One exists while it has a key. */
-import { QuorateError } from '../../wire/errors.ts';
+import { QuorateError, invalidArgumentError } from '../../wire/errors.ts';
 import { waitQueueNamePrefix, parseWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
 import { withBigintJson } from '../arguments/bigint-json.ts';
 import { checkInteger, checkOptionNames, type TimeoutAndSignal } from '../arguments/checked-options.ts';
@@ -184,8 +184,7 @@ async function findNames(
   // `$` follows `#`, which ends a name. The surrogate stands for the byte FF, which no name contains.
   const end = `${first}\uDCFF`;
   const resumed = after === undefined ? first : `${keyPrefixOf(after)}$`;
-  if (!resumed.startsWith(first))
-    throw new QuorateError('INVALID_ARGUMENT', '`after` must begin with `prefix`');
+  if (!resumed.startsWith(first)) throw invalidArgumentError('`after` must begin with `prefix`');
   const found = new Set<string>();
   for (let start = resumed; found.size < limit; ) {
     const scan = { scan: { start, end }, limit: PAGE_KEYS, keysOnly: true };
@@ -220,5 +219,5 @@ async function toHolder(
 
 function checkLockKind(kind: LockKind = 'lock'): LockKind {
   if (LOCK_KINDS.includes(kind)) return kind;
-  throw new QuorateError('INVALID_ARGUMENT', `kind must be one of ${LOCK_KINDS.join(', ')}`);
+  throw invalidArgumentError(`kind must be one of ${LOCK_KINDS.join(', ')}`);
 }

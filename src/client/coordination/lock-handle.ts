@@ -1,5 +1,5 @@
 /** The handle for anything that a client can acquire: a lock, a leadership or a semaphore permit. */
-import { QuorateError } from '../../wire/errors.ts';
+import { QuorateError, invalidArgumentError } from '../../wire/errors.ts';
 import { parseWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
 import { defineCustomInspect } from '../arguments/print.ts';
 import { CLEANUP_LIMITS, type RequestSender } from '../requests/request-sender.ts';
@@ -145,7 +145,7 @@ export async function acquireWithLease<T>(
 ): Promise<T> {
   checkOptionNames('hold', options);
   const { ttlMs = TTL_MS, who = context.who } = options;
-  if (typeof who !== 'string') throw new QuorateError('INVALID_ARGUMENT', '"who" must be a string');
+  if (typeof who !== 'string') throw invalidArgumentError('"who" must be a string');
   const deadline = new WaitDeadline(context.calls, waitQueue, options);
   return await withErrorContext(
     waitQueue,

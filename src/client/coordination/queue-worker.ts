@@ -1,5 +1,5 @@
 /** Implements `queue.work`: claims jobs while it has room for them, and calls the application's handler for each. */
-import { QuorateError } from '../../wire/errors.ts';
+import { QuorateError, invalidArgumentError } from '../../wire/errors.ts';
 import { MAX_CLAIMS, MAX_TEXT_LENGTHS } from '../../wire/keys/queue-keys.ts';
 import { checkFunction, checkInteger, checkOptionNames } from '../arguments/checked-options.ts';
 import type { RetryOptions } from '../arguments/job-options.ts';
@@ -91,7 +91,7 @@ export class QueueWorker<Out> {
     checkOptionNames('work', options);
     const { calls } = store.context;
     const { concurrency = 1, ttlMs = TTL_MS, who = store.context.who } = options;
-    if (typeof who !== 'string') throw new QuorateError('INVALID_ARGUMENT', '"who" must be a string');
+    if (typeof who !== 'string') throw invalidArgumentError('"who" must be a string');
     checkFunction('onError', options.onError ?? handler);
     checkInteger('jobTimeoutMs', options.jobTimeoutMs ?? 1, 1);
     calls.limits({ signal: options.signal });

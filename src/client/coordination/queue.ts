@@ -1,5 +1,5 @@
 import { encoder } from '../../wire/bytes/text-coders.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import { QuorateError, invalidArgumentError } from '../../wire/errors.ts';
 import { JOB_STATUSES, type JobStatus } from '../../wire/keys/queue-keys.ts';
 import { checkFunction, checkOptionNames, type TimeoutAndSignal } from '../arguments/checked-options.ts';
 import { withFenceErrorContext } from '../arguments/fence.ts';
@@ -66,7 +66,7 @@ export class Queue<In = Value, Out = Decoded<In>> {
     if (options.dedupId === undefined && this.#calls.driver.transactScope?.isInside() === true) {
       const message =
         'queue.push inside transact would duplicate the job on retry; use tx.push(queue, value), or a dedupId';
-      throw new QuorateError('INVALID_ARGUMENT', message);
+      throw invalidArgumentError(message);
     }
     const push = toPush(this.#target, value, options);
     const written = this.#calls
@@ -137,7 +137,7 @@ export class Queue<In = Value, Out = Decoded<In>> {
     checkOptionNames('listJobs', options);
     const { status = 'waiting', after = '0' } = options;
     if (!JOB_STATUSES.includes(status))
-      throw new QuorateError('INVALID_ARGUMENT', `job status must be one of ${JOB_STATUSES.join(', ')}`);
+      throw invalidArgumentError(`job status must be one of ${JOB_STATUSES.join(', ')}`);
     try {
       yield* this.#store.list(status, toStoredJobId(after), this.#calls.limits(options));
     } catch (error) {

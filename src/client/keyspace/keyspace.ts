@@ -1,6 +1,6 @@
 import type { Fence, Operation } from '../../wire/messages/client-protocol.ts';
 import { MAX_KEYS_PER_READ } from '../../wire/defaults.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import { QuorateError, invalidArgumentError } from '../../wire/errors.ts';
 import { isReadOnly } from '../../wire/operations/txn-check.ts';
 import type { RequestSender } from '../requests/request-sender.ts';
 import {
@@ -264,8 +264,7 @@ export class Keyspace<In = Value, Out = Decoded<In>> {
   watch(target: Key | Range, options: WatchOptions = NO_OPTIONS): Watch<Out> {
     // Other errors are thrown in the loop, but an application that passes a listener has no loop.
     if (typeof options === 'function' || typeof arguments[2] === 'function')
-      throw new QuorateError(
-        'INVALID_ARGUMENT',
+      throw invalidArgumentError(
         'watch does not accept a listener; use for await (const batch of db.watch(…))',
       );
     return new Watch(this.#calls, this.#view, target, options);
@@ -316,8 +315,7 @@ export class Keyspace<In = Value, Out = Decoded<In>> {
     options: TransactOptions = NO_OPTIONS,
   ): Promise<Result> {
     checkOptionNames('transact', options);
-    if (typeof body !== 'function')
-      throw new QuorateError('INVALID_ARGUMENT', 'transact requires a function');
+    if (typeof body !== 'function') throw invalidArgumentError('transact requires a function');
     const maxAttempts = checkInteger('maxAttempts', options.maxAttempts ?? MAX_ATTEMPTS, 1);
     // Validate `fence` before running the function, so that an invalid option fails immediately.
     const checked = toFenceField(options, this.#view);

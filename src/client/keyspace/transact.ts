@@ -6,7 +6,7 @@
  * 3. If a key has changed, the function runs again, until the attempts or the time are used up. It first waits for the
  *    conflicting calls of this client (transaction-turns.ts), or else for a backoff.
  */
-import { QuorateError } from '../../wire/errors.ts';
+import { QuorateError, invalidArgumentError } from '../../wire/errors.ts';
 import {
   checkNoOptions,
   checkNoUnknownFields,
@@ -227,10 +227,7 @@ export class Transaction<In = Value, Out = Decoded<In>> {
   #bufferedEntry(key: string, write: BufferedWrite): Entry<Out> | undefined {
     if (write.type === 'delete') return undefined;
     if (write.type === 'increment') {
-      throw new QuorateError(
-        'INVALID_ARGUMENT',
-        `cannot read "${key}" after incrementing it in the same transaction`,
-      );
+      throw invalidArgumentError(`cannot read "${key}" after incrementing it in the same transaction`);
     }
     const { lease, ttlMs } = toLifetimeFields(write.options);
     const unwritten = { createRevision: 0, modRevision: 0, version: 0 };
@@ -289,7 +286,7 @@ class Attempt {
   }
 
   checkOpen(): void {
-    if (this.#isOver) throw new QuorateError('INVALID_ARGUMENT', 'the transaction has already finished');
+    if (this.#isOver) throw invalidArgumentError('the transaction has already finished');
   }
 
   /**
@@ -351,5 +348,5 @@ function toTxnStep(key: Uint8Array, write: BufferedWrite): BufferedTxn['do'][num
 
 function setAndIncrementError(key: Key): QuorateError {
   const shown = typeof key === 'string' ? key : keyText(key);
-  return new QuorateError('INVALID_ARGUMENT', `"${shown}" is both set and incremented in one transaction`);
+  return invalidArgumentError(`"${shown}" is both set and incremented in one transaction`);
 }

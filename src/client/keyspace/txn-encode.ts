@@ -7,7 +7,7 @@ import type {
   TxnOperation,
   TxnStep as WireStep,
 } from '../../wire/messages/client-protocol.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import { invalidArgumentError } from '../../wire/errors.ts';
 import { REVISION_BOUNDS } from '../../wire/operations/revision-bounds.ts';
 import {
   DELETE_OPTIONS,
@@ -87,15 +87,15 @@ function toCompare(compare: TxnCompare<unknown>, outer: AnyView): Compare {
   checkNoUnknownFields('a comparison', compare, ['key', ...RANGE_FIELDS, ...OPERANDS, 'operator', 'in']);
   const view = viewOf(compare, outer);
   const operator = compare.operator ?? '=';
-  if (!OPERATORS.has(operator)) throw invalidArgument('operator must be =, !=, < or >');
+  if (!OPERATORS.has(operator)) throw invalidArgumentError('operator must be =, !=, < or >');
   return { target: toCompareTarget(compare, view), operator, operand: operandOf(compare, view) };
 }
 
 function toCompareTarget(compare: KeyCompare<unknown>, view: AnyView): KeyRange {
   const named = ['key', 'prefix', 'start'].filter((field) => field in compare);
-  if (named.length !== 1) throw invalidArgument('a comparison requires one of key, prefix, start');
+  if (named.length !== 1) throw invalidArgumentError('a comparison requires one of key, prefix, start');
   if (Object.hasOwn(compare, 'end') && named[0] !== 'start')
-    throw invalidArgument('a comparison with end requires start');
+    throw invalidArgumentError('a comparison with end requires start');
   if ('key' in compare) return { start: view.key(compare.key), end: null };
   if ('prefix' in compare) return view.range({ prefix: compare.prefix });
   return view.range({ start: compare.start, end: compare.end });
@@ -103,7 +103,7 @@ function toCompareTarget(compare: KeyCompare<unknown>, view: AnyView): KeyRange 
 
 function operandOf(compare: KeyCompare<unknown>, view: AnyView): Operand {
   if (OPERANDS.filter((operand) => operand in compare).length !== 1) {
-    throw invalidArgument(`a comparison requires one of ${OPERANDS.join(', ')}`);
+    throw invalidArgumentError(`a comparison requires one of ${OPERANDS.join(', ')}`);
   }
   // Copy the value: a read-only transaction is encoded again for each attempt, and the caller may change the bytes.
   if ('value' in compare) return { type: 'value', value: new Uint8Array(view.value(compare.value)) };
@@ -188,18 +188,16 @@ function toReadStep(
 
 function checkStepFields(step: TxnStep<unknown>): void {
   if (typeof step !== 'object' || step === null)
-    throw invalidArgument('a transaction operation must be an object');
+    throw invalidArgumentError('a transaction operation must be an object');
   const [verb, ...more] = Object.keys(STEP_FIELDS).filter((each) => each in step);
   if (verb === undefined || more.length > 0) {
-    throw invalidArgument(`a transaction operation requires one of ${Object.keys(STEP_FIELDS).join(', ')}`);
+    throw invalidArgumentError(
+      `a transaction operation requires one of ${Object.keys(STEP_FIELDS).join(', ')}`,
+    );
   }
   checkNoUnknownFields(`the ${verb} operation`, step, [
     verb,
     ...(STEP_FIELDS[verb] ?? []),
     ...(verb === 'push' ? [] : ['in']),
   ]);
-}
-
-function invalidArgument(message: string): QuorateError {
-  return new QuorateError('INVALID_ARGUMENT', message);
 }

@@ -1,7 +1,7 @@
 /** `quorate/msgpack`: a MessagePack codec for values. It is a separate entry point because few applications need it. */
 import { Packr } from 'msgpackr/pack';
 import { Unpackr } from 'msgpackr/unpack-no-eval';
-import { QuorateError } from '../../wire/errors.ts';
+import { invalidArgumentError } from '../../wire/errors.ts';
 import { type Codec, withSchema } from '../arguments/codec.ts';
 import type { StandardSchema } from '../arguments/schema.ts';
 import { toCurrentRealm } from './own-realm.ts';
@@ -22,7 +22,7 @@ export function msgpack(schema?: StandardSchema): Codec<unknown> {
   return withSchema(schema, {
     encode: (value) => {
       if (value !== undefined && typeof value !== 'function') return packr.pack(toCurrentRealm(value));
-      throw new QuorateError('INVALID_ARGUMENT', `MessagePack cannot represent a ${typeof value}`);
+      throw invalidArgumentError(`MessagePack cannot represent a ${typeof value}`);
     },
     decode: (bytes) => unpackr.unpack(bytes),
   });

@@ -1,6 +1,6 @@
 /** Asks the cluster for the outcome of a write that failed with outcome `unknown`. */
 import type { OperationResponse } from '../../wire/messages/client-protocol.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import { QuorateError, invalidArgumentError } from '../../wire/errors.ts';
 import { errorFromFailure } from '../../wire/failure-to-error.ts';
 import type { TimeoutAndSignal } from '../arguments/checked-options.ts';
 import { resolvePayload, type WriteId } from '../engine/rules/request-payload.ts';
@@ -48,7 +48,7 @@ export function parseWriteId(operation: unknown): WriteId {
   // If the write failed because its session is gone, rethrow that error: the outcome can no longer be looked up.
   if (QuorateError.is(operation) && isSessionGone(operation)) throw operation;
   const message = 'resolve() requires an error with details.operation';
-  throw new QuorateError('INVALID_ARGUMENT', message);
+  throw invalidArgumentError(message);
 }
 
 function isSessionGone({ code }: QuorateError): boolean {

@@ -1,5 +1,5 @@
 import type { KeyRange } from '../../wire/messages/client-protocol.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import { QuorateError, invalidArgumentError } from '../../wire/errors.ts';
 import type { RequestSender } from '../requests/request-sender.ts';
 import {
   checkFunction,
@@ -111,7 +111,7 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
     const bytes = this.#view.key(key);
     const name = this.#view.nameOf(bytes);
     if (!isInAnyRange(bytes, this.#parts)) {
-      throw new QuorateError('INVALID_ARGUMENT', `"${name}" is outside the cached range`);
+      throw invalidArgumentError(`"${name}" is outside the cached range`);
     }
     return this.#loadedEntries().get(name);
   }

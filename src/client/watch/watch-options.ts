@@ -1,7 +1,7 @@
 /** The options of a watch, and the types of the batches and events that it yields. */
 import { MAX_TIMER_MS } from '../../base/clock.ts';
 import type { WatchFilter } from '../../wire/messages/client-protocol.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import { invalidArgumentError } from '../../wire/errors.ts';
 import { checkOptionNames, checkBoolean, describeValue, checkInteger } from '../arguments/checked-options.ts';
 import type { Entry } from '../arguments/entry.ts';
 import { WATCH_PROGRESS_MS } from '../engine/rules/timeouts-and-limits.ts';
@@ -105,10 +105,7 @@ export function checkWatchOptions(options: WatchOptions): CheckedWatchOptions {
   checkOptionNames('watch', options);
   const { from, filter = 'all', progress = false } = options;
   if (!FILTERS.has(filter)) {
-    throw new QuorateError(
-      'INVALID_ARGUMENT',
-      `filter must be 'all', 'puts' or 'deletes', not ${describeValue(filter)}`,
-    );
+    throw invalidArgumentError(`filter must be 'all', 'puts' or 'deletes', not ${describeValue(filter)}`);
   }
   const progressMs =
     typeof progress === 'boolean' ? WATCH_PROGRESS_MS : checkInteger('progress', progress, MIN_PROGRESS_MS);

@@ -9,7 +9,7 @@ import type { EtcdError } from './etcd-errors.ts';
 import type { LeaderPresence } from './leader-presence.ts';
 import type { MemberChange } from '../../wire/messages/member-change.ts';
 
-/** The settings of a node that limit calls; see wire/defaults.ts. */
+/** The settings of a node that limit calls; see wire/node-defaults.ts. */
 export interface EtcdLimits {
   readonly maxRequestBytes: number;
   readonly maxTxnOps: number;

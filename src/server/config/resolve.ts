@@ -3,7 +3,6 @@
  */
 import { readFile } from 'node:fs/promises';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
-import { DEFAULT_HISTORY } from '../../wire/defaults.ts';
 import { errorWithHint, QuorateError, wrapError } from '../../wire/errors.ts';
 import { isLoopback } from '../../wire/names/networks.ts';
 import { messageOf } from '../../wire/thrown.ts';
@@ -16,6 +15,7 @@ import * as memory from './memory-limits.ts';
 import { SETTINGS } from './setting-definitions.ts';
 import { decodeTextFile } from '../../wire/bytes/text-file.ts';
 import { rejectWrongFileKind } from '../../wire/snapshots/file-kinds.ts';
+import { DEFAULT_HISTORY } from '../../wire/node-defaults.ts';
 
 export interface ResolvedSettings {
   readonly settings: NodeSettings;

@@ -7,8 +7,6 @@
  */
 import {
   DEFAULT_CLIENT_PORT,
-  DEFAULT_HISTORY,
-  DEFAULT_LIMITS,
   MAX_KEYS_PER_READ,
   REQUEST_BYTES_HARD_LIMIT,
   TLS_FILES,
@@ -19,6 +17,7 @@ import { principalWeights } from './principal-weights.ts';
 import * as kinds from './setting-kinds.ts';
 import { toSettingRow } from './setting-types.ts';
 import type { Setting, SettingRow } from './setting-types.ts';
+import { DEFAULT_LIMITS, DEFAULT_HISTORY } from '../../wire/node-defaults.ts';
 
 const MIB = 1_024 * 1_024;
 const GIB = 1_024 * MIB;

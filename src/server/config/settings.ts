@@ -1,6 +1,5 @@
 import type { PrincipalWeights } from '../../kv/contract/principal.ts';
 import type { HistoryRetention } from '../../kv/history/compaction.ts';
-import { DEFAULT_LIMITS } from '../../wire/defaults.ts';
 import {
   SETTING_KEYS,
   type SettingKey,
@@ -8,6 +7,7 @@ import {
   type SettingValues,
 } from './setting-definitions.ts';
 import type { HostPort, PeerAddress } from './setting-kinds.ts';
+import { DEFAULT_LIMITS } from '../../wire/node-defaults.ts';
 
 /** The settings that `resolveSettings` renames, nests, or computes from other values. */
 const CUSTOM_KEYS = [

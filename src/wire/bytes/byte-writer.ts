@@ -1,7 +1,7 @@
 import type { Bytes } from '../../kv/contract/operation-and-query-types.ts';
 import { allocate } from './allocate.ts';
 import { LONG_KEY_MARKER } from './byte-reader.ts';
-import { QuorateError } from '../errors.ts';
+import { QuorateError, invalidArgumentError } from '../errors.ts';
 import { setUint53, UINT53_BYTES } from './uint53.ts';
 
 const UINT16_MAX = 0xffff;
@@ -42,7 +42,7 @@ export class ByteWriter {
 
   uint53(value: number): void {
     if (!Number.isSafeInteger(value) || value < 0) {
-      throw new QuorateError('INVALID_ARGUMENT', `${value} is not an integer from 0 to 2^53 - 1`);
+      throw invalidArgumentError(`${value} is not an integer from 0 to 2^53 - 1`);
     }
     const at = this.#reserveBytes(UINT53_BYTES);
     setUint53(this.#view(), at, value);
@@ -51,7 +51,7 @@ export class ByteWriter {
   /** Writes a signed 64-bit integer. Throws if the value does not fit, because it would silently wrap around. */
   int64(value: bigint): void {
     if (BigInt.asIntN(64, value) !== value) {
-      throw new QuorateError('INVALID_ARGUMENT', `${value} does not fit in 64 bits`);
+      throw invalidArgumentError(`${value} does not fit in 64 bits`);
     }
     const at = this.#reserveBytes(8);
     this.#view().setBigInt64(at, value);

@@ -10,7 +10,7 @@
  * escaped as %23 and % as %25.
  */
 import type { Bytes } from '../../kv/contract/operation-and-query-types.ts';
-import { QuorateError } from '../errors.ts';
+import { invalidArgumentError } from '../errors.ts';
 import { encoder } from '../bytes/text-coders.ts';
 
 export const WAIT_QUEUE_KINDS = ['lock', 'election', 'semaphore', 'queue'] as const;
@@ -32,10 +32,10 @@ export function waitQueueNamePrefix(kind: WaitQueueKind, start: string): string 
 /** Returns `namespace` followed by `name`. Throws unless `name` is non-empty text and `namespace` is text. */
 export function checkWaitQueueName(kind: WaitQueueKind, name: string, namespace = ''): string {
   if (typeof name !== 'string' || name === '' || LONE_SURROGATE.test(name)) {
-    throw new QuorateError('INVALID_ARGUMENT', `${kind} name must be a non-empty string`);
+    throw invalidArgumentError(`${kind} name must be a non-empty string`);
   }
   if (!LONE_SURROGATE.test(namespace)) return namespace + name;
-  throw new QuorateError('INVALID_ARGUMENT', `${kind} "${name}" requires a UTF-8 namespace prefix`);
+  throw invalidArgumentError(`${kind} "${name}" requires a UTF-8 namespace prefix`);
 }
 
 /** Returns the kind and the name of the wait queue that a key or prefix belongs to; null for any other key. */

@@ -6,7 +6,6 @@ import type { Principal } from '../../kv/contract/principal.ts';
 import type { Entry } from '../../raft/contract/entry.ts';
 import type { AppendRejected, AppendResponse, Message } from '../../raft/contract/message.ts';
 import type { ClusterTimeReading, LogOutline, LogPosition, TermRun } from '../../raft/contract/types.ts';
-import { MAX_INITIAL_RULES_BYTES } from '../defaults.ts';
 import { isPrincipal } from '../names/principals.ts';
 import type { EncodedRequest } from '../log/envelope.ts';
 import { decodeEntries, encodeEntries } from '../log/entry-codec.ts';
@@ -45,6 +44,7 @@ import {
 } from '../frames/shape.ts';
 import type { Shape } from '../frames/shape.ts';
 import { count, errorCode, name, outcome, freeText, principal as principalShape } from './shared-shapes.ts';
+import { MAX_INITIAL_RULES_BYTES } from '../node-defaults.ts';
 
 const PIECE_TAG = 30;
 

@@ -1,5 +1,5 @@
 import type { ReadLevel, RequestedReadLevel } from './client-protocol.ts';
-import { QuorateError } from '../errors.ts';
+import { invalidArgumentError } from '../errors.ts';
 
 /** Upper limit for `maxStalenessMs`, because the protocol sends it as a signed 32-bit number. */
 const MAX_STALENESS_MS = 2 ** 31 - 1;
@@ -33,8 +33,4 @@ export function parseReadLevel(level: unknown = 'linearizable', maxStalenessMs?:
   throw invalidArgumentError(
     `maxStalenessMs must be an integer from 1 to ${MAX_STALENESS_MS}, not ${String(maxStalenessMs)}`,
   );
-}
-
-function invalidArgumentError(message: string): QuorateError {
-  return new QuorateError('INVALID_ARGUMENT', message);
 }

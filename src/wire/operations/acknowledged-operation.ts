@@ -14,7 +14,7 @@ import { allocate } from '../bytes/allocate.ts';
 import { ByteReader } from '../bytes/byte-reader.ts';
 import type { Decoded, OperationLimits } from './decode-result.ts';
 import { decodeFailure } from './decode-result.ts';
-import { QuorateError } from '../errors.ts';
+import { invalidArgumentError } from '../errors.ts';
 import { ACKNOWLEDGED_FORMAT as FORMAT, ACKNOWLEDGEMENT_BYTES as HEADER_BYTES } from './header.ts';
 import { readOperation } from './operation-codec.ts';
 
@@ -26,8 +26,7 @@ const MAX_ACK_DISTANCE = 0xffff;
  */
 export function prependSessionAck(ackDistance: number, operation: Uint8Array): Uint8Array {
   if (!Number.isInteger(ackDistance) || ackDistance < 1 || ackDistance > MAX_ACK_DISTANCE) {
-    throw new QuorateError(
-      'INVALID_ARGUMENT',
+    throw invalidArgumentError(
       `acknowledged sequence offset must be from 1 to ${MAX_ACK_DISTANCE}, not ${ackDistance}`,
     );
   }

@@ -15,7 +15,7 @@
 import { type Operation, OPS, type PutOperation, SPECS } from '../../ops/index.ts';
 import { ByteReader } from '../bytes/byte-reader.ts';
 import { ByteWriter } from '../bytes/byte-writer.ts';
-import { QuorateError } from '../errors.ts';
+import { invalidArgumentError } from '../errors.ts';
 import { MAX_CONDITIONS, decodeConditions, writeCondition } from './condition-codec.ts';
 import { checkKeyLength, checkValueSize, decodeFailure } from './decode-result.ts';
 import type { Decoded, OperationLimits } from './decode-result.ts';
@@ -57,7 +57,7 @@ export function encodeOperation(operation: Operation): Uint8Array {
 function writeOperation(writer: ByteWriter, operation: Operation): void {
   const conditions = 'conditions' in operation ? operation.conditions : [];
   if (conditions.length > MAX_CONDITIONS) {
-    throw new QuorateError('INVALID_ARGUMENT', `a write can have at most ${MAX_CONDITIONS} conditions`);
+    throw invalidArgumentError(`a write can have at most ${MAX_CONDITIONS} conditions`);
   }
   const start = writer.length;
   writeHeader(writer, operation, conditions.length);

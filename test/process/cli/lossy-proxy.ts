@@ -9,10 +9,10 @@ import {
 import { connect, createServer, type Socket } from 'node:net';
 import { WebSocket, WebSocketServer } from 'ws';
 
-import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
 import { decodeClientFrame, decodeServerFrame } from '../../../src/wire/messages/client-codec.ts';
 import { parseEndpoint } from '../../../src/wire/names/endpoints.ts';
 import { decodeOperation } from '../../../src/wire/operations/operation-codec.ts';
+import { DEFAULT_LIMITS } from '../../../src/wire/node-defaults.ts';
 
 /** Decides whether the response to a change is lost. `kind` is its path or its operation. */
 export type Loses = (kind: string) => boolean;

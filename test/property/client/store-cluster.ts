@@ -7,7 +7,6 @@ import type {
   ServerMessage,
   Topology,
 } from '../../../src/wire/messages/client-protocol.ts';
-import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
 import type { ErrorCode } from '../../../src/wire/errors.ts';
 import { decodeEnvelope, encodeEnvelope } from '../../../src/wire/log/envelope.ts';
 import { isSheddable } from '../../../src/wire/operations/write-priority.ts';
@@ -15,6 +14,7 @@ import { readLevelName } from '../../../src/wire/messages/read-level.ts';
 import type { EventQueue } from '../raft/event-queue.ts';
 import type { Random } from '../raft/random.ts';
 import { STATE_LIMITS } from '../../../src/kv/cost/limits.ts';
+import { DEFAULT_LIMITS } from '../../../src/wire/node-defaults.ts';
 
 type Write = Extract<ClientMessage, { type: 'write' }>;
 

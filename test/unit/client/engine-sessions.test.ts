@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import type { OperationResponse, ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
 import { decodeOperationWithAck } from '../../../src/wire/operations/acknowledged-operation.ts';
-import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { SESSION_RETRY_MS, MAX_WINDOW } from '../../../src/client/engine/rules/timeouts-and-limits.ts';
 import { resolvePayload } from '../../../src/client/engine/rules/request-payload.ts';
 import { EngineBench, newLeader, READ } from './engine-fixture.ts';
 import { LIMITS } from './scripted-node.ts';
+import { DEFAULT_LIMITS } from '../../../src/wire/node-defaults.ts';
 
 function incrementOf(key: number) {
   return {

@@ -6,7 +6,6 @@ import { checkQuery, checkWriteRequest } from '../../../src/server/access/author
 import { Watches } from '../../../src/server/loop/watches/watches.ts';
 import { toInternalRequest } from '../../../src/server/loop/writes/write-batches.ts';
 import type { ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
-import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
 import { decodeEnvelope, encodeEnvelope, type EncodedRequest } from '../../../src/wire/log/envelope.ts';
 import { decodeOperationWithAck } from '../../../src/wire/operations/acknowledged-operation.ts';
 import { readLevelName } from '../../../src/wire/messages/read-level.ts';
@@ -16,6 +15,7 @@ import { NEVER_FULL } from '../../support/client-memory.ts';
 import { newScheduler } from '../../support/scheduler.ts';
 import { serveWatches } from '../server/loop/watches/watcher.ts';
 import { TimerQueue } from '../../../src/server/scheduling/timer-queue.ts';
+import { DEFAULT_LIMITS } from '../../../src/wire/node-defaults.ts';
 
 /**
  * One node with the real state machine and real watches, but without a cluster. Pages are small, and its time advances

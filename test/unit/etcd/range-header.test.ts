@@ -6,10 +6,10 @@ import { LeaderPresence } from '../../../src/etcd/contract/leader-presence.ts';
 import { NodeLink } from '../../../src/etcd/link/node-link.ts';
 import { toList } from '../../../src/etcd/protobuf/streamed.ts';
 import { RangeRequest } from '../../../src/etcd/schema/kv.ts';
-import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
 import { clientPort } from '../../support/client-port.ts';
 import { machineClient } from '../../support/machine-client.ts';
 import { put, Store } from '../kv/store.ts';
+import { DEFAULT_LIMITS } from '../../../src/wire/node-defaults.ts';
 
 function unused(): never {
   return expect.unreachable();

@@ -10,8 +10,8 @@ import { LeaderPresence } from '../../../src/etcd/contract/leader-presence.ts';
 import { NodeLink } from '../../../src/etcd/link/node-link.ts';
 import { WatchRequest } from '../../../src/etcd/schema/watch.ts';
 import { Deferred } from '../../../src/server/runtime/host/deferred.ts';
-import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
 import { clientPort } from '../../support/client-port.ts';
+import { DEFAULT_LIMITS } from '../../../src/wire/node-defaults.ts';
 
 async function* requestAndFailure(): AsyncGenerator<WatchRequest> {
   for (let count = 0; count < 20; count += 1)

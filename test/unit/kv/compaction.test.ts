@@ -2,8 +2,8 @@ import { expect, test } from 'vitest';
 
 import { dueCompactRevision } from '../../../src/kv/index.ts';
 import { RevisionTimes } from '../../../src/kv/history/revision-times.ts';
-import { DEFAULT_HISTORY } from '../../../src/wire/defaults.ts';
 import { compact, put, Store } from './store.ts';
+import { DEFAULT_HISTORY } from '../../../src/wire/node-defaults.ts';
 
 /** One put per second: second s creates revision s + 2. */
 function afterSeconds(seconds: number): Store {

@@ -7,7 +7,7 @@ import { checkImport } from '../../../src/server/loop/watches/rejections.ts';
 import { errorFromFailure } from '../../../src/wire/failure-to-error.ts';
 import { ALL, bytes, put, Store } from './store.ts';
 import { decodeOperation, encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
-import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
+import { DEFAULT_LIMITS } from '../../../src/wire/node-defaults.ts';
 
 const NO_CHANGES = { ifRevision: 0, changes: [] };
 

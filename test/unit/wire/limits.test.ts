@@ -9,7 +9,6 @@ import { userPrincipal } from '../../../src/wire/names/principals.ts';
 import {
   MAX_CLIENT_FRAME_ELEMENTS,
   maxClientFrameBytes,
-  DEFAULT_LIMITS,
   maxPeerFrameBytes,
   MAX_SERVER_FRAME_BYTES,
 } from '../../../src/wire/defaults.ts';
@@ -19,6 +18,7 @@ import { decodePeerFrame, encodePeerMessages } from '../../../src/wire/messages/
 import { prefixRange } from '../../../src/wire/keys/ranges.ts';
 import { negotiateVersion } from '../../../src/wire/versions.ts';
 import { CLIENT_MESSAGES, RAFT_MESSAGES } from './samples.ts';
+import { DEFAULT_LIMITS } from '../../../src/wire/node-defaults.ts';
 
 const MIB = 1024 * 1024;
 const key = new Uint8Array(4_096).fill(0x6b);

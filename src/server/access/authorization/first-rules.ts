@@ -3,9 +3,9 @@ import { encodeChanges } from '../../../kv/access/change-codec.ts';
 import { applyChanges } from '../../../kv/access/rules-draft.ts';
 import { diffRules } from '../../../kv/access/difference.ts';
 import { NO_RULES } from '../../../kv/access/rules.ts';
-import { MAX_INITIAL_RULES_BYTES } from '../../../wire/defaults.ts';
 import { errorWithHint, QuorateError } from '../../../wire/errors.ts';
 import { parseRulesFile, rulesFromFile } from './rules-parser.ts';
+import { MAX_INITIAL_RULES_BYTES } from '../../../wire/node-defaults.ts';
 
 /**
  * Returns the text of a rules file as `Genesis.firstRules`. Throws CONFIG_INVALID for an error in the text, and

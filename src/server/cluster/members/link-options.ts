@@ -1,12 +1,13 @@
 /** Builds the options for peer connections, including the identity that this node sends in the handshake. */
 import type { IdentityRecord } from '../../../storage/index.ts';
 import type { PeerIdentity, PeerLinksOptions } from '../../../transport/index.ts';
-import { DEFAULT_HISTORY, maxPeerFrameBytes } from '../../../wire/defaults.ts';
+import { maxPeerFrameBytes } from '../../../wire/defaults.ts';
 import { formatEndpoint } from '../../../wire/names/endpoints.ts';
 import { FEATURE_LEVELS } from '../../../wire/versions.ts';
 import { historyBytesFor } from '../../config/memory-limits.ts';
 import type { NodeSettings } from '../../config/settings.ts';
 import { type NodeHost, randomUint32 } from '../../runtime/host/node-host.ts';
+import { DEFAULT_HISTORY } from '../../../wire/node-defaults.ts';
 
 const MAX_SHOWN_LENGTH = 200;
 

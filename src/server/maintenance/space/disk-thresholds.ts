@@ -9,7 +9,7 @@
  *
  * The thresholds for entering and leaving a state differ (hysteresis), so that the state does not flip every second.
  */
-import { LOW_SPACE_CLEAR_FACTOR } from '../../../wire/defaults.ts';
+import { LOW_SPACE_CLEAR_FACTOR } from '../../../wire/node-defaults.ts';
 
 const START_SHARE = 1 / 4;
 const STOP_SHARE = 1 / 8;

@@ -25,7 +25,6 @@ import type {
   TxnOperation,
   TxnStep,
 } from '../../../kv/contract/operation-and-query-types.ts';
-import { DEFAULT_LIMITS } from '../../../wire/defaults.ts';
 import { type ErrorCode, type Outcome, QuorateError } from '../../../wire/errors.ts';
 import { isReadOnly } from '../../../wire/operations/txn-check.ts';
 import type { WorkloadRequest } from '../requests/operations.ts';
@@ -36,6 +35,7 @@ import {
   toReadResponse,
   toWriteResponse,
 } from './protocol.ts';
+import { DEFAULT_LIMITS } from '../../../wire/node-defaults.ts';
 
 type Encoding = 'grpc' | 'json';
 

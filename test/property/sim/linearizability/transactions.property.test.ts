@@ -24,8 +24,8 @@ import { RandomSource } from '../../../../src/sim/kernel/random.ts';
 import { ClientObservedState } from '../../../../src/sim/workload/requests/client-observed-state.ts';
 import { generateOperation } from '../../../../src/sim/workload/requests/operations.ts';
 import { decodeEnvelope, encodeEnvelope } from '../../../../src/wire/log/envelope.ts';
-import { DEFAULT_LIMITS } from '../../../../src/wire/defaults.ts';
 import { readLevelName } from '../../../../src/wire/messages/read-level.ts';
+import { DEFAULT_LIMITS } from '../../../../src/wire/node-defaults.ts';
 
 interface Recorded {
   readonly history: readonly ClientOperation[];

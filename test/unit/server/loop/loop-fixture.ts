@@ -19,7 +19,6 @@ import type {
   Operation,
   ServerMessage,
 } from '../../../../src/wire/messages/client-protocol.ts';
-import { DEFAULT_LIMITS } from '../../../../src/wire/defaults.ts';
 import { encodeOperation } from '../../../../src/wire/operations/operation-codec.ts';
 import type { PeerMessage } from '../../../../src/wire/messages/peer-protocol.ts';
 import { INITIAL_FEATURE_LEVEL } from '../../../../src/wire/versions.ts';
@@ -30,6 +29,7 @@ import { newScheduler, stepBudgets } from '../../../support/scheduler.ts';
 import type { LaneBudget } from '../../../../src/server/scheduling/lane.ts';
 import { TURN } from '../../../../src/server/scheduling/scheduler.ts';
 import { MIN_STEP_US } from '../../../../src/kv/cost/meter.ts';
+import { DEFAULT_LIMITS } from '../../../../src/wire/node-defaults.ts';
 
 export const N1: MemberId = asMemberId('n1');
 export const N2: MemberId = asMemberId('n2');

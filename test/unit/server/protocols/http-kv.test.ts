@@ -7,11 +7,11 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { createStateMachine } from '../../../../src/kv/index.ts';
 import { serveHttp } from '../../../../src/server/protocols/http/routes.ts';
 import { toInternalRequest } from '../../../../src/server/loop/writes/write-batches.ts';
-import { DEFAULT_LIMITS } from '../../../../src/wire/defaults.ts';
 import { decodeEnvelope, encodeEnvelope } from '../../../../src/wire/log/envelope.ts';
 import { decodeOperation, encodeOperation } from '../../../../src/wire/operations/operation-codec.ts';
 import { machineClient } from '../../../support/machine-client.ts';
 import { httpParts, nodeAdmin } from '../../../support/node-admin.ts';
+import { DEFAULT_LIMITS } from '../../../../src/wire/node-defaults.ts';
 
 const machine = createStateMachine();
 const PAGE = { maxPageRecords: 2, maxPageBytes: 1_000 };

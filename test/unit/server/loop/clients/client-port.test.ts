@@ -9,11 +9,11 @@ import { interruptionError } from '../../../../../src/server/node/node-errors.ts
 import type { FrameSocket } from '../../../../../src/transport/index.ts';
 import { decodeServerFrame, encodeClientMessages } from '../../../../../src/wire/messages/client-codec.ts';
 import type { ClientMessage, ReceivedMessage } from '../../../../../src/wire/messages/client-protocol.ts';
-import { DEFAULT_LIMITS } from '../../../../../src/wire/defaults.ts';
 import { clientMemory } from '../../../../support/client-memory.ts';
 import { newScheduler } from '../../../../support/scheduler.ts';
 import { stoppedClock } from '../../../../support/stopped-clock.ts';
 import { QuorateError } from '../../../../../src/wire/errors.ts';
+import { DEFAULT_LIMITS } from '../../../../../src/wire/node-defaults.ts';
 
 const MIB = 1024 * 1024;
 

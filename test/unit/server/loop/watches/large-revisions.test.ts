@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest';
 import type { Operation } from '../../../../../src/kv/index.ts';
-import { DEFAULT_LIMITS } from '../../../../../src/wire/defaults.ts';
 import { TURN } from '../../../../../src/server/scheduling/scheduler.ts';
 import {
   MAX_SYNCED_CHANGES,
@@ -10,6 +9,7 @@ import {
 import { readHistoryChunk } from '../../../../../src/server/loop/watches/watch-groups.ts';
 import { ALL, between, compact, one, put, remove } from '../../../kv/store.ts';
 import { WatchFixture } from './watcher.ts';
+import { DEFAULT_LIMITS } from '../../../../../src/wire/node-defaults.ts';
 
 const KEYS = 30_000;
 

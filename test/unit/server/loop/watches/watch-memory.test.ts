@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { Principal } from '../../../../../src/kv/contract/principal.ts';
 import { rangeBytesOf, WatchMemory } from '../../../../../src/server/loop/watches/watch-memory.ts';
-import { DEFAULT_LIMITS } from '../../../../../src/wire/defaults.ts';
+import { DEFAULT_LIMITS } from '../../../../../src/wire/node-defaults.ts';
 
 const range = { start: new Uint8Array(4_000), end: new Uint8Array(0) };
 

@@ -5,13 +5,13 @@ import { asMemberId } from '../../../../../src/wire/names/member-id.ts';
 import type { NodeLimits } from '../../../../../src/server/config/settings.ts';
 import { Watches } from '../../../../../src/server/loop/watches/watches.ts';
 import type { ClientMessage, ServerMessage } from '../../../../../src/wire/messages/client-protocol.ts';
-import { DEFAULT_LIMITS } from '../../../../../src/wire/defaults.ts';
 import { decodeWatchEvents } from '../../../../../src/wire/messages/watch-events.ts';
 import { ALL, Store, text } from '../../../kv/store.ts';
 import { NEVER_FULL } from '../../../../support/client-memory.ts';
 import { newScheduler } from '../../../../support/scheduler.ts';
 import type { Scheduler, SchedulerOptions } from '../../../../../src/server/scheduling/scheduler.ts';
 import { TimerQueue } from '../../../../../src/server/scheduling/timer-queue.ts';
+import { DEFAULT_LIMITS } from '../../../../../src/wire/node-defaults.ts';
 
 type WatchMessage = Extract<ClientMessage, { type: 'watch' }>;
 type Told = Extract<ServerMessage, { type: 'events' | 'progress' | 'failed' }>;

@@ -1,5 +1,4 @@
 import { describe, expect, test } from 'vitest';
-import { DEFAULT_LIMITS } from '../../../../../src/wire/defaults.ts';
 import type { Operation } from '../../../../../src/kv/contract/operation-and-query-types.ts';
 import type { MemberId } from '../../../../../src/raft/contract/types.ts';
 import { asMemberId } from '../../../../../src/wire/names/member-id.ts';
@@ -11,6 +10,7 @@ import type { ClientMessage } from '../../../../../src/wire/messages/client-prot
 import { encodeOperation } from '../../../../../src/wire/operations/operation-codec.ts';
 import { OPERATIONS } from '../../../wire/samples.ts';
 import { Fixture, get, increment, N1, N2 } from '../../loop/loop-fixture.ts';
+import { DEFAULT_LIMITS } from '../../../../../src/wire/node-defaults.ts';
 
 const N3 = asMemberId('n3');
 const VOTERS = ['n1', 'n2', 'n3'];
