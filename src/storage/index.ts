@@ -1,4 +1,4 @@
-export { DataDirectory, type DataDirectoryOptions, openDataDirectory } from './data-directory.ts';
+export { DataDirectory, openDataDirectory } from './data-directory.ts';
 export { takeUpToBytes } from './contract/take-up-to-bytes.ts';
 export type { ForkPoint, IdentityRecord, SurvivorRecord } from './directory/identity.ts';
 export type {
@@ -16,7 +16,7 @@ export type {
 } from './contract/interfaces.ts';
 export { ACCESS_FILE, type AccessRecord, decodeAccessRecord, logIdOf } from './directory/access-file.ts';
 export { LOCAL_DISK, readAccessFile } from './disk/local-disk.ts';
-export { type OpenLogOptions, openLog } from './log/log-opening.ts';
+export { openLog } from './log/log-opening.ts';
 export {
   type IncomingSnapshot,
   SNAPSHOT_CHUNK_BYTES,
@@ -40,5 +40,4 @@ export { isOutOfDescriptors } from './disk/descriptor-retry.ts';
 export { recordNodeStart, type Run } from './disk/runs-file.ts';
 export { ScratchFile } from './disk/scratch-file.ts';
 export type { PeerWriteCounts } from './directory/peer-write-counts.ts';
-export type { Schedule } from './log/watermark.ts';
 export { FILE_READ_AHEAD_COUNT, readAhead } from './contract/read-ahead.ts';

@@ -8,9 +8,8 @@
  */
 import type { Bytes } from '../../kv/contract/operation-and-query-types.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import type { PartialMessage, MessageOf } from '../protobuf/message.ts';
+import type { PartialMessage } from '../protobuf/message.ts';
 import { toList } from '../protobuf/streamed.ts';
-import type { KeyValue } from '../schema/kv.ts';
 import { RangeRequest, type RangeResponse } from '../schema/kv.ts';
 import type { CallContext } from '../contract/call-context.ts';
 import { EtcdError, etcdError, GRPC } from '../contract/etcd-errors.ts';
@@ -31,8 +30,6 @@ export interface Waiter {
   readonly rev: number;
   readonly lease: bigint;
 }
-
-export type KeyValueDraft = PartialMessage<MessageOf<typeof KeyValue>>;
 
 /**
  * Joins the wait queue of a lock or election by creating a key for the lease. If that key already exists, returns its

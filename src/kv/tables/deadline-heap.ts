@@ -18,10 +18,6 @@ export class DeadlineHeap {
   #heap: DeadlineEntry[] = [];
   readonly #deadlineOf = new IdMap<bigint, number>();
 
-  get size(): number {
-    return this.#deadlineOf.size;
-  }
-
   /** A time before which no deadline passes; Infinity if there is none. It may be that of a stale entry. */
   get earliestMs(): number {
     return this.#heap[0]?.deadlineMs ?? Number.POSITIVE_INFINITY;

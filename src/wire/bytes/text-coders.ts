@@ -4,8 +4,6 @@
  */
 interface Encoder {
   encode(text: string): Uint8Array<ArrayBuffer>;
-  /** Writes the text to the beginning of `target`, which must have room for it. */
-  encodeInto(text: string, target: Uint8Array): unknown;
 }
 
 interface Decoder {
@@ -17,9 +15,7 @@ const REPLACEMENT = '\uFFFD';
 const SEQUENCE = /%[cd].%[89ab].|%e.(?:%[89ab].){2}|%f.(?:%[89ab].){3}|%../gu;
 const needsFallback = typeof TextDecoder === 'undefined';
 
-export const encoder: Encoder = needsFallback
-  ? { encode: encodeFallback, encodeInto: (text, target) => target.set(encodeFallback(text)) }
-  : new TextEncoder();
+export const encoder: Encoder = needsFallback ? { encode: encodeFallback } : new TextEncoder();
 
 /** A UTF-8 decoder that throws for invalid bytes. It does not strip a leading byte order mark. */
 export const strictDecoder: Decoder = needsFallback

@@ -20,7 +20,7 @@ import type { Principal, PrincipalWeights } from '../../kv/contract/principal.ts
 import { decodeOperationWithAck } from '../operations/acknowledged-operation.ts';
 import { isPrincipal } from '../names/principals.ts';
 import { getUint53, setUint53 } from '../bytes/uint53.ts';
-import { readUtf8, writeUtf8 } from '../bytes/utf8.ts';
+import { readUtf8, writeAscii } from '../bytes/utf8.ts';
 import type { CommittedRequest } from '../../kv/contract/request.ts';
 
 export interface Envelope {
@@ -102,7 +102,7 @@ export function encodeEnvelope(
     view.setUint16(at, text.length);
     view.setUint16(at + 2, weights?.get(principal) ?? 1);
     at += PRINCIPAL_HEADER_BYTES;
-    writeUtf8(target, at, text, text.length);
+    writeAscii(target, at, text);
     at += text.length;
   }
   let ordinal = 0;

@@ -29,7 +29,6 @@ export type {
   Operation,
   FencedPrefixWithCreator,
   Query,
-  QueryResult,
   OperationResponse,
   Revision,
   RevisionFilter,

@@ -2,7 +2,7 @@
 import type { Membership, Placement, ZoneCount } from '../../raft/contract/membership.ts';
 import type { MemberId } from '../../raft/contract/types.ts';
 
-export type { Placement, ZoneCount };
+export type { Placement };
 
 /** The time after which a replica takes the vote of a silent voter, unless the placement says otherwise. */
 export const DEFAULT_REPLACE_AFTER_MS = 30_000;

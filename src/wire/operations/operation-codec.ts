@@ -26,8 +26,6 @@ import { decodeTxn } from './txn-codec.ts';
 import { TxnDecodeBudget } from './txn-decode-budget.ts';
 import { isBytes } from '../bytes/is-bytes.ts';
 
-export type { Decoded, OperationLimits } from './decode-result.ts';
-
 /** The length prefixes of a key and a value. */
 const PUT_LENGTHS_BYTES = 6;
 /** The initial space for an operation apart from its keys and values. The buffer grows if that is too little. */

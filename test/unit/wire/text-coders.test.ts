@@ -31,9 +31,6 @@ test('without the text functions of the platform, text is encoded as the same by
       const written = isCut ? text.slice(1) : text;
       const bytes = new TextEncoder().encode(written);
       expect(plain.encoder.encode(written)).toEqual(bytes);
-      const target = new Uint8Array(bytes.length);
-      plain.encoder.encodeInto(written, target);
-      expect(target).toEqual(bytes);
       expect(plain.lenientDecoder.decode(bytes)).toBe(strict.decode(bytes));
     }),
   );
