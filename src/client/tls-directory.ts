@@ -3,7 +3,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { TLS_FILES } from '../wire/defaults.ts';
 import { QuorateError } from '../wire/errors.ts';
-import { isError, messageOf } from '../wire/thrown.ts';
+import { messageOf, errorCodeOf } from '../wire/thrown.ts';
 import type { TlsOptions } from './arguments/options.ts';
 import { decodePemFile } from '../wire/bytes/text-file.ts';
 
@@ -27,7 +27,7 @@ function readOptionalFile(dir: string, name: string): string | undefined {
   try {
     return decodePemFile(readFileSync(path.join(dir, name)));
   } catch (cause) {
-    if (isError(cause) && 'code' in cause && cause.code === 'ENOENT') return undefined;
+    if (errorCodeOf(cause) === 'ENOENT') return undefined;
     const why = messageOf(cause);
     throw new QuorateError('INVALID_ARGUMENT', `failed to read TLS certificates: ${why}`, { cause });
   }

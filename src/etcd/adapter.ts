@@ -32,6 +32,7 @@ import { ActiveCall } from './active-call.ts';
 import { isUnauthenticatedWatch, rejectWatches } from './rejected-watch.ts';
 import { CallCounter, type CallCounterDeps } from './call-counter.ts';
 import type { IdentifyCaller, EtcdAdapterDeps, CallerIdentity } from './contract/node.ts';
+import { totalLength } from './protobuf/streamed.ts';
 
 /**
  * The HTTP/2 flow-control window, which is large enough for a put of the largest value. With the default of 64 KiB,
@@ -138,7 +139,7 @@ export class EtcdAdapter {
       session.on(
         'stream',
         (stream: ServerHttp2Stream, headers: IncomingHttpHeaders, _flags: number, rawHeaders: string[]) => {
-          if (streams.add(stream)) this.#onStream(stream, headers, headerBytesOf(rawHeaders), served);
+          if (streams.add(stream)) this.#onStream(stream, headers, totalLength(rawHeaders), served);
         },
       );
       session.setTimeout(RESPONSE_TIMEOUT_MS, () => {
@@ -175,7 +176,7 @@ export class EtcdAdapter {
     if (socket.destroyed) return;
     const isAnonymous = this.#node.needsCredentials && ANONYMOUS_GATEWAY_PATHS.includes(path);
     const account = this.#host.openAccount(isAnonymous ? null : sender.principal, () => socket.destroy());
-    const callBytes = CALL_OVERHEAD_BYTES + headerBytesOf(request.rawHeaders);
+    const callBytes = CALL_OVERHEAD_BYTES + totalLength(request.rawHeaders);
     account.setHeldBytes(callBytes);
     const countEnd = this.#counter.countJsonCall(method);
     void serveJson(request, response, method, this.#createCall(response, socket, sender, headers), {
@@ -278,10 +279,6 @@ export class EtcdAdapter {
  */
 function isFromWebPage(headers: IncomingHttpHeaders): boolean {
   return headers['origin'] !== undefined && headers[ADMIN_REQUEST_HEADER] === undefined;
-}
-
-function headerBytesOf(rawHeaders: readonly string[]): number {
-  return rawHeaders.reduce((bytes, { length }) => bytes + length, 0);
 }
 
 async function waitForClose(socket: Socket): Promise<void> {

@@ -2,7 +2,7 @@ import type { RevisionPeriod } from './history/revision-times.ts';
 import type { OperationOf } from '../ops/index.ts';
 import type { AccessState } from './access/access-state.ts';
 import { runRead } from './records/reads.ts';
-import { invariant } from './contract/assert.ts';
+import { invariant } from '../base/assert.ts';
 import type { ImportProgress } from './contract/state-row.ts';
 import { CopyOnWriteCapture, type StateCapture } from './state/capture.ts';
 import type { RecordOrder } from './state/captured-history.ts';

@@ -5,7 +5,7 @@
  * A snapshot does not record when each revision was created (`RevisionTimes`). So a leader that started from a snapshot
  * does not know the age of its history, and may keep that history for up to one extra retention period.
  */
-import { invariant, unreachable } from './contract/assert.ts';
+import { invariant, unreachable } from '../base/assert.ts';
 import { ALL_IN_MEMORY, type MemoryOptions } from './rows/memory-options.ts';
 import { IdMap } from './tables/id-map.ts';
 import { keyToLatin1 } from './tables/key-text.ts';

@@ -1,4 +1,4 @@
-import { unreachable } from './contract/assert.ts';
+import { unreachable } from '../base/assert.ts';
 import type { Entry } from './contract/entry.ts';
 import type { LeadershipStatus, RaftResult, LogWrite } from './contract/io.ts';
 import type { Message } from './contract/message.ts';

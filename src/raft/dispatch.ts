@@ -1,5 +1,5 @@
 import type { Millis } from '../base/clock.ts';
-import { unreachable } from './contract/assert.ts';
+import { unreachable } from '../base/assert.ts';
 import type { Role } from './contract/io.ts';
 import type { Append, Message, PullResponse } from './contract/message.ts';
 import type { LogPosition, MemberId } from './contract/types.ts';

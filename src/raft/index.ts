@@ -1,5 +1,5 @@
 /** The public names of this directory. */
-export { InvariantError } from './contract/assert.ts';
+export { InvariantError } from '../base/assert.ts';
 export {
   describeEntry,
   describeLeadership,

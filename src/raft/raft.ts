@@ -1,7 +1,7 @@
 import type { Millis } from '../base/clock.ts';
 import type { Membership, MembershipAt } from './contract/membership.ts';
 import { hasEntriesToApply, takeEntriesToApply, onEntriesFetchedForApply } from './replication/apply.ts';
-import { invariant, unreachable } from './contract/assert.ts';
+import { invariant, unreachable } from '../base/assert.ts';
 import { startElectionTimer } from './elections/campaign-timer.ts';
 import type { RaftState } from './state/raft-state.ts';
 import { dispatchMessage } from './dispatch.ts';

@@ -28,7 +28,6 @@ import {
   hasSnapshots,
   classifyDataDirectory,
   DELETED_DIRECTORY,
-  errorCodeOf,
   findClusterEvidence,
   LOG_DIRECTORY,
 } from './directory/directory-inspection.ts';
@@ -73,6 +72,7 @@ import { initialWatermarkFile, WATERMARK_FILE } from './log/watermark-slots.ts';
 import type { Schedule } from './log/watermark.ts';
 import { SNAPSHOT_CHUNK_BYTES, type SnapshotManifest, type SnapshotStore } from './snapshots/interfaces.ts';
 import { SnapshotFiles } from './snapshots/snapshot-files.ts';
+import { errorCodeOf } from '../wire/thrown.ts';
 
 /** How often a node that keeps a lost directory looks whether an operator has removed it. */
 const RETAINED_DIRECTORY_POLL_MS = 500;

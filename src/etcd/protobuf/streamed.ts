@@ -63,7 +63,7 @@ export function isInMemory(part: EncodedPart): part is Uint8Array {
   return isBytes(part);
 }
 
-export function totalLength(parts: readonly Uint8Array[]): number {
+export function totalLength(parts: readonly (Uint8Array | string)[]): number {
   return parts.reduce((sum, { length }) => sum + length, 0);
 }
 

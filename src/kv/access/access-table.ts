@@ -1,6 +1,6 @@
 /** Holds the current version of the rules, and executes `accessChange`. */
 import type { HandlerResult, OperationOf } from '../../ops/index.ts';
-import { invariant } from '../contract/assert.ts';
+import { invariant } from '../../base/assert.ts';
 import type { TableRows } from '../contract/state-row.ts';
 import { SetDigest } from '../digest/set-digest.ts';
 import { hashAccess } from '../digest/state-hash.ts';

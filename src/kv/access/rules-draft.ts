@@ -2,7 +2,7 @@
  * Applies changes to a version of the rules. The new version shares everything else with the old one, so a change
  * costs what it adds and removes, however large the rules are.
  */
-import { invariant, unreachable } from '../contract/assert.ts';
+import { invariant, unreachable } from '../../base/assert.ts';
 import type { AccessChange, ChangeRejection, ChangeRejectionReason } from './changes.ts';
 import { tokenIdOf } from './credentials.ts';
 import { diffRules } from './difference.ts';

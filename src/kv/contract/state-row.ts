@@ -46,16 +46,7 @@ export interface ImportProgress {
  * `wire`.
  */
 export interface TableRows {
-  readonly leases: {
-    readonly type: 'lease';
-    readonly id: bigint;
-    readonly ttlMs: number;
-    readonly deadlineMs: number;
-    /** True if the lease comes from a backup. It cannot be renewed, and no key can be attached to it. */
-    readonly isInherited: boolean;
-    readonly isShared: boolean;
-    readonly principal: Principal;
-  };
+  readonly leases: { readonly type: 'lease'; readonly principal: Principal } & LeaseFields;
   /** Missing while the limit is the default. */
   readonly leaseLimit: { readonly type: 'leaseLimit'; readonly maxLeases: number };
   readonly sessions: SessionRow | StoredResponseRow;
@@ -88,13 +79,29 @@ export interface TableRows {
   readonly history: PutRow | DeleteRow;
 }
 
-interface SessionRow {
-  readonly type: 'session';
+/** The fields of a lease that are stored, hashed and written to snapshots. */
+export interface LeaseFields {
+  readonly id: bigint;
+  readonly ttlMs: number;
+  readonly deadlineMs: number;
+  /** True if the lease comes from a backup. It cannot be renewed, and no key can be attached to it. */
+  readonly isInherited: boolean;
+  /** True if the permissions to its keys decide who may use the lease (lease-permissions.ts). */
+  readonly isShared: boolean;
+}
+
+/** The fields of a session that are stored, hashed and written to snapshots. */
+export interface SessionScalars {
+  /** The session's secret id, which is known only to the client that opened it (ops/sessions.ts). */
   readonly id: bigint;
   readonly number: bigint;
   readonly ttlMs: number;
   readonly deadlineMs: number;
   readonly acknowledgedThrough: number;
+}
+
+interface SessionRow extends SessionScalars {
+  readonly type: 'session';
   readonly principal: Principal;
 }
 

@@ -3,7 +3,7 @@
  * is a type tag followed by its content; lists and objects begin with their length. Object fields are sorted by name,
  * so that the encoding does not depend on how the object was built.
  */
-import { InvariantError } from '../contract/assert.ts';
+import { InvariantError } from '../../base/assert.ts';
 import type { KvRecord } from '../../ops/records.ts';
 import { isBytes, isRecord } from '../../ops/response-size.ts';
 

@@ -7,7 +7,13 @@ import type { Principal } from '../contract/principal.ts';
 import { type Hash128, Murmur128, writeHash128 } from './murmur128.ts';
 import type { Bytes, KvRecord, Revision } from '../contract/operation-and-query-types.ts';
 import type { CanonicalEncoder } from './canonical-encoder.ts';
-import type { ClusterOrigin, ImportProgress, TableRows } from '../contract/state-row.ts';
+import type {
+  ClusterOrigin,
+  ImportProgress,
+  TableRows,
+  LeaseFields,
+  SessionScalars,
+} from '../contract/state-row.ts';
 
 /**
  * The version of the state digest's format. Increase it with every change to what is hashed. Nodes compare their
@@ -106,9 +112,13 @@ const encoder = new TextEncoder();
 
 /** Returns the hash of a client identity. A table computes it once and reuses it for all rows that the client owns. */
 export function hashPrincipal(principal: Principal): Hash128 {
-  const { buffer, byteOffset, byteLength } = encoder.encode(principal);
+  return hashText(SEEDS.principal, principal);
+}
+
+function hashText(seed: number, text: string): Hash128 {
+  const { buffer, byteOffset, byteLength } = encoder.encode(text);
   const murmur = new Murmur128();
-  murmur.start(SEEDS.principal);
+  murmur.start(seed);
   murmur.absorb(new DataView(buffer), byteOffset, byteLength);
   return murmur;
 }
@@ -174,22 +184,10 @@ function hashNumbersAndBytes(seed: number, numbers: readonly number[], bytes: By
 }
 
 export function hashImport({ phase, id, batchCount, revision }: ImportProgress): Hash128 {
-  const { buffer, byteOffset, byteLength } = encoder.encode(`${phase} ${id} ${batchCount} ${revision}`);
-  const murmur = new Murmur128();
-  murmur.start(SEEDS.import);
-  murmur.absorb(new DataView(buffer), byteOffset, byteLength);
-  return murmur;
+  return hashText(SEEDS.import, `${phase} ${id} ${batchCount} ${revision}`);
 }
 
 const LEASE_BYTES: number = 24 + HASH_BYTES;
-
-export interface LeaseFields {
-  readonly id: bigint;
-  readonly ttlMs: number;
-  readonly deadlineMs: number;
-  readonly isInherited: boolean;
-  readonly isShared: boolean;
-}
 
 export class LeaseHasher {
   readonly #murmur = new Murmur128();
@@ -212,12 +210,7 @@ const SESSION_BYTES: number = 40 + HASH_BYTES;
 /** Size of the session id and sequence number, which are hashed before the bytes of a stored response. */
 const RESPONSE_HEADER_BYTES = 16;
 
-export interface SessionFields {
-  readonly id: bigint;
-  readonly number: bigint;
-  readonly ttlMs: number;
-  readonly deadlineMs: number;
-  readonly acknowledgedThrough: number;
+export interface SessionFields extends SessionScalars {
   readonly owner: { readonly hash: Hash128 };
 }
 

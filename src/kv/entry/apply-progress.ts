@@ -3,7 +3,7 @@
  * subclass `KvState` adds the tables that hold the data.
  */
 import type { Permissions } from '../access/permissions.ts';
-import { invariant } from '../contract/assert.ts';
+import { invariant } from '../../base/assert.ts';
 import type { Principal } from '../contract/principal.ts';
 import type { Revision } from '../contract/operation-and-query-types.ts';
 import type { CommittedRequest } from '../contract/request.ts';

@@ -1,7 +1,7 @@
 /** Holds the records of backups, drills and failovers, and executes `eventLogWrite`. */
 import type { HandlerResult, OperationOf } from '../../ops/index.ts';
 import { EVENT_LOG_KINDS, type EventLogKind } from '../../ops/event-log.ts';
-import { invariant } from '../contract/assert.ts';
+import { invariant } from '../../base/assert.ts';
 import type { TableRows } from '../contract/state-row.ts';
 import { SetDigest } from '../digest/set-digest.ts';
 import { hashEventLogRecord } from '../digest/state-hash.ts';

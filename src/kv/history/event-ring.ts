@@ -12,7 +12,7 @@
  * Events are numbered from 1. A number is reused only after its event was undone. A pointer to a number below `front`
  * refers to an event that was already freed.
  */
-import { invariant } from '../contract/assert.ts';
+import { invariant } from '../../base/assert.ts';
 import {
   distanceToEarlierEvent,
   DIGEST,

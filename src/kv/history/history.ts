@@ -14,7 +14,7 @@
  *
  * The compact revision may be the current revision plus one. Then only the current state can be read.
  */
-import { invariant } from '../contract/assert.ts';
+import { invariant } from '../../base/assert.ts';
 import { type HistoryEventListener, type EventNumber, EventRing } from './event-ring.ts';
 import { KeyHashTable } from '../tables/key-hash-table.ts';
 import { inRange, keyAfter, type TextRange } from '../tables/key-text.ts';

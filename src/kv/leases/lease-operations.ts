@@ -22,6 +22,7 @@ import type { StateWithTables } from '../entry/apply-progress.ts';
 import type { QueryContext } from '../contract/request.ts';
 import { deleteExpiredKeys } from '../queues/ended-keys.ts';
 import type { QueueTables } from '../queues/stored-queue.ts';
+import { failureResponse } from '../contract/failure-response.ts';
 
 /** The part of the state that operations on leases use. */
 type LeaseTableState = StateWithTables<LeaseTables & QueueTables & { readonly leaseLimit: LeaseLimit }>;
@@ -140,10 +141,6 @@ function removeLease(state: LeaseTableState, { id, keys }: StoredLease): number 
   leases.remove(id);
   if (size > 0) deleteExpiredKeys(state, keys.keys(ALL_KEYS, size));
   return size;
-}
-
-function failureResponse(state: LeaseTableState, failure: Failure): FailureResponse {
-  return { type: 'failure', revision: state.revision, failure };
 }
 
 export function inspectLease(

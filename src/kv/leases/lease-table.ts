@@ -2,7 +2,7 @@
  * The table of leases, a part of the replicated state. Each record names its own lease. The set of keys stored with
  * each lease is only a reverse index: `record-table.ts` keeps it up to date, and it is not part of the state's hash.
  */
-import { invariant } from '../contract/assert.ts';
+import { invariant } from '../../base/assert.ts';
 import { PrincipalQuotas, type QuotaUsage } from '../tables/principal-quotas.ts';
 import type { Principal } from '../contract/principal.ts';
 import { type CopyOnWriteRow, CopyOnWriteRows } from '../tables/copy-on-write-rows.ts';
@@ -14,21 +14,14 @@ import { keyWeight, NO_LEASE } from '../../ops/records.ts';
 import type { Hash128 } from '../digest/murmur128.ts';
 import { OrderedIds } from '../tables/ordered-ids.ts';
 import { SetDigest } from '../digest/set-digest.ts';
-import { type LeaseFields, LeaseHasher } from '../digest/state-hash.ts';
-import type { TableRows } from '../contract/state-row.ts';
+import { LeaseHasher } from '../digest/state-hash.ts';
+import type { TableRows, LeaseFields } from '../contract/state-row.ts';
 import { COST_US, type Meter } from '../cost/meter.ts';
 
 /** Stands for an owner that is hidden, or that etcd did not record for an imported lease. No client has this name. */
 export const UNKNOWN_LEASE_OWNER: Principal = 'node';
 
-export interface StoredLease {
-  readonly id: bigint;
-  readonly ttlMs: number;
-  readonly deadlineMs: number;
-  /** True if the lease comes from a backup. It cannot be renewed, and no key can be attached to it. */
-  readonly isInherited: boolean;
-  /** True if the permissions to its keys decide who may use the lease (lease-permissions.ts). */
-  readonly isShared: boolean;
+export interface StoredLease extends LeaseFields {
   /** The identity and quota usage of the client that the lease was granted to. */
   readonly owner: Readonly<QuotaUsage>;
   readonly keys: ReadonlyOrderedKeys;

@@ -6,6 +6,7 @@ import { rangeOf, touchedKeysOf } from '../../ops/touched-keys.ts';
 import type { KvState } from '../state/state.ts';
 import { keyToLatin1, toLatin1Range } from '../tables/key-text.ts';
 import { TXN_PAGE_LIMITS } from './txn.ts';
+import { sumBy } from '../../base/sum.ts';
 
 /** Ranges are no longer counted after this much work. An operation that needs more has many large ranges. */
 const MAX_ESTIMATE_US = 100;
@@ -32,12 +33,12 @@ export function estimateKeyCount(state: KvState, operation: Operation, max: numb
   };
   const ofStep = (step: Operation | TxnStep): number => {
     if (step.type === 'txn') {
-      const compared = sum(step.when.map(({ target }) => ofTarget(target)));
-      return compared + Math.max(sum(step.do.map(ofStep)), sum(step.otherwise.map(ofStep)));
+      const compared = sumBy(step.when, ({ target }) => ofTarget(target));
+      return compared + Math.max(sumBy(step.do, ofStep), sumBy(step.otherwise, ofStep));
     }
     if (step.type === 'delete' && step.target.end !== null) return ofTarget(step.target);
     if (isWrite(step) || step.type === 'get')
-      return sum(touchedKeysOf(step).map((touch) => (touch.does === 'read' ? ofTarget(rangeOf(touch)) : 0)));
+      return sumBy(touchedKeysOf(step), (touch) => (touch.does === 'read' ? ofTarget(rangeOf(touch)) : 0));
     if (step.type === 'queueTake') {
       const jobs = step.ends.length + Math.min(step.maxJobs, MAX_JOBS_PER_TAKE);
       const payloadKeys = Math.ceil(state.largestTakeBytes / PAYLOAD_BYTES_PER_KEY);
@@ -57,8 +58,4 @@ export function estimateReplayKeyCount({ tables }: KvState, session: bigint, seq
   return Math.floor(
     (tables.sessions.find(session)?.responses.get(sequence)?.bytes ?? 0) / READ_BYTES_PER_KEY,
   );
-}
-
-function sum(counts: readonly number[]): number {
-  return counts.reduce((all, count) => all + count, 0);
 }

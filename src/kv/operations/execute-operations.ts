@@ -11,7 +11,7 @@ import {
 import { executeAccessChange } from '../access/access-table.ts';
 import { requiredPermissions } from '../access/required-permissions.ts';
 import { denialErrorCode } from '../access/permissions.ts';
-import { unreachable } from '../contract/assert.ts';
+import { unreachable } from '../../base/assert.ts';
 import { isInt64, parseCounter, formatCounter } from '../records/counter.ts';
 import { checkFence, FENCE_HANDLERS } from '../fences/fence-operations.ts';
 import { IMPORT_HANDLERS } from '../imports/import-operations.ts';
@@ -27,7 +27,6 @@ import type {
   CompactOperation,
   Condition,
   DeleteOperation,
-  Failure,
   FailureResponse,
   IncrementOperation,
   KeyRange,
@@ -57,6 +56,7 @@ import { responseBytes } from '../../ops/response-size.ts';
 import { touchedKeysOf } from '../../ops/touched-keys.ts';
 import { deleteExpiredKeys } from '../queues/ended-keys.ts';
 import { QUEUE_HANDLERS } from './queue-operations.ts';
+import { failureResponse } from '../contract/failure-response.ts';
 
 /**
  * Executes the requests of a log entry in order, and yields between the steps of a long request. The state must not be
@@ -372,10 +372,6 @@ function executeCompact(state: KvState, { revision }: CompactOperation): Handler
   history.compact(revision);
   state.times.forgetBelow(revision);
   return { type: 'compact', revision: state.revision, compactRevision: revision };
-}
-
-function failureResponse(state: KvState, failure: Failure): FailureResponse {
-  return { type: 'failure', revision: state.revision, failure };
 }
 
 /** Whether all conditions hold for the record `current`, which is null if the key is absent. */

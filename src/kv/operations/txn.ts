@@ -7,7 +7,7 @@ import { hasDynamicKeys, declaredKeyAccessesOf, rangeOf } from '../../ops/touche
 import { isRead } from '../../ops/index.ts';
 import type { KeyAccess } from '../../ops/spec.ts';
 import { runRead } from '../records/reads.ts';
-import { InvariantError } from '../contract/assert.ts';
+import { InvariantError } from '../../base/assert.ts';
 import { evaluateCompare } from '../records/compare.ts';
 import { keyToLatin1, type TextRange, toLatin1Range } from '../tables/key-text.ts';
 import { OrderedKeys } from '../tables/ordered-keys.ts';

@@ -1,5 +1,5 @@
 /** Evaluates the comparisons of a transaction against the current state. */
-import { unreachable } from '../contract/assert.ts';
+import { unreachable } from '../../base/assert.ts';
 import { keyToLatin1, toLatin1Range } from '../tables/key-text.ts';
 import type { Bytes, Compare, KvRecord, Operand } from '../contract/operation-and-query-types.ts';
 import type { RecordTable } from './record-table.ts';

@@ -6,7 +6,7 @@
  *
  * No response depends on the phase, because `sorted` first does whatever is left.
  */
-import { invariant } from '../contract/assert.ts';
+import { invariant } from '../../base/assert.ts';
 import { COST_US, type Meter } from '../cost/meter.ts';
 import type { RecordRows } from '../rows/record-rows.ts';
 import { OrderedKeys } from '../tables/ordered-keys.ts';

@@ -3,7 +3,7 @@
  * a past revision can take longer, so it runs in small steps.
  */
 import { withRemainingMs } from '../../ops/expiry.ts';
-import { invariant } from '../contract/assert.ts';
+import { invariant } from '../../base/assert.ts';
 import { keyToLatin1, latin1ToBytes, toLatin1Range } from '../tables/key-text.ts';
 import type {
   Bytes,

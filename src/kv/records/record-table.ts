@@ -3,7 +3,7 @@
  * rows with the records' content, and a running hash. Every change is first appended to history, which is used to read
  * past revisions and to roll back transactions.
  */
-import { invariant } from '../contract/assert.ts';
+import { invariant } from '../../base/assert.ts';
 import type { EventNumber } from '../history/event-ring.ts';
 import type { KeyHistory, Savepoint } from '../history/history.ts';
 import { KeyDeadlines } from '../tables/key-deadlines.ts';

@@ -10,7 +10,7 @@
  * takes 94 B of heap instead of 298 B, and 430 B of memory instead of 570 B. A full collection with two million keys
  * takes 200 ms instead of over 500 ms. Puts and gets are equally fast.
  */
-import { invariant } from '../contract/assert.ts';
+import { invariant } from '../../base/assert.ts';
 import { type Hash128, readHash128 } from '../digest/murmur128.ts';
 import type { Bytes, KvRecord, Revision } from '../contract/operation-and-query-types.ts';
 import {

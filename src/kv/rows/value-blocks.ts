@@ -15,7 +15,7 @@
  * A write that keeps its value gives the value another owner (`share`). In place of a block number, all owners then
  * hold the number of a `SharedValue`, so that the value can be moved without finding them.
  */
-import { invariant } from '../contract/assert.ts';
+import { invariant } from '../../base/assert.ts';
 import type { ColdBlockHandle, ColdBlockStore, MemoryOptions } from './memory-options.ts';
 import type { Bytes } from '../contract/operation-and-query-types.ts';
 import { COST_US, type Meter } from '../cost/meter.ts';

@@ -2,9 +2,7 @@
 import type { HandlerResult, OperationHandlers, SessionName } from '../../ops/index.ts';
 import { isSameOwner } from '../contract/principal.ts';
 import type {
-  FailureResponse,
   Operation,
-  QuotaFailure,
   OperationResponse,
   SessionFailure,
   SessionInfo,
@@ -15,6 +13,7 @@ import type {
 import type { StateWithTables } from '../entry/apply-progress.ts';
 import type { QueryContext, CommittedRequest } from '../contract/request.ts';
 import { type StoredSession, MAX_SESSION_TTL_MS, type SessionTable } from './session-table.ts';
+import { failureResponse } from '../contract/failure-response.ts';
 
 /** The part of the state that sessions use. */
 type SessionTableState = StateWithTables<{ readonly sessions: SessionTable }>;
@@ -175,10 +174,6 @@ function lookUpOrCancelRequest(
   const resolution =
     response === null ? ({ type: 'never' } as const) : ({ type: 'applied', response } as const);
   return { type: 'resolve', revision: state.revision, resolution };
-}
-
-function failureResponse(state: SessionTableState, failure: SessionFailure | QuotaFailure): FailureResponse {
-  return { type: 'failure', revision: state.revision, failure };
 }
 
 export function listSessions(

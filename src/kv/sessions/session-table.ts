@@ -24,7 +24,7 @@ import { OrderedIds } from '../tables/ordered-ids.ts';
 import { SequenceMap } from '../tables/sequence-map.ts';
 import { type HashedResponse, SessionDigest, type HashedSession } from './session-digest.ts';
 import type { SetDigest } from '../digest/set-digest.ts';
-import type { TableRows } from '../contract/state-row.ts';
+import type { TableRows, SessionScalars } from '../contract/state-row.ts';
 import type { StateLimits } from '../cost/limits.ts';
 import { COST_US, type Meter } from '../cost/meter.ts';
 import { responseBytes } from '../../ops/response-size.ts';
@@ -36,13 +36,7 @@ import { responseBytes } from '../../ops/response-size.ts';
  */
 export const MAX_SESSION_TTL_MS = 600_000;
 
-export interface StoredSession {
-  /** The session's secret id, which is known only to the client that opened it (ops/sessions.ts). */
-  readonly id: bigint;
-  readonly number: bigint;
-  readonly ttlMs: number;
-  readonly deadlineMs: number;
-  readonly acknowledgedThrough: number;
+export interface StoredSession extends SessionScalars {
   /** The identity and quota usage of the client that opened the session. */
   readonly owner: Readonly<QuotaUsage>;
   /** Total size of the session's stored responses, in bytes. */

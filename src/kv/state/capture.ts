@@ -3,7 +3,7 @@
  * then read in small steps, while new log entries are applied. If an entry changes data that was not read yet, the old
  * version is kept for the view.
  */
-import { invariant } from '../contract/assert.ts';
+import { invariant } from '../../base/assert.ts';
 import { CapturedHistory, type RecordOrder } from './captured-history.ts';
 import type { Revision } from '../contract/operation-and-query-types.ts';
 import { DEFAULT_PAGE_COST } from '../tables/row-page.ts';
@@ -11,11 +11,7 @@ import type { ClusterOrigin, ScalarsRow, StateRow, TableRows } from '../contract
 import type { KvState, KvTables } from './state.ts';
 import type { PartiallyAppliedEntry } from '../entry/partially-applied-entry.ts';
 
-export interface StateCapture {
-  readonly appliedIndex: number;
-  readonly clusterTimeMs: number;
-  readonly revision: Revision;
-  readonly compactRevision: Revision;
+export interface StateCapture extends Omit<ScalarsRow, 'type' | 'origin'> {
   /** The hash of the captured state. A state that is restored from the snapshot's rows has the same hash. */
   readonly digest: string;
   /**

@@ -8,7 +8,7 @@
  *   ── yielded ── │ ── not yet yielded ── │ ── appended after the snapshot began ──
  *   #start                                #boundary
  */
-import { invariant } from '../contract/assert.ts';
+import { invariant } from '../../base/assert.ts';
 import { KeyEventIndex } from '../history/key-event-index.ts';
 import type { EventNumber } from '../history/event-ring.ts';
 import { type KeyHistory, NO_COMPACT_REVISION } from '../history/history.ts';

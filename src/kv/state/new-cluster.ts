@@ -14,7 +14,7 @@
  *   an import   that is still running is discarded, because its data is incomplete.
  */
 import { parseQueueKey } from '../../ops/queue-records.ts';
-import { invariant } from '../contract/assert.ts';
+import { invariant } from '../../base/assert.ts';
 import type { Revision } from '../contract/operation-and-query-types.ts';
 import { runToCompletion } from '../entry/partially-applied-entry.ts';
 import { abortImport } from '../imports/import-operations.ts';

@@ -3,7 +3,7 @@
  * below; the state's hash and its snapshots are derived from that interface.
  */
 import { AccessTable } from '../access/access-table.ts';
-import { invariant } from '../contract/assert.ts';
+import { invariant } from '../../base/assert.ts';
 import { ALL_IN_MEMORY, type MemoryOptions } from '../rows/memory-options.ts';
 import { FenceTable } from '../fences/fence-table.ts';
 import { KeyHistory, type Savepoint } from '../history/history.ts';

@@ -3,7 +3,7 @@
  * the stale entry stays in the heap and is skipped when it reaches the top. So a renewal, the most frequent change,
  * costs only one push. The heap is rebuilt when over half of its entries are stale.
  */
-import { invariant } from '../contract/assert.ts';
+import { invariant } from '../../base/assert.ts';
 import { IdMap } from './id-map.ts';
 
 interface DeadlineEntry {

@@ -8,7 +8,7 @@
  * a million keys, a lookup takes 0.5 µs instead of 0.9 µs, and an insert 1.0 µs instead of 1.9 µs. The table is split
  * into 256 parts that grow independently, so a resize takes only 0.1 ms with a million keys.
  */
-import { invariant } from '../contract/assert.ts';
+import { invariant } from '../../base/assert.ts';
 import { COST_US, type Meter } from '../cost/meter.ts';
 
 const SHARD_BITS = 8;

@@ -13,7 +13,7 @@
  * Invariants: no chunk is empty or longer than C. All keys of a chunk sort before all keys of the next chunk. Two
  * adjacent chunks together have more than C/2 keys, so there are at most 4 n/C + 1 chunks.
  */
-import { invariant } from '../contract/assert.ts';
+import { invariant } from '../../base/assert.ts';
 import type { TextRange } from './key-text.ts';
 import { COST_US, type Meter } from '../cost/meter.ts';
 

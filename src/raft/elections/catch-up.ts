@@ -1,5 +1,5 @@
 import type { Millis } from '../../base/clock.ts';
-import { invariant } from '../contract/assert.ts';
+import { invariant } from '../../base/assert.ts';
 import type { CatchUpState, RaftState, PreCandidate } from '../state/raft-state.ts';
 import { entryBytes } from '../log/entry-tail.ts';
 import type { Entry } from '../contract/entry.ts';

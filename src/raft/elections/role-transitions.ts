@@ -1,5 +1,5 @@
 import type { Millis } from '../../base/clock.ts';
-import { invariant } from '../contract/assert.ts';
+import { invariant } from '../../base/assert.ts';
 import { UncommittedEntries } from '../state/uncommitted-entries.ts';
 import type { Candidate, RaftState, Follower, Leader, PreCandidate } from '../state/raft-state.ts';
 import { knownClusterTimeMs, recordClusterTime } from '../state/cluster-time.ts';

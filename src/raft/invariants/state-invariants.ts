@@ -1,4 +1,4 @@
-import { invariant } from '../contract/assert.ts';
+import { invariant } from '../../base/assert.ts';
 import type { RaftState, Leader } from '../state/raft-state.ts';
 import { membersOf } from '../members/quorum.ts';
 

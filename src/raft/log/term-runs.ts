@@ -1,4 +1,4 @@
-import { invariant } from '../contract/assert.ts';
+import { invariant } from '../../base/assert.ts';
 import { type Entry, termRunFrom } from '../contract/entry.ts';
 import type { LogIndex, LogPosition, Term, TermRun } from '../contract/types.ts';
 

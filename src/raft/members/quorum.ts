@@ -1,4 +1,4 @@
-import { invariant } from '../contract/assert.ts';
+import { invariant } from '../../base/assert.ts';
 import type { Membership } from '../contract/membership.ts';
 import type { MemberId } from '../contract/types.ts';
 

@@ -1,5 +1,5 @@
 import type { Millis } from '../../base/clock.ts';
-import { invariant } from '../contract/assert.ts';
+import { invariant } from '../../base/assert.ts';
 import type { RaftState, Leader } from '../state/raft-state.ts';
 import type { RaftInput, EffectiveMembership } from '../contract/io.ts';
 import type { Membership } from '../contract/membership.ts';

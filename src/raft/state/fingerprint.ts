@@ -1,5 +1,5 @@
 import type { Millis } from '../../base/clock.ts';
-import { unreachable } from '../contract/assert.ts';
+import { unreachable } from '../../base/assert.ts';
 import type { Campaign, Candidate, RaftState, Leader, RoleState } from './raft-state.ts';
 
 /**

@@ -7,6 +7,7 @@ import {
   releaseForFeatureLevel,
   type VersionRange,
 } from '../../wire/versions.ts';
+import { errorCodeOf } from '../../wire/thrown.ts';
 
 /**
  * The advice shown to the operator when data is lost or corrupt. It assumes a single-node cluster, because a node with
@@ -92,8 +93,7 @@ export function wrongNodeError(path: string, owner: string, requested: string): 
  * NO_SPACE: existing data is intact, and the caller may retry. Otherwise the code is IO_FAILED.
  */
 export function noncriticalWriteError(what: string, cause: Error): QuorateError {
-  const code = 'code' in cause ? cause.code : undefined;
-  if (code !== 'ENOSPC' && code !== 'EDQUOT') return ioError(what, cause);
+  if (!isDiskFull(cause)) return ioError(what, cause);
   return new QuorateError('NO_SPACE', `${what}: the disk is full`, { cause });
 }
 
@@ -107,4 +107,9 @@ export function ioError(what: string, cause: Error): QuorateError {
     details: { hint: 'Check the disk (space, health, mount), then restart the node.' },
     cause,
   });
+}
+
+export function isDiskFull(error: unknown): boolean {
+  const code = errorCodeOf(error);
+  return code === 'ENOSPC' || code === 'EDQUOT';
 }

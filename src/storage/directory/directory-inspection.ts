@@ -13,7 +13,7 @@
  *   quorate.scratch     values that exceed the memory budget; unlinked as soon as it is open (scratch-file.ts)
  */
 import { QuorateError } from '../../wire/errors.ts';
-import { isError } from '../../wire/thrown.ts';
+import { isError, errorCodeOf } from '../../wire/thrown.ts';
 import { ACCESS_FILE } from './access-file.ts';
 import { IDENTITY_FILE } from './identity.ts';
 import type { DirectoryHandle } from '../contract/interfaces.ts';
@@ -158,11 +158,6 @@ const IO_ERROR_CODES: ReadonlySet<string | undefined> = new Set([
 export function wrapIfDiskFailure(dir: string, error: unknown): unknown {
   if (!isError(error) || !IO_ERROR_CODES.has(errorCodeOf(error))) return error;
   return ioError(`${dir} could not be read or written`, error);
-}
-
-/** Returns the operating system's name of an error, such as ENOENT. */
-export function errorCodeOf(error: unknown): string | undefined {
-  return isError(error) && 'code' in error && typeof error.code === 'string' ? error.code : undefined;
 }
 
 function notDataDirectoryError(dir: string, name: string): QuorateError {

@@ -5,9 +5,10 @@ import type { DirectoryHandle } from '../contract/interfaces.ts';
 import { decodeWatermarkFile, WATERMARK_FILE, WATERMARK_VERSION } from '../log/watermark-slots.ts';
 import { SNAPSHOT_VERSION, snapshotIdFromFileName } from '../snapshots/manifest.ts';
 import { ACCESS_FILE, ACCESS_FILE_VERSION } from './access-file.ts';
-import { errorCodeOf, UNFINISHED_LOST_DIRECTORY } from './directory-inspection.ts';
+import { UNFINISHED_LOST_DIRECTORY } from './directory-inspection.ts';
 import { DIRECTORY_VERSION, IDENTITY_FILE } from './identity.ts';
 import { PEER_WRITE_COUNTS_FILE, PEER_WRITE_COUNTS_VERSION } from './peer-write-counts.ts';
+import { errorCodeOf } from '../../wire/thrown.ts';
 
 /**
  * Rejects with FORMAT_UNSUPPORTED if an intact file among `names` has another format. One such file is enough, so that a

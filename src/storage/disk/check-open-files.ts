@@ -7,13 +7,14 @@ import { access } from 'node:fs/promises';
 import path from 'node:path';
 import { corruptError, dataLossError, unusableDirectoryError } from '../contract/errors.ts';
 import type { DirectoryHandle } from '../contract/interfaces.ts';
-import { errorCodeOf, LOG_DIRECTORY } from '../directory/directory-inspection.ts';
+import { LOG_DIRECTORY } from '../directory/directory-inspection.ts';
 import { findCorruptionWhileOpen } from '../level-files/read-database.ts';
 import { decodeWatermarkFile, WATERMARK_FILE } from '../log/watermark-slots.ts';
 import type { SnapshotStore } from '../snapshots/interfaces.ts';
 import { SNAPSHOT_DIRECTORY } from '../snapshots/manifest.ts';
 import { listDirectory } from './local-disk.ts';
 import { logDatabaseFiles, throwOrWarnOnCorruption } from './log-files.ts';
+import { errorCodeOf } from '../../wire/thrown.ts';
 
 const { R_OK, W_OK, X_OK } = constants;
 /** The files and directories that a node must be able to write. It only reads or replaces the others. */

@@ -4,7 +4,7 @@
  */
 import { systemClock } from '../../base/system-clock.ts';
 import { sleep } from '../../base/wait.ts';
-import { errorCodeOf } from '../directory/directory-inspection.ts';
+import { errorCodeOf } from '../../wire/thrown.ts';
 
 const RETRY_MS = 100;
 /** 10 s in all. The operation then fails with its own error. */

@@ -6,7 +6,7 @@ import { callbackify, promisify } from 'node:util';
 import { retryIfOutOfDescriptors } from './descriptor-retry.ts';
 import { temporaryName } from '../directory/directory-inspection.ts';
 import type { FileEngine } from '../contract/interfaces.ts';
-import { isError } from '../../wire/thrown.ts';
+import { errorCodeOf } from '../../wire/thrown.ts';
 
 const PRIVATE_FILE_MODE = 0o600;
 const PRIVATE_DIRECTORY_MODE = 0o700;
@@ -98,7 +98,7 @@ export class NodeFileEngine implements FileEngine {
     const dir = path.dirname(name);
     if (dir === '.' || this.#createdDirectories.has(dir)) return;
     await mkdir(this.#pathOf(dir), PRIVATE_DIRECTORY_MODE).catch((error: unknown) => {
-      if (!hasCode(error, 'EEXIST')) throw error;
+      if (errorCodeOf(error) !== 'EEXIST') throw error;
     });
     await syncDirectory(this.#dir);
     this.#createdDirectories.add(dir);
@@ -161,18 +161,14 @@ async function nullIfMissing<T>(attempt: Promise<T>): Promise<T | null> {
   try {
     return await attempt;
   } catch (error) {
-    if (hasCode(error, 'ENOENT')) return null;
+    if (errorCodeOf(error) === 'ENOENT') return null;
     throw error;
   }
 }
 
-function hasCode(error: unknown, code: string): boolean {
-  return isError(error) && 'code' in error && error.code === code;
-}
-
 /** Returns true if this user or this file system cannot perform an operation such as chmod or symlink. */
 export function isUnsupported(error: unknown): boolean {
-  return ['EPERM', 'EACCES', 'ENOTSUP', 'ENOSYS'].some((code) => hasCode(error, code));
+  return ['EPERM', 'EACCES', 'ENOTSUP', 'ENOSYS'].some((code) => errorCodeOf(error) === code);
 }
 
 /** Makes a rename or a new file survive a power failure. */

@@ -7,7 +7,6 @@ import { acquireDirectoryLock } from './lock.ts';
 import { isUnsupported, NodeFileEngine, syncDirectory } from './file-engine.ts';
 import { retryIfOutOfDescriptors } from './descriptor-retry.ts';
 import {
-  errorCodeOf,
   toUnusableDirectoryError,
   LOG_DIRECTORY,
   DELETED_DIRECTORY,
@@ -29,6 +28,7 @@ import { logDatabaseFiles, throwOrWarnOnCorruption } from './log-files.ts';
 import { replayWal } from './wal-replay.ts';
 import { corruptError, directoryLockedError } from '../contract/errors.ts';
 import { SNAPSHOT_DIRECTORY } from '../snapshots/manifest.ts';
+import { errorCodeOf } from '../../wire/thrown.ts';
 
 const PRIVATE_DIRECTORY_MODE = 0o700;
 /**

@@ -17,9 +17,8 @@ import { crc32 } from 'node:zlib';
 import type { ColdBlockHandle, ColdBlockStore } from '../../kv/rows/memory-options.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { isError } from '../../wire/thrown.ts';
-import { errorCodeOf } from '../directory/directory-inspection.ts';
 import { isOutOfDescriptors } from './descriptor-retry.ts';
-import { ioError } from '../contract/errors.ts';
+import { ioError, isDiskFull } from '../contract/errors.ts';
 
 const SLOT_BYTES = 64 * 1_024;
 const PAGE_BYTES = 4 * 1_024;
@@ -237,11 +236,6 @@ export class ScratchFile implements ColdBlockStore {
     const hint = 'No durable data is lost. Restart the node, and check its disk and memory for faults.';
     return new QuorateError('IO_FAILED', message, { outcome: 'not-applied', details: { hint } });
   }
-}
-
-function isDiskFull(error: unknown): boolean {
-  const code = errorCodeOf(error);
-  return code === 'ENOSPC' || code === 'EDQUOT';
 }
 
 /** Opens a file and unlinks it immediately. A crash in between leaves an empty file, which is reused later. */

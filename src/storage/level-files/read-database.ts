@@ -325,7 +325,7 @@ function parseWriteBatch(record: Uint8Array, offset: number): TablePart {
   }
 }
 
-function toLatin1(key: Uint8Array): string {
+export function toLatin1(key: Uint8Array): string {
   return Buffer.from(key.buffer, key.byteOffset, key.length).toString('latin1');
 }
 

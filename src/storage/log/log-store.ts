@@ -24,6 +24,7 @@ import { keysFrom } from './log-records.ts';
 import { corruptError, ioError } from '../contract/errors.ts';
 import { encodeState, type StateRecord } from './state-record.ts';
 import type { DurableWatermark, Schedule } from './watermark.ts';
+import { sumBy } from '../../base/sum.ts';
 
 /**
  * Size limit of a block of entries, in bytes. A block is read and checked as a whole. This size is small enough for one
@@ -275,8 +276,8 @@ export class DurableLog implements LogStore {
     // the entries missing before the write's callback runs, and would otherwise report corruption.
     this.#reader.setBaseIndex(state.base.index);
     if (truncation !== null) this.#reader.beginTruncation();
-    const isSmall =
-      truncation === null && write.hardState === null && totalValueBytes(puts) <= MAX_SMALL_BYTES;
+    const putBytes = sumBy(puts, ({ value }) => value.length);
+    const isSmall = truncation === null && write.hardState === null && putBytes <= MAX_SMALL_BYTES;
     const epochStep = deletes.length > 0 ? 1 : 0;
     this.#deleteEpoch += epochStep;
     this.#engine.write({ deletes, puts }, (error) => {
@@ -349,10 +350,6 @@ export class DurableLog implements LogStore {
     done(this.#failure);
     if (!this.#busy) this.#onIdle?.();
   }
-}
-
-function totalValueBytes(records: readonly EngineRecord[]): number {
-  return records.reduce((sum, { value }) => sum + value.length, 0);
 }
 
 /**

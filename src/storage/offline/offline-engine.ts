@@ -1,7 +1,7 @@
 /** A read-only view of a LevelDB database, parsed directly from its files. Writes are kept in memory only. */
 import { takeUpToBytes } from '../contract/take-up-to-bytes.ts';
 import type { EngineBatch, EngineRecord, KeyValueEngine } from '../contract/interfaces.ts';
-import type { DatabaseContents } from '../level-files/read-database.ts';
+import { type DatabaseContents, toLatin1 } from '../level-files/read-database.ts';
 
 /**
  * Number of records that `page` reads at a time. If they exceed the caller's byte limit, `page` discards the surplus
@@ -89,10 +89,6 @@ function lowerBound(keys: readonly string[], matches: (key: string) => boolean):
     else low = middle + 1;
   }
   return low;
-}
-
-function toLatin1(key: Uint8Array): string {
-  return Buffer.from(key.buffer, key.byteOffset, key.length).toString('latin1');
 }
 
 function fromLatin1(text: string): Uint8Array {

@@ -14,6 +14,7 @@
  */
 import type { Message } from '../../raft/contract/message.ts';
 import type { PeerMessage } from '../../wire/messages/peer-protocol.ts';
+import { sumBy } from '../../base/sum.ts';
 
 export interface OutboxLimits {
   /** Messages are packed into frames of at most this size. A larger message has its own frame. */
@@ -103,14 +104,11 @@ export function estimatedBytes(message: PeerMessage): number {
     case 'raft':
       return HEAD_BYTES + entryBytes(message.message);
     case 'forward':
-      return message.requests.reduce(
-        (sum, { operation }) => sum + REQUEST_HEAD_BYTES + operation.length,
-        HEAD_BYTES,
-      );
+      return HEAD_BYTES + sumBy(message.requests, ({ operation }) => REQUEST_HEAD_BYTES + operation.length);
     case 'forwarded':
-      return message.results.reduce(
-        (sum, result) => sum + RESULT_BYTES + (result.accepted ? 0 : result.message.length),
-        HEAD_BYTES,
+      return (
+        HEAD_BYTES +
+        sumBy(message.results, (result) => RESULT_BYTES + (result.accepted ? 0 : result.message.length))
       );
     case 'admitted':
       return HEAD_BYTES + ((message.membership.roster?.length ?? 0) + message.clients.length) * RESULT_BYTES;
@@ -151,9 +149,9 @@ export function estimatedBytes(message: PeerMessage): number {
 
 function entryBytes(message: Message): number {
   if (message.type !== 'append' && message.type !== 'pullResponse') return 0;
-  return message.entries.reduce(
-    (sum, entry) => sum + ENTRY_HEAD_BYTES + (entry.kind === 'command' ? entry.data.length : 0),
-    0,
+  return sumBy(
+    message.entries,
+    (entry) => ENTRY_HEAD_BYTES + (entry.kind === 'command' ? entry.data.length : 0),
   );
 }
 

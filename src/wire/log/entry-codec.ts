@@ -16,6 +16,7 @@ import type { Entry } from '../../raft/contract/entry.ts';
 import { decodeMembership, encodeMembership } from './membership-codec.ts';
 import { allocate } from '../bytes/allocate.ts';
 import { getUint53, setUint53 } from '../bytes/uint53.ts';
+import { sumBy } from '../../base/sum.ts';
 
 export const ENTRY_HEADER_BYTES = 21;
 const TERM_ID_BYTES = 4;
@@ -27,9 +28,7 @@ export function encodedEntryBytes(entry: Entry): number {
 }
 
 export function encodedEntriesBytes(entries: readonly Entry[]): number {
-  let bytes = 0;
-  for (const entry of entries) bytes += encodedEntryBytes(entry);
-  return bytes;
+  return sumBy(entries, encodedEntryBytes);
 }
 
 export function encodeEntries(entries: readonly Entry[]): Uint8Array {

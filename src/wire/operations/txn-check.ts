@@ -15,6 +15,7 @@ import { hasDynamicKeys, declaredKeyAccessesOf, rangeOf } from '../../ops/touche
 import { isRead } from '../../ops/index.ts';
 import type { ErrorCode } from '../errors.ts';
 import { checkTxnDepth, checkTxnItems, maxTxnItems } from './txn-decode-budget.ts';
+import type { TextRange } from '../../kv/tables/key-text.ts';
 
 export interface TxnRejection {
   readonly code: ErrorCode;
@@ -82,7 +83,7 @@ function stepCountOf(step: TxnStep): number {
 /** All keys and ranges that a transaction may write, in any of its branches. */
 interface TxnWriteSet {
   readonly keys: readonly string[];
-  readonly ranges: readonly Latin1Range[];
+  readonly ranges: readonly TextRange[];
   /** The path, such as `do[1]`, of a step that may write a key a second time; null if there is no such step. */
   readonly duplicateAt: string | null;
 }
@@ -128,7 +129,7 @@ interface WrittenKey {
   readonly step: number;
 }
 
-type DeletedRange = WrittenKey & Latin1Range;
+type DeletedRange = WrittenKey & TextRange;
 
 function byStart(one: WrittenKey, other: WrittenKey): number {
   return one.start < other.start ? -1 : one.start > other.start ? 1 : 0;
@@ -159,14 +160,14 @@ function findDuplicateStep(keys: readonly WrittenKey[], ranges: readonly Deleted
   return found;
 }
 
-function byEndDescending({ end: one }: Latin1Range, { end: other }: Latin1Range): number {
+function byEndDescending({ end: one }: TextRange, { end: other }: TextRange): number {
   return one === other ? 0 : other !== null && (one === null || one > other) ? -1 : 1;
 }
 
 function writesOfStep(step: TxnStep, at: string): TxnWriteSet {
   if (step.type === 'txn') return collectTxnWriteSet(step, `${at}.`);
   const keys: string[] = [];
-  const ranges: Latin1Range[] = [];
+  const ranges: TextRange[] = [];
   for (const access of isRead(step) || hasDynamicKeys(step) ? [] : declaredKeyAccessesOf(step)) {
     if (access.does === 'write') keys.push(toLatin1(access.key) + (access.isPrefix ? UNKNOWN_SUFFIX : ''));
     if (access.does === 'delete') ranges.push(toLatin1Range(rangeOf(access)));
@@ -182,18 +183,13 @@ function writesOfStep(step: TxnStep, at: string): TxnWriteSet {
  */
 const UNKNOWN_SUFFIX = '\u0100';
 
-interface Latin1Range {
-  readonly start: string;
-  readonly end: string | null;
-}
-
-function toLatin1Range({ start, end }: KeyRange): Latin1Range {
+function toLatin1Range({ start, end }: KeyRange): TextRange {
   const first = toLatin1(start);
   if (end === null) return { start: first, end: `${first}\0` };
   return { start: first, end: end.length === 0 ? null : toLatin1(end) };
 }
 
-function isInRange(key: string, { start, end }: Latin1Range): boolean {
+function isInRange(key: string, { start, end }: TextRange): boolean {
   return key >= start && (end === null || key < end);
 }
 

@@ -1,11 +1,10 @@
 /** An archive directory on this machine's disk. */
 import { open, readdir, rename, rm, stat, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { errorCodeOf } from '../../../storage/directory/directory-inspection.ts';
 import { syncDirectory } from '../../../storage/disk/file-engine.ts';
 import { acquireDirectoryLock } from '../../../storage/disk/lock.ts';
 import { errorWithHint, QuorateError } from '../../../wire/errors.ts';
-import { messageOf } from '../../../wire/thrown.ts';
+import { messageOf, errorCodeOf } from '../../../wire/thrown.ts';
 import { fileSource } from '../backups/byte-source.ts';
 import { openBackup } from '../backups/read-backup.ts';
 import type { ArchivedSnapshot, ArchiveDirectory, FileStamp } from './archive-directory.ts';

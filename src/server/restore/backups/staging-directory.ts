@@ -2,9 +2,9 @@
 import { mkdir, mkdtemp, readdir, rename, rm, rmdir } from 'node:fs/promises';
 import path from 'node:path';
 import { syncDirectory } from '../../../storage/disk/file-engine.ts';
-import { errorCodeOf } from '../../../storage/directory/directory-inspection.ts';
 import { errorWithHint } from '../../../wire/errors.ts';
 import { deleteAtExit } from './delete-at-exit.ts';
+import { errorCodeOf } from '../../../wire/thrown.ts';
 
 export { syncDirectory };
 

@@ -1,4 +1,4 @@
-/** Thrown when an invariant of the Raft core is violated. Never catch it: a node with inconsistent state must stop. */
+/** Thrown when an internal invariant is violated. Never catch it: a node in that state must stop. */
 export class InvariantError extends Error {
   override readonly name = 'InvariantError';
 }
