@@ -24,7 +24,7 @@ import {
 } from './grpc/grpc-connection-limits.ts';
 import { OpenStreams } from './grpc/open-streams.ts';
 import { MAX_HEADER_BYTES, ThrottledSocket } from './grpc/throttled-socket.ts';
-import { abortCall, rejectCall, rejectNonPostRequest, serveGrpc } from './grpc/server.ts';
+import { abortCall, finishCall, rejectNonPostRequest, serveGrpc } from './grpc/server.ts';
 import { EtcdError, etcdError, GRPC } from './contract/etcd-errors.ts';
 import { LinkPool } from './link/link-pool.ts';
 import { METHODS_BY_GATEWAY_PATH, METHODS_BY_GRPC_PATH } from './methods/method-table.ts';
@@ -215,10 +215,10 @@ export class EtcdAdapter {
       const hasRoom = !connection.hasTooManyCalls && streams.size <= maxConcurrentStreams;
       if (hasRoom && isUnauthenticatedWatch(path, sender))
         return rejectWatches(stream, sender, meter, connection.host);
-      return rejectCall(stream, sender);
+      return finishCall(stream, sender);
     }
     if (isFromWebPage(headers))
-      return rejectCall(stream, new EtcdError(GRPC.PERMISSION_DENIED, CROSS_ORIGIN_MESSAGE));
+      return finishCall(stream, new EtcdError(GRPC.PERMISSION_DENIED, CROSS_ORIGIN_MESSAGE));
     const method = METHODS_BY_GRPC_PATH.get(path);
     if (connection.isAnonymous && method !== undefined && !ANONYMOUS_GRPC_PATHS.includes(path))
       connection.markAuthenticated(sender.principal);
@@ -226,7 +226,7 @@ export class EtcdAdapter {
     if (connection.hasTooManyCalls) return stream.close(constants.NGHTTP2_REFUSED_STREAM);
     if (streams.size > maxConcurrentStreams) {
       const message = `etcdserver: connection reached the limit of ${maxConcurrentStreams} concurrent calls (maxConcurrentStreams)`;
-      return rejectCall(stream, new EtcdError(GRPC.RESOURCE_EXHAUSTED, message));
+      return finishCall(stream, new EtcdError(GRPC.RESOURCE_EXHAUSTED, message));
     }
     // The node may have closed the connection to free memory.
     if (socket.destroyed) return undefined;

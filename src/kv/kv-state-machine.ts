@@ -70,14 +70,10 @@ export function createStateMachine(
     });
     invariant(rejection === null, 'the initial access rules must be valid');
   }
-  return stateMachineFromState(state);
-}
-
-export function stateMachineFromState(state: KvState): StateMachine {
   return new KvStateMachine(state);
 }
 
-class KvStateMachine implements StateMachine {
+export class KvStateMachine implements StateMachine {
   readonly changes: ChangeLog;
   readonly #state: KvState;
 

@@ -10,7 +10,7 @@ import { ALL_IN_MEMORY, type MemoryOptions } from './rows/memory-options.ts';
 import { IdMap } from './tables/id-map.ts';
 import { keyToLatin1 } from './tables/key-text.ts';
 import { NO_LEASE } from '../ops/records.ts';
-import { stateMachineFromState } from './kv-state-machine.ts';
+import { KvStateMachine } from './kv-state-machine.ts';
 import type { Revision } from './contract/operation-and-query-types.ts';
 import { EMPTY_STORE_REVISION } from './entry/apply-progress.ts';
 import { STATE_LIMITS, type StateLimits } from './cost/limits.ts';
@@ -136,6 +136,6 @@ export class StateRestorer {
     for (const [id] of this.#endedLeases) leases.remove(id);
     if (scalars.compactRevision > history.compactRevision) history.compact(scalars.compactRevision);
     this.#state.restore(scalars);
-    return stateMachineFromState(this.#state);
+    return new KvStateMachine(this.#state);
   }
 }

@@ -150,11 +150,6 @@ export class EngineDriver {
     return new Promise((resolve) => this.#platform.endOfTurn(resolve));
   }
 
-  /** Sends the new requests now, instead of at the end of the turn. */
-  flush(): void {
-    this.#drainEngine();
-  }
-
   status(): EngineStatus {
     return this.#engine.status();
   }
@@ -287,7 +282,7 @@ export class EngineDriver {
 
   async #close(): Promise<void> {
     this.#engine.close();
-    this.#drainEngine();
+    this.flush();
     this.#notifyWatchers();
     if (this.#sockets.size === 0) return;
     await new Promise<void>((resolve) => {
@@ -304,12 +299,13 @@ export class EngineDriver {
     this.#flushPlanned = true;
     this.#platform.endOfTurn(() => {
       this.#flushPlanned = false;
-      this.#drainEngine();
+      this.flush();
       this.#notifyWatchers();
     });
   }
 
-  #drainEngine(): void {
+  /** Carries out the engine's output now, instead of at the end of the turn. This sends the new requests. */
+  flush(): void {
     this.#rejection = null;
     const output = this.#engine.drain(this.#platform.now());
     this.#turn.endedAt = this.now();
@@ -362,7 +358,7 @@ export class EngineDriver {
     const socket = dial(this.#platform, this.#credentials, address, {
       opened: () => {
         this.#engine.opened(connection, this.#platform.now());
-        this.#drainEngine();
+        this.flush();
       },
       onBytes: () => this.#engine.onBytes(connection, this.#platform.now()),
       frame: (bytes) => this.#onFrameReceived(connection, bytes),
@@ -370,7 +366,7 @@ export class EngineDriver {
       closed: (reason, code = 'UNAVAILABLE') => {
         this.#sockets.delete(connection);
         this.#engine.lost(connection, new QuorateError(code, reason), this.#platform.now());
-        this.#drainEngine();
+        this.flush();
         if (this.#sockets.size === 0) this.#lastSocketClosed?.();
       },
     });
@@ -382,7 +378,7 @@ export class EngineDriver {
     if (!decoded.ok) return this.#dropMalformedConnection(connection, decoded.reason);
     this.#engine.received(connection, decoded.value, this.#platform.now());
     const results = this.#engine.takeResults();
-    if (results === null) return this.#drainEngine();
+    if (results === null) return this.flush();
     // A caller that gets its response usually sends the next request. One flush at the end of the turn serves both.
     this.#deliverResults(results);
     this.#scheduleFlush();
@@ -390,7 +386,7 @@ export class EngineDriver {
 
   #dropMalformedConnection(connection: ConnectionId, reason: string): void {
     this.#engine.drop(connection, new QuorateError('FRAME_INVALID', reason), this.#platform.now());
-    this.#drainEngine();
+    this.flush();
   }
 
   /**
@@ -405,7 +401,7 @@ export class EngineDriver {
     const delayMs = Math.min(MAX_TIMER_MS, Math.max(0, Math.ceil(wakeAt - this.#platform.now())));
     this.#cancelTimer = this.#platform.schedule(delayMs, () => {
       this.#timerAt = Infinity;
-      this.#drainEngine();
+      this.flush();
     });
   }
 }

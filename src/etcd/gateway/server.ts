@@ -4,11 +4,12 @@ import type { CallContext } from '../contract/call-context.ts';
 import { EtcdError, toEtcdError, GRPC } from '../contract/etcd-errors.ts';
 import type { MessageFormat, EtcdMethod, EncodedParts } from '../methods/method.ts';
 import { stringifyIncrementally } from '../protobuf/large-message.ts';
-import { isInMemory, totalLength } from '../protobuf/streamed.ts';
+import { totalLength } from '../protobuf/streamed.ts';
 import { MalformedMessage } from '../protobuf/wire.ts';
 import type { Json } from '../protobuf/types.ts';
 import { withoutPool } from '../../wire/bytes/unpooled.ts';
 import { type JsonBodyLimits, readJsonMessages } from './json-messages.ts';
+import { isBytes } from '../../wire/bytes/is-bytes.ts';
 
 export const JSON_FORMAT: MessageFormat<Json> = {
   read: (type, body) => type.fromJson(body),
@@ -45,7 +46,7 @@ export async function serveJson(
       await requests.return(undefined);
       // Treat an empty body as a request with no fields set.
       const parts = await method.respond(JSON_FORMAT, done === true ? {} : value, call);
-      if (parts.every(isInMemory)) sendUnaryResponse(response, 200, parts, call);
+      if (parts.every(isBytes)) sendUnaryResponse(response, 200, parts, call);
       else await streamUnaryResponse(response, parts, call);
       return GRPC.OK;
     }
@@ -148,7 +149,7 @@ async function writeStreamMessage(
   // Send the message as a single HTTP chunk unless it is very large, because some clients parse each chunk separately.
   await link.writeResponseInOrder(
     response,
-    parts.every(isInMemory) && totalLength(parts) <= MAX_CHUNK_BYTES
+    parts.every(isBytes) && totalLength(parts) <= MAX_CHUNK_BYTES
       ? [withoutPool(() => Buffer.concat(parts))]
       : parts,
   );

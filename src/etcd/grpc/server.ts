@@ -8,10 +8,11 @@ import { EtcdError, etcdError, NotApplied, toEtcdError, GRPC } from '../contract
 import { firstMetadataValue } from '../contract/metadata.ts';
 import type { MessageFormat, EtcdMethod, EncodedParts } from '../methods/method.ts';
 import { encodeIncrementally } from '../protobuf/large-message.ts';
-import { isInMemory, lengthPrefix } from '../protobuf/streamed.ts';
+import { lengthPrefix } from '../protobuf/streamed.ts';
 import { MalformedMessage } from '../protobuf/wire.ts';
 import { unpooled } from '../../wire/bytes/unpooled.ts';
 import { readUnaryMessage, readMessages, PREFIX_BYTES, writeLengthPrefix } from './framing.ts';
+import { isBytes } from '../../wire/bytes/is-bytes.ts';
 
 const HEADERS = { ':status': 200, 'content-type': 'application/grpc' } as const;
 
@@ -68,7 +69,7 @@ export async function serveGrpc(
         const request = await readUnaryMessage(stream, maxRequestBytes, meter);
         const parts = await method.respond(PROTOBUF_FORMAT, request, call);
         const [data] = parts;
-        if (data !== undefined && parts.length === 1 && isInMemory(data))
+        if (data !== undefined && parts.length === 1 && isBytes(data))
           return finishCall(stream, OK, { data, call });
         await writeMessage(stream, parts, call);
         return finishCall(stream, OK);
@@ -88,11 +89,6 @@ export async function serveGrpc(
       await sleep({ schedule }, RETRY_DELAY_MS);
     finishCall(stream, status instanceof NotApplied ? etcdError('retryOnNextNode') : status);
   }
-}
-
-/** Ends a call with an error status, without sending a response message. */
-export function rejectCall(stream: ServerHttp2Stream, error: EtcdError): void {
-  finishCall(stream, error);
 }
 
 /** Ends a call that has begun with an error status. */
@@ -162,7 +158,7 @@ const OK: GrpcStatus = { code: GRPC.OK, message: '' };
  * Ends a call: sends the message `last`, if given, and then the status in the trailers. If the call has sent no message
  * at all, the status is sent in the headers instead.
  */
-function finishCall(
+export function finishCall(
   stream: ServerHttp2Stream,
   { code, message }: GrpcStatus,
   last?: { readonly data: Uint8Array; readonly call: CallContext },

@@ -6,7 +6,8 @@ import type { Writable } from 'node:stream';
 import type { ConnectionOpener, ApiResponse } from '../../api/connection.ts';
 import { asQuorateError, CLOSED, requestIdsOf, LocalClient } from '../../api/local-client.ts';
 import type { QuorateError } from '../../wire/errors.ts';
-import { type EncodedPart, isInMemory } from '../protobuf/streamed.ts';
+import type { EncodedPart } from '../protobuf/streamed.ts';
+import { isBytes } from '../../wire/bytes/is-bytes.ts';
 
 /** The memory of the promises and callbacks of a request or response that waits in a stream, however small it is. */
 export const PENDING_BYTES = 2 * 1024;
@@ -89,14 +90,14 @@ export class NodeLink extends LocalClient {
   async writeResponseInOrder(stream: Writable, parts: readonly EncodedPart[]): Promise<void> {
     const hold = (data: Uint8Array): (() => void) => this.reserveUnsent(data.length + PENDING_BYTES);
     // The parts behind a streamed one must not count as unsent, or the node would not respond to the reads for that part.
-    const held = parts.every(isInMemory) ? parts.map(hold) : [];
+    const held = parts.every(isBytes) ? parts.map(hold) : [];
     const previous = this.#written.get(stream);
     let flushed = Promise.resolve();
     const writeAll = async (): Promise<void> => {
       await previous;
       for (const [at, part] of parts.entries()) {
         await flushed;
-        if (isInMemory(part)) {
+        if (isBytes(part)) {
           flushed = writeAndAwaitFlush(stream, part).then(held[at] ?? hold(part));
           continue;
         }

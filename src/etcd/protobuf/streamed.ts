@@ -59,10 +59,6 @@ export class StreamedBytes {
 
 export type EncodedPart = Uint8Array | StreamedBytes;
 
-export function isInMemory(part: EncodedPart): part is Uint8Array {
-  return isBytes(part);
-}
-
 export function totalLength(parts: readonly (Uint8Array | string)[]): number {
   return parts.reduce((sum, { length }) => sum + length, 0);
 }
@@ -72,10 +68,10 @@ export function lengthPrefix(
   parts: readonly EncodedPart[],
   encode: (length: number) => Uint8Array,
 ): EncodedPart {
-  if (parts.every(isInMemory)) return encode(totalLength(parts));
+  if (parts.every(isBytes)) return encode(totalLength(parts));
   return new StreamedBytes(async function* () {
     let length = 0;
-    for (const part of parts) length += isInMemory(part) ? part.length : await part.length();
+    for (const part of parts) length += isBytes(part) ? part.length : await part.length();
     yield encode(length);
   });
 }

@@ -52,16 +52,12 @@ export function requiredPermissionsForQuery(query: AnyQuery): readonly AccessPer
 
 /** Returns the permissions that a watch needs. The permission to read the keys also covers their previous values in events. */
 export function requiredPermissionsForWatch(keys: TextRange): readonly AccessPermission[] {
-  return [readPermission(keys)];
+  return [{ permission: 'read', keys }];
 }
 
 function permissionForTouchedKeys(touch: TouchedKeys): AccessPermission {
   const keys = touch.isPrefix ? rangeOfPrefix(touch.key) : toLatin1Range(rangeOf(touch));
   return { permission: touch.does === 'read' ? 'read' : 'write', keys };
-}
-
-function readPermission(keys: TextRange): AccessPermission {
-  return { permission: 'read', keys };
 }
 
 function rangeOfPrefix(prefix: Bytes): TextRange {

@@ -1,7 +1,7 @@
 /** Evaluates the comparisons of a transaction against the current state. */
 import { unreachable } from '../../base/assert.ts';
 import { keyToLatin1, toLatin1Range } from '../tables/key-text.ts';
-import type { Bytes, Compare, KvRecord, Operand } from '../contract/operation-and-query-types.ts';
+import type { Compare, KvRecord, Operand } from '../contract/operation-and-query-types.ts';
 import type { RecordTable } from './record-table.ts';
 
 /** Placeholder key for reading a record; comparisons never look at the record's key. */
@@ -55,7 +55,7 @@ function numericOperand(operand: Exclude<Operand, { type: 'value' }>): number | 
 function compareField(record: KvRecord, operand: Operand): number {
   switch (operand.type) {
     case 'value':
-      return compareBytes(record.value, operand.value);
+      return Buffer.compare(record.value, operand.value);
     case 'lease':
       return compareNumbers(record.lease, operand.lease);
     case 'version':
@@ -85,8 +85,4 @@ function satisfiesOperator(operator: Compare['operator'], difference: number): b
 /** Compares two numbers and returns -1, 0 or 1. Avoids `===`, which is always false for a number and a bigint. */
 function compareNumbers(left: number | bigint, right: number | bigint): number {
   return Number(left > right) - Number(left < right);
-}
-
-function compareBytes(left: Bytes, right: Bytes): number {
-  return Buffer.compare(left, right);
 }

@@ -40,10 +40,6 @@ export function chainStartAfterSnapshot({ id, last }: SnapshotManifest, incarnat
   return { ...last, hash: truncatedSha256(Buffer.from(`${incarnation} ${id}`, 'utf8')) };
 }
 
-export function hashBlockHeader(blockHeader: Uint8Array): Uint8Array {
-  return truncatedSha256(blockHeader);
-}
-
 export function isSameChainPoint(a: ChainPoint, b: ChainPoint): boolean {
   return a.index === b.index && a.term === b.term && Buffer.compare(a.hash, b.hash) === 0;
 }
@@ -74,6 +70,6 @@ export function readChainPoint(source: Uint8Array, at: number): ChainPoint | nul
   return { index, term, hash: source.slice(at + 16, at + CHAIN_POINT_BYTES) };
 }
 
-function truncatedSha256(bytes: Uint8Array): Uint8Array {
+export function truncatedSha256(bytes: Uint8Array): Uint8Array {
   return hash('sha256', bytes, 'buffer').subarray(0, HASH_BYTES);
 }

@@ -23,7 +23,7 @@ import { getUint53, setUint53 } from '../../wire/bytes/uint53.ts';
 import {
   CHAIN_POINT_BYTES,
   type ChainPoint,
-  hashBlockHeader,
+  truncatedSha256,
   readChainPoint,
   writeChainPoint,
 } from '../contract/hash-chain.ts';
@@ -119,7 +119,7 @@ function decodeBody(value: Uint8Array): LogBlock | null {
 }
 
 function chainPointAfterBlock(value: Uint8Array, last: Entry): ChainPoint {
-  return { index: last.index, term: last.term, hash: hashBlockHeader(value.subarray(0, HEADER_BYTES)) };
+  return { index: last.index, term: last.term, hash: truncatedSha256(value.subarray(0, HEADER_BYTES)) };
 }
 
 interface BlockBounds {

@@ -55,12 +55,7 @@ export function encodeSlot(watermark: Watermark): Uint8Array {
 
 /** Returns the initial content of the watermark file (the count of durable writes), for an empty log. */
 export function initialWatermarkFile(start: ChainPoint): Uint8Array {
-  return encodeWatermarkFile({ writes: 0, end: start });
-}
-
-/** Returns the content of a watermark file that stores the given write count and log end in both of its slots. */
-export function encodeWatermarkFile(watermark: Pick<Watermark, 'writes' | 'end'>): Uint8Array {
-  return Buffer.concat([0, 1].map((sequence) => encodeSlot({ sequence, ...watermark })));
+  return Buffer.concat([0, 1].map((sequence) => encodeSlot({ sequence, writes: 0, end: start })));
 }
 
 export function decodeWatermarkFile(file: Uint8Array): WatermarkSlots {

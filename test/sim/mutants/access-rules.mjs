@@ -117,7 +117,7 @@ export const ACCESS_RULES = [
     name: 'server-rules-watch-of-any-range',
     effect: 'A watch needs no permissions. A principal gets the changes of every key.',
     file: 'src/kv/access/required-permissions.ts',
-    find: 'return [readPermission(keys)];',
+    find: "return [{ permission: 'read', keys }];",
     replace: 'return NOTHING;',
     detector: { test: 'test/property/server/authorization-in-loop.property.test.ts' },
   },

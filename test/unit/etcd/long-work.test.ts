@@ -10,7 +10,6 @@ import {
   isSmallMessage,
   stringifyIncrementally,
 } from '../../../src/etcd/protobuf/large-message.ts';
-import { isInMemory } from '../../../src/etcd/protobuf/streamed.ts';
 import { TooManyFields } from '../../../src/etcd/protobuf/wire.ts';
 import { TxnRequest, TxnResponse } from '../../../src/etcd/schema/kv.ts';
 import { AsyncWorkMeter } from '../../../src/server/scheduling/async-work-meter.ts';
@@ -18,6 +17,7 @@ import { hostClock, newScheduler } from '../../support/scheduler.ts';
 import { stoppedClock } from '../../support/stopped-clock.ts';
 import { ManualClock } from '../transport/manual-clock.ts';
 import { clientPort } from '../../support/client-port.ts';
+import { isBytes } from '../../../src/wire/bytes/is-bytes.ts';
 
 const small = Array.from({ length: 5_000 }, (_, at) => ({ key: Buffer.from(`k${at}`), version: at }));
 const large = { key: Buffer.from('large'), value: Buffer.alloc(1024 * 1024, 1) };
@@ -39,11 +39,11 @@ test('a long response that is encoded in steps has the same bytes as one that is
     false,
     true,
   ]);
-  const bytes = Buffer.concat((await encodeIncrementally(TxnResponse, LONG, pause)).filter(isInMemory));
+  const bytes = Buffer.concat((await encodeIncrementally(TxnResponse, LONG, pause)).filter(isBytes));
   expect(bytes.equals(TxnResponse.encode(LONG))).toBe(true);
   expect(steps).toBeGreaterThan(15);
   const text = Buffer.concat(
-    (await stringifyIncrementally(TxnResponse, LONG, pause)).filter(isInMemory),
+    (await stringifyIncrementally(TxnResponse, LONG, pause)).filter(isBytes),
   ).toString();
   expect(text === JSON.stringify(TxnResponse.toJson(LONG))).toBe(true);
 });

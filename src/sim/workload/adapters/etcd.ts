@@ -13,7 +13,7 @@ import { LeaderPresence } from '../../../etcd/contract/leader-presence.ts';
 import { NodeLink } from '../../../etcd/link/node-link.ts';
 import { METHODS_BY_GRPC_PATH } from '../../../etcd/methods/method-table.ts';
 import type { PartialMessage, MessageType } from '../../../etcd/protobuf/message.ts';
-import { type EncodedPart, isInMemory } from '../../../etcd/protobuf/streamed.ts';
+import type { EncodedPart } from '../../../etcd/protobuf/streamed.ts';
 import type { Json } from '../../../etcd/protobuf/types.ts';
 import * as schema from '../../../etcd/schema/kv.ts';
 import type {
@@ -36,6 +36,7 @@ import {
   toWriteResponse,
 } from './protocol.ts';
 import { DEFAULT_LIMITS } from '../../../wire/node-defaults.ts';
+import { isBytes } from '../../../wire/bytes/is-bytes.ts';
 
 type Encoding = 'grpc' | 'json';
 
@@ -244,7 +245,7 @@ async function callKvMethod<Request, Response>(
 async function concatParts(parts: readonly EncodedPart[]): Promise<Buffer> {
   const chunks: Uint8Array[] = [];
   for (const part of parts)
-    for await (const chunk of isInMemory(part) ? [part] : part.chunks()) chunks.push(chunk);
+    for await (const chunk of isBytes(part) ? [part] : part.chunks()) chunks.push(chunk);
   return Buffer.concat(chunks);
 }
 
