@@ -7,42 +7,9 @@ import protobuf from 'protobufjs/minimal.js';
 /** A Protocol Buffers wire type: varint (0) or length-delimited (2). etcd's messages use no others. */
 export type WireType = 0 | 2;
 
-/** A 64-bit number as two 32-bit halves. */
-interface Int64Halves {
-  readonly low: number;
-  readonly high: number;
-  readonly unsigned: boolean;
-}
-
-/** The part of protobufjs's `Reader` that is used here. All methods throw if the data is invalid or truncated. */
-export interface ProtobufReader {
-  pos: number;
-  /** The position at which the current message ends. */
-  len: number;
-  tag(): number;
-  size(): number;
-  uint32(): number;
-  int64(): Int64Halves;
-  bool(): boolean;
-  /** Returns a view of the data, not a copy. */
-  bytes(): Uint8Array;
-  string(): string;
-  skipType(wireType: number): unknown;
-}
-
-export interface ProtobufWriter {
-  uint32(value: number): ProtobufWriter;
-  int64(value: number | Int64Halves): ProtobufWriter;
-  bool(value: boolean): ProtobufWriter;
-  bytes(value: Uint8Array): ProtobufWriter;
-  string(value: string): ProtobufWriter;
-  raw(value: Uint8Array): ProtobufWriter;
-  /** Begins a nested message. */
-  fork(): ProtobufWriter;
-  /** Ends a nested message, and writes its length in front of it. */
-  ldelim(): ProtobufWriter;
-  finish(): Uint8Array;
-}
+/** All methods throw if the data is invalid or truncated. `bytes` returns a view of the data, not a copy. */
+export type ProtobufReader = protobuf.Reader;
+export type ProtobufWriter = protobuf.Writer;
 
 export function newReader(data: Uint8Array): ProtobufReader {
   return new protobuf.Reader(data);
