@@ -2,7 +2,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { TLS_FILES } from '../wire/defaults.ts';
-import { QuorateError } from '../wire/errors.ts';
+import { QuorateError, invalidArgumentError } from '../wire/errors.ts';
 import { messageOf, errorCodeOf } from '../wire/thrown.ts';
 import type { TlsOptions } from './arguments/options.ts';
 import { decodePemFile } from '../wire/bytes/text-file.ts';
@@ -20,7 +20,7 @@ export function readTlsDirectory(dir: string): TlsOptions {
     ? `${dir} contains no TLS certificates`
     : `certificate directory not found: ${dir}`;
   const hint = `it must contain ${TLS_FILES.ca}, and both or neither of ${TLS_FILES.cert}, ${TLS_FILES.key}; see quorate certs`;
-  throw new QuorateError('INVALID_ARGUMENT', message, { details: { hint } });
+  throw invalidArgumentError(message, hint);
 }
 
 function readOptionalFile(dir: string, name: string): string | undefined {

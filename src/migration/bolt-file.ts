@@ -13,7 +13,7 @@
  */
 import { createHash } from 'node:crypto';
 import { fstatSync, readSync } from 'node:fs';
-import { QuorateError } from '../wire/errors.ts';
+import { errorWithHint, type QuorateError } from '../wire/errors.ts';
 
 const HEADER_BYTES = 16;
 const ELEMENT_BYTES = 16;
@@ -146,14 +146,12 @@ export class BoltFile {
   notOfEtcd(why: string): QuorateError {
     const hint =
       'create one with etcdctl snapshot save; for other stores, see "Files of other stores" in docs/guide/cli.md';
-    return new QuorateError('FORMAT_UNSUPPORTED', `${this.#name} is not an etcd snapshot: ${why}`, {
-      details: { hint },
-    });
+    return errorWithHint('FORMAT_UNSUPPORTED', `${this.#name} is not an etcd snapshot: ${why}`, hint);
   }
 
   corrupt(why: string): QuorateError {
     const hint = 'take a new snapshot with etcdctl snapshot save';
-    return new QuorateError('CORRUPT', `${this.#name} is corrupt: ${why}`, { details: { hint } });
+    return errorWithHint('CORRUPT', `${this.#name} is corrupt: ${why}`, hint);
   }
 }
 

@@ -8,7 +8,7 @@ import type { AccessChange } from '../kv/access/changes.ts';
 import { paginateRules } from '../kv/access/difference.ts';
 import { applyChanges } from '../kv/access/rules-draft.ts';
 import { type AccessRules, type KeyGrant, ROOT, targetOf } from '../kv/access/rules.ts';
-import { QuorateError } from '../wire/errors.ts';
+import { errorWithHint, type QuorateError } from '../wire/errors.ts';
 import { percentEncode } from '../wire/names/principals.ts';
 import type { AccessUpdate } from './import-writer.ts';
 
@@ -53,9 +53,7 @@ export function mergeRules({ rules, revision }: AccessState, etcd: EtcdRules): M
 
 export function rulesError(why: string): QuorateError {
   const hint = `fix this in etcd or in this cluster; ${SKIP_USERS_HINT}`;
-  return new QuorateError('IMPORT_REJECTED', `failed to import etcd users: ${why}`, {
-    details: { hint },
-  });
+  return errorWithHint('IMPORT_REJECTED', `failed to import etcd users: ${why}`, hint);
 }
 
 function* roleChanges(rules: AccessRules, etcd: EtcdRules, notices: string[]): Generator<AccessChange> {
@@ -107,5 +105,5 @@ function encodeName(name: string): string {
   const encoded = percentEncode(name);
   if (percentEncode(`${name}.`) !== encoded && isAccessName(encoded)) return encoded;
   const message = `etcd user or role name "${encoded.slice(0, 40)}" is empty or too long`;
-  throw new QuorateError('IMPORT_REJECTED', message, { details: { hint: SKIP_USERS_HINT } });
+  throw errorWithHint('IMPORT_REJECTED', message, SKIP_USERS_HINT);
 }

@@ -14,7 +14,7 @@ import { systemClock } from '../base/system-clock.ts';
 import { sleep } from '../base/wait.ts';
 import { keyToLatin1 } from '../kv/tables/key-text.ts';
 import { type Bytes, type KvRecord, NO_LEASE, type Revision } from '../ops/records.ts';
-import { QuorateError } from '../wire/errors.ts';
+import { QuorateError, errorWithHint } from '../wire/errors.ts';
 import { type EtcdClient, isEtcdError } from './etcd-client.ts';
 import { EtcdReader, type KeyChange, mapConcurrently, NEWEST } from './etcd-reader.ts';
 import { type EtcdRules, NO_ETCD_RULES } from './etcd-rules.ts';
@@ -237,7 +237,7 @@ export class ClusterImport {
     this.#failedComparisons += 1;
     if (this.#failedComparisons === MAX_COMPARISONS) {
       const hint = 'the etcd members may be inconsistent; check with etcdctl endpoint hashkv --cluster';
-      throw new QuorateError('IMPORT_REJECTED', message, { details: { hint } });
+      throw errorWithHint('IMPORT_REJECTED', message, hint);
     }
     reporter.notice(`${message}; copying the differences`);
     await this.#copy();

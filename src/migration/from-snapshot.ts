@@ -1,6 +1,6 @@
 /** Imports a snapshot file of etcd. */
 import { NO_LEASE } from '../ops/records.ts';
-import { QuorateError } from '../wire/errors.ts';
+import { errorWithHint } from '../wire/errors.ts';
 import { BoltFile } from './bolt-file.ts';
 import { NO_ETCD_RULES } from './etcd-rules.ts';
 import { EtcdSnapshot } from './etcd-snapshot.ts';
@@ -27,7 +27,7 @@ export async function importSnapshot(job: ImportJob, fd: number, name: string): 
   }
   if (file.hasChanged) {
     const hint = 'use --from for a running etcd, or take a snapshot with etcdctl snapshot save';
-    throw new QuorateError('IMPORT_REJECTED', `${name} changed while being read`, { details: { hint } });
+    throw errorWithHint('IMPORT_REJECTED', `${name} changed while being read`, hint);
   }
   return await finishImport(job, revision, rules);
 }

@@ -10,7 +10,7 @@ import { RecordHasher } from '../kv/digest/state-hash.ts';
 import { keyToLatin1, latin1ToBytes } from '../kv/tables/key-text.ts';
 import type { ImportOperation } from '../ops/index.ts';
 import type { KvRecord, Revision } from '../ops/records.ts';
-import { QuorateError } from '../wire/errors.ts';
+import { QuorateError, errorWithHint } from '../wire/errors.ts';
 import { formatKeyForDisplay } from './reporter.ts';
 import { DEFAULT_LIMITS } from '../wire/node-defaults.ts';
 
@@ -174,7 +174,5 @@ function withLargestRecord(error: unknown, records: readonly KvRecord[]): unknow
     largest.key.length > DEFAULT_LIMITS.maxKeyBytes
       ? 'keys are limited to 32 KiB: rename or delete the key in etcd'
       : 'raise the limit on all nodes (docs/reference/limits.md), or delete the key in etcd';
-  return new QuorateError(error.code, `${formatKeyForDisplay(largest.key)}: ${error.message}`, {
-    details: { hint },
-  });
+  return errorWithHint(error.code, `${formatKeyForDisplay(largest.key)}: ${error.message}`, hint);
 }

@@ -13,7 +13,7 @@ import { RecordHasher } from '../kv/digest/state-hash.ts';
 import { keyToLatin1 } from '../kv/tables/key-text.ts';
 import { parseQueueKey } from '../ops/queue-records.ts';
 import { type KvRecord, NO_LEASE, type Revision } from '../ops/records.ts';
-import { QuorateError } from '../wire/errors.ts';
+import { QuorateError, errorWithHint } from '../wire/errors.ts';
 import { type EtcdClient, isEtcdError } from './etcd-client.ts';
 import { EtcdReader, mapConcurrently, NEWEST } from './etcd-reader.ts';
 import { RETRY_TIMEOUT_MS } from './from-cluster.ts';
@@ -121,9 +121,7 @@ export class EtcdExport {
       const hint =
         '--to must point to a new etcd, not the one you imported from. Only if all its keys are from an interrupted ' +
         'export, delete them: etcdctl --endpoints URL del "" --from-key';
-      throw new QuorateError('IMPORT_REJECTED', `etcd is not empty: it has ${count} keys`, {
-        details: { hint },
-      });
+      throw errorWithHint('IMPORT_REJECTED', `etcd is not empty: it has ${count} keys`, hint);
     }
     if (own >= revision) return;
     const hint =
@@ -131,7 +129,7 @@ export class EtcdExport {
       `etcdutl snapshot restore empty.db --bump-revision ${revision + REVISION_MARGIN} --mark-compacted --data-dir DIR ` +
       "(with the member's --name, --initial-cluster and --initial-advertise-peer-urls)";
     const message = `etcd is at revision ${own}, so clients would see the revision decrease from ${revision}`;
-    throw new QuorateError('IMPORT_REJECTED', message, { details: { hint } });
+    throw errorWithHint('IMPORT_REJECTED', message, hint);
   }
 
   async #copyLeases(): Promise<void> {
@@ -204,9 +202,7 @@ export class EtcdExport {
     }
     if (digest.toHex() === this.#digest.toHex()) return;
     const message = `the ${count} keys in etcd differ from the ${this.#keyCount} that were copied`;
-    throw new QuorateError('IMPORT_REJECTED', message, {
-      details: { hint: 'stop all etcd clients during the export' },
-    });
+    throw errorWithHint('IMPORT_REJECTED', message, 'stop all etcd clients during the export');
   }
 }
 

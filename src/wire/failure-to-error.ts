@@ -1,6 +1,6 @@
 /** Converts a node's `failed` messages and the state machine's failure responses into `QuorateError`s. */
 import type { Failure, QuotaFailure } from '../kv/contract/operation-and-query-types.ts';
-import { QuorateError } from './errors.ts';
+import { QuorateError, errorWithHint } from './errors.ts';
 import type { ErrorCode, ErrorDetails, Outcome } from './errors.ts';
 
 export const IMPORTING_MESSAGE = 'the cluster is unavailable while an import is in progress';
@@ -71,12 +71,12 @@ export function errorFromFailure(failure: Failure): QuorateError {
     case 'SESSION_EXPIRED': {
       const hint = 'the write may have been applied; read the key to check';
       const message = 'the session has expired or was closed';
-      return new QuorateError('SESSION_EXPIRED', message, { details: { hint } });
+      return errorWithHint('SESSION_EXPIRED', message, hint);
     }
     case 'SESSION_NOT_OWNED': {
       const hint = 'use the credentials that opened the session';
       const message = `the session belongs to ${failure.owner}`;
-      return new QuorateError('SESSION_NOT_OWNED', message, { details: { hint } });
+      return errorWithHint('SESSION_NOT_OWNED', message, hint);
     }
     case 'SEQUENCE_ACKNOWLEDGED': {
       const message = `responses up to sequence ${failure.acknowledgedThrough} are acknowledged`;

@@ -7,6 +7,7 @@ import type { Entry } from '../arguments/entry.ts';
 import { withBigintJson } from '../arguments/bigint-json.ts';
 import type { KeyspaceView } from '../arguments/keyspace-view.ts';
 import { jobIdOf } from '../arguments/job-ids.ts';
+import { hasType } from '../../base/has-type.ts';
 
 export interface PutResult<Out = Uint8Array> {
   /** The revision of this write. */
@@ -71,7 +72,7 @@ export function unwrapWriteResponse<T extends OperationResponse['type']>(
   if (message.type !== 'writeResponse') throw unexpectedResponse(type);
   const { response } = message;
   if (response.type === 'failure') throw errorFromFailure(response.failure);
-  if (isWriteResponseOfType(type, response)) return response;
+  if (hasType<OperationResponse, T>(response, type)) return response;
   throw unexpectedResponse(type);
 }
 
@@ -80,13 +81,6 @@ export function throwIfRejected(message: ResponseMessage): void {
   if (message.type === 'connected') return;
   const answer = message.type === 'writeResponse' ? message.response : message.result;
   if (answer.type === 'failure') throw errorFromFailure(answer.failure);
-}
-
-function isWriteResponseOfType<T extends OperationResponse['type']>(
-  type: T,
-  response: OperationResponse,
-): response is Extract<OperationResponse, { type: T }> {
-  return response.type === type;
 }
 
 type QueryResultType = AnyQueryResult['type'];

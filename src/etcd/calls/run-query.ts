@@ -6,7 +6,7 @@ import type {
 } from '../../kv/contract/operation-and-query-types.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { CallContext } from '../contract/call-context.ts';
-import { hasType } from './kv/has-type.ts';
+import { hasType } from '../../base/has-type.ts';
 
 export interface QueryResponse<Type extends QueryName> {
   readonly result: Extract<MetadataResult, { type: Type }>;

@@ -1,6 +1,6 @@
 /** The errors for a data directory that cannot be opened or used. Each has a code, a message and usually a hint. */
 import type { Membership } from '../../raft/contract/membership.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import { QuorateError, errorWithHint } from '../../wire/errors.ts';
 import {
   INITIAL_FEATURE_LEVEL,
   describeRequiredRelease,
@@ -21,20 +21,14 @@ export function corruptError(message: string, cause?: unknown): QuorateError {
 }
 
 export function dataLossError(message: string): QuorateError {
-  return new QuorateError('REPAIRING', `${message}: this node may have lost acknowledged data`, {
-    details: { hint: DATA_LOSS_HINT },
-  });
+  return errorWithHint('REPAIRING', `${message}: this node may have lost acknowledged data`, DATA_LOSS_HINT);
 }
 
 export function unsupportedFormatError(what: string, version: number, known: number): QuorateError {
-  return new QuorateError(
+  return errorWithHint(
     'FORMAT_UNSUPPORTED',
     `${what} has format ${version}; this version of Quorate reads format ${known}`,
-    {
-      details: {
-        hint: `Use the ${version < known ? 'older' : 'newer'} version of Quorate that wrote it; nothing was changed.`,
-      },
-    },
+    `Use the ${version < known ? 'older' : 'newer'} version of Quorate that wrote it; nothing was changed.`,
   );
 }
 
@@ -46,10 +40,10 @@ export function assertFeatureLevel(
 ): void {
   const needed = describeRequiredRelease(level, levels);
   if (needed === null) return;
-  throw new QuorateError(
+  throw errorWithHint(
     'FORMAT_UNSUPPORTED',
     `${what} has feature level ${releaseForFeatureLevel(level)}, which this version does not support`,
-    { details: { hint: `Start ${needed}; nothing was changed.` } },
+    `Start ${needed}; nothing was changed.`,
   );
 }
 
@@ -83,9 +77,11 @@ export function unusableDirectoryError(
 }
 
 export function wrongNodeError(path: string, owner: string, requested: string): QuorateError {
-  return new QuorateError('WRONG_NODE', `${path} belongs to node ${owner}, not to ${requested}`, {
-    details: { hint: `Start it with ID ${owner}, or specify the data directory for ${requested}.` },
-  });
+  return errorWithHint(
+    'WRONG_NODE',
+    `${path} belongs to node ${owner}, not to ${requested}`,
+    `Start it with ID ${owner}, or specify the data directory for ${requested}.`,
+  );
 }
 
 /**

@@ -2,7 +2,7 @@
 import { inspect } from 'node:util';
 import { systemClock } from '../../base/system-clock.ts';
 import { pollUntil } from '../../base/wait.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import { QuorateError, errorWithHint, invalidArgumentError } from '../../wire/errors.ts';
 import type { Backend, Reachability, Member, NodeState } from './backend.ts';
 import type { TestCluster, TestNode } from './contract.ts';
 import { settleAll } from './settle-all.ts';
@@ -73,7 +73,7 @@ export class Cluster<M extends Member> {
     if (this.#closing !== null) {
       const hint =
         'await every call before the cluster is closed; `await using` closes it at the end of its block';
-      throw new QuorateError('CLOSED', 'the test cluster is closed', { details: { hint } });
+      throw errorWithHint('CLOSED', 'the test cluster is closed', hint);
     }
     this.#throwIfFailed();
   }
@@ -134,7 +134,7 @@ export class Cluster<M extends Member> {
     if (found !== undefined) return found;
     const message = `${idsOf(this.#inState('running'))} have not ${goal} within ${ELECTION_LIMIT_MS} ms`;
     const hint = "settings: { logLevel: 'info' } enables node logs";
-    throw new QuorateError('TIMEOUT', message, { details: { hint } });
+    throw errorWithHint('TIMEOUT', message, hint);
   }
 
   #noMajorityError(): QuorateError {
@@ -145,9 +145,7 @@ export class Cluster<M extends Member> {
       'blocked links': this.#cutLinks.map(({ from, to }) => `${from} to ${to}`).join(', '),
     }).flatMap(([fault, ids]) => (ids === '' ? [] : [`${fault}: ${ids}`]));
     const message = `the test cluster has no quorum to elect a leader; ${faults.join('; ')}`;
-    return new QuorateError('NO_QUORUM', message, {
-      details: { hint: 'call heal() or restart(node) first' },
-    });
+    return errorWithHint('NO_QUORUM', message, 'call heal() or restart(node) first');
   }
 
   async #killLeader(): Promise<TestNode> {
@@ -168,7 +166,7 @@ export class Cluster<M extends Member> {
     if (side.length === 0 || side.length === this.#members.length) {
       const message = `a partition requires nodes on both sides, but it was given ${side.length === 0 ? 'none' : 'all'}`;
       const hint = "specify one side: partition('n1'); heal() removes the partition";
-      throw new QuorateError('INVALID_ARGUMENT', message, { details: { hint } });
+      throw invalidArgumentError(message, hint);
     }
     this.#isolated = side;
     await this.#backend.setLinks(this.#hears);
@@ -179,9 +177,7 @@ export class Cluster<M extends Member> {
   async cutLink(from: M, to: M): Promise<void> {
     if (from === to) {
       const hint = "specify the sender and the receiver: cutLink('n1', 'n2')";
-      throw new QuorateError('INVALID_ARGUMENT', `sender and receiver must differ, but both are ${from.id}`, {
-        details: { hint },
-      });
+      throw invalidArgumentError(`sender and receiver must differ, but both are ${from.id}`, hint);
     }
     this.#cutLinks = [...this.#cutLinks, { from: from.id, to: to.id }];
     await this.#backend.setLinks(this.#hears);
@@ -198,13 +194,7 @@ export class Cluster<M extends Member> {
   #requireSeveralNodes(method: string): void {
     if (this.#members.length > 1) return;
     const hint = "use startTestCluster({ nodes: 3 }); kill('n1') and heal() simulate a single-node outage";
-    throw new QuorateError(
-      'INVALID_ARGUMENT',
-      `${method}() requires three nodes, but this test cluster has one`,
-      {
-        details: { hint },
-      },
-    );
+    throw invalidArgumentError(`${method}() requires three nodes, but this test cluster has one`, hint);
   }
 
   /** Takes one node or a list of nodes. */
@@ -217,7 +207,7 @@ export class Cluster<M extends Member> {
     if (member !== undefined) return member;
     const message = `${inspect(node, { depth: 0, breakLength: Infinity })} is not a node of this test cluster`;
     const hint = `pass one of cluster.nodes, the result of await cluster.leader(), or an ID: ${idsOf(this.#members)}`;
-    throw new QuorateError('INVALID_ARGUMENT', message, { details: { hint } });
+    throw invalidArgumentError(message, hint);
   }
 
   #nodeOf(member: M): TestNode {

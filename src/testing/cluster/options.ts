@@ -1,6 +1,6 @@
 /** Checks the options of a test cluster. The table of settings checks the values in `settings`. */
 import { inspect } from 'node:util';
-import { QuorateError } from '../../wire/errors.ts';
+import { errorWithHint, type QuorateError } from '../../wire/errors.ts';
 import {
   type ContainerClusterOptions,
   RESERVED_SETTINGS,
@@ -57,5 +57,5 @@ function requireObject(name: string, value: unknown, hint: string): void {
 }
 
 function optionError(message: string, hint: string): QuorateError {
-  return new QuorateError('CONFIG_INVALID', message, { details: { hint } });
+  return errorWithHint('CONFIG_INVALID', message, hint);
 }

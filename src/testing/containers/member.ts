@@ -1,7 +1,7 @@
 /** One node of a container cluster. It is asked through the control port of its host. */
 import { type IncomingMessage, request } from 'node:http';
 import { text } from 'node:stream/consumers';
-import { QuorateError } from '../../wire/errors.ts';
+import { QuorateError, invalidArgumentError } from '../../wire/errors.ts';
 import type { Member, NodeState } from '../cluster/backend.ts';
 import type { NodeContainer } from './node-container.ts';
 import type { Pod } from './pod.ts';
@@ -68,9 +68,7 @@ export class ContainerMember implements Member {
   async pause(): Promise<void> {
     if (this.state === 'down') {
       const hint = 'call restart(node) or heal() first';
-      throw new QuorateError('INVALID_ARGUMENT', `${this.id} was killed, so it cannot be paused`, {
-        details: { hint },
-      });
+      throw invalidArgumentError(`${this.id} was killed, so it cannot be paused`, hint);
     }
     if (this.state === 'running') await this.#node.pause();
   }

@@ -1,5 +1,5 @@
 import { DEFAULT_CLIENT_PORT } from '../defaults.ts';
-import { QuorateError } from '../errors.ts';
+import { errorWithHint, type QuorateError } from '../errors.ts';
 
 export interface Endpoint {
   readonly host: string;
@@ -79,9 +79,7 @@ function invalidEndpointError(text: string, rule: string): QuorateError {
 }
 
 function invalidArgumentError(message: string): QuorateError {
-  return new QuorateError('INVALID_ARGUMENT', message, {
-    details: { hint: `for example ${DEFAULT_ENDPOINTS}` },
-  });
+  return errorWithHint('INVALID_ARGUMENT', message, `for example ${DEFAULT_ENDPOINTS}`);
 }
 
 /** Names each reason once, after the addresses that failed for it: `a:1, b:1: rejected; c:1: no response`. */

@@ -4,7 +4,7 @@
  */
 import { shellQuote } from '../bytes/printable.ts';
 import { detectEncoding } from '../bytes/text-file.ts';
-import { QuorateError } from '../errors.ts';
+import { QuorateError, invalidArgumentError } from '../errors.ts';
 
 /** A kind is recognized by this many bytes at the beginning of a file. */
 export const HEAD_BYTES = 4_096;
@@ -156,9 +156,7 @@ export function rejectForeignDataDirectory(dir: string, exists: (file: string) =
   const find = (...names: readonly string[]): string | undefined =>
     names.map((name) => `${dir.replace(/\/$/u, '')}/${name}`).find((file) => exists(file));
   const reject = (store: string, hint: string): never => {
-    throw new QuorateError('INVALID_ARGUMENT', `${dir} contains ${store} data`, {
-      details: { hint },
-    });
+    throw invalidArgumentError(`${dir} contains ${store} data`, hint);
   };
   const database = find('member/snap/db', 'snap/db');
   if (database !== undefined)

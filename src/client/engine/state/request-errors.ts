@@ -1,6 +1,12 @@
 /** Creates the engine's errors, and chooses which error the caller gets if a request has failed several times. */
 import type { Millis } from '../../../base/clock.ts';
-import { type ErrorCode, type Outcome, QuorateError, withoutStackTrace } from '../../../wire/errors.ts';
+import {
+  type ErrorCode,
+  type Outcome,
+  QuorateError,
+  withoutStackTrace,
+  errorWithHint,
+} from '../../../wire/errors.ts';
 import { describeFailures } from '../../../wire/names/endpoints.ts';
 import { type EndpointState, isPermanentRejection } from './endpoint.ts';
 import type { NodeConnection } from './node-connection.ts';
@@ -231,5 +237,5 @@ export function splitBrainError(endpoints: readonly EndpointState[], clusterId: 
   const hint =
     'after a restore from a backup, stop the old nodes and open a new client; quorate doctor lists both clusters';
   const message = `the endpoints belong to two clusters (${met.join('; ')})`;
-  return new QuorateError('WRONG_CLUSTER', message, { details: { hint } });
+  return errorWithHint('WRONG_CLUSTER', message, hint);
 }

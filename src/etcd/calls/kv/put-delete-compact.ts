@@ -23,7 +23,7 @@ import { toKeyValue, toKeyRangeOrEmpty } from './key-ranges.ts';
 import { readAllRecords } from './range.ts';
 import { ResponseMemory } from './response-memory.ts';
 import { RevisionReader } from './revision-reader.ts';
-import { hasType } from './has-type.ts';
+import { hasType } from '../../../base/has-type.ts';
 
 type SuccessResponse = Exclude<OperationResponse, { type: 'failure' }>;
 

@@ -34,8 +34,8 @@ import { toKeyValue, rangesOverlap, toKeyRangeOrEmpty } from './key-ranges.ts';
 import { ResponseMemory } from './response-memory.ts';
 import { type RecordSource, RevisionReader } from './revision-reader.ts';
 import { TxnView } from './txn-view.ts';
-import { hasType } from './has-type.ts';
 import type { RequestOp, TxnRequest } from '../../schema/kv.ts';
+import { hasType } from '../../../base/has-type.ts';
 
 /** The memory of an operation or comparison while its transaction runs: decoded, converted, and its response. */
 const ITEM_BYTES = 1_024;

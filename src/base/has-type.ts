@@ -1,4 +1,4 @@
-/** A type guard that checks the `type` field of a result that the node has returned. */
+/** A type guard that checks the `type` field of a union, also if `type` is generic. */
 export function hasType<Item extends { readonly type: string }, Type extends Item['type']>(
   item: Item,
   type: Type,
