@@ -14,7 +14,7 @@ import {
   withOutcome,
 } from './failures.ts';
 import { formatQuery, MAX_TIMEOUT_MS, type ParamsInput } from './params.ts';
-import { groupOf, isMutation, type Route } from './route.ts';
+import { routeGroupOf, isMutation, type Route } from './route.ts';
 import { type ResponseOf, ROUTES, type RouteName, type Routes } from './routes.ts';
 import type { NodeStatus } from './status.ts';
 
@@ -230,7 +230,7 @@ export class AdminClient {
       ...request,
       method: route.method,
       target: query === '' ? route.path : `${route.path}?${query}`,
-      headers: groupOf(route) === 'Administer' ? { [ADMIN_REQUEST_HEADER]: '1' } : {},
+      headers: routeGroupOf(route) === 'Administer' ? { [ADMIN_REQUEST_HEADER]: '1' } : {},
     });
     if (status !== 200) throw responseError(status, await readText(body));
     return body;

@@ -4,7 +4,7 @@ import { fields, oneOf } from './json.ts';
 
 export const INCIDENT_WINDOW_MS = 15 * 60_000;
 /** A pause, sync, commit or round trip is an incident from this length on, which is about an election timeout. */
-export const SLOW_MS = 500;
+export const INCIDENT_THRESHOLD_MS = 500;
 
 export const incidentsSchema = fields({
   /**

@@ -65,7 +65,7 @@ export const ROUTE_GROUPS = ['Health', 'Keys', 'Observe', 'Administer'] as const
 export type RouteGroup = (typeof ROUTE_GROUPS)[number];
 
 /** The routes of the group `Administer` need `ADMIN_REQUEST_HEADER`. */
-export function groupOf({ method, permission }: Route): RouteGroup {
+export function routeGroupOf({ method, permission }: Route): RouteGroup {
   if (permission === 'read' || permission === 'write') return 'Keys';
   if (method !== 'GET' || permission === 'snapshot' || permission === 'all') return 'Administer';
   return permission === 'none' ? 'Health' : 'Observe';
@@ -73,7 +73,7 @@ export function groupOf({ method, permission }: Route): RouteGroup {
 
 /** Whether a node fetches the response from the peer that the parameter `node` names. That needs the permission `observe`. */
 export function isRelayable(row: Route): boolean {
-  return groupOf(row) === 'Observe' && 'node' in row.params;
+  return routeGroupOf(row) === 'Observe' && 'node' in row.params;
 }
 
 export function isMutation(row: Route, params: object): boolean {

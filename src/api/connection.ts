@@ -7,13 +7,13 @@
  *   adapter ── send, onUnsentBytesChanged, setBufferedRequestBytes, close ──► node
  *           ◄── deliver, setSlow, close, interrupt, terminate ──
  */
-import type { Sender } from '../kv/contract/principal.ts';
+import type { SenderIdentity } from '../kv/contract/principal.ts';
 import type { QuorateError } from '../wire/errors.ts';
 import type { ReceivedMessage, ServerMessage } from '../wire/messages/client-protocol.ts';
 import type { WireWatchEvent } from '../wire/messages/watch-events.ts';
 
 /** The client for which an adapter opens a connection. */
-export interface ClientInfo extends Sender {
+export interface ClientInfo extends SenderIdentity {
   /** The client's IP address, for the audit log. Missing for requests of the node itself. */
   readonly address?: string | undefined;
   /**

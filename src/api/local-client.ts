@@ -134,7 +134,7 @@ export class LocalClient implements KvClient, ProtocolAdapter {
   }
 
   /** Closes the connection, and fails the pending requests with `reason`. */
-  disconnect(reason: QuorateError = CLOSED): void {
+  disconnect(reason: QuorateError = CONNECTION_CLOSED_ERROR): void {
     this.#closedBy ??= reason;
     this.connection?.close();
     this.failPending(reason);
@@ -150,7 +150,7 @@ export class LocalClient implements KvClient, ProtocolAdapter {
   }
 
   close(): void {
-    this.interrupt(CLOSED);
+    this.interrupt(CONNECTION_CLOSED_ERROR);
   }
 
   interrupt(reason: QuorateError): void {
@@ -217,7 +217,10 @@ export class LocalClient implements KvClient, ProtocolAdapter {
 }
 
 /** The error of requests whose connection has closed for no more specific reason. */
-export const CLOSED: QuorateError = new QuorateError('UNAVAILABLE', 'the node has closed the connection');
+export const CONNECTION_CLOSED_ERROR: QuorateError = new QuorateError(
+  'UNAVAILABLE',
+  'the node has closed the connection',
+);
 
 /** Returns the ids of the requests that a response is for. */
 export function requestIdsOf(response: ApiResponse): readonly RequestId[] {

@@ -1,6 +1,6 @@
 import { checkNoOptions } from './arguments/checked-options.ts';
 import { checkCodec, type Codec } from './arguments/codec.ts';
-import type { Decoded, Value } from './arguments/values.ts';
+import type { DecodedValue, Value } from './arguments/values.ts';
 import type { Key } from './arguments/keys.ts';
 import type { KeyspaceView } from './arguments/keyspace-view.ts';
 import type { CallOptions, GrantOptions, LockToken } from './arguments/options.ts';
@@ -33,7 +33,7 @@ const NO_OPTIONS = {};
  * The keys, locks, elections, semaphores and queues whose names begin with a prefix. A client is the namespace
  * with the empty prefix. `In` is the type of the values that writes accept, and `Out` is the type of `entry.value`.
  */
-export class Namespace<In = Value, Out = Decoded<In>> extends Keyspace<In, Out> {
+export class Namespace<In = Value, Out = DecodedValue<In>> extends Keyspace<In, Out> {
   readonly #context: CoordinationContext;
   readonly #view: KeyspaceView<In, Out>;
   /** Grants, renews, inspects and revokes leases by id. A lease has no name, so all namespaces share these. */

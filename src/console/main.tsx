@@ -2,7 +2,7 @@
 import { type FunctionComponent, render, type VNode } from 'preact';
 import { useEffect, useReducer, useState } from 'preact/hooks';
 import { summarizeHealth } from './data/health-summary.ts';
-import type { Login } from './data/node-http-client.ts';
+import type { LoginCredentials } from './data/node-http-client.ts';
 import { ClientsPage } from './pages/clients.tsx';
 import { HealthPage } from './pages/health.tsx';
 import { KeysPage } from './pages/keys.tsx';
@@ -12,15 +12,15 @@ import { LoginForm } from './pages/login.tsx';
 import { QueuesPage } from './pages/queues.tsx';
 import { FeedbackArea } from './parts/feedback.tsx';
 import { SessionContext } from './parts/live.ts';
-import { Name } from './parts/text.tsx';
-import { type Address, linkTo, parseAddress } from './store/address.ts';
-import { openSession, type Session } from './store/session.ts';
-import { Sign } from './views/summary-view.tsx';
+import { EscapedName } from './parts/text.tsx';
+import { type PageAddress, linkTo, parseAddress } from './store/address.ts';
+import { openSession, type ConsoleSession } from './store/session.ts';
+import { StatusIcon } from './views/summary-view.tsx';
 
 const PAGES: readonly {
   readonly path: string;
   readonly title: string;
-  readonly View: FunctionComponent<Pick<Address, 'params'>>;
+  readonly View: FunctionComponent<Pick<PageAddress, 'params'>>;
 }[] = [
   { path: '', title: 'Health', View: HealthPage },
   { path: 'keys', title: 'Keys', View: KeysPage },
@@ -31,9 +31,9 @@ const PAGES: readonly {
 ];
 
 function Console(): VNode | null {
-  const [session, setSession] = useState<Session | 'opening' | 'needsLogin'>('opening');
+  const [session, setSession] = useState<ConsoleSession | 'opening' | 'needsLogin'>('opening');
   const logOut = (): void => setSession('needsLogin');
-  const logIn = async (login: Login | null): Promise<boolean> => {
+  const logIn = async (login: LoginCredentials | null): Promise<boolean> => {
     const opened = await openSession(login, logOut);
     setSession(opened ?? 'needsLogin');
     return opened !== null;
@@ -50,7 +50,13 @@ function Console(): VNode | null {
   );
 }
 
-function Frame({ session, logOut }: { readonly session: Session; readonly logOut: () => void }): VNode {
+function Frame({
+  session,
+  logOut,
+}: {
+  readonly session: ConsoleSession;
+  readonly logOut: () => void;
+}): VNode {
   const { db, health, login, permissions } = session;
   const [, redraw] = useReducer<number, void>((count) => count + 1, 0);
   const [hasService, setHasService] = useState(true);
@@ -89,13 +95,13 @@ function Frame({ session, logOut }: { readonly session: Session; readonly logOut
           </nav>
           {page !== '' && !health.cluster.needsToken && (
             <a class="glance" href={linkTo('')}>
-              <Sign tone={tone} />
+              <StatusIcon tone={tone} />
               <span>{headline}</span>
             </a>
           )}
           {permissions.user !== null && (
             <span class="quiet user">
-              <span>Logged in as</span> <Name text={permissions.user} limit={40} />
+              <span>Logged in as</span> <EscapedName text={permissions.user} limit={40} />
             </span>
           )}
           {login !== null && (

@@ -1,7 +1,7 @@
 /**
  * Decides from the statuses of its nodes how healthy a cluster is. Every command and the console show this result.
  */
-import { type FindingCause, CAUSES, type Finding, sortBySeverity } from './finding-causes.ts';
+import { type FindingCause, FINDING_CAUSES, type Finding, sortBySeverity } from './finding-causes.ts';
 import {
   availableVoters,
   type HealthCheckInput,
@@ -129,7 +129,7 @@ function runChecks(facts: HealthCheckInput): readonly Finding[] {
 }
 
 function failsStatusCheck({ cause, nodes }: Finding, report: ClusterReport): boolean {
-  const { check } = CAUSES[cause];
+  const { check } = FINDING_CAUSES[cause];
   if (check === 'fails if the node responds')
     return statusesOf(report.nodes).some(({ id }) => nodes.includes(id));
   return check === 'fails';

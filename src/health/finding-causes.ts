@@ -314,7 +314,7 @@ const TABLE = {
 
 export type FindingCause = keyof typeof TABLE;
 
-export const CAUSES: Readonly<Record<FindingCause, CauseInfo>> = TABLE;
+export const FINDING_CAUSES: Readonly<Record<FindingCause, CauseInfo>> = TABLE;
 
 export interface Finding {
   readonly cause: FindingCause;
@@ -329,16 +329,16 @@ export interface Finding {
   readonly command: string | null;
 }
 
-const ORDER = Object.keys(CAUSES);
+const ORDER = Object.keys(FINDING_CAUSES);
 const LEVELS: readonly Severity[] = ['critical', 'warning', 'note'];
 
 export function sortBySeverity(findings: readonly Finding[]): readonly Finding[] {
   const rank = ({ cause }: Finding): number =>
-    LEVELS.indexOf(CAUSES[cause].level) * ORDER.length + ORDER.indexOf(cause);
+    LEVELS.indexOf(FINDING_CAUSES[cause].level) * ORDER.length + ORDER.indexOf(cause);
   return findings.toSorted((a, b) => rank(a) - rank(b));
 }
 
 /** Whether an operator has to act. */
 export function needsAction({ cause }: Pick<Finding, 'cause'>): boolean {
-  return CAUSES[cause].level !== 'note';
+  return FINDING_CAUSES[cause].level !== 'note';
 }

@@ -1,5 +1,10 @@
 /** Finds what has gone wrong repeatedly in the last 15 minutes, although it may work at this moment. */
-import { INCIDENT_WINDOW_MS, type IncidentKind, type Incidents, SLOW_MS } from '../admin/incidents.ts';
+import {
+  INCIDENT_WINDOW_MS,
+  type IncidentKind,
+  type Incidents,
+  INCIDENT_THRESHOLD_MS,
+} from '../admin/incidents.ts';
 import type { HealthCheckInput } from './health-check-input.ts';
 import type { Finding } from './finding-causes.ts';
 import { formatDuration } from './format.ts';
@@ -96,7 +101,7 @@ function checkSyncs(select: Select): readonly Finding[] {
   return select('slow-sync', threshold('repeats')).map((each) => ({
     cause: 'disk-pauses',
     nodes: [each.by],
-    what: `fsync on ${each.by} took at least ${SLOW_MS} ms ${times(each.count)} ${period([each])}, and up to ${longest([each])}: check for competing disk I/O or provider throttling`,
+    what: `fsync on ${each.by} took at least ${INCIDENT_THRESHOLD_MS} ms ${times(each.count)} ${period([each])}, and up to ${longest([each])}: check for competing disk I/O or provider throttling`,
     command: withHostComment(each.by, 'iostat -x 1 5'),
   }));
 }

@@ -11,7 +11,7 @@ import { ALL_IN_MEMORY, type MemoryOptions } from './rows/memory-options.ts';
 import type { HistoryInfo } from './history/compaction.ts';
 import { keyToLatin1 } from './tables/key-text.ts';
 import { type ExpiredCounts, type NewClusterIdentity, resetStateForNewCluster } from './state/new-cluster.ts';
-import type { Principal, Sender } from './contract/principal.ts';
+import type { Principal, SenderIdentity } from './contract/principal.ts';
 import type {
   AnyQuery,
   AnyQueryResult,
@@ -37,7 +37,7 @@ import { DrainReserve } from './queues/drain-reserve.ts';
 import { runReadTxn } from './operations/txn.ts';
 import { runToCompletion, type Resumable } from './entry/partially-applied-entry.ts';
 import type { ValueStorageStats } from './rows/value-blocks.ts';
-import { Tally } from './cost/meter.ts';
+import { WorkCounters } from './cost/meter.ts';
 import { type QueueDepths, queueDepths } from './queues/queue-depths.ts';
 
 /**
@@ -159,7 +159,7 @@ export class KvStateMachine implements StateMachine {
     return this.#state.meter.workUs;
   }
 
-  get appliedTally(): Readonly<Tally> {
+  get appliedTally(): Readonly<WorkCounters> {
     return this.#state.unfinished.tally;
   }
 
@@ -242,13 +242,13 @@ export class KvStateMachine implements StateMachine {
     query: AnyQuery,
     limits: PageLimits,
     clusterTimeMs: number,
-    sender: Sender,
+    sender: SenderIdentity,
   ): Resumable<AnyQueryResult>;
   queryInSteps(
     query: AnyQuery,
     limits: PageLimits,
     clusterTimeMs = 0,
-    sender: Sender = { principal: 'node' },
+    sender: SenderIdentity = { principal: 'node' },
   ): Resumable<AnyQueryResult> {
     const work = this.#runQuery(query, limits, clusterTimeMs, sender);
     return 'next' in work ? this.#stepQuery(work) : work;
@@ -256,7 +256,7 @@ export class KvStateMachine implements StateMachine {
 
   *#stepQuery<T>(work: Generator<unknown, T>): Generator<unknown, T> {
     const index = this.appliedIndex;
-    const tally = new Tally();
+    const tally = new WorkCounters();
     for (;;) {
       invariant(index === this.appliedIndex, 'cannot apply an entry during an incremental query');
       const { done, value } = this.#state.meter.step(work, tally);
@@ -269,7 +269,7 @@ export class KvStateMachine implements StateMachine {
     query: AnyQuery,
     limits: PageLimits,
     clusterTimeMs: number,
-    sender: Sender,
+    sender: SenderIdentity,
   ): Resumable<AnyQueryResult> {
     this.#state.unfinished.finish();
     if (isMetadata(query)) {

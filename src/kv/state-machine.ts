@@ -2,7 +2,7 @@ import type { OperationOf } from '../ops/index.ts';
 import type { AccessState } from './access/access-state.ts';
 import type { RevisionPeriod } from './history/revision-times.ts';
 import type { EventLog } from './event-log/event-log-table.ts';
-import type { Principal, Sender } from './contract/principal.ts';
+import type { Principal, SenderIdentity } from './contract/principal.ts';
 import type { ImportProgress } from './contract/state-row.ts';
 import type { TableOccupancy } from './tables/principal-quotas.ts';
 import type { ExpiredCounts, NewClusterIdentity } from './state/new-cluster.ts';
@@ -25,7 +25,7 @@ import type {
 import type { PageLimits, CommittedRequest } from './contract/request.ts';
 import type { Resumable } from './entry/partially-applied-entry.ts';
 import type { ValueStorageStats } from './rows/value-blocks.ts';
-import type { Tally } from './cost/meter.ts';
+import type { WorkCounters } from './cost/meter.ts';
 import type { QueueDepths } from './queues/queue-depths.ts';
 
 /**
@@ -100,7 +100,7 @@ export interface StateMachine {
   readonly workUs: number;
 
   /** What the applied entries have read and written. An entry adds the same figures on every node. */
-  readonly appliedTally: Readonly<Tally>;
+  readonly appliedTally: Readonly<WorkCounters>;
 
   /** The bytes that were ever added to the history of this state machine, including those that are compacted. */
   readonly addedHistoryBytes: number;
@@ -184,7 +184,7 @@ export interface StateMachine {
     query: AnyQuery,
     limits: PageLimits,
     clusterTimeMs: number,
-    sender: Sender,
+    sender: SenderIdentity,
   ): Resumable<AnyQueryResult>;
 
   /** A summary of the stored history. The leader passes it to `dueCompactRevision` to decide what to compact. */

@@ -20,7 +20,7 @@ const TIME_TO_LIVE = [
 /** As the start of a range, the first key. As its end, no end. */
 const ZERO = Uint8Array.of(0);
 /** In a read, the newest revision. */
-export const NEWEST = 0;
+export const LATEST_REVISION = 0;
 /** etcd counts all further keys for each page, so small pages would make a list slow. */
 const KEYS_PER_PAGE = 10_000;
 /** etcd limits a page only by its number of records, so that number follows the size of the page before. */
@@ -77,7 +77,7 @@ export class EtcdReader {
   }
 
   /**
-   * Yields all records without their values, in pages. etcd 3.7 also leaves out their leases. With `NEWEST`, each page
+   * Yields all records without their values, in pages. etcd 3.7 also leaves out their leases. With `LATEST_REVISION`, each page
    * may have another revision.
    */
   async *list(revision: Revision): AsyncGenerator<readonly KvRecord[]> {

@@ -7,7 +7,7 @@ import { isAccessName, isPasswordHash } from '../kv/access/change-codec.ts';
 import type { AccessChange } from '../kv/access/changes.ts';
 import { paginateRules } from '../kv/access/difference.ts';
 import { applyChanges } from '../kv/access/rules-draft.ts';
-import { type AccessRules, type KeyGrant, ROOT, targetOf } from '../kv/access/rules.ts';
+import { type AccessRules, type KeyGrant, ROOT, grantTargetOf } from '../kv/access/rules.ts';
 import { errorWithHint, type QuorateError } from '../wire/errors.ts';
 import { percentEncode } from '../wire/names/principals.ts';
 import type { AccessUpdate } from './import-writer.ts';
@@ -70,7 +70,7 @@ function* roleChanges(rules: AccessRules, etcd: EtcdRules, notices: string[]): G
       const isFromStart = permission.key.length === 0 && permission.range_end.length > 0;
       const grant = toKeyGrant(isFromStart ? { ...permission, key: Uint8Array.of(0) } : permission);
       if (grant === null) notices.push(`role ${role} has a permission with an empty key range; skipped`);
-      else grants.set(targetOf(grant), combine(grant, grants.get(targetOf(grant))));
+      else grants.set(grantTargetOf(grant), combine(grant, grants.get(grantTargetOf(grant))));
     }
     for (const grant of grants.values()) yield { type: 'grant', role, grant };
   }

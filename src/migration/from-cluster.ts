@@ -16,15 +16,15 @@ import { keyToLatin1 } from '../kv/tables/key-text.ts';
 import { type Bytes, type KvRecord, NO_LEASE, type Revision } from '../ops/records.ts';
 import { QuorateError, errorWithHint } from '../wire/errors.ts';
 import { type EtcdClient, isEtcdError } from './etcd-client.ts';
-import { EtcdReader, type KeyChange, mapConcurrently, NEWEST } from './etcd-reader.ts';
+import { EtcdReader, type KeyChange, mapConcurrently, LATEST_REVISION } from './etcd-reader.ts';
 import { type EtcdRules, NO_ETCD_RULES } from './etcd-rules.ts';
 import { beginImport, finishImport, type ImportJob, dryRunFinish, toTtlMs } from './import-job.ts';
-import { failOnLateWrites } from './late-writes.ts';
+import { checkNoWritesAfterCutover } from './late-writes.ts';
 import { type MigrationResult, formatKeyForDisplay } from './reporter.ts';
 import { LiveEtcdRules } from './live-etcd-rules.ts';
 
 /** The import finishes when `isAllowed` holds and etcd has had no write for `idleMs`. */
-export interface Cutover {
+export interface CutoverOptions {
   readonly idleMs: number;
   /** Called once, when the copy has caught up and the end was rehearsed. */
   onCaughtUp(): void;
@@ -56,7 +56,7 @@ export class ClusterImport {
     this.#rules = new LiveEtcdRules(client, job.reporter);
   }
 
-  async run(cutover: Cutover): Promise<MigrationResult> {
+  async run(cutover: CutoverOptions): Promise<MigrationResult> {
     const { writer, signal, reporter } = this.#job;
     const { client } = this.#source;
     await this.#source.keyCount();
@@ -79,7 +79,7 @@ export class ClusterImport {
     await sleep(systemClock, AFTERWARDS_MS, signal);
     client.retryTimeoutMs = 0;
     const leaseOf = (text: string): bigint => writer.records.get(text)?.lease ?? NO_LEASE;
-    await failOnLateWrites(this.#source, { revision: result.revision, leaseOf, reporter });
+    await checkNoWritesAfterCutover(this.#source, { revision: result.revision, leaseOf, reporter });
     return result;
   }
 
@@ -92,7 +92,7 @@ export class ClusterImport {
     await dryRunFinish(this.#job, this.#revision, await this.#rules.read());
   }
 
-  async #follow(cutover: Cutover): Promise<MigrationResult> {
+  async #follow(cutover: CutoverOptions): Promise<MigrationResult> {
     const { writer, reporter, signal } = this.#job;
     let rulesCheckedAtMs = performance.now();
     for (;;) {
@@ -134,11 +134,11 @@ export class ClusterImport {
     await this.#copyLeases();
     const missing = new Set(writer.records.keys());
     let count = 0;
-    for await (const listed of this.#source.list(NEWEST)) {
+    for await (const listed of this.#source.list(LATEST_REVISION)) {
       for (const { key } of listed) missing.delete(keyToLatin1(key));
       const keys = listed.filter((record) => !this.#has(record)).map(({ key }) => key);
       count += listed.length - keys.length;
-      for await (const records of this.#source.fetch(keys, NEWEST)) {
+      for await (const records of this.#source.fetch(keys, LATEST_REVISION)) {
         const changed = records.filter((record) => !this.#has(record));
         await this.#addLeasesOf(changed);
         for (const record of changed) await writer.put(record);

@@ -5,14 +5,14 @@ import type { Revision } from '../ops/records.ts';
 import { QuorateError } from '../wire/errors.ts';
 import { type EtcdRules, mergeRules, rulesError } from './etcd-rules.ts';
 import type { ImportWriter } from './import-writer.ts';
-import type { MigrationResult, Reporter } from './reporter.ts';
+import type { MigrationResult, MigrationReporter } from './reporter.ts';
 
 export interface ImportJob {
   readonly writer: ImportWriter;
   /** Returns the present rules of the cluster. */
   readAccess(): Promise<AccessState>;
   readonly skipsUsers: boolean;
-  readonly reporter: Reporter;
+  readonly reporter: MigrationReporter;
   readonly signal: AbortSignal;
 }
 

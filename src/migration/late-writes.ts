@@ -3,19 +3,19 @@ import { keyToLatin1 } from '../kv/tables/key-text.ts';
 import type { Revision } from '../ops/records.ts';
 import { QuorateError } from '../wire/errors.ts';
 import type { EtcdReader } from './etcd-reader.ts';
-import { type Reporter, formatKeyForDisplay } from './reporter.ts';
+import { type MigrationReporter, formatKeyForDisplay } from './reporter.ts';
 
 interface CopiedState {
   readonly revision: Revision;
   /** Returns the lease that a key had at that revision. */
   readonly leaseOf: (text: string) => bigint;
-  readonly reporter: Reporter;
+  readonly reporter: MigrationReporter;
 }
 
 const MAX_SHOWN_KEYS = 5;
 
 /** Throws IMPORT_REJECTED if there are any. A source that was stopped meanwhile is only reported. */
-export async function failOnLateWrites(
+export async function checkNoWritesAfterCutover(
   source: EtcdReader,
   { revision, leaseOf, reporter }: CopiedState,
 ): Promise<void> {

@@ -12,7 +12,7 @@ import { BoltFile } from './bolt-file.ts';
 import type { EtcdClient } from './etcd-client.ts';
 import { type EtcdRules, NO_ETCD_RULES, SKIP_USERS_HINT } from './etcd-rules.ts';
 import { EtcdSnapshot } from './etcd-snapshot.ts';
-import type { Reporter } from './reporter.ts';
+import type { MigrationReporter } from './reporter.ts';
 
 const USERS = ['Auth/UserList', EmptyMessage, UserListResponse] as const;
 const ROLES = ['Auth/RoleList', EmptyMessage, RolesResponse] as const;
@@ -30,10 +30,10 @@ const NO_RULES_VERSION: RulesVersion = { text: '', isComplete: true };
 
 export class LiveEtcdRules {
   readonly #client: EtcdClient;
-  readonly #reporter: Reporter;
+  readonly #reporter: MigrationReporter;
   #known = { version: NO_RULES_VERSION, rules: NO_ETCD_RULES };
 
-  constructor(client: EtcdClient, reporter: Reporter) {
+  constructor(client: EtcdClient, reporter: MigrationReporter) {
     this.#client = client;
     this.#reporter = reporter;
   }

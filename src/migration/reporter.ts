@@ -2,7 +2,7 @@
 import type { Bytes } from '../ops/records.ts';
 import { escapeControlCharacters } from '../wire/bytes/printable.ts';
 
-export interface Reporter {
+export interface MigrationReporter {
   /** Reports the present state. It is called often, and each line replaces the one before. */
   progress(line: string): void;
   /** Reports something that the user must see. */

@@ -15,10 +15,10 @@ import { parseQueueKey } from '../ops/queue-records.ts';
 import { type KvRecord, NO_LEASE, type Revision } from '../ops/records.ts';
 import { QuorateError, errorWithHint } from '../wire/errors.ts';
 import { type EtcdClient, isEtcdError } from './etcd-client.ts';
-import { EtcdReader, mapConcurrently, NEWEST } from './etcd-reader.ts';
+import { EtcdReader, mapConcurrently, LATEST_REVISION } from './etcd-reader.ts';
 import { RETRY_TIMEOUT_MS } from './from-cluster.ts';
-import { failOnLateWrites } from './late-writes.ts';
-import type { MigrationResult, Reporter } from './reporter.ts';
+import { checkNoWritesAfterCutover } from './late-writes.ts';
+import type { MigrationResult, MigrationReporter } from './reporter.ts';
 
 const TXN = ['KV/Txn', kv.TxnRequest, kv.TxnResponse] as const;
 const PUT = ['KV/Put', kv.PutRequest, kv.PutResponse] as const;
@@ -38,7 +38,7 @@ export type ListExpiringKeys = (revision: Revision) => Promise<ReadonlyMap<strin
 export class EtcdExport {
   readonly #source: EtcdReader;
   readonly #target: EtcdReader;
-  readonly #reporter: Reporter;
+  readonly #reporter: MigrationReporter;
   readonly #hasher = new RecordHasher();
   readonly #digest = new SetDigest();
   /** The leases that were granted in etcd. They must not expire there during the copy. */
@@ -46,7 +46,7 @@ export class EtcdExport {
   readonly #leaseOfKey = new Map<string, bigint>();
   #keyCount = 0;
 
-  constructor(source: EtcdClient, target: EtcdClient, reporter: Reporter) {
+  constructor(source: EtcdClient, target: EtcdClient, reporter: MigrationReporter) {
     this.#source = new EtcdReader(source);
     this.#target = new EtcdReader(target);
     this.#reporter = reporter;
@@ -99,7 +99,7 @@ export class EtcdExport {
     this.#warnOfJobs();
     await this.#compare();
     const leaseOf = (text: string): bigint => this.#leaseOfKey.get(text) ?? NO_LEASE;
-    await failOnLateWrites(this.#source, { revision, leaseOf, reporter: this.#reporter });
+    await checkNoWritesAfterCutover(this.#source, { revision, leaseOf, reporter: this.#reporter });
     await this.#renewLeases(Number.POSITIVE_INFINITY);
     return { revision, keyCount: this.#keyCount, leaseCount: this.#leases.size };
   }
@@ -194,7 +194,7 @@ export class EtcdExport {
   async #compare(): Promise<void> {
     const digest = new SetDigest();
     let count = 0;
-    for await (const records of readAll(this.#target, NEWEST)) {
+    for await (const records of readAll(this.#target, LATEST_REVISION)) {
       this.#addHashes(digest, records);
       count += records.length;
       this.#reporter.progress(`comparing: ${count} of ${this.#keyCount} keys`);

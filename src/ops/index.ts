@@ -60,7 +60,7 @@ export interface FieldTypes extends BasicRequestFieldTypes {
 
 export interface ResponseFieldTypes extends NonRecursiveResponseTypes {
   results: readonly StepResult[];
-  resolution: Resolution;
+  resolution: WriteResolution;
 }
 
 /** Merges an intersection into one object type, which is easier to read in the compiler's messages. */
@@ -115,7 +115,7 @@ export type StepResult = WriteResponse | ReadResult | TxnResponse;
 export type ReadTxn = Txn<ReadStep>;
 export type ReadStep = Read | ReadTxn;
 
-export type Resolution =
+export type WriteResolution =
   | { readonly type: 'applied'; readonly response: OperationResponse }
   | { readonly type: 'never' };
 

@@ -22,7 +22,7 @@ export interface KvRecord {
 }
 
 /** What removes a record, apart from a delete: its lease or its deadline, but not both. */
-export type Lifetime = Pick<KvRecord, 'lease' | 'deadlineMs'>;
+export type KeyLifetime = Pick<KvRecord, 'lease' | 'deadlineMs'>;
 
 /** The value of `lease` in a record that is not attached to any lease. */
 export const NO_LEASE = 0n;

@@ -53,14 +53,14 @@ export interface BasicRequestFieldTypes {
   note: Bytes;
   /** From 0 to 2^39 milliseconds. */
   delayMs: number;
-  jobEnds: readonly JobEnd[];
+  jobEnds: readonly JobCompletion[];
 }
 
 export const MAX_NOTE_BYTES = 4_096;
 /** How an attempt can end. `dead` is a failure without further attempts; `givenBack` does not count as an attempt. */
 export const JOB_OUTCOMES = ['done', 'failed', 'dead', 'givenBack'] as const;
 
-export interface JobEnd {
+export interface JobCompletion {
   /** A note with the JOB of its keys (queue-records.ts). */
   readonly job: Bytes;
   readonly outcome: (typeof JOB_OUTCOMES)[number];

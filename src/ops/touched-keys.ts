@@ -48,7 +48,7 @@ export function touchedKeysOf(step: Operation | TxnStep): readonly TouchedKeys[]
 function keysTouchedByWrite(write: WriteOperation): readonly TouchedKeys[] {
   const declared = declaredKeyAccessesOf(write);
   const touches: TouchedKeys[] = [...declared];
-  if (returnsRecords(write)) touches.push(...declared.map((access) => toReadAccess(rangeOf(access))));
+  if (returnsRecords(write)) touches.push(...declared.map((access) => toReadAccess(touchedRangeOf(access))));
   if (write.fence !== undefined) touches.push({ does: 'read', key: write.fence.waitQueue, isPrefix: true });
   return touches;
 }
@@ -73,6 +73,6 @@ function toReadAccess({ start, end }: KeyRange): TouchedKeys {
 }
 
 /** Returns the key or range of an access. It ignores `isPrefix`. */
-export function rangeOf({ key, end = null }: TouchedKeys): KeyRange {
+export function touchedRangeOf({ key, end = null }: TouchedKeys): KeyRange {
   return { start: key, end };
 }

@@ -15,7 +15,7 @@ import {
   type RaftOutput,
   type RaftOptions,
   type LogWrite,
-  NONE,
+  EMPTY_LIST,
 } from './contract/io.ts';
 import {
   advanceCommit,
@@ -302,7 +302,7 @@ function onCompacted(core: RaftState, base: LogIndex): void {
 }
 
 function takeAll<T>(queue: T[]): readonly T[] {
-  return queue.length === 0 ? NONE : queue.splice(0);
+  return queue.length === 0 ? EMPTY_LIST : queue.splice(0);
 }
 
 /**
@@ -375,7 +375,7 @@ export function createRaftState(
     linksDown: new Set(),
     transfer: null,
     transferTerm: null,
-    fetches: { lastId: 0, requests: [], applyFetch: null, applyEntries: NONE },
+    fetches: { lastId: 0, requests: [], applyFetch: null, applyEntries: EMPTY_LIST },
     pendingPull: null,
     outbox: [],
     results: [],

@@ -69,7 +69,7 @@ import { LOCAL_DISK } from './disk/local-disk.ts';
 import { assertWalComplete, openLog } from './log/log-opening.ts';
 import type { DurableLog } from './log/log-store.ts';
 import { initialWatermarkFile, WATERMARK_FILE } from './log/watermark-slots.ts';
-import type { Schedule } from './log/watermark.ts';
+import type { ScheduleTimer } from './log/watermark.ts';
 import { SNAPSHOT_CHUNK_BYTES, type SnapshotManifest, type SnapshotStore } from './snapshots/interfaces.ts';
 import { SnapshotFiles } from './snapshots/snapshot-files.ts';
 import { errorCodeOf } from '../wire/thrown.ts';
@@ -98,7 +98,7 @@ export interface DataDirectoryOptions {
    */
   readonly randomBytes: (count: number) => Uint8Array;
   /** Calls `fn` once, about `delayMs` from now. */
-  readonly schedule: Schedule;
+  readonly schedule: ScheduleTimer;
   /** @default LOCAL_DISK */
   readonly disk?: Disk;
   /**

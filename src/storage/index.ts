@@ -37,7 +37,7 @@ export { assertFeatureLevel } from './contract/errors.ts';
 export type { RetainedDirectory } from './directory/lost-directories.ts';
 export { isDataLoss } from './directory/data-loss.ts';
 export { isOutOfDescriptors } from './disk/descriptor-retry.ts';
-export { recordNodeStart, type Run } from './disk/runs-file.ts';
+export { recordNodeStart, type NodeRun } from './disk/runs-file.ts';
 export { ScratchFile } from './disk/scratch-file.ts';
 export type { PeerWriteCounts } from './directory/peer-write-counts.ts';
 export { FILE_READ_AHEAD_COUNT, readAhead } from './contract/read-ahead.ts';

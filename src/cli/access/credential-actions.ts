@@ -13,7 +13,7 @@ import { derivePasswordKey } from '../../server/access/authentication/passwords.
 import type { Io } from '../terminal/io.ts';
 import { type AccessContext, fetchAccess, updateAccess } from './access-client.ts';
 import { withInputFile } from '../terminal/files.ts';
-import { ask, confirm } from '../terminal/prompt.ts';
+import { promptForLine, confirm } from '../terminal/prompt.ts';
 import { printChanges, requireName } from './rule-actions.ts';
 import { readSecretLine } from '../terminal/text-input.ts';
 import { decodeTextFile } from '../../wire/bytes/text-file.ts';
@@ -43,9 +43,11 @@ export async function setPassword(
 
 async function readPassword(io: Io): Promise<string> {
   const isTyped = io.stdin.isTTY === true;
-  const password = isTyped ? await ask(io, 'new password: ', { isSecret: true }) : await readSecretLine(io);
+  const password = isTyped
+    ? await promptForLine(io, 'new password: ', { isSecret: true })
+    : await readSecretLine(io);
   if (password === '') throw invalidArgumentError('the password is empty; use --remove to remove a password');
-  if (isTyped && password !== (await ask(io, 'confirm password: ', { isSecret: true })))
+  if (isTyped && password !== (await promptForLine(io, 'confirm password: ', { isSecret: true })))
     throw invalidArgumentError('passwords do not match');
   return password;
 }

@@ -10,7 +10,7 @@ import { withCliUnavailableHint } from '../terminal/format-error.ts';
 import type { Io } from '../terminal/io.ts';
 import type { Output, OutputRow } from '../terminal/output.ts';
 
-export type Operation = 'put' | 'get';
+export type BenchOperation = 'put' | 'get';
 
 export interface BenchFlags {
   readonly duration: number;
@@ -36,7 +36,7 @@ const PAUSE_AFTER_ERROR_MS = 10;
 
 export async function runBench(
   context: BenchContext,
-  operations: readonly Operation[],
+  operations: readonly BenchOperation[],
   flags: BenchFlags,
 ): Promise<void> {
   const { connection, timeoutMs, out, io, interrupt } = context;
@@ -79,7 +79,7 @@ export async function runBench(
 }
 
 async function measure(
-  operation: Operation,
+  operation: BenchOperation,
   send: (index: number) => Promise<unknown>,
   { duration, concurrency }: BenchFlags,
   interrupt: AbortSignal,

@@ -11,7 +11,7 @@ import {
   quantityParser,
 } from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';
-import type { BenchFlags, Operation } from './bench.ts';
+import type { BenchFlags, BenchOperation } from './bench.ts';
 
 type RunInterruptible = (task: (interrupt: AbortSignal) => Promise<void>) => Promise<void>;
 
@@ -44,7 +44,7 @@ export function addBenchCommand(parent: Command, io: Io, runInterruptible: RunIn
     );
   addClientFlags(bench)
     .addHelpText('after', BENCH_EXAMPLES)
-    .action(async (operation: Operation | undefined, flags: BenchFlags) => {
+    .action(async (operation: BenchOperation | undefined, flags: BenchFlags) => {
       const { runBench } = await import('./bench.ts');
       const operations = operation === undefined ? (['put', 'get'] as const) : [operation];
       await runInterruptible((interrupt) =>

@@ -1,5 +1,5 @@
 /** Keeps commands away from a cluster that a recovery has replaced, by the rule of the SDK (wire/names/lineage.ts). */
-import { SEED_WAIT_MS } from '../../client/engine/rules/timeouts-and-limits.ts';
+import { SEED_TIMEOUT_MS } from '../../client/engine/rules/timeouts-and-limits.ts';
 import type { ClusterReport } from '../../health/report.ts';
 import { type Lineage, compareLineage, findRecoveredCluster } from '../../wire/names/lineage.ts';
 import {
@@ -84,7 +84,7 @@ export async function eligibleEndpoints(
   const ask = async (client: string): Promise<StatusResult> => {
     const response = await fetchNodeStatus(connection, client, timeoutMs, settled.signal);
     if (response.status !== null || response.isRunning === true)
-      timer ??= setTimeout(() => settled.abort(), SEED_WAIT_MS);
+      timer ??= setTimeout(() => settled.abort(), SEED_TIMEOUT_MS);
     return response;
   };
   const responses = excludeSuperseded(await Promise.all(endpoints.map(ask)), []);

@@ -1,6 +1,6 @@
 /** Formats findings for a terminal, in the same way for `doctor`, `status` and `top`. */
 import type { Command } from 'commander';
-import { CAUSES, type Finding } from '../../health/finding-causes.ts';
+import { FINDING_CAUSES, type Finding } from '../../health/finding-causes.ts';
 import { withFlags } from '../../health/suggested-commands.ts';
 import { escapeControlCharacters, shellQuote } from '../../wire/bytes/printable.ts';
 import { colorize } from '../terminal/format-error.ts';
@@ -9,7 +9,7 @@ const COLORS = { critical: 'red', warning: 'yellow', note: 'cyan' } as const;
 
 export function formatFindings(findings: readonly Finding[], color: boolean): readonly string[] {
   return findings.flatMap(({ cause, what, command }, index) => {
-    const { level } = CAUSES[cause];
+    const { level } = FINDING_CAUSES[cause];
     const line = `${colorize(color, COLORS[level], level.padEnd(8))}  ${escapeControlCharacters(what)}`;
     // Consecutive findings with the same command print it only once, below the last of them.
     if (command === null || findings[index + 1]?.command === command) return [line];

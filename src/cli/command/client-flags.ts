@@ -9,7 +9,7 @@ import { applyEnvVariables, parseDuration, parseDirectoryPath, envFlag, choicePa
 import { withCliUnavailableHint, hasColor } from '../terminal/format-error.ts';
 import type { Io } from '../terminal/io.ts';
 import { readAll } from '../terminal/io.ts';
-import { FORMATS, Output } from '../terminal/output.ts';
+import { OUTPUT_FORMATS, Output } from '../terminal/output.ts';
 import type { OutputFormat } from '../terminal/output.ts';
 import { credentialsOf } from '../cluster/connection.ts';
 import type { ConnectionSettings } from '../cluster/connection.ts';
@@ -25,7 +25,7 @@ export function addOutputFlag(command: Command): Command {
     envFlag(
       '-o, --output <FORMAT>',
       'table, json or raw; default: table on a terminal, else raw',
-      choiceParser(...FORMATS),
+      choiceParser(...OUTPUT_FORMATS),
     ),
   );
 }

@@ -65,6 +65,6 @@ async function withPassword(user: string, io: Io): Promise<string> {
     const hint = 'prompting for a password requires a terminal on standard input';
     throw invalidArgumentError('--user and QUORATE_USER require NAME:PASSWORD', hint);
   }
-  const { ask } = await import('../terminal/prompt.ts');
-  return `${user}:${await ask(io, `password for ${user}: `, { isSecret: true })}`;
+  const { promptForLine } = await import('../terminal/prompt.ts');
+  return `${user}:${await promptForLine(io, `password for ${user}: `, { isSecret: true })}`;
 }

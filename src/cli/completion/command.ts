@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import { choiceParser } from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';
 import { completionCandidates } from './candidates.ts';
-import { SCRIPTS } from './scripts.ts';
+import { COMPLETION_SCRIPTS } from './scripts.ts';
 
 export function addCompletionCommands(program: Command, io: Io): void {
   program
@@ -12,7 +12,7 @@ export function addCompletionCommands(program: Command, io: Io): void {
     .description('Generate a shell completion script for commands, options, option values and contexts.')
     .argument('<SHELL>', 'bash, zsh or fish', choiceParser('bash', 'zsh', 'fish'))
     .addHelpText('after', COMPLETION_HELP)
-    .action((shell: keyof typeof SCRIPTS) => void io.stdout.write(SCRIPTS[shell]));
+    .action((shell: keyof typeof COMPLETION_SCRIPTS) => void io.stdout.write(COMPLETION_SCRIPTS[shell]));
   program
     .command('complete-words', { hidden: true })
     .argument('[WORD...]', 'command-line arguments; the last one is completed')

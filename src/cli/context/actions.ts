@@ -13,7 +13,7 @@ import {
 import { fileError, replaceFile } from '../terminal/files.ts';
 import type { Io } from '../terminal/io.ts';
 import type { Output } from '../terminal/output.ts';
-import { ask } from '../terminal/prompt.ts';
+import { promptForLine } from '../terminal/prompt.ts';
 import { readSecretLine } from '../terminal/text-input.ts';
 
 export async function setContext(
@@ -75,7 +75,7 @@ function warnIfOverridden({ env, stderr }: Io): void {
 async function readSecret(io: Io, flag: string, given: string): Promise<string> {
   const read = async (): Promise<string> =>
     io.stdin.isTTY === true
-      ? await ask(io, `value for ${flag}: `, { isSecret: true })
+      ? await promptForLine(io, `value for ${flag}: `, { isSecret: true })
       : await readSecretLine(io);
   const secret = given === '-' ? await read() : given;
   if (secret === '') throw invalidArgumentError(`${flag} is empty`);

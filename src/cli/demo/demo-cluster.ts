@@ -18,7 +18,7 @@ import type { ExitStatus } from './node-process.ts';
 import type { NodePorts } from './ports.ts';
 
 /** The cluster of `--sites`: two sites and a witness. */
-export const SITES = {
+export const MULTI_SITE_LAYOUT = {
   zones: ['a', 'a', 'b', 'b', 'c'],
   placement: { voters: 'a=2,b=2,c=1', leader: 'a,b' },
 } as const;
@@ -74,7 +74,7 @@ export class DemoCluster {
     await Promise.all(this.nodes.map((node) => node.start(this.#env)));
   }
 
-  /** Does the same for nodes that have never had a cluster, and bootstraps it, with the placement of `SITES` if they have zones. */
+  /** Does the same for nodes that have never had a cluster, and bootstraps it, with the placement of `MULTI_SITE_LAYOUT` if they have zones. */
   async startAndInit(): Promise<void> {
     const ended = new AbortController();
     // The data directories are known to be new, so the nodes need not wait for the greeting of an older cluster.
@@ -88,7 +88,10 @@ export class DemoCluster {
     const nowhere = new Writable({ write: (_chunk, _encoding, done) => done() });
     const out = new Output(nowhere, { format: 'raw', color: false, lines: true });
     const connection = { endpoints: this.url };
-    await setPlacement({ connection, timeoutMs: INIT_TIMEOUT_MS, out, warn: () => {} }, SITES.placement);
+    await setPlacement(
+      { connection, timeoutMs: INIT_TIMEOUT_MS, out, warn: () => {} },
+      MULTI_SITE_LAYOUT.placement,
+    );
   }
 
   async restart(node: NodeProcess): Promise<void> {

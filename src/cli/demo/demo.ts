@@ -8,7 +8,7 @@ import type { ExitCode } from '../terminal/exit-codes.ts';
 import { hasColor, colorize } from '../terminal/format-error.ts';
 import type { Io } from '../terminal/io.ts';
 import { StopSignals } from '../terminal/stop-signals.ts';
-import { DemoCluster, SITES } from './demo-cluster.ts';
+import { DemoCluster, MULTI_SITE_LAYOUT } from './demo-cluster.ts';
 import {
   deleteDirectoryIfTemporary,
   prepareDataDirectory,
@@ -36,7 +36,7 @@ export async function runDemo(flags: DemoFlags, io: Io): Promise<ExitCode> {
   let started = false;
   const cluster = new DemoCluster({
     plans,
-    zones: hasSites ? SITES.zones : [],
+    zones: hasSites ? MULTI_SITE_LAYOUT.zones : [],
     dir: dir.path,
     env: process.env,
     onExit: (node, death) => {
@@ -103,7 +103,7 @@ function resolveLayout(
   marker: MarkerFileContent | null,
 ): Pick<MarkerFileContent, 'nodes' | 'hasSites'> {
   if (marker === null)
-    return { nodes: sites ? SITES.zones.length : (nodes ?? DEFAULT_NODES), hasSites: sites };
+    return { nodes: sites ? MULTI_SITE_LAYOUT.zones.length : (nodes ?? DEFAULT_NODES), hasSites: sites };
   if (sites && !marker.hasSites) {
     const hint = 'omit --sites, or use another --data';
     throw errorWithHint('CONFIG_INVALID', `${data} contains a cluster created without --sites`, hint);

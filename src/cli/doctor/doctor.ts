@@ -1,5 +1,5 @@
 /** `doctor`: lists what is wrong with a cluster, the worst first, each with its remedy. */
-import { CAUSES, type Finding, needsAction } from '../../health/finding-causes.ts';
+import { FINDING_CAUSES, type Finding, needsAction } from '../../health/finding-causes.ts';
 import { describeSplitBrain } from '../../health/cluster-identity.ts';
 import { diagnose, type ClusterHealth } from '../../health/diagnose.ts';
 import { type ClusterReport, statusesOf, currentVoters, votersLabel } from '../../health/report.ts';
@@ -46,7 +46,7 @@ export async function pollUntilFindingsStable(
 }
 
 function mayComeFromStartup({ cause }: Finding): boolean {
-  return needsAction({ cause }) && CAUSES[cause].about === undefined;
+  return needsAction({ cause }) && FINDING_CAUSES[cause].about === undefined;
 }
 
 function areVotersPastStartup(report: ClusterReport): boolean {
@@ -65,7 +65,7 @@ export async function printDiagnosis(out: Output, diagnosis: Diagnosis): Promise
   if (out.format !== 'table') {
     const forms = findings.map((finding) => {
       const { cause, nodes, what, command } = finding;
-      const { level } = CAUSES[cause];
+      const { level } = FINDING_CAUSES[cause];
       const raw = [level, cause, nodes.join(','), what, command ?? ''].join('\t');
       return { json: { level, ...finding }, raw, cells: [] };
     });

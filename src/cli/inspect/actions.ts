@@ -10,7 +10,7 @@ import {
 } from '../../server/restore/inspection/offline-directory.ts';
 import type { StartCheck } from '../../server/restore/inspection/offline-directory.ts';
 import { type LogListingItem, listLog } from '../../server/restore/inspection/log-listing.ts';
-import { replay } from '../../server/restore/inspection/replay.ts';
+import { replayDirectory } from '../../server/restore/inspection/replay.ts';
 import { listSnapshots } from '../../server/restore/inspection/snapshot-listing.ts';
 import type { SnapshotSummary } from '../../server/restore/inspection/snapshot-listing.ts';
 import { WITHOUT_VALUES } from '../../server/restore/inspection/offline-state.ts';
@@ -100,7 +100,7 @@ export async function inspectState(
     return await printNamedValues(out, summarizeStateMachine(machine));
   }
   await using directory = await openOfflineDirectory(path);
-  const { machine, snapshotIndex, committedIndex, lastIndex, corruption } = await replay(
+  const { machine, snapshotIndex, committedIndex, lastIndex, corruption } = await replayDirectory(
     directory,
     uncommitted,
   );

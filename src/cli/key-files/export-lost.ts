@@ -11,7 +11,7 @@ import { readEventLog } from '../drill/event-log.ts';
 import { replaceFile } from '../terminal/files.ts';
 import { applyWriteGroups, requireNoConflicts } from './apply-write-groups.ts';
 import { formatHeaderLine, formatWriteGroupLine, type WriteGroupLine, FOOTER_LINE } from './key-lines.ts';
-import { groupRevisions, isReapplied, type LostWriteGroup, reconstruct } from './lost-groups.ts';
+import { groupRevisions, isReapplied, type LostWriteGroup, reconstructWrites } from './lost-groups.ts';
 import { compareKeys } from './lost-keys.ts';
 import { DEFAULT_LIMITS } from '../../wire/node-defaults.ts';
 
@@ -93,7 +93,7 @@ function linesOf(
   const latin1Prefix = Buffer.from(prefix).toString('latin1');
   const selected = keys.filter(({ text }) => text.startsWith(latin1Prefix));
   if (selected.length === 0) return [];
-  const { writes, expected, conflict } = reconstruct(state, keys);
+  const { writes, expected, conflict } = reconstructWrites(state, keys);
   if (writes.length === 0) return [];
   const group = `${state.clusterId}/${id}`;
   const bytes = writes
@@ -128,7 +128,9 @@ async function* compareStates(
     const text = Buffer.from(key).toString('latin1');
     if (!isReapplied(text)) continue;
     const { writes, conflict = DIFFERENCES[kind] } =
-      kind === 'deleted' ? { writes: [{ delete: key }] } : reconstruct(state, [{ text, modRevision: 0 }]);
+      kind === 'deleted'
+        ? { writes: [{ delete: key }] }
+        : reconstructWrites(state, [{ text, modRevision: 0 }]);
     yield {
       group: `${state.clusterId}/all#${part}`,
       conflict: `the groups cannot be reconstructed because ${cause}; ${conflict}`,

@@ -6,7 +6,7 @@
  *   revision 13   delete b, put c   ┘  put a, delete b, put c
  *   revision 12   put d, push job      put d, push job
  */
-import type { Change } from '../../kv/records/change-log.ts';
+import type { KeyChange } from '../../kv/records/change-log.ts';
 import type { LostState } from '../../server/restore/inspection/lost-state.ts';
 import { MAX_TTL_MS } from '../../wire/defaults.ts';
 import { JOB_STATUSES, type JobStatus, parseJobState, parseQueueKey } from '../../wire/keys/queue-keys.ts';
@@ -38,7 +38,7 @@ export function isReapplied(text: string): boolean {
 
 /** Returns the groups in the order of their first revisions. `endMs` is the cluster time at the end of the log. */
 export function groupRevisions(
-  revisions: Iterable<readonly Change[]>,
+  revisions: Iterable<readonly KeyChange[]>,
   endMs: number,
 ): Iterable<LostWriteGroup> {
   const nodes = new Map<string, KeyNode>();
@@ -81,7 +81,7 @@ function rootOf(start: KeyNode): KeyNode {
 }
 
 /** Returns true for a worker's take or a TTL expiry, whose changes share a revision only for efficiency. */
-function isServerBatch(changes: readonly Change[], endMs: number): boolean {
+function isServerBatch(changes: readonly KeyChange[], endMs: number): boolean {
   return (
     changes.some(({ text, isDeletion }) => !isDeletion && parseQueueKey(text)?.dir === 'worker') ||
     changes.every(
@@ -92,7 +92,7 @@ function isServerBatch(changes: readonly Change[], endMs: number): boolean {
 }
 
 /** Returns the writes that give the keys their final lost state, and the revisions that the keys must still have. */
-export function reconstruct(
+export function reconstructWrites(
   state: LostState,
   keys: readonly LostKey[],
 ): Pick<WriteGroupLine, 'conflict' | 'writes'> & { readonly expected: ExpectedKey[] } {

@@ -12,7 +12,7 @@ import type { Divergence, LostRecord } from '../../server/restore/inspection/los
 
 export type CurrentKey = Pick<Entry, 'keyBytes' | 'value' | 'modRevision' | 'remainingMs'>;
 
-export interface Difference {
+export interface KeyDifference {
   readonly kind: 'lost' | 'conflict' | 'deleted';
   readonly key: Uint8Array;
 }
@@ -22,7 +22,7 @@ export async function* compareKeys(
   records: Iterator<LostRecord, undefined>,
   cluster: AsyncIterable<CurrentKey> | Iterable<CurrentKey>,
   point: Divergence & { readonly revision: number },
-): AsyncGenerator<Difference> {
+): AsyncGenerator<KeyDifference> {
   let old = records.next().value;
   for await (const current of cluster) {
     for (; old !== undefined && Buffer.compare(old.key, current.keyBytes) < 0; old = records.next().value)
@@ -46,7 +46,7 @@ function compareRecord(
   record: LostRecord,
   current: CurrentKey | null,
   point: Divergence,
-): readonly Difference[] {
+): readonly KeyDifference[] {
   const { key, modRevision, createRevision } = record;
   const base = baseOf(point);
   if (modRevision <= (point.sharedRevision ?? 0)) return [];

@@ -5,14 +5,14 @@ import { type FileHandle, open } from 'node:fs/promises';
 import { resolve as absolutePath } from 'node:path';
 import {
   ClusterImport,
-  type Cutover,
+  type CutoverOptions,
   EtcdClient,
   EtcdExport,
   type ImportJob,
   importSnapshot,
   ImportWriter,
   type MigrationResult,
-  type Reporter,
+  type MigrationReporter,
   toMigrationError,
 } from '../../migration/index.ts';
 import { errorWithHint, invalidArgumentError, QuorateError } from '../../wire/errors.ts';
@@ -120,13 +120,13 @@ async function fromCluster(job: ImportJob, flags: ImportFlags, io: Io): Promise<
 }
 
 /** Allows the end of the import when a line arrives on standard input. */
-class EnterCutover implements Cutover, Disposable {
+class EnterCutover implements CutoverOptions, Disposable {
   readonly idleMs = QUIET_AFTER_ENTER_MS;
   readonly #stdin: Io['stdin'];
-  readonly #reporter: Reporter;
+  readonly #reporter: MigrationReporter;
   #state: 'copying' | 'asked' | 'allowed' | 'closed' = 'copying';
 
-  constructor(stdin: Io['stdin'], reporter: Reporter) {
+  constructor(stdin: Io['stdin'], reporter: MigrationReporter) {
     this.#stdin = stdin;
     this.#reporter = reporter;
     const onClosed = (): void => void (this.#state = this.#state === 'allowed' ? 'allowed' : 'closed');

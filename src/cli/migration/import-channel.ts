@@ -4,7 +4,7 @@ import type { ResponseOf } from '../../admin/routes.ts';
 import {
   encodeOperation,
   type ImportOperation,
-  NOT_RUNNING,
+  IMPORT_NOT_RUNNING_MESSAGE,
   RETRY_TIMEOUT_MS,
 } from '../../migration/index.ts';
 import type { AccessState } from '../../kv/access/access-state.ts';
@@ -47,7 +47,10 @@ export class ImportChannel {
       if (type === 'importFinish' && mayBeApplied && isLockedOut) return { type };
       const mayHaveFinished = type === 'importFinish' && mayBeApplied && error.retryable;
       // The advice for an unfinished import would discard the one that has replaced it.
-      this.isOpen = (this.isOpen || mayBeApplied) && !mayHaveFinished && error.details.reason !== NOT_RUNNING;
+      this.isOpen =
+        (this.isOpen || mayBeApplied) &&
+        !mayHaveFinished &&
+        error.details.reason !== IMPORT_NOT_RUNNING_MESSAGE;
       throw error;
     });
     this.isOpen = type === 'importBegin' || type === 'importBatch';

@@ -1,9 +1,9 @@
 /** Prints what `quorate recover` has found and done. As JSON it prints one object, at the end. */
 import { formatDuration } from '../../health/format.ts';
 import {
-  type Absence,
+  type NonParticipationReason,
   type NodeResponse,
-  type Assessment,
+  type RecoveryAssessment,
   hasData,
 } from '../../server/restore/recovery/assessment.ts';
 import type { RecoveryOptions, RecoveryResult } from '../../server/restore/recovery/procedure.ts';
@@ -11,7 +11,7 @@ import type { LossEstimate } from '../../server/restore/recovery/steps.ts';
 import { toPrintableText, toPrintableJson } from '../terminal/bytes-to-text.ts';
 import type { Output } from '../terminal/output.ts';
 
-const ABSENCES: Readonly<Record<Absence, string>> = {
+const ABSENCES: Readonly<Record<NonParticipationReason, string>> = {
   excluded: 'running, but excluded by --without',
   'peers-only': 'running, but reachable only by its peers: add its address to --endpoints',
   'no-response': 'no response',
@@ -20,7 +20,7 @@ const ABSENCES: Readonly<Record<Absence, string>> = {
 
 export async function printAssessment(
   out: Output,
-  assessment: Assessment,
+  assessment: RecoveryAssessment,
   { isDryRun, acceptsLoss }: Pick<RecoveryOptions, 'isDryRun' | 'acceptsLoss'>,
   nowMs: number,
 ): Promise<void> {
@@ -42,7 +42,7 @@ export async function printAssessment(
   await printLines(out, [...describeLoss(assessment, nowMs), ...advice, ...describeEffects(assessment)]);
 }
 
-function describeEffects({ empty, outageMs }: Assessment): readonly string[] {
+function describeEffects({ empty, outageMs }: RecoveryAssessment): readonly string[] {
   const joining = empty.map(({ id }) => id).join(', ');
   return [
     ...(joining === '' ? [] : [`Leave ${joining} running to join the recovered cluster.`]),
@@ -57,7 +57,7 @@ function describeOutage(outageMs: number | null): string {
     : `The outage lasted at least ${formatDuration(outageMs)}. This time is subtracted from TTLs and job delays, but not from leases.`;
 }
 
-function cellsOf(response: NodeResponse, assessment: Assessment): readonly string[] {
+function cellsOf(response: NodeResponse, assessment: RecoveryAssessment): readonly string[] {
   const { id, zone, state } = response;
   const last = 'log' in state ? state.log.last : null;
   return [
@@ -69,7 +69,7 @@ function cellsOf(response: NodeResponse, assessment: Assessment): readonly strin
   ];
 }
 
-function describeState({ member, clusterId, state }: NodeResponse, assessment: Assessment): string {
+function describeState({ member, clusterId, state }: NodeResponse, assessment: RecoveryAssessment): string {
   if (clusterId !== null && clusterId !== assessment.clusterId) return 'still in the superseded cluster';
   if (state.kind === 'empty') return 'no data';
   if (!('log' in state)) return `${state.kind}: ${state.reason}`;
@@ -103,7 +103,7 @@ function describeLoss(
 export async function printResult(
   { out, repeatedFlags }: { readonly out: Output; readonly repeatedFlags: string },
   result: RecoveryResult,
-  before: Assessment | null,
+  before: RecoveryAssessment | null,
   nowMs: number,
 ): Promise<void> {
   if (out.format === 'json') return await out.write(`${toPrintableJson(toJson(result, before))}\n`);
@@ -125,13 +125,13 @@ export async function printResult(
   ]);
 }
 
-function flagsFor({ isLossless, otherHalf, missingInitialMembers, absences }: Assessment): string {
+function flagsFor({ isLossless, otherHalf, missingInitialMembers, absences }: RecoveryAssessment): string {
   const excluded = absences.flatMap(({ id, why }) => (why === 'excluded' ? id : []));
   const without = [...new Set([...otherHalf, ...missingInitialMembers, ...excluded])].join(',');
   return `${without === '' ? '' : ` --without ${without}`}${isLossless ? '' : ' --accept-loss'}`;
 }
 
-function toJson(result: RecoveryResult, before: Assessment | null): object {
+function toJson(result: RecoveryResult, before: RecoveryAssessment | null): object {
   const lossEstimate = result.kind === 'possible' ? before : result.lossEstimate;
   const loss = {
     isLossless: lossEstimate?.isLossless ?? null,

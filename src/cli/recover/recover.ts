@@ -4,7 +4,7 @@ import { sleep } from '../../base/wait.ts';
 import { requestFailureKind } from '../../admin/failures.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { formatEndpoint, parseEndpoints } from '../../wire/names/endpoints.ts';
-import type { Assessment } from '../../server/restore/recovery/assessment.ts';
+import type { RecoveryAssessment } from '../../server/restore/recovery/assessment.ts';
 import { recover, type RecoveryOptions } from '../../server/restore/recovery/procedure.ts';
 import type { RecoveryRequest } from '../../server/restore/recovery/steps.ts';
 import type { SurvivorReport } from '../../admin/survivor-report.ts';
@@ -27,7 +27,7 @@ export async function runRecover(
   options: Omit<RecoveryOptions, 'endpoints'>,
 ): Promise<void> {
   const endpoints = parseEndpoints(connection.endpoints).map(formatEndpoint);
-  let before: Assessment | null = null;
+  let before: RecoveryAssessment | null = null;
   const result = await recover(
     { ...options, endpoints },
     {

@@ -3,14 +3,14 @@ import { streamSource } from '../../server/restore/backups/byte-source.ts';
 import type { SnapshotManifest } from '../../server/restore/backups/new-cluster.ts';
 import { readBackup } from '../../server/restore/backups/read-backup.ts';
 import type { OutputStream } from '../terminal/io.ts';
-import { ProgressLine, SLOW_COMMAND_MS } from '../terminal/progress-line.ts';
+import { ProgressLine, PROGRESS_DELAY_MS } from '../terminal/progress-line.ts';
 
 const MIB = 1024 * 1024;
 const REFRESH_MS = 250;
 
 /** Shows the current step with the elapsed time, also while no bytes arrive, until the result is disposed of. */
 export function showProgressIfSlow(stderr: OutputStream, step: () => string): Disposable {
-  const line = new ProgressLine(stderr, SLOW_COMMAND_MS);
+  const line = new ProgressLine(stderr, PROGRESS_DELAY_MS);
   const begunAt = performance.now();
   const show = (): void =>
     line.progress(`${step()} (${Math.floor((performance.now() - begunAt) / 1_000)} s)`);

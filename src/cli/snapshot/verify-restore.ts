@@ -17,7 +17,7 @@ import { name, peers } from '../../server/config/setting-kinds.ts';
 import { errorWithHint, invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import { nodeNameOf } from '../../wire/names/member-id.ts';
 import { type NamedValues, printNamedValues } from '../terminal/named-values.ts';
-import { ProgressLine, SLOW_COMMAND_MS } from '../terminal/progress-line.ts';
+import { ProgressLine, PROGRESS_DELAY_MS } from '../terminal/progress-line.ts';
 import { parseFlagValue } from '../command/commander-setup.ts';
 import { archiveSource, verifyArchive, warnOfNewerWrites } from './archive-ranges.ts';
 import { restoreDataDirectory } from './restore-in-place.ts';
@@ -90,7 +90,7 @@ export async function restoreSnapshot(
   const clusterName = parseFlagValue('--cluster', name, cluster);
   const parsedMembers = parseFlagValue('--peers', peers, members);
   const ids = parsedMembers.map(({ id }) => id);
-  const line = new ProgressLine(io.stderr, SLOW_COMMAND_MS);
+  const line = new ProgressLine(io.stderr, PROGRESS_DELAY_MS);
   const backup = file === undefined ? null : await restoreSourceOf(io, line, file, flags, interrupt);
   const options = {
     output,

@@ -8,7 +8,7 @@ import { pipeline } from 'node:stream/promises';
 import { deleteAtExit } from '../../server/restore/backups/delete-at-exit.ts';
 import { invalidArgumentError, QuorateError, wrapError } from '../../wire/errors.ts';
 import { type Io, readAll } from './io.ts';
-import { HEAD_BYTES, rejectForeignDataDirectory } from '../../wire/snapshots/file-kinds.ts';
+import { FILE_TYPE_DETECTION_BYTES, rejectForeignDataDirectory } from '../../wire/snapshots/file-kinds.ts';
 
 /**
  * Calls `use` with the path of a file that can be read more than once. Standard input (`-`) and named pipes are first
@@ -43,10 +43,12 @@ export function inputName(name: string): string {
 
 /** Returns enough of a file to tell its kind. Rejects with INVALID_ARGUMENT. */
 export async function readFileHeader(file: string): Promise<Uint8Array> {
-  return await readAll(createReadStream(file, { end: HEAD_BYTES - 1 })).catch((cause: unknown) => {
-    rejectForeignDataDirectory(file, existsSync);
-    throw fileError('INVALID_ARGUMENT', `${file} cannot be read`, cause);
-  });
+  return await readAll(createReadStream(file, { end: FILE_TYPE_DETECTION_BYTES - 1 })).catch(
+    (cause: unknown) => {
+      rejectForeignDataDirectory(file, existsSync);
+      throw fileError('INVALID_ARGUMENT', `${file} cannot be read`, cause);
+    },
+  );
 }
 
 function throwCopyError(cause: unknown): never {

@@ -5,8 +5,8 @@ import { toPrintableJson, escapeKeepingStyles } from './bytes-to-text.ts';
 import { colorize } from './format-error.ts';
 import { stdoutClosed } from './stop-signals.ts';
 
-export const FORMATS = ['table', 'json', 'raw'] as const;
-export type OutputFormat = (typeof FORMATS)[number];
+export const OUTPUT_FORMATS = ['table', 'json', 'raw'] as const;
+export type OutputFormat = (typeof OUTPUT_FORMATS)[number];
 
 /** One result in each of the three output formats: JSON, raw and table. */
 export interface OutputRow {

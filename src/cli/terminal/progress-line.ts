@@ -4,7 +4,7 @@ import type { OutputStream } from './io.ts';
 const INTERVAL_MS = { terminal: 200, file: 5_000 } as const;
 const CLEAR_LINE = '\r\u001B[K';
 /** A backup or restore shows its progress once it has taken this long. */
-export const SLOW_COMMAND_MS = 2_000;
+export const PROGRESS_DELAY_MS = 2_000;
 
 export class ProgressLine implements Disposable {
   readonly #stream: OutputStream;

@@ -5,7 +5,7 @@ import { QuorateError } from '../../wire/errors.ts';
 import type { Io } from './io.ts';
 
 /** Returns the line that the user types. Rejects with ABORTED after Ctrl-C or Ctrl-D. */
-export async function ask(
+export async function promptForLine(
   { stdin, stderr }: Io,
   question: string,
   { isSecret }: { readonly isSecret: boolean },
@@ -23,7 +23,7 @@ export async function ask(
 /** Rejects with ABORTED unless the user agrees. Without a terminal it asks nothing. */
 export async function confirm(io: Io, question: string): Promise<void> {
   if (io.stdin.isTTY !== true) return;
-  const answer = await ask(io, `${question} [y/N] `, { isSecret: false });
+  const answer = await promptForLine(io, `${question} [y/N] `, { isSecret: false });
   if (!/^y(?:es)?$/iu.test(answer)) throw nothingChangedError();
 }
 

@@ -86,7 +86,7 @@ export interface PushTarget<In> {
   readonly wallMs: () => number;
 }
 
-/** Not a symbol, for the same reason as `VIEW`. */
+/** Not a symbol, for the same reason as `VIEW_PROPERTY`. */
 export const PUSH_TARGET = '~pushTarget';
 
 /** A queue, as `db.queue` returns it. */

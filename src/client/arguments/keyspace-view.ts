@@ -26,11 +26,11 @@ export interface SizeLimits {
 }
 
 /** Not a symbol, because the types of the packages `quorate` and `quorate-client` must be interchangeable. */
-export const VIEW = '~view';
+export const VIEW_PROPERTY = '~view';
 
 /** A client, or what its `namespace` or `withCodec` has returned. */
-export interface Viewed<In, Out> {
-  readonly [VIEW]: KeyspaceView<In, Out>;
+export interface HasKeyspaceView<In, Out> {
+  readonly [VIEW_PROPERTY]: KeyspaceView<In, Out>;
 }
 
 export class KeyspaceView<In, Out> {
@@ -64,8 +64,8 @@ export class KeyspaceView<In, Out> {
   }
 
   /** Returns the view of another namespace or codec, for a part of a transaction. */
-  switchTo<NewIn, NewOut>(keys: Viewed<NewIn, NewOut>): KeyspaceView<NewIn, NewOut> {
-    if (this.hasSameClient(keys?.[VIEW])) return keys[VIEW];
+  switchTo<NewIn, NewOut>(keys: HasKeyspaceView<NewIn, NewOut>): KeyspaceView<NewIn, NewOut> {
+    if (this.hasSameClient(keys?.[VIEW_PROPERTY])) return keys[VIEW_PROPERTY];
     const message = '"in" requires a namespace from the same client, such as db.namespace("users/")';
     throw invalidArgumentError(message);
   }

@@ -6,7 +6,7 @@ import { encoder } from '../../wire/bytes/text-coders.ts';
 export type Value = string | Uint8Array;
 
 /** What is read where `In` is written: bytes without a codec, and the same type with one. So `Queue<Mail>` is a whole type. */
-export type Decoded<In> = [In, Value] extends [Value, In] ? Uint8Array : In;
+export type DecodedValue<In> = [In, Value] extends [Value, In] ? Uint8Array : In;
 
 /**
  * Returns the bytes of a value, and throws if there are more than `maxBytes`. A Uint8Array is not copied, because the

@@ -8,7 +8,7 @@ import { ROOT_KEYSPACE_VIEW } from '../arguments/keyspace-view.ts';
 import type { Keyspace } from '../keyspace/keyspace.ts';
 import type { Entry } from '../arguments/entry.ts';
 import type { CallOptions, ReadOptions } from '../arguments/options.ts';
-import type { Decoded, Value } from '../arguments/values.ts';
+import type { DecodedValue, Value } from '../arguments/values.ts';
 import type { WatchOptions } from '../watch/watch-options.ts';
 import {
   LockHandle,
@@ -33,7 +33,7 @@ const CAMPAIGN_AGAIN_MS = 500;
  * leader as an Entry. The Entry's value is what the leader has published, and its `createRevision` is the leader's
  * fencing token.
  */
-export class Election<In = Value, Out = Decoded<In>> {
+export class Election<In = Value, Out = DecodedValue<In>> {
   readonly #context: CoordinationContext;
   readonly #waitQueue: string;
   readonly #codec: Codec<In, Out>;

@@ -42,7 +42,7 @@ export interface LockOptions extends WaitOptions {
   readonly who?: string | undefined;
 }
 
-export const TTL_MS = 10_000;
+export const DEFAULT_LOCK_TTL_MS = 10_000;
 
 export interface AcquiredLock {
   readonly waitQueue: string;
@@ -144,7 +144,7 @@ export async function acquireWithLease<T>(
   attempt: (attempt: AcquireAttempt) => Promise<T>,
 ): Promise<T> {
   checkOptionNames('hold', options);
-  const { ttlMs = TTL_MS, who = context.who } = options;
+  const { ttlMs = DEFAULT_LOCK_TTL_MS, who = context.who } = options;
   if (typeof who !== 'string') throw invalidArgumentError('"who" must be a string');
   const deadline = new WaitDeadline(context.calls, waitQueue, options);
   return await withErrorContext(

@@ -5,7 +5,7 @@
 import { QuorateError } from '../../wire/errors.ts';
 import { describeWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
 import type { RequestSender } from '../requests/request-sender.ts';
-import { RENEWALS_PER_TTL, WATCH_PROGRESS_MS } from '../engine/rules/timeouts-and-limits.ts';
+import { RENEWALS_PER_TTL, WATCH_PROGRESS_INTERVAL_MS } from '../engine/rules/timeouts-and-limits.ts';
 import type { Keyspace } from '../keyspace/keyspace.ts';
 import type { Lease } from '../leases/lease.ts';
 import { keyOrRangeToWire } from '../arguments/ranges.ts';
@@ -90,7 +90,13 @@ export class LockKeyMonitor {
     ended: (error: QuorateError) => void,
   ): () => void {
     const range = keyOrRangeToWire(key, undefined);
-    const terms = { range, from, filter: 'deletes', previous: false, progressMs: WATCH_PROGRESS_MS } as const;
+    const terms = {
+      range,
+      from,
+      filter: 'deletes',
+      previous: false,
+      progressMs: WATCH_PROGRESS_INTERVAL_MS,
+    } as const;
     const stream = this.#calls.driver.watch(terms, Infinity, (news) => {
       if (news.type === 'changes') onDeleted();
       else if (news.type === 'ended') {

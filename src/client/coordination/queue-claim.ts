@@ -1,12 +1,12 @@
 import { encoder } from '../../wire/bytes/text-coders.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import type { JobEnd, JobState } from '../../wire/keys/queue-keys.ts';
+import type { JobCompletion, JobState } from '../../wire/keys/queue-keys.ts';
 import { describeWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
 import type { Entry } from '../arguments/entry.ts';
 import { jobIdFromKey, storedJobIdFromKey } from '../arguments/job-ids.ts';
 import { isTransient } from '../engine/rules/retry-policy.ts';
 import type { Lease } from '../leases/lease.ts';
-import { failureOf } from './queue-reason.ts';
+import { toJobFailure } from './queue-reason.ts';
 
 export type AttemptOutcome =
   | { readonly outcome: 'done' }
@@ -25,21 +25,21 @@ interface ClaimedJob<Out> {
 const NO_FAILURE = new Uint8Array(0);
 
 /** A worker's hold on one job, until the cluster has confirmed the end of the attempt, or the hold is lost. */
-export class Claim<Out> {
+export class JobClaim<Out> {
   readonly job: ClaimedJob<Out>;
   /** Resolves with null if the cluster has recorded the end, and else with the error. */
   readonly settled: Promise<QuorateError | null>;
   /** The end that was asked for first. */
-  outcome: JobEnd['outcome'] | undefined;
+  outcome: JobCompletion['outcome'] | undefined;
   readonly #lease: Lease;
-  readonly #send: (end: JobEnd) => void;
+  readonly #send: (end: JobCompletion) => void;
   /** Null once the claim has settled. */
   #resolve: ((error: QuorateError | null) => void) | null = null;
   #loss: QuorateError | undefined;
   /** Exists only if the application has asked for the signal. */
   #lost: AbortController | undefined;
 
-  constructor(job: ClaimedJob<Out>, lease: Lease, send: (end: JobEnd) => void) {
+  constructor(job: ClaimedJob<Out>, lease: Lease, send: (end: JobCompletion) => void) {
     this.job = job;
     this.#lease = lease;
     this.#send = send;
@@ -84,7 +84,7 @@ export class Claim<Out> {
       job: encoder.encode(storedJobIdFromKey(this.job.entry.key)),
       outcome: end.outcome,
       delayMs: 'delayMs' in end ? end.delayMs : 0,
-      failure: 'error' in end ? encoder.encode(JSON.stringify(failureOf(end.error))) : NO_FAILURE,
+      failure: 'error' in end ? encoder.encode(JSON.stringify(toJobFailure(end.error))) : NO_FAILURE,
     });
   }
 

@@ -2,7 +2,7 @@
 import { encoder, lenientDecoder } from '../../wire/bytes/text-coders.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import {
-  type JobEnd,
+  type JobCompletion,
   MAX_JOBS_PER_TAKE,
   maxAttemptsOf,
   parseJobState,
@@ -13,17 +13,17 @@ import type { KvRecord } from '../../wire/messages/client-protocol.ts';
 import { encodeOperation } from '../../wire/operations/operation-codec.ts';
 import { storedJobIdFromKey } from '../arguments/job-ids.ts';
 import { keyOrRangeToWire } from '../arguments/ranges.ts';
-import { RENEWALS_PER_TTL, WATCH_PROGRESS_MS } from '../engine/rules/timeouts-and-limits.ts';
+import { RENEWALS_PER_TTL, WATCH_PROGRESS_INTERVAL_MS } from '../engine/rules/timeouts-and-limits.ts';
 import type { ResponseMessage } from '../engine/state/request.ts';
 import type { Lease } from '../leases/lease.ts';
 import type { EngineDriver, WatchStream } from '../requests/driver.ts';
 import { unwrapWriteResponse } from '../requests/responses.ts';
 import { addErrorContext } from './named-errors.ts';
-import { Claim } from './queue-claim.ts';
+import { JobClaim } from './queue-claim.ts';
 import type { QueueStore } from './queue-store.ts';
 
 /** How long a worker waits before it asks again, after an error or a blocked take. */
-export const PAUSE_MS = 1_000;
+export const CLAIM_RETRY_DELAY_MS = 1_000;
 /** What an end takes in a request, at most, besides its failure. */
 const END_BYTES = 40;
 
@@ -37,9 +37,9 @@ export interface QueueClaimsDeps {
 
 export class QueueClaims<Out> {
   readonly lease: Lease;
-  readonly held = new Set<Claim<Out>>();
+  readonly held = new Set<JobClaim<Out>>();
   /** The job outcomes that have not been sent. */
-  readonly ends: { readonly claim: Claim<Out>; readonly end: JobEnd }[] = [];
+  readonly ends: { readonly claim: JobClaim<Out>; readonly end: JobCompletion }[] = [];
   /** The last response, and the time before which another request would bring no job. */
   last = { revision: 0, isIdle: false, isBlocked: false, restUntil: 0 };
   readonly #store: QueueStore<Out>;
@@ -72,7 +72,10 @@ export class QueueClaims<Out> {
   }
 
   /** Sjob outcomes the queued ends, and returns up to `wanted` new claims. Only one call may run at a time. */
-  async exchange(wanted: number, { mayRunAlone }: { readonly mayRunAlone: boolean }): Promise<Claim<Out>[]> {
+  async exchange(
+    wanted: number,
+    { mayRunAlone }: { readonly mayRunAlone: boolean },
+  ): Promise<JobClaim<Out>[]> {
     let room = (this.#driver.limits?.maxRequestBytes ?? 0) / 2;
     const count = this.ends.findIndex(
       ({ end }, at) => at === MAX_JOBS_PER_TAKE || (room -= END_BYTES + end.failure.length) < 0,
@@ -96,7 +99,7 @@ export class QueueClaims<Out> {
       this.held.delete(claim);
       claim.settle(rejected.includes(at) ? new QuorateError('FENCED', 'the job claim was deleted') : null);
     }
-    const restUntil = isIdle ? Infinity : isBlocked ? this.#driver.now() + PAUSE_MS : 0;
+    const restUntil = isIdle ? Infinity : isBlocked ? this.#driver.now() + CLAIM_RETRY_DELAY_MS : 0;
     this.last = { revision, isIdle, isBlocked, restUntil };
     if (isIdle) this.#wakeUps ??= this.#watchWakeUps(revision + 1);
     const key = this.#store.key('worker', workerIdOf(this.lease.id));
@@ -114,11 +117,11 @@ export class QueueClaims<Out> {
     await this.lease.end();
   }
 
-  #hold(item: KvRecord, json: string, token: number): Claim<Out> {
+  #hold(item: KvRecord, json: string, token: number): JobClaim<Out> {
     const [entry, state] = [this.#store.payloads.entry(item), parseJobState(json)];
     const waitQueue = this.#store.key('running', storedJobIdFromKey(entry.key));
     const job = { entry, state, maxAttempts: maxAttemptsOf(state, this.#owner.settings), waitQueue, token };
-    const claim: Claim<Out> = new Claim(job, this.lease, (end) => {
+    const claim: JobClaim<Out> = new JobClaim(job, this.lease, (end) => {
       this.ends.push({ claim, end });
       this.#forceLateRenewal();
       this.#owner.onChange();
@@ -142,7 +145,13 @@ export class QueueClaims<Out> {
 
   #watchWakeUps(from: number): WatchStream {
     const range = keyOrRangeToWire(this.#store.key('idle', workerIdOf(this.lease.id)), undefined);
-    const terms = { range, from, filter: 'deletes', previous: false, progressMs: WATCH_PROGRESS_MS } as const;
+    const terms = {
+      range,
+      from,
+      filter: 'deletes',
+      previous: false,
+      progressMs: WATCH_PROGRESS_INTERVAL_MS,
+    } as const;
     return this.#driver.watch({ ...terms, prefersLeader: true }, Infinity, (news) => {
       if (news.type === 'changes') {
         this.#wokenAtRevision = news.revision;
@@ -150,7 +159,7 @@ export class QueueClaims<Out> {
       } else if (news.type === 'ended') {
         // The next request finds the jobs that the watch has missed, or fails for the same reason.
         this.#wakeUps = undefined;
-        this.last.restUntil = Math.min(this.last.restUntil, this.#driver.now() + PAUSE_MS);
+        this.last.restUntil = Math.min(this.last.restUntil, this.#driver.now() + CLAIM_RETRY_DELAY_MS);
       }
       this.#owner.onChange();
     });

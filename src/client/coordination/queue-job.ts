@@ -8,7 +8,7 @@ import { checkDelay } from '../arguments/job-options.ts';
 import type { CallOptions } from '../arguments/options.ts';
 import { defineCustomInspect } from '../arguments/print.ts';
 import type { RequestSender } from '../requests/request-sender.ts';
-import type { AttemptOutcome, Claim } from './queue-claim.ts';
+import type { AttemptOutcome, JobClaim } from './queue-claim.ts';
 
 const RELEASED = 'the job was released without calling done(); to record a reason, call job.fail(error)';
 
@@ -89,7 +89,7 @@ export class Job<Out = Uint8Array> extends JobData<Out> implements AsyncDisposab
   /** The fencing token: a revision that is higher than the tokens of all earlier attempts. */
   readonly token: number;
   readonly #calls: RequestSender;
-  readonly #claim: Claim<Out>;
+  readonly #claim: JobClaim<Out>;
 
   static {
     defineCustomInspect(this, ({ id, type, attempt, maxAttempts, lastError, entry }) => {
@@ -98,7 +98,7 @@ export class Job<Out = Uint8Array> extends JobData<Out> implements AsyncDisposab
   }
 
   /** Internal: applications call `work` or `take` instead. */
-  constructor(calls: RequestSender, claim: Claim<Out>) {
+  constructor(calls: RequestSender, claim: JobClaim<Out>) {
     const { entry, state, maxAttempts, waitQueue, token } = claim.job;
     super(entry, state);
     this.attempt = state.attempts + 1;

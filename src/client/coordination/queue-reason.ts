@@ -8,7 +8,7 @@ import { type JobFailure, MAX_TEXT_LENGTHS } from '../../wire/keys/queue-keys.ts
 const MAX_INNER_ERRORS = 8;
 
 /** Never throws, because the attempt must be recorded as failed. */
-export function failureOf(thrown: unknown): JobFailure {
+export function toJobFailure(thrown: unknown): JobFailure {
   const failure: { error: string; cause?: string; stack?: string } = { error: 'an object' };
   try {
     failure.error = cut(describe(thrown), MAX_TEXT_LENGTHS.error);

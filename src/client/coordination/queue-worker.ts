@@ -6,10 +6,10 @@ import type { RetryOptions } from '../arguments/job-options.ts';
 import { isTransient } from '../engine/rules/retry-policy.ts';
 import { CLEANUP_LIMITS, type RequestSender } from '../requests/request-sender.ts';
 import { throwIfRejected } from '../requests/responses.ts';
-import { type LockOptions, TTL_MS } from './lock-handle.ts';
+import { type LockOptions, DEFAULT_LOCK_TTL_MS } from './lock-handle.ts';
 import { addErrorContext } from './named-errors.ts';
-import type { Claim } from './queue-claim.ts';
-import { type QueueClaimsDeps, PAUSE_MS, QueueClaims } from './queue-claims.ts';
+import type { JobClaim } from './queue-claim.ts';
+import { type QueueClaimsDeps, CLAIM_RETRY_DELAY_MS, QueueClaims } from './queue-claims.ts';
 import { Job } from './queue-job.ts';
 import type { QueueStore } from './queue-store.ts';
 import { WaitDeadline } from './wait-deadline.ts';
@@ -74,7 +74,7 @@ export class QueueWorker<Out> {
   readonly #stop = new AbortController();
   readonly #giveUp = new AbortController();
   /** The claims whose handlers run, and the attempts that have not been reported on. */
-  readonly #handling = new Set<Claim<Out>>();
+  readonly #handling = new Set<JobClaim<Out>>();
   readonly #attempts = new Set<Promise<void>>();
   #nextProbe = { at: 0, forMs: PROBE_MS };
   #stoppedAt = Infinity;
@@ -90,7 +90,7 @@ export class QueueWorker<Out> {
   ) {
     checkOptionNames('work', options);
     const { calls } = store.context;
-    const { concurrency = 1, ttlMs = TTL_MS, who = store.context.who } = options;
+    const { concurrency = 1, ttlMs = DEFAULT_LOCK_TTL_MS, who = store.context.who } = options;
     if (typeof who !== 'string') throw invalidArgumentError('"who" must be a string');
     checkFunction('onError', options.onError ?? handler);
     checkInteger('jobTimeoutMs', options.jobTimeoutMs ?? 1, 1);
@@ -142,7 +142,8 @@ export class QueueWorker<Out> {
         else if (isTransient(error) || ['LEASE_NOT_FOUND', 'FENCED', 'TOO_MANY_LEASES'].includes(code))
           this.#report(named);
         else this.#stopWith(named ?? error);
-        if (code === 'TOO_MANY_LEASES') await this.#calls.pause(PAUSE_MS, { timeoutMs: PAUSE_MS, signal });
+        if (code === 'TOO_MANY_LEASES')
+          await this.#calls.pause(CLAIM_RETRY_DELAY_MS, { timeoutMs: CLAIM_RETRY_DELAY_MS, signal });
       }
     }
     forget();
@@ -167,13 +168,13 @@ export class QueueWorker<Out> {
 
   async #useLease(claims: QueueClaims<Out>): Promise<void> {
     const { signal } = this.#giveUp;
-    const unstarted: Claim<Out>[] = [];
+    const unstarted: JobClaim<Out>[] = [];
     try {
       await this.#serve(claims, unstarted);
     } catch (error) {
       const reason = QuorateError.is(error) ? error : new QuorateError('INTERNAL', String(error));
       claims.lease.abandon(signal.aborted ? signal.reason : reason);
-      if (claims.held.size > 1) this.#nextProbe = { at: 0, forMs: PAUSE_MS };
+      if (claims.held.size > 1) this.#nextProbe = { at: 0, forMs: CLAIM_RETRY_DELAY_MS };
       // This starts no handler now, and reports the loss of each job.
       while (unstarted.length > 0) await this.#startHandlers(claims, unstarted);
       throw error;
@@ -183,7 +184,7 @@ export class QueueWorker<Out> {
   }
 
   /** Returns when the worker has stopped and holds no job. Throws when the lease is lost. */
-  async #serve(claims: QueueClaims<Out>, unstarted: Claim<Out>[]): Promise<void> {
+  async #serve(claims: QueueClaims<Out>, unstarted: JobClaim<Out>[]): Promise<void> {
     const { driver } = this.#calls;
     // Both waits around a job that runs alone are bounded, or one handler that hangs would stop the whole worker.
     let [drainUntil, aloneUntil] = [Infinity, 0];
@@ -212,7 +213,7 @@ export class QueueWorker<Out> {
   }
 
   /** Starts one handler in each turn, for about `SLICE_MS`. Gives the jobs back that must not start. */
-  async #startHandlers(claims: QueueClaims<Out>, unstarted: Claim<Out>[]): Promise<void> {
+  async #startHandlers(claims: QueueClaims<Out>, unstarted: JobClaim<Out>[]): Promise<void> {
     const { driver } = this.#calls;
     const beganAt = driver.now();
     for (let claim = unstarted.shift(); claim !== undefined; claim = unstarted.shift()) {
@@ -234,13 +235,13 @@ export class QueueWorker<Out> {
    * Lets a handler run ahead of the others, to see whether it computes after an `await`. If so, the next one runs ahead too.
    * Started together, such handlers would resume from the same response, and block the renewal for the sum of their times.
    */
-  async #probe(claim: Claim<Out>): Promise<void> {
+  async #probe(claim: JobClaim<Out>): Promise<void> {
     if (!this.#handling.has(claim)) return;
     const { driver } = this.#calls;
     const until = driver.now() + this.#nextProbe.forMs;
     for (let now = driver.now(); now < until && this.#handling.has(claim); now = driver.now()) {
       await this.#nextChange(SLICE_MS);
-      const gapMs = Math.min(driver.now() - now, PAUSE_MS);
+      const gapMs = Math.min(driver.now() - now, CLAIM_RETRY_DELAY_MS);
       if (gapMs < BLOCKED_MS) continue;
       // The next handler gets as long as this one has computed, so that one slow response does not release all others.
       this.#nextProbe.forMs = Math.max(this.#nextProbe.forMs, gapMs);
@@ -257,7 +258,7 @@ export class QueueWorker<Out> {
   }
 
   /** Runs the handler unless the attempt has finished, and reports its errors. Never rejects. */
-  async #attempt(claim: Claim<Out>): Promise<void> {
+  async #attempt(claim: JobClaim<Out>): Promise<void> {
     const job = new Job(this.#calls, claim);
     const errors = new Set<unknown>();
     this.#handling.add(claim);
@@ -276,7 +277,7 @@ export class QueueWorker<Out> {
     for (const error of loss === undefined ? errors : errors.add(loss)) this.#report(error, job);
   }
 
-  async #callHandler(job: Job<Out>, claim: Claim<Out>): Promise<unknown> {
+  async #callHandler(job: Job<Out>, claim: JobClaim<Out>): Promise<unknown> {
     const { jobTimeoutMs } = this.#options;
     if (jobTimeoutMs === undefined) return await this.#handler(job, claim.settled);
     let hasReturned = false;

@@ -14,7 +14,7 @@ import {
 } from '../arguments/job-options.ts';
 import type { KeyspaceView } from '../arguments/keyspace-view.ts';
 import type { CallOptions } from '../arguments/options.ts';
-import type { Decoded, Value } from '../arguments/values.ts';
+import type { DecodedValue, Value } from '../arguments/values.ts';
 import { alreadyAbortedError } from '../engine/state/request-errors.ts';
 import { CLEANUP_LIMITS, type RequestSender } from '../requests/request-sender.ts';
 import { type PushResult, toPushResult, unwrapWriteResponse } from '../requests/responses.ts';
@@ -37,7 +37,7 @@ export interface ListJobsOptions extends CallOptions {
  * for a growing delay, and after the last one it is kept as dead. `In` is the type of the payloads that `push` accepts,
  * and `Out` the type of `job.value`.
  */
-export class Queue<In = Value, Out = Decoded<In>> {
+export class Queue<In = Value, Out = DecodedValue<In>> {
   readonly #calls: RequestSender;
   readonly #store: QueueStore<Out>;
   readonly #target: PushTarget<In>;

@@ -6,7 +6,7 @@ import type { Lease } from '../leases/lease.ts';
 import { type RequestSender, CLEANUP_LIMITS } from '../requests/request-sender.ts';
 import type { TimeoutAndSignal } from '../arguments/checked-options.ts';
 import { isTransient, retryDelayMs } from '../engine/rules/retry-policy.ts';
-import { WATCH_PROGRESS_MS } from '../engine/rules/timeouts-and-limits.ts';
+import { WATCH_PROGRESS_INTERVAL_MS } from '../engine/rules/timeouts-and-limits.ts';
 import { keyText } from '../arguments/keys.ts';
 import type { CallOptions } from '../arguments/options.ts';
 import { type Range, toKeyRange } from '../arguments/ranges.ts';
@@ -39,7 +39,7 @@ export interface AwaitedDeletions {
 const DELETIONS = {
   filter: 'deletes',
   previous: false,
-  progressMs: WATCH_PROGRESS_MS,
+  progressMs: WATCH_PROGRESS_INTERVAL_MS,
   prefersLeader: true,
 } as const;
 

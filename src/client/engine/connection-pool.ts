@@ -5,7 +5,7 @@
  *   idle ──► dialing ──► open ──► idle, with a backoff that grows with each consecutive failure
  *
  * Unless the options name a cluster id, the client settles on a cluster only when every address of its URL has responded
- * or failed once, or `SEED_WAIT_MS` after the first handshake. If it has met two clusters by then, it uses neither.
+ * or failed once, or `SEED_TIMEOUT_MS` after the first handshake. If it has met two clusters by then, it uses neither.
  * A recovered cluster, which `quorate recover` has bootstrapped, is no second cluster: the client switches to it for good.
  */
 import type { Millis } from '../../base/clock.ts';
@@ -31,7 +31,7 @@ import {
   DIAL_TIMEOUT_MS,
   DISCOVERY_DELAY_MS,
   MAX_ENDPOINTS,
-  SEED_WAIT_MS,
+  SEED_TIMEOUT_MS,
 } from './rules/timeouts-and-limits.ts';
 import type { ConnectionPoolOptions } from './options.ts';
 
@@ -71,7 +71,7 @@ export class ConnectionPool {
   #dials: DialRequest[] = [];
   #closes: ConnectionId[] = [];
   #nextConnection: ConnectionId = 1;
-  #seedsMs = SEED_WAIT_MS;
+  #seedsMs = SEED_TIMEOUT_MS;
   #hasConflictingLeaders = false;
   /**
    * When the client stops waiting for the addresses of its URL. Infinity before the first handshake; null once settled.

@@ -29,7 +29,7 @@ import { computeRoutes } from './state/routing.ts';
 import { RevisionRollbackDetector } from './state/rollback-detector.ts';
 import type { SessionStatus } from './sessions/session-manager.ts';
 import { needsSequenceNumber } from './sessions/session-writes.ts';
-import { LATE_TIMER_GRACE_MS, PROCESS_PAUSE_MS } from './rules/timeouts-and-limits.ts';
+import { LATE_TIMER_GRACE_MS, PROCESS_PAUSE_THRESHOLD_MS } from './rules/timeouts-and-limits.ts';
 import { WatchTracker } from './watch-tracker.ts';
 import { needsLeader, type RequestPayload } from './rules/request-payload.ts';
 
@@ -229,7 +229,7 @@ export class Engine {
    * is due, or in a long loop of calls, during which no response can be read.
    */
   takeFrames(now: Millis): EngineOutput['frames'] {
-    const isLate = now >= this.#wakeAt || now - this.#firstSubmitAt >= PROCESS_PAUSE_MS;
+    const isLate = now >= this.#wakeAt || now - this.#firstSubmitAt >= PROCESS_PAUSE_THRESHOLD_MS;
     if (this.#phase !== 'running' || isLate) return [];
     this.#dispatchAndPlanWakeUp(now);
     return this.#outbox.take();
@@ -238,7 +238,7 @@ export class Engine {
   drain(now: Millis): EngineOutput {
     this.#handleProcessPause(now);
     // A loop that makes very many calls takes seconds, in which none of them can complete.
-    if (now - this.#firstSubmitAt >= PROCESS_PAUSE_MS)
+    if (now - this.#firstSubmitAt >= PROCESS_PAUSE_THRESHOLD_MS)
       this.#requests.restartTimeouts(this.#firstSubmitAt, now);
     this.#firstSubmitAt = Infinity;
     this.#expireRequestsAndWatches(now);
@@ -404,7 +404,7 @@ export class Engine {
     // would ever time out in a process whose timers are always late.
     if (pausedMs > LATE_TIMER_GRACE_MS && this.#wakeAt !== this.#graceUntil)
       this.#graceUntil = now + LATE_TIMER_GRACE_MS;
-    if (pausedMs < PROCESS_PAUSE_MS) return;
+    if (pausedMs < PROCESS_PAUSE_THRESHOLD_MS) return;
     this.#connections.extendTimeouts(pausedMs);
     this.watches.extendTimeouts(pausedMs);
     this.#wakeAt = now;

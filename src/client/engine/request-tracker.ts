@@ -40,9 +40,9 @@ import {
 import {
   serverTimeoutMs,
   CLEANUP_TIMEOUT_MS,
-  MIN_RESEND_MS,
+  MIN_RESEND_DELAY_MS,
   resendAfterMs,
-  REVISION_READ_MS,
+  REVISION_READ_TIMEOUT_MS,
 } from './rules/timeouts-and-limits.ts';
 import { scheduleResends } from './resends.ts';
 import { SendQueues } from './queues/send-queues.ts';
@@ -193,7 +193,7 @@ export class RequestTracker {
     const safe = !mayApplyTwice(request) || error.outcome === 'not-applied';
     // A node that reports TIMEOUT has usually used up nearly all of the caller's time, so a retry is pointless. Retry
     // only if time is left, which happens when the node has capped a long timeout at its own maximum.
-    const isOver = error.code === 'TIMEOUT' && request.deadline - now < MIN_RESEND_MS;
+    const isOver = error.code === 'TIMEOUT' && request.deadline - now < MIN_RESEND_DELAY_MS;
     const mayGoOn = this.#retry && safe && error.retryable && !isOver;
     if (!error.retryable) this.waiting.answered(request, now);
     if (!mayGoOn) return this.#fail(request, failures.finalError(request, error));
@@ -308,7 +308,7 @@ export class RequestTracker {
       if (request.phase.at !== 'inFlight') continue;
       const { link } = request.phase;
       if (!canResendToOtherNode(request, link, routes) || !(request.skipsBudget || this.#budget.take(now))) {
-        this.#open.setTimer(request, now + MIN_RESEND_MS);
+        this.#open.setTimer(request, now + MIN_RESEND_DELAY_MS);
         continue;
       }
       link.release(request);
@@ -347,7 +347,7 @@ export class RequestTracker {
 
   #startRollbackCheck(now: Millis): void {
     this.#history.state = 'verifying';
-    this.submit(REVISION_READ, REVISION_READ_MS, now, (settlement) => {
+    this.submit(REVISION_READ, REVISION_READ_TIMEOUT_MS, now, (settlement) => {
       this.#history.state =
         !settlement.ok && settlement.error.retryable && this.#retry ? 'unverified' : 'trusted';
     });

@@ -25,8 +25,8 @@ import {
 } from './state/routing.ts';
 import type { RevisionRollbackDetector } from './state/rollback-detector.ts';
 import {
-  STABLE_CONNECTION_MS,
-  WATCH_MOVE_MS,
+  MIN_STABLE_CONNECTION_MS,
+  WATCH_MOVE_DELAY_MS,
   WATCH_REJECTION_BACKOFF_MS,
 } from './rules/timeouts-and-limits.ts';
 
@@ -163,7 +163,7 @@ export class WatchTracker {
   #retryLater(watch: OpenWatch, error: QuorateError, now: Millis): void {
     const { attachment } = watch;
     if (!this.#retry) return this.#failWatch(watch, error);
-    const settled = attachment !== null && now - attachment.since >= STABLE_CONNECTION_MS;
+    const settled = attachment !== null && now - attachment.since >= MIN_STABLE_CONNECTION_MS;
     watch.failures = settled ? 1 : watch.failures + 1;
     const delayMs = watch.failures === 1 ? 0 : retryDelayMs(watch.failures, this.#random);
     watch.retryAt = now + Math.max(delayMs, error.details.retryAfterMs ?? 0);
@@ -194,14 +194,14 @@ export class WatchTracker {
   }
 
   /**
-   * Begins to move the watches of a node that has been far for `WATCH_MOVE_MS`. Each asks for its progress first: the
+   * Begins to move the watches of a node that has been far for `WATCH_MOVE_DELAY_MS`. Each asks for its progress first: the
    * last known revision of an idle watch may be compacted by now, and the next node would reject it. Watches stay if
    * retries are off, because a rejection by the next node would end them.
    */
   #moveWatchesIfFar(link: NodeConnection, routes: UsableConnections, now: Millis): void {
     link.farSince =
       this.#retry && hasCloserWatchConnection(link, routes, now) ? (link.farSince ?? now) : null;
-    if (link.farSince === null || now < link.farSince + WATCH_MOVE_MS) return;
+    if (link.farSince === null || now < link.farSince + WATCH_MOVE_DELAY_MS) return;
     link.farSince = null;
     for (const { attachment, terms } of link.watches.values()) {
       if (attachment === null || attachment.isMoving || terms.prefersLeader === true) continue;

@@ -5,7 +5,7 @@ import type { Entry } from '../arguments/entry.ts';
 import type { Key } from '../arguments/keys.ts';
 import type { KeyspaceView } from '../arguments/keyspace-view.ts';
 import type { CallOptions } from '../arguments/options.ts';
-import { queryAtRevision, recordsOf } from '../requests/read-queries-and-pages.ts';
+import { queryAtRevision, recordsFromResponse } from '../requests/read-queries-and-pages.ts';
 import type { RequestSender } from '../requests/request-sender.ts';
 import { unwrapReadResponse } from '../requests/responses.ts';
 
@@ -89,7 +89,7 @@ async function readVersion<Out>(
   limits: TimeoutAndSignal,
 ): Promise<KeyVersion<Out>> {
   const response = await calls.read(limits, () => queryAtRevision(revision, { type: 'get', keys: [key] }));
-  const entry = view.entryOrNone(recordsOf(response)[0]);
+  const entry = view.entryOrNone(recordsFromResponse(response)[0]);
   return entry === undefined
     ? { type: 'delete', revision, entry }
     : { type: 'put', revision: entry.modRevision, entry };

@@ -20,7 +20,7 @@ import {
   checkInteger,
 } from '../arguments/checked-options.ts';
 import { checkCodec, type Codec, IDENTITY_CODEC } from '../arguments/codec.ts';
-import type { Decoded, Value } from '../arguments/values.ts';
+import type { DecodedValue, Value } from '../arguments/values.ts';
 import { type LockNames, toFenceField, withFenceErrorContext } from '../arguments/fence.ts';
 import type { ResponseMessage } from '../engine/state/request.ts';
 import type { Entry } from '../arguments/entry.ts';
@@ -36,7 +36,7 @@ import type {
   TouchOptions,
   TransactOptions,
 } from '../arguments/options.ts';
-import { queryAtRevision, recordsOf } from '../requests/read-queries-and-pages.ts';
+import { queryAtRevision, recordsFromResponse } from '../requests/read-queries-and-pages.ts';
 import type { Range } from '../arguments/ranges.ts';
 import {
   unwrapReadResponse,
@@ -55,12 +55,12 @@ import { countKeysInRange, iterateScanEntries, type ScanPlan } from '../requests
 import { mergeDeleteResults, splitStep } from '../requests/split-steps.ts';
 import { type HistoryOptions, type KeyHistory, readHistory } from './history.ts';
 import { revert, type RevertOptions, type RevertResult } from './revert.ts';
-import { Turn } from './transaction-turns.ts';
+import { TransactionTurn } from './transaction-turns.ts';
 import { transact, type Transaction } from './transact.ts';
 import { type AnyTxn, toTxn } from './txn-encode.ts';
 import { copySteps, txnResult } from './txn-results.ts';
 import type { AnyTxnResult, StrictTxn, TxnSuccess, TxnResult, TxnStep } from './txn-types.ts';
-import { type KeyspaceView, VIEW, ROOT_KEYSPACE_VIEW } from '../arguments/keyspace-view.ts';
+import { type KeyspaceView, VIEW_PROPERTY, ROOT_KEYSPACE_VIEW } from '../arguments/keyspace-view.ts';
 import { type CacheOptions, NearCache } from '../watch/near-cache.ts';
 import type { WatchOptions } from '../watch/watch-options.ts';
 import { Watch } from '../watch/watch.ts';
@@ -73,13 +73,13 @@ const MAX_ATTEMPTS = 16;
  * Reads and writes the keys of the store, or of a namespace in it. `In` is the type of the values that writes accept,
  * and `Out` is the type of `entry.value`.
  */
-export class Keyspace<In = Value, Out = Decoded<In>> {
+export class Keyspace<In = Value, Out = DecodedValue<In>> {
   readonly #calls: RequestSender;
   readonly #view: KeyspaceView<In, Out>;
   readonly #toPutResult = (response: ResponseMessage): PutResult<Out> =>
     toPutResult(unwrapWriteResponse('put', response), this.#view);
   readonly #firstEntry = (response: ResponseMessage): Entry<Out> | undefined =>
-    this.#view.entryOrNone(recordsOf(response)[0]);
+    this.#view.entryOrNone(recordsFromResponse(response)[0]);
 
   /** Internal: applications call `connect`, `namespace` or `withCodec` instead. */
   constructor(calls: RequestSender, view: KeyspaceView<In, Out>) {
@@ -87,7 +87,7 @@ export class Keyspace<In = Value, Out = Decoded<In>> {
     this.#view = view;
   }
 
-  get [VIEW](): KeyspaceView<In, Out> {
+  get [VIEW_PROPERTY](): KeyspaceView<In, Out> {
     return this.#view;
   }
 
@@ -322,7 +322,7 @@ export class Keyspace<In = Value, Out = Decoded<In>> {
     let deadline = this.#calls.deadline(options);
     const limits = (): TimeoutAndSignal => deadline();
     // The default timeout detects a cluster that does not respond, so it starts again while earlier calls commit.
-    const turn = new Turn(this.#calls, () => {
+    const turn = new TransactionTurn(this.#calls, () => {
       if (options.timeoutMs === undefined) deadline = this.#calls.deadline(options);
     });
     const delay = turn.delayOfStart(this.#calls.limits(options));
@@ -337,7 +337,7 @@ export class Keyspace<In = Value, Out = Decoded<In>> {
         const response = asReadResponse(
           await this.#get(() => checkKeyCount(keys), { atRevision, ...limits() }),
         );
-        return { revision: atRevision ?? response.revision, records: recordsOf(response) };
+        return { revision: atRevision ?? response.revision, records: recordsFromResponse(response) };
       },
       pause: async (maxMs) => await this.#calls.pause(maxMs * this.#calls.driver.random(), limits()),
       commit: async ({ when, do: writes }) => {
@@ -362,7 +362,7 @@ export class Keyspace<In = Value, Out = Decoded<In>> {
   }
 
   #entriesOfResponse(response: ResponseMessage): readonly (Entry<Out> | undefined)[] {
-    return recordsOf(response).map((record) => this.#view.entryOrNone(record));
+    return recordsFromResponse(response).map((record) => this.#view.entryOrNone(record));
   }
 
   #planScan(

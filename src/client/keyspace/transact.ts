@@ -17,13 +17,13 @@ import {
   JOB_OPTIONS,
 } from '../arguments/checked-options.ts';
 import type { TimeoutAndSignal } from '../arguments/checked-options.ts';
-import type { ReadWriteSet, Turn } from './transaction-turns.ts';
+import type { ReadWriteSet, TransactionTurn } from './transaction-turns.ts';
 import type { Entry } from '../arguments/entry.ts';
 import { keyBytes, keyText } from '../arguments/keys.ts';
 import type { Key } from '../arguments/keys.ts';
 import type { CounterTtlOption, LeaseOptions, TtlOptions } from '../arguments/options.ts';
-import type { Decoded, Value } from '../arguments/values.ts';
-import type { KeyspaceView, Viewed } from '../arguments/keyspace-view.ts';
+import type { DecodedValue, Value } from '../arguments/values.ts';
+import type { KeyspaceView, HasKeyspaceView } from '../arguments/keyspace-view.ts';
 import {
   type JobOptions,
   type Pushable,
@@ -44,7 +44,7 @@ type ReadAtRevision = (
 /** The operations that `transact` needs from the client. All of them share the deadline of the call. */
 export interface TransactContext<In, Out> {
   readonly view: KeyspaceView<In, Out>;
-  readonly turn: Turn;
+  readonly turn: TransactionTurn;
   /** Returns the remaining time and the signal of the call. Throws TIMEOUT after its deadline. */
   readonly limits: () => TimeoutAndSignal;
   readonly read: ReadAtRevision;
@@ -131,7 +131,7 @@ type BufferedWrite =
  * The argument of the function passed to `transact`, usable only while that function runs. All reads see one revision,
  * and all writes take effect atomically. The commit checks every key that was read, including absent keys.
  */
-export class Transaction<In = Value, Out = Decoded<In>> {
+export class Transaction<In = Value, Out = DecodedValue<In>> {
   readonly #view: KeyspaceView<In, Out>;
   readonly #attempt: Attempt;
 
@@ -142,7 +142,7 @@ export class Transaction<In = Value, Out = Decoded<In>> {
   }
 
   /** Returns the same transaction with the namespace and codec of `keys`, which is the client or a view of it. */
-  in<NewIn, NewOut>(keys: Viewed<NewIn, NewOut>): Transaction<NewIn, NewOut> {
+  in<NewIn, NewOut>(keys: HasKeyspaceView<NewIn, NewOut>): Transaction<NewIn, NewOut> {
     return new Transaction(this.#view.switchTo(keys), this.#attempt);
   }
 

@@ -29,8 +29,8 @@ const GROUP_CALLS = 1_000;
 /** The turns of one client. */
 interface TurnTable {
   /** The calls that have a turn, by the keys that they read and by the keys that they write. */
-  readonly readers: Map<string, Set<Turn>>;
-  readonly writers: Map<string, Set<Turn>>;
+  readonly readers: Map<string, Set<TransactionTurn>>;
+  readonly writers: Map<string, Set<TransactionTurn>>;
   /** A counter that orders the starts of calls, waits and runs. */
   clock: number;
   /** The calls that have not finished. */
@@ -52,7 +52,7 @@ type TurnState =
 const TABLES = new WeakMap<RequestSender, TurnTable>();
 
 /** The turn of one `transact` call. */
-export class Turn {
+export class TransactionTurn {
   readonly #calls: RequestSender;
   readonly #table: TurnTable;
   readonly #startedAt: number;
@@ -60,7 +60,7 @@ export class Turn {
   #state: TurnState = { is: 'none' };
   /** While this call has the turn, it blocks the calls that started before this time of the table's clock. */
   #blocksBefore = Infinity;
-  #blocked: Turn[] = [];
+  #blocked: TransactionTurn[] = [];
 
   /** `onProgress` is called when a call that has waited longer commits while this one waits for it, and after a delayed start. */
   constructor(calls: RequestSender, onProgress: () => void) {
@@ -168,11 +168,11 @@ export class Turn {
     state.grant();
   }
 
-  #blockerOf({ reads, writes }: ReadWriteSet): Turn | null {
+  #blockerOf({ reads, writes }: ReadWriteSet): TransactionTurn | null {
     return this.#blockerIn(this.#table.readers, writes) ?? this.#blockerIn(this.#table.writers, reads);
   }
 
-  #blockerIn(holders: TurnTable['readers'], keys: ReadonlySet<string>): Turn | null {
+  #blockerIn(holders: TurnTable['readers'], keys: ReadonlySet<string>): TransactionTurn | null {
     for (const key of keys)
       for (const turn of holders.get(key) ?? []) if (this.#startedAt < turn.#blocksBefore) return turn;
     return null;
@@ -182,7 +182,7 @@ export class Turn {
     this.#unlist();
     this.#state = { is: 'held', keys, since };
     for (const [holders, key] of this.#rowsOf(keys))
-      holders.set(key, (holders.get(key) ?? new Set<Turn>()).add(this));
+      holders.set(key, (holders.get(key) ?? new Set<TransactionTurn>()).add(this));
   }
 
   #unlist(): void {

@@ -79,13 +79,13 @@ export function toTxn(txn: AnyTxn<unknown>, view: AnyView): TxnOperation {
 }
 
 /** Returns the view that a step or compare names with `in`, or else that of its transaction. */
-export function viewOf(part: TxnStep<unknown> | TxnCompare<unknown>, outer: AnyView): AnyView {
+export function resolveKeyspaceView(part: TxnStep<unknown> | TxnCompare<unknown>, outer: AnyView): AnyView {
   return 'in' in part && part.in !== undefined ? outer.switchTo<unknown, unknown>(part.in) : outer;
 }
 
 function toCompare(compare: TxnCompare<unknown>, outer: AnyView): Compare {
   checkNoUnknownFields('a comparison', compare, ['key', ...RANGE_FIELDS, ...OPERANDS, 'operator', 'in']);
-  const view = viewOf(compare, outer);
+  const view = resolveKeyspaceView(compare, outer);
   const operator = compare.operator ?? '=';
   if (!OPERATORS.has(operator)) throw invalidArgumentError('operator must be =, !=, < or >');
   return { target: toCompareTarget(compare, view), operator, operand: operandOf(compare, view) };
@@ -124,7 +124,7 @@ function toStep(step: TxnStep<unknown>, outer: AnyView): WireStep {
       ...toPush(pushTargetOf<unknown>(step.push, outer), step.value, step),
       ...toFenceField(step, outer),
     };
-  return toKeyStep(step, viewOf(step, outer));
+  return toKeyStep(step, resolveKeyspaceView(step, outer));
 }
 
 function toKeyStep(step: KeyStep<unknown>, view: AnyView): WireStep {

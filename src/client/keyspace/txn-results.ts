@@ -11,7 +11,7 @@ import {
 import type { ScanPage, Txn, TxnResult, TxnStep, TxnStepResult } from './txn-types.ts';
 import type { KeyspaceView } from '../arguments/keyspace-view.ts';
 import { mergeDeleteResults, mergeScanResults } from '../requests/split-steps.ts';
-import { viewOf } from './txn-encode.ts';
+import { resolveKeyspaceView } from './txn-encode.ts';
 
 type AnyStep = TxnStep<unknown>;
 type UntypedSteps = readonly AnyStep[];
@@ -38,7 +38,9 @@ export function txnResult<Do extends UntypedSteps, Otherwise extends UntypedStep
   const { succeeded, revision } = response;
   const steps: UntypedSteps = succeeded ? txn.do : (txn.otherwise ?? []);
   if (steps.length !== response.results.length) throw unexpectedResponse('txn');
-  const results = steps.map((step, index) => stepResult(step, response.results[index], viewOf(step, view)));
+  const results = steps.map((step, index) =>
+    stepResult(step, response.results[index], resolveKeyspaceView(step, view)),
+  );
   // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- a mapped tuple; each place was checked above
   return { succeeded, revision, results } as unknown as TxnResult<Do, Otherwise, Out>;
 }

@@ -14,7 +14,7 @@ import type { Range, RangeBounds } from '../arguments/ranges.ts';
 import type { DeleteResult, IncrementResult, PushResult, PutResult } from '../requests/responses.ts';
 import type { Value } from '../arguments/values.ts';
 import type { JobOptions, Pushable } from '../arguments/job-options.ts';
-import type { Viewed } from '../arguments/keyspace-view.ts';
+import type { HasKeyspaceView } from '../arguments/keyspace-view.ts';
 
 /**
  * An atomic transaction. It executes the steps in `do` if all comparisons in `when` hold, and else those in
@@ -63,7 +63,7 @@ export type TxnStep<In = Value> = KeyStep<In> | (KeyStep<unknown> & Elsewhere) |
 
 interface Elsewhere {
   /** The namespace and codec of this part of the transaction: the client, or a view of it. */
-  readonly in: Viewed<never, unknown>;
+  readonly in: HasKeyspaceView<never, unknown>;
 }
 
 /** Adds a job to the queue, if the transaction commits. The value passes through the codec of the queue. */
@@ -163,7 +163,7 @@ type StrictStep<Step> = Step extends unknown
 /** Requires the value that the step's own queue or namespace accepts. Steps of the general type are not checked. */
 type StrictValue<Step> = Step extends { readonly push: Pushable<infer In> }
   ? WithValue<Step, In>
-  : Step extends { readonly put: Key; readonly in: Viewed<infer In, unknown> }
+  : Step extends { readonly put: Key; readonly in: HasKeyspaceView<infer In, unknown> }
     ? WithValue<Step, In>
     : unknown;
 
@@ -205,7 +205,7 @@ export type ResultsOf<Steps extends AnySteps, Out = Uint8Array> = {
 
 type ResultOf<Step, Out> = Step extends PushStep
   ? PushResult
-  : Step extends { readonly in: Viewed<infer In, infer Own> }
+  : Step extends { readonly in: HasKeyspaceView<infer In, infer Own> }
     ? KeyResultOf<Step, [In] extends [never] ? Out : Own>
     : KeyResultOf<Step, Out>;
 

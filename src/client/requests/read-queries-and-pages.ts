@@ -23,7 +23,7 @@ export function queryAtRevision(
 const CURRENT_REVISION = 0;
 
 /** Extracts the records from the response to a get, in the order of the requested keys; null for a missing key. */
-export function recordsOf(response: ResponseMessage): readonly (KvRecord | null)[] {
+export function recordsFromResponse(response: ResponseMessage): readonly (KvRecord | null)[] {
   if (response.type === 'readResponse' && response.result.type === 'get') return response.result.records;
   const { result } = unwrapReadResponse('historical', response).result;
   if (result.type !== 'get') throw unexpectedResponse('get');
@@ -42,7 +42,7 @@ export interface RecordPage {
 }
 
 /** Extracts the page from the response to a scan. `revision` is the requested revision; null for the current state. */
-export function pageOf(response: ResponseMessage, revision: number | null): RecordPage {
+export function pageFromResponse(response: ResponseMessage, revision: number | null): RecordPage {
   if (response.type === 'readResponse' && response.result.type === 'scan') {
     const { records, count, more } = response.result;
     const resume = more ? (records.at(-1)?.key ?? null) : null;

@@ -6,7 +6,7 @@ import type { Bytes, KeyRange, Query, ScanQuery } from '../../wire/messages/clie
 import type { CheckedReadOptions, CheckedScanOptions } from '../arguments/checked-options.ts';
 import type { CancellableCall } from './driver.ts';
 import type { Entry } from '../arguments/entry.ts';
-import { queryAtRevision, pageOf } from './read-queries-and-pages.ts';
+import { queryAtRevision, pageFromResponse } from './read-queries-and-pages.ts';
 import type { RecordPage } from './read-queries-and-pages.ts';
 import type { KeyspaceView } from '../arguments/keyspace-view.ts';
 import { type BoundedRange, isInAnyRange, isInRange, visibleSubranges } from '../arguments/internal-keys.ts';
@@ -52,7 +52,7 @@ export async function* fetchPages({
   };
   try {
     while (next !== null) {
-      const page: RecordPage = pageOf(await next.call.response, next.at);
+      const page: RecordPage = pageFromResponse(await next.call.response, next.at);
       const records = page.records.filter(({ key }) => !isInAnyRange(key, hidden));
       const rest = page.resume && remainingVisibleRange({ range, hidden }, page.resume, terms.reverse);
       left -= records.length;
@@ -88,7 +88,7 @@ export async function countKeysInRange({ range, hidden, terms, fetch }: ScanPlan
     let rest: KeyRange | null = part;
     while (rest !== null) {
       const query = queryAtRevision(at, countQuery(rest), terms.filter);
-      const page = pageOf(await fetch(query, Math.max(minRevision, at ?? 0)).response, at);
+      const page = pageFromResponse(await fetch(query, Math.max(minRevision, at ?? 0)).response, at);
       count += page.count;
       at = page.revision;
       rest = page.resume === null ? null : remainingRange(rest, page.resume, false);

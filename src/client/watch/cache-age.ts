@@ -8,7 +8,7 @@
 import type { RequestSender } from '../requests/request-sender.ts';
 import type { ClockReading } from '../requests/platform.ts';
 
-export const NEVER: ClockReading = [Number.NEGATIVE_INFINITY, Number.NEGATIVE_INFINITY];
+export const DISTANT_PAST: ClockReading = [Number.NEGATIVE_INFINITY, Number.NEGATIVE_INFINITY];
 
 interface RevisionProbe {
   readonly sentAt: ClockReading;
@@ -19,7 +19,7 @@ export class CacheAgeTracker {
   readonly #calls: RequestSender;
   readonly #key: Uint8Array;
   readonly #everyMs: number;
-  #completeAt = NEVER;
+  #completeAt = DISTANT_PAST;
   #open: RevisionProbe | null = null;
   #revision = 0;
   #cancelTimer: () => void = () => {};

@@ -15,7 +15,7 @@ import type { CallOptions } from '../arguments/options.ts';
 import { defineCustomInspect } from '../arguments/print.ts';
 import type { Range } from '../arguments/ranges.ts';
 import type { KeyspaceView } from '../arguments/keyspace-view.ts';
-import { CacheAgeTracker, NEVER } from './cache-age.ts';
+import { CacheAgeTracker, DISTANT_PAST } from './cache-age.ts';
 import type { WatchBatch } from './watch-options.ts';
 import { Watch } from './watch.ts';
 import { isTransient } from '../engine/rules/retry-policy.ts';
@@ -61,7 +61,7 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
   /** The entries of the snapshot that is being loaded. They replace `#entries` when the last page has arrived. */
   #loading = new Map<string, Entry<Out>>();
   /** When the latest snapshot was requested. */
-  #requestedAt = NEVER;
+  #requestedAt = DISTANT_PAST;
   /** The entries sorted by key. Computed on demand, and reset to null by each change. */
   #ordered: readonly Entry<Out>[] | null = null;
   #revision = 0;

@@ -4,7 +4,7 @@ import type { WatchFilter } from '../../wire/messages/client-protocol.ts';
 import { invalidArgumentError } from '../../wire/errors.ts';
 import { checkOptionNames, checkBoolean, describeValue, checkInteger } from '../arguments/checked-options.ts';
 import type { Entry } from '../arguments/entry.ts';
-import { WATCH_PROGRESS_MS } from '../engine/rules/timeouts-and-limits.ts';
+import { WATCH_PROGRESS_INTERVAL_MS } from '../engine/rules/timeouts-and-limits.ts';
 
 export interface WatchOptions {
   /**
@@ -108,7 +108,9 @@ export function checkWatchOptions(options: WatchOptions): CheckedWatchOptions {
     throw invalidArgumentError(`filter must be 'all', 'puts' or 'deletes', not ${describeValue(filter)}`);
   }
   const progressMs =
-    typeof progress === 'boolean' ? WATCH_PROGRESS_MS : checkInteger('progress', progress, MIN_PROGRESS_MS);
+    typeof progress === 'boolean'
+      ? WATCH_PROGRESS_INTERVAL_MS
+      : checkInteger('progress', progress, MIN_PROGRESS_MS);
   return {
     from: from === undefined ? 'now' : from === 'snapshot' ? from : checkInteger('from', from, 1),
     filter,

@@ -1,5 +1,10 @@
 /** Formats the result of `diagnose` as the headline of the page. */
-import { type FindingCause, CAUSES, type Finding, type Severity } from '../../health/finding-causes.ts';
+import {
+  type FindingCause,
+  FINDING_CAUSES,
+  type Finding,
+  type Severity,
+} from '../../health/finding-causes.ts';
 import { diagnose, type ClusterHealth } from '../../health/diagnose.ts';
 import { votersLabel } from '../../health/report.ts';
 import type { ClusterTracker, PollFailure } from './cluster-tracker.ts';
@@ -43,7 +48,7 @@ export function summarizeHealth({
 
 /** Returns the tone of the worst finding. A cluster that lacks a voter or tolerates no failure is never `good`. */
 function toneOf({ findings: [worst], size, needed, failureTolerance }: ClusterHealth): StatusTone {
-  const tone = worst === undefined ? 'good' : TONES[CAUSES[worst.cause].level];
+  const tone = worst === undefined ? 'good' : TONES[FINDING_CAUSES[worst.cause].level];
   return tone === 'good' && (failureTolerance === 0 || failureTolerance !== size - needed) ? 'warn' : tone;
 }
 

@@ -22,7 +22,9 @@ const TIMEOUT_MS = 3_000;
 /** Error codes that mean that the login does not suffice. */
 const AUTH_ERROR_CODES: ReadonlySet<unknown> = new Set(['UNAUTHENTICATED', 'PERMISSION_DENIED']);
 
-export type Login = { readonly accessToken: string } | { readonly user: string; readonly password: string };
+export type LoginCredentials =
+  | { readonly accessToken: string }
+  | { readonly user: string; readonly password: string };
 
 export class NodeHttpClient {
   readonly admin: AdminClient;
@@ -32,7 +34,7 @@ export class NodeHttpClient {
    * The login is kept only in memory, and lost when the page is closed. `onRejected` is called when the node that served
    * the page does not accept it.
    */
-  constructor(login: Login | null, onRejected: () => void = () => {}) {
+  constructor(login: LoginCredentials | null, onRejected: () => void = () => {}) {
     this.admin = new AdminClient({ send: createRequestSender(login) });
     this.#onRejected = onRejected;
   }
@@ -58,7 +60,7 @@ export class NodeHttpClient {
   }
 }
 
-function createRequestSender(login: Login | null): SendRequest {
+function createRequestSender(login: LoginCredentials | null): SendRequest {
   const authorization = login === null ? {} : { authorization: authorizationOf(login) };
   return async ({ node, method, target, headers, body, signal }) => {
     const response = await fetch(urlOf(node, target), {
@@ -107,7 +109,7 @@ function urlOf(node: string, path: string): string {
     : `${location.protocol}//${node}${path}`;
 }
 
-function authorizationOf(login: Login): string {
+function authorizationOf(login: LoginCredentials): string {
   if ('accessToken' in login) return `Bearer ${login.accessToken}`;
   return `Basic ${btoa(String.fromCharCode(...new TextEncoder().encode(`${login.user}:${login.password}`)))}`;
 }

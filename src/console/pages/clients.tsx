@@ -1,10 +1,10 @@
 /** Who is connected, and what each principal uses. */
 import type { VNode } from 'preact';
 import { formatCount } from '../data/format.ts';
-import { Loaded } from '../parts/feedback.tsx';
+import { LoadingBoundary } from '../parts/feedback.tsx';
 import { useLiveQuery, useSession } from '../parts/live.ts';
 import { Table } from '../parts/table.tsx';
-import { Name } from '../parts/text.tsx';
+import { EscapedName } from '../parts/text.tsx';
 import { readUsage } from '../store/usage.ts';
 
 const ROWS_SHOWN = 200;
@@ -15,7 +15,7 @@ export function ClientsPage(): VNode {
     session.health.cluster.responding.length,
   ]);
   return (
-    <Loaded live={live}>
+    <LoadingBoundary live={live}>
       {({ principals, clients, gaps }) => (
         <>
           {gaps.length > 0 && <p class="notice warn">{gaps.join(' ')}</p>}
@@ -29,7 +29,7 @@ export function ClientsPage(): VNode {
               columns={{
                 Principal: ({ principal }) => (
                   <strong>
-                    <Name text={principal} />
+                    <EscapedName text={principal} />
                   </strong>
                 ),
                 Connections: ({ connections }) => formatCount(connections),
@@ -50,9 +50,9 @@ export function ClientsPage(): VNode {
               idOf={({ node, principal, address, name }) => [node, principal, address, name].join('\n')}
               empty="No connected clients."
               columns={{
-                Client: ({ name }) => (name === '' ? <em>HTTP or etcd</em> : <Name text={name} />),
-                Principal: ({ principal }) => <Name text={principal} />,
-                Address: ({ address }) => <Name text={address} />,
+                Client: ({ name }) => (name === '' ? <em>HTTP or etcd</em> : <EscapedName text={name} />),
+                Principal: ({ principal }) => <EscapedName text={principal} />,
+                Address: ({ address }) => <EscapedName text={address} />,
                 Node: ({ node }) => node,
                 Connections: ({ connections }) => formatCount(connections),
                 Watches: ({ watches }) => formatCount(watches),
@@ -69,6 +69,6 @@ export function ClientsPage(): VNode {
           </section>
         </>
       )}
-    </Loaded>
+    </LoadingBoundary>
   );
 }

@@ -10,12 +10,12 @@ import { type HealthSummary, summarizeHealth } from '../data/health-summary.ts';
 import { type LeaderPeriod, toLeaderPeriods } from '../data/leader-periods.ts';
 import { useFeedback } from '../parts/feedback.tsx';
 import { useSession } from '../parts/live.ts';
-import { download } from '../parts/value.tsx';
+import { downloadValue } from '../parts/value.tsx';
 import { linkTo } from '../store/address.ts';
 import { Charts } from '../views/charts.ts';
 import { LinksTable, NodesTable } from '../views/nodes-view.tsx';
-import { Findings, Summary } from '../views/summary-view.tsx';
-import { Events, Leaders, timeAxisMinutes, buildTimeline } from '../views/timeline-view.tsx';
+import { FindingList, SummaryView } from '../views/summary-view.tsx';
+import { EventList, LeaderTimeline, timeAxisMinutes, buildTimeline } from '../views/timeline-view.tsx';
 import { ZonesTable } from '../views/zones-view.tsx';
 
 const EVENTS_SHOWN = 40;
@@ -39,8 +39,8 @@ export function HealthPage(): VNode {
     );
   return (
     <>
-      <Summary summary={summary} members={members} leaderSince={since} now={now} />
-      <Findings findings={findings} />
+      <SummaryView summary={summary} members={members} leaderSince={since} now={now} />
+      <FindingList findings={findings} />
       {zones.length > 0 && (
         <section class="wide">
           <h2>Zones</h2>
@@ -66,7 +66,7 @@ export function HealthPage(): VNode {
         <Timeline periods={toLeaderPeriods(history.events, present)} now={now} />
         <section>
           <h2>Events</h2>
-          <Events events={mergeEvents(history.events).slice(0, EVENTS_SHOWN)} now={now} />
+          <EventList events={mergeEvents(history.events).slice(0, EVENTS_SHOWN)} now={now} />
         </section>
       </div>
     </>
@@ -117,7 +117,7 @@ function Timeline({
   return (
     <section>
       <h2>Last {minutes === 1 ? 'minute' : `${minutes} minutes`}</h2>
-      <Leaders periods={periods} now={now} span={charts?.drawTimeline(timeline) ?? timeline.span} />
+      <LeaderTimeline periods={periods} now={now} span={charts?.drawTimeline(timeline) ?? timeline.span} />
       <div ref={parent} />
     </section>
   );
@@ -173,7 +173,7 @@ function BackupButton(): VNode {
       pieces.push(new Blob([piece.slice()]));
     const backup = new Blob(pieces, { type: ROUTES.snapshot.response });
     const name = `quorate-${new Date().toISOString().slice(0, 19).replaceAll(':', '')}Z.snapshot`;
-    download(backup, name);
+    downloadValue(backup, name);
     return `Downloaded ${name} (${formatBytes(backup.size)}).`;
   };
   const body = (

@@ -1,15 +1,15 @@
 /** The latest changes below a prefix. They lead to keys that were deleted, or whose names the user does not know. */
 import type { VNode } from 'preact';
 import { formatCount } from '../data/format.ts';
-import { Loaded } from '../parts/feedback.tsx';
+import { LoadingBoundary } from '../parts/feedback.tsx';
 import { useLiveQuery, useSession } from '../parts/live.ts';
 import { Pager, Table } from '../parts/table.tsx';
-import { Name } from '../parts/text.tsx';
+import { EscapedName } from '../parts/text.tsx';
 import { useRevisionTimes } from '../parts/times.ts';
-import { type Address, linkTo } from '../store/address.ts';
+import { type PageAddress, linkTo } from '../store/address.ts';
 import { type RecentChange, readRecentChanges } from '../store/recent-changes.ts';
 
-export function KeyChanges({ params }: Pick<Address, 'params'>): VNode {
+export function KeyChanges({ params }: Pick<PageAddress, 'params'>): VNode {
   const { db } = useSession();
   const { prefix = '' } = params;
   const until = Number(params['until'] ?? 0);
@@ -21,7 +21,7 @@ export function KeyChanges({ params }: Pick<Address, 'params'>): VNode {
   return (
     <>
       <h2>Recent changes</h2>
-      <Loaded live={live} subject="key">
+      <LoadingBoundary live={live} subject="key">
         {({ changes, from, hasOlder }) => (
           <>
             <Changes changes={changes} prefix={prefix} />
@@ -32,7 +32,7 @@ export function KeyChanges({ params }: Pick<Address, 'params'>): VNode {
             />
           </>
         )}
-      </Loaded>
+      </LoadingBoundary>
     </>
   );
 }
@@ -54,7 +54,7 @@ function Changes({
       columns={{
         Key: ({ key }) => (
           <a href={linkTo('keys', { prefix, key, tab: 'history' })}>
-            <Name text={key} />
+            <EscapedName text={key} />
           </a>
         ),
         Change: ({ type }) => type,

@@ -4,17 +4,17 @@ import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import type { Entry, KeyHistory, KeyVersion } from '../../client/exports.ts';
 import { parseWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
 import { formatCount, formatDuration } from '../data/format.ts';
-import { Loaded, useFeedback } from '../parts/feedback.tsx';
+import { LoadingBoundary, useFeedback } from '../parts/feedback.tsx';
 import { useLiveQuery, useSession } from '../parts/live.ts';
 import { Pager } from '../parts/table.tsx';
-import { Name } from '../parts/text.tsx';
+import { EscapedName } from '../parts/text.tsx';
 import { useRevisionTimes } from '../parts/times.ts';
-import { Diff, Value } from '../parts/value.tsx';
-import { type Address, linkTo } from '../store/address.ts';
+import { DiffView, ValueView } from '../parts/value.tsx';
+import { type PageAddress, linkTo } from '../store/address.ts';
 import { readOptions } from '../store/session.ts';
 import { KeyEditor } from './key-editor.tsx';
 
-type Props = Pick<Address, 'params'> & { readonly name: string };
+type Props = Pick<PageAddress, 'params'> & { readonly name: string };
 
 const PAGE_VERSIONS = 10;
 /** Versions larger than this are compared only on request. */
@@ -39,7 +39,7 @@ export function KeyDetails({ name, params }: Props): VNode {
     ask({
       title: (
         <>
-          Delete <Name text={name} />?
+          Delete <EscapedName text={name} />?
         </>
       ),
       body: <p>You can restore the key from its history until the history is compacted.</p>,
@@ -54,7 +54,7 @@ export function KeyDetails({ name, params }: Props): VNode {
     <>
       <div class="row heading">
         <h2 ref={heading} tabindex={-1}>
-          <Name text={name} limit={4_096} />
+          <EscapedName text={name} limit={4_096} />
         </h2>
         {!permissions.mayWrite(name) && <span class="state">Read only</span>}
         {shown !== undefined && tab !== 'edit' && permissions.mayWrite(name) && (
@@ -70,7 +70,7 @@ export function KeyDetails({ name, params }: Props): VNode {
       </div>
       {owner !== null && (
         <p class="notice warn">
-          This key belongs to the {owner.kind} <Name text={owner.name} />. Modifying it can break the{' '}
+          This key belongs to the {owner.kind} <EscapedName text={owner.name} />. Modifying it can break the{' '}
           {owner.kind}.
         </p>
       )}
@@ -82,7 +82,7 @@ export function KeyDetails({ name, params }: Props): VNode {
           History
         </a>
       </nav>
-      <Loaded live={live}>
+      <LoadingBoundary live={live}>
         {({ entry }) => {
           if (tab === 'history') return <History name={name} params={params} current={entry} />;
           if (tab === 'edit' && permissions.mayWrite(name))
@@ -91,7 +91,7 @@ export function KeyDetails({ name, params }: Props): VNode {
             return (
               <>
                 <Facts entry={entry} />
-                <Value bytes={entry.valueBytes} />
+                <ValueView bytes={entry.valueBytes} />
               </>
             );
           return (
@@ -101,7 +101,7 @@ export function KeyDetails({ name, params }: Props): VNode {
             </p>
           );
         }}
-      </Loaded>
+      </LoadingBoundary>
     </>
   );
 }
@@ -154,7 +154,9 @@ function History(props: HistoryProps): VNode {
     name,
     until,
   ]);
-  return <Loaded live={live}>{(history) => <Versions {...props} history={history} />}</Loaded>;
+  return (
+    <LoadingBoundary live={live}>{(history) => <Versions {...props} history={history} />}</LoadingBoundary>
+  );
 }
 
 function Versions({
@@ -173,13 +175,13 @@ function Versions({
     ask({
       title: (
         <>
-          Revert <Name text={name} /> to revision {formatCount(revision)}?
+          Revert <EscapedName text={name} /> to revision {formatCount(revision)}?
         </>
       ),
       body: (
         <>
           <p>The following change will be saved as a new version.</p>
-          <Diff before={current?.valueBytes} after={entry?.valueBytes} />
+          <DiffView before={current?.valueBytes} after={entry?.valueBytes} />
         </>
       ),
       verb: 'Revert',
@@ -238,7 +240,7 @@ function WholeValue({ bytes }: { readonly bytes: Uint8Array }): VNode {
       <button type="button" class="link" aria-expanded={isShown} onClick={() => setShown(!isShown)}>
         {isShown ? 'Hide' : 'Show'} full value
       </button>
-      {isShown && <Value bytes={bytes} />}
+      {isShown && <ValueView bytes={bytes} />}
     </div>
   );
 }
@@ -246,7 +248,7 @@ function WholeValue({ bytes }: { readonly bytes: Uint8Array }): VNode {
 function Change({ before, after }: Readonly<Record<'before' | 'after', Entry | undefined>>): VNode {
   const isSmall = [before, after].every((entry) => (entry?.valueBytes.length ?? 0) <= COMPARED_AT_ONCE_BYTES);
   const [isShown, setShown] = useState(isSmall);
-  if (isShown) return <Diff before={before?.valueBytes} after={after?.valueBytes} />;
+  if (isShown) return <DiffView before={before?.valueBytes} after={after?.valueBytes} />;
   return (
     <button type="button" class="link" onClick={() => setShown(true)}>
       Show large diff

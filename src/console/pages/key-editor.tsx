@@ -4,18 +4,18 @@ import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/ho
 import { parseQuantity } from '../../base/units.ts';
 import { type Entry, type PutOptions, QuorateError } from '../../client/exports.ts';
 import { formatBytes } from '../data/format.ts';
-import { Problem, useAction, useFeedback } from '../parts/feedback.tsx';
+import { ErrorMessage, useAction, useFeedback } from '../parts/feedback.tsx';
 import { useSession } from '../parts/live.ts';
-import { Diff } from '../parts/value.tsx';
-import { type Address, linkTo } from '../store/address.ts';
-import { bytesOf, type Draft, draftOf, isJson } from '../store/values.ts';
+import { DiffView } from '../parts/value.tsx';
+import { type PageAddress, linkTo } from '../store/address.ts';
+import { draftToBytes, type ValueDraft, bytesToDraft, isJson } from '../store/values.ts';
 
 interface EditorProps {
   readonly name: string;
   /** The key as it is now; undefined if it does not exist. */
   readonly entry: Entry | undefined;
   /** The parameters of the list beside the editor. */
-  readonly list: Address['params'];
+  readonly list: PageAddress['params'];
 }
 
 export function KeyEditor({ name, entry, list }: EditorProps): VNode {
@@ -24,7 +24,7 @@ export function KeyEditor({ name, entry, list }: EditorProps): VNode {
   const [base, setBase] = useState(entry);
   const [key, setKey] = useState(name);
   const [ttl, setTtl] = useState('');
-  const [draft, setDraft] = useState(() => draftOf(entry?.valueBytes ?? new Uint8Array()));
+  const [draft, setDraft] = useState(() => bytesToDraft(entry?.valueBytes ?? new Uint8Array()));
   const firstDraft = useRef(draft);
   const allowLeaving = useLeaveWarning({ isChanged: draft !== firstDraft.current });
   const leaveTo = (shown: string | undefined): void => {
@@ -34,7 +34,7 @@ export function KeyEditor({ name, entry, list }: EditorProps): VNode {
   const form = useRef<HTMLFormElement>(null);
   useEffect(() => form.current?.querySelector<HTMLElement>('input, textarea')?.focus(), []);
   const { submit, isRunning, error } = useAction(async () => {
-    await db.put(key, bytesOf(draft), optionsFor(base, ttl)).catch((cause: unknown) => {
+    await db.put(key, draftToBytes(draft), optionsFor(base, ttl)).catch((cause: unknown) => {
       const isTaken = base === undefined && QuorateError.is(cause) && cause.code === 'CONFLICT';
       throw isTaken ? new Error('the key already exists', { cause }) : cause;
     });
@@ -42,7 +42,7 @@ export function KeyEditor({ name, entry, list }: EditorProps): VNode {
     leaveTo(key);
   });
   const load = async (file: File | undefined): Promise<void> => {
-    if (file !== undefined) setDraft(draftOf(new Uint8Array(await file.arrayBuffer())));
+    if (file !== undefined) setDraft(bytesToDraft(new Uint8Array(await file.arrayBuffer())));
   };
   return (
     <form ref={form} class="fields" onSubmit={submit}>
@@ -76,13 +76,13 @@ export function KeyEditor({ name, entry, list }: EditorProps): VNode {
       {!isRunning && entry?.modRevision !== base?.modRevision && (
         <div class="notice warn" role="alert">
           <p>Another client has changed this key since you started editing:</p>
-          <Diff before={base?.valueBytes} after={entry?.valueBytes} />
+          <DiffView before={base?.valueBytes} after={entry?.valueBytes} />
           <button type="button" onClick={() => setBase(entry)}>
             Overwrite with my value
           </button>
         </div>
       )}
-      <Problem error={error} />
+      <ErrorMessage error={error} />
       <div class="row">
         <button type="submit" class="filled" aria-busy={isRunning}>
           Save
@@ -145,8 +145,8 @@ function DraftField({
   draft,
   setDraft,
 }: {
-  readonly draft: Draft;
-  readonly setDraft: (draft: Draft) => void;
+  readonly draft: ValueDraft;
+  readonly setDraft: (draft: ValueDraft) => void;
 }): VNode {
   if (draft.format === 'file')
     return (

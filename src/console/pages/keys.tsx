@@ -2,18 +2,18 @@
 import type { VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { formatCount } from '../data/format.ts';
-import { Loaded } from '../parts/feedback.tsx';
+import { LoadingBoundary } from '../parts/feedback.tsx';
 import { useLiveQuery, useSession } from '../parts/live.ts';
 import { Pager } from '../parts/table.tsx';
-import { Name } from '../parts/text.tsx';
-import { type Address, linkTo } from '../store/address.ts';
+import { EscapedName } from '../parts/text.tsx';
+import { type PageAddress, linkTo } from '../store/address.ts';
 import { listDirectory, MAX_SEARCHED_KEYS, searchKeys } from '../store/key-listing.ts';
 import { readOptions } from '../store/session.ts';
 import { KeyChanges } from './key-changes.tsx';
 import { KeyDetails } from './key-details.tsx';
 import { KeyEditor } from './key-editor.tsx';
 
-type Props = Pick<Address, 'params'>;
+type Props = Pick<PageAddress, 'params'>;
 
 export function KeysPage({ params }: Props): VNode {
   const { permissions } = useSession();
@@ -146,10 +146,10 @@ function Directory({ prefix, params }: Props & { readonly prefix: string }): VNo
     <>
       {isRoot && prefix !== '' && (
         <a class="item" href={linkTo('keys', { prefix: parent })}>
-          ↑ Up to {parent === '' ? 'all keys' : <Name text={parent} />}
+          ↑ Up to {parent === '' ? 'all keys' : <EscapedName text={parent} />}
         </a>
       )}
-      <Loaded live={live} subject="key">
+      <LoadingBoundary live={live} subject="key">
         {({ items, next }) => (
           <>
             {items.length === 0 && <p class="empty">No keys.</p>}
@@ -168,7 +168,7 @@ function Directory({ prefix, params }: Props & { readonly prefix: string }): VNo
             />
           </>
         )}
-      </Loaded>
+      </LoadingBoundary>
     </>
   );
 }
@@ -185,7 +185,7 @@ function DirectoryRow({ path, label, params }: RowProps): VNode {
   return (
     <li>
       <button type="button" class="item directory" aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>
-        <Name text={label} />
+        <EscapedName text={label} />
       </button>
       {isOpen && (
         <div class="inner">
@@ -201,7 +201,7 @@ function KeyRow({ path, label, params }: RowProps): VNode {
   return (
     <li>
       <a class="item key" href={linkTo('keys', { prefix, q, from, key: path })} aria-current={key === path}>
-        <Name text={label} />
+        <EscapedName text={label} />
       </a>
     </li>
   );
@@ -216,7 +216,7 @@ function Matches({ params }: Props): VNode {
     [prefix, from, q],
   );
   return (
-    <Loaded live={live} subject="key">
+    <LoadingBoundary live={live} subject="key">
       {({ items, next }) => (
         <>
           {items.length === 0 && (
@@ -238,12 +238,12 @@ function Matches({ params }: Props): VNode {
           {!items.some(({ path }) => path === q) && (
             <p class="pager">
               <a href={linkTo('keys', { prefix, q, key: q, tab: 'history' })}>
-                View history of deleted key <Name text={q} />
+                View history of deleted key <EscapedName text={q} />
               </a>
             </p>
           )}
         </>
       )}
-    </Loaded>
+    </LoadingBoundary>
   );
 }

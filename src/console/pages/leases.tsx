@@ -2,17 +2,17 @@
 import type { VNode } from 'preact';
 import type { LeaseState } from '../../client/exports.ts';
 import { formatCount, formatDuration } from '../data/format.ts';
-import { Loaded, useFeedback } from '../parts/feedback.tsx';
+import { LoadingBoundary, useFeedback } from '../parts/feedback.tsx';
 import { useLiveQuery, useSession } from '../parts/live.ts';
 import { Pager, Table } from '../parts/table.tsx';
-import { Name } from '../parts/text.tsx';
-import { type Address, linkTo } from '../store/address.ts';
-import { firstOf } from '../store/key-listing.ts';
+import { EscapedName } from '../parts/text.tsx';
+import { type PageAddress, linkTo } from '../store/address.ts';
+import { takeFirstItems } from '../store/key-listing.ts';
 
 const PAGE_LEASES = 100;
 const KEYS_SHOWN = 100;
 
-export function LeasesPage({ params: { id, skip } }: Pick<Address, 'params'>): VNode {
+export function LeasesPage({ params: { id, skip } }: Pick<PageAddress, 'params'>): VNode {
   return id === undefined ? (
     <AllLeases skip={Math.max(0, Math.floor(Number(skip)) || 0)} />
   ) : (
@@ -22,13 +22,15 @@ export function LeasesPage({ params: { id, skip } }: Pick<Address, 'params'>): V
 
 function AllLeases({ skip }: { readonly skip: number }): VNode {
   const { db } = useSession();
-  const live = useLiveQuery((signal) => firstOf(db.leases.list({ signal }), skip + PAGE_LEASES), 'poll', [
-    skip,
-  ]);
+  const live = useLiveQuery(
+    (signal) => takeFirstItems(db.leases.list({ signal }), skip + PAGE_LEASES),
+    'poll',
+    [skip],
+  );
   return (
     <section>
       <h2>Leases</h2>
-      <Loaded live={live}>
+      <LoadingBoundary live={live}>
         {({ items, more }) => (
           <>
             <LeaseTable leases={items.slice(skip)} />
@@ -38,7 +40,7 @@ function AllLeases({ skip }: { readonly skip: number }): VNode {
             />
           </>
         )}
-      </Loaded>
+      </LoadingBoundary>
     </section>
   );
 }
@@ -51,9 +53,9 @@ function OneLease({ id }: { readonly id: string }): VNode {
   return (
     <section>
       <h2>
-        Lease <Name text={id} />
+        Lease <EscapedName text={id} />
       </h2>
-      <Loaded live={live}>
+      <LoadingBoundary live={live}>
         {(lease) =>
           lease === null ? (
             <p class="empty">
@@ -67,7 +69,7 @@ function OneLease({ id }: { readonly id: string }): VNode {
                 {lease.keys.slice(0, KEYS_SHOWN).map((key) => (
                   <li key={key}>
                     <a href={linkTo('keys', { key })}>
-                      <Name text={key} />
+                      <EscapedName text={key} />
                     </a>
                   </li>
                 ))}
@@ -75,7 +77,7 @@ function OneLease({ id }: { readonly id: string }): VNode {
             </>
           )
         }
-      </Loaded>
+      </LoadingBoundary>
     </section>
   );
 }
@@ -107,7 +109,7 @@ function LeaseTable({ leases }: { readonly leases: readonly LeaseState[] }): VNo
       empty="No leases."
       columns={{
         Lease: ({ id }) => <a href={linkTo('leases', { id: String(id) })}>{String(id)}</a>,
-        Owner: ({ principal }) => <Name text={principal} />,
+        Owner: ({ principal }) => <EscapedName text={principal} />,
         'Remaining TTL': ({ remainingMs, ttlMs }) => (
           <>
             <progress value={remainingMs} max={ttlMs} aria-hidden="true" /> {formatDuration(remainingMs)} of{' '}

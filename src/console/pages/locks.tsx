@@ -3,12 +3,12 @@ import type { VNode } from 'preact';
 import type { Db } from '../../client/exports.ts';
 import { waitQueueNamePrefix } from '../../wire/keys/wait-queue-keys.ts';
 import { formatCount, formatDuration } from '../data/format.ts';
-import { Loaded, useFeedback } from '../parts/feedback.tsx';
+import { LoadingBoundary, useFeedback } from '../parts/feedback.tsx';
 import { useLiveQuery, useSession } from '../parts/live.ts';
 import { Pager, PrefixForm, Table } from '../parts/table.tsx';
-import { Name } from '../parts/text.tsx';
+import { EscapedName } from '../parts/text.tsx';
 import { useRevisionTimes } from '../parts/times.ts';
-import { type Address, linkTo } from '../store/address.ts';
+import { type PageAddress, linkTo } from '../store/address.ts';
 
 type Lock = Awaited<ReturnType<Db['listLocks']>>['items'][number];
 type Holder = Lock['holders'][number];
@@ -21,7 +21,7 @@ const KINDS = [
 const PAGE_LOCKS = 50;
 const WAITERS_SHOWN = 5;
 
-export function LocksPage({ params }: Pick<Address, 'params'>): VNode {
+export function LocksPage({ params }: Pick<PageAddress, 'params'>): VNode {
   const { prefix = '' } = params;
   return (
     <>
@@ -57,7 +57,7 @@ function LocksOfKind({ kind, title, prefix, after }: KindProps): VNode {
     ask({
       title: (
         <>
-          Release the {kind} <Name text={name} />?
+          Release the {kind} <EscapedName text={name} />?
         </>
       ),
       body: (
@@ -89,7 +89,7 @@ function LocksOfKind({ kind, title, prefix, after }: KindProps): VNode {
   return (
     <section>
       <h2>{title}</h2>
-      <Loaded live={live} subject={kind}>
+      <LoadingBoundary live={live} subject={kind}>
         {({ items, next }) => (
           <>
             <Table
@@ -100,7 +100,7 @@ function LocksOfKind({ kind, title, prefix, after }: KindProps): VNode {
               columns={{
                 Name: ({ lock }) => (
                   <strong>
-                    <Name text={lock.name} />
+                    <EscapedName text={lock.name} />
                   </strong>
                 ),
                 [kind === 'election' ? 'Leader' : 'Holder']: ({ holder }) => <Who who={holder.who} />,
@@ -127,13 +127,13 @@ function LocksOfKind({ kind, title, prefix, after }: KindProps): VNode {
             />
           </>
         )}
-      </Loaded>
+      </LoadingBoundary>
     </section>
   );
 }
 
 function Who({ who }: { readonly who: string }): VNode {
-  return who === '' ? <em>an unnamed client</em> : <Name text={who} limit={100} />;
+  return who === '' ? <em>an unnamed client</em> : <EscapedName text={who} limit={100} />;
 }
 
 function Waiters({ lock: { waiting, waitingCount } }: { readonly lock: Lock }): VNode {

@@ -1,10 +1,14 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
-import type { Login } from '../data/node-http-client.ts';
-import { Problem, useAction } from '../parts/feedback.tsx';
+import type { LoginCredentials } from '../data/node-http-client.ts';
+import { ErrorMessage, useAction } from '../parts/feedback.tsx';
 
 /** `logIn` resolves with whether the node has accepted the login. */
-export function LoginForm({ logIn }: { readonly logIn: (login: Login) => Promise<boolean> }): VNode {
+export function LoginForm({
+  logIn,
+}: {
+  readonly logIn: (login: LoginCredentials) => Promise<boolean>;
+}): VNode {
   const [user, setUser] = useState('');
   const [password, setPassword] = useState('');
   const [token, setToken] = useState('');
@@ -59,7 +63,7 @@ export function LoginForm({ logIn }: { readonly logIn: (login: Login) => Promise
               Invalid credentials.
             </p>
           )}
-          <Problem error={error} />
+          <ErrorMessage error={error} />
           <button type="submit" class="filled" aria-busy={isRunning}>
             Log in
           </button>

@@ -5,14 +5,14 @@ import { keyText } from '../../client/arguments/keys.ts';
 import type { JobInfo, JobStatus } from '../../client/exports.ts';
 import { waitQueuePrefix } from '../../wire/keys/wait-queue-keys.ts';
 import { formatCount, formatDuration } from '../data/format.ts';
-import { Loaded, useFeedback } from '../parts/feedback.tsx';
+import { LoadingBoundary, useFeedback } from '../parts/feedback.tsx';
 import { useLiveQuery, useSession } from '../parts/live.ts';
 import { Pager, Table } from '../parts/table.tsx';
-import { Name, reveal } from '../parts/text.tsx';
-import { Value } from '../parts/value.tsx';
-import { type Address, linkTo } from '../store/address.ts';
-import { firstOf } from '../store/key-listing.ts';
-import { textOf } from '../store/values.ts';
+import { EscapedName, escapeHiddenCharacters } from '../parts/text.tsx';
+import { ValueView } from '../parts/value.tsx';
+import { type PageAddress, linkTo } from '../store/address.ts';
+import { takeFirstItems } from '../store/key-listing.ts';
+import { tryDecodeText } from '../store/values.ts';
 
 const PAGE_JOBS = 30;
 const TABS = [
@@ -41,7 +41,7 @@ interface OfQueue {
   readonly queue: string;
 }
 
-export function QueueJobs({ queue, params }: OfQueue & Pick<Address, 'params'>): VNode {
+export function QueueJobs({ queue, params }: OfQueue & Pick<PageAddress, 'params'>): VNode {
   const { job, after } = params;
   const { status } = TABS.find((tab) => tab.status === params['status']) ?? TABS[0];
   return (
@@ -49,7 +49,7 @@ export function QueueJobs({ queue, params }: OfQueue & Pick<Address, 'params'>):
       <JobForm queue={queue} />
       <section class="details">
         <h2>
-          <a href={linkTo('queues')}>Queues</a> › <Name text={queue} />
+          <a href={linkTo('queues')}>Queues</a> › <EscapedName text={queue} />
         </h2>
         <StatusTabs queue={queue} current={job === undefined ? status : null} />
         {job === undefined ? (
@@ -103,13 +103,13 @@ function JobList({
 }: OfQueue & { readonly status: JobStatus; readonly after: string | undefined }): VNode {
   const { db } = useSession();
   const live = useLiveQuery(
-    (signal) => firstOf(db.queue(queue).list({ status, after, signal }), PAGE_JOBS),
+    (signal) => takeFirstItems(db.queue(queue).list({ status, after, signal }), PAGE_JOBS),
     // The time until a delayed job starts changes without a write.
     status === 'delayed' ? 'poll' : { watch: { prefix: `${prefixOf(queue)}${status}/` } },
     [queue, status, after ?? ''],
   );
   return (
-    <Loaded live={live}>
+    <LoadingBoundary live={live}>
       {({ items, more }) => (
         <>
           <Table
@@ -120,15 +120,15 @@ function JobList({
             columns={{
               Job: ({ id }) => <a href={linkTo('queues', { queue, job: id })}>{id}</a>,
               ...(items.some(({ type }) => type !== undefined) && {
-                Type: ({ type }: JobInfo) => <Name text={type ?? '–'} />,
+                Type: ({ type }: JobInfo) => <EscapedName text={type ?? '–'} />,
               }),
-              Value: ({ value }) => <Name text={textOf(value) ?? '(binary)'} limit={100} />,
+              Value: ({ value }) => <EscapedName text={tryDecodeText(value) ?? '(binary)'} limit={100} />,
               ...(status === 'delayed' && {
                 'Starts in': ({ startsInMs = 0 }: JobInfo) => formatDuration(startsInMs),
               }),
               ...(items.some(({ attempts, error }) => attempts > 0 || error !== undefined) && {
                 Failures: ({ attempts }: JobInfo) => attempts,
-                'Last error': ({ error }: JobInfo) => <Name text={error ?? '–'} />,
+                'Last error': ({ error }: JobInfo) => <EscapedName text={error ?? '–'} />,
               }),
               ...(METHODS[status].length > 0 && {
                 Action: (job: JobInfo) => <Actions queue={queue} job={job} />,
@@ -141,7 +141,7 @@ function JobList({
           />
         </>
       )}
-    </Loaded>
+    </LoadingBoundary>
   );
 }
 
@@ -152,7 +152,7 @@ function JobDetails({ queue, id }: OfQueue & { readonly id: string }): VNode {
     id,
   ]);
   return (
-    <Loaded live={live}>
+    <LoadingBoundary live={live}>
       {({ job }) =>
         job === undefined ? (
           <p class="empty">Job {id} not found. Completed and canceled jobs are not retained.</p>
@@ -170,12 +170,12 @@ function JobDetails({ queue, id }: OfQueue & { readonly id: string }): VNode {
                 Failures: String(job.attempts),
               }}
             />
-            <Value bytes={job.value} />
+            <ValueView bytes={job.value} />
             {job.error !== undefined && <Failure job={job} />}
           </>
         )
       }
-    </Loaded>
+    </LoadingBoundary>
   );
 }
 
@@ -186,7 +186,7 @@ function Failure({ job: { failedAt, error, cause, stack } }: { readonly job: Job
       <Facts facts={{ Time: failedAt?.toLocaleString(), Error: error, Cause: cause }} />
       {stack !== undefined && (
         <pre class="value" tabindex={0} aria-label="Stack trace">
-          {reveal(stack)}
+          {escapeHiddenCharacters(stack)}
         </pre>
       )}
     </>
@@ -202,7 +202,7 @@ function Facts({ facts }: { readonly facts: Readonly<Record<string, string | und
             <div key={title}>
               <dt>{title}</dt>
               <dd>
-                <Name text={text} limit={text.length} />
+                <EscapedName text={text} limit={text.length} />
               </dd>
             </div>
           ),
@@ -221,7 +221,7 @@ function Actions({ queue, job: { id, status, value } }: OfQueue & { readonly job
       body: (
         <>
           <p>{effect}</p>
-          <Value bytes={value} />
+          <ValueView bytes={value} />
         </>
       ),
       verb: `${verb} job`,

@@ -1,21 +1,21 @@
 /** Queues with the numbers of their jobs. */
 import type { VNode } from 'preact';
 import { formatCount } from '../data/format.ts';
-import { Loaded } from '../parts/feedback.tsx';
+import { LoadingBoundary } from '../parts/feedback.tsx';
 import { useLiveQuery, useSession } from '../parts/live.ts';
 import { Pager, PrefixForm, Table } from '../parts/table.tsx';
-import { Name } from '../parts/text.tsx';
-import { type Address, linkTo } from '../store/address.ts';
+import { EscapedName } from '../parts/text.tsx';
+import { type PageAddress, linkTo } from '../store/address.ts';
 import { QueueJobs } from './queue-jobs.tsx';
 
 const PAGE_QUEUES = 50;
 
-export function QueuesPage({ params }: Pick<Address, 'params'>): VNode {
+export function QueuesPage({ params }: Pick<PageAddress, 'params'>): VNode {
   const { queue = '' } = params;
   return queue === '' ? <QueueList params={params} /> : <QueueJobs queue={queue} params={params} />;
 }
 
-function QueueList({ params }: Pick<Address, 'params'>): VNode {
+function QueueList({ params }: Pick<PageAddress, 'params'>): VNode {
   const { db } = useSession();
   const { prefix = '', after } = params;
   const live = useLiveQuery(
@@ -28,7 +28,7 @@ function QueueList({ params }: Pick<Address, 'params'>): VNode {
       <PrefixForm page="queues" prefix={prefix} />
       <section>
         <h2>Queues</h2>
-        <Loaded live={live} subject="queue">
+        <LoadingBoundary live={live} subject="queue">
           {({ items, next }) => (
             <>
               <Table
@@ -40,7 +40,7 @@ function QueueList({ params }: Pick<Address, 'params'>): VNode {
                   Name: ({ name }) => (
                     <strong>
                       <a href={linkTo('queues', { queue: name })}>
-                        <Name text={name} />
+                        <EscapedName text={name} />
                       </a>
                     </strong>
                   ),
@@ -63,7 +63,7 @@ function QueueList({ params }: Pick<Address, 'params'>): VNode {
               />
             </>
           )}
-        </Loaded>
+        </LoadingBoundary>
       </section>
     </>
   );

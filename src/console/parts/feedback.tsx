@@ -3,14 +3,14 @@ import { type ComponentChildren, createContext, type VNode } from 'preact';
 import { useContext, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { QuorateError } from '../../client/exports.ts';
 import type { ListingKind } from '../store/permissions.ts';
-import { type Live, useSession } from './live.ts';
-import { Name } from './text.tsx';
+import { type LiveQueryResult, useSession } from './live.ts';
+import { EscapedName } from './text.tsx';
 
-export function Problem({ error }: { readonly error: unknown }): VNode | null {
+export function ErrorMessage({ error }: { readonly error: unknown }): VNode | null {
   if (error === undefined) return null;
   return (
     <p class="notice bad" role="alert">
-      <Name text={describe(error)} limit={1_000} />
+      <EscapedName text={describe(error)} limit={1_000} />
     </p>
   );
 }
@@ -26,12 +26,12 @@ function describe(error: unknown): string {
 }
 
 /** Renders the value once it is loaded. If a later load fails, the old value stays below the error. */
-export function Loaded<T>({
+export function LoadingBoundary<T>({
   live,
   subject,
   children,
 }: {
-  readonly live: Live<T>;
+  readonly live: LiveQueryResult<T>;
   /** What the value lists. A login that may not list it all is offered the parts that it may. */
   readonly subject?: ListingKind;
   readonly children: (value: T) => ComponentChildren;
@@ -40,7 +40,7 @@ export function Loaded<T>({
     return <ReadableParts subject={subject} />;
   return (
     <>
-      <Problem error={live.error} />
+      <ErrorMessage error={live.error} />
       {live.value === undefined
         ? live.error === undefined && <p class="empty">Loading…</p>
         : children(live.value)}
@@ -58,10 +58,10 @@ function ReadableParts({ subject }: { readonly subject: ListingKind }): VNode {
         {parts.map(({ label, link }) => (
           <li key={label}>
             {link === null ? (
-              <Name text={label} />
+              <EscapedName text={label} />
             ) : (
               <a class="item" href={link}>
-                <Name text={label} />
+                <EscapedName text={label} />
               </a>
             )}
           </li>
@@ -96,7 +96,7 @@ export function useAction(act: () => Promise<void>): Action {
 }
 
 /** An action that the user must confirm. It keeps the data that was shown when the user chose it. */
-export interface Question {
+export interface ConfirmationRequest {
   readonly title: ComponentChildren;
   readonly body: ComponentChildren;
   readonly verb: string;
@@ -108,7 +108,7 @@ export interface Question {
 }
 
 interface Feedback {
-  readonly ask: (question: Question) => void;
+  readonly ask: (question: ConfirmationRequest) => void;
   readonly tell: (sentence: string) => void;
 }
 
@@ -120,7 +120,7 @@ export function useFeedback(): Feedback {
 
 /** Gives its children the dialog for questions, and the line that reports a success. */
 export function FeedbackArea({ children }: { readonly children: ComponentChildren }): VNode {
-  const [question, ask] = useState<Question | null>(null);
+  const [question, ask] = useState<ConfirmationRequest | null>(null);
   const [told, setTold] = useState({ sentence: '', count: 0 });
   const [feedback] = useState<Feedback>({
     ask,
@@ -145,7 +145,7 @@ function Confirmation({
   question,
   onClose,
 }: {
-  readonly question: Question;
+  readonly question: ConfirmationRequest;
   readonly onClose: () => void;
 }): VNode {
   const dialog = useRef<HTMLDialogElement>(null);
@@ -166,7 +166,7 @@ function Confirmation({
       <form onSubmit={submit}>
         <h2 id="question">{question.title}</h2>
         <div>{question.body}</div>
-        <Problem error={error} />
+        <ErrorMessage error={error} />
         <div class="row end">
           <button type="button" autofocus onClick={() => dialog.current?.close()}>
             {isRunning ? 'Close' : (question.rejection ?? 'Cancel')}

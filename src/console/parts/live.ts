@@ -3,18 +3,18 @@ import { createContext } from 'preact';
 import { useContext, useEffect, useState } from 'preact/hooks';
 import { globalTimers, sleep } from '../../base/wait.ts';
 import { type Db, QuorateError, type Range } from '../../client/exports.ts';
-import type { Session } from '../store/session.ts';
+import type { ConsoleSession } from '../store/session.ts';
 
-export const SessionContext = createContext<Session | null>(null);
+export const SessionContext = createContext<ConsoleSession | null>(null);
 
-export function useSession(): Session {
+export function useSession(): ConsoleSession {
   const session = useContext(SessionContext);
   if (session === null) throw new Error('a view was rendered without a session');
   return session;
 }
 
 /** The latest result, and the error of the latest attempt. Both are missing until the first attempt has finished. */
-export interface Live<T> {
+export interface LiveQueryResult<T> {
   readonly value?: T;
   readonly error?: unknown;
 }
@@ -32,13 +32,13 @@ export function useLiveQuery<T>(
   load: (signal: AbortSignal) => Promise<T>,
   trigger: Trigger,
   inputs: readonly (string | number)[],
-): Live<T> {
+): LiveQueryResult<T> {
   const { db } = useSession();
   const id = JSON.stringify(inputs);
-  const [state, setState] = useState<Live<T> & { readonly id: string }>({ id });
+  const [state, setState] = useState<LiveQueryResult<T> & { readonly id: string }>({ id });
   useEffect(() => {
     const stop = new AbortController();
-    const report = (live: Live<T>): void => {
+    const report = (live: LiveQueryResult<T>): void => {
       if (!stop.signal.aborted)
         setState((old) => ({ ...(old.id === id ? old : {}), error: undefined, ...live, id }));
     };
@@ -51,7 +51,7 @@ export function useLiveQuery<T>(
 interface Follower<T> {
   readonly load: (signal: AbortSignal) => Promise<T>;
   readonly trigger: Trigger;
-  readonly report: (live: Live<T>) => void;
+  readonly report: (live: LiveQueryResult<T>) => void;
 }
 
 async function follow<T>(db: Db, { load, trigger, report }: Follower<T>, signal: AbortSignal): Promise<void> {

@@ -9,7 +9,7 @@ const HIDDEN_IN_NAME = new RegExp(String.raw`(${INVISIBLE}|^ +| +$|[^\P{Zs} ]+)`
 const NAME_CHARACTERS = 300;
 
 /** Shows a key or a name on one line. Hidden characters appear as marked escapes. */
-export function Name({
+export function EscapedName({
   text,
   limit = NAME_CHARACTERS,
 }: {
@@ -18,14 +18,17 @@ export function Name({
 }): VNode {
   return (
     <bdi class="name" dir="ltr">
-      {reveal(text.slice(0, limit), 'name')}
+      {escapeHiddenCharacters(text.slice(0, limit), 'name')}
       {text.length > limit && <mark>…</mark>}
     </bdi>
   );
 }
 
 /** Returns the text with its hidden characters as marked escapes. A value keeps its lines and tabs. */
-export function reveal(text: string, kind: 'name' | 'value' = 'value'): readonly (string | VNode)[] {
+export function escapeHiddenCharacters(
+  text: string,
+  kind: 'name' | 'value' = 'value',
+): readonly (string | VNode)[] {
   const kept = kind === 'name' ? '' : '\n\t';
   return text.split(kind === 'name' ? HIDDEN_IN_NAME : HIDDEN).map((part, index) => {
     if (index % 2 === 0) return part;

@@ -4,7 +4,7 @@ import type { VNode } from 'preact';
 import { useMemo } from 'preact/hooks';
 import { formatBytes } from '../data/format.ts';
 import { MAX_DISPLAY_CHARACTERS, toDisplayValue } from '../store/values.ts';
-import { reveal } from './text.tsx';
+import { escapeHiddenCharacters } from './text.tsx';
 
 /** The limits of a comparison: the characters of each value, the time, and the lines that are shown. */
 const DIFF = { characters: 2_000_000, timeoutMs: 200, lines: 400, lineCharacters: 1_000, context: 3 };
@@ -12,18 +12,22 @@ const DIFF = { characters: 2_000_000, timeoutMs: 200, lines: 400, lineCharacters
 const LEADING_CHARACTERS = 40;
 const JSON_TOKEN = /("(?:[^"\\\n]|\\.)*":?|-?\d[\d.e+-]*|true|false|null)/iu;
 
-export function Value({ bytes }: { readonly bytes: Uint8Array }): VNode {
+export function ValueView({ bytes }: { readonly bytes: Uint8Array }): VNode {
   return useMemo(() => {
     const { kind, text, isCut } = toDisplayValue(bytes);
     return (
       <>
         <pre class={`value ${kind.toLowerCase()}`} tabindex={0} aria-label="Value">
-          {kind === 'JSON' ? highlight(text) : reveal(text)}
+          {kind === 'JSON' ? highlight(text) : escapeHiddenCharacters(text)}
         </pre>
         <p class="quiet">
           {kind}, {formatBytes(bytes.length)}
           {isCut && `. Only the first ${MAX_DISPLAY_CHARACTERS.toLocaleString('en')} characters are shown`} ·{' '}
-          <button type="button" class="link" onClick={() => download(new Blob([bytes.slice()]), 'value')}>
+          <button
+            type="button"
+            class="link"
+            onClick={() => downloadValue(new Blob([bytes.slice()]), 'value')}
+          >
             Download
           </button>
         </p>
@@ -34,16 +38,16 @@ export function Value({ bytes }: { readonly bytes: Uint8Array }): VNode {
 
 function highlight(json: string): readonly VNode[] {
   return json.split(JSON_TOKEN).map((part, index) => {
-    if (index % 2 === 0) return <>{reveal(part)}</>;
+    if (index % 2 === 0) return <>{escapeHiddenCharacters(part)}</>;
     return (
       <span class={part.endsWith(':') ? 'field' : part.startsWith('"') ? 'string' : 'literal'}>
-        {reveal(part)}
+        {escapeHiddenCharacters(part)}
       </span>
     );
   });
 }
 
-export function download(content: Blob, name: string): void {
+export function downloadValue(content: Blob, name: string): void {
   const href = URL.createObjectURL(new Blob([content], { type: 'application/octet-stream' }));
   Object.assign(document.createElement('a'), { href, download: name }).click();
   URL.revokeObjectURL(href);
@@ -59,7 +63,10 @@ interface DiffLine {
 const SIGNS = { added: '+', removed: '−', same: ' ', skipped: '⋯' } as const;
 
 /** Shows the changed lines. An undefined value means that the key does not exist. */
-export function Diff({ before, after }: Readonly<Record<'before' | 'after', Uint8Array | undefined>>): VNode {
+export function DiffView({
+  before,
+  after,
+}: Readonly<Record<'before' | 'after', Uint8Array | undefined>>): VNode {
   return useMemo(
     () => (
       <div class="diff" tabindex={0} role="group" aria-label="Diff">
@@ -68,7 +75,7 @@ export function Diff({ before, after }: Readonly<Record<'before' | 'after', Uint
             <b>{SIGNS[kind]}</b>
             <span>
               {from > 0 && <mark>…</mark>}
-              {reveal(text.slice(from, from + DIFF.lineCharacters))}
+              {escapeHiddenCharacters(text.slice(from, from + DIFF.lineCharacters))}
               {text.length > from + DIFF.lineCharacters && <mark>…</mark>}
             </span>
           </div>

@@ -1,20 +1,20 @@
 /** Converts between views and their addresses, such as `#/keys?key=config/db&tab=history`. */
 import { keyText, rangeBoundBytes } from '../../client/arguments/keys.ts';
 
-export interface Address {
+export interface PageAddress {
   readonly page: string;
   readonly params: Readonly<Record<string, string | undefined>>;
 }
 
 /** Returns the link to a view. Keys are escaped byte by byte, because they need not be UTF-8. */
-export function linkTo(page: string, params: Address['params'] = {}): string {
+export function linkTo(page: string, params: PageAddress['params'] = {}): string {
   const pairs = Object.entries(params).flatMap(([name, value = '']) =>
     value === '' ? [] : `${name}=${escapeBytes(value)}`,
   );
   return pairs.length === 0 ? `#/${page}` : `#/${page}?${pairs.join('&')}`;
 }
 
-export function parseAddress(hash: string): Address {
+export function parseAddress(hash: string): PageAddress {
   const [, page = '', query = ''] = /^#\/([^?]*)\??(.*)$/su.exec(hash) ?? [];
   const pairs = Array.from(
     query.matchAll(/(\w+)=([^&]*)/gu),

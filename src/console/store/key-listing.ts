@@ -9,7 +9,7 @@ export interface TreeItem {
   readonly path: string;
 }
 
-export interface Listing {
+export interface KeyListing {
   readonly items: readonly TreeItem[];
   /** The key at which the next page begins; null on the last page. */
   readonly next: string | null;
@@ -34,7 +34,7 @@ export async function listDirectory(
   store: Store,
   { prefix, from }: ListingStart,
   options: ReadOptions,
-): Promise<Listing> {
+): Promise<KeyListing> {
   const items: TreeItem[] = [];
   const end = endOf(prefix);
   let start = rangeBoundBytes(from.startsWith(prefix) ? from : prefix);
@@ -64,7 +64,7 @@ export async function searchKeys(
   { prefix, from }: ListingStart,
   text: string,
   options: ReadOptions,
-): Promise<Listing> {
+): Promise<KeyListing> {
   const items: TreeItem[] = [];
   const wanted = text.toLowerCase();
   const range = { start: from.startsWith(prefix) ? from : prefix, end: endOf(prefix), includeInternal: true };
@@ -88,7 +88,7 @@ function endOf(prefix: string): Uint8Array {
 }
 
 /** Returns the first items of a list that may be very long, and whether there are more. */
-export async function firstOf<T>(
+export async function takeFirstItems<T>(
   all: AsyncIterable<T>,
   limit: number,
 ): Promise<{ readonly items: readonly T[]; readonly more: boolean }> {

@@ -2,12 +2,12 @@
 import { connect, type Db, type ReadOptions } from '../../client/index.browser.ts';
 import { CONSOLE_CLIENT_NAME } from '../../wire/versions.ts';
 import { HealthMonitor } from '../data/health-monitor.ts';
-import { ORIGIN_NODE, type Login, NodeHttpClient } from '../data/node-http-client.ts';
+import { ORIGIN_NODE, type LoginCredentials, NodeHttpClient } from '../data/node-http-client.ts';
 import { LoginPermissions } from './permissions.ts';
 
-export interface Session {
+export interface ConsoleSession {
   /** Null if the cluster needs no login, or the browser has a certificate. */
-  readonly login: Login | null;
+  readonly login: LoginCredentials | null;
   readonly permissions: LoginPermissions;
   readonly db: Db;
   readonly nodes: NodeHttpClient;
@@ -15,7 +15,10 @@ export interface Session {
 }
 
 /** Returns null if the node rejects the login. Calls `onEnded` if it does so later, for example after a revocation. */
-export async function openSession(login: Login | null, onEnded: () => void): Promise<Session | null> {
+export async function openSession(
+  login: LoginCredentials | null,
+  onEnded: () => void,
+): Promise<ConsoleSession | null> {
   const first = { isRejected: false };
   const whoami = await new NodeHttpClient(login, () => (first.isRejected = true)).poll(
     ORIGIN_NODE,

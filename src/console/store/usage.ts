@@ -1,6 +1,6 @@
 /** Collects who is connected to each node, and sums up what each principal uses. */
-import { firstOf } from './key-listing.ts';
-import type { Session } from './session.ts';
+import { takeFirstItems } from './key-listing.ts';
+import type { ConsoleSession } from './session.ts';
 
 type Figures = Record<'connections' | 'watches' | 'openRequests' | 'reads' | 'writes', number>;
 
@@ -8,7 +8,7 @@ export type ConnectedClient = Readonly<Figures & Record<'node' | 'principal' | '
 export type PrincipalUsage = Figures &
   Record<'leases' | 'leasedKeys' | 'sessions', number> & { readonly principal: string };
 
-export interface Usage {
+export interface UsageReport {
   readonly clients: readonly ConnectedClient[];
   readonly principals: readonly PrincipalUsage[];
   /** Sentences that say what the figures leave out. */
@@ -19,11 +19,11 @@ const FIGURES = ['connections', 'watches', 'openRequests', 'reads', 'writes'] as
 const NONE: Figures = { connections: 0, watches: 0, openRequests: 0, reads: 0, writes: 0 };
 const MAX_COUNTED = 10_000;
 
-export async function readUsage({ db, health }: Session, signal: AbortSignal): Promise<Usage> {
+export async function readUsage({ db, health }: ConsoleSession, signal: AbortSignal): Promise<UsageReport> {
   const responding = health.cluster.responding;
   const [leases, sessions, responses] = await Promise.all([
-    firstOf(db.leases.list({ signal }), MAX_COUNTED),
-    firstOf(db.sessions.list({ signal }), MAX_COUNTED),
+    takeFirstItems(db.leases.list({ signal }), MAX_COUNTED),
+    takeFirstItems(db.sessions.list({ signal }), MAX_COUNTED),
     Promise.all(responding.map(async (id) => ({ id, response: await health.read(id, 'clients', {}) }))),
   ]);
   const gaps =

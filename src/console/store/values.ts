@@ -12,7 +12,7 @@ export interface DisplayValue {
 }
 
 /** Returns null for bytes that are not UTF-8, or that contain a zero byte. */
-export function textOf(bytes: Uint8Array): string | null {
+export function tryDecodeText(bytes: Uint8Array): string | null {
   try {
     return bytes.includes(0) ? null : strictDecoder.decode(bytes);
   } catch {
@@ -21,7 +21,7 @@ export function textOf(bytes: Uint8Array): string | null {
 }
 
 export function toDisplayValue(bytes: Uint8Array, limit = MAX_DISPLAY_CHARACTERS): DisplayValue {
-  const plain = textOf(bytes);
+  const plain = tryDecodeText(bytes);
   const kind = plain === null ? 'Binary' : isJson(plain) ? 'JSON' : 'Text';
   const text = plain === null ? hexDump(bytes, limit) : kind === 'JSON' ? formatJson(plain, limit) : plain;
   return { kind, text: text.slice(0, limit), isCut: text.length > limit };
@@ -69,21 +69,21 @@ function hexDump(bytes: Uint8Array, limit: number): string {
 }
 
 /** A value in the editor. A `file` is stored as it is, and cannot be typed in. */
-export type Draft =
+export type ValueDraft =
   | { readonly format: 'text' | 'base64'; readonly text: string }
   | { readonly format: 'file'; readonly bytes: Uint8Array };
 
 const MAX_TYPED_BYTES = 256 * 1_024;
 
-export function draftOf(bytes: Uint8Array): Draft {
+export function bytesToDraft(bytes: Uint8Array): ValueDraft {
   if (bytes.length > MAX_TYPED_BYTES) return { format: 'file', bytes };
-  const text = textOf(bytes);
+  const text = tryDecodeText(bytes);
   // A text area would turn each carriage return into a line feed.
   if (text !== null && !text.includes('\r')) return { format: 'text', text };
   return { format: 'base64', text: btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join('')) };
 }
 
-export function bytesOf(draft: Draft): Uint8Array {
+export function draftToBytes(draft: ValueDraft): Uint8Array {
   if (draft.format === 'file') return draft.bytes;
   if (draft.format === 'text') return new TextEncoder().encode(draft.text);
   try {

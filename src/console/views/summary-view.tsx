@@ -1,4 +1,4 @@
-import { CAUSES, type Finding, needsAction, type Severity } from '../../health/finding-causes.ts';
+import { FINDING_CAUSES, type Finding, needsAction, type Severity } from '../../health/finding-causes.ts';
 import type { MemberView } from '../data/cluster-tracker.ts';
 import type { VNode } from 'preact';
 import type { StatusTone, HealthSummary } from '../data/health-summary.ts';
@@ -21,7 +21,7 @@ interface SummaryProps {
 }
 
 /** The symbol of a tone. Screen readers skip it, because the words beside it say the same. */
-export function Sign({ tone }: { readonly tone: StatusTone | 'note' }): VNode {
+export function StatusIcon({ tone }: { readonly tone: StatusTone | 'note' }): VNode {
   return (
     <span class={`sign ${tone}`} aria-hidden="true">
       {SIGNS[tone]}
@@ -29,14 +29,14 @@ export function Sign({ tone }: { readonly tone: StatusTone | 'note' }): VNode {
   );
 }
 
-export function Summary({ summary, members, leaderSince, now }: SummaryProps): VNode {
+export function SummaryView({ summary, members, leaderSince, now }: SummaryProps): VNode {
   const { tone, headline, leader, term } = summary;
   const since =
     leaderSince === null ? 'is the leader' : `has been leader for ${formatDuration(now - leaderSince)}`;
   const leads = `${leader === null ? 'No leader' : `${leader} ${since}`} · term ${term}`;
   return (
     <section id="summary" class={tone} aria-label="Cluster status">
-      <Sign tone={tone} />
+      <StatusIcon tone={tone} />
       <div>
         <p class="headline" role="status">
           {headline}
@@ -59,14 +59,14 @@ function nodeBadge({ id, role, condition }: MemberView, { leader, findings }: He
   return <li class={id === leader ? 'leader' : isWorse ? 'troubled' : state}>{id}</li>;
 }
 
-export function Findings({ findings }: { readonly findings: readonly Finding[] }): VNode {
+export function FindingList({ findings }: { readonly findings: readonly Finding[] }): VNode {
   const items = findings.map(({ cause, what, command }, index) => {
-    const style = STYLES[CAUSES[cause].level];
+    const style = STYLES[FINDING_CAUSES[cause].level];
     // Consecutive findings with the same command show it only once, below the last of them.
     const hasRemedy = command !== null && findings[index + 1]?.command !== command;
     return (
       <li class={style} data-cause={cause}>
-        <Sign tone={style} />
+        <StatusIcon tone={style} />
         <span>
           {what}
           {hasRemedy && <code>{command}</code>}

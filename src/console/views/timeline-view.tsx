@@ -72,7 +72,7 @@ interface LeadersProps {
   readonly span: TimeSpan;
 }
 
-export function Leaders({ periods, now, span }: LeadersProps): VNode {
+export function LeaderTimeline({ periods, now, span }: LeadersProps): VNode {
   const blocks = periods.flatMap(({ leader, term, from, to, wasTransferred }, index) => {
     const next = periods[index + 1]?.from ?? now;
     const name = (
@@ -114,7 +114,7 @@ function timelineBar(
   );
 }
 
-export function Events({
+export function EventList({
   events,
   now,
 }: {

@@ -11,7 +11,7 @@ import type { WatchCreateRequest, WatchResponse } from '../schema/watch.ts';
 import type { CallContext } from '../contract/call-context.ts';
 import { toEtcdError, GRPC } from '../contract/etcd-errors.ts';
 import type { StreamFailure } from './stream-failure.ts';
-import { toKeyValue, RECORD_BYTES } from './kv/key-ranges.ts';
+import { toKeyValue, RECORD_OVERHEAD_BYTES } from './kv/key-ranges.ts';
 
 /** The flow-control window of a watch: how many bytes of events the node may send that the client has not read yet. */
 const WINDOW_BYTES = 512 * 1024;
@@ -188,7 +188,7 @@ export class ActiveWatch {
     const { filters } = this.#request;
     const { link } = this.#stream.call;
     if (filters.includes('NOPUT') && filters.includes('NODELETE')) return this.#recordConsumedBytes(bytes);
-    const heldBytes = bytes + RECORD_BYTES * events.length;
+    const heldBytes = bytes + RECORD_OVERHEAD_BYTES * events.length;
     const fitsBatch = !more && link.requestBytes + heldBytes <= MAX_BATCH_BYTES;
     if (!fitsBatch || this.#batchedRevisions === MAX_BATCH_REVISIONS) this.#sendBatch();
     this.#parts.push(events.map(toEtcdEvent));

@@ -58,11 +58,11 @@ export async function authStatus(
   return { header, enabled: state.rules.isEnabled, authRevision: state.revision };
 }
 
-export async function enable(_: unknown, call: CallContext): Changed {
+export async function enableAuth(_: unknown, call: CallContext): Changed {
   return await change(call, { type: 'setEnabled', isOn: true });
 }
 
-export async function disable(_: unknown, call: CallContext): Changed {
+export async function disableAuth(_: unknown, call: CallContext): Changed {
   return await change(call, { type: 'setEnabled', isOn: false });
 }
 

@@ -5,7 +5,7 @@ import type { PartialMessage, MessageOf } from '../protobuf/message.ts';
 import type * as schema from '../schema/lease.ts';
 import { etcdError } from '../contract/etcd-errors.ts';
 import { type CallContext, responseHeader } from '../contract/call-context.ts';
-import { PENDING_BYTES } from '../link/node-link.ts';
+import { PENDING_MESSAGE_OVERHEAD_BYTES } from '../link/node-link.ts';
 import { type QueryResponse, runLeaseOrFenceQuery } from './run-query.ts';
 import { StreamFailure } from './stream-failure.ts';
 import { executeWrite } from './kv/put-delete-compact.ts';
@@ -78,7 +78,7 @@ export async function keepAlive(
   const failure = new StreamFailure();
   const open = new Set<Promise<void>>();
   const renew = async (request: MessageOf<typeof schema.LeaseKeepAliveRequest>): Promise<void> => {
-    const release = call.link.reserveRequestBytes(PENDING_BYTES);
+    const release = call.link.reserveRequestBytes(PENDING_MESSAGE_OVERHEAD_BYTES);
     try {
       await send(await renewLease(request, call));
     } catch (error) {

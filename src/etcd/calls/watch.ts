@@ -6,7 +6,7 @@ import type { WatchCreateRequest, WatchRequest, WatchResponse } from '../schema/
 import { ETCD_ERRORS, etcdError, toEtcdError } from '../contract/etcd-errors.ts';
 import { type CallContext, responseHeader } from '../contract/call-context.ts';
 import { isReversedRange, toKeyRangeOrEmpty } from './kv/key-ranges.ts';
-import { PENDING_BYTES } from '../link/node-link.ts';
+import { PENDING_MESSAGE_OVERHEAD_BYTES } from '../link/node-link.ts';
 import { currentRevision, localRevision } from './revision.ts';
 import { StreamFailure } from './stream-failure.ts';
 import { NO_WATCH, ActiveWatch, watchRejection, type WatchResponseStream } from './active-watch.ts';
@@ -105,7 +105,9 @@ class WatchMultiplexer implements WatchResponseStream {
       const now = request.create_request === undefined ? null : revisionForNewWatch(this.call);
       now?.catch(() => {});
       waiting += 1;
-      const release = this.call.link.reserveRequestBytes(PENDING_BYTES + keyBytesOf(request));
+      const release = this.call.link.reserveRequestBytes(
+        PENDING_MESSAGE_OVERHEAD_BYTES + keyBytesOf(request),
+      );
       const previous = last;
       last = (async () => {
         await previous;

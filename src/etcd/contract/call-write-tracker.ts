@@ -1,5 +1,5 @@
 import { QuorateError } from '../../wire/errors.ts';
-import { etcdError, GRPC, NotApplied, toEtcdError } from './etcd-errors.ts';
+import { etcdError, GRPC, NotAppliedError, toEtcdError } from './etcd-errors.ts';
 
 /**
  * Knows whether a call may have changed the store. A call can consist of several requests to the node, so the outcome
@@ -21,13 +21,13 @@ export class CallWriteTracker {
   }
 
   /**
-   * Returns the error with which the call fails. If the node could not serve it, that is `NotApplied`, or a timeout,
+   * Returns the error with which the call fails. If the node could not serve it, that is `NotAppliedError`, or a timeout,
    * which tells the client that the outcome is unknown.
    */
   errorFor(error: unknown): unknown {
     if (!QuorateError.is(error) || error.outcome !== 'not-applied' || error.code === 'TIMEOUT') return error;
     const { code, message } = toEtcdError(error);
     if (code !== GRPC.UNAVAILABLE) return error;
-    return this.#count === 0 ? new NotApplied(code, message) : etcdError('timeoutByLeader');
+    return this.#count === 0 ? new NotAppliedError(code, message) : etcdError('timeoutByLeader');
   }
 }

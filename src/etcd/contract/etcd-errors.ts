@@ -34,7 +34,7 @@ export class EtcdError extends Error {
 }
 
 /** The node could not serve a writing call, and is certain that the call has changed nothing and never will. */
-export class NotApplied extends EtcdError {}
+export class NotAppliedError extends EtcdError {}
 
 const { INVALID_ARGUMENT, NOT_FOUND, OUT_OF_RANGE, RESOURCE_EXHAUSTED, FAILED_PRECONDITION, UNAVAILABLE } =
   GRPC;

@@ -4,7 +4,7 @@ import type { CallMeter } from '../contract/call-meter.ts';
 import { EtcdError, etcdError, GRPC } from '../contract/etcd-errors.ts';
 import { isBytes } from '../../wire/bytes/is-bytes.ts';
 
-export const PREFIX_BYTES = 5;
+export const LENGTH_PREFIX_BYTES = 5;
 /**
  * Determines which error an oversized request gets, as in etcd. A request that exceeds the size limit by at most this
  * much gets etcd's "request is too large". A larger request gets gRPC's RESOURCE_EXHAUSTED.
@@ -17,9 +17,10 @@ const OVERHEAD_BYTES = 512 * 1024;
  */
 export function writeLengthPrefix(
   data: Uint8Array,
-  messageBytes: number = data.length - PREFIX_BYTES,
+  messageBytes: number = data.length - LENGTH_PREFIX_BYTES,
 ): Uint8Array {
-  for (let at = 1; at < PREFIX_BYTES; at += 1) data[at] = messageBytes >>> (8 * (PREFIX_BYTES - 1 - at));
+  for (let at = 1; at < LENGTH_PREFIX_BYTES; at += 1)
+    data[at] = messageBytes >>> (8 * (LENGTH_PREFIX_BYTES - 1 - at));
   return data;
 }
 
@@ -65,7 +66,7 @@ class MessageBuffer {
 
   /** Doubles the buffer, but not beyond the end of the first message, which is usually the only one. */
   #capacityFor(length: number): number {
-    const end = this.length < PREFIX_BYTES ? 0 : PREFIX_BYTES + readLengthPrefix(this.#buffer);
+    const end = this.length < LENGTH_PREFIX_BYTES ? 0 : LENGTH_PREFIX_BYTES + readLengthPrefix(this.#buffer);
     return length <= end ? Math.min(2 * length, end) : 2 * length;
   }
 
@@ -81,10 +82,10 @@ class MessageBuffer {
    */
   next(): Uint8Array | null {
     if (this.#hasOverflowed) throw etcdError('tooManyRequests');
-    if (this.length < PREFIX_BYTES) return null;
-    const end = PREFIX_BYTES + checkedMessageLength(this.#buffer, this.#maxBytes);
+    if (this.length < LENGTH_PREFIX_BYTES) return null;
+    const end = LENGTH_PREFIX_BYTES + checkedMessageLength(this.#buffer, this.#maxBytes);
     if (this.length < end) return null;
-    const message = this.#buffer.subarray(PREFIX_BYTES, end);
+    const message = this.#buffer.subarray(LENGTH_PREFIX_BYTES, end);
     this.length -= end;
     this.#buffer = this.length === 0 ? NO_BYTES : this.#buffer.subarray(end);
     return message;
@@ -211,7 +212,7 @@ function requireBytes(chunk: unknown): Uint8Array {
 /** Returns the length of the message whose prefix is at the start of `data`. */
 function readLengthPrefix(data: Uint8Array): number {
   let length = 0;
-  for (let at = 1; at < PREFIX_BYTES; at += 1) length = 256 * length + (data[at] ?? 0);
+  for (let at = 1; at < LENGTH_PREFIX_BYTES; at += 1) length = 256 * length + (data[at] ?? 0);
   return length;
 }
 

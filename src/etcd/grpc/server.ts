@@ -4,14 +4,14 @@ import type { Clock } from '../../base/clock.ts';
 import { sleep } from '../../base/wait.ts';
 import type { CallContext } from '../contract/call-context.ts';
 import type { CallMeter } from '../contract/call-meter.ts';
-import { EtcdError, etcdError, NotApplied, toEtcdError, GRPC } from '../contract/etcd-errors.ts';
+import { EtcdError, etcdError, NotAppliedError, toEtcdError, GRPC } from '../contract/etcd-errors.ts';
 import { firstMetadataValue } from '../contract/metadata.ts';
 import type { MessageFormat, EtcdMethod, EncodedParts } from '../methods/method.ts';
 import { encodeIncrementally } from '../protobuf/large-message.ts';
 import { lengthPrefix } from '../protobuf/streamed.ts';
 import { MalformedMessage } from '../protobuf/wire.ts';
-import { unpooled } from '../../wire/bytes/unpooled.ts';
-import { readUnaryMessage, readMessages, PREFIX_BYTES, writeLengthPrefix } from './framing.ts';
+import { copyIfPooled } from '../../wire/bytes/unpooled.ts';
+import { readUnaryMessage, readMessages, LENGTH_PREFIX_BYTES, writeLengthPrefix } from './framing.ts';
 import { isBytes } from '../../wire/bytes/is-bytes.ts';
 
 const HEADERS = { ':status': 200, 'content-type': 'application/grpc' } as const;
@@ -22,11 +22,11 @@ const HEADERS = { ':status': 200, 'content-type': 'application/grpc' } as const;
  */
 const WITH_TRAILERS = { waitForTrailers: true, endStream: false, sendDate: false } as const;
 
-const EMPTY_PREFIX = new Uint8Array(PREFIX_BYTES);
+const EMPTY_PREFIX = new Uint8Array(LENGTH_PREFIX_BYTES);
 
 export const PROTOBUF_FORMAT: MessageFormat<Uint8Array> = {
   read: (type, body) => type.decode(body),
-  write: (type, draft) => unpooled(writeLengthPrefix(type.encode(draft, EMPTY_PREFIX))),
+  write: (type, draft) => copyIfPooled(writeLengthPrefix(type.encode(draft, EMPTY_PREFIX))),
   writeInSteps: async (type, draft, pause) => {
     const parts = await encodeIncrementally(type, draft, pause);
     return [lengthPrefix(parts, encodePrefix), ...parts];
@@ -37,7 +37,7 @@ export const PROTOBUF_FORMAT: MessageFormat<Uint8Array> = {
 const MAX_RESPONSE_BYTES = 2 ** 31 - 1;
 
 function encodePrefix(length: number): Uint8Array {
-  if (length <= MAX_RESPONSE_BYTES) return writeLengthPrefix(new Uint8Array(PREFIX_BYTES), length);
+  if (length <= MAX_RESPONSE_BYTES) return writeLengthPrefix(new Uint8Array(LENGTH_PREFIX_BYTES), length);
   const message = `grpc: trying to send message larger than max (${length} vs. ${MAX_RESPONSE_BYTES})`;
   throw new EtcdError(GRPC.RESOURCE_EXHAUSTED, message);
 }
@@ -87,7 +87,7 @@ export async function serveGrpc(
     const status = error instanceof MalformedMessage ? toMalformedError(error) : toEtcdError(error);
     if (method?.kind === 'unary' && status.code === GRPC.UNAVAILABLE && !call.requiresLeader)
       await sleep({ schedule }, RETRY_DELAY_MS);
-    finishCall(stream, status instanceof NotApplied ? etcdError('retryOnNextNode') : status);
+    finishCall(stream, status instanceof NotAppliedError ? etcdError('retryOnNextNode') : status);
   }
 }
 

@@ -4,13 +4,18 @@
  */
 import type { Writable } from 'node:stream';
 import type { ConnectionOpener, ApiResponse } from '../../api/connection.ts';
-import { asQuorateError, CLOSED, requestIdsOf, LocalClient } from '../../api/local-client.ts';
+import {
+  asQuorateError,
+  CONNECTION_CLOSED_ERROR,
+  requestIdsOf,
+  LocalClient,
+} from '../../api/local-client.ts';
 import type { QuorateError } from '../../wire/errors.ts';
 import type { EncodedPart } from '../protobuf/streamed.ts';
 import { isBytes } from '../../wire/bytes/is-bytes.ts';
 
 /** The memory of the promises and callbacks of a request or response that waits in a stream, however small it is. */
-export const PENDING_BYTES = 2 * 1024;
+export const PENDING_MESSAGE_OVERHEAD_BYTES = 2 * 1024;
 
 /** How many responses of the node are passed on in a row before other work may run. */
 const RESPONSES_PER_PIECE = 8;
@@ -88,7 +93,8 @@ export class NodeLink extends LocalClient {
    * read; the stream then ends within a message.
    */
   async writeResponseInOrder(stream: Writable, parts: readonly EncodedPart[]): Promise<void> {
-    const hold = (data: Uint8Array): (() => void) => this.reserveUnsent(data.length + PENDING_BYTES);
+    const hold = (data: Uint8Array): (() => void) =>
+      this.reserveUnsent(data.length + PENDING_MESSAGE_OVERHEAD_BYTES);
     // The parts behind a streamed one must not count as unsent, or the node would not respond to the reads for that part.
     const held = parts.every(isBytes) ? parts.map(hold) : [];
     const previous = this.#written.get(stream);
@@ -156,9 +162,9 @@ export class NodeLink extends LocalClient {
       .then(() => this.#addUnsent(-bytes));
   }
 
-  /** Drops the reason. NO_QUORUM would end the watches of etcd's clients, which move to another node after `CLOSED`. */
+  /** Drops the reason. NO_QUORUM would end the watches of etcd's clients, which move to another node after `CONNECTION_CLOSED_ERROR`. */
   override interrupt(): void {
-    super.interrupt(CLOSED);
+    super.interrupt(CONNECTION_CLOSED_ERROR);
   }
 
   override terminate(): void {

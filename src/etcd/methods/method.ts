@@ -65,7 +65,7 @@ export function unaryMethod<Request, Response>(
   };
 }
 
-/** A unary method that clients repeat only after `NotApplied`. Its handler must pass every write to `call.writes`. */
+/** A unary method that clients repeat only after `NotAppliedError`. Its handler must pass every write to `call.writes`. */
 export function mutatingMethod<Request, Response>(
   request: MessageType<Request>,
   response: MessageType<Response>,

@@ -1,5 +1,5 @@
 /** One version of the rules. It never changes, so a node notices new rules by comparing references. */
-import { type Principal, type Sender, userNameOf } from '../contract/principal.ts';
+import { type Principal, type SenderIdentity, userNameOf } from '../contract/principal.ts';
 import { type CredentialId, isRevoked, isRootCertificate } from './credentials.ts';
 import { GrantedPermissions, noPermissions, type Permissions } from './permissions.ts';
 import { type AccessRules, hasAllPermissions, needsLogin, NO_RULES } from './rules.ts';
@@ -40,7 +40,7 @@ export class AccessState {
   }
 
   /** Returns the permissions of a request's sender, or null if the sender may do everything. */
-  permissionsOf({ principal, credential = '' }: Sender): Permissions | null {
+  permissionsOf({ principal, credential = '' }: SenderIdentity): Permissions | null {
     if (!this.#needsLogin || principal === 'node') return null;
     const cached = this.#cache.get(principal) ?? this.#remember(principal);
     if (cached.accepted === credential) return cached.permissions;

@@ -10,7 +10,7 @@ import type { AccessChange, ChangeRejection } from './changes.ts';
 import { applyChanges } from './rules-draft.ts';
 import { NO_RULES } from './rules.ts';
 import { paginateRules } from './difference.ts';
-import { COST_US, type Meter } from '../cost/meter.ts';
+import { COST_US, type WorkMeter } from '../cost/meter.ts';
 
 /**
  * The size of the encoded rules: about 4,000 users who each have a password, a token and a role of their own.
@@ -23,9 +23,9 @@ export class AccessTable {
   readonly digest = new SetDigest();
   #current = new AccessState();
   #totals = new ItemTotals(null);
-  readonly #meter: Meter;
+  readonly #meter: WorkMeter;
 
-  constructor(meter: Meter) {
+  constructor(meter: WorkMeter) {
     this.#meter = meter;
   }
 

@@ -1,7 +1,7 @@
 /** Holds the new expiry of each login token that a node has renewed, and executes `loginRenew`. */
 import type { HandlerResult, OperationOf } from '../../ops/index.ts';
 import type { TableRows } from '../contract/state-row.ts';
-import { COST_US, type Meter } from '../cost/meter.ts';
+import { COST_US, type WorkMeter } from '../cost/meter.ts';
 import { SetDigest } from '../digest/set-digest.ts';
 import { hashLogin } from '../digest/state-hash.ts';
 
@@ -15,9 +15,9 @@ export class LoginTable {
   /** In the order of their last renewal. */
   readonly #rows = new Map<bigint, LoginRow>();
   readonly #countsByUser = new Map<bigint, number>();
-  readonly #meter: Meter;
+  readonly #meter: WorkMeter;
 
-  constructor(meter: Meter) {
+  constructor(meter: WorkMeter) {
     this.#meter = meter;
   }
 

@@ -4,7 +4,7 @@ import { KeyRangeSet } from './key-ranges.ts';
 import type { AccessPermission } from './required-permissions.ts';
 import type { Grant, Role } from './rules.ts';
 
-export type Denial =
+export type AccessDenial =
   /** The request has no credential, its credential was revoked, or the rules have no user of its name. */
   | { readonly type: 'anonymous' | 'revoked' | 'unknownUser' }
   | { readonly type: 'missing'; readonly missing: AccessPermission };
@@ -15,16 +15,16 @@ export interface Permissions {
   /** The permissions as the rules grant them. Their ranges may overlap. */
   readonly granted: readonly AccessPermission[];
   /** Returns why a request that needs the permissions in `required` is rejected, or null if it is allowed. */
-  check(required: readonly AccessPermission[]): Denial | null;
+  check(required: readonly AccessPermission[]): AccessDenial | null;
   /** Returns the end of a granted range that contains `key`: null if it has no end, and `key` if there is no such range. */
   endOfGrantAt(permission: KeyPermission, key: string): string | null;
 }
 
-export function noPermissions(type: Exclude<Denial['type'], 'missing'>): Permissions {
+export function noPermissions(type: Exclude<AccessDenial['type'], 'missing'>): Permissions {
   return { granted: [], check: () => ({ type }), endOfGrantAt: (_, key) => key };
 }
 
-export function denialErrorCode({ type }: Denial): 'UNAUTHENTICATED' | 'PERMISSION_DENIED' {
+export function denialErrorCode({ type }: AccessDenial): 'UNAUTHENTICATED' | 'PERMISSION_DENIED' {
   return type === 'anonymous' || type === 'revoked' ? 'UNAUTHENTICATED' : 'PERMISSION_DENIED';
 }
 
@@ -83,7 +83,7 @@ export class GrantedPermissions implements Permissions {
     return this.#roles.flatMap((role) => [...role.values()].flatMap(grantToPermissions));
   }
 
-  check(required: readonly AccessPermission[]): Denial | null {
+  check(required: readonly AccessPermission[]): AccessDenial | null {
     for (const missing of required) if (!this.#has(missing)) return { type: 'missing', missing };
     return null;
   }

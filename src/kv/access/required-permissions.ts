@@ -11,7 +11,7 @@
  */
 import { keyToLatin1, prefixTextRange, type TextRange, toLatin1Range } from '../tables/key-text.ts';
 import type { AnyQuery, Bytes, Operation } from '../contract/operation-and-query-types.ts';
-import { rangeOf, type TouchedKeys, touchedKeysOf } from '../../ops/touched-keys.ts';
+import { touchedRangeOf, type TouchedKeys, touchedKeysOf } from '../../ops/touched-keys.ts';
 import { OPS } from '../../ops/index.ts';
 import { isMetadata, QUERY_SPECS } from '../../ops/queries.ts';
 import type { Permission } from '../../ops/spec.ts';
@@ -56,7 +56,7 @@ export function requiredPermissionsForWatch(keys: TextRange): readonly AccessPer
 }
 
 function permissionForTouchedKeys(touch: TouchedKeys): AccessPermission {
-  const keys = touch.isPrefix ? rangeOfPrefix(touch.key) : toLatin1Range(rangeOf(touch));
+  const keys = touch.isPrefix ? rangeOfPrefix(touch.key) : toLatin1Range(touchedRangeOf(touch));
   return { permission: touch.does === 'read' ? 'read' : 'write', keys };
 }
 

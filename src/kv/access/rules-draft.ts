@@ -12,7 +12,7 @@ import {
   hasAllPermissions,
   NO_RULES,
   ROOT,
-  targetOf,
+  grantTargetOf,
   type User,
 } from './rules.ts';
 import { RoleGrants } from './role-grants.ts';
@@ -206,7 +206,7 @@ class Draft implements AccessRules {
   #changeGrant({ type, role, grant }: ChangeOf<'grant' | 'revoke'>): ChangeRejection | null {
     const grants = this.roles.get(role);
     if (grants === undefined) return rejected('no such role', role);
-    const target = targetOf(grant);
+    const target = grantTargetOf(grant);
     const present = grants.get(target);
     if (present !== undefined) this.#onItem(-1, { type: 'grant', role, grant: present });
     else if (type === 'revoke') return rejected('permission is not granted to the role', role);

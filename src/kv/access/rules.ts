@@ -11,7 +11,7 @@ export interface KeyGrant {
 
 export type Grant = KeyGrant | { readonly permission: 'observe' | 'snapshot' | 'all' };
 
-/** The grants of a role, each under its `targetOf`. */
+/** The grants of a role, each under its `grantTargetOf`. */
 export type Role = Iterable<[string, Grant]> &
   Pick<ReadonlyMap<string, Grant>, 'size' | 'get' | 'has' | 'values'>;
 
@@ -57,7 +57,7 @@ export const NO_RULES: AccessRules = {
 };
 
 /** Returns what a grant is about. A role has one grant for each range of keys, as in etcd. */
-export function targetOf(grant: Grant): string {
+export function grantTargetOf(grant: Grant): string {
   return 'keys' in grant ? JSON.stringify([grant.keys.start, grant.keys.end]) : grant.permission;
 }
 

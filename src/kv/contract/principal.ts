@@ -3,7 +3,7 @@ import type { Principal } from '../../ops/failures.ts';
 export type { Principal, ClientPrincipal } from '../../ops/failures.ts';
 
 /** The principal of a request, and the credential that proves it (access/credentials.ts). */
-export interface Sender {
+export interface SenderIdentity {
   readonly principal: Principal;
   /** @default '': none */
   readonly credential?: string | undefined;

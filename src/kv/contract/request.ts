@@ -1,8 +1,8 @@
-import type { Sender } from './principal.ts';
+import type { SenderIdentity } from './principal.ts';
 import type { Operation } from './operation-and-query-types.ts';
 
 /** A committed request from the log. */
-export interface CommittedRequest extends Sender {
+export interface CommittedRequest extends SenderIdentity {
   /** The id of the request's session; 0n for a request without a session. */
   readonly session: bigint;
   /** The request's number within its session, from 1. Requests may arrive in any order. */
@@ -26,5 +26,5 @@ export interface QueryContext {
   readonly limits: PageLimits;
   /** The cluster time from which remaining TTLs are measured. */
   readonly nowMs: number;
-  readonly sender: Sender;
+  readonly sender: SenderIdentity;
 }

@@ -2,7 +2,7 @@
  * The content of a snapshot: the state as a sequence of plain objects, called rows. `capture.ts` produces the rows and
  * `restore.ts` reads them. A `ScalarsRow` comes first, then the rows of each table in the order of `TableRows`.
  */
-import type { Lifetime } from '../../ops/records.ts';
+import type { KeyLifetime } from '../../ops/records.ts';
 import type { Principal } from './principal.ts';
 import type {
   Bytes,
@@ -116,7 +116,7 @@ interface StoredResponseRow {
   readonly response: OperationResponse | null;
 }
 
-interface PutRow extends Lifetime {
+interface PutRow extends KeyLifetime {
   readonly type: 'put';
   readonly revision: Revision;
   readonly key: Bytes;

@@ -2,7 +2,7 @@
 export interface StateLimits {
   /** The size of one response (ops/response-size.ts). A response's only record does not count. */
   readonly maxResponseBytes: number;
-  /** A transaction that has read more than this (`Tally.readBytes`) fails at its next comparison or read. */
+  /** A transaction that has read more than this (`WorkCounters.readBytes`) fails at its next comparison or read. */
   readonly maxTxnReadBytes: number;
   /** sessions/session-table.ts explains these four. */
   readonly maxSessions: number;

@@ -43,17 +43,17 @@ export const YIELD_THRESHOLD_US = 8_192;
 const READ_RECORD_BYTES = 64;
 
 /** What the applied entries, or one query, have done. */
-export class Tally {
+export class WorkCounters {
   readBytes = 0;
   /** The number of changes of records, leases and sessions. */
   writes = 0;
 }
 
-export class Meter {
+export class WorkMeter {
   #workUs = 0;
   #stepBeganAtUs = 0;
   /** Work outside a step, such as reading for a snapshot or a watch, is counted in a tally that has no reader. */
-  #tally = new Tally();
+  #tally = new WorkCounters();
 
   /** All work since the state machine was created. */
   get workUs(): number {
@@ -61,7 +61,7 @@ export class Meter {
   }
 
   /** The tally that was passed to the running `step`. */
-  get tally(): Readonly<Tally> {
+  get tally(): Readonly<WorkCounters> {
     return this.#tally;
   }
 
@@ -76,7 +76,7 @@ export class Meter {
   }
 
   /** Runs `work` until it yields or finishes, and counts its reads and writes in `tally`. */
-  step<T>(work: Iterator<unknown, T>, tally: Tally): IteratorResult<unknown, T> {
+  step<T>(work: Iterator<unknown, T>, tally: WorkCounters): IteratorResult<unknown, T> {
     const outside = this.#tally;
     this.#tally = tally;
     this.#stepBeganAtUs = this.#workUs;

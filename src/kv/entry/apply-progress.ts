@@ -9,7 +9,7 @@ import type { Revision } from '../contract/operation-and-query-types.ts';
 import type { CommittedRequest } from '../contract/request.ts';
 import type { ClusterOrigin, ScalarsRow } from '../contract/state-row.ts';
 import type { ValueReadMode } from '../rows/value-blocks.ts';
-import { Meter } from '../cost/meter.ts';
+import { WorkMeter } from '../cost/meter.ts';
 
 /** The revision of an empty store. Its first write makes revision 2. */
 export const EMPTY_STORE_REVISION: Revision = 1;
@@ -31,7 +31,7 @@ const MULTIPLIER = 6_364_136_223_846_793_005n;
 export type StateWithTables<Tables> = ApplyProgress & { readonly tables: Tables };
 
 export class ApplyProgress {
-  readonly meter = new Meter();
+  readonly meter = new WorkMeter();
   #deferredWork: Iterable<unknown> | null = null;
   #appliedIndex = 0;
   #clusterTimeMs = 0;

@@ -1,4 +1,4 @@
-import { type Meter, Tally } from '../cost/meter.ts';
+import { type WorkMeter, WorkCounters } from '../cost/meter.ts';
 
 /**
  * Either a finished result, or a generator that computes the result in short steps. A generator does no
@@ -22,11 +22,11 @@ export function runToCompletion<T extends object>(work: Resumable<T>): T {
  */
 export class PartiallyAppliedEntry {
   /** What all entries have read and written. */
-  readonly tally = new Tally();
-  readonly #meter: Meter;
+  readonly tally = new WorkCounters();
+  readonly #meter: WorkMeter;
   #work: Iterator<unknown> | null = null;
 
-  constructor(meter: Meter) {
+  constructor(meter: WorkMeter) {
     this.#meter = meter;
   }
 

@@ -6,7 +6,7 @@ import type { TableRows } from '../contract/state-row.ts';
 import { SetDigest } from '../digest/set-digest.ts';
 import { hashEventLogRecord } from '../digest/state-hash.ts';
 import type { StateWithTables } from '../entry/apply-progress.ts';
-import { COST_US, type Meter } from '../cost/meter.ts';
+import { COST_US, type WorkMeter } from '../cost/meter.ts';
 
 /** How many records of each kind are kept. The limits must be the same on every node. */
 export const MAX_EVENT_LOG_RECORDS: Readonly<Record<EventLogKind, number>> = {
@@ -23,9 +23,9 @@ export type EventLog = Readonly<Record<EventLogKind, readonly EventLogRecord[]>>
 export class EventLogTable {
   readonly digest = new SetDigest();
   #current: EventLog = { backup: [], drill: [], failover: [] };
-  readonly #meter: Meter;
+  readonly #meter: WorkMeter;
 
-  constructor(meter: Meter) {
+  constructor(meter: WorkMeter) {
     this.#meter = meter;
   }
 

@@ -1,5 +1,5 @@
 /** Checks the fencing tokens of writes, and executes the operations and queries on fenced prefixes. */
-import { declaredKeyAccessesOf, rangeOf } from '../../ops/touched-keys.ts';
+import { declaredKeyAccessesOf, touchedRangeOf } from '../../ops/touched-keys.ts';
 import type { FenceName, OperationHandlers } from '../../ops/index.ts';
 import type { KeyAccess } from '../../ops/spec.ts';
 import type { FenceTable } from './fence-table.ts';
@@ -49,7 +49,7 @@ const NONE: readonly string[] = [];
 function requiredLockPrefixes(state: FenceState, access: KeyAccess): Iterable<string> {
   const { fences } = state.tables;
   if (fences.size === 0 || access.does === 'read') return NONE;
-  if (access.does === 'delete') return fences.waitQueuesForRange(toLatin1Range(rangeOf(access)));
+  if (access.does === 'delete') return fences.waitQueuesForRange(toLatin1Range(touchedRangeOf(access)));
   const waitQueue = fences.waitQueueForKey(keyToLatin1(access.key));
   return waitQueue === null ? NONE : [waitQueue];
 }

@@ -7,7 +7,7 @@ import type { Bytes, FencedPrefixWithCreator } from '../contract/operation-and-q
 import { SetDigest } from '../digest/set-digest.ts';
 import { FenceHasher } from '../digest/state-hash.ts';
 import type { TableRows } from '../contract/state-row.ts';
-import { COST_US, type Meter } from '../cost/meter.ts';
+import { COST_US, type WorkMeter } from '../cost/meter.ts';
 
 /** Maximum number of fenced prefixes. It must be the same on every node, because it affects responses. */
 export const MAX_FENCES = 1_024;
@@ -48,9 +48,9 @@ export class FenceTable {
   readonly #hasher = new FenceHasher();
   /** The last recorded write that lacked a fencing token; shown in the node's status. It is not replicated. */
   #lastFencedWrite: RejectedFencedWrite | null = null;
-  readonly #meter: Meter;
+  readonly #meter: WorkMeter;
 
-  constructor(meter: Meter) {
+  constructor(meter: WorkMeter) {
     this.#meter = meter;
   }
 

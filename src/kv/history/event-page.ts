@@ -12,7 +12,7 @@
  * modRevision of 0 means that the key did not exist. That buffer is allocated on demand, because events that create a
  * key do not need it.
  */
-import { MOD_REVISION, ROW_BYTES } from '../rows/record-layout.ts';
+import { MOD_REVISION_OFFSET, ROW_BYTES } from '../rows/record-layout.ts';
 
 export interface EventPage {
   readonly fields: DataView;
@@ -31,11 +31,11 @@ export interface PreviousRecords {
 }
 
 export const PAGE_BITS = 12;
-export const PAGE_EVENTS: number = 1 << PAGE_BITS;
-export const REVISION = 0;
-export const PREVIOUS = 8;
-export const SKIP_POINTER = 12;
-export const DIGEST = 16;
+export const EVENTS_PER_PAGE: number = 1 << PAGE_BITS;
+export const REVISION_OFFSET = 0;
+export const PREVIOUS_OFFSET = 8;
+export const SKIP_POINTER_OFFSET = 12;
+export const DIGEST_OFFSET = 16;
 export const RETAINED_BYTES_OFFSET = 32;
 export const RETAINS_VALUE_OFFSET = 40;
 export const EVENT_BYTES = 44;
@@ -55,19 +55,19 @@ export function distanceToEarlierEvent(number: number, earlier: number): number 
 
 export function emptyPage(): EventPage {
   return {
-    fields: new DataView(new ArrayBuffer(PAGE_EVENTS * EVENT_BYTES)),
-    texts: Array.from<string>({ length: PAGE_EVENTS }).fill(''),
+    fields: new DataView(new ArrayBuffer(EVENTS_PER_PAGE * EVENT_BYTES)),
+    texts: Array.from<string>({ length: EVENTS_PER_PAGE }).fill(''),
     before: null,
   };
 }
 
 export function emptyPreviousRecords(): PreviousRecords {
   return {
-    rows: new DataView(new ArrayBuffer(PAGE_EVENTS * ROW_BYTES)),
-    blocks: new Uint32Array(PAGE_EVENTS),
+    rows: new DataView(new ArrayBuffer(EVENTS_PER_PAGE * ROW_BYTES)),
+    blocks: new Uint32Array(EVENTS_PER_PAGE),
   };
 }
 
 export function hasNoPreviousRecord({ rows }: PreviousRecords, slot: number): boolean {
-  return rows.getFloat64(slot * ROW_BYTES + MOD_REVISION, true) === 0;
+  return rows.getFloat64(slot * ROW_BYTES + MOD_REVISION_OFFSET, true) === 0;
 }

@@ -15,35 +15,35 @@
 import { invariant } from '../../base/assert.ts';
 import {
   distanceToEarlierEvent,
-  DIGEST,
+  DIGEST_OFFSET,
   emptyPage,
   EVENT_BYTES,
   RETAINED_BYTES_OFFSET,
   RETAINS_VALUE_OFFSET,
-  SKIP_POINTER,
+  SKIP_POINTER_OFFSET,
   hasNoPreviousRecord,
   emptyPreviousRecords,
   type EventPage,
   PAGE_BITS,
-  PAGE_EVENTS,
-  PREVIOUS,
-  REVISION,
+  EVENTS_PER_PAGE,
+  PREVIOUS_OFFSET,
+  REVISION_OFFSET,
 } from './event-page.ts';
 import { type Hash128, readHash128, writeHash128 } from '../digest/murmur128.ts';
 import type { Bytes, KvRecord, Revision } from '../contract/operation-and-query-types.ts';
 import {
-  MOD_REVISION,
+  MOD_REVISION_OFFSET,
   moveValue,
   readRecord,
   readValue,
   ROW_BYTES,
-  VALUE_LENGTH,
+  VALUE_LENGTH_OFFSET,
 } from '../rows/record-layout.ts';
 import type { RecordRows, RowNumber } from '../rows/record-rows.ts';
 import { SetDigest } from '../digest/set-digest.ts';
 import { type BlockNumber, NO_BLOCK, type ValueBlocks, type ValueReadMode } from '../rows/value-blocks.ts';
 import type { ValueOwnerTable } from '../rows/value-defragmenter.ts';
-import { COST_US, type Meter } from '../cost/meter.ts';
+import { COST_US, type WorkMeter } from '../cost/meter.ts';
 
 export type EventNumber = number;
 
@@ -67,7 +67,7 @@ export class EventRing implements ValueOwnerTable {
   readonly total = new SetDigest();
   /** Notified of appended and undone events while a snapshot is being written; null at other times. */
   listener: HistoryEventListener | null = null;
-  readonly #meter: Meter;
+  readonly #meter: WorkMeter;
   readonly #values: ValueBlocks;
   readonly #pages: EventPage[] = [];
   /** The event number of the first slot of the first page. */
@@ -80,7 +80,7 @@ export class EventRing implements ValueOwnerTable {
   #ordinal = 0;
   #appendedBytes = 0;
 
-  constructor(meter: Meter, values: ValueBlocks) {
+  constructor(meter: WorkMeter, values: ValueBlocks) {
     this.#meter = meter;
     this.#values = values;
   }
@@ -113,7 +113,7 @@ export class EventRing implements ValueOwnerTable {
   appendCreation(keyTextOf: string, revision: Revision, previous: EventNumber, hash: Hash128): EventNumber {
     const { before } = this.#append(keyTextOf, revision, previous, hash);
     const slot = this.#slotInPage(this.#next - 1);
-    before?.rows.setFloat64(slot * ROW_BYTES + MOD_REVISION, 0, true);
+    before?.rows.setFloat64(slot * ROW_BYTES + MOD_REVISION_OFFSET, 0, true);
     return this.#next - 1;
   }
 
@@ -149,21 +149,21 @@ export class EventRing implements ValueOwnerTable {
 
   #append(text: string, revision: Revision, previous: EventNumber, hash: Hash128): EventPage {
     const number = this.#next;
-    if (number - this.#base === this.#pages.length * PAGE_EVENTS) this.#addPage();
+    if (number - this.#base === this.#pages.length * EVENTS_PER_PAGE) this.#addPage();
     this.#next += 1;
     this.#ordinal = revision === this.#lastRevision ? this.#ordinal + 1 : 0;
     this.#lastRevision = revision;
     this.total.addWeighted(hash, this.#ordinal);
     const page = this.#pageOf(number);
     const at = this.#slotInPage(number) * EVENT_BYTES;
-    page.fields.setFloat64(at + REVISION, revision, true);
-    page.fields.setUint32(at + PREVIOUS, distanceToEarlierEvent(number, previous), true);
+    page.fields.setFloat64(at + REVISION_OFFSET, revision, true);
+    page.fields.setUint32(at + PREVIOUS_OFFSET, distanceToEarlierEvent(number, previous), true);
     page.fields.setUint32(
-      at + SKIP_POINTER,
+      at + SKIP_POINTER_OFFSET,
       distanceToEarlierEvent(number, this.#findSkipTarget(skipLevelOf(number), previous)),
       true,
     );
-    writeHash128(page.fields, at + DIGEST, this.total);
+    writeHash128(page.fields, at + DIGEST_OFFSET, this.total);
     page.fields.setFloat64(at + RETAINED_BYTES_OFFSET, this.#appendedBytes, true);
     page.fields.setUint8(at + RETAINS_VALUE_OFFSET, 0);
     page.texts[this.#slotInPage(number)] = text;
@@ -187,13 +187,17 @@ export class EventRing implements ValueOwnerTable {
     if (level === 0) return 0;
     let number = previous;
     while (number >= this.#front && skipLevelOf(number) < level) {
-      number = skipLevelOf(number) === 0 ? this.previous(number) : this.#followPointer(number, SKIP_POINTER);
+      number =
+        skipLevelOf(number) === 0 ? this.previous(number) : this.#followPointer(number, SKIP_POINTER_OFFSET);
     }
     return number >= this.#front ? number : 0;
   }
 
   revision(number: EventNumber): Revision {
-    return this.#pageOf(number).fields.getFloat64(this.#slotInPage(number) * EVENT_BYTES + REVISION, true);
+    return this.#pageOf(number).fields.getFloat64(
+      this.#slotInPage(number) * EVENT_BYTES + REVISION_OFFSET,
+      true,
+    );
   }
 
   /**
@@ -201,7 +205,7 @@ export class EventRing implements ValueOwnerTable {
    * a freed event; both are below `front`.
    */
   previous(number: EventNumber): EventNumber {
-    return this.#followPointer(number, PREVIOUS);
+    return this.#followPointer(number, PREVIOUS_OFFSET);
   }
 
   keyTextOf(number: EventNumber): string {
@@ -242,7 +246,7 @@ export class EventRing implements ValueOwnerTable {
 
   /** Returns the digest of all events up to and including the event `number`. */
   digest(number: EventNumber): Hash128 {
-    return readHash128(this.#pageOf(number).fields, this.#slotInPage(number) * EVENT_BYTES + DIGEST);
+    return readHash128(this.#pageOf(number).fields, this.#slotInPage(number) * EVENT_BYTES + DIGEST_OFFSET);
   }
 
   /** Returns the first event whose revision is greater than `revision`; `next` if there is no such event. */
@@ -270,7 +274,7 @@ export class EventRing implements ValueOwnerTable {
     let number = last;
     for (;;) {
       this.#meter.charge(COST_US.element);
-      const far = this.#followPointer(number, SKIP_POINTER);
+      const far = this.#followPointer(number, SKIP_POINTER_OFFSET);
       const back = far >= boundary ? far : this.previous(number);
       if (back < boundary) return number;
       number = back;
@@ -284,12 +288,12 @@ export class EventRing implements ValueOwnerTable {
     texts[slot] = '';
     const block = before?.blocks[slot] ?? NO_BLOCK;
     if (before !== null && block !== NO_BLOCK) {
-      this.#values.release(block, before.rows.getUint32(slot * ROW_BYTES + VALUE_LENGTH, true));
+      this.#values.release(block, before.rows.getUint32(slot * ROW_BYTES + VALUE_LENGTH_OFFSET, true));
     }
     this.#front += 1;
-    if (this.#front - this.#base < PAGE_EVENTS) return;
+    if (this.#front - this.#base < EVENTS_PER_PAGE) return;
     const page = this.#pages.shift();
-    this.#base += PAGE_EVENTS;
+    this.#base += EVENTS_PER_PAGE;
     page?.before?.blocks.fill(NO_BLOCK);
     this.#spare = page ?? null;
   }
@@ -327,7 +331,7 @@ export class EventRing implements ValueOwnerTable {
   }
 
   #slotInPage(number: EventNumber): number {
-    return (number - this.#base) & (PAGE_EVENTS - 1);
+    return (number - this.#base) & (EVENTS_PER_PAGE - 1);
   }
 
   #pageOf(number: EventNumber): EventPage {

@@ -23,7 +23,7 @@ import type { Revision } from '../contract/operation-and-query-types.ts';
 import { OrderedKeys } from '../tables/ordered-keys.ts';
 import { SetDigest } from '../digest/set-digest.ts';
 import type { ValueBlocks } from '../rows/value-blocks.ts';
-import type { Meter } from '../cost/meter.ts';
+import type { WorkMeter } from '../cost/meter.ts';
 
 /** A point in history to which a failed transaction can be rolled back. */
 export interface Savepoint {
@@ -66,7 +66,7 @@ export class KeyHistory {
    * once, however many scans follow before it is freed. A snapshot may still need them.
    */
   readonly #skippedTombstones: OrderedKeys;
-  readonly #meter: Meter;
+  readonly #meter: WorkMeter;
   readonly #totalAtCompactRevision = new SetDigest();
   #compactRevision: Revision = NO_COMPACT_REVISION;
   /**
@@ -76,7 +76,7 @@ export class KeyHistory {
   #pinnedFrom: EventNumber | null = null;
 
   /** `keySeed` seeds the hash table of deleted keys (see `MemoryOptions`). */
-  constructor(meter: Meter, values: ValueBlocks, keySeed: number) {
+  constructor(meter: WorkMeter, values: ValueBlocks, keySeed: number) {
     const events = new EventRing(meter, values);
     this.#meter = meter;
     this.#orderedTombstones = new OrderedKeys(meter);

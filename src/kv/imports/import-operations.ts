@@ -33,7 +33,7 @@ type Steps<N extends ImportName> = Extract<HandlerResult<N>, Generator>;
 const NO_DEADLINE_MS = Number.MAX_SAFE_INTEGER;
 /** The revision of an empty store after an import. */
 const EMPTY_IMPORT_REVISION = EMPTY_STORE_REVISION + 1;
-export const NOT_RUNNING = 'the import was aborted or replaced by another import';
+export const IMPORT_NOT_RUNNING_MESSAGE = 'the import was aborted or replaced by another import';
 
 export const IMPORT_HANDLERS: OperationHandlers<ImportState, ImportName> = {
   importBegin: beginImport,
@@ -50,7 +50,9 @@ function* beginImport(state: ImportState, { id }: OperationOf<'importBegin'>): S
   const { imports, leases } = state.tables;
   const { revision } = state;
   if (imports.last?.id === id)
-    return imports.isRunning ? { type: 'importBegin', revision } : rejection(state, NOT_RUNNING);
+    return imports.isRunning
+      ? { type: 'importBegin', revision }
+      : rejection(state, IMPORT_NOT_RUNNING_MESSAGE);
   if (revision > (imports.last === null ? EMPTY_STORE_REVISION : EMPTY_IMPORT_REVISION))
     return rejection(state, `the cluster is not empty: its revision is ${revision}`);
   if (!imports.isRunning && leases.size > 0) return rejection(state, 'the cluster has leases');
@@ -63,7 +65,7 @@ function* applyBatch(state: ImportState, batch: OperationOf<'importBatch'>): Ste
   const { imports, records, leases } = state.tables;
   const response = { type: 'importBatch', revision: state.revision } as const;
   const running = runningImport(state, batch.id);
-  if (running === null) return rejection(state, NOT_RUNNING);
+  if (running === null) return rejection(state, IMPORT_NOT_RUNNING_MESSAGE);
   if (batch.number <= running.batchCount) return response;
   if (batch.number > running.batchCount + 1)
     return rejection(state, `import batch ${running.batchCount + 1} is missing`);
@@ -110,7 +112,7 @@ function* finishImport(state: ImportState, finish: OperationOf<'importFinish'>):
   if (imports.last?.id === id && imports.last.phase === 'finished')
     return { type: 'importFinish', revision: state.revision };
   const running = runningImport(state, id);
-  if (running === null) return rejection(state, NOT_RUNNING);
+  if (running === null) return rejection(state, IMPORT_NOT_RUNNING_MESSAGE);
   if (revision < running.revision)
     return rejection(state, `imported revision ${running.revision} exceeds the final revision ${revision}`);
   if (leaseCount !== leases.size || keyToLatin1(finish.digest) !== records.digest.toHex())

@@ -8,14 +8,14 @@
  */
 import type { KeyPermission, Permissions } from '../access/permissions.ts';
 import { type Principal, userNameOf } from '../contract/principal.ts';
-import { COST_US, type Meter } from '../cost/meter.ts';
+import { COST_US, type WorkMeter } from '../cost/meter.ts';
 import type { StoredLease } from './lease-table.ts';
 
 export interface LeaseClient {
   readonly principal: Principal;
   /** Null if the client may do everything. */
   readonly permissions: Permissions | null;
-  readonly meter: Meter;
+  readonly meter: WorkMeter;
 }
 
 /** A lease that was granted without a login counts as shared, because its holder has another principal after a login. */

@@ -16,7 +16,7 @@ import { OrderedIds } from '../tables/ordered-ids.ts';
 import { SetDigest } from '../digest/set-digest.ts';
 import { LeaseHasher } from '../digest/state-hash.ts';
 import type { TableRows, LeaseFields } from '../contract/state-row.ts';
-import { COST_US, type Meter } from '../cost/meter.ts';
+import { COST_US, type WorkMeter } from '../cost/meter.ts';
 
 /** Stands for an owner that is hidden, or that etcd did not record for an imported lease. No client has this name. */
 export const UNKNOWN_LEASE_OWNER: Principal = 'node';
@@ -47,7 +47,7 @@ export class LeaseTable {
     toSnapshotRows,
   );
   readonly #order: OrderedIds;
-  readonly #meter: Meter;
+  readonly #meter: WorkMeter;
   readonly quotas = new PrincipalQuotas(DEFAULT_MAX_LEASES);
   readonly #deadlines = new DeadlineHeap();
   readonly #hasher = new LeaseHasher();
@@ -56,7 +56,7 @@ export class LeaseTable {
   /** The total weight of all leases. */
   weight = 0;
 
-  constructor(meter: Meter) {
+  constructor(meter: WorkMeter) {
     this.#meter = meter;
     this.#order = new OrderedIds(meter);
     this.#lastRemoved = { id: NO_LEASE, keys: new OrderedKeys(meter), weight: 0 };

@@ -2,7 +2,7 @@
 import { isWrite, type Operation, type TxnStep } from '../../ops/index.ts';
 import { MAX_JOBS_PER_TAKE } from '../../ops/queues.ts';
 import { type KeyRange, keyWeight } from '../../ops/records.ts';
-import { rangeOf, touchedKeysOf } from '../../ops/touched-keys.ts';
+import { touchedRangeOf, touchedKeysOf } from '../../ops/touched-keys.ts';
 import type { KvState } from '../state/state.ts';
 import { keyToLatin1, toLatin1Range } from '../tables/key-text.ts';
 import { TXN_PAGE_LIMITS } from './txn.ts';
@@ -38,7 +38,9 @@ export function estimateKeyCount(state: KvState, operation: Operation, max: numb
     }
     if (step.type === 'delete' && step.target.end !== null) return ofTarget(step.target);
     if (isWrite(step) || step.type === 'get')
-      return sumBy(touchedKeysOf(step), (touch) => (touch.does === 'read' ? ofTarget(rangeOf(touch)) : 0));
+      return sumBy(touchedKeysOf(step), (touch) =>
+        touch.does === 'read' ? ofTarget(touchedRangeOf(touch)) : 0,
+      );
     if (step.type === 'queueTake') {
       const jobs = step.ends.length + Math.min(step.maxJobs, MAX_JOBS_PER_TAKE);
       const payloadKeys = Math.ceil(state.largestTakeBytes / PAYLOAD_BYTES_PER_KEY);

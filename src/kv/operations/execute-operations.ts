@@ -18,7 +18,7 @@ import { IMPORT_HANDLERS } from '../imports/import-operations.ts';
 import { keyToLatin1, latin1ToBytes, toLatin1Range, type TextRange } from '../tables/key-text.ts';
 import { withRemainingMs } from '../../ops/expiry.ts';
 import { expiryWeight } from '../../ops/queues.ts';
-import { type Lifetime, NO_LEASE } from '../../ops/records.ts';
+import { type KeyLifetime, NO_LEASE } from '../../ops/records.ts';
 import { findRenewableLease, LEASE_HANDLERS } from '../leases/lease-operations.ts';
 import { executeEventLogWrite } from '../event-log/event-log-table.ts';
 import { executeLoginRenew } from '../access/login-table.ts';
@@ -252,7 +252,7 @@ function deadlineAfter({ clusterTimeMs }: KvState, ttlMs: number | undefined): n
   return ttlMs === undefined ? undefined : clusterTimeMs + ttlMs;
 }
 
-function lifetimeOf(lease: bigint, deadlineMs: number | undefined): Lifetime {
+function lifetimeOf(lease: bigint, deadlineMs: number | undefined): KeyLifetime {
   return deadlineMs === undefined ? { lease } : { lease: NO_LEASE, deadlineMs };
 }
 

@@ -11,7 +11,7 @@ import {
 } from '../../ops/queue-records.ts';
 import { MAX_BYTES_PER_TAKE, MAX_JOBS_PER_TAKE, maxClaimsPerWorker } from '../../ops/queues.ts';
 import { type Bytes, type KvRecord, NO_LEASE } from '../../ops/records.ts';
-import type { JobEnd } from '../../ops/spec.ts';
+import type { JobCompletion } from '../../ops/spec.ts';
 import type { Principal } from '../contract/principal.ts';
 import { findRenewableLease } from '../leases/lease-operations.ts';
 import type { StoredLease } from '../leases/lease-table.ts';
@@ -122,7 +122,7 @@ function* endAndClaim(
   const { lease } = request;
   const self = workerIdOf(lease);
   const worker = { ...parseWorkerState(queue.decode(request.worker)), clusterMs: state.clusterTimeMs };
-  const ends = new Map<string, JobEnd>();
+  const ends = new Map<string, JobCompletion>();
   const rejected: number[] = [];
   for (const [at, end] of request.ends.entries()) {
     const id = keyToLatin1(end.job);
@@ -158,7 +158,7 @@ function* claimJobs(
   queue: StoredQueue,
   batch: JobBatch,
   { lease, maxJobs, mayRunAlone }: Take,
-  ends: ReadonlyMap<string, JobEnd>,
+  ends: ReadonlyMap<string, JobCompletion>,
 ): Generator<unknown, boolean> {
   for (const id of queue.ids('waiting', Math.min(maxJobs, MAX_JOBS_PER_TAKE))) {
     if (meter.stepUs >= YIELD_THRESHOLD_US) yield;
@@ -180,7 +180,7 @@ function* claimJobs(
   return false;
 }
 
-function endAttempt(queue: StoredQueue, id: string, end: JobEnd, worker: WorkerState): void {
+function endAttempt(queue: StoredQueue, id: string, end: JobCompletion, worker: WorkerState): void {
   // A worker can also finish a job by deleting its payload in a transaction.
   if (end.outcome === 'done' || queue.find('item', id) === undefined) queue.remove('item', id);
   else if (end.outcome === 'givenBack') queue.schedule(id, queue.job('running', id), end.delayMs);

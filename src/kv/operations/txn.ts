@@ -3,7 +3,7 @@
  * which steps run. Then the steps run in order, and each step sees the changes of the earlier steps. If a step fails,
  * all changes are undone from history, and the store returns to its previous revision.
  */
-import { hasDynamicKeys, declaredKeyAccessesOf, rangeOf } from '../../ops/touched-keys.ts';
+import { hasDynamicKeys, declaredKeyAccessesOf, touchedRangeOf } from '../../ops/touched-keys.ts';
 import { isRead } from '../../ops/index.ts';
 import type { KeyAccess } from '../../ops/spec.ts';
 import { runRead } from '../records/reads.ts';
@@ -260,7 +260,7 @@ class DuplicateKeyDetector {
 
   #isDuplicateAccess(access: KeyAccess): boolean {
     if (access.does === 'read') return false;
-    if (access.does === 'delete') return this.#hasPut(toLatin1Range(rangeOf(access)));
+    if (access.does === 'delete') return this.#hasPut(toLatin1Range(touchedRangeOf(access)));
     const text = keyToLatin1(access.key);
     if (this.#put.has(text) || this.#records.lastEvent(text) >= this.#start) return true;
     this.#addPut(text);

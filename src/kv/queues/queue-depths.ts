@@ -1,6 +1,6 @@
 /** Counts the jobs of all queues for the metrics of a node. It changes nothing, and its work is bounded. */
 import { type JobStatus, MAX_STATE_BYTES, parseJobState, parseQueueKey } from '../../ops/queue-records.ts';
-import { COST_US, type Meter } from '../cost/meter.ts';
+import { COST_US, type WorkMeter } from '../cost/meter.ts';
 import type { RecordTable } from '../records/record-table.ts';
 import { keyAfter, prefixTextRange } from '../tables/key-text.ts';
 
@@ -26,7 +26,7 @@ const MAX_WORK_US = 40_000;
 export const OLDEST_JOB_CANDIDATES = 16;
 const ALL_QUEUES = prefixTextRange('~queue/');
 
-export function queueDepths(records: RecordTable, meter: Meter, clusterTimeMs: number): QueueDepths {
+export function queueDepths(records: RecordTable, meter: WorkMeter, clusterTimeMs: number): QueueDepths {
   const queues: QueueDepth[] = [];
   const untilUs = meter.workUs + MAX_WORK_US;
   for (let [start, steps] = [ALL_QUEUES.start, 0]; ; steps += 1) {
@@ -53,7 +53,7 @@ export function queueDepths(records: RecordTable, meter: Meter, clusterTimeMs: n
 }
 
 /** Returns Infinity if no job waits. Reads only one value, because values may be on the disk. */
-function oldestDueAtMs(records: RecordTable, meter: Meter, prefix: string): number {
+function oldestDueAtMs(records: RecordTable, meter: WorkMeter, prefix: string): number {
   const [row] = records
     .keys(prefixTextRange(`${prefix}waiting/`), false, OLDEST_JOB_CANDIDATES)
     .map((key) => records.rowOf(key))

@@ -13,7 +13,7 @@ import {
   type WorkerState,
 } from '../../ops/queue-records.ts';
 import { MAX_WAKEUP_WEIGHT, WAKE_TIMEOUT_MS } from '../../ops/queues.ts';
-import { type Bytes, type Lifetime, NO_LEASE } from '../../ops/records.ts';
+import { type Bytes, type KeyLifetime, NO_LEASE } from '../../ops/records.ts';
 import { COST_US } from '../cost/meter.ts';
 import type { StateWithTables } from '../entry/apply-progress.ts';
 import type { KeyHistory } from '../history/history.ts';
@@ -23,7 +23,7 @@ import { prefixTextRange } from '../tables/key-text.ts';
 
 export type QueueTables = { readonly records: RecordTable; readonly history: KeyHistory };
 
-export const NO_EXPIRY: Lifetime = { lease: NO_LEASE };
+export const NO_EXPIRY: KeyLifetime = { lease: NO_LEASE };
 export const NO_VALUE: Bytes = new Uint8Array(0);
 
 /** The records of one queue (ops/queue-records.ts), while one operation changes them. */
@@ -88,14 +88,14 @@ export class StoredQueue {
     return worker;
   }
 
-  put(dir: QueueDirectory, id: string, value: Bytes, lifetime: Lifetime): void {
+  put(dir: QueueDirectory, id: string, value: Bytes, lifetime: KeyLifetime): void {
     const text = this.key(dir, id);
     const revision = this.#state.allocateRevision();
     this.#records.put(text, this.#records.find(text), Buffer.from(text, 'latin1'), value, revision, lifetime);
   }
 
   /** Puts a key unless it exists or has just been deleted, because a revision may change each key only once. */
-  create(dir: QueueDirectory, id: string, value: Bytes, lifetime: Lifetime): void {
+  create(dir: QueueDirectory, id: string, value: Bytes, lifetime: KeyLifetime): void {
     const text = this.key(dir, id);
     if (this.#records.find(text) === undefined && this.#records.lastEvent(text) < this.#firstEvent)
       this.put(dir, id, value, lifetime);

@@ -25,7 +25,7 @@ export type ChangePosition = EventNumber;
  * One change of a key. `before` and `after` read the records lazily from history, so call them before `cleanUp` frees
  * the change.
  */
-export interface Change {
+export interface KeyChange {
   readonly position: ChangePosition;
   readonly revision: Revision;
   /** The key, as a string with one character per byte (key-text.ts). */
@@ -113,9 +113,9 @@ export class ChangeLog {
    * `boundary`. This is needed because a change stores only the old record; the new record is read from the key's next
    * change.
    */
-  read(positions: readonly ChangePosition[], boundary: ChangePosition): Change[] {
+  read(positions: readonly ChangePosition[], boundary: ChangePosition): KeyChange[] {
     const laterOf = new Map<string, EventNumber>();
-    const changes: Change[] = [];
+    const changes: KeyChange[] = [];
     for (const event of positions.toReversed()) {
       const text = this.#history.events.keyTextOf(event);
       const firstLater = (): EventNumber | null => this.#firstEventFrom(boundary, text);
@@ -132,7 +132,7 @@ export class ChangeLog {
   }
 }
 
-class LazyChange implements Change {
+class LazyChange implements KeyChange {
   readonly position: ChangePosition;
   readonly text: string;
   readonly revision: Revision;

@@ -28,7 +28,7 @@ import type { PageLimits } from '../contract/request.ts';
 import type { Resumable } from '../entry/partially-applied-entry.ts';
 import type { ValueReadMode } from '../rows/value-blocks.ts';
 import type { StateLimits } from '../cost/limits.ts';
-import type { Meter } from '../cost/meter.ts';
+import type { WorkMeter } from '../cost/meter.ts';
 import { ResponseBudget } from '../cost/response-budget.ts';
 
 /**
@@ -48,7 +48,7 @@ interface ReadFailureResult {
 export interface ReadView {
   readonly records: RecordTable;
   readonly history: KeyHistory;
-  readonly meter: Meter;
+  readonly meter: WorkMeter;
   readonly limits: StateLimits;
   /** The store's current revision. */
   readonly revision: Revision;

@@ -7,7 +7,7 @@
  * No response depends on the phase, because `sorted` first does whatever is left.
  */
 import { invariant } from '../../base/assert.ts';
-import { COST_US, type Meter } from '../cost/meter.ts';
+import { COST_US, type WorkMeter } from '../cost/meter.ts';
 import type { RecordRows } from '../rows/record-rows.ts';
 import { OrderedKeys } from '../tables/ordered-keys.ts';
 import { sortKeys } from '../tables/sort-keys.ts';
@@ -18,11 +18,11 @@ type Phase =
   | { readonly type: 'sorting'; readonly size: number; readonly work: Generator<void> };
 
 export class KeyOrder {
-  readonly #meter: Meter;
+  readonly #meter: WorkMeter;
   readonly #rows: RecordRows;
   #phase: Phase;
 
-  constructor(meter: Meter, rows: RecordRows) {
+  constructor(meter: WorkMeter, rows: RecordRows) {
     this.#meter = meter;
     this.#rows = rows;
     this.#phase = { type: 'sorted', keys: new OrderedKeys(meter) };

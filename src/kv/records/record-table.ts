@@ -9,7 +9,7 @@ import type { KeyHistory, Savepoint } from '../history/history.ts';
 import { KeyDeadlines } from '../tables/key-deadlines.ts';
 import { KeyHashTable } from '../tables/key-hash-table.ts';
 import { ALL_KEYS, keyToLatin1, type TextRange } from '../tables/key-text.ts';
-import { type Lifetime, NO_LEASE } from '../../ops/records.ts';
+import { type KeyLifetime, NO_LEASE } from '../../ops/records.ts';
 import type { Hash128 } from '../digest/murmur128.ts';
 import type { Bytes, KvRecord, Revision } from '../contract/operation-and-query-types.ts';
 import { OrderedKeys } from '../tables/ordered-keys.ts';
@@ -20,7 +20,7 @@ import { RecordHasher } from '../digest/state-hash.ts';
 import type { ValueBlocks, ValueReadMode } from '../rows/value-blocks.ts';
 import { ValueDefragmenter } from '../rows/value-defragmenter.ts';
 import { KeyOrder } from './key-order.ts';
-import type { Meter } from '../cost/meter.ts';
+import type { WorkMeter } from '../cost/meter.ts';
 
 /** Stands for "no history event". Real events are numbered from 1. */
 const NO_EVENT: EventNumber = 0;
@@ -33,7 +33,7 @@ interface LeaseKeyIndex {
 }
 
 interface RecordTableOptions {
-  readonly meter: Meter;
+  readonly meter: WorkMeter;
   readonly history: KeyHistory;
   readonly leases: LeaseKeyIndex;
   readonly values: ValueBlocks;
@@ -49,7 +49,7 @@ export class RecordTable {
   readonly #rowOf: KeyHashTable;
   readonly #order: KeyOrder;
   readonly order: Pick<KeyOrder, 'isSorted' | 'defer' | 'sortIncrementally'>;
-  readonly #meter: Meter;
+  readonly #meter: WorkMeter;
   readonly #deadlines: KeyDeadlines;
   /** The keys that expire. Each record has its own deadline, so this is only an index, and not part of the digest. */
   readonly expiring: Omit<KeyDeadlines, 'move'>;
@@ -184,7 +184,7 @@ export class RecordTable {
     key: Bytes,
     value: Bytes | 'keep',
     revision: Revision,
-    { lease, deadlineMs }: Lifetime,
+    { lease, deadlineMs }: KeyLifetime,
   ): void {
     const modRevision = revision;
     if (row === undefined) {

@@ -19,32 +19,32 @@ import type { Bytes, KvRecord } from '../contract/operation-and-query-types.ts';
 import type { BlockNumber, ValueBlocks, ValueReadMode } from './value-blocks.ts';
 
 export const ROW_BYTES = 64;
-export const CREATE_REVISION = 0;
-export const MOD_REVISION = 8;
-const VERSION = 16;
-const LEASE = 24;
-export const HASH = 32;
-export const VALUE_OFFSET = 48;
-export const VALUE_LENGTH = 52;
-export const LAST_EVENT = 56;
+export const CREATE_REVISION_OFFSET = 0;
+export const MOD_REVISION_OFFSET = 8;
+const VERSION_OFFSET = 16;
+const LEASE_OFFSET = 24;
+export const HASH_OFFSET = 32;
+export const VALUE_START_OFFSET = 48;
+export const VALUE_LENGTH_OFFSET = 52;
+export const LAST_EVENT_OFFSET = 56;
 
 /** Writes all fields of a record but the place of its value. */
 export function writeRecord(fields: DataView, at: number, record: KvRecord, hash: Hash128): void {
-  fields.setFloat64(at + CREATE_REVISION, record.createRevision, true);
-  fields.setFloat64(at + MOD_REVISION, record.modRevision, true);
+  fields.setFloat64(at + CREATE_REVISION_OFFSET, record.createRevision, true);
+  fields.setFloat64(at + MOD_REVISION_OFFSET, record.modRevision, true);
   const { version, lease, deadlineMs } = record;
-  fields.setFloat64(at + VERSION, deadlineMs === undefined ? version : -version, true);
-  if (deadlineMs === undefined) fields.setBigInt64(at + LEASE, lease, true);
-  else fields.setFloat64(at + LEASE, deadlineMs, true);
-  writeHash128(fields, at + HASH, hash);
+  fields.setFloat64(at + VERSION_OFFSET, deadlineMs === undefined ? version : -version, true);
+  if (deadlineMs === undefined) fields.setBigInt64(at + LEASE_OFFSET, lease, true);
+  else fields.setFloat64(at + LEASE_OFFSET, deadlineMs, true);
+  writeHash128(fields, at + HASH_OFFSET, hash);
 }
 
 export function readRecord(fields: DataView, at: number, key: Bytes, value: Bytes): KvRecord {
   const record = {
     key,
     value,
-    createRevision: fields.getFloat64(at + CREATE_REVISION, true),
-    modRevision: fields.getFloat64(at + MOD_REVISION, true),
+    createRevision: fields.getFloat64(at + CREATE_REVISION_OFFSET, true),
+    modRevision: fields.getFloat64(at + MOD_REVISION_OFFSET, true),
     version: readVersion(fields, at),
     lease: readLease(fields, at),
   };
@@ -62,19 +62,19 @@ export function withDeadline(record: KvRecord, deadlineMs: number | undefined): 
 }
 
 export function readVersion(fields: DataView, at: number): number {
-  return Math.abs(fields.getFloat64(at + VERSION, true));
+  return Math.abs(fields.getFloat64(at + VERSION_OFFSET, true));
 }
 
 export function readLease(fields: DataView, at: number): bigint {
-  return hasDeadline(fields, at) ? NO_LEASE : fields.getBigInt64(at + LEASE, true);
+  return hasDeadline(fields, at) ? NO_LEASE : fields.getBigInt64(at + LEASE_OFFSET, true);
 }
 
 export function readDeadline(fields: DataView, at: number): number | undefined {
-  return hasDeadline(fields, at) ? fields.getFloat64(at + LEASE, true) : undefined;
+  return hasDeadline(fields, at) ? fields.getFloat64(at + LEASE_OFFSET, true) : undefined;
 }
 
 function hasDeadline(fields: DataView, at: number): boolean {
-  return fields.getFloat64(at + VERSION, true) < 0;
+  return fields.getFloat64(at + VERSION_OFFSET, true) < 0;
 }
 
 export function readValue(
@@ -84,9 +84,9 @@ export function readValue(
   block: BlockNumber,
   wanted: ValueReadMode = 'value',
 ): Bytes {
-  const length = wanted === 'nothing' ? 0 : fields.getUint32(at + VALUE_LENGTH, true);
+  const length = wanted === 'nothing' ? 0 : fields.getUint32(at + VALUE_LENGTH_OFFSET, true);
   if (wanted !== 'value') return values.zeroFilledValue(length);
-  return values.read(block, fields.getUint32(at + VALUE_OFFSET, true), length);
+  return values.read(block, fields.getUint32(at + VALUE_START_OFFSET, true), length);
 }
 
 /** Moves a record's value from the block `from` to the newest value block, and returns that block's number. */
@@ -98,7 +98,7 @@ export function moveValue(
   value: Bytes = readValue(fields, at, values, from),
 ): BlockNumber {
   const { block, offset } = values.move(from, value);
-  fields.setUint32(at + VALUE_OFFSET, offset, true);
+  fields.setUint32(at + VALUE_START_OFFSET, offset, true);
   return block;
 }
 
@@ -107,11 +107,11 @@ export function moveValue(
  * them as float64 could change bit patterns that look like NaN.
  */
 export function copyRow(from: DataView, fromAt: number, to: DataView, toAt: number): void {
-  to.setFloat64(toAt + CREATE_REVISION, from.getFloat64(fromAt + CREATE_REVISION, true), true);
-  to.setFloat64(toAt + MOD_REVISION, from.getFloat64(fromAt + MOD_REVISION, true), true);
-  to.setFloat64(toAt + VERSION, from.getFloat64(fromAt + VERSION, true), true);
-  for (let byte = LEASE; byte < LAST_EVENT; byte += 4) {
+  to.setFloat64(toAt + CREATE_REVISION_OFFSET, from.getFloat64(fromAt + CREATE_REVISION_OFFSET, true), true);
+  to.setFloat64(toAt + MOD_REVISION_OFFSET, from.getFloat64(fromAt + MOD_REVISION_OFFSET, true), true);
+  to.setFloat64(toAt + VERSION_OFFSET, from.getFloat64(fromAt + VERSION_OFFSET, true), true);
+  for (let byte = LEASE_OFFSET; byte < LAST_EVENT_OFFSET; byte += 4) {
     to.setInt32(toAt + byte, from.getInt32(fromAt + byte, true), true);
   }
-  to.setFloat64(toAt + LAST_EVENT, from.getFloat64(fromAt + LAST_EVENT, true), true);
+  to.setFloat64(toAt + LAST_EVENT_OFFSET, from.getFloat64(fromAt + LAST_EVENT_OFFSET, true), true);
 }

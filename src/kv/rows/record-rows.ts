@@ -15,9 +15,9 @@ import { type Hash128, readHash128 } from '../digest/murmur128.ts';
 import type { Bytes, KvRecord, Revision } from '../contract/operation-and-query-types.ts';
 import {
   copyRow,
-  CREATE_REVISION,
-  HASH,
-  LAST_EVENT,
+  CREATE_REVISION_OFFSET,
+  HASH_OFFSET,
+  LAST_EVENT_OFFSET,
   moveValue,
   readDeadline,
   readLease,
@@ -25,8 +25,8 @@ import {
   readValue,
   readVersion,
   ROW_BYTES,
-  VALUE_LENGTH,
-  VALUE_OFFSET,
+  VALUE_LENGTH_OFFSET,
+  VALUE_START_OFFSET,
   writeRecord,
 } from './record-layout.ts';
 import { type BlockNumber, NO_BLOCK, type ValueBlocks, type ValueReadMode } from './value-blocks.ts';
@@ -127,8 +127,8 @@ export class RecordRows implements ValueOwnerTable {
     const at = slotInPage(row) * ROW_BYTES;
     const { block, offset } = this.#values.add(record.value);
     blocks[slotInPage(row)] = block;
-    fields.setUint32(at + VALUE_OFFSET, offset, true);
-    fields.setUint32(at + VALUE_LENGTH, record.value.length, true);
+    fields.setUint32(at + VALUE_START_OFFSET, offset, true);
+    fields.setUint32(at + VALUE_LENGTH_OFFSET, record.value.length, true);
     this.writeKeepingValue(row, record, hash, lastEvent);
   }
 
@@ -137,13 +137,13 @@ export class RecordRows implements ValueOwnerTable {
     const { fields } = this.#pageOf(row);
     const at = slotInPage(row) * ROW_BYTES;
     writeRecord(fields, at, record, hash);
-    fields.setFloat64(at + LAST_EVENT, lastEvent, true);
+    fields.setFloat64(at + LAST_EVENT_OFFSET, lastEvent, true);
   }
 
   /** Lets the row remain an owner of its value after the next `copy`. */
   shareValue(row: RowNumber): void {
     const { fields, blocks } = this.#pageOf(row);
-    const offset = fields.getUint32(slotInPage(row) * ROW_BYTES + VALUE_OFFSET, true);
+    const offset = fields.getUint32(slotInPage(row) * ROW_BYTES + VALUE_START_OFFSET, true);
     blocks[slotInPage(row)] = this.#values.share(this.blockOf(row), offset);
   }
 
@@ -218,11 +218,11 @@ export class RecordRows implements ValueOwnerTable {
   }
 
   valueBytes(row: RowNumber): number {
-    return this.#pageOf(row).fields.getUint32(slotInPage(row) * ROW_BYTES + VALUE_LENGTH, true);
+    return this.#pageOf(row).fields.getUint32(slotInPage(row) * ROW_BYTES + VALUE_LENGTH_OFFSET, true);
   }
 
   createRevision(row: RowNumber): Revision {
-    return this.#pageOf(row).fields.getFloat64(slotInPage(row) * ROW_BYTES + CREATE_REVISION, true);
+    return this.#pageOf(row).fields.getFloat64(slotInPage(row) * ROW_BYTES + CREATE_REVISION_OFFSET, true);
   }
 
   version(row: RowNumber): number {
@@ -238,11 +238,11 @@ export class RecordRows implements ValueOwnerTable {
   }
 
   lastEvent(row: RowNumber): number {
-    return this.#pageOf(row).fields.getFloat64(slotInPage(row) * ROW_BYTES + LAST_EVENT, true);
+    return this.#pageOf(row).fields.getFloat64(slotInPage(row) * ROW_BYTES + LAST_EVENT_OFFSET, true);
   }
 
   hash(row: RowNumber): Hash128 {
-    return readHash128(this.#pageOf(row).fields, slotInPage(row) * ROW_BYTES + HASH);
+    return readHash128(this.#pageOf(row).fields, slotInPage(row) * ROW_BYTES + HASH_OFFSET);
   }
 
   blockOf(row: RowNumber): BlockNumber {

@@ -18,7 +18,7 @@
 import { invariant } from '../../base/assert.ts';
 import type { ColdBlockHandle, ColdBlockStore, MemoryOptions } from './memory-options.ts';
 import type { Bytes } from '../contract/operation-and-query-types.ts';
-import { COST_US, type Meter } from '../cost/meter.ts';
+import { COST_US, type WorkMeter } from '../cost/meter.ts';
 
 export type BlockNumber = number;
 
@@ -103,7 +103,7 @@ export class ValueBlocks {
   readonly #inMemory = new Set<BlockNumber>();
   readonly #shared: (SharedValue | null)[] = [];
   readonly #releasedShared: number[] = [];
-  readonly #meter: Meter;
+  readonly #meter: WorkMeter;
   #open: ValueBlock = newBlock(0);
   #openNumber: BlockNumber = NO_BLOCK;
   #openContent: Bytes = NOTHING;
@@ -127,7 +127,7 @@ export class ValueBlocks {
    */
   #spillAboveBytes: number;
 
-  constructor(meter: Meter, { blockBytes, spill }: MemoryOptions) {
+  constructor(meter: WorkMeter, { blockBytes, spill }: MemoryOptions) {
     this.#meter = meter;
     this.#blockBytes = blockBytes;
     this.#cold = spill?.cold ?? null;

@@ -26,7 +26,7 @@ import { type HashedResponse, SessionDigest, type HashedSession } from './sessio
 import type { SetDigest } from '../digest/set-digest.ts';
 import type { TableRows, SessionScalars } from '../contract/state-row.ts';
 import type { StateLimits } from '../cost/limits.ts';
-import { COST_US, type Meter } from '../cost/meter.ts';
+import { COST_US, type WorkMeter } from '../cost/meter.ts';
 import { responseBytes } from '../../ops/response-size.ts';
 
 /**
@@ -79,12 +79,12 @@ export class SessionTable {
   readonly #deadlines = new DeadlineHeap();
   readonly #idleLimiter = new IdleMapLimiter();
   readonly #limits: StateLimits;
-  readonly #meter: Meter;
+  readonly #meter: WorkMeter;
   /** Cache of the last session looked up. Consecutive requests often share a session, and bigint map keys are slow. */
   #last: SessionTableRow | undefined;
   #allBytes = 0;
 
-  constructor(meter: Meter, limits: StateLimits) {
+  constructor(meter: WorkMeter, limits: StateLimits) {
     this.#meter = meter;
     this.#order = new OrderedIds(meter);
     this.#limits = limits;

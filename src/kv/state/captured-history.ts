@@ -17,7 +17,7 @@ import type { KvRecord } from '../contract/operation-and-query-types.ts';
 import type { RecordTable } from '../records/record-table.ts';
 import { RowPage } from '../tables/row-page.ts';
 import type { TableRows } from '../contract/state-row.ts';
-import type { Meter } from '../cost/meter.ts';
+import type { WorkMeter } from '../cost/meter.ts';
 
 /** Number of keys that are fetched at a time from the sorted lists of current and of deleted keys. */
 const PAGE_KEYS = 256;
@@ -29,7 +29,7 @@ const PAGE_KEYS = 256;
 export type RecordOrder = 'by key' | 'as stored';
 
 export class CapturedHistory {
-  readonly #meter: Meter;
+  readonly #meter: WorkMeter;
   readonly #records: RecordTable;
   readonly #history: KeyHistory;
   readonly #start: EventNumber;
@@ -38,7 +38,7 @@ export class CapturedHistory {
   readonly #isWholeHistory: boolean;
   readonly #order: RecordOrder;
 
-  constructor(meter: Meter, records: RecordTable, history: KeyHistory, order: RecordOrder) {
+  constructor(meter: WorkMeter, records: RecordTable, history: KeyHistory, order: RecordOrder) {
     const { events, compactRevision } = history;
     this.#meter = meter;
     this.#order = order;

@@ -23,7 +23,7 @@ import { SetDigest } from '../digest/set-digest.ts';
 import { hashScalars } from '../digest/state-hash.ts';
 import { PartiallyAppliedEntry } from '../entry/partially-applied-entry.ts';
 import { ValueBlocks, type ValueReadMode } from '../rows/value-blocks.ts';
-import type { Meter } from '../cost/meter.ts';
+import type { WorkMeter } from '../cost/meter.ts';
 
 export interface KvTables {
   readonly records: RecordTable;
@@ -119,7 +119,12 @@ export class KvState extends ApplyProgress {
   }
 }
 
-function emptyTables(meter: Meter, stateLimits: StateLimits, values: ValueBlocks, keySeed: number): KvTables {
+function emptyTables(
+  meter: WorkMeter,
+  stateLimits: StateLimits,
+  values: ValueBlocks,
+  keySeed: number,
+): KvTables {
   const history = new KeyHistory(meter, values, keySeed);
   const leases = new LeaseTable(meter);
   const records = new RecordTable({ meter, history, leases, values, keySeed });

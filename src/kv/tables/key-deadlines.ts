@@ -8,7 +8,7 @@
 import { parseQueueKey } from '../../ops/queue-records.ts';
 import { keyWeight } from '../../ops/records.ts';
 import { OrderedKeys } from './ordered-keys.ts';
-import type { Meter } from '../cost/meter.ts';
+import type { WorkMeter } from '../cost/meter.ts';
 
 /** A deadline is written as this many bytes, the highest first. They hold every safe integer. */
 const DEADLINE_BYTES = 7;
@@ -21,7 +21,7 @@ export class KeyDeadlines {
   /** The part of `weight` that belongs to the `woken/` keys of queues. */
   wokenWeight = 0;
 
-  constructor(meter: Meter) {
+  constructor(meter: WorkMeter) {
     this.#order = new OrderedKeys(meter);
   }
 

@@ -9,7 +9,7 @@
  * into 256 parts that grow independently, so a resize takes only 0.1 ms with a million keys.
  */
 import { invariant } from '../../base/assert.ts';
-import { COST_US, type Meter } from '../cost/meter.ts';
+import { COST_US, type WorkMeter } from '../cost/meter.ts';
 
 const SHARD_BITS = 8;
 /** Number of 32-bit array cells per hash table slot: one for the key's hash, one for the stored number. */
@@ -22,18 +22,18 @@ const MAX_LOAD_FACTOR = 0.6;
 const MIN_LOAD_FACTOR = 0.15;
 
 /** The highest number that the hash table can store for a key. */
-export const MAX_ITEM: number = 2 ** 32 - 2;
+export const MAX_ITEM_NUMBER: number = 2 ** 32 - 2;
 
 /** A callback that returns the key for a number stored in the hash table. */
 export type KeyExtractor = (item: number) => string;
 
 export class KeyHashTable {
   readonly #seed: number;
-  readonly #meter: Meter;
+  readonly #meter: WorkMeter;
   readonly #shards: readonly HashShard[];
 
   /** `seed` is the 32-bit hash seed. Clients must not be able to guess it, or they could choose keys that collide. */
-  constructor(meter: Meter, seed: number, textOf: KeyExtractor) {
+  constructor(meter: WorkMeter, seed: number, textOf: KeyExtractor) {
     this.#meter = meter;
     this.#seed = seed;
     this.#shards = Array.from({ length: 1 << SHARD_BITS }, () => new HashShard(textOf));
@@ -45,11 +45,11 @@ export class KeyHashTable {
   }
 
   /**
-   * Maps the key `text`, which must be absent, to the number `item` (0 to `MAX_ITEM`). `textOf(item)` must return this
+   * Maps the key `text`, which must be absent, to the number `item` (0 to `MAX_ITEM_NUMBER`). `textOf(item)` must return this
    * key for as long as the key is in the table.
    */
   add(text: string, item: number): void {
-    invariant(item >= 0 && item <= MAX_ITEM, 'key hash table values must be from 0 to 2^32 - 2');
+    invariant(item >= 0 && item <= MAX_ITEM_NUMBER, 'key hash table values must be from 0 to 2^32 - 2');
     const hash = this.#hash(text);
     this.#shard(hash).add(hash, item);
   }

@@ -1,12 +1,12 @@
 /** A sorted set of lease or session ids, for paginated listing. */
 import { keyToLatin1, latin1ToBytes } from './key-text.ts';
 import { OrderedKeys } from './ordered-keys.ts';
-import type { Meter } from '../cost/meter.ts';
+import type { WorkMeter } from '../cost/meter.ts';
 
 export class OrderedIds {
   readonly #order: OrderedKeys;
 
-  constructor(meter: Meter) {
+  constructor(meter: WorkMeter) {
     this.#order = new OrderedKeys(meter);
   }
 

@@ -15,7 +15,7 @@
  */
 import { invariant } from '../../base/assert.ts';
 import type { TextRange } from './key-text.ts';
-import { COST_US, type Meter } from '../cost/meter.ts';
+import { COST_US, type WorkMeter } from '../cost/meter.ts';
 
 const MAX_CHUNK_KEYS = 512;
 
@@ -33,10 +33,10 @@ export type ReadonlyOrderedKeys = Pick<OrderedKeys, 'size' | 'count' | 'each' | 
 export class OrderedKeys {
   readonly #chunks: string[][] = [];
   readonly #maxChunkKeys: number;
-  readonly #meter: Meter;
+  readonly #meter: WorkMeter;
   #size = 0;
 
-  constructor(meter: Meter, maxChunkKeys: number = MAX_CHUNK_KEYS) {
+  constructor(meter: WorkMeter, maxChunkKeys: number = MAX_CHUNK_KEYS) {
     this.#meter = meter;
     this.#maxChunkKeys = maxChunkKeys;
   }

@@ -2,7 +2,7 @@
  * Sorts many keys in steps, by an MSD radix sort: it splits them by the first byte in which they differ, and then each
  * group in the same way. A comparison sort reads each of a million keys twenty times, and cannot pause.
  */
-import { COST_US, type Meter } from '../cost/meter.ts';
+import { COST_US, type WorkMeter } from '../cost/meter.ts';
 
 /** A group of at most this many keys is sorted by comparisons. */
 const MAX_COMPARED_KEYS = 24;
@@ -16,7 +16,7 @@ interface KeyGroup {
 }
 
 /** Calls `emit` with each key in ascending order. The keys must be distinct. Empties `keys`, to free its memory. */
-export function* sortKeys(keys: string[], meter: Meter, emit: (key: string) => void): Generator<void> {
+export function* sortKeys(keys: string[], meter: WorkMeter, emit: (key: string) => void): Generator<void> {
   const groups: KeyGroup[] = [{ keys, sharedBytes: 0 }];
   for (let group = groups.pop(); group !== undefined; group = groups.pop()) {
     if (group.keys.length > MAX_COMPARED_KEYS) groups.push(...(yield* split(group, meter)).toReversed());
@@ -32,7 +32,7 @@ export function* sortKeys(keys: string[], meter: Meter, emit: (key: string) => v
 }
 
 /** Returns at least two groups, in ascending order. */
-function* split({ keys, sharedBytes }: KeyGroup, meter: Meter): Generator<void, KeyGroup[]> {
+function* split({ keys, sharedBytes }: KeyGroup, meter: WorkMeter): Generator<void, KeyGroup[]> {
   const [first = ''] = keys;
   let at = first.length;
   for (let from = 0; from < keys.length && at > sharedBytes; from += STEP_KEYS) {

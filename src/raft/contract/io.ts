@@ -95,7 +95,7 @@ export type RaftInput =
   | { readonly type: 'arriving'; readonly peer: MemberId };
 
 /** The value of every empty list in outputs and messages, so that an empty list needs no allocation. */
-export const NONE: readonly never[] = [];
+export const EMPTY_LIST: readonly never[] = [];
 
 export interface RaftOutput {
   /** The next write to disk; null if there is none. The caller must execute writes in the order it receives them. */

@@ -1,7 +1,7 @@
 import { invariant } from '../../base/assert.ts';
 import type { RaftState } from '../state/raft-state.ts';
 import type { Entry } from '../contract/entry.ts';
-import { NONE } from '../contract/io.ts';
+import { EMPTY_LIST } from '../contract/io.ts';
 import { requestFetch } from '../state/fetches.ts';
 
 /**
@@ -15,7 +15,7 @@ const APPLY_FETCH_SIZE_FACTOR = 8;
  * after it is durable on this node, so that a restart never finds an applied entry missing from the log.
  */
 export function takeEntriesToApply(core: RaftState): readonly Entry[] {
-  if (!hasEntriesToApply(core)) return NONE;
+  if (!hasEntriesToApply(core)) return EMPTY_LIST;
   // Storage reads the next range while this one is applied. All earlier ranges must be applied by then, so that
   // replaying a long log needs little memory.
   const mayFetch = core.applied >= core.applying;
@@ -36,7 +36,7 @@ function lastApplicableIndex(core: RaftState): number {
 /** Returns the next entries to apply: first those that were read from storage, then those that follow in memory. */
 function takeAvailableEntries(core: RaftState): readonly Entry[] {
   const fetched = core.fetches.applyEntries;
-  core.fetches.applyEntries = NONE;
+  core.fetches.applyEntries = EMPTY_LIST;
   core.applying += fetched.length;
   const from = core.applying + 1;
   const through = lastApplicableIndex(core);

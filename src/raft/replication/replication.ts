@@ -1,6 +1,6 @@
 import type { Millis } from '../../base/clock.ts';
 import type { Entry } from '../contract/entry.ts';
-import { NONE } from '../contract/io.ts';
+import { EMPTY_LIST } from '../contract/io.ts';
 import type { LogIndex, MemberId } from '../contract/types.ts';
 import { readIndexBroadcastDeadline } from '../elections/wake-deadlines.ts';
 import { entryBytes } from '../log/entry-tail.ts';
@@ -16,7 +16,7 @@ interface EntryBatch {
   readonly bytes: number;
 }
 
-const EMPTY_BATCH: EntryBatch = { entries: NONE, bytes: 0 };
+const EMPTY_BATCH: EntryBatch = { entries: EMPTY_LIST, bytes: 0 };
 
 /** The batches of one drain by their first index. Peers share a batch, so that its entries are encoded only once. */
 type SharedBatches = Map<LogIndex, EntryBatch>;

@@ -3,10 +3,10 @@ import type { KvClient } from '../../api/local-client.ts';
 import { MAX_ACCESS_BYTES } from '../../kv/access/access-table.ts';
 import { encodeChanges, isChangeList } from '../../kv/access/change-codec.ts';
 import type { AccessChange } from '../../kv/access/changes.ts';
-import type { Handler } from './handler.ts';
+import type { RouteHandler } from './handler.ts';
 import { invalidArgumentError } from '../../wire/errors.ts';
 
-export const handleAccessChange: Handler<'changeAccess'> = async (
+export const handleAccessChange: RouteHandler<'changeAccess'> = async (
   { ifRevision = 0, timeoutMs },
   { admin, caller, client, body },
 ) => {
@@ -44,7 +44,7 @@ export async function changeAccess(
 }
 
 /** A range is `[start, end)` in Base64, and `end` is null if it has none. */
-export const handlePermissions: Handler<'permissions'> = async (_params, { admin, caller }) => {
+export const handlePermissions: RouteHandler<'permissions'> = async (_params, { admin, caller }) => {
   await admin.node.waitForLongStep(caller.principal);
   const permissions = admin.permissionsOf(caller).map((each) => {
     if (!('keys' in each)) return each;

@@ -2,7 +2,7 @@
 import { Transform } from 'node:stream';
 import { invalidArgumentError, isErrorCode, QuorateError } from '../../wire/errors.ts';
 import { backupLength, encodeBackup } from '../restore/backups/backup-file.ts';
-import type { AdminRequest, Handler } from './handler.ts';
+import type { AdminRequest, RouteHandler } from './handler.ts';
 
 /**
  * The minimum download rate of a backup: 4 MiB in two minutes. Slower clients are disconnected, because only a few
@@ -12,7 +12,7 @@ import type { AdminRequest, Handler } from './handler.ts';
 const MIN_DOWNLOAD_RATE: MinRate = { bytes: 4 * 1024 * 1024, everyMs: 120_000 };
 
 /** Only the client knows whether a backup has reached its disk, and whether it is still there. */
-export const handleBackupReport: Handler<'reportBackup'> = async (params, { admin }) => {
+export const handleBackupReport: RouteHandler<'reportBackup'> = async (params, { admin }) => {
   const { outcome, everyMs = null, archivesLog } = params;
   if (outcome === 'saved') await admin.recordBackupTime(everyMs, archivesLog);
   else if (outcome === 'usable') admin.backupJobs.recordFailure(null, admin.status().uptimeMs);

@@ -1,11 +1,11 @@
 /** Reads the records of backups, drills and failovers, and adds the measurements that complete a drill's record. */
 import type { EventLogRecord } from '../../kv/event-log/event-log-table.ts';
 import { MAX_EVENT_LOG_DETAILS_BYTES } from '../../ops/event-log.ts';
-import { detailsOf, writeToEventLog } from '../runtime/events/event-log.ts';
-import type { Handler } from './handler.ts';
+import { parseEventDetails, writeToEventLog } from '../runtime/events/event-log.ts';
+import type { RouteHandler } from './handler.ts';
 import { invalidArgumentError } from '../../wire/errors.ts';
 
-export const handleEventLog: Handler<'eventLog'> = async ({ timeoutMs }, { admin, caller }) => {
+export const handleEventLog: RouteHandler<'eventLog'> = async ({ timeoutMs }, { admin, caller }) => {
   const { backup, drill, failover } = await admin.readEventLog(timeoutMs);
   // The node may have been behind when it first checked the permission.
   admin.require(caller, { permission: 'observe' }, 'eventLog');
@@ -15,17 +15,17 @@ export const handleEventLog: Handler<'eventLog'> = async ({ timeoutMs }, { admin
 function oldestFirst(records: readonly EventLogRecord[]): readonly { readonly at: string }[] {
   return records
     .toSorted((a, b) => a.atMs - b.atMs)
-    .map((record) => ({ ...detailsOf(record), at: new Date(record.atMs).toISOString() }));
+    .map((record) => ({ ...parseEventDetails(record), at: new Date(record.atMs).toISOString() }));
 }
 
-export const handleDrillMeasurements: Handler<'measureDrill'> = async (
+export const handleDrillMeasurements: RouteHandler<'measureDrill'> = async (
   { drill, timeoutMs },
   { admin, client, body },
 ) => {
   const measured = parseJson(await body(MAX_EVENT_LOG_DETAILS_BYTES));
   const record = (await admin.readEventLog(timeoutMs)).drill.find(({ atMs }) => atMs === drill);
   if (record === undefined) throw invalidArgumentError('?drill must be the atMs of a recorded drill');
-  const details = { ...detailsOf(record), measured };
+  const details = { ...parseEventDetails(record), measured };
   await writeToEventLog(client, { kind: 'drill', atMs: record.atMs, details }, timeoutMs);
   return details;
 };

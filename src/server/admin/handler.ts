@@ -19,7 +19,7 @@ export interface AdminRequest {
 export type HandledRouteName = Exclude<RouteName, RawRouteName>;
 
 /** The caller has the permission of the route, and the parameters are valid. */
-export type Handler<Name extends HandledRouteName> = (
+export type RouteHandler<Name extends HandledRouteName> = (
   params: ParamsOf<Name>,
   request: AdminRequest,
 ) => ResponseOf<Name> | Promise<ResponseOf<Name>>;

@@ -8,11 +8,11 @@ import { sumUsage } from '../loop/clients/client-usage.ts';
 import { parseRecoveryRequest } from '../restore/recovery/steps.ts';
 import { handleAccessChange, handlePermissions } from './access.ts';
 import { handleBackupReport } from './backups.ts';
-import type { HandledRouteName, Handler } from './handler.ts';
+import type { HandledRouteName, RouteHandler } from './handler.ts';
 import { handleDrillMeasurements, handleEventLog } from './event-log.ts';
 import { handleMemberChange, handleMemberList, handlePlacement } from './members.ts';
 
-export const HANDLERS: { readonly [Name in HandledRouteName]: Handler<Name> } = {
+export const HANDLERS: { readonly [Name in HandledRouteName]: RouteHandler<Name> } = {
   status: (_params, { admin }) => {
     admin.node.nextStart?.refreshIfDue();
     return admin.status();

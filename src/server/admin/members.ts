@@ -6,20 +6,20 @@ import { invalidArgumentError } from '../../wire/errors.ts';
 import { describeMemberChange } from '../cluster/members/member-change-plans.ts';
 import { newMemberNumber } from '../cluster/members/member-numbers.ts';
 import { checkPlacement, parsePlacement } from '../cluster/placement/check-placement.ts';
-import type { AdminRequest, Handler } from './handler.ts';
+import type { AdminRequest, RouteHandler } from './handler.ts';
 import type { NodeAdmin } from './node-admin.ts';
 
 const USAGE =
   'POST requires ?add=ID or ?peer=HOST:PORT, optionally with ?replica; or ?remove=ID, ?promote=ID or ?update=ID&peer=HOST:PORT';
 
-export const handleMemberList: Handler<'members'> = async ({ timeoutMs }, { admin }) => {
+export const handleMemberList: RouteHandler<'members'> = async ({ timeoutMs }, { admin }) => {
   await admin.catchUp(timeoutMs);
   const { members, invited, registrations, placement } = admin.status();
   return { members, invited, registrations, placement };
 };
 
 /** `id` is the name of the member, or the number of one without a name. */
-export const handleMemberChange: Handler<'changeMembers'> = async (params, request) => {
+export const handleMemberChange: RouteHandler<'changeMembers'> = async (params, request) => {
   const change = parseChange(params, request.admin);
   const hasChanged = await changeMember(request, change, params.timeoutMs);
   const { members, invited, registrations } = request.admin.status();
@@ -66,7 +66,7 @@ function parseChange(
 }
 
 /** Responds when the placement is committed; the voters follow. A dry run responds with the voters that it would give. */
-export const handlePlacement: Handler<'place'> = async (params, { admin, caller }) => {
+export const handlePlacement: RouteHandler<'place'> = async (params, { admin, caller }) => {
   const { voters, leader = null, replaceAfterMs = null, clear, dryRun, timeoutMs } = params;
   if (clear && (dryRun || (voters ?? leader ?? replaceAfterMs) !== null))
     throw invalidArgumentError('?clear can only be combined with ?timeoutMs');

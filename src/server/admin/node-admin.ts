@@ -5,7 +5,7 @@ import type { SurvivorReport } from '../../admin/survivor-report.ts';
 import type { ClientInfo, OpenConnection } from '../../api/connection.ts';
 import { type KvClient, LocalClient } from '../../api/local-client.ts';
 import type { AccessState } from '../../kv/access/access-state.ts';
-import type { Principal, Sender } from '../../kv/contract/principal.ts';
+import type { Principal, SenderIdentity } from '../../kv/contract/principal.ts';
 import type { Revision } from '../../kv/contract/operation-and-query-types.ts';
 import type { QueueDepths } from '../../kv/queues/queue-depths.ts';
 import type { LogIndex } from '../../raft/contract/types.ts';
@@ -40,7 +40,7 @@ import type { DescriptorStats } from '../maintenance/space/descriptor-monitor.ts
 import type { NodeCondition, NodeStatus } from '../../admin/status.ts';
 import { notReadyReason, ignoreApplyBacklog } from '../status/readiness.ts';
 import type { RecentEvents } from '../runtime/events/recent-events.ts';
-import { rejectionOf } from '../status/phases.ts';
+import { rejectionForPhase } from '../status/phases.ts';
 import type { RestartReadinessChecker } from '../status/restart-readiness-checker.ts';
 import { queueMetrics } from '../status/queue-metrics.ts';
 
@@ -92,7 +92,7 @@ export interface NodeAdminDeps extends Pick<DrillTarget, 'faults'> {
   /** The rules that the node last applied (authentication/node-access.ts). */
   readonly access: {
     readonly state: AccessState | null;
-    check(sender: Sender, permission: AccessPermission, operation: string): RequestRejection | null;
+    check(sender: SenderIdentity, permission: AccessPermission, operation: string): RequestRejection | null;
   };
   /** Resolves when the rules that the node has applied would also hold after a crash. */
   accessSaved(): Promise<void>;
@@ -165,7 +165,7 @@ export class NodeAdmin {
   }
 
   /** Returns the sender's permissions by this node's rules. Throws UNAVAILABLE while the node has none. */
-  permissionsOf(sender: Sender): readonly AccessPermission[] {
+  permissionsOf(sender: SenderIdentity): readonly AccessPermission[] {
     const { state } = this.node.access;
     if (state === null)
       throw new QuorateError(
@@ -222,7 +222,7 @@ export class NodeAdmin {
     return this.node.events.consoleOrigins.isConsole(origin, host, isMember);
   }
 
-  metrics(caller: Sender): string {
+  metrics(caller: SenderIdentity): string {
     const depths = this.node.hasState() ? this.node.runtime()?.queueDepths() : undefined;
     const rules = this.node.access.state;
     const meters = this.node.runtime()?.meters ?? new NodeMetrics();
@@ -287,7 +287,7 @@ export class NodeAdmin {
 
   #requireServingRuntime(): Pick<ActiveRuntime, 'post'> {
     if (this.#stoppedBy !== null) throw this.#stoppedBy;
-    const rejection = rejectionOf(this.node.condition());
+    const rejection = rejectionForPhase(this.node.condition());
     if (rejection !== null) throw new QuorateError(rejection.code, rejection.message);
     return this.#requireRuntime();
   }
@@ -338,7 +338,7 @@ export class NodeAdmin {
 
   /** Resolves with this node's revision, once it has applied all that was acknowledged before the call. */
   async catchUp(timeoutMs: number): Promise<Revision> {
-    return (await this.ownClient.read({ ...BARRIER, timeoutMs })).revision;
+    return (await this.ownClient.read({ ...READ_BARRIER, timeoutMs })).revision;
   }
 
   /** Records that a client has received a complete snapshot. `everyMs` is the interval that the client has named. */
@@ -393,4 +393,8 @@ const PROBE_TIMEOUT_MS = 2_000;
  * An empty linearizable read. Once it is served, the node has applied every write that was acknowledged before the
  * read was sent.
  */
-export const BARRIER = { level: 'linearizable', minRevision: 0, query: { type: 'get', keys: [] } } as const;
+export const READ_BARRIER = {
+  level: 'linearizable',
+  minRevision: 0,
+  query: { type: 'get', keys: [] },
+} as const;

@@ -3,7 +3,7 @@
  * A request travels over an open peer connection, in the client's name, and is never passed on again. Unlike
  * `LeaderRequests` it needs neither a leader nor a runtime, because reports matter most when those are missing.
  */
-import type { Principal, Sender } from '../../kv/contract/principal.ts';
+import type { Principal, SenderIdentity } from '../../kv/contract/principal.ts';
 import type { MemberId } from '../../raft/contract/types.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import {
@@ -15,7 +15,7 @@ import {
 import { nodeNameOf } from '../../wire/names/member-id.ts';
 import { Deferred } from '../runtime/host/deferred.ts';
 import type { HostClock } from '../runtime/host/node-host.ts';
-import { errorOf, failureOf } from './members/leader-requests.ts';
+import { failureToError, errorToFailure } from './members/leader-requests.ts';
 
 /** The most pending requests to one peer. Their responses add at most 4 MiB to a connection that Raft needs. */
 const MAX_OPEN_REQUESTS = 16;
@@ -24,7 +24,7 @@ const TIMEOUT_MS = 2_000;
 export interface RelayDeps {
   readonly clock: Pick<HostClock, 'schedule'>;
   /** Checks the route and the sender's right, and resolves with the JSON of this node's response. */
-  readonly report: (call: RouteCall, sender: Sender) => Promise<string>;
+  readonly report: (call: RouteCall, sender: SenderIdentity) => Promise<string>;
   linkedPeers(): readonly MemberId[];
   send(peer: MemberId, message: PeerMessage): void;
   newRequestId(): string;
@@ -46,7 +46,11 @@ export class Relay {
   }
 
   /** Resolves with the JSON of the response of the node `name`. Rejects with its error, UNAVAILABLE or OVERLOADED. */
-  async callRoute(name: string, call: RouteCall, { principal, credential = '' }: Sender): Promise<string> {
+  async callRoute(
+    name: string,
+    call: RouteCall,
+    { principal, credential = '' }: SenderIdentity,
+  ): Promise<string> {
     const peer = this.#node.linkedPeers().find((id) => nodeNameOf(id) === name);
     if (peer === undefined) throw noReportError(name, 'no node with that name is connected');
     const open = [...this.#open.values()].filter((each) => each.peer === peer);
@@ -56,7 +60,7 @@ export class Relay {
     const [request, result] = [this.#node.newRequestId(), new Deferred<AdminResult>()];
     this.#open.set(request, { peer, principal, result });
     const cancel = this.#node.clock.schedule(TIMEOUT_MS, () =>
-      result.resolve(failureOf(noReportError(name, `no response within ${TIMEOUT_MS} ms`))),
+      result.resolve(errorToFailure(noReportError(name, `no response within ${TIMEOUT_MS} ms`))),
     );
     const task = { type: 'report', call } as const;
     this.#node.send(peer, {
@@ -69,7 +73,7 @@ export class Relay {
     });
     const response = await result.promise;
     cancel();
-    if (response.type === 'failed') throw errorOf(response);
+    if (response.type === 'failed') throw failureToError(response);
     if (response.type === 'report') return response.json;
     throw new QuorateError('INTERNAL', `unexpected response to ${call.name}: ${response.type}`);
   }
@@ -82,7 +86,7 @@ export class Relay {
       const respond = (result: AdminResult): void =>
         this.#node.send(peer, { type: 'adminResponse', request, result });
       this.#report(task.call, { principal, credential }).then(respond, (error: unknown) =>
-        respond(failureOf(error)),
+        respond(errorToFailure(error)),
       );
     } else if (message.type === 'adminResponse' && this.#open.get(message.request)?.peer === peer) {
       this.#end(message.request, message.result);
@@ -92,14 +96,14 @@ export class Relay {
   linkDown(peer: MemberId): void {
     for (const [request, open] of this.#open)
       if (open.peer === peer)
-        this.#end(request, failureOf(noReportError(nodeNameOf(peer), 'connection closed')));
+        this.#end(request, errorToFailure(noReportError(nodeNameOf(peer), 'connection closed')));
   }
 
   close(): void {
     for (const { peer } of this.#open.values()) this.linkDown(peer);
   }
 
-  async #report(call: RouteCall, sender: Sender): Promise<AdminResult> {
+  async #report(call: RouteCall, sender: SenderIdentity): Promise<AdminResult> {
     const json = await this.#node.report(call, sender);
     if (Buffer.byteLength(json) <= MAX_RELAYED_BYTES) return { type: 'report', json };
     throw new QuorateError(

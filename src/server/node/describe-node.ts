@@ -4,7 +4,7 @@ import type { Millis } from '../../base/clock.ts';
 import type { NodeAccess } from '../access/authentication/node-access.ts';
 import type { ValueStorageStats } from '../../kv/rows/value-blocks.ts';
 import type { RaftStatus } from '../../raft/status.ts';
-import type { IdentityRecord, Run } from '../../storage/index.ts';
+import type { IdentityRecord, NodeRun } from '../../storage/index.ts';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
 import { nodeNameOf } from '../../wire/names/member-id.ts';
 import { releaseForFeatureLevel } from '../../wire/versions.ts';
@@ -17,7 +17,7 @@ import type { NodeHost } from '../runtime/host/node-host.ts';
 import { PACKAGE_VERSION } from '../runtime/host/package-files.ts';
 import type { EventLogRecord } from '../../kv/event-log/event-log-table.ts';
 import type { BackupJobs } from '../runtime/events/backup-jobs.ts';
-import { hasLogArchive, scheduleOf } from '../runtime/events/backup-schedule.ts';
+import { hasLogArchive, parseBackupSchedule } from '../runtime/events/backup-schedule.ts';
 import type { RecentEvents } from '../runtime/events/recent-events.ts';
 import { storedIncidents } from '../runtime/events/stored-incidents.ts';
 import { NEVER_SCRUBBED } from '../maintenance/integrity/scrubber.ts';
@@ -53,7 +53,7 @@ export interface StatusSources {
     | 'copies'
   > | null;
   readonly recentEvents: Pick<RecentEvents, 'links' | 'leaders' | 'incidents'>;
-  readonly restarts: Run['restarts'];
+  readonly restarts: NodeRun['restarts'];
   readonly startProblems: NodeStatus['startProblems'];
   readonly expiringCredentials: NodeStatus['expiringCredentials'];
   readonly connections: number;
@@ -164,7 +164,7 @@ function backupStatus(
   const backupMsAgo = isKnown ? Math.max(0, timeOfDayMs - lastBackup.atMs) : null;
   return {
     backupMsAgo,
-    backupIntervalMs: scheduleOf(lastBackup).everyMs,
+    backupIntervalMs: parseBackupSchedule(lastBackup).everyMs,
     ...backupJobs.status(uptimeMs, hasLogArchive(lastBackup) ? backupMsAgo : null),
   };
 }

@@ -16,7 +16,7 @@ import type {
   ListenerHandlers,
   BoundListeners,
   AuthenticateCall,
-  Authentication,
+  AuthenticationService,
 } from '../runtime/host/listening.ts';
 
 /** How often the ports look for credentials that have expired, and renew the login tokens that are in use. */
@@ -34,7 +34,7 @@ const CLOSE_DELAY_MS = 200;
 export async function bindPorts(
   settings: NodeSettings,
   handlers: ListenerHandlers,
-  authentication: Authentication,
+  authentication: AuthenticationService,
   certificates: NodeCertificates | null = null,
   clock: Clock = systemClock,
 ): Promise<BoundListeners> {
@@ -109,7 +109,7 @@ interface GuardedPorts {
   /** Null on a standalone node. */
   readonly peer: Listener | null;
   readonly gate: ClientGate;
-  readonly authentication: Authentication;
+  readonly authentication: AuthenticationService;
   readonly certificates: NodeCertificates | null;
   readonly clock: Clock;
 }
@@ -155,7 +155,7 @@ function followCredentials({
 function rejectNonPeer(
   request: AnyRequest,
   certificates: NodeCertificates,
-  { failures }: Authentication,
+  { failures }: AuthenticationService,
 ): HttpRejection | null {
   const identified = certificates.identifyPeer(request);
   if ('name' in identified) return null;

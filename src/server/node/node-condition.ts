@@ -3,7 +3,7 @@ import { describeRetirement } from '../restore/recovery/survivor.ts';
 import type { NodeCondition } from '../../admin/status.ts';
 import { directoryOf, isStopping, lifecycleOf, type NodeState, peersOf } from './node-state.ts';
 
-export function conditionOf(
+export function nodeConditionOf(
   state: NodeState,
   self: string,
   disk: { readonly waitingFor: string | null },

@@ -11,7 +11,7 @@ import type { OpenConnection } from '../../api/connection.ts';
 import type { Endpoint } from '../../wire/names/endpoints.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { Genesis } from '../../wire/messages/peer-protocol.ts';
-import { logIdOf, type Run } from '../../storage/index.ts';
+import { logIdOf, type NodeRun } from '../../storage/index.ts';
 import { CORRUPT_RULES, NodeAccess } from '../access/authentication/node-access.ts';
 import { StoredAccess } from '../access/authentication/stored-access.ts';
 import { encodeInitialRules } from '../access/authorization/first-rules.ts';
@@ -45,11 +45,11 @@ import { type ClientServices, createClientServices } from './client-services.ts'
 import { RuntimeLifecycle } from './runtime-lifecycle.ts';
 import { describeNode, isRuntimeReady, type StartTime, captureStartTime } from './describe-node.ts';
 import { logStartProgress } from './start-progress.ts';
-import { conditionOf } from './node-condition.ts';
-import type { Sender } from '../../kv/contract/principal.ts';
+import { nodeConditionOf } from './node-condition.ts';
+import type { SenderIdentity } from '../../kv/contract/principal.ts';
 import { createClientEffects, createPeerEffects } from './effects.ts';
 import { RestartReadinessChecker } from '../status/restart-readiness-checker.ts';
-import { notReadyRejection, rejectionOf } from '../status/phases.ts';
+import { notReadyRejection, rejectionForPhase } from '../status/phases.ts';
 import {
   directoryOf,
   pendingDirectoryOperation,
@@ -90,7 +90,7 @@ export class RunningNode {
   readonly #heap: HeapMonitor | null;
   readonly #recentEvents: RecentEvents;
   readonly #nextStart: RestartReadinessChecker | undefined;
-  #run: Run | undefined;
+  #run: NodeRun | undefined;
   #state = INITIAL_STATE;
   #isReady = false;
   #hasFailed = false;
@@ -303,7 +303,8 @@ export class RunningNode {
     if (runtime !== null && this.#followAccess()) return this.#clients.port.open(client, adapter);
     const condition = this.#condition;
     const { code, message } =
-      rejectionOf(condition) ?? notReadyRejection(runtime === null ? condition.waitingFor : WITHOUT_STATE);
+      rejectionForPhase(condition) ??
+      notReadyRejection(runtime === null ? condition.waitingFor : WITHOUT_STATE);
     const retryAfterMs = this.#reconnects.nextDelayMs(this.#host.clock.now());
     throw new QuorateError(code, message, { details: { retryAfterMs } });
   };
@@ -501,7 +502,7 @@ export class RunningNode {
   }
 
   /** Changes the members or the placement through the leader. See `LeaderRequests.changeMembers`. */
-  async changeMembers(change: MemberChange, sender: Sender, timeoutMs: number): Promise<boolean> {
+  async changeMembers(change: MemberChange, sender: SenderIdentity, timeoutMs: number): Promise<boolean> {
     return await this.#requirePeers().leaderRequests.changeMembers(change, sender, timeoutMs);
   }
 
@@ -511,7 +512,7 @@ export class RunningNode {
   }
 
   get #condition(): NodeCondition {
-    return conditionOf(this.#state, this.id, this.#disk);
+    return nodeConditionOf(this.#state, this.id, this.#disk);
   }
 
   status(): NodeStatus {

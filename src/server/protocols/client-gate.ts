@@ -20,11 +20,11 @@ import { isCertificate } from '../../kv/access/credentials.ts';
 import type { AnyRequest, CertificateCheckResult, HttpRejection } from '../../transport/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { TLS_PROBE_TARGET } from '../../wire/versions.ts';
-import type { Authentication, Identity } from '../runtime/host/listening.ts';
+import type { AuthenticationService, ClientIdentity } from '../runtime/host/listening.ts';
 import { CONSOLE_PATHS } from './http/console-files.ts';
 import { CHECK_PATHS } from './http/probes.ts';
 import { HttpTarget } from './http/request-target.ts';
-import { anonymous, UNKNOWN_RENEWAL } from '../access/authentication/authenticator.ts';
+import { anonymousIdentity, UNKNOWN_RENEWAL } from '../access/authentication/authenticator.ts';
 import { CORRUPT_RULES } from '../access/authentication/node-access.ts';
 import { TrustedProxies } from './proxies.ts';
 import { extractToken, parsePasswordToken } from '../access/authentication/tokens.ts';
@@ -61,11 +61,11 @@ interface ClientCertificates {
 }
 
 export class ClientGate {
-  readonly #authenticator: Authentication;
+  readonly #authenticator: AuthenticationService;
   readonly #certificates: ClientCertificates | null;
   readonly #proxies: TrustedProxies;
   /** The users of the requests that have one, for as long as their connections or streams are open. */
-  readonly #users = new WeakMap<IncomingRequest, Identity>();
+  readonly #users = new WeakMap<IncomingRequest, ClientIdentity>();
   /** The requests whose password was not accepted. */
   readonly #rejected = new WeakMap<IncomingRequest, HttpRejection>();
   /** When the first of the accepted certificates and tokens expires or needs renewal, in milliseconds since 1970. */
@@ -73,7 +73,7 @@ export class ClientGate {
 
   /** `certificates` is null without TLS. `proxies` lists addresses, and networks in the form `10.0.0.0/8`. */
   constructor(
-    authenticator: Authentication,
+    authenticator: AuthenticationService,
     certificates: ClientCertificates | null,
     proxies: readonly string[],
   ) {
@@ -182,8 +182,8 @@ export class ClientGate {
   }
 
   /** Returns the sender of a request that `admit` has accepted. */
-  callerOf(request: IncomingRequest): Identity {
-    return this.#users.get(request) ?? anonymous(this.#proxies.addressOf(request));
+  callerOf(request: IncomingRequest): ClientIdentity {
+    return this.#users.get(request) ?? anonymousIdentity(this.#proxies.addressOf(request));
   }
 
   /** Whether `admit` has accepted the request only because its path needs no login. */
@@ -191,7 +191,7 @@ export class ClientGate {
     this.#authenticator.access.needsLogin && !this.#users.has(request);
 
   /** Returns the principal that a connection itself identifies, or null if its calls need tokens. */
-  ownerOf(socket: IncomingRequest['socket']): Identity['principal'] | null {
+  ownerOf(socket: IncomingRequest['socket']): ClientIdentity['principal'] | null {
     const connection = { socket, headers: {} };
     return this.#identify(connection) === null ? this.callerOf(connection).principal : null;
   }
@@ -211,7 +211,7 @@ export class ClientGate {
     return null;
   };
 
-  #keepOpen(identity: Identity): void {
+  #keepOpen(identity: ClientIdentity): void {
     this.#earliestEndMs = Math.min(this.#earliestEndMs, this.#authenticator.keepOpen(identity));
   }
 

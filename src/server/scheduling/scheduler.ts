@@ -1,5 +1,5 @@
 /**
- * Divides the processor time of a node. All work whose amount depends on clients runs in a lane, and `TURN` gives each
+ * Divides the processor time of a node. All work whose amount depends on clients runs in a lane, and `TURN_BUDGETS` gives each
  * lane its part of an event-loop turn. So a turn is bounded, and no kind of work can starve another. Raft needs no
  * lane: its messages, heartbeats and votes are handled in full in every turn.
  *
@@ -13,7 +13,7 @@ import { Lane, type LaneBudget, type LaneObserver } from './lane.ts';
 type LaneName = 'io' | 'background' | 'apply' | 'notify' | 'reads' | 'catchUp' | 'longReads';
 
 /** The budget of one event-loop turn: 39 ms if every lane is full. */
-export const TURN: Readonly<Record<LaneName, LaneBudget>> = {
+export const TURN_BUDGETS: Readonly<Record<LaneName, LaneBudget>> = {
   /**
    * Decodes requests, and encodes large responses of HTTP and etcd. A principal's part covers all small requests that
    * one connection may have in flight, so that many writes share one log entry. The rest leaves room for a second
@@ -37,7 +37,7 @@ export const TURN: Readonly<Record<LaneName, LaneBudget>> = {
   longReads: { maxUs: 4_096 },
 };
 
-/** Replaces `TURN.io` while several principals are active, so that one of them cannot delay the others for long. */
+/** Replaces `TURN_BUDGETS.io` while several principals are active, so that one of them cannot delay the others for long. */
 const SHARED_IO: LaneBudget = { maxUs: 3_280, maxPrincipalUs: 1_640 };
 /** Encoding and sending this many bytes of a response takes a microsecond. */
 export const RESPONSE_BYTES_PER_US = 256;
@@ -47,7 +47,7 @@ export interface SchedulerOptions {
   readonly weights?: PrincipalWeights | undefined;
   /** Returns false while the responses that a principal has not read use too much memory. See `memoryFreed`. */
   readonly hasMemoryFor: (principal: Principal) => boolean;
-  /** Overrides parts of `TURN`. The simulator uses tiny budgets, so that small histories reach every pause. */
+  /** Overrides parts of `TURN_BUDGETS`. The simulator uses tiny budgets, so that small histories reach every pause. */
   readonly budgets?: Partial<Record<LaneName, LaneBudget>> | undefined;
 }
 
@@ -69,7 +69,7 @@ export class Scheduler {
   #now: Millis = 0;
 
   constructor({ clock, weights, hasMemoryFor, budgets }: SchedulerOptions) {
-    const turn = { ...TURN, ...budgets };
+    const turn = { ...TURN_BUDGETS, ...budgets };
     this.io = new IoLane({ clock, weights, alone: turn.io, shared: SHARED_IO });
     const observer: LaneObserver = {
       onCharged: () => void (this.#hasCharges = true),

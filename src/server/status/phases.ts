@@ -2,14 +2,14 @@
 import type { NodeCondition, NodeStatus } from '../../admin/status.ts';
 
 /** The error for a client that the node does not serve. */
-export interface Rejection {
+export interface PhaseRejection {
   readonly code: 'NO_QUORUM' | 'REPAIRING';
   readonly message: string;
 }
 
 interface PhaseRow {
   /** Builds the error for clients from what the node waits for; null if the runtime serves them. */
-  readonly rejection: ((waitingFor: string) => Rejection) | null;
+  readonly rejection: ((waitingFor: string) => PhaseRejection) | null;
   /** Whether `/startupz` passes. */
   readonly hasStarted: boolean;
   /** Whether the check `data_corruption` passes. */
@@ -30,7 +30,7 @@ const PHASES: Readonly<Record<NodeStatus['phase'], PhaseRow>> = {
 };
 
 /** Returns the error for clients of every protocol, or null if the phase admits them. */
-export function rejectionOf({ phase, waitingFor }: NodeCondition): Rejection | null {
+export function rejectionForPhase({ phase, waitingFor }: NodeCondition): PhaseRejection | null {
   return PHASES[phase].rejection?.(waitingFor) ?? null;
 }
 
@@ -42,10 +42,10 @@ export function probeFailure(
   return PHASES[phase][probe] ? null : waitingFor;
 }
 
-export function notReadyRejection(waitingFor: string): Rejection {
+export function notReadyRejection(waitingFor: string): PhaseRejection {
   return { code: 'NO_QUORUM', message: `this node is not serving yet: ${waitingFor}` };
 }
 
-function withoutData(waitingFor: string): Rejection {
+function withoutData(waitingFor: string): PhaseRejection {
   return { code: 'REPAIRING', message: waitingFor };
 }

@@ -6,7 +6,7 @@ import type { ResponseMessage } from '../../client/engine/state/request.ts';
 import { tokenIdOf } from '../../kv/access/credentials.ts';
 import type { LogIndex } from '../../raft/index.ts';
 import { hashToken } from '../../server/access/authentication/tokens.ts';
-import type { Authentication, Caller } from '../../server/runtime/host/listening.ts';
+import type { AuthenticationService, Caller } from '../../server/runtime/host/listening.ts';
 import { MAX_SERVER_FRAME_BYTES } from '../../wire/defaults.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { decodeServerFrame, encodeClientMessages } from '../../wire/messages/client-codec.ts';
@@ -23,9 +23,9 @@ import type { ProtocolTranslator } from '../workload/adapters/protocol.ts';
 import { type ClientContext, ClientHost } from '../workload/recording/simulated-client.ts';
 import { bytes, getQuery, singleKey } from '../workload/requests/keys.ts';
 import type { WorkloadRequest } from '../workload/requests/operations.ts';
-import { type AccessInvariants, KEYS, type Login } from './access-invariants.ts';
+import { type AccessInvariants, ACCESS_TEST_KEYS, type ObservedLogin } from './access-invariants.ts';
 
-export const PUT = { type: 'put', conditions: [], returnPrevious: false } as const;
+export const PUT_DEFAULTS = { type: 'put', conditions: [], returnPrevious: false } as const;
 
 const TIMEOUT_MS = 1_000;
 const MAX_THINK_MS = 60;
@@ -45,7 +45,7 @@ export interface AccessClientDeps extends ClientContext {
 interface Visit {
   readonly node: SimulatedNode;
   readonly token: string;
-  login: Login | null;
+  login: ObservedLogin | null;
 }
 
 interface SentRequest {
@@ -78,7 +78,7 @@ export class AccessClient {
     }
   }
 
-  #admit(visit: Visit, authentication: Authentication): Caller | null {
+  #admit(visit: Visit, authentication: AuthenticationService): Caller | null {
     const { node, token } = visit;
     const caller = authentication.identify({ certificate: { kind: 'none' }, token, address: this.#user });
     if (typeof caller === 'string') return null;
@@ -90,10 +90,10 @@ export class AccessClient {
   /** Draws a request. The value of a put is its sender's name and a number. */
   #draw(): SentRequest & { readonly value: string } {
     this.sentCount += 1;
-    const [key, value] = [this.#draws.pick(KEYS), `${this.#user}.${this.sentCount}`];
+    const [key, value] = [this.#draws.pick(ACCESS_TEST_KEYS), `${this.#user}.${this.sentCount}`];
     const level = this.#draws.pick(['linearizable', 'local'] as const);
     const request: WorkloadRequest = this.#draws.chance(50)
-      ? { type: 'write', operation: { ...PUT, key: bytes(key), value: bytes(value) } }
+      ? { type: 'write', operation: { ...PUT_DEFAULTS, key: bytes(key), value: bytes(value) } }
       : { type: 'read', query: getQuery(key), level, minRevision: 0 };
     return { request, key, value, since: this.#world.invariants.lastIndex };
   }
@@ -119,13 +119,14 @@ export class AccessClient {
   /** Watches a key, and sends requests without waiting for their responses. */
   async #useWebSocket(visit: Visit): Promise<void> {
     const { kernel, network, invariants } = this.#world;
-    const admit = (authentication: Authentication): Caller | null => this.#admit(visit, authentication);
+    const admit = (authentication: AuthenticationService): Caller | null =>
+      this.#admit(visit, authentication);
     const socket = network.dial(
       new ClientHost(this.#user, kernel, { admit }),
       visit.node.settings.clientListen,
     );
     const send = (message: ClientMessage): void => socket.send(encodeClientMessages([message]));
-    const [watched, open] = [this.#draws.pick(KEYS), new Map<number, SentRequest>()];
+    const [watched, open] = [this.#draws.pick(ACCESS_TEST_KEYS), new Map<number, SentRequest>()];
     socket.on('error', () => {});
     socket.on('open', () => {
       const { min: minProtocol, max: maxProtocol } = CLIENT_PROTOCOL;
@@ -160,7 +161,7 @@ export class AccessClient {
   }
 
   #onMessage(
-    login: Login,
+    login: ObservedLogin,
     message: ServerMessage,
     watched: string,
     open: ReadonlyMap<number, SentRequest>,
@@ -173,7 +174,7 @@ export class AccessClient {
   }
 
   /** `reply` is the response, or the code of the error. */
-  #check(login: Login, { request, key, since }: SentRequest, reply: ResponseMessage | string): void {
+  #check(login: ObservedLogin, { request, key, since }: SentRequest, reply: ResponseMessage | string): void {
     const { invariants, isFaultFree } = this.#world;
     const isLinearizable = request.type === 'read' ? request.level === 'linearizable' : isFaultFree;
     if (reply === 'PERMISSION_DENIED' || reply === 'UNAUTHENTICATED') {

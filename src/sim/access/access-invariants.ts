@@ -1,6 +1,6 @@
 /**
  * Follows the committed log with a model of the access rules, and checks the nodes' states and responses against it. The
- * model knows only what the operator uses: each user has a role of the same name, and each grant is for one of `KEYS`.
+ * model knows only what the operator uses: each user has a role of the same name, and each grant is for one of `ACCESS_TEST_KEYS`.
  * The sender of a write is taken from its client, not from the log.
  */
 import { decodeChanges } from '../../kv/access/change-codec.ts';
@@ -15,7 +15,7 @@ import { decodeEnvelope } from '../../wire/log/envelope.ts';
 import { InvariantViolation } from '../invariants/model/invariant.ts';
 import { getQuery } from '../workload/requests/keys.ts';
 
-export const KEYS = ['a', 'b'] as const;
+export const ACCESS_TEST_KEYS = ['a', 'b'] as const;
 
 const WRITES = 'a write is applied exactly if it has its permission at its place in the log';
 const READS = 'a read or watch shows only a state in which its client has the permission';
@@ -23,7 +23,7 @@ const GRANTS = 'a granted permission is not rejected';
 const ADMISSION = 'a node serves no state from before it became a member';
 
 /** A client, as the node `member` has let it in. `tokenId` is null if the node needed no login and ignored the token. */
-export interface Login {
+export interface ObservedLogin {
   readonly member: MemberId;
   readonly user: string;
   readonly tokenId: string | null;
@@ -45,7 +45,7 @@ const FIRST_STATE: State = {
   rules: { isEnabled: false, tokenIds: new Set(), permissions: new Map() },
   revision: 1,
 };
-const PAGE = { maxPageRecords: KEYS.length, maxPageBytes: 1_024 };
+const PAGE = { maxPageRecords: ACCESS_TEST_KEYS.length, maxPageBytes: 1_024 };
 
 export class AccessInvariants {
   /** How often each kind of check was made. */
@@ -55,7 +55,7 @@ export class AccessInvariants {
   readonly #states: State[] = [FIRST_STATE];
   readonly #values = new Map<string, string>();
   /** The sender of each value. The operator's values are missing. */
-  readonly #senders = new Map<string, Login>();
+  readonly #senders = new Map<string, ObservedLogin>();
   readonly #admittedAt = new Map<MemberId, LogIndex>();
 
   constructor(now: () => number, initialMembers: readonly MemberId[]) {
@@ -68,7 +68,7 @@ export class AccessInvariants {
     return this.#states.length - 1;
   }
 
-  onSent(value: string, login: Login): void {
+  onSent(value: string, login: ObservedLogin): void {
     this.#senders.set(value, login);
   }
 
@@ -83,9 +83,9 @@ export class AccessInvariants {
       for (const { operation } of decodeEnvelope(entry.data).requests)
         rules = this.#execute(rules, operation);
     this.#states.push({ rules, revision: machine.revision });
-    const result = machine.query(getQuery(...KEYS), PAGE);
+    const result = machine.query(getQuery(...ACCESS_TEST_KEYS), PAGE);
     const found = result.type === 'get' ? result.records.map((each) => each && keyToLatin1(each.value)) : [];
-    const [actual, expected] = [found.join(), KEYS.map((key) => this.#values.get(key)).join()];
+    const [actual, expected] = [found.join(), ACCESS_TEST_KEYS.map((key) => this.#values.get(key)).join()];
     if (actual !== expected)
       this.#fail(WRITES, member, `after index ${entry.index} the values are ${actual}, not ${expected}`);
   }
@@ -102,19 +102,19 @@ export class AccessInvariants {
   }
 
   /** Checks a read that shows `revision`, and whose state is at least that of the index `since`. */
-  checkRead(login: Login, key: string, revision: Revision, since: LogIndex): void {
+  checkRead(login: ObservedLogin, key: string, revision: Revision, since: LogIndex): void {
     this.#count('reads under changing rules');
     this.#checkShown(login, key, since, revision, (state) => state.revision === revision);
   }
 
   /** Checks an event. A watch may show the history to a client that has got the permission later. */
-  checkEvent(login: Login, key: string, revision: Revision): void {
+  checkEvent(login: ObservedLogin, key: string, revision: Revision): void {
     this.#count('events under changing rules');
     this.#checkShown(login, key, 0, revision, (state) => state.revision >= revision);
   }
 
   #checkShown(
-    login: Login,
+    login: ObservedLogin,
     key: string,
     since: LogIndex,
     revision: Revision,
@@ -134,7 +134,7 @@ export class AccessInvariants {
   }
 
   /** Checks the rejection of a request that was sent when the index `since` had been applied. */
-  checkRejection(login: Login, permission: 'read' | 'write', key: string, since: LogIndex): void {
+  checkRejection(login: ObservedLogin, permission: 'read' | 'write', key: string, since: LogIndex): void {
     this.#count('rejections under changing rules');
     if (this.#states.slice(since).every(({ rules }) => allows(rules, login, permission, key)))
       this.#fail(GRANTS, login.member, `${login.user} may ${permission} ${key} since index ${since}`);
@@ -149,7 +149,12 @@ export class AccessInvariants {
   }
 }
 
-function allows(rules: Rules, { user, tokenId }: Login, permission: 'read' | 'write', key: string): boolean {
+function allows(
+  rules: Rules,
+  { user, tokenId }: ObservedLogin,
+  permission: 'read' | 'write',
+  key: string,
+): boolean {
   if (!rules.isEnabled) return true;
   const granted = rules.permissions.get(`${user} ${key}`);
   return (

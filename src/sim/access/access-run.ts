@@ -14,8 +14,8 @@ import type { Observation } from '../invariants/model/invariant.ts';
 import type { ScenarioPlan } from '../node/scenario.ts';
 import { OperatorScenario } from '../workload/operator-scenario.ts';
 import { bytes, singleKey } from '../workload/requests/keys.ts';
-import { AccessClient, type AccessClientDeps, PUT } from './access-client.ts';
-import { AccessInvariants, KEYS } from './access-invariants.ts';
+import { AccessClient, type AccessClientDeps, PUT_DEFAULTS } from './access-client.ts';
+import { AccessInvariants, ACCESS_TEST_KEYS } from './access-invariants.ts';
 
 const USERS = ['ann', 'bob', 'eve'] as const;
 /** Without TLS, the rules need an administrator with a password. No password has this hash. */
@@ -94,13 +94,13 @@ export class AccessRun extends OperatorScenario implements AccessClientDeps {
   async #changeRules(): Promise<void> {
     const draws = this.random.stream('access changes');
     for (let count = 0; !this.isOver; count += 1) {
-      const [role, key] = [draws.pick(USERS), draws.pick(KEYS)];
+      const [role, key] = [draws.pick(USERS), draws.pick(ACCESS_TEST_KEYS)];
       const permission = draws.pick(['read', 'write', 'readwrite', 'readwrite'] as const);
       const grant = { permission, keys: toLatin1Range(singleKey(key)) };
       if (draws.chance(10)) await this.#change({ type: 'setEnabled', isOn: draws.chance(80) });
       else if (draws.chance(20)) await this.#replaceToken(role);
       else await this.#change({ type: draws.chance(70) ? 'grant' : 'revoke', role, grant });
-      await this.#write({ ...PUT, key: bytes(key), value: bytes(`operator.${count}`) });
+      await this.#write({ ...PUT_DEFAULTS, key: bytes(key), value: bytes(`operator.${count}`) });
       await this.operator.pause(draws.below(150));
     }
   }

@@ -13,7 +13,7 @@ import type { RandomStream } from '../kernel/random.ts';
 import type { Kernel } from '../kernel/kernel.ts';
 import type { RequestPayload } from '../../client/engine/rules/request-payload.ts';
 
-export const COUNTER: Uint8Array = Buffer.from('counter');
+export const COUNTER_KEY: Uint8Array = Buffer.from('counter');
 /**
  * The request timeouts, of which each increment picks one at random. The shortest should expire before the SDK retries
  * the request, which leaves the outcome of the increment unknown.
@@ -73,7 +73,7 @@ export class CountingClient {
   }
 
   async #increment(): Promise<IncrementOutcome> {
-    const operation = encodeOperation({ type: 'increment', key: COUNTER, by: 1n });
+    const operation = encodeOperation({ type: 'increment', key: COUNTER_KEY, by: 1n });
     const response = await this.#request({ kind: 'write', operation }, this.#draws.pick(TIMEOUTS_MS));
     if (!QuorateError.is(response)) return this.#outcomeOf(responseIn(response));
     if (response.outcome !== 'unknown') return { type: 'not done' };

@@ -10,12 +10,12 @@ import { step } from '../model/operations.ts';
 import { advanceTime, bytesToText, EMPTY_STATE, type ModelState } from '../model/state.ts';
 import { getQuery } from '../workload/requests/keys.ts';
 
-export const KEYS: readonly string[] = Array.from({ length: 40 }, (_, number) => `k${number}`);
+export const IMPORT_TEST_KEYS: readonly string[] = Array.from({ length: 40 }, (_, number) => `k${number}`);
 
 const STATES = 'during and after an import, every node has the state of the model';
 const READS = 'no client sees a part of an import';
 const SOURCE = 'a finished import has the records, leases and revision of its source';
-const PAGE = { maxPageRecords: KEYS.length, maxPageBytes: 1 << 20 };
+const PAGE = { maxPageRecords: IMPORT_TEST_KEYS.length, maxPageBytes: 1 << 20 };
 
 export class ImportInvariants {
   /** How often each situation was reached. */
@@ -43,7 +43,7 @@ export class ImportInvariants {
     const digest = machine.digest();
     if (entry.index > this.lastIndex) this.#states.push({ model: applied(this.newest, entry), digest });
     const { model = EMPTY_STATE, digest: first } = this.#states[entry.index] ?? {};
-    const result = machine.query(getQuery(...KEYS), PAGE);
+    const result = machine.query(getQuery(...IMPORT_TEST_KEYS), PAGE);
     const records = result.type === 'get' ? result.records : [];
     const actual = [machine.revision, machine.leaseCount, machine.lastImport, digest, describe(records)];
     const expected = [model.revision, model.leases.size, model.lastImport, first, describe(recordsOf(model))];
@@ -93,7 +93,7 @@ function applied(before: ModelState, entry: Entry): ModelState {
 }
 
 function recordsOf({ records }: ModelState): readonly (KvRecord | null)[] {
-  return KEYS.map((key) => records.get(key) ?? null);
+  return IMPORT_TEST_KEYS.map((key) => records.get(key) ?? null);
 }
 
 function describe(records: readonly (KvRecord | null)[]): string {

@@ -23,7 +23,7 @@ import { NodeCaller } from '../workload/adapters/node-caller.ts';
 import { createEtcdTranslator } from '../workload/adapters/etcd.ts';
 import { OperatorScenario } from '../workload/operator-scenario.ts';
 import { bytes, getQuery } from '../workload/requests/keys.ts';
-import { ImportInvariants, KEYS } from './import-invariants.ts';
+import { ImportInvariants, IMPORT_TEST_KEYS } from './import-invariants.ts';
 
 const LEASES = [-1n, 1n << 20n, (1n << 63n) - 1n];
 /** Far shorter than an import, during which no lease may expire. */
@@ -105,7 +105,7 @@ export class ImportRun extends OperatorScenario {
 
   #changeSource(): void {
     const [state, draws] = [this.#source, this.#changes];
-    const [key, id] = [draws.pick(KEYS), draws.pick(LEASES)];
+    const [key, id] = [draws.pick(IMPORT_TEST_KEYS), draws.pick(LEASES)];
     const record = state.records.get(key);
     if (draws.chance(8))
       this.#source = state.leases.has(id) ? withoutLease(state, id) : withLease(state, id, TTL_MS);
@@ -139,7 +139,7 @@ export class ImportRun extends OperatorScenario {
     const draws = this.random.stream('reader');
     const caller = new NodeCaller('reader', this, draws);
     while (!this.isOver) {
-      const [node, key] = [draws.pick(this.nodes), draws.pick(KEYS)];
+      const [node, key] = [draws.pick(this.nodes), draws.pick(IMPORT_TEST_KEYS)];
       const level = draws.pick(['linearizable', 'local'] as const);
       const read = draws.pick(TRANSLATORS)({ type: 'read', query: getQuery(key), level, minRevision: 0 });
       if (read === null) throw new Error('every protocol has a get');

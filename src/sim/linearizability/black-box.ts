@@ -12,13 +12,13 @@ import { flattenTxn } from '../model/txn.ts';
 import { validateHistory } from './history/validate.ts';
 import { isLinearizable } from '../../wire/messages/read-level.ts';
 import { describeOperation, formatHistoryTime } from './history/describe.ts';
-import { UNSTATED } from './history/history.ts';
+import { NOT_RECORDED } from './history/history.ts';
 import type { ClientOperation, History } from './history/history.ts';
-import { leaseGrantedBy, leaseEnds } from './lease-ends.ts';
+import { leaseGrantedBy, syntheticLeaseRevokes } from './lease-ends.ts';
 import { storeCall, storeModel } from './models/store.ts';
 import { partition } from './partition.ts';
 import type { Partition } from './partition.ts';
-import { search } from './search.ts';
+import { searchLinearization } from './search.ts';
 import type { SearchBudget, DeadEnd } from './search.ts';
 
 export type BlackBoxVerdict =
@@ -82,7 +82,7 @@ export function checkBlackBox(history: History, options: BlackBoxOptions = {}): 
   const checkable = history.filter(isBlackBoxCheckable);
   const lost = checkable.filter((call) => hasUnknownKey(call, options));
   if (lost.length > 0) return { type: 'unknown', keys: [], operationCount: lost.length };
-  for (const part of partition([...checkable, ...(options.leaseEnds ?? leaseEnds(checkable))])) {
+  for (const part of partition([...checkable, ...(options.leaseEnds ?? syntheticLeaseRevokes(checkable))])) {
     if (part.operations.some(setsTimeToLive)) continue;
     const found = checkPartition(part, budget, options);
     if (found.type === 'illegal') return found;
@@ -108,7 +108,7 @@ function setsTimeToLive(call: ClientOperation): boolean {
 /** Whether the call is a sequential put, whose key ends with the call's revision, and that revision is not known. */
 function hasUnknownKey(call: ClientOperation, { replayed }: BlackBoxOptions): boolean {
   if (call.type === 'read' || replayed?.has(call.callId) === true) return false;
-  if (call.outcome.type === 'ok' && call.outcome.output.revision !== UNSTATED) return false;
+  if (call.outcome.type === 'ok' && call.outcome.output.revision !== NOT_RECORDED) return false;
   return flattenTxn(call.operation).some((part) => part.type === 'put' && part.sequential !== undefined);
 }
 
@@ -122,7 +122,7 @@ function checkPartition(
   const calls = operations.map((operation) => storeCall(operation, replayed?.get(operation.callId)));
   const hints = hint === undefined ? null : Float64Array.from(operations, hint);
   const options = hints === null ? {} : { hint: (call: number): number => hints[call] ?? Infinity };
-  const result = search(model, calls, budget, options);
+  const result = searchLinearization(model, calls, budget, options);
   if (result.type === 'legal') return result;
   if (result.type === 'unknown') return { type: 'unknown', keys, operationCount: operations.length };
   return {

@@ -2,7 +2,7 @@ export { MalformedHistory } from './history/validate.ts';
 export { checkBlackBox } from './black-box.ts';
 export type { BlackBoxOptions, Refutation, BlackBoxVerdict } from './black-box.ts';
 export { describeOperation } from './history/describe.ts';
-export { UNSTATED } from './history/history.ts';
+export { NOT_RECORDED } from './history/history.ts';
 export type {
   RecordedReadResponse,
   ClientOperation,
@@ -18,7 +18,7 @@ export type { Model, TimedCall } from './models/model.ts';
 export { counterModel } from './models/counter.ts';
 export { registerModel } from './models/register.ts';
 export { NotModeled } from './history/not-modeled.ts';
-export { search } from './search.ts';
+export { searchLinearization } from './search.ts';
 export type { SearchBudget, SearchOptions, SearchResult } from './search.ts';
 export { checkLinearizability } from './check-linearizability.ts';
 export type { LinearizabilityResult } from './check-linearizability.ts';

@@ -22,19 +22,19 @@ interface LeaseUsage {
   grants: number;
 }
 
-export function leaseEnds(history: History): RecordedWriteOperation[] {
+export function syntheticLeaseRevokes(history: History): RecordedWriteOperation[] {
   const lives = [...collectLeaseUsage(history)];
   const ends = lives.flatMap(([lease, { sinceMs, grants }]) =>
     Array.from({ length: Math.max(1, grants) }, () => ({ lease, sinceMs })),
   );
-  return ends.map(({ lease, sinceMs }, at) => leaseEnd(lease, sinceMs, at));
+  return ends.map(({ lease, sinceMs }, at) => syntheticLeaseRevoke(lease, sinceMs, at));
 }
 
 /**
  * Returns a made-up `leaseRevoke` operation with an unknown outcome, which stands for the expiry of a lease. Pass a
  * different `number` for each expiry. It determines the call id, which is negative so that it differs from real ids.
  */
-export function leaseEnd(lease: bigint, sinceMs: number, number: number): RecordedWriteOperation {
+export function syntheticLeaseRevoke(lease: bigint, sinceMs: number, number: number): RecordedWriteOperation {
   return {
     client: 'time',
     callId: -1 - number,

@@ -5,9 +5,9 @@
  * the same lease are also in one group, because the lease's expiry deletes them together.
  */
 import type { Bytes, Operation, Query } from '../../kv/contract/operation-and-query-types.ts';
-import { rangeOf, touchedKeysOf } from '../../ops/touched-keys.ts';
+import { touchedRangeOf, touchedKeysOf } from '../../ops/touched-keys.ts';
 import { SESSION_MODELS } from '../model/sessions.ts';
-import { bytesToText, NO_LEASE, prefixSpan, spanOf } from '../model/state.ts';
+import { bytesToText, NO_LEASE, prefixSpan, toKeySpan } from '../model/state.ts';
 import type { KeySpan } from '../model/state.ts';
 import type { ClientOperation, History } from './history/history.ts';
 import { throwNotModeled } from './history/not-modeled.ts';
@@ -72,7 +72,7 @@ function spansOf(request: Operation | Query): readonly KeySpan[] {
   if (request.type === 'leaseExpire' || request.type in QUEUE_MODELS || request.type in SESSION_MODELS)
     return throwNotModeled(request.type);
   return touchedKeysOf(request).map((touch) =>
-    touch.isPrefix === true ? spanOfPrefix(touch.key) : spanOf(rangeOf(touch)),
+    touch.isPrefix === true ? spanOfPrefix(touch.key) : toKeySpan(touchedRangeOf(touch)),
   );
 }
 

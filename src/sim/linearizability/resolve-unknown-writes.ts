@@ -8,7 +8,7 @@
  */
 import type { OperationResponse } from '../../kv/contract/operation-and-query-types.ts';
 import type { ClientOperation, History, RecordedWriteOperation } from './history/history.ts';
-import { leaseEnd, collectLeaseUsage } from './lease-ends.ts';
+import { syntheticLeaseRevoke, collectLeaseUsage } from './lease-ends.ts';
 import { lowerBoundOf } from './replay/lower-bound.ts';
 import type { LeaseTermination } from './replay/replay-log.ts';
 import type { ReplayedRequest } from './replay/replayed-request.ts';
@@ -68,7 +68,7 @@ function resolveLeaseEnds(
     // keys in the history, so the history mentions the lease.
     if (life === undefined)
       throw new Error(`keys are attached to lease ${lease}, but no write attached them`);
-    const end = leaseEnd(lease, life.sinceMs, number);
+    const end = syntheticLeaseRevoke(lease, life.sinceMs, number);
     const returnMs = returns.earliestAfter(position);
     if (returnMs === Infinity) return { end, position };
     const output = { type: 'leaseRevoke', revision, deleted } as const;

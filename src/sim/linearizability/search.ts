@@ -52,7 +52,7 @@ export interface SearchOptions {
 const NONE = -1;
 const MAX_LAST_PLACED = 12;
 
-export function search<Input, Output, State>(
+export function searchLinearization<Input, Output, State>(
   model: Model<Input, Output, State>,
   calls: readonly TimedCall<Input, Output>[],
   budget: SearchBudget,

@@ -11,7 +11,7 @@ import type {
 } from '../../kv/contract/operation-and-query-types.ts';
 import { compareRevision } from './reads.ts';
 import type { StepContext, OperationModels } from './operation-model.ts';
-import { bytesToText, spanContainsKey, nextRevision, prefixSpan, spanOf, textToBytes } from './state.ts';
+import { bytesToText, spanContainsKey, nextRevision, prefixSpan, toKeySpan, textToBytes } from './state.ts';
 import type { KeySpan, ModelState } from './state.ts';
 
 export const FENCE_MODELS: OperationModels<FenceOperation['type']> = {
@@ -36,7 +36,7 @@ export const FENCE_MODELS: OperationModels<FenceOperation['type']> = {
 };
 
 /** Returns the keys that a write may change. */
-export function targetOf(write: WriteOperation): KeyRange {
+export function writeTargetOf(write: WriteOperation): KeyRange {
   return write.type === 'delete' ? write.target : { start: write.key, end: null };
 }
 
@@ -69,7 +69,7 @@ export function checkFence(
     }
   }
   if (state.fences.size === 0) return null;
-  const missing = waitQueuesGuarding(state.fences, spanOf(targetOf(write))).find(
+  const missing = waitQueuesGuarding(state.fences, toKeySpan(writeTargetOf(write))).find(
     (waitQueue) => waitQueue !== own?.waitQueue,
   );
   return missing === undefined

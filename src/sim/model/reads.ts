@@ -33,11 +33,11 @@ export function read(
 ): GetResult | ScanResult {
   if (query.type === 'get')
     return { type: 'get', records: query.keys.map((key) => findRecord(records, key)) };
-  return pageOf(recordsInRange(records, query.range), query, size);
+  return firstScanPage(recordsInRange(records, query.range), query, size);
 }
 
 /** Returns the first page of a scan that finds the sorted records `found`. */
-export function pageOf(found: readonly KvRecord[], query: ScanQuery, size: PageSize): ScanResult {
+export function firstScanPage(found: readonly KvRecord[], query: ScanQuery, size: PageSize): ScanResult {
   if (query.countOnly) return { type: 'scan', records: [], count: found.length, more: false };
   const maxRecords = query.limit === 0 ? size.maxRecords : Math.min(query.limit, size.maxRecords);
   const records: KvRecord[] = [];

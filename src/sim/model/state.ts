@@ -98,7 +98,7 @@ export interface KeySpan {
   readonly end: string | null;
 }
 
-export function spanOf({ start, end }: KeyRange): KeySpan {
+export function toKeySpan({ start, end }: KeyRange): KeySpan {
   const first = bytesToText(start);
   if (end === null) return { start: first, end: `${first}\0` };
   return { start: first, end: end.length === 0 ? null : bytesToText(end) };
@@ -121,7 +121,7 @@ export function findRecord(records: RecordMap, key: Bytes): KvRecord | null {
 
 /** Returns the records of the range, in the order of their keys. */
 export function recordsInRange(records: RecordMap, range: KeyRange): KvRecord[] {
-  const { start, end } = spanOf(range);
+  const { start, end } = toKeySpan(range);
   return records.values(start, end);
 }
 

@@ -12,10 +12,10 @@ import type {
   TxnStep,
   WriteOperation,
 } from '../../kv/contract/operation-and-query-types.ts';
-import { targetOf, withSequentialKey } from './fences.ts';
+import { writeTargetOf, withSequentialKey } from './fences.ts';
 import { evaluateCompare, read, readHistorical } from './reads.ts';
 import type { StepContext, StepOutcome } from './operation-model.ts';
-import { spanContainsKey, spanOf } from './state.ts';
+import { spanContainsKey, toKeySpan } from './state.ts';
 import type { ModelState } from './state.ts';
 
 type ApplyWrite = (
@@ -78,7 +78,7 @@ function runStep(
   }
   if (step.type === 'queuePush') return runPush(run, state, step);
   const write = withSequentialKey(state, step);
-  const span = spanOf(targetOf(write));
+  const span = toKeySpan(writeTargetOf(write));
   if (write.type === 'delete') {
     if ([...run.written].some((key) => spanContainsKey(span, key))) return { code: 'DUPLICATE_KEY' };
   } else {

@@ -1,5 +1,5 @@
 import type { ClientPrincipal } from '../../kv/contract/principal.ts';
-import type { Authentication, Caller } from '../../server/runtime/host/listening.ts';
+import type { AuthenticationService, Caller } from '../../server/runtime/host/listening.ts';
 import type { HostName } from './network-conditions.ts';
 
 /** A node or client process on a simulated host. Sockets and timers deliver their events to it through `run`. */
@@ -17,7 +17,7 @@ export interface HostProcess {
    */
   readonly principal?: () => ClientPrincipal;
   /** Logs in at the node that accepts a connection, in place of `principal`. Returns null if the node rejects. */
-  readonly admit?: ((authentication: Authentication) => Caller | null) | undefined;
+  readonly admit?: ((authentication: AuthenticationService) => Caller | null) | undefined;
   /** Runs the task at once. A paused process queues its tasks and runs them in order later; a dead one drops them. */
   run(task: () => void): void;
 }

@@ -23,7 +23,7 @@ import type { SimulatedSocket } from '../network/simulated-socket.ts';
 import type { SimulatedProcess } from './simulated-process.ts';
 import { observedLog, readRecoveredEntries } from './observed-log.ts';
 import type {
-  Authentication,
+  AuthenticationService,
   BoundListeners,
   Caller,
   NodeHandlers,
@@ -60,7 +60,7 @@ export interface HostEnvironment extends Omit<NodeTuning, 'freeBytes'> {
   incarnation(this: void): string;
   onOpened(this: void, member: MemberId): void;
   /** Called when the node has opened its ports. */
-  onListening(this: void, handlers: NodeHandlers, authentication: Authentication): void;
+  onListening(this: void, handlers: NodeHandlers, authentication: AuthenticationService): void;
   readonly tap: LoopObserver;
 }
 
@@ -110,7 +110,10 @@ function bindPorts(
   self: SimulatedProcess,
   network: Network,
   settings: NodeSettings,
-  { handlers, authentication }: { readonly handlers: NodeHandlers; readonly authentication: Authentication },
+  {
+    handlers,
+    authentication,
+  }: { readonly handlers: NodeHandlers; readonly authentication: AuthenticationService },
 ): BoundListeners {
   const bind = (
     address: NodeSettings['clientListen'],
@@ -136,7 +139,7 @@ function bindPorts(
   };
 }
 
-function callerOf(client: SimulatedSocket | null, authentication: Authentication): Caller | null {
+function callerOf(client: SimulatedSocket | null, authentication: AuthenticationService): Caller | null {
   const { host: address = '', principal, admit } = client?.owner ?? {};
   if (admit !== undefined) return admit(authentication);
   return { principal: principal?.() ?? addressPrincipal(address), credential: '', address };

@@ -22,7 +22,7 @@ import type { Network } from '../network/network.ts';
 import { SimulatedProcess } from './simulated-process.ts';
 import { incarnationAt, createLoopObserver, simulatedHost } from './simulated-host.ts';
 import type { NodeTuning } from './simulated-host.ts';
-import type { Authentication, NodeHandlers } from '../../server/runtime/host/listening.ts';
+import type { AuthenticationService, NodeHandlers } from '../../server/runtime/host/listening.ts';
 import { LoopContract } from '../invariants/service/loop-contract.ts';
 
 const MEMBER_CHANGE_TIMEOUT_MS = 1_000;
@@ -56,7 +56,7 @@ interface NodeProcess {
 interface ListeningProcess {
   readonly self: SimulatedProcess;
   readonly handlers: NodeHandlers;
-  readonly authentication: Authentication;
+  readonly authentication: AuthenticationService;
 }
 
 export class SimulatedNode {

@@ -8,7 +8,7 @@ import { archiveFileName } from '../../server/restore/archive/archive-directory.
 import { LogArchiver } from '../../server/restore/archive/log-archiver.ts';
 import { encodeLogPage, type LogPage } from '../../server/restore/archive/log-page.ts';
 import { deleteOldFiles } from '../../server/restore/archive/retention.ts';
-import { BARRIER } from '../../server/admin/node-admin.ts';
+import { READ_BARRIER } from '../../server/admin/node-admin.ts';
 import { readLogPage } from '../../server/protocols/http/serve-log.ts';
 import type { NodeRuntime } from '../../server/node/node-runtime.ts';
 import type { SnapshotManifest } from '../../storage/index.ts';
@@ -165,7 +165,7 @@ async function serveSnapshot(node: SimulatedNode, arrival: IncomingRequest): Pro
 
 async function catchUp({ node, principal, address, timeoutMs }: IncomingRequest): Promise<number> {
   const client = node.httpClient({ principal, credential: '', address }, new EventEmitter());
-  return (await client.read({ ...BARRIER, timeoutMs })).revision;
+  return (await client.read({ ...READ_BARRIER, timeoutMs })).revision;
 }
 
 function runtimeOf({ running, id }: SimulatedNode): NodeRuntime {

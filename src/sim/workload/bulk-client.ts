@@ -37,7 +37,7 @@ const NO_LEASE = 0n;
 /** The deadline of the final read. It allows for the 5 s that the SDK may need to notice a dead connection. */
 const SERVED_WITHIN_MS = 8_000;
 
-export const SERVED = 'every client is served after healing';
+export const CLIENTS_SERVED_INVARIANT = 'every client is served after healing';
 
 export interface BulkClientContext {
   readonly driver: EngineDriver;
@@ -105,7 +105,7 @@ export class BulkClient {
     const request = { type: 'read', query: getQuery('b'), level: 'linearizable', minRevision: 0 } as const;
     if ((await recorder.send(request, SERVED_WITHIN_MS)) !== null || !this.#world.mayReachMember()) return;
     const detail = `${this.#name} received no response for ${SERVED_WITHIN_MS} ms`;
-    throw new InvariantViolation(SERVED, null, this.#runtime.now(), detail);
+    throw new InvariantViolation(CLIENTS_SERVED_INVARIANT, null, this.#runtime.now(), detail);
   }
 
   async #generateRequest(): Promise<WorkloadRequest> {

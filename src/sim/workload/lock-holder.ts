@@ -26,7 +26,14 @@ import { toSequentialKey } from '../../wire/keys/wait-queue-keys.ts';
 import { encodeOperation } from '../../wire/operations/operation-codec.ts';
 import type { RandomStream } from '../kernel/random.ts';
 import type { LockChecker } from '../invariants/service/locks.ts';
-import { COUNT, SET_FENCE, LAST, WAIT_QUEUE, SUM, WAIT_QUEUE_RANGE } from './requests/lock-keys.ts';
+import {
+  COUNT_KEY,
+  SET_FENCE,
+  LAST_KEY,
+  WAIT_QUEUE,
+  SUM_KEY,
+  WAIT_QUEUE_RANGE,
+} from './requests/lock-keys.ts';
 import { bytes, getQuery } from './requests/keys.ts';
 import {
   CALL_TIMEOUT_MS,
@@ -210,10 +217,10 @@ export class LockHolder {
   #buildUpdate(count: number, token: Revision): Operation {
     this.#updates += 1;
     const fence: Fence = { waitQueue: WAIT_QUEUE, token };
-    const counted = { ...put(COUNT, `${count + 1}`), fence };
+    const counted = { ...put(COUNT_KEY, `${count + 1}`), fence };
     if (this.#draws.chance(50)) return counted;
-    const last = { ...put(LAST, `${this.#name}.${this.#updates}`), fence };
-    const sum = { type: 'increment', key: SUM, by: 1n, fence } as const;
+    const last = { ...put(LAST_KEY, `${this.#name}.${this.#updates}`), fence };
+    const sum = { type: 'increment', key: SUM_KEY, by: 1n, fence } as const;
     const inner = { type: 'txn', when: [], do: [last, sum], otherwise: [] } as const;
     return { type: 'txn', when: [], do: [counted, inner], otherwise: [] };
   }

@@ -9,7 +9,7 @@ import type { Fence, Operation, WriteOperation } from '../../kv/contract/operati
 import { waitQueuePrefix } from '../../wire/keys/wait-queue-keys.ts';
 import type { RandomStream } from '../kernel/random.ts';
 import type { LockChecker } from '../invariants/service/locks.ts';
-import { COUNT, FENCED_RANGE, WAIT_QUEUE, SUM } from './requests/lock-keys.ts';
+import { COUNT_KEY, FENCED_RANGE, WAIT_QUEUE, SUM_KEY } from './requests/lock-keys.ts';
 import { bytes, getQuery, singleKey } from './requests/keys.ts';
 import { CALL_TIMEOUT_MS, ClientRuntime } from './recording/client-runtime.ts';
 import { CallRecorder } from './recording/call-recorder.ts';
@@ -100,9 +100,9 @@ export class UnfencedWriter {
     const plain = { conditions: [], returnPrevious: false, ...fence } as const;
     switch (this.#draws.below(5)) {
       case 0:
-        return { type: 'put', key: COUNT, value: bytes('0'), ...plain };
+        return { type: 'put', key: COUNT_KEY, value: bytes('0'), ...plain };
       case 1:
-        return { type: 'increment', key: SUM, by: 1n, ...fence };
+        return { type: 'increment', key: SUM_KEY, by: 1n, ...fence };
       case 2:
         return { type: 'delete', target: singleKey('g/count'), ...plain };
       case 3:

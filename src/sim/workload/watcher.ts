@@ -17,7 +17,7 @@ import type { RandomStream } from '../kernel/random.ts';
 import { InvariantViolation } from '../invariants/model/invariant.ts';
 import { type WatchNotification, type WatchHistory, formatEvents } from '../invariants/service/watches.ts';
 import type { SimulatedSocket } from '../network/simulated-socket.ts';
-import { randomRange, randomSetKey, singleKey, SET } from './requests/keys.ts';
+import { randomRange, randomSetKey, singleKey, SET_KEY_RANGE } from './requests/keys.ts';
 import type { HistorySink } from './recording/call-recorder.ts';
 import { ClientHost } from './recording/simulated-client.ts';
 import type { ClientContext } from './recording/simulated-client.ts';
@@ -70,7 +70,7 @@ export class WatchClient implements WatchHistory {
   constructor({ host, endpoints, world, draws, recording }: WatchClientParts) {
     this.watcher = host;
     const narrow = draws.pick([() => singleKey(randomSetKey(draws)), () => randomRange(draws)]);
-    this.range = draws.chance(NARROW_PERCENT) ? narrow() : draws.pick([EVERYTHING, SET]);
+    this.range = draws.chance(NARROW_PERCENT) ? narrow() : draws.pick([EVERYTHING, SET_KEY_RANGE]);
     this.filter = draws.pick(['all', 'all', 'puts', 'deletes'] as const);
     this.previous = draws.chance(50);
     this.#creditBytes = draws.pick(CREDITS);

@@ -17,7 +17,7 @@ const runsSchema = v.object({
 
 type Runs = v.InferOutput<typeof runsSchema>;
 
-export interface Run {
+export interface NodeRun {
   /** The oldest first. They include the start of this run, unless it is the first one. */
   readonly restarts: Readonly<Runs['restarts']>;
   /** Records that the node has stopped in order. */
@@ -25,7 +25,7 @@ export interface Run {
 }
 
 /** Records a start. The caller must hold the lock of the data directory until it has ended the run. */
-export async function recordNodeStart(dir: string, atMs: number): Promise<Run> {
+export async function recordNodeStart(dir: string, atMs: number): Promise<NodeRun> {
   const file = path.resolve(dir, RUNS_FILE);
   const before = await readFile(file, 'utf8')
     .then((text) => v.parse(runsSchema, JSON.parse(text)))

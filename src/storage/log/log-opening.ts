@@ -26,7 +26,7 @@ import {
   WATERMARK_VERSION,
   type WatermarkSlots,
 } from './watermark-slots.ts';
-import { DurableWatermark, type Schedule } from './watermark.ts';
+import { DurableWatermark, type ScheduleTimer } from './watermark.ts';
 
 export interface OpenLogOptions {
   readonly engine: KeyValueEngine;
@@ -38,7 +38,7 @@ export interface OpenLogOptions {
    */
   readonly incarnation: string;
   readonly genesisMembership: Membership;
-  readonly schedule: Schedule;
+  readonly schedule: ScheduleTimer;
   /** Called with a warning about each corrupt file that does not prevent the log from opening. */
   readonly warn: (message: string) => void;
   /** @default MAX_BLOCK_BYTES */

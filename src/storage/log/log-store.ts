@@ -23,7 +23,7 @@ import { LogReader } from './log-reader.ts';
 import { keysFrom } from './log-records.ts';
 import { corruptError, ioError } from '../contract/errors.ts';
 import { encodeState, type StateRecord } from './state-record.ts';
-import type { DurableWatermark, Schedule } from './watermark.ts';
+import type { DurableWatermark, ScheduleTimer } from './watermark.ts';
 import { sumBy } from '../../base/sum.ts';
 
 /**
@@ -57,7 +57,7 @@ export interface DurableLogOptions {
   readonly state: StateRecord;
   readonly maxBlockBytes: number;
   readonly maxCacheBytes: number;
-  readonly schedule: Schedule;
+  readonly schedule: ScheduleTimer;
   /**
    * Creates the writer of the watermark file, which records how far the log is durable. The writer must call
    * `onFailure` if a write fails; the log then stops accepting writes.
@@ -82,7 +82,7 @@ export class DurableLog implements LogStore {
   readonly #compaction: LogCompaction;
   readonly #watermark: DurableWatermark;
   readonly #maxBlockBytes: number;
-  readonly #schedule: Schedule;
+  readonly #schedule: ScheduleTimer;
   /** The term, vote and log bounds of the newest durable batch. All entries up to its `end` are durable too. */
   #state: StateRecord;
   /** Incremented before and after each batch that deletes blocks, so it is odd while such a batch is in flight. */

@@ -1,7 +1,7 @@
 /**
  * Updates the watermark file, which records how many batches of the log are durable. At startup the file reveals
  * batches that LevelDB has lost. The file lags a little behind the log, and is never ahead of it. It is updated after
- * every second large batch, before the next batch begins, and also after a short idle time (`WATERMARK_IDLE_MS`).
+ * every second large batch, before the next batch begins, and also after a short idle time (`WATERMARK_IDLE_DELAY_MS`).
  *
  *   batch       ── N ──┐ ── N+1 ──┐        ── N+2 ──┐ ── N+3 ──┐          ── N+4 ──┐  idle
  *   watermark                     └─ N+1 ─┐                    └─ N+3 ─┐            ······─ N+4 ─
@@ -21,7 +21,7 @@ import { encodeSlot, slotOffset, WATERMARK_FILE, type Watermark } from './waterm
  * Once the log has been idle for this many milliseconds, the watermark file is updated with the latest count of durable
  * batches.
  */
-export const WATERMARK_IDLE_MS = 10;
+export const WATERMARK_IDLE_DELAY_MS = 10;
 
 /**
  * The maximum lag of the watermark file (the count of durable batches) behind the log, in points. Each batch that is
@@ -42,11 +42,11 @@ export interface DurableBatch {
 }
 
 /** Calls `fn` once, after about `delayMs`, unless the returned function is called first. The caller provides the clock. */
-export type Schedule = (delayMs: number, fn: () => void) => () => void;
+export type ScheduleTimer = (delayMs: number, fn: () => void) => () => void;
 
 export interface WatermarkOptions {
   readonly files: FileEngine;
-  readonly schedule: Schedule;
+  readonly schedule: ScheduleTimer;
   /** The write count and log end that the watermark file currently stores. */
   readonly written: Watermark;
   /**
@@ -58,7 +58,7 @@ export interface WatermarkOptions {
 
 export class DurableWatermark {
   readonly #files: FileEngine;
-  readonly #schedule: Schedule;
+  readonly #schedule: ScheduleTimer;
   readonly #onFailure: (error: Error) => void;
   /** The write count and log end that were last synced to the watermark file. */
   #written: Watermark;
@@ -134,7 +134,7 @@ export class DurableWatermark {
   #scheduleIdleSync(): void {
     if (this.#stopped || this.#cancelIdleSync !== null) return;
     const { writes } = this.#durable;
-    this.#cancelIdleSync = this.#schedule(WATERMARK_IDLE_MS, () => {
+    this.#cancelIdleSync = this.#schedule(WATERMARK_IDLE_DELAY_MS, () => {
       this.#cancelIdleSync = null;
       if (this.#durable.writes === writes) this.#syncIfBehind();
       else this.#scheduleIdleSync();

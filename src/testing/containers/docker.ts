@@ -5,7 +5,7 @@ import { messageOf } from '../../wire/thrown.ts';
 import { settleAll } from '../cluster/settle-all.ts';
 
 /** The label of every container, network and volume. Its value is the scope of the cluster. */
-export const LABEL = 'dev.quorate.test';
+export const SCOPE_LABEL = 'dev.quorate.test';
 
 export type Docker = Testcontainers.ContainerRuntimeClient['container']['dockerode'];
 
@@ -36,7 +36,7 @@ export function unavailableError(problem: string, advice: string, cause?: unknow
 
 /** Removes the containers first, and then their network and volumes. Returns how many things there were. */
 export async function removeScope(docker: Docker, scope: string): Promise<number> {
-  const filters = { label: [`${LABEL}=${scope}`] };
+  const filters = { label: [`${SCOPE_LABEL}=${scope}`] };
   const containers = await docker.listContainers({ all: true, filters });
   await settleAll(containers.map(({ Id }) => docker.getContainer(Id).remove({ force: true, v: true })));
   const networks = await docker.listNetworks({ filters });

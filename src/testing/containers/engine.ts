@@ -8,7 +8,7 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { GenericContainer } from 'testcontainers';
 import { CODE_DIRECTORY } from '../../server/runtime/host/package-files.ts';
-import { connectToDocker, type Docker, type DockerConnection, LABEL, removeScope } from './docker.ts';
+import { connectToDocker, type Docker, type DockerConnection, SCOPE_LABEL, removeScope } from './docker.ts';
 
 export type EngineContainer = ReturnType<Docker['getContainer']>;
 export type Mount = Parameters<GenericContainer['withBindMounts']>[0][number];
@@ -63,7 +63,7 @@ export class Engine {
     await this.docker.createNetwork({
       Name: this.scope,
       Driver: 'bridge',
-      Labels: { [LABEL]: this.scope },
+      Labels: { [SCOPE_LABEL]: this.scope },
       Options: {
         // The nodes have no TLS, so their ports are open only on the address that this process uses.
         'com.docker.network.bridge.host_binding_ipv4': this.host,
@@ -74,7 +74,11 @@ export class Engine {
   }
 
   async createVolume(name: string, options: Readonly<Record<string, string>>): Promise<void> {
-    await this.docker.createVolume({ Name: name, Labels: { [LABEL]: this.scope }, DriverOpts: options });
+    await this.docker.createVolume({
+      Name: name,
+      Labels: { [SCOPE_LABEL]: this.scope },
+      DriverOpts: options,
+    });
   }
 
   /** Returns a container whose start waits for nothing, even if its process exits immediately. */
@@ -83,7 +87,7 @@ export class Engine {
     return (
       new Container(image)
         .withAutoCleanup(false)
-        .withLabels({ [LABEL]: this.scope })
+        .withLabels({ [SCOPE_LABEL]: this.scope })
         .withWaitStrategy(Wait.forAll([]))
         // The image's own health check would start a process in every container every few seconds.
         .withHealthCheck({ test: ['CMD', 'node', '--version'], interval: DAY_MS })

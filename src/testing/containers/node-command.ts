@@ -6,8 +6,8 @@ export const CONTROL_PORT = 7402;
 /** The user of cluster/Dockerfile. */
 export const NODE_UID = 10_001;
 /** The mount point of a host's volume. */
-export const DISK = '/data';
-export const DATA_DIRECTORY = `${DISK}/node`;
+export const VOLUME_MOUNT_PATH = '/data';
+export const DATA_DIRECTORY = `${VOLUME_MOUNT_PATH}/node`;
 export const SETTINGS_FILE = '/settings.json';
 
 export interface NodePlan {

@@ -9,7 +9,7 @@ import { sleep } from '../../base/wait.ts';
 import { messageOf } from '../../wire/thrown.ts';
 import type { NodeState } from '../cluster/backend.ts';
 import type { Engine, EngineContainer, Mount } from './engine.ts';
-import { DISK, NODE_UID } from './node-command.ts';
+import { VOLUME_MOUNT_PATH, NODE_UID } from './node-command.ts';
 import type { Pod } from './pod.ts';
 
 export interface NodeContainerOptions {
@@ -161,7 +161,7 @@ export class NodeContainer {
       .withNetworkMode(`container:${pod.containerId}`)
       .withUser(`${NODE_UID}:${NODE_UID}`)
       .withEnvironment({ ...env })
-      .withBindMounts([{ source: pod.name, target: DISK, mode: 'rw' }, ...mounts])
+      .withBindMounts([{ source: pod.name, target: VOLUME_MOUNT_PATH, mode: 'rw' }, ...mounts])
       .withCopyContentToContainer([...files])
       .withCommand([...command])
       .withStartupTimeout(START_TIMEOUT_MS)

@@ -15,35 +15,35 @@
 import { CLIENT_PORT } from './node-command.ts';
 import type { Pod } from './pod.ts';
 
-export type Condition =
+export type LinkCondition =
   | { readonly kind: 'pass' }
   | { readonly kind: 'drop' }
   | { readonly kind: 'lose'; readonly percent: number }
   | { readonly kind: 'throttle'; readonly bytesPerSecond: number };
 
-export const PASS: Condition = { kind: 'pass' };
-export const DROP: Condition = { kind: 'drop' };
+export const PASS: LinkCondition = { kind: 'pass' };
+export const DROP: LinkCondition = { kind: 'drop' };
 
 /** What is dropped between a node and its clients. */
 export type ClientPacketLoss = 'nothing' | 'responses' | 'everything';
 
-export interface Counted {
+export interface TrafficCounters {
   readonly passedBytes: number;
   readonly stoppedBytes: number;
   readonly slowedBytes: number;
 }
 
-export const ZERO_COUNTERS: Counted = { passedBytes: 0, stoppedBytes: 0, slowedBytes: 0 };
+export const ZERO_COUNTERS: TrafficCounters = { passedBytes: 0, stoppedBytes: 0, slowedBytes: 0 };
 
 interface HeardFrom {
   readonly peer: string;
   readonly mac: string;
-  readonly condition: Condition;
+  readonly condition: LinkCondition;
 }
 
 const TABLE = 'inet quorate';
 /** The name under which responses to clients are counted. */
-export const RESPONSES = 'responses';
+export const RESPONSES_COUNTER_NAME = 'responses';
 /**
  * The burst that a throttled link allows, in addition to the one second that the kernel always allows: a few full
  * frames.
@@ -68,7 +68,7 @@ export class PacketFilter {
   }
 
   /** Returns the counters by the name of the peer. */
-  async counted(): Promise<ReadonlyMap<string, Counted>> {
+  async counted(): Promise<ReadonlyMap<string, TrafficCounters>> {
     const text = await this.#pod.run('nft', ['--json', 'list', 'counters', 'table', ...TABLE.split(' ')]);
     const bytes = new Map(countersIn(text).map(({ name, bytes: counted }) => [name, counted]));
     const names = [...bytes.keys()].filter((name) => name.startsWith('passed_'));
@@ -90,7 +90,7 @@ export class PacketFilter {
 
 /** Returns the rules as nft reads them. */
 function tableOf(peers: readonly string[]): string {
-  const counters = [...peers, RESPONSES].flatMap((peer) => [
+  const counters = [...peers, RESPONSES_COUNTER_NAME].flatMap((peer) => [
     `add counter ${TABLE} passed_${peer}`,
     `add counter ${TABLE} stopped_${peer}`,
     `add counter ${TABLE} slowed_${peer}`,
@@ -115,7 +115,7 @@ function rulesOf(from: readonly HeardFrom[], clientLoss: ClientPacketLoss): stri
 /** Leaves the loopback interface open, through which the control port reaches the node. */
 function clientRules(loss: ClientPacketLoss): readonly string[] {
   const requests = `add rule ${TABLE} hears iif != lo tcp dport ${CLIENT_PORT} drop`;
-  const responses = `add rule ${TABLE} answers oif != lo tcp sport ${CLIENT_PORT} counter name stopped_${RESPONSES} drop`;
+  const responses = `add rule ${TABLE} answers oif != lo tcp sport ${CLIENT_PORT} counter name stopped_${RESPONSES_COUNTER_NAME} drop`;
   return { nothing: [], responses: [responses], everything: [requests, responses] }[loss];
 }
 

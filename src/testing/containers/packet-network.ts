@@ -1,8 +1,8 @@
 /** All packet filters of a cluster, with the condition and the counters of each link. */
 import { systemClock } from '../../base/system-clock.ts';
 import type { Reachability } from '../cluster/backend.ts';
-import { DROP, ZERO_COUNTERS, PacketFilter, PASS, RESPONSES } from './packet-filter.ts';
-import type { ClientPacketLoss, Condition, Counted } from './packet-filter.ts';
+import { DROP, ZERO_COUNTERS, PacketFilter, PASS, RESPONSES_COUNTER_NAME } from './packet-filter.ts';
+import type { ClientPacketLoss, LinkCondition, TrafficCounters } from './packet-filter.ts';
 import type { Pod } from './pod.ts';
 
 interface NodeName {
@@ -16,7 +16,7 @@ interface Link {
 }
 
 /** The counters of one direction of a link. `cuts` is the number of reset connections. */
-type LinkProof = Counted & { readonly from: string; readonly to: string; readonly cuts: number };
+type LinkProof = TrafficCounters & { readonly from: string; readonly to: string; readonly cuts: number };
 
 interface Host {
   readonly id: string;
@@ -24,7 +24,7 @@ interface Host {
   readonly mac: string;
   readonly filter: PacketFilter;
   /** The condition by peer. Without one, everything passes. */
-  readonly conditions: Map<string, Condition>;
+  readonly conditions: Map<string, LinkCondition>;
   /** Peers with half-open connections, which must be reset before packets pass again. */
   readonly halfOpen: Set<string>;
   /** The number of reset connections by peer. */
@@ -73,7 +73,7 @@ export class PacketNetwork {
     await this.#apply([host]);
   }
 
-  async set(link: Link, condition: Condition): Promise<void> {
+  async set(link: Link, condition: LinkCondition): Promise<void> {
     const [one, other] = this.#ends(link);
     one.conditions.set(other.id, condition);
     other.conditions.set(one.id, condition);
@@ -142,7 +142,12 @@ export class PacketNetwork {
         const bytes = counted.get(from.id) ?? ZERO_COUNTERS;
         proofs.push({ from: from.id, to: to.id, ...bytes, cuts: to.cuts.get(from.id) ?? 0 });
       }
-      proofs.push({ from: to.id, to: 'clients', ...(counted.get(RESPONSES) ?? ZERO_COUNTERS), cuts: 0 });
+      proofs.push({
+        from: to.id,
+        to: 'clients',
+        ...(counted.get(RESPONSES_COUNTER_NAME) ?? ZERO_COUNTERS),
+        cuts: 0,
+      });
     }
     return proofs;
   }

@@ -4,8 +4,8 @@
  */
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
 import type { Engine, Mount } from './engine.ts';
-import { CLIENT_PORT, CONTROL_PORT, DATA_DIRECTORY, DISK, NODE_UID } from './node-command.ts';
-import { type Run, startRunner } from './runner.ts';
+import { CLIENT_PORT, CONTROL_PORT, DATA_DIRECTORY, VOLUME_MOUNT_PATH, NODE_UID } from './node-command.ts';
+import { type CommandRunner, startRunner } from './runner.ts';
 
 export interface PodOptions {
   readonly mounts?: readonly Mount[];
@@ -30,7 +30,7 @@ export interface Pod {
    */
   readonly mac: string;
   /** Runs a command of the base image in the host, as its root. */
-  readonly run: Run;
+  readonly run: CommandRunner;
 }
 
 /** The first process of a host. It creates the data directory, and serves the control port. */
@@ -59,7 +59,7 @@ export async function startPod(
     .withExposedPorts(CLIENT_PORT, CONTROL_PORT)
     .withEntrypoint(['node', '--eval', HOST_PROGRAM])
     .withAddedCapabilities('NET_ADMIN')
-    .withBindMounts([{ source: name, target: DISK, mode: 'rw' }, ...mounts])
+    .withBindMounts([{ source: name, target: VOLUME_MOUNT_PATH, mode: 'rw' }, ...mounts])
     .withWaitStrategy(engine.library.Wait.forLogMessage(/^listening/u))
     .start();
   const container = engine.docker.getContainer(started.getId());

@@ -8,7 +8,7 @@ import { PassThrough } from 'node:stream';
 import type { EngineContainer } from './engine.ts';
 
 /** Returns the command's standard output. Rejects with its standard error if it fails. */
-export type Run = (program: string, args: readonly string[], input?: string) => Promise<string>;
+export type CommandRunner = (program: string, args: readonly string[], input?: string) => Promise<string>;
 
 /** Runs one command at a time. Each request and each response is a line of JSON. */
 const RUNNER = `
@@ -19,7 +19,7 @@ readline.createInterface({ input: process.stdin }).on('line', (line) => {
 });`;
 
 /** The process exits with the container. */
-export async function startRunner(container: EngineContainer): Promise<Run> {
+export async function startRunner(container: EngineContainer): Promise<CommandRunner> {
   const streams = { AttachStdin: true, AttachStdout: true, AttachStderr: true };
   const exec = await container.exec({ Cmd: ['node', '--eval', RUNNER], ...streams });
   const stream = await exec.start({ hijack: true, stdin: true });

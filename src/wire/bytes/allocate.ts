@@ -3,5 +3,5 @@
  * pool and is not zeroed, which makes encoding a 256-byte put three to five times as fast (Node 20). In browsers the
  * buffer is a plain `Uint8Array`.
  */
-export const allocate: (bytes: number) => Uint8Array =
+export const allocateUnsafe: (bytes: number) => Uint8Array =
   typeof Buffer === 'undefined' ? (bytes) => new Uint8Array(bytes) : (bytes) => Buffer.allocUnsafe(bytes);

@@ -1,5 +1,5 @@
 import type { Bytes } from '../../kv/contract/operation-and-query-types.ts';
-import { allocate } from './allocate.ts';
+import { allocateUnsafe } from './allocate.ts';
 import { LONG_KEY_MARKER } from './byte-reader.ts';
 import { QuorateError, invalidArgumentError } from '../errors.ts';
 import { setUint53, UINT53_BYTES } from './uint53.ts';
@@ -13,7 +13,7 @@ export class ByteWriter {
 
   /** `bytes` is the initial buffer size. Pass the final size if it is known, to avoid copying when the buffer grows. */
   constructor(bytes: number) {
-    this.#bytes = allocate(bytes);
+    this.#bytes = allocateUnsafe(bytes);
   }
 
   /** Returns everything that was written. */
@@ -90,7 +90,7 @@ export class ByteWriter {
     this.#at = at + count;
     if (this.#at > this.#bytes.length) {
       const written = this.#bytes;
-      this.#bytes = allocate(2 * this.#at);
+      this.#bytes = allocateUnsafe(2 * this.#at);
       this.#bytes.set(written);
     }
     return at;

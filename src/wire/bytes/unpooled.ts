@@ -15,7 +15,7 @@ export function withoutPool<T>(task: () => T): T {
 }
 
 /** Returns the bytes, or a copy if they are less than half of the memory that they keep and may be from the pool. */
-export function unpooled(bytes: Uint8Array): Uint8Array {
+export function copyIfPooled(bytes: Uint8Array): Uint8Array {
   const retainedBytes = Math.min(bytes.buffer.byteLength, Buffer.poolSize);
   return 2 * bytes.length < retainedBytes ? withoutPool(() => Buffer.from(bytes)) : bytes;
 }

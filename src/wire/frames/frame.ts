@@ -3,7 +3,7 @@
  * begins with its type. A received frame is checked against size limits, and each message against its schema (`Shape`).
  */
 import { Packr, RESET_BUFFER_MODE } from 'msgpackr/pack';
-import { allocate } from '../bytes/allocate.ts';
+import { allocateUnsafe } from '../bytes/allocate.ts';
 import { SchemaMismatchError } from './shape.ts';
 import type { Shape } from './shape.ts';
 import { InvalidFrameError, WireReader } from './wire-reader.ts';
@@ -31,7 +31,7 @@ export function packFrame<T>(messages: readonly T[], shape: Shape<T>): Uint8Arra
 }
 
 export function copyFrame(transient: Uint8Array): Uint8Array {
-  const frame = allocate(transient.length);
+  const frame = allocateUnsafe(transient.length);
   frame.set(transient);
   return frame;
 }
@@ -44,7 +44,7 @@ export function packTransientFrame<T>(messages: readonly T[], shape: Shape<T>): 
   );
   // Replace msgpackr's buffer if it has grown. Otherwise msgpackr would retain a buffer of up to four times the frame's
   // size.
-  if (packed.buffer.byteLength > PACK_BUFFER_BYTES) packr.useBuffer(allocate(PACK_BUFFER_BYTES));
+  if (packed.buffer.byteLength > PACK_BUFFER_BYTES) packr.useBuffer(allocateUnsafe(PACK_BUFFER_BYTES));
   return packed;
 }
 

@@ -11,7 +11,7 @@ export interface Shape<T> {
   toWire: (value: T) => WireValue;
   /** Reads and validates one value. Throws `SchemaMismatchError` if the value does not match this schema. */
   read: (from: WireReader) => T;
-  /** See `trailing`. */
+  /** See `optionalTrailing`. */
   readonly isTrailing?: true;
 }
 
@@ -108,7 +108,7 @@ export function nullable<T>(shape: Shape<T>): Shape<T | null> {
  * Returns the schema of an optional field at the end of a tuple. The tuple ends before the first such field that is
  * missing, so the field takes no bytes then.
  */
-export function trailing<T>(shape: Shape<T>): Shape<T> & Shape<T | undefined> {
+export function optionalTrailing<T>(shape: Shape<T>): Shape<T> & Shape<T | undefined> {
   return {
     toWire: (value: T | undefined) => (value === undefined ? null : shape.toWire(value)),
     read: shape.read,

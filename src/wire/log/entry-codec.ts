@@ -14,7 +14,7 @@
  */
 import type { Entry } from '../../raft/contract/entry.ts';
 import { decodeMembership, encodeMembership } from './membership-codec.ts';
-import { allocate } from '../bytes/allocate.ts';
+import { allocateUnsafe } from '../bytes/allocate.ts';
 import { getUint53, setUint53 } from '../bytes/uint53.ts';
 import { sumBy } from '../../base/sum.ts';
 
@@ -32,7 +32,7 @@ export function encodedEntriesBytes(entries: readonly Entry[]): number {
 }
 
 export function encodeEntries(entries: readonly Entry[]): Uint8Array {
-  const target = allocate(encodedEntriesBytes(entries));
+  const target = allocateUnsafe(encodedEntriesBytes(entries));
   encodeEntriesInto(target, 0, entries);
   return target;
 }

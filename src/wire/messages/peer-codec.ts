@@ -9,12 +9,12 @@ import type { ClusterTimeReading, LogOutline, LogPosition, TermRun } from '../..
 import { isPrincipal } from '../names/principals.ts';
 import type { EncodedRequest } from '../log/envelope.ts';
 import { decodeEntries, encodeEntries } from '../log/entry-codec.ts';
-import { allocate } from '../bytes/allocate.ts';
+import { allocateUnsafe } from '../bytes/allocate.ts';
 import { packFrame, packTransientFrame, readFrameHeader, tryDecode, unpackFrame } from '../frames/frame.ts';
 import type { VersionRange } from '../versions.ts';
 import type { FrameLimits, DecodeResult } from '../frames/frame.ts';
 import { ids, adminTask, adminResult, memberId, membership, zoneName } from './membership-shapes.ts';
-import { RESOURCES } from './peer-protocol.ts';
+import { STORAGE_RESOURCE_KINDS } from './peer-protocol.ts';
 import type {
   ForwardResult,
   Genesis,
@@ -368,7 +368,7 @@ const peerMessage: Shape<PeerMessage> = unionByTypeShape<PeerMessage>({
   snapshot: { tag: 20, fields: { manifest: nullable(snapshotManifest) } },
   partRequest: { tag: 21, fields: { id: snapshotId, part: count } },
   part: { tag: 22, fields: { id: snapshotId, part: count, bytes: nullable(bytes) } },
-  space: { tag: 23, fields: { of: enumShape(...RESOURCES), isLow: bool } },
+  space: { tag: 23, fields: { of: enumShape(...STORAGE_RESOURCE_KINDS), isLow: bool } },
   logRegression: { tag: 27, fields: {} },
   durableWrites: { tag: 28, fields: { writes: count } },
   rememberedWrites: { tag: 29, fields: { writes: count } },
@@ -440,7 +440,7 @@ export function encodeFragment(piece: Extract<PeerMessage, { type: 'piece' }>): 
   const { length } = piece.bytes;
   // MessagePack: a list of one list of three, which are the tag, "bin 16", and true or false.
   const header = [0x91, 0x93, PIECE_TAG, 0xc5, length >>> 8, length & 0xff];
-  const frame = allocate(header.length + length + 1);
+  const frame = allocateUnsafe(header.length + length + 1);
   frame.set(header);
   frame.set(piece.bytes, header.length);
   frame[frame.length - 1] = piece.isLast ? 0xc3 : 0xc2;

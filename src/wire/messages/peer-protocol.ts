@@ -21,7 +21,7 @@ import type { MemberChange, MemberRejection } from './member-change.ts';
 
 /** The resources that a growing store uses up. */
 export type StorageResourceKind = 'disk' | 'memory';
-export const RESOURCES: readonly StorageResourceKind[] = ['disk', 'memory'];
+export const STORAGE_RESOURCE_KINDS: readonly StorageResourceKind[] = ['disk', 'memory'];
 
 export type PeerMessage =
   | PeerHello

@@ -11,7 +11,7 @@ import type {
   FencedPrefixWithCreator,
   ReadTxn,
   OperationResponse,
-  Resolution,
+  WriteResolution,
   RevisionFilter,
   ScanQuery,
   ScanResult,
@@ -41,7 +41,7 @@ import {
   record,
   text,
   taggedUnionShape,
-  trailing,
+  optionalTrailing,
   unionByTypeShape,
 } from '../frames/shape.ts';
 import type { FieldShapes, Shape } from '../frames/shape.ts';
@@ -128,8 +128,8 @@ export const kvRecord: Shape<KvRecord> = record<KvRecord>({
   modRevision: count,
   version: count,
   lease: int64,
-  deadlineMs: trailing(count),
-  remainingMs: trailing(count),
+  deadlineMs: optionalTrailing(count),
+  remainingMs: optionalTrailing(count),
 });
 
 /**
@@ -324,7 +324,7 @@ const resolvedResponse: Shape<OperationResponse> = {
 
 const RESPONSE_FIELDS: { readonly [T in keyof ResponseFieldTypes]: Shape<ResponseFieldTypes[T]> } = {
   count,
-  optionalCount: trailing(count),
+  optionalCount: optionalTrailing(count),
   counts: list(count),
   int64,
   ids: list(int64),
@@ -333,7 +333,7 @@ const RESPONSE_FIELDS: { readonly [T in keyof ResponseFieldTypes]: Shape<Respons
   record: nullable(kvRecord),
   records: list(kvRecord),
   results: list(stepResult),
-  resolution: unionByTypeShape<Resolution>({
+  resolution: unionByTypeShape<WriteResolution>({
     applied: { tag: 1, fields: { response: resolvedResponse } },
     never: { tag: 2, fields: {} },
   }),

@@ -43,7 +43,7 @@ export function mayHaveReplicas({ placement, registrations = [] }: Membership): 
 }
 
 /** Returns the membership with these registrations, in the form that the codecs expect. */
-export function withRegistrations(membership: Membership, all: readonly Registration[]): Membership {
+export function withMemberRegistrations(membership: Membership, all: readonly Registration[]): Membership {
   const { registrations: _former, ...rest } = membership;
   if (all.length === 0) return rest;
   return { ...rest, registrations: all.toSorted((one, other) => (one.number < other.number ? -1 : 1)) };

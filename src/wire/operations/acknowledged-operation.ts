@@ -10,9 +10,9 @@
  * enough.
  */
 import type { Operation } from '../../kv/contract/operation-and-query-types.ts';
-import { allocate } from '../bytes/allocate.ts';
+import { allocateUnsafe } from '../bytes/allocate.ts';
 import { ByteReader } from '../bytes/byte-reader.ts';
-import type { Decoded, OperationLimits } from './decode-result.ts';
+import type { DecodeOutcome, OperationLimits } from './decode-result.ts';
 import { decodeFailure } from './decode-result.ts';
 import { invalidArgumentError } from '../errors.ts';
 import { ACKNOWLEDGED_FORMAT as FORMAT, ACKNOWLEDGEMENT_BYTES as HEADER_BYTES } from './header.ts';
@@ -30,7 +30,7 @@ export function prependSessionAck(ackDistance: number, operation: Uint8Array): U
       `acknowledged sequence offset must be from 1 to ${MAX_ACK_DISTANCE}, not ${ackDistance}`,
     );
   }
-  const bytes = allocate(HEADER_BYTES + operation.length);
+  const bytes = allocateUnsafe(HEADER_BYTES + operation.length);
   bytes[0] = FORMAT;
   bytes[1] = ackDistance >>> 8;
   bytes[2] = ackDistance;
@@ -53,7 +53,7 @@ export function decodeOperationWithAck(
   limits: OperationLimits,
   from = 0,
   end: number = bytes.length,
-): Decoded<OperationWithAck> {
+): DecodeOutcome<OperationWithAck> {
   if (bytes[from] !== FORMAT || from === end)
     return withAckDistance(null, readOperation(new ByteReader(bytes, from, end), limits));
   if (from + HEADER_BYTES > end) return decodeFailure('INVALID_ARGUMENT', 'an acknowledgement is truncated');
@@ -63,6 +63,9 @@ export function decodeOperationWithAck(
   return withAckDistance(ackDistance, readOperation(new ByteReader(bytes, from + HEADER_BYTES, end), limits));
 }
 
-function withAckDistance(ackDistance: number | null, decoded: Decoded<Operation>): Decoded<OperationWithAck> {
+function withAckDistance(
+  ackDistance: number | null,
+  decoded: DecodeOutcome<Operation>,
+): DecodeOutcome<OperationWithAck> {
   return decoded.ok ? { ok: true, value: { ackDistance, operation: decoded.value } } : decoded;
 }

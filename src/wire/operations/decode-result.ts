@@ -3,7 +3,7 @@ import type { Bytes } from '../../kv/contract/operation-and-query-types.ts';
 import type { OperationLimits } from '../../ops/spec.ts';
 import type { ErrorCode } from '../errors.ts';
 
-export type Decoded<T> = { readonly ok: true; readonly value: T } | DecodeFailure;
+export type DecodeOutcome<T> = { readonly ok: true; readonly value: T } | DecodeFailure;
 
 export interface DecodeFailure {
   readonly ok: false;

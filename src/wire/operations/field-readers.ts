@@ -8,7 +8,7 @@ import type { ByteReader } from '../bytes/byte-reader.ts';
 import {
   checkKeyLength,
   checkValueSize,
-  type Decoded,
+  type DecodeOutcome,
   type OperationLimits,
   decodeFailure,
   type DecodeFailure,
@@ -239,7 +239,7 @@ const NON_TXN_OPS: Readonly<
 > = OPS;
 
 /** Reads everything that follows the conditions. The caller must check that the input is complete. */
-export function readFields(type: NonTxnName, input: OperationInput): Decoded<Operation> {
+export function readFields(type: NonTxnName, input: OperationInput): DecodeOutcome<Operation> {
   const { request } = NON_TXN_OPS[type];
   const from = new OperationFieldReader(input);
   const operation: Record<string, unknown> = { type };

@@ -7,7 +7,7 @@ import type { OpSpec } from '../../ops/spec.ts';
 import { ByteReader } from '../bytes/byte-reader.ts';
 import { CONDITION_BYTES } from './condition-codec.ts';
 
-export const FORMAT = 1;
+export const OPERATION_FORMAT = 1;
 export const HEADER_BYTES = 4;
 export const FLAGS_OFFSET = 2;
 

@@ -18,10 +18,10 @@ import { ByteWriter } from '../bytes/byte-writer.ts';
 import { invalidArgumentError } from '../errors.ts';
 import { MAX_CONDITIONS, decodeConditions, writeCondition } from './condition-codec.ts';
 import { checkKeyLength, checkValueSize, decodeFailure } from './decode-result.ts';
-import type { Decoded, OperationLimits } from './decode-result.ts';
+import type { DecodeOutcome, OperationLimits } from './decode-result.ts';
 import { INVALID_FLAGS, readFields } from './field-readers.ts';
 import { writeFields } from './field-writers.ts';
-import { FLAGS_OFFSET, FORMAT, HEADER_BYTES, operationTypeFromTag } from './header.ts';
+import { FLAGS_OFFSET, OPERATION_FORMAT, HEADER_BYTES, operationTypeFromTag } from './header.ts';
 import { decodeTxn } from './txn-codec.ts';
 import { TxnDecodeBudget } from './txn-decode-budget.ts';
 import { isBytes } from '../bytes/is-bytes.ts';
@@ -71,14 +71,14 @@ function isPlainPut(put: PutOperation): put is PutOperation & { readonly value: 
 
 /** Writes the header, with no flag set. */
 function writeHeader(writer: ByteWriter, { type }: Operation, conditions: number): void {
-  writer.byte(FORMAT);
+  writer.byte(OPERATION_FORMAT);
   writer.byte(OPS[type].tag);
   writer.byte(0);
   writer.byte(conditions);
 }
 
 /** Decodes and validates an operation. Keys and values of the result are views of `bytes`. */
-export function decodeOperation(bytes: Uint8Array, limits: OperationLimits): Decoded<Operation> {
+export function decodeOperation(bytes: Uint8Array, limits: OperationLimits): DecodeOutcome<Operation> {
   return readOperation(new ByteReader(bytes), limits);
 }
 
@@ -90,9 +90,10 @@ export function readOperation(
   reader: ByteReader,
   limits: OperationLimits,
   outer?: TxnDecodeBudget,
-): Decoded<Operation> {
+): DecodeOutcome<Operation> {
   const format = reader.byte();
-  if (format !== FORMAT) return decodeFailure('INVALID_ARGUMENT', `unknown operation format ${format}`);
+  if (format !== OPERATION_FORMAT)
+    return decodeFailure('INVALID_ARGUMENT', `unknown operation format ${format}`);
   const tag = reader.byte();
   const type = operationTypeFromTag(tag);
   if (type === undefined) return decodeFailure('INVALID_ARGUMENT', `unknown operation kind ${tag}`);

@@ -11,7 +11,7 @@ import type {
   TxnOperation,
   TxnStep,
 } from '../../kv/contract/operation-and-query-types.ts';
-import { hasDynamicKeys, declaredKeyAccessesOf, rangeOf } from '../../ops/touched-keys.ts';
+import { hasDynamicKeys, declaredKeyAccessesOf, touchedRangeOf } from '../../ops/touched-keys.ts';
 import { isRead } from '../../ops/index.ts';
 import type { ErrorCode } from '../errors.ts';
 import { checkTxnDepth, checkTxnItems, maxTxnItems } from './txn-decode-budget.ts';
@@ -170,7 +170,7 @@ function writesOfStep(step: TxnStep, at: string): TxnWriteSet {
   const ranges: TextRange[] = [];
   for (const access of isRead(step) || hasDynamicKeys(step) ? [] : declaredKeyAccessesOf(step)) {
     if (access.does === 'write') keys.push(toLatin1(access.key) + (access.isPrefix ? UNKNOWN_SUFFIX : ''));
-    if (access.does === 'delete') ranges.push(toLatin1Range(rangeOf(access)));
+    if (access.does === 'delete') ranges.push(toLatin1Range(touchedRangeOf(access)));
   }
   return { keys, ranges, duplicateAt: null };
 }

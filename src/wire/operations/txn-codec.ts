@@ -30,7 +30,7 @@ import { isRead, isWrite } from '../../ops/index.ts';
 import type { ByteReader } from '../bytes/byte-reader.ts';
 import type { ByteWriter } from '../bytes/byte-writer.ts';
 import { checkKeyLength, checkValueSize, decodeFailure } from './decode-result.ts';
-import type { Decoded, OperationLimits } from './decode-result.ts';
+import type { DecodeOutcome, OperationLimits } from './decode-result.ts';
 import { REVISION_BOUNDS } from './revision-bounds.ts';
 import type { TxnDecodeBudget } from './txn-decode-budget.ts';
 
@@ -109,7 +109,7 @@ function writeGetOrScan(writer: ByteWriter, read: GetQuery | ScanQuery): void {
 }
 
 /** Decodes an operation in a transaction. */
-export type OperationDecoder = (bytes: Uint8Array) => Decoded<Operation>;
+export type OperationDecoder = (bytes: Uint8Array) => DecodeOutcome<Operation>;
 
 /** Decodes the body of a transaction. Stops at the first error, so a forged list length cannot cause a long loop. */
 export function decodeTxn(
@@ -117,7 +117,7 @@ export function decodeTxn(
   limits: OperationLimits,
   budget: TxnDecodeBudget,
   decode: OperationDecoder,
-): Decoded<TxnOperation> {
+): DecodeOutcome<TxnOperation> {
   const tooDeep = budget.enter();
   if (tooDeep !== null) return tooDeep;
   const source = { reader, limits, budget, decode };
@@ -140,8 +140,8 @@ interface TxnDecodeContext {
 
 function readList<T>(
   source: TxnDecodeContext,
-  read: (source: TxnDecodeContext) => Decoded<T>,
-): Decoded<readonly T[]> {
+  read: (source: TxnDecodeContext) => DecodeOutcome<T>,
+): DecodeOutcome<readonly T[]> {
   const items: T[] = [];
   const length = source.reader.uint16();
   const tooMany = source.budget.countItems(length);
@@ -154,7 +154,7 @@ function readList<T>(
   return decodeSuccess(items);
 }
 
-function readCompare(source: TxnDecodeContext): Decoded<Compare> {
+function readCompare(source: TxnDecodeContext): DecodeOutcome<Compare> {
   const { reader } = source;
   const what = enumNameOfCode(OPERAND, reader.byte());
   const operator = enumNameOfCode(OPERATOR, reader.byte());
@@ -168,7 +168,7 @@ function readCompare(source: TxnDecodeContext): Decoded<Compare> {
   return operand.ok ? decodeSuccess({ target: target.value, operator, operand: operand.value }) : operand;
 }
 
-function readOperand({ reader, limits }: TxnDecodeContext, type: Operand['type']): Decoded<Operand> {
+function readOperand({ reader, limits }: TxnDecodeContext, type: Operand['type']): DecodeOutcome<Operand> {
   if (type === 'lease') return decodeSuccess({ type, lease: reader.int64() });
   if (type === 'value') {
     const value = reader.bytes32();
@@ -180,7 +180,7 @@ function readOperand({ reader, limits }: TxnDecodeContext, type: Operand['type']
     : decodeSuccess({ type, number });
 }
 
-function readRange({ reader, limits }: TxnDecodeContext, isRange: boolean): Decoded<KeyRange> {
+function readRange({ reader, limits }: TxnDecodeContext, isRange: boolean): DecodeOutcome<KeyRange> {
   const start = reader.key();
   const end = isRange ? reader.key() : null;
   const failure =
@@ -188,7 +188,7 @@ function readRange({ reader, limits }: TxnDecodeContext, isRange: boolean): Deco
   return failure ?? decodeSuccess({ start, end });
 }
 
-function readStep(source: TxnDecodeContext): Decoded<TxnStep> {
+function readStep(source: TxnDecodeContext): DecodeOutcome<TxnStep> {
   const { reader, decode } = source;
   const kind = reader.byte();
   if (kind === KIND_OPERATION) {
@@ -203,14 +203,14 @@ function readStep(source: TxnDecodeContext): Decoded<TxnStep> {
   return kind === KIND_HISTORICAL ? readHistoricalQuery(source) : readGetOrScan(source, kind);
 }
 
-function readHistoricalQuery(source: TxnDecodeContext): Decoded<HistoricalQuery> {
+function readHistoricalQuery(source: TxnDecodeContext): DecodeOutcome<HistoricalQuery> {
   const revision = source.reader.uint53();
   if (revision < 0) return decodeFailure('INVALID_ARGUMENT', 'the revision must be less than 2^53');
   const read = readGetOrScan(source, source.reader.byte());
   return read.ok ? decodeSuccess({ type: 'historical', revision, read: read.value }) : read;
 }
 
-function readRevisionFilteredQuery(source: TxnDecodeContext): Decoded<HistoricalQuery> {
+function readRevisionFilteredQuery(source: TxnDecodeContext): DecodeOutcome<HistoricalQuery> {
   const { reader } = source;
   const [minModRevision, maxModRevision, minCreateRevision, maxCreateRevision] = [
     reader.uint53(),
@@ -231,19 +231,19 @@ function readRevisionFilteredQuery(source: TxnDecodeContext): Decoded<Historical
   return historical.ok ? decodeSuccess({ ...historical.value, filter }) : historical;
 }
 
-function readGetOrScan(source: TxnDecodeContext, kind: number): Decoded<GetQuery | ScanQuery> {
+function readGetOrScan(source: TxnDecodeContext, kind: number): DecodeOutcome<GetQuery | ScanQuery> {
   if (kind === KIND_SCAN) return readScan(source);
   if (kind !== KIND_GET) return decodeFailure('INVALID_ARGUMENT', `unknown step kind ${kind}`);
   const keys = readList(source, readKey);
   return keys.ok ? decodeSuccess({ type: 'get', keys: keys.value }) : keys;
 }
 
-function readKey({ reader, limits }: TxnDecodeContext): Decoded<Bytes> {
+function readKey({ reader, limits }: TxnDecodeContext): DecodeOutcome<Bytes> {
   const key = reader.key();
   return checkKeyLength(key, limits, false) ?? decodeSuccess(key);
 }
 
-function readScan(source: TxnDecodeContext): Decoded<ScanQuery> {
+function readScan(source: TxnDecodeContext): DecodeOutcome<ScanQuery> {
   const flags = source.reader.byte();
   if ((flags | FLAGS_SCAN) !== FLAGS_SCAN) {
     return decodeFailure('INVALID_ARGUMENT', 'a scan has unknown flags');
@@ -262,7 +262,7 @@ function readScan(source: TxnDecodeContext): Decoded<ScanQuery> {
   });
 }
 
-function decodeSuccess<T>(value: T): Decoded<T> {
+function decodeSuccess<T>(value: T): DecodeOutcome<T> {
   return { ok: true, value };
 }
 

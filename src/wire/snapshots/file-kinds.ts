@@ -7,7 +7,7 @@ import { detectEncoding } from '../bytes/text-file.ts';
 import { QuorateError, invalidArgumentError } from '../errors.ts';
 
 /** A kind is recognized by this many bytes at the beginning of a file. */
-export const HEAD_BYTES = 4_096;
+export const FILE_TYPE_DETECTION_BYTES = 4_096;
 
 interface FileKind {
   readonly is: string;
@@ -136,7 +136,7 @@ interface Expectation {
 
 /** Throws an error that says what to do with the file, if `bytes` are the beginning of another known kind. */
 export function rejectWrongFileKind(bytes: Uint8Array, name: string, { kind, code }: Expectation): void {
-  const found = kindOf(bytes.subarray(0, HEAD_BYTES));
+  const found = kindOf(bytes.subarray(0, FILE_TYPE_DETECTION_BYTES));
   if (found === undefined || (kind !== undefined && found === KINDS[kind])) return;
   throw new QuorateError(code ?? 'FORMAT_UNSUPPORTED', `${name} is ${found.is}`, {
     details: { hint: found.hint },

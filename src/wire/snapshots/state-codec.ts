@@ -25,7 +25,7 @@
 import type { Principal } from '../../kv/contract/principal.ts';
 import type { KvRecord, OperationResponse } from '../../kv/contract/operation-and-query-types.ts';
 import type { ImportProgress, StateRow } from '../../kv/contract/state-row.ts';
-import { type Lifetime, NO_LEASE } from '../../ops/records.ts';
+import { type KeyLifetime, NO_LEASE } from '../../ops/records.ts';
 import type { ByteReader } from '../bytes/byte-reader.ts';
 import { isPrincipal } from '../names/principals.ts';
 import { ChunkedBytes } from '../bytes/chunked-bytes.ts';
@@ -35,9 +35,9 @@ import { nullable, type Shape } from '../frames/shape.ts';
 import { response } from '../messages/shared-shapes.ts';
 import { lenientDecoder } from '../bytes/text-coders.ts';
 
-export const FORMAT = 4;
+export const STATE_FORMAT = 4;
 const FORMAT_BYTES = 1;
-export const LENGTH_BYTES = 4;
+export const LENGTH_PREFIX_BYTES = 4;
 
 /**
  * Maximum size of a snapshot row, in bytes. The limit must fit the largest response that a session can store: 8 MiB,
@@ -50,7 +50,7 @@ export const MAX_ROW_BYTES = 32 << 20;
  */
 const MAX_RESPONSE_ELEMENTS = 1 << 23;
 
-export const KIND = {
+export const ROW_KIND = {
   scalars: 1,
   lease: 2,
   session: 3,
@@ -111,7 +111,7 @@ export class StateRowReader {
     switch (this.#expected) {
       case 'format':
         checkFormat(piece.byte());
-        this.#expect('length', LENGTH_BYTES);
+        this.#expect('length', LENGTH_PREFIX_BYTES);
         return null;
       case 'length':
         this.#expect('row', checkedLength(piece.uint32()));
@@ -122,7 +122,7 @@ export class StateRowReader {
           throw corruptSnapshotError('the metadata row must be first and occur only once');
         }
         this.#hasScalars = true;
-        this.#expect('length', LENGTH_BYTES);
+        this.#expect('length', LENGTH_PREFIX_BYTES);
         return row;
       }
     }
@@ -135,8 +135,8 @@ export class StateRowReader {
 }
 
 function checkFormat(format: number): void {
-  if (format === FORMAT) return;
-  const message = `unsupported snapshot format ${format}; this version reads format ${FORMAT}`;
+  if (format === STATE_FORMAT) return;
+  const message = `unsupported snapshot format ${format}; this version reads format ${STATE_FORMAT}`;
   throw new QuorateError('FORMAT_UNSUPPORTED', message);
 }
 
@@ -158,7 +158,7 @@ function decodeRow(reader: ByteReader): StateRow {
  */
 function decodeFields(reader: ByteReader, kind: number): StateRow {
   switch (kind) {
-    case KIND.scalars:
+    case ROW_KIND.scalars:
       return {
         type: 'scalars',
         appliedIndex: readCount(reader),
@@ -167,7 +167,7 @@ function decodeFields(reader: ByteReader, kind: number): StateRow {
         compactRevision: readCount(reader),
         origin: { revision: readCount(reader), idOffset: reader.int64() },
       };
-    case KIND.lease:
+    case ROW_KIND.lease:
       return {
         type: 'lease',
         id: reader.int64(),
@@ -176,7 +176,7 @@ function decodeFields(reader: ByteReader, kind: number): StateRow {
         ...readLeaseFlags(reader),
         principal: readPrincipal(reader),
       };
-    case KIND.session:
+    case ROW_KIND.session:
       return {
         type: 'session',
         id: reader.int64(),
@@ -186,23 +186,23 @@ function decodeFields(reader: ByteReader, kind: number): StateRow {
         acknowledgedThrough: readCount(reader),
         principal: readPrincipal(reader),
       };
-    case KIND.storedResponse:
+    case ROW_KIND.storedResponse:
       return {
         type: 'storedResponse',
         session: reader.int64(),
         sequence: readCount(reader),
         response: decodeResponse(reader.bytes32()),
       };
-    case KIND.fence:
+    case ROW_KIND.fence:
       return {
         type: 'fence',
         prefix: reader.key(),
         principal: readPrincipal(reader),
         waitQueue: reader.bytes32(),
       };
-    case KIND.access:
+    case ROW_KIND.access:
       return { type: 'access', revision: readCount(reader), changes: reader.bytes32() };
-    case KIND.login:
+    case ROW_KIND.login:
       return {
         type: 'login',
         id: reader.int64(),
@@ -210,32 +210,32 @@ function decodeFields(reader: ByteReader, kind: number): StateRow {
         expiresAtMs: readCount(reader),
         deadlineMs: readCount(reader),
       };
-    case KIND.eventLog:
+    case ROW_KIND.eventLog:
       return {
         type: 'eventLog',
         kind: readCount(reader),
         atMs: readCount(reader),
         details: reader.bytes32(),
       };
-    case KIND.import:
+    case ROW_KIND.import:
       return { type: 'import', ...decodeImport(reader) };
-    case KIND.leaseLimit:
+    case ROW_KIND.leaseLimit:
       return { type: 'leaseLimit', maxLeases: readCount(reader) };
-    case KIND.record:
-    case KIND.expiringRecord:
+    case ROW_KIND.record:
+    case ROW_KIND.expiringRecord:
       return { type: 'record', record: decodeRecord(reader, kind) };
-    case KIND.put:
-    case KIND.expiringPut:
-    case KIND.keepingPut:
-    case KIND.expiringKeepingPut:
+    case ROW_KIND.put:
+    case ROW_KIND.expiringPut:
+    case ROW_KIND.keepingPut:
+    case ROW_KIND.expiringKeepingPut:
       return {
         type: 'put',
         revision: readCount(reader),
         ...readLifetime(reader, kind),
         key: reader.key(),
-        value: kind === KIND.put || kind === KIND.expiringPut ? reader.bytes32() : 'keep',
+        value: kind === ROW_KIND.put || kind === ROW_KIND.expiringPut ? reader.bytes32() : 'keep',
       };
-    case KIND.delete:
+    case ROW_KIND.delete:
       return { type: 'delete', revision: readCount(reader), key: reader.key() };
     default:
       throw corruptSnapshotError(`unknown row kind ${kind}`);
@@ -248,8 +248,10 @@ function decodeImport(reader: ByteReader): ImportProgress {
   return { phase, id: reader.int64(), batchCount: readCount(reader), revision: readCount(reader) };
 }
 
-function readLifetime(reader: ByteReader, kind: number): Lifetime {
-  return kind === KIND.expiringRecord || kind === KIND.expiringPut || kind === KIND.expiringKeepingPut
+function readLifetime(reader: ByteReader, kind: number): KeyLifetime {
+  return kind === ROW_KIND.expiringRecord ||
+    kind === ROW_KIND.expiringPut ||
+    kind === ROW_KIND.expiringKeepingPut
     ? { lease: NO_LEASE, deadlineMs: readCount(reader) }
     : { lease: reader.int64() };
 }

@@ -11,10 +11,17 @@
  */
 import type { Bytes } from '../../kv/contract/operation-and-query-types.ts';
 import type { StateRow } from '../../kv/contract/state-row.ts';
-import type { Lifetime } from '../../ops/records.ts';
+import type { KeyLifetime } from '../../ops/records.ts';
 import { QuorateError } from '../errors.ts';
 import { packFrame } from '../frames/frame.ts';
-import { FORMAT, IMPORT_PHASES, storedResponse, KIND, LENGTH_BYTES, MAX_ROW_BYTES } from './state-codec.ts';
+import {
+  STATE_FORMAT,
+  IMPORT_PHASES,
+  storedResponse,
+  ROW_KIND,
+  LENGTH_PREFIX_BYTES,
+  MAX_ROW_BYTES,
+} from './state-codec.ts';
 import { LONG_KEY_MARKER } from '../bytes/byte-reader.ts';
 import { setUint53, UINT53_BYTES } from '../bytes/uint53.ts';
 import { encoder } from '../bytes/text-coders.ts';
@@ -55,11 +62,11 @@ export class StateRowWriter {
 
   write(row: StateRow): void {
     // The stream begins with a format version byte. Write it before the `scalars` row, which is always the first row.
-    if (row.type === 'scalars') this.#writeByte(FORMAT);
+    if (row.type === 'scalars') this.#writeByte(STATE_FORMAT);
     const start = this.#filled;
-    this.#filled += LENGTH_BYTES;
+    this.#filled += LENGTH_PREFIX_BYTES;
     const value = this.#writeHead(row);
-    const length = this.#filled - start - LENGTH_BYTES + value.length;
+    const length = this.#filled - start - LENGTH_PREFIX_BYTES + value.length;
     if (length > MAX_ROW_BYTES)
       throw new QuorateError(
         'INTERNAL',
@@ -161,7 +168,7 @@ export class StateRowWriter {
     this.#filled += 8;
   }
 
-  #writeLifetime({ lease, deadlineMs }: Lifetime): void {
+  #writeLifetime({ lease, deadlineMs }: KeyLifetime): void {
     if (deadlineMs === undefined) this.#writeId(lease);
     else this.#writeCount(deadlineMs);
   }
@@ -195,10 +202,11 @@ export class StateRowWriter {
 }
 
 function kindOf(row: StateRow): number {
-  if (row.type === 'record' && row.record.deadlineMs !== undefined) return KIND.expiringRecord;
-  if (row.type !== 'put') return KIND[row.type];
-  if (row.value === 'keep') return row.deadlineMs === undefined ? KIND.keepingPut : KIND.expiringKeepingPut;
-  return row.deadlineMs === undefined ? KIND.put : KIND.expiringPut;
+  if (row.type === 'record' && row.record.deadlineMs !== undefined) return ROW_KIND.expiringRecord;
+  if (row.type !== 'put') return ROW_KIND[row.type];
+  if (row.value === 'keep')
+    return row.deadlineMs === undefined ? ROW_KIND.keepingPut : ROW_KIND.expiringKeepingPut;
+  return row.deadlineMs === undefined ? ROW_KIND.put : ROW_KIND.expiringPut;
 }
 
 /** A snapshot that could not be loaded must not be written, because the node would then delete the log before it. */

@@ -15,7 +15,7 @@ import {
   readLogFile,
 } from '../../../src/server/restore/archive/log-file.ts';
 import { openOfflineDirectory } from '../../../src/server/restore/inspection/offline-directory.ts';
-import { replay } from '../../../src/server/restore/inspection/replay.ts';
+import { replayDirectory } from '../../../src/server/restore/inspection/replay.ts';
 import { type Cluster, type Database, startCluster } from '../../support/cluster.ts';
 import { report } from '../../support/report.ts';
 import { testOverTrials } from '../../support/trials/trials.ts';
@@ -72,7 +72,7 @@ async function restoredRecords(dir: string, ...target: readonly string[]): Promi
   expect(restored, restored.err).toMatchObject({ code: 0 });
   try {
     await using directory = await openOfflineDirectory(path.join(output, 'n1'));
-    const { machine } = await replay(directory, false);
+    const { machine } = await replayDirectory(directory, false);
     const records = new Store(machine).scan(ALL).records.filter(({ key }) => text(key).startsWith('app/'));
     const described = records.map(({ key, value, createRevision, modRevision, version }) =>
       [text(key), text(value), createRevision, modRevision, version].join(),

@@ -6,9 +6,9 @@ import type { AccessChange } from '../../../src/kv/access/changes.ts';
 import { diffRules } from '../../../src/kv/access/difference.ts';
 import { KeyRangeSet } from '../../../src/kv/access/key-ranges.ts';
 import { GrantedPermissions } from '../../../src/kv/access/permissions.ts';
-import { NO_RULES, targetOf } from '../../../src/kv/access/rules.ts';
+import { NO_RULES, grantTargetOf } from '../../../src/kv/access/rules.ts';
 import { SortedMap } from '../../../src/kv/access/sorted-map.ts';
-import { Meter } from '../../../src/kv/cost/meter.ts';
+import { WorkMeter } from '../../../src/kv/cost/meter.ts';
 
 const HASH = `scrypt1$${'A'.repeat(22)}$${'B'.repeat(43)}`;
 const name = fc.constantFrom('root', 'a');
@@ -43,7 +43,7 @@ function change(table: AccessTable, changes: readonly AccessChange[]): void {
 }
 
 function expectExactTotals(table: AccessTable): void {
-  const restored = new AccessTable(new Meter());
+  const restored = new AccessTable(new WorkMeter());
   for (const row of [...table.pages()].flat()) restored.restore(row);
   expect(restored.digest.toHex()).toBe(table.digest.toHex());
   expect(table.current.bytes).toBe(encodeChanges(diffRules(NO_RULES, table.current.rules)).length);
@@ -56,7 +56,7 @@ test('after any accepted and rejected changes, digest and size are those of the 
   });
   fc.assert(
     fc.property(lists, fc.boolean(), (all, usesTls) => {
-      const table = new AccessTable(new Meter());
+      const table = new AccessTable(new WorkMeter());
       change(table, [usesTls ? { type: 'requireTls' } : { type: 'addRole', role: 'first' }]);
       for (const changes of all) change(table, changes);
       expectExactTotals(table);
@@ -65,7 +65,7 @@ test('after any accepted and rejected changes, digest and size are those of the 
 });
 
 test('with 3,000 users a change hashes only itself and copies no user, and a snapshot has small rows', () => {
-  const meter = new Meter();
+  const meter = new WorkMeter();
   const table = new AccessTable(meter);
   change(
     table,
@@ -85,7 +85,7 @@ test('several roles allow the same ranges as all their grants together', () => {
       fc.array(fc.array(grant, { maxLength: 2 }), { maxLength: 5 }),
       fc.array(range),
       (roles, ranges) => {
-        const maps = roles.map((grants) => new Map(grants.map((each) => [targetOf(each), each])));
+        const maps = roles.map((grants) => new Map(grants.map((each) => [grantTargetOf(each), each])));
         const permissions = new GrantedPermissions(maps);
         for (const permission of ['read', 'write'] as const) {
           const merged = new KeyRangeSet(

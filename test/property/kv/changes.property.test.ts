@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import type { Change } from '../../../src/kv/records/change-log.ts';
+import type { KeyChange } from '../../../src/kv/records/change-log.ts';
 import { createStateMachine } from '../../../src/kv/index.ts';
 import { inRange, latin1ToBytes, toLatin1Range } from '../../../src/kv/tables/key-text.ts';
 import type { StateMachine } from '../../../src/kv/state-machine.ts';
@@ -12,7 +12,7 @@ import { Reference } from './reference.ts';
 const anyHistory = fc.array(anyOperation, { minLength: 10, maxLength: 60 });
 const anyPieces = fc.array(fc.integer({ min: 1, max: 12 }), { minLength: 1, maxLength: 4 });
 
-function plainChange(change: Change) {
+function plainChange(change: KeyChange) {
   const { revision, text, isDeletion } = change;
   return { revision, key: latin1ToBytes(text), isDeletion, after: change.after(), before: change.before() };
 }

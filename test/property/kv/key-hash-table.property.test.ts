@@ -1,16 +1,16 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 
-import { MAX_ITEM, KeyHashTable } from '../../../src/kv/tables/key-hash-table.ts';
+import { MAX_ITEM_NUMBER, KeyHashTable } from '../../../src/kv/tables/key-hash-table.ts';
 import { runs } from '../../support/runs.ts';
-import { Meter } from '../../../src/kv/cost/meter.ts';
+import { WorkMeter } from '../../../src/kv/cost/meter.ts';
 
 /** About twenty for each part of the directory, so that hashes collide, and parts grow and shrink. */
 const KEYS = 5_000;
 
 const keyOf = (item: number): string => `key ${item}`;
 /** Uses numbers from both ends of the allowed range. */
-const itemOf = (number: number): number => (number % 2 === 0 ? number : MAX_ITEM - number);
+const itemOf = (number: number): number => (number % 2 === 0 ? number : MAX_ITEM_NUMBER - number);
 
 test('a key directory returns the same as a Map after any insertions and deletions', () => {
   fc.assert(
@@ -18,7 +18,7 @@ test('a key directory returns the same as a Map after any insertions and deletio
       fc.integer({ min: 0, max: 2 ** 32 - 1 }),
       fc.array(fc.nat(KEYS - 1).map(itemOf), { minLength: 3 * KEYS, maxLength: 5 * KEYS, size: 'max' }),
       (seed, toggled) => {
-        const directory = new KeyHashTable(new Meter(), seed, keyOf);
+        const directory = new KeyHashTable(new WorkMeter(), seed, keyOf);
         const there = new Set<number>();
         const toggle = (item: number): void => {
           if (there.delete(item)) directory.delete(keyOf(item));
@@ -46,7 +46,7 @@ function expectSame(directory: KeyHashTable, there: ReadonlySet<number>): void {
 }
 
 test('deleting a missing key throws', () => {
-  const directory = new KeyHashTable(new Meter(), 1, keyOf);
+  const directory = new KeyHashTable(new WorkMeter(), 1, keyOf);
   directory.add(keyOf(0), 0);
   expect(() => directory.delete(keyOf(1))).toThrow('cannot delete key: not found in the hash table');
 });

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import type { TextRange } from '../../../src/kv/tables/key-text.ts';
 import { OrderedKeys } from '../../../src/kv/tables/ordered-keys.ts';
 import { runs } from '../../support/runs.ts';
-import { Meter } from '../../../src/kv/cost/meter.ts';
+import { WorkMeter } from '../../../src/kv/cost/meter.ts';
 
 /** Small chunks, so that a few dozen keys split and merge them often. */
 const MAX_CHUNK_KEYS = 6;
@@ -42,7 +42,7 @@ function inside(range: TextRange, key: string): boolean {
 test('ordered keys behave like a sorted array, and the number of chunks stays small', () => {
   fc.assert(
     fc.property(fc.array(anyStep, { maxLength: 40 }), (steps) => {
-      const keys = new OrderedKeys(new Meter(), MAX_CHUNK_KEYS);
+      const keys = new OrderedKeys(new WorkMeter(), MAX_CHUNK_KEYS);
       let naive: string[] = [];
       for (const step of steps) {
         naive = run(keys, naive, step);

@@ -21,7 +21,7 @@ import {
   anyTimelessOperation,
 } from './arbitraries.ts';
 import { Reference } from './reference.ts';
-import { pageOf } from '../../../src/sim/model/reads.ts';
+import { firstScanPage } from '../../../src/sim/model/reads.ts';
 import type { PageLimits, CommittedRequest } from '../../../src/kv/contract/request.ts';
 import { runs } from '../../support/runs.ts';
 
@@ -112,7 +112,7 @@ test('every read, with all options and page sizes, returns the same as filtering
             expect(result).toEqual({ type: 'scan', records: [], count, more: false });
           } else {
             const size = { maxRecords: page.maxPageRecords, maxBytes: page.maxPageBytes };
-            expect(result).toEqual(pageOf(model.within(query.range), query, size));
+            expect(result).toEqual(firstScanPage(model.within(query.range), query, size));
           }
         }
       },

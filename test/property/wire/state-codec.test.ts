@@ -2,7 +2,7 @@ import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import type { StateRow } from '../../../src/kv/contract/state-row.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
-import { FORMAT, StateRowReader } from '../../../src/wire/snapshots/state-codec.ts';
+import { STATE_FORMAT, StateRowReader } from '../../../src/wire/snapshots/state-codec.ts';
 import { stateRows } from '../../support/arbitraries/state-rows.ts';
 import { corrupt, corruptions } from '../../support/corruption.ts';
 import { plainBytes } from '../../support/plain-bytes.ts';
@@ -72,7 +72,15 @@ it('arbitrary bytes are rejected as corrupt or as another format, or decode to v
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), cuts, (bytes, lengths) => {
       // Begins with the format, a length of two bytes and a kind, so that not all streams fail at the format.
-      const begun = Uint8Array.of(FORMAT, 0, 0, 0, (bytes[0] ?? 0) % 64, 1 + ((bytes[1] ?? 0) % 8), ...bytes);
+      const begun = Uint8Array.of(
+        STATE_FORMAT,
+        0,
+        0,
+        0,
+        (bytes[0] ?? 0) % 64,
+        1 + ((bytes[1] ?? 0) % 8),
+        ...bytes,
+      );
       expect([null, 'CORRUPT']).toContain(flawOf(begun, lengths));
       expect([null, 'CORRUPT', 'FORMAT_UNSUPPORTED']).toContain(flawOf(bytes, lengths));
     }),

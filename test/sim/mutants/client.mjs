@@ -255,7 +255,7 @@ export const CLIENT = [
     name: 'client-handshake-trusted',
     effect: 'All clients on one network open their first watches on the node that happened to answer first.',
     file: 'src/client/engine/state/proximity.ts',
-    find: 'this.atLeastMs = handshakeMs - HANDSHAKE_ERROR_MS;',
+    find: 'this.atLeastMs = handshakeMs - HANDSHAKE_RTT_TOLERANCE_MS;',
     replace: 'this.atLeastMs = handshakeMs;',
     detector: { test: 'test/unit/client/engine-nearest.test.ts' },
   },

@@ -361,8 +361,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     effect:
       'A value that was moved to another block is read at its old position, so a key has the value of another key.',
     file: 'src/kv/rows/record-layout.ts',
-    find: `const { block, offset } = values.move(from, value);
-  fields.setUint32(at + VALUE_OFFSET, offset, true);`,
+    find: 'const { block, offset } = values.move(from, value); fields.setUint32(at + VALUE_START_OFFSET, offset, true);',
     replace: 'const { block } = values.move(from, value);',
     detector: { firstSeed: 2, simulator: { watches: 'never', minutes: 0.2 } },
   },

@@ -37,8 +37,8 @@ export const PLACEMENT = [
     effect:
       'A preferred node that keeps failing gets the leadership back every time, and each failure stops the writes.',
     file: 'src/server/cluster/placement/peer-stability.ts',
-    find: 'STABLE_MS, Math.max(0, failures - 1)',
-    replace: 'STABLE_MS, 0 * failures',
+    find: 'MIN_STABLE_MS, Math.max(0, failures - 1)',
+    replace: 'MIN_STABLE_MS, 0 * failures',
     detector: SCRIPTED,
   },
   {

@@ -14,7 +14,7 @@ export const RECOVERY = [
     file: 'src/server/restore/recovery/procedure.ts',
     find: 'const chosen = requireRecoverable(assessment, this.#options);',
     replace:
-      'requireRecoverable(assessment, this.#options); const chosen = assess(this.#participants).chosen;',
+      'requireRecoverable(assessment, this.#options); const chosen = assessRecovery(this.#participants).chosen;',
     detector: PROCEDURE,
   },
   {

@@ -5,7 +5,7 @@ import type { Entry } from '../../../src/raft/contract/entry.ts';
 import type { Membership } from '../../../src/raft/contract/membership.ts';
 import type { Message } from '../../../src/raft/contract/message.ts';
 import type { MemberId } from '../../../src/raft/contract/types.ts';
-import { RESOURCES } from '../../../src/wire/messages/peer-protocol.ts';
+import { STORAGE_RESOURCE_KINDS } from '../../../src/wire/messages/peer-protocol.ts';
 import type { ForwardResult, PeerMessage } from '../../../src/wire/messages/peer-protocol.ts';
 import { errorCode, outcome } from './client-messages.ts';
 import { bytes, count, hexId, int64, name, orNull } from './values.ts';
@@ -245,7 +245,7 @@ export const peerMessage: Arbitrary<PeerMessage> = fc.oneof(
   fc.record({ type: fc.constant('piece' as const), bytes, isLast: fc.boolean() }),
   fc.record({
     type: fc.constant('space' as const),
-    of: fc.constantFrom(...RESOURCES),
+    of: fc.constantFrom(...STORAGE_RESOURCE_KINDS),
     isLow: fc.boolean(),
   }),
 );

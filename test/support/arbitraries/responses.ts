@@ -8,7 +8,7 @@ import type {
   QueryResult,
   ReadResult,
   OperationResponse,
-  Resolution,
+  WriteResolution,
   ScanResult,
   SessionFailure,
   StepFailure,
@@ -167,7 +167,7 @@ export const response: Arbitrary<OperationResponse> = fc.oneof(
       revision: count,
       resolution: fc.oneof(
         fc.record({ type: fc.constant('applied' as const), response: plainResponse }),
-        fc.constant<Resolution>({ type: 'never' }),
+        fc.constant<WriteResolution>({ type: 'never' }),
       ),
     }),
   },

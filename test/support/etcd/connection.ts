@@ -3,7 +3,7 @@ import { type ClientHttp2Session, connect, type IncomingHttpHeaders } from 'node
 import type { SecureContextOptions } from 'node:tls';
 
 import type { PartialMessage } from '../../../src/etcd/protobuf/message.ts';
-import { readMessages, PREFIX_BYTES, writeLengthPrefix } from '../../../src/etcd/grpc/framing.ts';
+import { readMessages, LENGTH_PREFIX_BYTES, writeLengthPrefix } from '../../../src/etcd/grpc/framing.ts';
 import type { Rpc } from './methods.ts';
 
 const MAX_RESPONSE_BYTES = 512 << 20;
@@ -92,7 +92,7 @@ export class EtcdConnection implements Disposable {
     status.catch(() => {});
     return {
       send: (draft) =>
-        void stream.write(writeLengthPrefix(rpc.request.encode(draft, new Uint8Array(PREFIX_BYTES)))),
+        void stream.write(writeLengthPrefix(rpc.request.encode(draft, new Uint8Array(LENGTH_PREFIX_BYTES)))),
       end: () => void stream.end(),
       cancel: () => stream.close(8),
       responses: decoded(readMessages(stream, MAX_RESPONSE_BYTES), rpc),

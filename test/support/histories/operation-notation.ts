@@ -15,7 +15,7 @@ import type {
   TxnOperation,
 } from '../../../src/kv/contract/operation-and-query-types.ts';
 import type { ClientOperation, Interval, RecordedOutcome } from '../../../src/sim/linearizability/index.ts';
-import { UNSTATED } from '../../../src/sim/linearizability/index.ts';
+import { NOT_RECORDED } from '../../../src/sim/linearizability/index.ts';
 import { FENCE_VERBS, fenceResponse, fenceStep } from './fence-notation.ts';
 import { LEASE_VERBS, leaseResponse, leaseStep, leaseWanted } from './lease-notation.ts';
 import { Words } from './words.ts';
@@ -26,7 +26,7 @@ export function parseOperation(interval: Interval, text: string, ended: boolean)
   const words = new Words(text);
   const revision = words.takeLast(/^@(\d+)$/u);
   const failed = words.takeLast(/^(failed)$/u) !== null;
-  const at = revision === null ? UNSTATED : Number(revision);
+  const at = revision === null ? NOT_RECORDED : Number(revision);
   const outcome = <Output>(output: () => Output): RecordedOutcome<Output> => {
     if (!ended) return { type: 'unknown' };
     return failed ? { type: 'failed' } : { type: 'ok', output: output() };
@@ -214,7 +214,7 @@ function record(key: Uint8Array, shown: string): KvRecord | null {
   if (shown === 'none') return null;
   const [value = '', stamp = ''] = shown.split(':');
   const stated = (letter: string): number =>
-    Number(new RegExp(`${letter}(\\d+)`, 'u').exec(stamp)?.[1] ?? UNSTATED);
+    Number(new RegExp(`${letter}(\\d+)`, 'u').exec(stamp)?.[1] ?? NOT_RECORDED);
   const [modRevision, version, createRevision] = [stated('r'), stated('v'), stated('c')];
   return { key, value: bytes(value), modRevision, version, createRevision, lease: BigInt(stated('l')) };
 }

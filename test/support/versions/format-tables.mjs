@@ -17,7 +17,7 @@ export async function formatTables() {
       JSON.stringify([name, tag, request, response]).replaceAll('"', ''),
     ),
     errorCodes: Object.keys((await built('wire/errors')).ERROR_CODES).toSorted(),
-    snapshotRows: (await built('wire/snapshots/state-codec')).KIND,
+    snapshotRows: (await built('wire/snapshots/state-codec')).ROW_KIND,
     manifest: fieldsOf((await built('storage/snapshots/manifest')).manifestSchema),
     identity: fieldsOf((await built('storage/directory/identity')).identitySchema),
   };

@@ -1,12 +1,12 @@
-import { SLOW_MS } from '../../../src/admin/incidents.ts';
-import { CAUSES } from '../../../src/health/finding-causes.ts';
+import { INCIDENT_THRESHOLD_MS } from '../../../src/admin/incidents.ts';
+import { FINDING_CAUSES } from '../../../src/health/finding-causes.ts';
 import { formatDuration } from '../../../src/health/format.ts';
 import { THRESHOLD_TABLE } from '../../../src/health/thresholds.ts';
 import { markdownTable } from './markdown-table.ts';
 
 /** Generates docs/reference/doctor.md. Its text is here, and its tables come from the code. */
 export function doctorPage(): string {
-  const causes = Object.entries(CAUSES).map(([name, { level, check = '', meaning }]) => [
+  const causes = Object.entries(FINDING_CAUSES).map(([name, { level, check = '', meaning }]) => [
     `\`${name}\``,
     level,
     check,
@@ -67,7 +67,7 @@ each snapshot; the hourly check of the disk reads the rest.
 ## The last quarter of an hour
 
 Repeated crashes, elections, pauses, broken connections and slow commits are reported for 15 minutes, with the time since the last one. Slow
-means ${SLOW_MS} ms or more. These findings never fail \`status --check\`. Crashes, restarts and elections are stored; a node forgets the others
+means ${INCIDENT_THRESHOLD_MS} ms or more. These findings never fail \`status --check\`. Crashes, restarts and elections are stored; a node forgets the others
 when it restarts. A drill counts like the fault that it makes.
 
 ## Causes

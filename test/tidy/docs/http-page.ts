@@ -1,4 +1,4 @@
-import { groupOf, type Route, type RouteGroup } from '../../../src/admin/route.ts';
+import { routeGroupOf, type Route, type RouteGroup } from '../../../src/admin/route.ts';
 import { ROUTES } from '../../../src/admin/routes.ts';
 import { HTTP_STATUS } from '../../../src/server/protocols/http/responses.ts';
 import { ADMIN_REQUEST_HEADER } from '../../../src/wire/versions.ts';
@@ -11,7 +11,7 @@ export function httpPage(): string {
     table(
       ['request', 'permission', 'for', 'does', 'parameters'],
       Object.values(ROUTES)
-        .filter((route) => groupOf(route) === name)
+        .filter((route) => routeGroupOf(route) === name)
         .map(routeRow),
     ),
   ]);

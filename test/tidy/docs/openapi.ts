@@ -1,7 +1,7 @@
 import { type JsonSchema, toJsonSchema } from '@valibot/to-json-schema';
 import type * as v from 'valibot';
 import { errorSchema } from '../../../src/admin/failures.ts';
-import { groupOf, type Route } from '../../../src/admin/route.ts';
+import { routeGroupOf, type Route } from '../../../src/admin/route.ts';
 import { ROUTES } from '../../../src/admin/routes.ts';
 import { ADMIN_REQUEST_HEADER } from '../../../src/wire/versions.ts';
 
@@ -39,7 +39,7 @@ export function openApiText(): string {
 }
 
 function operationOf(operationId: string, route: Route): object {
-  const group = groupOf(route);
+  const group = routeGroupOf(route);
   const content = contentOf(route.response);
   const inPath = (route.path.match(PLACEHOLDER) ?? []).map((word) => ({
     name: word.toLowerCase(),

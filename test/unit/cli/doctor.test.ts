@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { NO_RESPONSE } from '../../../src/health/report.ts';
 import type { ClusterReport } from '../../../src/health/report.ts';
 import {
-  CAUSES,
+  FINDING_CAUSES,
   type FindingCause,
   type Finding,
   needsAction,
@@ -535,9 +535,9 @@ test('a partition of five nodes is one finding, beside what it means for the quo
 });
 
 test('no finding about the past fails status --check', () => {
-  expect(Object.values(CAUSES).filter(({ about, check }) => about === 'past' && check !== undefined)).toEqual(
-    [],
-  );
+  expect(
+    Object.values(FINDING_CAUSES).filter(({ about, check }) => about === 'past' && check !== undefined),
+  ).toEqual([]);
 });
 
 test('no overdue backup is reported while a node that may have made one is down', () => {
@@ -659,7 +659,7 @@ describe('the output of the doctor', () => {
 });
 
 test('findings are sorted in the order of the CAUSES table, with the alarms first', () => {
-  const causes = Object.keys(CAUSES).filter((each): each is FindingCause => each in CAUSES);
+  const causes = Object.keys(FINDING_CAUSES).filter((each): each is FindingCause => each in FINDING_CAUSES);
   const findings = causes.map((cause) => ({ cause, nodes: [], what: '', command: '' }));
   expect(sortBySeverity(findings.toReversed())).toEqual(findings);
   expect(findings.map(needsAction).lastIndexOf(true)).toBeLessThan(findings.map(needsAction).indexOf(false));

@@ -1,7 +1,10 @@
 /** A client works with one cluster and one history. */
 import { describe, expect, test } from 'vitest';
 
-import { REVISION_READ_MS, SEED_WAIT_MS } from '../../../src/client/engine/rules/timeouts-and-limits.ts';
+import {
+  REVISION_READ_TIMEOUT_MS,
+  SEED_TIMEOUT_MS,
+} from '../../../src/client/engine/rules/timeouts-and-limits.ts';
 import { answered, EngineBench, LOCAL_READ, READ, RENEWAL, topology, WRITE } from './engine-fixture.ts';
 import { failed, written } from './scripted-node.ts';
 
@@ -50,7 +53,7 @@ describe('a client whose addresses lead to two clusters', () => {
     const bench = new EngineBench({ seeds: ['a:1', 'c:1'], discover: false });
     const write = bench.submit(WRITE, 60_000);
     bench.welcome('a:1');
-    bench.passAlive(SEED_WAIT_MS, ['a:1']);
+    bench.passAlive(SEED_TIMEOUT_MS, ['a:1']);
     bench.welcome('c:1', OLD);
     bench.passAlive(6_000, ['a:1']);
     bench.welcome('c:1', OLD);
@@ -74,7 +77,7 @@ describe('a client whose addresses lead to two clusters', () => {
     const bench = new EngineBench({ seeds: ['a:1', 'c:1'], discover: false });
     const read = bench.submit(READ, 2_000);
     bench.welcome('c:1', OLD);
-    bench.passAlive(SEED_WAIT_MS, ['c:1']);
+    bench.passAlive(SEED_TIMEOUT_MS, ['c:1']);
     bench.say('c:1', failed(read, 'NO_QUORUM'));
     bench.welcome('a:1');
     bench.passAlive(2_000, ['c:1']);
@@ -84,7 +87,7 @@ describe('a client whose addresses lead to two clusters', () => {
 
 test.each([
   ['refuses the connection', 5_000, 0],
-  ['is silent', 5_000, SEED_WAIT_MS],
+  ['is silent', 5_000, SEED_TIMEOUT_MS],
   ['is silent', 200, 50],
 ])('if a node %s, a first call with a timeout of %d ms waits %d ms for it', (how, timeoutMs, waitMs) => {
   const bench = new EngineBench({ seeds: ['a:1', 'b:1'], discover: false });
@@ -148,7 +151,7 @@ describe('a client that has seen revision 50', () => {
     const bench = at50();
     reconnect(bench);
     const write = bench.submit(WRITE, 60_000);
-    bench.passAlive(REVISION_READ_MS - 1, ['a:1']);
+    bench.passAlive(REVISION_READ_TIMEOUT_MS - 1, ['a:1']);
     bench.forgetSent();
     bench.passAlive(1, ['a:1']);
     const [, read = ''] = bench.sentTo('a:1');

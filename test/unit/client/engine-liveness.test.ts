@@ -3,8 +3,8 @@ import { describe, expect, test, vi } from 'vitest';
 import { PendingRequests } from '../../../src/client/engine/state/pending-requests.ts';
 import {
   DISCOVERY_DELAY_MS,
-  SEED_WAIT_MS,
-  STALE_LEADER_RESEND_MS,
+  SEED_TIMEOUT_MS,
+  STALE_LEADER_RESEND_DELAY_MS,
 } from '../../../src/client/engine/rules/timeouts-and-limits.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
 import type { ClientMessage } from '../../../src/wire/messages/client-protocol.ts';
@@ -304,7 +304,7 @@ test('a node of another cluster than the first is disconnected, and the next hel
   const bench = new EngineBench({ seeds: ['a:1', 'b:1'], discover: false });
   const connect = bench.submit({ kind: 'connect' });
   bench.welcome('a:1');
-  bench.passAlive(SEED_WAIT_MS, ['a:1']);
+  bench.passAlive(SEED_TIMEOUT_MS, ['a:1']);
   bench.welcome('b:1', { clusterId: 'c2' });
   expect(bench.result(connect)).toBe('ok');
   expect(bench.closes).toEqual([bench.connection('b:1')]);
@@ -413,7 +413,7 @@ describe('a leader that has been replaced', () => {
       .filter(({ type }) => type === 'write');
     bench.passAlive(400, OTHERS);
     for (const address of OTHERS) bench.say(address, newLeader(2, 'n2'));
-    bench.passAlive(STALE_LEADER_RESEND_MS, OTHERS);
+    bench.passAlive(STALE_LEADER_RESEND_DELAY_MS, OTHERS);
     expect(bench.sentTo('a:1')).toEqual([`cancel ${first}`, `cancel ${second}`, `cancel ${read}`]);
     const after = bench.framesTo('b:1').flat();
     expect(after.map((message) => ('id' in message ? message.id : 0))).toEqual([first, second, read]);
@@ -426,9 +426,9 @@ describe('a leader that has been replaced', () => {
     const read = bench.submit(READ);
     bench.forgetSent();
     bench.say('b:1', newLeader(2, 'n2'));
-    bench.passAlive(STALE_LEADER_RESEND_MS - 1);
+    bench.passAlive(STALE_LEADER_RESEND_DELAY_MS - 1);
     for (const address of ['a:1', 'c:1']) bench.say(address, newLeader(2, 'n2'));
-    bench.passAlive(STALE_LEADER_RESEND_MS);
+    bench.passAlive(STALE_LEADER_RESEND_DELAY_MS);
     expect([...bench.sentTo('a:1'), ...bench.sentTo('b:1'), ...bench.sentTo('c:1')]).toEqual([]);
     bench.say('a:1', answered(read));
     expect(bench.result(read)).toBe('ok');

@@ -2,7 +2,10 @@ import { describe, expect, it } from 'vitest';
 import type { OperationResponse, ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
 import { decodeOperationWithAck } from '../../../src/wire/operations/acknowledged-operation.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
-import { SESSION_RETRY_MS, MAX_WINDOW } from '../../../src/client/engine/rules/timeouts-and-limits.ts';
+import {
+  SESSION_RETRY_DELAY_MS,
+  MAX_IN_FLIGHT_WRITES,
+} from '../../../src/client/engine/rules/timeouts-and-limits.ts';
 import { resolvePayload } from '../../../src/client/engine/rules/request-payload.ts';
 import { EngineBench, newLeader, READ } from './engine-fixture.ts';
 import { LIMITS } from './scripted-node.ts';
@@ -72,11 +75,11 @@ describe('a session', () => {
   });
 
   it('limits the number of open writes: further writes wait, and reads are still sent', () => {
-    const bench = withSession({ ...LIMITS, maxInFlight: 2 * MAX_WINDOW });
-    for (let count = 0; count < MAX_WINDOW + 500; count += 1)
+    const bench = withSession({ ...LIMITS, maxInFlight: 2 * MAX_IN_FLIGHT_WRITES });
+    for (let count = 0; count < MAX_IN_FLIGHT_WRITES + 500; count += 1)
       bench.engine.submit(INCREMENT, 5_000, bench.now);
     bench.drain();
-    expect(writesTo(bench, 'a:1')).toHaveLength(MAX_WINDOW);
+    expect(writesTo(bench, 'a:1')).toHaveLength(MAX_IN_FLIGHT_WRITES);
     bench.submit(READ);
     expect(bench.sentTo('a:1')).toHaveLength(1);
   });
@@ -86,7 +89,8 @@ describe('a session', () => {
     const unknown = bench.submit(INCREMENT, 400);
     bench.pass(400);
     expect(bench.result(unknown)).toBe('TIMEOUT unknown');
-    for (let count = 1; count < MAX_WINDOW; count += 1) bench.say('a:1', counted(bench.submit(INCREMENT)));
+    for (let count = 1; count < MAX_IN_FLIGHT_WRITES; count += 1)
+      bench.say('a:1', counted(bench.submit(INCREMENT)));
     bench.engine.holdWrites();
     bench.engine.abort(bench.submit(INCREMENT), new Error('never mind'));
     bench.drain();
@@ -192,7 +196,7 @@ describe('a client that is rejected a session because its principal has too many
   it('asks for a session again with a later write, which does not wait for the response, and then uses the session', () => {
     const { bench, first } = withoutSession();
     bench.say('a:1', counted(first));
-    bench.passAlive(SESSION_RETRY_MS - 1);
+    bench.passAlive(SESSION_RETRY_DELAY_MS - 1);
     bench.forgetSent();
     const before = bench.submit(INCREMENT);
     expect(writesTo(bench, 'a:1')).toEqual([`${before} 0/0 increment`]);
@@ -350,7 +354,7 @@ describe('a write in a session', () => {
     const id = bench.submit(INCREMENT, 600_000);
     const details = { retryAfterMs: 60_000 };
     bench.say('a:1', { type: 'failed', id, code, message: 'not now', outcome: 'not-applied', details });
-    for (let count = 0; count <= MAX_WINDOW; count += 1) {
+    for (let count = 0; count <= MAX_IN_FLIGHT_WRITES; count += 1) {
       const other = bench.submit(incrementOf(2));
       bench.say('a:1', counted(other));
       expect(bench.result(other)).toBe('ok');
@@ -359,7 +363,7 @@ describe('a write in a session', () => {
     bench.passAlive(61_000);
     const again = ['a:1', 'b:1', 'c:1'].flatMap((address) => writesTo(bench, address));
     expect(again.filter((write) => write.endsWith('increment'))).toEqual([
-      `${id} 9/${MAX_WINDOW + 4} back 1 increment`,
+      `${id} 9/${MAX_IN_FLIGHT_WRITES + 4} back 1 increment`,
     ]);
   });
 
@@ -384,9 +388,10 @@ describe('a write in a session', () => {
   });
 
   it('still gets a sequence number while hundreds of writes that were rejected for disk space wait for a retry', () => {
-    const bench = withSession({ ...LIMITS, maxInFlight: 2 * MAX_WINDOW });
+    const bench = withSession({ ...LIMITS, maxInFlight: 2 * MAX_IN_FLIGHT_WRITES });
     const full = { type: 'failed', code: 'NO_SPACE', message: 'full', outcome: 'not-applied' } as const;
-    for (let count = 0; count < 2 * MAX_WINDOW; count += 1) bench.engine.submit(INCREMENT, 60_000, bench.now);
+    for (let count = 0; count < 2 * MAX_IN_FLIGHT_WRITES; count += 1)
+      bench.engine.submit(INCREMENT, 60_000, bench.now);
     bench.drain();
     for (let turn = 0; turn < 30; turn += 1) {
       for (const address of ['a:1', 'b:1', 'c:1']) {

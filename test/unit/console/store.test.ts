@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { linkTo, parseAddress } from '../../../src/console/store/address.ts';
 import { LoginPermissions } from '../../../src/console/store/permissions.ts';
-import { bytesOf, draftOf, toDisplayValue } from '../../../src/console/store/values.ts';
+import { draftToBytes, bytesToDraft, toDisplayValue } from '../../../src/console/store/values.ts';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
@@ -18,8 +18,8 @@ test('formatting JSON changes only white space', () => {
 
 test('a value that a text area would change is edited in Base64', () => {
   for (const value of [bytes('a\r\nb'), Uint8Array.of(0xff)]) {
-    expect(draftOf(value).format).toBe('base64');
-    expect(bytesOf(draftOf(value))).toEqual(value);
+    expect(bytesToDraft(value).format).toBe('base64');
+    expect(draftToBytes(bytesToDraft(value))).toEqual(value);
   }
 });
 

@@ -4,10 +4,10 @@ import { setImmediate } from 'node:timers/promises';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 
-import { readMessages, PREFIX_BYTES, writeLengthPrefix } from '../../../src/etcd/grpc/framing.ts';
+import { readMessages, LENGTH_PREFIX_BYTES, writeLengthPrefix } from '../../../src/etcd/grpc/framing.ts';
 
 function framed(message: Uint8Array): Uint8Array {
-  return writeLengthPrefix(Buffer.concat([new Uint8Array(PREFIX_BYTES), message]));
+  return writeLengthPrefix(Buffer.concat([new Uint8Array(LENGTH_PREFIX_BYTES), message]));
 }
 
 /** Cuts the data after every `size` bytes. */
@@ -29,7 +29,7 @@ test('messages arrive whole, wherever the connection divides them', async () => 
 test('a stream fails with "too many requests" if its client sends far more data than the server has read', async () => {
   const stream = new PassThrough();
   const messages = readMessages(stream, 1_000);
-  stream.write(new Uint8Array(PREFIX_BYTES));
+  stream.write(new Uint8Array(LENGTH_PREFIX_BYTES));
   await messages.next();
   stream.write(new Uint8Array(17 * 1024 * 1024));
   await setImmediate();

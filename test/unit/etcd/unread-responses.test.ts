@@ -2,7 +2,7 @@ import { Writable } from 'node:stream';
 
 import { expect, test, vi } from 'vitest';
 
-import { NodeLink, PENDING_BYTES } from '../../../src/etcd/link/node-link.ts';
+import { NodeLink, PENDING_MESSAGE_OVERHEAD_BYTES } from '../../../src/etcd/link/node-link.ts';
 import type { ClientPort } from '../../../src/server/loop/clients/client-port.ts';
 import type { LoopEvent } from '../../../src/server/runtime/contract/loop-types.ts';
 import { clientMemory } from '../../support/client-memory.ts';
@@ -81,7 +81,7 @@ test('the parts of a long response are written one at a time, and later response
   });
   const long = link.writeResponseInOrder(stream, [Buffer.from('a'), Buffer.from('b'), Buffer.from('c')]);
   const short = link.writeResponseInOrder(stream, [Buffer.from('d')]);
-  expect(link.unsentBytes).toBe(4 * (1 + PENDING_BYTES));
+  expect(link.unsentBytes).toBe(4 * (1 + PENDING_MESSAGE_OVERHEAD_BYTES));
   await Promise.all([long, short]);
   expect(seen).toEqual(['a', 'b', 'c', 'd'].map((each) => `${each} with 1 waiting`));
   expect(link.unsentBytes).toBe(0);

@@ -1,7 +1,7 @@
 /** Prometheus cannot call `diagnose`, so these tests keep its rules in step with the findings. */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { type FindingCause, CAUSES } from '../../../src/health/finding-causes.ts';
+import { type FindingCause, FINDING_CAUSES } from '../../../src/health/finding-causes.ts';
 import { threshold } from '../../../src/health/thresholds.ts';
 import {
   FORECAST_HORIZON_MS,
@@ -52,11 +52,11 @@ test('every alert is listed with the findings that explain it', () => {
 test('every critical finding has a critical alert, except split-brain, and every critical alert a critical finding', () => {
   const paging = [...ALERTS].flatMap(([name, rule]) => (rule.includes('severity: critical') ? name : []));
   const explaining = paging.map(
-    (name) => EXPLAINED_BY[name]?.filter((cause) => CAUSES[cause].level === 'critical') ?? [],
+    (name) => EXPLAINED_BY[name]?.filter((cause) => FINDING_CAUSES[cause].level === 'critical') ?? [],
   );
   expect(explaining).not.toContainEqual([]);
   const covered = new Set<string>(explaining.flat());
-  const uncovered = Object.entries(CAUSES).filter(
+  const uncovered = Object.entries(FINDING_CAUSES).filter(
     ([cause, { level }]) => level === 'critical' && !covered.has(cause),
   );
   // The missing member raises QuorumAtRisk or NoLeader, as in any other case.

@@ -7,7 +7,7 @@ import { SequenceMap } from '../../../src/kv/tables/sequence-map.ts';
 import { STATE_LIMITS } from '../../../src/kv/cost/limits.ts';
 import { SessionTable } from '../../../src/kv/sessions/session-table.ts';
 import { RequestTable, toReadRequest } from '../../../src/server/loop/requests/request-table.ts';
-import { Meter } from '../../../src/kv/cost/meter.ts';
+import { WorkMeter } from '../../../src/kv/cost/meter.ts';
 
 setFlagsFromString('--expose-gc');
 const collectGarbage: () => void = runInNewContext('gc');
@@ -42,7 +42,7 @@ it('idle connections release almost all memory of their former requests', () => 
 });
 
 it('idle sessions release almost all memory of their acknowledged responses, and keep the last response', () => {
-  const table = new SessionTable(new Meter(), STATE_LIMITS);
+  const table = new SessionTable(new WorkMeter(), STATE_LIMITS);
   const before = heapBytes();
   for (let id = 1n; id <= MAPS; id += 1n) {
     table.open({ id, number: id, ttlMs: 1, deadlineMs: 1, principal: 'user:ci' });

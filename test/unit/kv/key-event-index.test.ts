@@ -3,12 +3,12 @@ import { ALL_IN_MEMORY } from '../../../src/kv/rows/memory-options.ts';
 import { KeyEventIndex } from '../../../src/kv/history/key-event-index.ts';
 import { EventRing } from '../../../src/kv/history/event-ring.ts';
 import { ValueBlocks } from '../../../src/kv/rows/value-blocks.ts';
-import { Meter } from '../../../src/kv/cost/meter.ts';
+import { WorkMeter } from '../../../src/kv/cost/meter.ts';
 
 const HASH = { a: 1, b: 2, c: 3, d: 4 };
 
 test('a history event links to the next event of the same key, and the link is removed when that event is undone', () => {
-  const events = new EventRing(new Meter(), new ValueBlocks(new Meter(), ALL_IN_MEMORY));
+  const events = new EventRing(new WorkMeter(), new ValueBlocks(new WorkMeter(), ALL_IN_MEMORY));
   const first = events.appendCreation('a', 1, 0, HASH);
   const other = events.appendCreation('b', 2, 0, HASH);
   const second = events.appendCreation('a', 3, first, HASH);

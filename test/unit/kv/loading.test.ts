@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { Meter } from '../../../src/kv/cost/meter.ts';
+import { WorkMeter } from '../../../src/kv/cost/meter.ts';
 import { type Operation, StateRestorer, type StateRow } from '../../../src/kv/index.ts';
 import { sortKeys } from '../../../src/kv/tables/sort-keys.ts';
 import { ALL, between, compact, one, put, remove, request, Store } from './store.ts';
@@ -66,6 +66,6 @@ test('keys are sorted by their bytes, also if one is a prefix of others', () => 
     KEYS.concat(Array.from({ length: 60 }, (_, n) => `z${'\0'.repeat(n)}`)).map((key) => head + key),
   );
   const sorted: string[] = [];
-  Array.from(sortKeys([...keys], new Meter(), (key) => sorted.push(key)));
+  Array.from(sortKeys([...keys], new WorkMeter(), (key) => sorted.push(key)));
   expect(sorted).toEqual(keys.toSorted());
 });

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 
 import { OrderedKeys } from '../../../src/kv/tables/ordered-keys.ts';
 import { ALL, between, put, remove, Store } from './store.ts';
-import { Meter } from '../../../src/kv/cost/meter.ts';
+import { WorkMeter } from '../../../src/kv/cost/meter.ts';
 
 /** Every number below `count` once, in a mixed order. */
 function shuffled(count: number): readonly string[] {
@@ -24,7 +24,7 @@ test('20,000 keys that were put in mixed order are scanned in sorted order, and 
 });
 
 test('the key index throws if an existing key is inserted or a missing key is removed', () => {
-  const keys = new OrderedKeys(new Meter());
+  const keys = new OrderedKeys(new WorkMeter());
   keys.insert('a');
   expect(() => keys.insert('a')).toThrow('duplicate key in the ordered key set');
   expect(() => keys.remove('b')).toThrow('cannot remove key: not found in the ordered key set');
@@ -32,7 +32,7 @@ test('the key index throws if an existing key is inserted or a missing key is re
 });
 
 test('the key index fills its chunks when keys arrive in order, and merges small chunks after deletions', () => {
-  const keys = new OrderedKeys(new Meter(), 512);
+  const keys = new OrderedKeys(new WorkMeter(), 512);
   const inOrder = Array.from({ length: 51_200 }, (_, i) => String(i).padStart(6, '0'));
   for (const key of inOrder) keys.insert(key);
   expect(keys.chunkCount).toBe(100);

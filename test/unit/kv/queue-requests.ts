@@ -1,6 +1,6 @@
 /** Builds the operations of one queue. */
 import type { OperationOf } from '../../../src/ops/index.ts';
-import type { JobEnd } from '../../../src/ops/spec.ts';
+import type { JobCompletion } from '../../../src/ops/spec.ts';
 import { bytes } from './store.ts';
 
 export const QUEUE = '~queue/q#';
@@ -18,6 +18,6 @@ export function take(lease: bigint, number: number, fields: Partial<Take> = {}):
   return { type: 'queueTake', key: bytes(QUEUE), lease, number, ...plain, ...fields };
 }
 
-export function end(job: string, outcome: JobEnd['outcome']): JobEnd {
+export function end(job: string, outcome: JobCompletion['outcome']): JobCompletion {
   return { job: bytes(job), outcome, delayMs: 0, failure: bytes('{"error":"no"}') };
 }

@@ -6,10 +6,10 @@ import { RecordRows, type RowNumber } from '../../../src/kv/rows/record-rows.ts'
 import { ValueBlocks } from '../../../src/kv/rows/value-blocks.ts';
 import { ValueDefragmenter } from '../../../src/kv/rows/value-defragmenter.ts';
 import { bytes } from './store.ts';
-import { Meter } from '../../../src/kv/cost/meter.ts';
+import { WorkMeter } from '../../../src/kv/cost/meter.ts';
 
 const key = bytes('key');
-const rowsInMemory = (): RecordRows => new RecordRows(new ValueBlocks(new Meter(), ALL_IN_MEMORY));
+const rowsInMemory = (): RecordRows => new RecordRows(new ValueBlocks(new WorkMeter(), ALL_IN_MEMORY));
 const HASH = { a: 1, b: -2, c: 2 ** 31 - 1, d: -(2 ** 31) };
 
 function record(number: number): KvRecord {
@@ -86,7 +86,7 @@ const HUNDRED = Array.from({ length: 100 }, (_, i) => record(i));
 
 test('a search for values to move out of sparse blocks that finds none is repeated only after more deletions', () => {
   const blockBytes = 1_024;
-  const values = new CountedBlocks(new Meter(), { ...ALL_IN_MEMORY, blockBytes });
+  const values = new CountedBlocks(new WorkMeter(), { ...ALL_IN_MEMORY, blockBytes });
   const rows = new RecordRows(values);
   const packing = new ValueDefragmenter(values, [rows]);
   const part = new Uint8Array(blockBytes / 8);

@@ -3,13 +3,13 @@
 /**
  * Timeouts that detect an unresponsive node. Together they close its connection within 5 s:
  *
- *   PING_IDLE_MS  after the last frame   an idle connection is pinged
- *   PING_BUSY_MS  after the last frame   a connection with requests or watches is pinged
+ *   IDLE_PING_INTERVAL_MS  after the last frame   an idle connection is pinged
+ *   BUSY_PING_INTERVAL_MS  after the last frame   a connection with requests or watches is pinged
  *   SUSPECT_TIMEOUT_MS    after the ping         the node gets no new requests, and repeatable ones are resent elsewhere
  *   DEAD_TIMEOUT_MS       after the ping         the connection is closed, and its requests are retried or fail
  */
-export const PING_IDLE_MS = 1_500;
-export const PING_BUSY_MS = 500;
+export const IDLE_PING_INTERVAL_MS = 1_500;
+export const BUSY_PING_INTERVAL_MS = 500;
 export const SUSPECT_TIMEOUT_MS = 500;
 export const DEAD_TIMEOUT_MS = 3_000;
 /**
@@ -27,11 +27,11 @@ export const ROUND_TRIP_SAMPLES = 8;
  * By how much a handshake may overstate the round trip. An application that has just started compiles its code meanwhile.
  * Without this allowance, all clients on one network would open their first watches on the same node of their URL.
  */
-export const HANDSHAKE_ERROR_MS = 20;
+export const HANDSHAKE_RTT_TOLERANCE_MS = 20;
 /** A node is behind if it lacks a revision that another node reported at least this long ago. */
 export const MAX_REPLICATION_LAG_MS = 1_000;
 /** Watches leave a node that has not been among the nearest for this long. Every idle node has been pinged meanwhile. */
-export const WATCH_MOVE_MS: number = PING_IDLE_MS + PING_BUSY_MS;
+export const WATCH_MOVE_DELAY_MS: number = IDLE_PING_INTERVAL_MS + BUSY_PING_INTERVAL_MS;
 /** A node that has rejected or lost a watch gets no watches for this long, unless all nodes have. */
 export const WATCH_REJECTION_BACKOFF_MS = 30_000;
 
@@ -51,12 +51,12 @@ export const DISCOVERY_DELAY_MS = 250;
  * How long a new client waits, after its first handshake, for the other addresses of its URL to name their cluster.
  * Only a silent node causes this wait, and the wait takes at most a quarter of the first call's timeout.
  */
-export const SEED_WAIT_MS = 250;
+export const SEED_TIMEOUT_MS = 250;
 
 /**
  * Timeout of the read with which a client checks the revision after an outage. The read is retried if it times out.
  */
-export const REVISION_READ_MS = 5_000;
+export const REVISION_READ_TIMEOUT_MS = 5_000;
 
 /**
  * Base and upper bound of the backoff between attempts to connect. The upper bound is low so that clients reconnect
@@ -65,11 +65,11 @@ export const REVISION_READ_MS = 5_000;
 export const REDIAL_BASE_MS = 25;
 export const REDIAL_CAP_MS = 1_000;
 /** Delay before reconnecting after a permanent rejection, such as WRONG_CLUSTER or PROTOCOL_MISMATCH. */
-export const REDIAL_REJECTED_MS = 5_000;
+export const REJECTED_REDIAL_DELAY_MS = 5_000;
 /** Delay before reconnecting to a node that has announced its shutdown. The node needs time to stop and restart. */
-export const REDIAL_SHUTDOWN_MS = 300;
+export const SHUTDOWN_REDIAL_DELAY_MS = 300;
 /** A connection that has lasted this long resets the reconnect backoff to its minimum. */
-export const STABLE_CONNECTION_MS = 1_000;
+export const MIN_STABLE_CONNECTION_MS = 1_000;
 
 /**
  * Base and upper bound of the exponential backoff before a request is retried. The backoff uses full jitter (AWS
@@ -79,21 +79,21 @@ export const RETRY_BASE_MS = 20;
 export const RETRY_CAP_MS = 500;
 
 const RESEND_SHARE = 1 / 3;
-export const MIN_RESEND_MS = 750;
+export const MIN_RESEND_DELAY_MS = 750;
 
 /**
  * Returns how long to wait for a response before resending a request to another node. That is a third of the request's
- * remaining time, but at least `MIN_RESEND_MS`, which is enough for a typical election.
+ * remaining time, but at least `MIN_RESEND_DELAY_MS`, which is enough for a typical election.
  */
 export function resendAfterMs(leftMs: number): number {
-  return Math.max(MIN_RESEND_MS, leftMs * RESEND_SHARE);
+  return Math.max(MIN_RESEND_DELAY_MS, leftMs * RESEND_SHARE);
 }
 
 /**
  * If a node has not learned of the newest leader within this time, the client resends that node's requests to another
  * node. Healthy nodes learn of a new leader almost immediately, so such a node is probably a partitioned former leader.
  */
-export const STALE_LEADER_RESEND_MS = 100;
+export const STALE_LEADER_RESEND_DELAY_MS = 100;
 
 /**
  * The lowest upload speed that the client assumes (1 Mbit/s), and the estimate until it has measured the speed. The
@@ -135,7 +135,7 @@ export function serverTimeoutMs(leftMs: number): number {
 export const SESSION_TTL_MS = 60_000;
 /** Number of renewals of a session or lease per TTL. Renewing early leaves time to retry a failed renewal. */
 export const RENEWALS_PER_TTL = 3;
-export const RENEW_RETRY_MS = 1_000;
+export const RENEW_RETRY_DELAY_MS = 1_000;
 export const SESSION_REQUEST_TIMEOUT_MS = 5_000;
 /**
  * Stored responses count against a share that all clients of a principal have in common. A client that could free more
@@ -147,14 +147,14 @@ export const ACK_DELAY_MS = 100;
  * Delay before asking for a session again after the cluster has rejected one. It is long so that many rejected clients do
  * not flood the leader with these requests.
  */
-export const SESSION_RETRY_MS = 30_000;
+export const SESSION_RETRY_DELAY_MS = 30_000;
 /** Timeout of each cleanup step, such as revoking a lease, ending the session or closing the sockets of a client. */
 export const CLEANUP_TIMEOUT_MS = 1_000;
 /**
  * Maximum number of writes in flight per session. To deduplicate retries, the cluster stores the responses to at most
  * 1,024 writes per session, so this limit must be lower.
  */
-export const MAX_WINDOW = 1_000;
+export const MAX_IN_FLIGHT_WRITES = 1_000;
 
 /**
  * Maximum memory of the requests in the client's queues. Further requests are rejected with OVERLOADED. Each counts with
@@ -176,7 +176,7 @@ export function maxQueueWaitMs(timeoutMs: number): number {
 /** Maximum total size of the pending requests on one connection. This also bounds the socket's send buffer. */
 export const MAX_LINK_BYTES: number = 8 * 1024 * 1024;
 /** The `retryAfterMs` of the OVERLOADED error for a request that is rejected because the client's queue is full. */
-export const OVERLOADED_RETRY_MS = 50;
+export const OVERLOADED_RETRY_DELAY_MS = 50;
 
 /**
  * The flow-control window of a watch: the maximum bytes of events that a node has sent and the application has not read
@@ -189,7 +189,7 @@ export const WATCH_CREDIT_STEP_BYTES: number = WATCH_WINDOW_BYTES / 4;
  * How often a node reports the current revision to an idle watch. After a failover the watch resumes from that
  * revision; without these reports it might ask for a revision that is already compacted.
  */
-export const WATCH_PROGRESS_MS = 5_000;
+export const WATCH_PROGRESS_INTERVAL_MS = 5_000;
 /**
  * The client reopens a watch if its node sends neither events nor progress reports for three reporting intervals. This
  * constant is the minimum of that timeout.
@@ -206,4 +206,4 @@ export const MAX_ENDPOINTS = 32;
  */
 export const LATE_TIMER_GRACE_MS = 20;
 /** If a timer fires this late, the engine assumes that this process was paused, and extends its timeouts. */
-export const PROCESS_PAUSE_MS = 250;
+export const PROCESS_PAUSE_THRESHOLD_MS = 250;

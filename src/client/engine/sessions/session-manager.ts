@@ -5,7 +5,7 @@
  *   opening ──► open      the cluster has opened the session
  *   opening ──► rejected   this client identity has too many sessions or may have none; writes are sent without one
  *   opening ──► none      the request failed; the next write tries again
- *   rejected ──► opening   a write arrives after `SESSION_RETRY_MS`
+ *   rejected ──► opening   a write arrives after `SESSION_RETRY_DELAY_MS`
  *   open    ──► none      a node reports that the session no longer exists
  *
  * The requests that open and renew a session are safe to repeat on any node.
@@ -19,9 +19,9 @@ import type { RequestResult } from '../state/request.ts';
 import type { RandomFunction } from '../rules/retry-policy.ts';
 import { SequenceWindow } from '../state/sequence-window.ts';
 import {
-  RENEW_RETRY_MS,
+  RENEW_RETRY_DELAY_MS,
   RENEWALS_PER_TTL,
-  SESSION_RETRY_MS,
+  SESSION_RETRY_DELAY_MS,
   SESSION_REQUEST_TIMEOUT_MS,
   SESSION_TTL_MS,
 } from '../rules/timeouts-and-limits.ts';
@@ -164,7 +164,7 @@ export class SessionManager {
       if (this.#state.kind !== 'open' || this.#state.sequences.session !== session) return;
       const isRenewed = response?.type === 'sessionRenew';
       this.#renewAt =
-        now + (isRenewed ? this.#renewalIntervalMs : Math.min(RENEW_RETRY_MS, this.#renewalIntervalMs));
+        now + (isRenewed ? this.#renewalIntervalMs : Math.min(RENEW_RETRY_DELAY_MS, this.#renewalIntervalMs));
     });
   }
 
@@ -187,7 +187,11 @@ export class SessionManager {
           this.#state = { kind: 'open', sequences: new SequenceWindow(response.session) };
           this.#renewAt = now + this.#renewalIntervalMs;
         } else if (rejected !== null) {
-          this.#state = { kind: 'rejected', sessionOpenError: rejected, retryAt: now + SESSION_RETRY_MS };
+          this.#state = {
+            kind: 'rejected',
+            sessionOpenError: rejected,
+            retryAt: now + SESSION_RETRY_DELAY_MS,
+          };
         } else if (settlement.ok) {
           this.#requests.rejected(new QuorateError('FRAME_INVALID', 'unexpected response to sessionOpen'));
         } else if (!this.#retry || !settlement.error.retryable) {

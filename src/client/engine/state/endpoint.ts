@@ -4,9 +4,9 @@ import type { ErrorCode, QuorateError } from '../../../wire/errors.ts';
 import type { ConnectionId, NodeConnection } from './node-connection.ts';
 import { type RandomFunction, redialDelayMs } from '../rules/retry-policy.ts';
 import {
-  REDIAL_SHUTDOWN_MS,
-  REDIAL_REJECTED_MS,
-  STABLE_CONNECTION_MS,
+  SHUTDOWN_REDIAL_DELAY_MS,
+  REJECTED_REDIAL_DELAY_MS,
+  MIN_STABLE_CONNECTION_MS,
 } from '../rules/timeouts-and-limits.ts';
 
 /** Error codes of permanent rejections: connecting again would give the same error. */
@@ -81,10 +81,10 @@ export class EndpointState {
    * Records a failed attempt or a lost connection. The backoff before reconnecting grows with each failure in a row.
    */
   failed(failure: QuorateError, now: Millis, random: RandomFunction): void {
-    const settled = this.phase.kind === 'open' && now - this.phase.link.openedAt >= STABLE_CONNECTION_MS;
+    const settled = this.phase.kind === 'open' && now - this.phase.link.openedAt >= MIN_STABLE_CONNECTION_MS;
     if (settled) this.#failures = 0;
     const retryAfterMs = failure.details.retryAfterMs ?? 0;
-    const leastMs = isPermanentRejection(failure) ? REDIAL_REJECTED_MS : retryAfterMs;
+    const leastMs = isPermanentRejection(failure) ? REJECTED_REDIAL_DELAY_MS : retryAfterMs;
     const delayMs = Math.max(leastMs, redialDelayMs(this.#failures, random));
     this.#failures += 1;
     this.failure = failure;
@@ -104,7 +104,7 @@ export class EndpointState {
    */
   onClosed(now: Millis): void {
     this.#failures = 0;
-    this.phase = { kind: 'idle', dialAt: now + REDIAL_SHUTDOWN_MS };
+    this.phase = { kind: 'idle', dialAt: now + SHUTDOWN_REDIAL_DELAY_MS };
   }
 }
 

@@ -3,16 +3,16 @@
  */
 import type { Millis } from '../../../base/clock.ts';
 import type { ClientLimits, RequestId, Topology } from '../../../wire/messages/client-protocol.ts';
-import { RoundTrip } from './proximity.ts';
+import { RoundTripEstimator } from './proximity.ts';
 import type { OpenWatch } from './open-watch.ts';
 import {
   DEAD_TIMEOUT_MS,
   MAX_FIRST_UPLOAD_BYTES,
   MAX_LINK_BYTES,
-  STALE_LEADER_RESEND_MS,
-  PING_BUSY_MS,
+  STALE_LEADER_RESEND_DELAY_MS,
+  BUSY_PING_INTERVAL_MS,
   MAX_PING_INTERVAL_MS,
-  PING_IDLE_MS,
+  IDLE_PING_INTERVAL_MS,
   SUSPECT_TIMEOUT_MS,
   MIN_UPLOAD_BYTES,
   MIN_UPLOAD_BYTES_PER_MS,
@@ -72,7 +72,7 @@ export class NodeConnection {
   inFlight = 0;
   readonly watches = new Map<RequestId, OpenWatch>();
   view: Topology;
-  readonly roundTrip: RoundTrip;
+  readonly roundTrip: RoundTripEstimator;
   /** Whether the node was behind the others when it last reported its revision. */
   isBehind: boolean;
   /** Since when the watches of this connection could be served by a better node; null if they could not. */
@@ -109,7 +109,7 @@ export class NodeConnection {
     this.limits = welcome.limits;
     this.view = welcome.view;
     this.isBehind = welcome.isBehind;
-    this.roundTrip = new RoundTrip(welcome.tookMs);
+    this.roundTrip = new RoundTripEstimator(welcome.tookMs);
     this.openedAt = now;
     this.#lastReceivedAt = now;
     this.#lastPingAt = now;
@@ -193,7 +193,7 @@ export class NodeConnection {
 
   /**
    * Detects a node that has missed a change of leader. Returns true when the node's term has been lower than `term` for
-   * `STALE_LEADER_RESEND_MS`, and false on later calls. `term` is the highest term for which any node reports a leader.
+   * `STALE_LEADER_RESEND_DELAY_MS`, and false on later calls. `term` is the highest term for which any node reports a leader.
    */
   becomesOutdated(term: number, now: Millis): boolean {
     if (this.view.term >= term) this.#outdatedSince = null;
@@ -233,9 +233,12 @@ export class NodeConnection {
 
   #nextPingDueAt(): Millis {
     const isBusy = this.inFlight > 0 || this.watches.size > 0;
-    const silentAt = this.#lastReceivedAt + (isBusy ? PING_BUSY_MS : PING_IDLE_MS);
+    const silentAt = this.#lastReceivedAt + (isBusy ? BUSY_PING_INTERVAL_MS : IDLE_PING_INTERVAL_MS);
     // The first ping comes early on a busy connection too, because it gives the first exact round trip.
-    return Math.min(silentAt, this.#lastPingAt + (this.#nonce === 0 ? PING_IDLE_MS : MAX_PING_INTERVAL_MS));
+    return Math.min(
+      silentAt,
+      this.#lastPingAt + (this.#nonce === 0 ? IDLE_PING_INTERVAL_MS : MAX_PING_INTERVAL_MS),
+    );
   }
 
   /**
@@ -256,7 +259,7 @@ export class NodeConnection {
   get #staleTermDeadline(): Millis {
     return this.#outdatedSince === null || this.isArriving
       ? Infinity
-      : this.#outdatedSince + STALE_LEADER_RESEND_MS;
+      : this.#outdatedSince + STALE_LEADER_RESEND_DELAY_MS;
   }
 
   #nextPingCheckAt(now: Millis): Millis {

@@ -10,14 +10,14 @@ import type { Millis } from '../../../base/clock.ts';
 import type { Revision, Topology } from '../../../wire/messages/client-protocol.ts';
 import {
   MAX_REPLICATION_LAG_MS,
-  HANDSHAKE_ERROR_MS,
+  HANDSHAKE_RTT_TOLERANCE_MS,
   PROXIMITY_FACTOR,
   PROXIMITY_MARGIN_MS,
   ROUND_TRIP_SAMPLES,
 } from '../rules/timeouts-and-limits.ts';
 
 /** The round trip of one connection. It is the lowest recent measurement, because load only adds to a measurement. */
-export class RoundTrip {
+export class RoundTripEstimator {
   atMostMs: Millis;
   /** Lower than `atMostMs` while the handshake is the only measurement. */
   atLeastMs: Millis;
@@ -25,7 +25,7 @@ export class RoundTrip {
 
   constructor(handshakeMs: Millis) {
     this.atMostMs = handshakeMs;
-    this.atLeastMs = handshakeMs - HANDSHAKE_ERROR_MS;
+    this.atLeastMs = handshakeMs - HANDSHAKE_RTT_TOLERANCE_MS;
     this.#recentMs = [handshakeMs];
   }
 
@@ -58,23 +58,26 @@ export class ReportedRevisions {
 interface MeasuredConnection {
   readonly view: Topology;
   readonly isBehind: boolean;
-  readonly roundTrip: RoundTrip;
+  readonly roundTrip: RoundTripEstimator;
 }
 
 /**
  * Returns the connections to the nearest nodes; empty only if `links` is. A node without a leader receives no changes,
  * so it counts only if no node has a leader. The same holds for a node that is behind.
  */
-export function nearest<Link extends MeasuredConnection>(links: readonly Link[]): readonly Link[] {
-  const led = prefer(links, ({ view }) => view.leader !== null);
-  const current = prefer(led, ({ isBehind }) => !isBehind);
+export function nearestConnections<Link extends MeasuredConnection>(links: readonly Link[]): readonly Link[] {
+  const led = preferMatching(links, ({ view }) => view.leader !== null);
+  const current = preferMatching(led, ({ isBehind }) => !isBehind);
   const nearestMs = current.reduce((ms, { roundTrip }) => Math.min(ms, roundTrip.atMostMs), Infinity);
   const limitMs = Math.max(nearestMs + PROXIMITY_MARGIN_MS, nearestMs * PROXIMITY_FACTOR);
   return current.filter(({ roundTrip }) => roundTrip.atLeastMs <= limitMs);
 }
 
 /** Returns the items that match, or all items if none does. */
-export function prefer<Item>(items: readonly Item[], matches: (item: Item) => boolean): readonly Item[] {
+export function preferMatching<Item>(
+  items: readonly Item[],
+  matches: (item: Item) => boolean,
+): readonly Item[] {
   const matching = items.filter(matches);
   return matching.length > 0 ? matching : items;
 }

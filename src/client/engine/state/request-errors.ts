@@ -11,7 +11,7 @@ import { describeFailures } from '../../../wire/names/endpoints.ts';
 import { type EndpointState, isPermanentRejection } from './endpoint.ts';
 import type { NodeConnection } from './node-connection.ts';
 import type { PendingRequest } from './request.ts';
-import { MAX_WAITING_BYTES, OVERLOADED_RETRY_MS } from '../rules/timeouts-and-limits.ts';
+import { MAX_WAITING_BYTES, OVERLOADED_RETRY_DELAY_MS } from '../rules/timeouts-and-limits.ts';
 import { isWrite } from '../rules/request-payload.ts';
 
 /**
@@ -56,7 +56,7 @@ export function finalError(request: PendingRequest, final: QuorateError): Quorat
 export function queueFullError(): QuorateError {
   const message = 'client request queue is full';
   const hint = `reduce concurrency; without a timeoutMs, up to ${MAX_WAITING_BYTES / 2 ** 20} MiB of requests are queued`;
-  const details = { retryAfterMs: OVERLOADED_RETRY_MS, hint };
+  const details = { retryAfterMs: OVERLOADED_RETRY_DELAY_MS, hint };
   return withoutStackTrace(() => new QuorateError('OVERLOADED', message, { details }));
 }
 

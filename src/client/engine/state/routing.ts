@@ -1,6 +1,6 @@
 /** Chooses the connection for a request. */
 import type { Millis } from '../../../base/clock.ts';
-import { nearest, prefer } from './proximity.ts';
+import { nearestConnections, preferMatching } from './proximity.ts';
 import type { NodeConnection } from './node-connection.ts';
 import type { OpenWatch } from './open-watch.ts';
 import { mayApplyTwice, type PendingRequest } from './request.ts';
@@ -53,8 +53,8 @@ export function chooseConnection(request: PendingRequest, routes: UsableConnecti
   if (writeLink !== null && writeLink !== request.avoid && isWrite(request) && writeLink.canAccept(request))
     return writeLink;
   const available = routes.links.filter((link) => link.canAccept(request));
-  const others = prefer(available, (link) => link !== request.avoid);
-  return leastBusy(needsLeader(request.payload) ? others : nearest(others));
+  const others = preferMatching(available, (link) => link !== request.avoid);
+  return leastBusy(needsLeader(request.payload) ? others : nearestConnections(others));
 }
 
 /**
@@ -92,9 +92,9 @@ export function chooseWatchConnection(
 ): NodeConnection | null {
   if (terms.prefersLeader === true && leader !== null && leader !== avoid && takesWatches(leader, now))
     return leader;
-  const others = prefer(links, (link) => link !== avoid);
-  const led = prefer(others, ({ view }) => view.leader !== null);
-  const near = nearest(prefer(led, (link) => takesWatches(link, now)));
+  const others = preferMatching(links, (link) => link !== avoid);
+  const led = preferMatching(others, ({ view }) => view.leader !== null);
+  const near = nearestConnections(preferMatching(led, (link) => takesWatches(link, now)));
   const fewest = Math.min(...near.map(({ watches }) => watches.size));
   const equals = near.filter(({ watches }) => watches.size === fewest);
   return equals[Math.floor(random() * equals.length)] ?? null;
@@ -106,7 +106,7 @@ export function hasCloserWatchConnection(
   { links }: UsableConnections,
   now: Millis,
 ): boolean {
-  const near = nearest(links.filter((other) => other === link || takesWatches(other, now)));
+  const near = nearestConnections(links.filter((other) => other === link || takesWatches(other, now)));
   return near.length > 0 && !near.includes(link);
 }
 

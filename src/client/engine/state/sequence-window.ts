@@ -12,7 +12,7 @@
  * longer be looked up.
  */
 import type { Millis } from '../../../base/clock.ts';
-import { ACK_DELAY_MS, MAX_IDLE_RESPONSE_BYTES, MAX_WINDOW } from '../rules/timeouts-and-limits.ts';
+import { ACK_DELAY_MS, MAX_IDLE_RESPONSE_BYTES, MAX_IN_FLIGHT_WRITES } from '../rules/timeouts-and-limits.ts';
 
 export class SequenceWindow {
   readonly session: bigint;
@@ -30,7 +30,7 @@ export class SequenceWindow {
    * The limit of writes in flight. It is halved when a write is rejected because the cluster stores too many responses
    * for this session.
    */
-  #window = MAX_WINDOW;
+  #window = MAX_IN_FLIGHT_WRITES;
   /**
    * The highest sequence number in use when the limit of writes in flight (`#window`) was last halved. Writes up to
    * this number were sent under the old limit, so their rejections do not halve it again.
@@ -85,7 +85,7 @@ export class SequenceWindow {
   }
 
   get #isFull(): boolean {
-    return this.#next - this.#through > MAX_WINDOW;
+    return this.#next - this.#through > MAX_IN_FLIGHT_WRITES;
   }
 
   /**
@@ -94,7 +94,7 @@ export class SequenceWindow {
    */
   settled(sequence: number, responseBytes: number): void {
     this.#markAcknowledgeable(sequence, responseBytes);
-    this.#window = Math.min(MAX_WINDOW, this.#window + 1);
+    this.#window = Math.min(MAX_IN_FLIGHT_WRITES, this.#window + 1);
   }
 
   /** Releases the sequence number of a write that the cluster has rejected. Its retry gets a new number. */

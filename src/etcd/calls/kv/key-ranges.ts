@@ -5,7 +5,7 @@ import type { KeyValue } from '../../schema/kv.ts';
 import { etcdError } from '../../contract/etcd-errors.ts';
 
 /** Estimated memory overhead of one record or watch event, in addition to its key and value. */
-export const RECORD_BYTES = 256;
+export const RECORD_OVERHEAD_BYTES = 256;
 
 const TO_THE_END: Bytes = new Uint8Array(0);
 

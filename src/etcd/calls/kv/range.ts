@@ -8,7 +8,7 @@ import { type CallContext, responseHeader } from '../../contract/call-context.ts
 import { type EtcdError, etcdError } from '../../contract/etcd-errors.ts';
 import { mapIncrementally, sortIncrementally } from './incremental-map-sort.ts';
 import { toKeyValue, toKeyRange } from './key-ranges.ts';
-import { memoryOf, ResponseMemory } from './response-memory.ts';
+import { estimateRecordMemory, ResponseMemory } from './response-memory.ts';
 import { type RangeScanOptions, type RecordSource, RevisionReader } from './revision-reader.ts';
 
 type RangeDraft = ResponseDraft<RangeResponse>;
@@ -115,7 +115,7 @@ async function scanInKeyOrder(scan: RangeScan): Promise<ScanOutcome> {
   for await (const page of source.pages(keys, options)) {
     isComplete = memory.tryKeep(page);
     if (!isComplete) break;
-    retainedBytes += memoryOf(page);
+    retainedBytes += estimateRecordMemory(page);
     for (const record of page) kvs.push(convert(record));
   }
   if (isComplete) return { kvs: kvs.length > limit ? kvs.slice(0, limit) : kvs, found: kvs.length };
@@ -136,7 +136,7 @@ async function scanAndSort(scan: RangeScan, request: RangeRequest): Promise<Scan
     const isKept = memory.tryKeep(page);
     const kept = page.map((record) => ({
       record: isKept || needsValues ? record : { ...record, value: NO_VALUE },
-      bytes: memoryOf([record]),
+      bytes: estimateRecordMemory([record]),
     }));
     if (!isKept) memory.keepForSorting(kept.map(({ record }) => record));
     isComplete &&= isKept;

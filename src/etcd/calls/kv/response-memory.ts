@@ -3,7 +3,7 @@ import type { KvRecord } from '../../../kv/contract/operation-and-query-types.ts
 import type { CallContext } from '../../contract/call-context.ts';
 import { EtcdError, GRPC } from '../../contract/etcd-errors.ts';
 import { StreamedItems } from '../../protobuf/streamed.ts';
-import { RECORD_BYTES } from './key-ranges.ts';
+import { RECORD_OVERHEAD_BYTES } from './key-ranges.ts';
 
 /** The records of a response up to this size are covered by the fixed cost of a call. */
 const UNCOUNTED_BYTES = 8 * 1024;
@@ -14,8 +14,11 @@ const RETAINED_SHARE = 1 / 32;
 /** The limit for records that a response must keep in order to sort them. It allows about 400,000 keys. */
 const MAX_SORTED_BYTES = 128 * 1024 * 1024;
 
-export function memoryOf(records: readonly KvRecord[]): number {
-  return records.reduce((bytes, { key, value }) => bytes + RECORD_BYTES + key.length + value.length, 0);
+export function estimateRecordMemory(records: readonly KvRecord[]): number {
+  return records.reduce(
+    (bytes, { key, value }) => bytes + RECORD_OVERHEAD_BYTES + key.length + value.length,
+    0,
+  );
 }
 
 /** The memory of one call's response. It counts against the client's limit until the call ends. */
@@ -31,7 +34,7 @@ export class ResponseMemory {
   /** Counts the records and returns true if there is room for them. */
   tryKeep(records: readonly KvRecord[]): boolean {
     const { link, node } = this.call;
-    const bytes = memoryOf(records);
+    const bytes = estimateRecordMemory(records);
     const maxBytes = Math.min(MAX_RETAINED_BYTES, RETAINED_SHARE * node.limits.clientMemoryBytes);
     const isSmall = bytes === 0 || this.#bytes + bytes <= UNCOUNTED_BYTES;
     if (!isSmall && link.requestBytes + bytes > maxBytes) return false;
@@ -41,7 +44,7 @@ export class ResponseMemory {
 
   /** Counts records that have to be sorted. Throws if there are too many. */
   keepForSorting(records: readonly KvRecord[]): void {
-    const bytes = memoryOf(records);
+    const bytes = estimateRecordMemory(records);
     if (this.#bytes + bytes > MAX_SORTED_BYTES) {
       const message =
         'etcdserver: sorting this range requires more than 128 MiB; sort it by key, or narrow it';
@@ -75,7 +78,7 @@ export class ResponseMemory {
     const { link } = this.call;
     return new StreamedItems(async function* () {
       for await (const page of pages()) {
-        const release = link.reserveUnsent(memoryOf(page));
+        const release = link.reserveUnsent(estimateRecordMemory(page));
         try {
           yield page.map(convert);
         } finally {

@@ -7,7 +7,7 @@ import type { Millis, Cancel, Clock } from '../../../base/clock.ts';
 import type { AuditRecord } from '../../runtime/host/audit.ts';
 import { counterKeyFor } from './counter-key.ts';
 
-export const INTERVAL_MS: Millis = 60_000;
+export const RATE_LIMIT_WINDOW_MS: Millis = 60_000;
 /** The maximum number of rejected requests per principal and minute that each get an audit record of their own. */
 export const MAX_RECORDED_REJECTIONS = 10;
 
@@ -30,7 +30,7 @@ export class RejectionRateLimiter {
 
   add(rejection: AuditRecord): void {
     if (this.#principals.size === 0)
-      this.#cancelEnd = this.#clock.schedule(INTERVAL_MS, () => this.endInterval());
+      this.#cancelEnd = this.#clock.schedule(RATE_LIMIT_WINDOW_MS, () => this.endInterval());
     const rejections = this.#countsFor(rejection);
     if (rejections.recorded < MAX_RECORDED_REJECTIONS) {
       rejections.recorded += 1;

@@ -17,7 +17,12 @@ import type { CertificateCheckResult } from '../../../transport/index.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import { addressPrincipal, percentEncode, userPrincipal } from '../../../wire/names/principals.ts';
 import { describeCertificateError } from '../../../wire/tls-failures.ts';
-import type { Authentication, Identity, LoginClient, Presented } from '../../runtime/host/listening.ts';
+import type {
+  AuthenticationService,
+  ClientIdentity,
+  LoginClient,
+  PresentedCredentials,
+} from '../../runtime/host/listening.ts';
 import type { NodeHost } from '../../runtime/host/node-host.ts';
 import { ExpiringCredentials } from './expiring-credentials.ts';
 import { type LoginLifetimesDeps, LoginLifetimes } from './login-lifetimes.ts';
@@ -48,7 +53,7 @@ const MAX_AUDITED_ADDRESSES = 256;
 
 export const UNKNOWN_RENEWAL = 'cannot check token expiry: this node has not caught up with a leader';
 
-export class Authenticator implements Authentication {
+export class Authenticator implements AuthenticationService {
   readonly access: NodeAccess;
   readonly failures: AuthFailureLog;
   readonly #parts: AuthenticatorParts;
@@ -76,18 +81,18 @@ export class Authenticator implements Authentication {
   }
 
   /** Returns the client's identity, or why it has none although a login is needed. */
-  identify(presented: Presented): Identity | string {
+  identify(presented: PresentedCredentials): ClientIdentity | string {
     const { token, address } = presented;
     const byToken = token === null ? null : this.#identifyToken(token, address);
     const { needsLogin, state } = this.access;
     if (byToken !== null && (needsLogin || byToken !== UNKNOWN_RENEWAL)) return byToken;
     if (token !== null && needsLogin && state !== null) return 'the token is unknown, revoked or expired';
     const byCertificate = this.#identifyCertificate(presented);
-    return typeof byCertificate === 'string' && !needsLogin ? anonymous(address) : byCertificate;
+    return typeof byCertificate === 'string' && !needsLogin ? anonymousIdentity(address) : byCertificate;
   }
 
   /** Whether a connection or stream that began with this identity may stay open. */
-  isStillValid({ principal, credential, validUntilMs }: Identity): boolean {
+  isStillValid({ principal, credential, validUntilMs }: ClientIdentity): boolean {
     if (!this.access.needsLogin) return true;
     return this.#nowMs < validUntilMs && !isRevoked(this.#rules, userNameOf(principal) ?? '', credential);
   }
@@ -96,7 +101,7 @@ export class Authenticator implements Authentication {
     return this.#expiring.list(this.#rules, this.#nowMs);
   }
 
-  keepOpen(identity: Identity): number {
+  keepOpen(identity: ClientIdentity): number {
     const { login } = identity;
     const nowMs = this.#nowMs;
     if (login === undefined) return this.#expiring.recordUse(identity, nowMs);
@@ -108,7 +113,7 @@ export class Authenticator implements Authentication {
     await this.#lifetimes.renew(this.#nowMs);
   }
 
-  #identifyToken(token: string, address: string): Identity | typeof UNKNOWN_RENEWAL | null {
+  #identifyToken(token: string, address: string): ClientIdentity | typeof UNKNOWN_RENEWAL | null {
     const [rules, nowMs] = [this.#rules, this.#nowMs];
     const login = this.#logins.check(token, rules);
     if (login !== null) {
@@ -127,7 +132,11 @@ export class Authenticator implements Authentication {
     };
   }
 
-  #identifyCertificate({ certificate, address, isBootstrapping = false }: Presented): Identity | string {
+  #identifyCertificate({
+    certificate,
+    address,
+    isBootstrapping = false,
+  }: PresentedCredentials): ClientIdentity | string {
     if (certificate.kind !== 'valid') return describeCertificateProblem(certificate);
     const { name, node, serials, isFromPeerCa, expiresAt } = certificate;
     if (name === null) return 'the certificate has no common name or URI SAN to identify the user';
@@ -145,7 +154,11 @@ export class Authenticator implements Authentication {
   }
 
   /** Checks `Basic` credentials. Resolves with null if they are wrong, and rejects as `logIn` does. */
-  async identifyPassword(name: string, password: string, client: LoginClient): Promise<Identity | null> {
+  async identifyPassword(
+    name: string,
+    password: string,
+    client: LoginClient,
+  ): Promise<ClientIdentity | null> {
     const user = percentEncode(name);
     const key = await this.#checkPassword(user, password, client);
     if (key === null) return null;
@@ -227,11 +240,11 @@ export class Authenticator implements Authentication {
   }
 }
 
-export function anonymous(address: string): Identity {
+export function anonymousIdentity(address: string): ClientIdentity {
   return { principal: addressPrincipal(address), credential: '', address, validUntilMs: Infinity };
 }
 
-function identityOfPassword(user: string, passwordHash: string, address: string): Identity {
+function identityOfPassword(user: string, passwordHash: string, address: string): ClientIdentity {
   return {
     principal: `user:${user}`,
     credential: passwordCredential(passwordHash),

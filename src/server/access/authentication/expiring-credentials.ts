@@ -4,7 +4,7 @@ import type { NodeStatus } from '../../../admin/status.ts';
 import { isCertificate, isRevoked } from '../../../kv/access/credentials.ts';
 import type { AccessRules } from '../../../kv/access/rules.ts';
 import { userNameOf } from '../../../kv/contract/principal.ts';
-import type { Identity } from '../../runtime/host/listening.ts';
+import type { ClientIdentity } from '../../runtime/host/listening.ts';
 import { EXPIRY_WARNING_MS } from '../../../wire/node-defaults.ts';
 
 /** How often a connection that stays open counts as a use. */
@@ -15,10 +15,10 @@ const MAX_LISTED = 20;
 
 export class ExpiringCredentials {
   /** The last use by each user from each address, so a client that has renewed its credential is no longer listed. */
-  readonly #uses = new Map<string, { readonly identity: Identity; readonly atMs: number }>();
+  readonly #uses = new Map<string, { readonly identity: ClientIdentity; readonly atMs: number }>();
 
   /** Returns when the caller must call again if the connection is still open. Times are milliseconds since 1970. */
-  recordUse(identity: Identity, nowMs: number): number {
+  recordUse(identity: ClientIdentity, nowMs: number): number {
     const { principal, address, credential, validUntilMs } = identity;
     const warnFromMs = validUntilMs - EXPIRY_WARNING_MS;
     if (nowMs < warnFromMs && this.#uses.size === 0) return warnFromMs;

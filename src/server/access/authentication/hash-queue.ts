@@ -7,11 +7,11 @@ import type { Millis } from '../../../base/clock.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import type { LoginClient } from '../../runtime/host/listening.ts';
 import { addressPrincipal } from '../../../wire/names/principals.ts';
-import { remember } from './remember.ts';
+import { addToCache } from './credential-cache.ts';
 
 /** About as many as a node computes in `MAX_WAIT_MS`. */
-export const MAX_WAITING = 128;
-export const MAX_WAITING_PER_ADDRESS = 32;
+export const MAX_QUEUED_HASHES = 128;
+export const MAX_QUEUED_HASHES_PER_ADDRESS = 32;
 export const MAX_WAIT_MS: Millis = 10_000;
 /** A hash counts against its address until it has a result other than null, or for this long after the earlier ones. */
 const COUNTS_FOR_MS: Millis = 60_000;
@@ -52,13 +52,13 @@ export class HashQueue<T> {
   async add(id: string | null, client: LoginClient, hash: () => Promise<T>): Promise<T> {
     const network = addressPrincipal(client.address);
     this.#count(network, COUNTS_FOR_MS);
-    if (this.#jobs.filter((each) => each.network === network).length === MAX_WAITING_PER_ADDRESS)
+    if (this.#jobs.filter((each) => each.network === network).length === MAX_QUEUED_HASHES_PER_ADDRESS)
       throw overloaded();
     const job: Job<T> = { id, network, hash, waiters: new Set() };
     const result = this.#waitFor(job, client);
     this.#jobs.push(job);
     if (this.#jobs.length === 1) void this.#runAll();
-    if (this.#jobs.length > MAX_WAITING) {
+    if (this.#jobs.length > MAX_QUEUED_HASHES) {
       this.#jobs.push(...this.#inOrder(this.#jobs.splice(1)));
       for (const { reject } of this.#jobs.pop()?.waiters ?? []) reject(overloaded());
     }
@@ -69,7 +69,7 @@ export class HashQueue<T> {
   #count(network: string, ms: Millis): void {
     const now = this.#now();
     const until = Math.max(this.#countsUntil.get(network) ?? now, now) + ms;
-    remember(this.#countsUntil, network, Math.min(until, now + MAX_COUNTS_FOR_MS));
+    addToCache(this.#countsUntil, network, Math.min(until, now + MAX_COUNTS_FOR_MS));
   }
 
   #waitFor({ waiters }: Job<T>, client: LoginClient): Promise<T> {

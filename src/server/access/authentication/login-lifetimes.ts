@@ -8,7 +8,7 @@ import { MAX_LOGINS } from '../../../kv/access/login-table.ts';
 import { MAX_RENEWED_LOGINS } from '../../../ops/access.ts';
 import type { OperationOf } from '../../../ops/index.ts';
 import { QuorateError } from '../../../wire/errors.ts';
-import type { Login } from '../../runtime/host/listening.ts';
+import type { VerifiedLogin } from '../../runtime/host/listening.ts';
 
 const RENEWALS_PER_TTL = 12;
 
@@ -25,7 +25,7 @@ export class LoginLifetimes {
   readonly renewEveryMs: number;
   readonly #parts: LoginLifetimesDeps;
   /** The uses that no stored expiry covers yet. They keep a token valid on this node, also without a majority. */
-  readonly #unstored = new Map<bigint, { readonly login: Login; readonly expiresAtMs: number }>();
+  readonly #unstored = new Map<bigint, { readonly login: VerifiedLogin; readonly expiresAtMs: number }>();
   #isRenewing = false;
 
   constructor(parts: LoginLifetimesDeps) {
@@ -39,13 +39,13 @@ export class LoginLifetimes {
   }
 
   /** Returns `unknown` if the token may have a renewal that this node has not applied. */
-  stateOf(login: Login, nowMs: number): 'valid' | 'expired' | 'unknown' {
+  stateOf(login: VerifiedLogin, nowMs: number): 'valid' | 'expired' | 'unknown' {
     if (nowMs < this.#storedExpiryOf(login) || nowMs < (this.#unstored.get(login.id)?.expiresAtMs ?? 0))
       return 'valid';
     return this.#parts.isReady() ? 'expired' : 'unknown';
   }
 
-  recordUse(login: Login, nowMs: number): void {
+  recordUse(login: VerifiedLogin, nowMs: number): void {
     const expiresAtMs = nowMs + this.#parts.ttlMs;
     if (expiresAtMs <= this.#storedExpiryOf(login)) return;
     if (this.#unstored.size < MAX_LOGINS || this.#unstored.has(login.id))
@@ -85,7 +85,7 @@ export class LoginLifetimes {
     return due;
   }
 
-  #storedExpiryOf({ id, expiresAtMs }: Login): number {
+  #storedExpiryOf({ id, expiresAtMs }: VerifiedLogin): number {
     return Math.max(expiresAtMs, this.#parts.expiryOf(id) ?? 0);
   }
 }

@@ -7,9 +7,9 @@
  */
 import { createHash, sign, verify } from 'node:crypto';
 import type { AccessRules } from '../../../kv/access/rules.ts';
-import type { Login } from '../../runtime/host/listening.ts';
+import type { VerifiedLogin } from '../../runtime/host/listening.ts';
 import { type PasswordKey, publicKeyOf } from './passwords.ts';
-import { remember } from './remember.ts';
+import { addToCache } from './credential-cache.ts';
 
 const TOKEN = /^(login\.([\w-]+)\.(\d{1,15}))\.([\w-]{86})$/u;
 
@@ -20,16 +20,16 @@ export function createLoginToken(user: string, { privateKey }: PasswordKey, expi
 
 export class LoginTokens {
   /** Checking a signature takes about 0.1 ms, which is more than a whole request. */
-  readonly #verified = new Map<string, Login>();
+  readonly #verified = new Map<string, VerifiedLogin>();
 
   /** Returns null if this is no login token, or if the user's password has changed. */
-  check(token: string, rules: AccessRules): Login | null {
+  check(token: string, rules: AccessRules): VerifiedLogin | null {
     const login = this.#verified.get(token) ?? this.#verify(token, rules);
     const isValid = login !== null && rules.users.get(login.user)?.passwordHash === login.passwordHash;
     return isValid ? login : null;
   }
 
-  #verify(token: string, { users }: AccessRules): Login | null {
+  #verify(token: string, { users }: AccessRules): VerifiedLogin | null {
     const [, claim, name = '', expiry, signature = ''] = TOKEN.exec(token) ?? [];
     const user = Buffer.from(name, 'base64url').toString();
     const passwordHash = users.get(user)?.passwordHash ?? null;
@@ -38,7 +38,7 @@ export class LoginTokens {
     if (key === null || !verify(null, Buffer.from(claim), key, Buffer.from(signature, 'base64url')))
       return null;
     const login = { id: idOf(claim), user, userId: idOf(user), passwordHash, expiresAtMs: Number(expiry) };
-    remember(this.#verified, token, login);
+    addToCache(this.#verified, token, login);
     return login;
   }
 }

@@ -7,7 +7,7 @@ import type { AccessState } from '../../../kv/access/access-state.ts';
 import { isRootCertificate } from '../../../kv/access/credentials.ts';
 import type { AccessPermission } from '../../../kv/access/required-permissions.ts';
 import { needsLogin } from '../../../kv/access/rules.ts';
-import type { Sender } from '../../../kv/contract/principal.ts';
+import type { SenderIdentity } from '../../../kv/contract/principal.ts';
 import { describeDenial, type RequestRejection } from '../authorization/rejections.ts';
 
 export const CORRUPT_RULES: string =
@@ -74,7 +74,7 @@ export class NodeAccess {
   }
 
   /** Checks a request that does not pass through the event loop. Returns null if it is allowed. */
-  check(sender: Sender, permission: AccessPermission, operation: string): RequestRejection | null {
+  check(sender: SenderIdentity, permission: AccessPermission, operation: string): RequestRejection | null {
     const { source, state } = this.#known;
     // Without TLS there is no certificate root, and anyone who reaches the node can also act as its peer.
     const isTrusted = !this.hasTls || isRootCertificate(sender.credential ?? '');

@@ -19,7 +19,7 @@ import { addressPrincipal } from '../../../wire/names/principals.ts';
 import type { LoginClient } from '../../runtime/host/listening.ts';
 import { HashQueue } from './hash-queue.ts';
 import { derivePasswordKey, NO_PASSWORD_HASH, type PasswordKey, verifyPassword } from './passwords.ts';
-import { remember } from './remember.ts';
+import { addToCache } from './credential-cache.ts';
 
 /** A budget has this many attempts at once, and gets one more after each `ATTEMPT_INTERVAL_MS`. */
 export const MAX_ATTEMPTS = 10;
@@ -67,9 +67,9 @@ export class PasswordVerifier {
     this.#lastRight.delete(client.connection);
     const key = repeated ?? (await this.#checkWithinBudgets(id, pair, attempt));
     if (key === null) return null;
-    remember(this.#right, id, key);
+    addToCache(this.#right, id, key);
     this.#lastRight.set(client.connection, id);
-    remember(this.#knownPairs, pair, this.#knownPairs.get(pair) ?? { ...this.#budgetOf(pair) });
+    addToCache(this.#knownPairs, pair, this.#knownPairs.get(pair) ?? { ...this.#budgetOf(pair) });
     return key;
   }
 
@@ -102,8 +102,8 @@ export class PasswordVerifier {
 
   async #verify(id: string, { password, hash }: PasswordAttempt): Promise<PasswordKey | null> {
     const key = this.#right.get(id) ?? (await verifyPassword(password, hash ?? NO_PASSWORD_HASH));
-    if (key === null) remember(this.#wrong, id, null);
-    else remember(this.#right, id, key);
+    if (key === null) addToCache(this.#wrong, id, null);
+    else addToCache(this.#right, id, key);
     return key;
   }
 

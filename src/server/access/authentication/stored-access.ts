@@ -62,7 +62,7 @@ export class StoredAccess {
     if (newest === 'no file') return state.isInitial ? 0 : 1;
     // A new log gives rules only from the entry that made the node a member, which is later than all of its former log.
     if (newest === 'corrupt' || logId !== newest.logId) return 1;
-    const order = versionOf(state) - versionOf(newest.state);
+    const order = rulesVersionOf(state) - rulesVersionOf(newest.state);
     // An entry of a later term follows all that was committed before. So a lower version is no replay: the whole cluster
     // was set back to older copies, and may never reach the stored version.
     return term > newest.term ? Math.abs(order) : order;
@@ -96,7 +96,7 @@ export class StoredAccess {
 }
 
 /** Grows with every change. `requireTls` is the only change that keeps the revision, and is never undone. */
-export function versionOf({ revision, rules }: AccessState): number {
+export function rulesVersionOf({ revision, rules }: AccessState): number {
   return revision + Number(rules.usesTls);
 }
 

@@ -10,7 +10,7 @@
  *   observe, snapshot, all
  */
 import { isUtf8 } from 'node:buffer';
-import { type Grant, type KeyGrant, targetOf } from '../../../kv/access/rules.ts';
+import { type Grant, type KeyGrant, grantTargetOf } from '../../../kv/access/rules.ts';
 import { keyToLatin1, prefixTextRange, type TextRange } from '../../../kv/tables/key-text.ts';
 import { WAIT_QUEUE_KINDS, type WaitQueueKind, waitQueuePrefix } from '../../../wire/keys/wait-queue-keys.ts';
 import { formatKeyRange, parseKeyRange, parsePattern } from '../../config/key-patterns.ts';
@@ -74,20 +74,20 @@ function waitQueueRange(kind: WaitQueueKind, text: string): TextRange | null {
 /** Returns the shortest words for the grants of one role, such as `use app/*` and `observe`. */
 export function formatGrants(grants: readonly Grant[]): readonly string[] {
   const writable = new Set(
-    grants.flatMap((grant) => (grant.permission === 'readwrite' ? targetOf(grant) : [])),
+    grants.flatMap((grant) => (grant.permission === 'readwrite' ? grantTargetOf(grant) : [])),
   );
   const uses = new Map<Grant, string>();
   const implied = new Set<string>();
   for (const grant of grants) {
     if (grant.permission !== 'readwrite') continue;
     const keys = formatKeyRange(grant.keys, Infinity);
-    const queues = useGrants(keys)?.slice(1).map(targetOf);
+    const queues = useGrants(keys)?.slice(1).map(grantTargetOf);
     if (queues?.every((target) => writable.has(target)) !== true) continue;
     uses.set(grant, `use ${keys}`);
     for (const target of queues) implied.add(target);
   }
   return grants.flatMap(
-    (grant) => uses.get(grant) ?? (implied.has(targetOf(grant)) ? [] : formatGrant(grant)),
+    (grant) => uses.get(grant) ?? (implied.has(grantTargetOf(grant)) ? [] : formatGrant(grant)),
   );
 }
 

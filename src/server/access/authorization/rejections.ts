@@ -1,7 +1,7 @@
 /** Why a request is rejected, and the words for a rejection by the access rules. */
 import type { AccessPermission } from '../../../kv/access/required-permissions.ts';
-import { denialErrorCode, type Denial } from '../../../kv/access/permissions.ts';
-import { type Sender, userNameOf } from '../../../kv/contract/principal.ts';
+import { denialErrorCode, type AccessDenial } from '../../../kv/access/permissions.ts';
+import { type SenderIdentity, userNameOf } from '../../../kv/contract/principal.ts';
 import { keyAfter, prefixTextRange, type TextRange } from '../../../kv/tables/key-text.ts';
 import type { ErrorCode, ErrorDetails } from '../../../wire/errors.ts';
 import { parseWaitQueue } from '../../../wire/keys/wait-queue-keys.ts';
@@ -20,7 +20,10 @@ export const DENIAL_DETAILS: ErrorDetails = {
 };
 
 /** Returns null if `denial` is null. */
-export function describeDenial({ principal }: Sender, denial: Denial | null): RequestRejection | null {
+export function describeDenial(
+  { principal }: SenderIdentity,
+  denial: AccessDenial | null,
+): RequestRejection | null {
   if (denial === null) return null;
   const [code, user] = [denialErrorCode(denial), userNameOf(principal)];
   switch (denial.type) {

@@ -17,7 +17,7 @@ import { releaseForFeatureLevel } from '../../../wire/versions.ts';
 import type { AccessState } from '../../../kv/access/access-state.ts';
 import { decodeChanges } from '../../../kv/access/change-codec.ts';
 import { requiredPermissions } from '../../../kv/access/required-permissions.ts';
-import type { Sender } from '../../../kv/contract/principal.ts';
+import type { SenderIdentity } from '../../../kv/contract/principal.ts';
 import { describeDenial, type RequestRejection } from './rejections.ts';
 import type { NodeLimits } from '../../config/settings.ts';
 import { isMetadata, QUERY_SPECS } from '../../../ops/queries.ts';
@@ -52,7 +52,7 @@ export function checkWriteRequest(
   request: UncheckedWrite,
   limits: NodeLimits,
   level: number,
-  auth: { readonly access: AccessState; readonly sender: Sender } | null = null,
+  auth: { readonly access: AccessState; readonly sender: SenderIdentity } | null = null,
 ): RequestRejection | null {
   const decoded = decodeOperationWithAck(request.operation, limits);
   if (!decoded.ok) return decoded;

@@ -20,7 +20,7 @@ import {
   type Grant,
   type Role,
   ROOT,
-  targetOf,
+  grantTargetOf,
 } from '../../../kv/access/rules.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import { percentEncode } from '../../../wire/names/principals.ts';
@@ -168,7 +168,7 @@ class Parser implements RulesFile {
   #grant(name: string, grants: readonly Grant[]): void {
     const role = this.roles.get(name) ?? new Map<string, Grant>();
     this.roles.set(name, role);
-    for (const grant of grants) role.set(targetOf(grant), combine(role, grant));
+    for (const grant of grants) role.set(grantTargetOf(grant), combine(role, grant));
   }
 
   #require(words: Words, holds: () => boolean, problem: string): void {
@@ -179,7 +179,7 @@ class Parser implements RulesFile {
 
 /** `read` and `write` for the same keys are one grant. */
 function combine(role: Role, grant: Grant): Grant {
-  const { permission } = role.get(targetOf(grant)) ?? grant;
+  const { permission } = role.get(grantTargetOf(grant)) ?? grant;
   return 'keys' in grant && permission !== grant.permission ? { ...grant, permission: 'readwrite' } : grant;
 }
 

@@ -54,7 +54,7 @@ import type { MemberChange } from '../../../wire/messages/member-change.ts';
 import { findUnclaimedRegistration } from '../../../wire/names/registrations.ts';
 import { planMemberChange } from './member-change-plans.ts';
 import { configuredMembers, listMembers, type MemberList } from './member-list.ts';
-import { memberNumberOf, type Numbering } from './member-numbers.ts';
+import { memberNumberOf, type MemberNumberInputs } from './member-numbers.ts';
 import { isAddress } from './peer-address.ts';
 import { checkStandaloneChange, checkStandaloneMembers } from './standalone.ts';
 
@@ -212,7 +212,7 @@ export class ClusterMembers {
     );
   }
 
-  get numbering(): Numbering {
+  get numbering(): MemberNumberInputs {
     const registrations = this.#committedMembership?.membership.registrations;
     return { clusterId: this.#genesis?.clusterId ?? null, registrations };
   }

@@ -11,7 +11,7 @@
  * Both nodes check the client's permissions. The node that the client has asked writes the audit record.
  */
 import type { Millis } from '../../../base/clock.ts';
-import type { Sender } from '../../../kv/contract/principal.ts';
+import type { SenderIdentity } from '../../../kv/contract/principal.ts';
 import type { MemberId } from '../../../raft/contract/types.ts';
 import type { Raft } from '../../../raft/raft.ts';
 import { QuorateError } from '../../../wire/errors.ts';
@@ -38,9 +38,9 @@ export interface LeaderRequestRuntime {
 
 export interface LeaderTasks {
   /** Waits until this node has applied all that is committed. Then rejects unless the sender has the right. */
-  readonly authorize: (sender: Sender, timeoutMs: Millis, task: LeaderTask) => Promise<void>;
+  readonly authorize: (sender: SenderIdentity, timeoutMs: Millis, task: LeaderTask) => Promise<void>;
   /** Runs the handler of the route on this node, and resolves with the JSON of its response. */
-  readonly handle: (call: RouteCall, sender: Sender) => Promise<string>;
+  readonly handle: (call: RouteCall, sender: SenderIdentity) => Promise<string>;
 }
 
 export interface LeaderRequestDeps extends LeaderTasks {
@@ -57,7 +57,7 @@ export interface LeaderRequestDeps extends LeaderTasks {
 
 interface OpenRequest {
   readonly task: LeaderTask;
-  readonly sender: Sender;
+  readonly sender: SenderIdentity;
   readonly deadline: Millis;
 }
 
@@ -84,7 +84,7 @@ export class LeaderRequests {
    * the errors of `planMemberChange`, or with the outcome `unknown` if the change may have begun and the leader was
    * lost or `timeoutMs` has passed.
    */
-  async changeMembers(change: MemberChange, sender: Sender, timeoutMs: Millis): Promise<boolean> {
+  async changeMembers(change: MemberChange, sender: SenderIdentity, timeoutMs: Millis): Promise<boolean> {
     checkMemberChange(change);
     const result = await this.#request(change, sender, timeoutMs);
     if (result.type === 'committed') return result.hasChanged;
@@ -92,7 +92,7 @@ export class LeaderRequests {
   }
 
   /** Resolves with the JSON of the leader's response. Rejects with its error, or with the outcome `unknown`. */
-  async callRoute(call: RouteCall, sender: Sender, timeoutMs: Millis): Promise<string> {
+  async callRoute(call: RouteCall, sender: SenderIdentity, timeoutMs: Millis): Promise<string> {
     if (call.query.length > MAX_ROUTE_TEXT_LENGTH)
       throw new QuorateError(
         'REQUEST_TOO_LARGE',
@@ -103,7 +103,7 @@ export class LeaderRequests {
     throw new QuorateError('INTERNAL', `unexpected response to ${call.name}: ${result.type}`);
   }
 
-  #request(task: LeaderTask, sender: Sender, timeoutMs: Millis): Promise<AdminResult> {
+  #request(task: LeaderTask, sender: SenderIdentity, timeoutMs: Millis): Promise<AdminResult> {
     const open = { task, sender, deadline: this.#node.clock.now() + timeoutMs };
     return this.#admit(open, async () => {
       for (;;) {
@@ -114,7 +114,7 @@ export class LeaderRequests {
         if (isLeader || leader !== null) {
           const result =
             leader === null ? await this.#lead(open) : await this.#forward(open, leader, runtime);
-          if (result.type === 'failed') throw errorOf(result);
+          if (result.type === 'failed') throw failureToError(result);
           if (result.type !== 'notLeader') return result;
         }
         if (this.#remainingMs(open) === 0)
@@ -137,7 +137,9 @@ export class LeaderRequests {
       const respond = (result: AdminResult): void =>
         this.#node.send(peer, { type: 'adminResponse', request, result });
       if (this.#runtime?.loop.view.isLeader !== true) return respond({ type: 'notLeader' });
-      this.#admit(open, () => this.#lead(open)).then(respond, (error: unknown) => respond(failureOf(error)));
+      this.#admit(open, () => this.#lead(open)).then(respond, (error: unknown) =>
+        respond(errorToFailure(error)),
+      );
     } else if (message.type === 'adminResponse') {
       const forwarded = this.#forwarded.get(message.request);
       if (forwarded?.leader === peer) forwarded.result = message.result;
@@ -195,7 +197,7 @@ export class LeaderRequests {
     }
   }
 
-  async #handle(call: RouteCall, sender: Sender): Promise<AdminResult> {
+  async #handle(call: RouteCall, sender: SenderIdentity): Promise<AdminResult> {
     if (this.#runtime?.loop.view.isLeader !== true) return { type: 'notLeader' };
     const json = await this.#node.handle(call, sender);
     if (json.length <= MAX_ROUTE_TEXT_LENGTH) return { type: 'responded', json };
@@ -248,7 +250,7 @@ export class LeaderRequests {
 
 type Failure = Extract<AdminResult, { type: 'failed' }>;
 
-export function failureOf(error: unknown): Failure {
+export function errorToFailure(error: unknown): Failure {
   const { code, message, outcome, details } = QuorateError.is(error)
     ? error
     : new QuorateError('INTERNAL', String(error), { outcome: 'unknown' });
@@ -256,7 +258,7 @@ export function failureOf(error: unknown): Failure {
   return { type: 'failed', code, message, outcome, reason, details };
 }
 
-export function errorOf({ code, message, outcome, reason, details }: Failure): QuorateError {
+export function failureToError({ code, message, outcome, reason, details }: Failure): QuorateError {
   return new QuorateError(code, message, {
     outcome,
     details: reason === null ? details : { ...details, reason },
@@ -276,7 +278,7 @@ function describeUnknownOutcome(task: LeaderTask): string {
 function leadershipLost(task: LeaderTask, { hasBegun }: { readonly hasBegun: boolean }): AdminResult {
   if (!hasBegun) return { type: 'notLeader' };
   const message = `the leader was lost during ${nounOf(task)}; ${describeUnknownOutcome(task)}`;
-  return failureOf(new QuorateError('UNAVAILABLE', message, { outcome: 'unknown' }));
+  return errorToFailure(new QuorateError('UNAVAILABLE', message, { outcome: 'unknown' }));
 }
 
 function timeoutError(task: LeaderTask, { hasBegun }: { readonly hasBegun: boolean }): QuorateError {

@@ -7,7 +7,7 @@ import {
   addressFromPeerUrl,
   hasAddress,
   MAX_PEER_URLS,
-  withRegistrations,
+  withMemberRegistrations,
 } from '../../../wire/names/registrations.ts';
 import { formatPlacement, zoneOf } from '../../../wire/names/zones.ts';
 import { MAX_MEMBERS, name as nameKind } from '../../config/setting-kinds.ts';
@@ -278,7 +278,7 @@ function replaceRegistration(
   next: Registration | null,
 ): Membership {
   const others = (membership.registrations ?? []).filter((each) => each !== former);
-  return withRegistrations(membership, next === null ? others : [...others, next]);
+  return withMemberRegistrations(membership, next === null ? others : [...others, next]);
 }
 
 function rejection(

@@ -3,13 +3,13 @@ import { createHash } from 'node:crypto';
 import type { Registration } from '../../../raft/contract/membership.ts';
 
 /** What the numbers of the members are derived from. */
-export interface Numbering {
+export interface MemberNumberInputs {
   readonly clusterId: string | null;
   readonly registrations?: readonly Registration[] | undefined;
 }
 
 /** Returns the number of a node: that of its registration, or else a hash of its name. */
-export function memberNumberOf(name: string, { clusterId, registrations = [] }: Numbering): string {
+export function memberNumberOf(name: string, { clusterId, registrations = [] }: MemberNumberInputs): string {
   const registered = registrations.find((each) => each.name === name);
   return registered?.number ?? hashToUint64(`${clusterId} ${name}`).toString(16);
 }

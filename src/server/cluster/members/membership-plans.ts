@@ -13,7 +13,7 @@ import { nodeNameOf } from '../../../wire/names/member-id.ts';
 import { INITIAL_FEATURE_LEVEL } from '../../../wire/versions.ts';
 import type { SupportedFeatureLevels } from './supported-feature-levels.ts';
 import { isReachable } from './moved-members.ts';
-import { findUnclaimedRegistration, withRegistrations } from '../../../wire/names/registrations.ts';
+import { findUnclaimedRegistration, withMemberRegistrations } from '../../../wire/names/registrations.ts';
 
 export interface JoiningNode extends MemberRecord {
   /** If the joining node reports that it has lost its data directory, its previous member id; otherwise null. */
@@ -87,7 +87,7 @@ export function planJoin(joiner: JoiningNode, context: MembershipContext): Membe
   if (!status.mayReconfigure) return 'another membership change is in progress';
   const others = membership.learners.filter((each) => nodeNameOf(each) !== name);
   return {
-    ...withRegistrations(
+    ...withMemberRegistrations(
       membership,
       registrations.map((each) => (each === claimed ? { ...each, name } : each)),
     ),

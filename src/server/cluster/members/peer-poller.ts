@@ -14,7 +14,7 @@ import { formatEndpoint } from '../../../wire/names/endpoints.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
 import { MAX_MEMBERS } from '../../config/setting-kinds.ts';
 import type { Fork } from '../divergence/fork-detector.ts';
-import { type PeerPoll, leaderIn, mayRejoin, splitBrainKindOf } from './peer-statuses.ts';
+import { type PeerPoll, findLeaderStatus, mayRejoin, splitBrainKindOf } from './peer-statuses.ts';
 
 /** The pause between two periodic rounds. */
 const PAUSE_MS: Millis = 2_000;
@@ -116,7 +116,7 @@ export class PeerPoller {
     if (couldBefore && this.#couldReturn)
       this.#options.returns(
         `${nodeId} was retired by quorate recover, but its cluster is still serving without it`,
-        leaderIn(poll)?.log ?? null,
+        findLeaderStatus(poll)?.log ?? null,
       );
   }
 

@@ -30,7 +30,7 @@ export function recoveryBlocker(poll: PeerPoll): string | null {
  */
 export function mayRejoin(poll: PeerPoll, initialMember: MemberId | null): boolean {
   const { own, heard } = poll;
-  const leader = leaderIn(poll);
+  const leader = findLeaderStatus(poll);
   if (leader === undefined || runningMajority({ ...poll, busy: [] }) === null) return false;
   if (heard.some((each) => succeeds(each, own))) return false;
   if (initialMember === null || initialMember === own.member) return true;
@@ -53,7 +53,7 @@ export function splitBrainKindOf(one: PeerStatus, other: PeerStatus): 'siblings'
 }
 
 /** Returns the peer status of the node that leads the asking node's cluster, if it has responded. */
-export function leaderIn(poll: PeerPoll): PeerStatus | undefined {
+export function findLeaderStatus(poll: PeerPoll): PeerStatus | undefined {
   return runningIn(poll).find((each) => each.leader === each.member);
 }
 

@@ -3,7 +3,7 @@ import type { Placement, ZoneCount } from '../../../raft/contract/membership.ts'
 import { errorWithHint, invalidArgumentError } from '../../../wire/errors.ts';
 import { DEFAULT_REPLACE_AFTER_MS } from '../../../wire/names/zones.ts';
 import { isName, MAX_MEMBERS } from '../../config/setting-kinds.ts';
-import { type Candidate, chooseVoters } from './choose-voters.ts';
+import { type VoterCandidate, chooseVoters } from './choose-voters.ts';
 
 /** The parts of a placement with its lists as text: `a=2,b=2,c=1` and `a,b`. A part that is null gets its default. */
 export interface PlacementText {
@@ -93,7 +93,7 @@ export function checkPlacement(
   });
 }
 
-function candidateOf(member: PlacedMember, leader: string | null): Candidate<string> | null {
+function candidateOf(member: PlacedMember, leader: string | null): VoterCandidate<string> | null {
   if (member.id === leader) return { ...member, rank: 'leader' };
   if (member.isVoter) return { ...member, rank: member.isConnected ? 'voter' : 'disconnected voter' };
   return member.isConnected ? { ...member, rank: 'ready replica' } : null;

@@ -12,7 +12,7 @@ import type { Membership } from '../../../raft/contract/membership.ts';
 import type { MemberId } from '../../../raft/contract/types.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
 import { zoneOf } from '../../../wire/names/zones.ts';
-import { canRemainNonVoter, withRegistrations } from '../../../wire/names/registrations.ts';
+import { canRemainNonVoter, withMemberRegistrations } from '../../../wire/names/registrations.ts';
 
 /** What the leader knows of another member. */
 export interface MemberCondition {
@@ -29,7 +29,7 @@ export interface MemberCondition {
 const VOTER_RANKS = ['leader', 'voter', 'disconnected voter', 'ready replica', 'absent voter'] as const;
 export type VoterRank = (typeof VOTER_RANKS)[number];
 
-export interface Candidate<Id> {
+export interface VoterCandidate<Id> {
   readonly id: Id;
   readonly zone: string | null;
   readonly rank: VoterRank;
@@ -95,7 +95,7 @@ export function nextMembership(
 }
 
 /** Chooses voters so that each zone keeps its present number. Returns null if they would have no connected majority. */
-function replaceAbsentVoters(candidates: readonly Candidate<MemberId>[]): readonly MemberId[] | null {
+function replaceAbsentVoters(candidates: readonly VoterCandidate<MemberId>[]): readonly MemberId[] | null {
   const zones = candidates.filter(({ rank }) => rank !== 'ready replica').map(({ zone }) => zone);
   const voters = [...new Set(zones)].map((zone) => ({
     zone,
@@ -119,10 +119,10 @@ function rankOf(
 /** Fills every zone of the placement, or none. The voters are sorted. Among equal candidates the earlier one wins. */
 export function chooseVoters<Id extends string>(
   placement: { readonly voters: readonly { readonly zone: string | null; readonly count: number }[] },
-  candidates: readonly Candidate<Id>[],
+  candidates: readonly VoterCandidate<Id>[],
 ): VoterChoice<Id> {
   const ranked = candidates.toSorted((a, b) => VOTER_RANKS.indexOf(a.rank) - VOTER_RANKS.indexOf(b.rank));
-  const chosen: Candidate<Id>[] = [];
+  const chosen: VoterCandidate<Id>[] = [];
   for (const { zone, count } of placement.voters) {
     const ofZone = ranked.filter((candidate) => candidate.zone === zone).slice(0, count);
     if (ofZone.length < count) return { type: 'unfilled', zone };
@@ -143,7 +143,7 @@ export function withVoters(membership: Membership, voters: readonly MemberId[]):
     voters.some((id) => nodeNameOf(id) === each.name) ? { ...each, isReplica: false } : each,
   );
   return {
-    ...withRegistrations(membership, registrations),
+    ...withMemberRegistrations(membership, registrations),
     voters: voters.toSorted(),
     learners: learners.toSorted(),
   };

@@ -16,7 +16,7 @@ import type { MemberId, Term } from '../../../raft/contract/types.ts';
 import { membersOf } from '../../../raft/members/quorum.ts';
 import { leaderRankOf } from '../../../wire/names/zones.ts';
 
-export const STABLE_MS: Millis = 10_000;
+export const MIN_STABLE_MS: Millis = 10_000;
 const MAX_STABLE_MS: Millis = 600_000;
 const FAILURE_RETENTION_MS: Millis = 3_600_000;
 /** More failures do not lengthen the waiting time. */
@@ -101,21 +101,21 @@ export class PeerStability {
     this.#leader = { id: leader, term, since: isSame ? former.since : now, end: null };
     if (former === null || isSame) return;
     const descent = leaderRankOf(this.#membership, leader) - leaderRankOf(this.#membership, former.id);
-    if (former.end === 'lost' || (descent > 0 && now - former.since < STABLE_MS))
+    if (former.end === 'lost' || (descent > 0 && now - former.since < MIN_STABLE_MS))
       this.recordFailure(former.id, now);
     else if (descent >= 0) this.#recordOf(former.id, now).troubleAt = now;
   }
 
   /** Whether the peer has been connected for long enough to get a vote. */
   isLongConnected(id: MemberId, now: Millis): boolean {
-    return now - (this.#peers.get(id)?.connectedAt ?? now) >= STABLE_MS;
+    return now - (this.#peers.get(id)?.connectedAt ?? now) >= MIN_STABLE_MS;
   }
 
   isStable(id: MemberId, now: Millis): boolean {
     const peer = this.#peers.get(id);
     if (peer === undefined || peer.connectedAt === null) return false;
     const failures = peer.failedAt.filter((at) => now - at < FAILURE_RETENTION_MS).length;
-    const waitMs = exponentialBackoffMs(STABLE_MS, Math.max(0, failures - 1), MAX_STABLE_MS);
+    const waitMs = exponentialBackoffMs(MIN_STABLE_MS, Math.max(0, failures - 1), MAX_STABLE_MS);
     return now - Math.max(peer.connectedAt, peer.troubleAt) >= waitMs;
   }
 
@@ -127,5 +127,5 @@ export class PeerStability {
 }
 
 function newRecord(now: Millis, { isJoining }: Pick<PeerRecord, 'isJoining'>): PeerRecord {
-  return { connectedAt: null, graceUntil: now + STABLE_MS, isJoining, troubleAt: ALWAYS, failedAt: [] };
+  return { connectedAt: null, graceUntil: now + MIN_STABLE_MS, isJoining, troubleAt: ALWAYS, failedAt: [] };
 }

@@ -20,7 +20,7 @@ import { IMMEDIATELY, NEVER, type Timer, type TimerQueue } from '../../schedulin
  * The number of compacted key changes (history events) that an idle node frees in one turn. Freeing one takes
  * about 0.1 µs, so the total is about the cost of one request.
  */
-export const EVENTS_PER_TURN = 1_000;
+export const FREED_EVENTS_PER_TURN = 1_000;
 /**
  * One more event is freed for this many bytes of log that were applied since the last turn. A node that replays a log
  * adds keys much faster than the cluster did, and must free the keys that they replace at least as fast.
@@ -114,10 +114,14 @@ export class AutoCompactor {
     // `onApplied` follows when the entry is complete.
     if (machine.isUnfinished) return;
     const before = firstUnsent();
-    let freed = machine.cleanUp(EVENTS_PER_TURN, before);
+    let freed = machine.cleanUp(FREED_EVENTS_PER_TURN, before);
     let dueEvents = newBytes / APPLIED_BYTES_PER_EVENT;
-    for (; freed === EVENTS_PER_TURN && dueEvents >= EVENTS_PER_TURN; dueEvents -= EVENTS_PER_TURN)
-      freed = machine.cleanUp(EVENTS_PER_TURN, before);
+    for (
+      ;
+      freed === FREED_EVENTS_PER_TURN && dueEvents >= FREED_EVENTS_PER_TURN;
+      dueEvents -= FREED_EVENTS_PER_TURN
+    )
+      freed = machine.cleanUp(FREED_EVENTS_PER_TURN, before);
     if ((freed > 0 && machine.hasCompactedEvents) || machine.isFragmented)
       this.#cleanUpTimer.at = now + FREE_INTERVAL_MS;
     else this.#cleanUpTimer.at = machine.hasCompactedEvents ? now + PINNED_RETRY_MS : NEVER;

@@ -40,7 +40,7 @@ export const TIME_CHECKPOINT_INTERVAL_MS = 10_000;
 /**
  * Proposes an operation. The callback `onAppended` gets the index of its entry, or null if it was not added to the log.
  */
-export type Propose = (operation: Operation, onAppended: (index: LogIndex | null) => void) => void;
+export type ProposeOperation = (operation: Operation, onAppended: (index: LogIndex | null) => void) => void;
 
 /** Returns the operation that is due at this cluster time, or null. */
 type FindDueOperation = (timeMs: Millis, term: Term) => Operation | null;
@@ -50,7 +50,7 @@ interface ExpirerParts {
   readonly view: LeaderView;
   readonly clock: ClusterClock;
   readonly timers: TimerQueue;
-  readonly propose: Propose;
+  readonly propose: ProposeOperation;
   /** Returns true if the cluster has other members, so that the leader runs for each heartbeat. */
   readonly hasPeers: () => boolean;
 }
@@ -184,7 +184,7 @@ class RecurringProposal {
     this.#round += 1;
   }
 
-  run(timeMs: Millis, term: Term, propose: Propose): void {
+  run(timeMs: Millis, term: Term, propose: ProposeOperation): void {
     const operation = this.#findDue(timeMs, term);
     this.reset();
     if (operation === null) return;

@@ -20,7 +20,7 @@ export const RANGE_CHECK_COST_US: Micros = 0.05;
 /** The cost of reading one change from history. */
 export const CHANGE_COST_US: Micros = 2.4;
 /** Sending this many bytes of new changes takes a microsecond. They are encoded only once for all watches. */
-export const BYTES_PER_US = 1_280;
+export const SENT_BYTES_PER_US = 1_280;
 /**
  * The node sends a change to at most this many watches before it checks whether to pause for other work. The limit is
  * needed because a hundred thousand watches may cover the same key. It can be high because each watch takes only about
@@ -44,9 +44,9 @@ export const MAX_UNSENT_REVISIONS = 4_096;
  * watch that exceeds a limit reads the remaining changes from history later. Backpressure alone would act too late: one
  * change may go to ten thousand watches in a single turn, and the kernel buffers megabytes for each connection.
  */
-export const BYTES_PER_TURN = { all: 8 * 1024 * 1024, each: 512 * 1024 } as const;
+export const MAX_BYTES_PER_TURN = { all: 8 * 1024 * 1024, each: 512 * 1024 } as const;
 /**
- * Each message counts toward `BYTES_PER_TURN` with this fixed overhead plus the size of its events. The overhead
+ * Each message counts toward `MAX_BYTES_PER_TURN` with this fixed overhead plus the size of its events. The overhead
  * matters because a small change may cause thousands of messages, one for each watched range that contains the key.
  */
-export const BYTES_PER_MESSAGE = 512;
+export const MESSAGE_OVERHEAD_BYTES = 512;

@@ -1,6 +1,6 @@
 /** Turns the changes of one revision into watch events. They are built once, whatever the number of watches. */
 import type { ApiResponse } from '../../../api/connection.ts';
-import type { Change, ChangePosition } from '../../../kv/records/change-log.ts';
+import type { KeyChange, ChangePosition } from '../../../kv/records/change-log.ts';
 import { latin1ToBytes } from '../../../kv/tables/key-text.ts';
 import type { Bytes, KvRecord, Revision } from '../../../kv/contract/operation-and-query-types.ts';
 import { withRemainingMs } from '../../../ops/expiry.ts';
@@ -55,7 +55,7 @@ export function toWatchMessage(
 /** The changes that were read from one revision. */
 export interface RevisionChanges {
   /** The changes, all of one revision; never empty. */
-  readonly changes: readonly Change[];
+  readonly changes: readonly KeyChange[];
   /** True if the revision has more changes than those in `changes`. */
   readonly hasMore: boolean;
 }
@@ -97,8 +97,8 @@ function* toEventBatches(
 export class EventBatchCache {
   readonly #nowMs: number;
   #cachedBytes = 0;
-  readonly #withPrevious = new Map<ChangePosition | readonly Change[], readonly EventBatch[]>();
-  readonly #withoutPrevious = new Map<ChangePosition | readonly Change[], readonly EventBatch[]>();
+  readonly #withPrevious = new Map<ChangePosition | readonly KeyChange[], readonly EventBatch[]>();
+  readonly #withoutPrevious = new Map<ChangePosition | readonly KeyChange[], readonly EventBatch[]>();
 
   /** `nowMs` is the cluster time from which the remaining time of records is measured. */
   constructor(nowMs: number) {
@@ -134,7 +134,7 @@ function* prepend(first: EventBatch, others: Iterable<EventBatch>): Generator<Ev
   yield* others;
 }
 
-function toWatchEvent(change: Change, previous: boolean, nowMs: number): WireWatchEvent {
+function toWatchEvent(change: KeyChange, previous: boolean, nowMs: number): WireWatchEvent {
   const replaced = previous ? change.before() : null;
   const before = replaced && withRemainingMs(replaced, nowMs);
   const record = change.after();
@@ -147,7 +147,7 @@ function sizeOf(record: KvRecord | null): number {
 }
 
 /** Groups changes by revision. `isCut` is true if `changes` ends in the middle of a revision. */
-export function* groupByRevision(changes: readonly Change[], isCut: boolean): Generator<RevisionChanges> {
+export function* groupByRevision(changes: readonly KeyChange[], isCut: boolean): Generator<RevisionChanges> {
   let start = 0;
   for (let at = 1; at <= changes.length; at += 1) {
     if (changes[at]?.revision === changes[start]?.revision) continue;

@@ -1,4 +1,4 @@
-import type { Change, ChangeLog, ChangePosition } from '../../../kv/records/change-log.ts';
+import type { KeyChange, ChangeLog, ChangePosition } from '../../../kv/records/change-log.ts';
 import { createHash } from 'node:crypto';
 import { MAX_HASHED_LENGTH, inRange, toLatin1Range, type TextRange } from '../../../kv/tables/key-text.ts';
 import type { KeyRange } from '../../../kv/contract/operation-and-query-types.ts';
@@ -65,7 +65,7 @@ export class WatchGroups {
    * Yields each group that has up-to-date watches, with the changes of one revision that match it. Groups that match
    * the same changes share one array. A group that is added during the iteration may be missed.
    */
-  *matchChanges(changes: readonly Change[]): Generator<readonly [WatchGroup, readonly Change[]]> {
+  *matchChanges(changes: readonly KeyChange[]): Generator<readonly [WatchGroup, readonly KeyChange[]]> {
     const pick = new ChangesInRange(changes);
     for (const [number, { text }] of pick.sorted.entries()) {
       for (const group of this.#groupsContaining(text, pick.sorted[number - 1]?.text)) {
@@ -94,10 +94,10 @@ export class WatchGroups {
 /** Selects the changes of one revision that fall into a group's range. A revision changes each key at most once. */
 class ChangesInRange {
   /** The changes, sorted by key. */
-  readonly sorted: readonly Change[];
-  readonly #lists = new Map<string, readonly Change[]>();
+  readonly sorted: readonly KeyChange[];
+  readonly #lists = new Map<string, readonly KeyChange[]>();
 
-  constructor(changes: readonly Change[]) {
+  constructor(changes: readonly KeyChange[]) {
     this.sorted = changes.toSorted((one, other) => (one.text < other.text ? -1 : 1));
   }
 
@@ -105,7 +105,7 @@ class ChangesInRange {
    * Returns the changes that match the group, in commit order. `first` is the index in `sorted` of the first change in
    * the group's range.
    */
-  matching(first: number, group: WatchGroup): readonly Change[] {
+  matching(first: number, group: WatchGroup): readonly KeyChange[] {
     const end = this.#endIndexOf(group.range, first);
     const name = `${group.filter} ${first} ${end}`;
     let matching = this.#lists.get(name);
@@ -140,7 +140,7 @@ export function groupKey({ start, end }: TextRange, filter: WatchFilter, previou
   return name.length <= MAX_HASHED_LENGTH ? name : createHash('sha256').update(name, 'latin1').digest('hex');
 }
 
-function passesFilter({ filter }: WatchGroup, { isDeletion }: Change): boolean {
+function passesFilter({ filter }: WatchGroup, { isDeletion }: KeyChange): boolean {
   return filter === 'all' || (filter === 'deletes') === isDeletion;
 }
 

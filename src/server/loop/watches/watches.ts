@@ -10,7 +10,7 @@
  * watch. A watch fails when its position is compacted out of history.
  */
 import type { Millis } from '../../../base/clock.ts';
-import type { Change, ChangePosition } from '../../../kv/records/change-log.ts';
+import type { KeyChange, ChangePosition } from '../../../kv/records/change-log.ts';
 import { toLatin1Range, type TextRange } from '../../../kv/tables/key-text.ts';
 import type { StateMachine } from '../../../kv/state-machine.ts';
 import type { RequestId } from '../../../wire/messages/client-protocol.ts';
@@ -37,7 +37,7 @@ import type { TimerQueue } from '../../scheduling/timer-queue.ts';
 
 /** Up-to-date watches that get the same changes. One message to each connection serves all of them. */
 interface WatchRecipients {
-  readonly changes: readonly Change[];
+  readonly changes: readonly KeyChange[];
   readonly previous: boolean;
   /**
    * True if `changes` has every change that its revision made to the watched keys. False if only part of a large
@@ -49,7 +49,7 @@ interface WatchRecipients {
 
 function canShareRecipients(
   { changes, previous, isWhole, watches }: WatchRecipients,
-  ...others: readonly [readonly Change[], boolean, boolean]
+  ...others: readonly [readonly KeyChange[], boolean, boolean]
 ): boolean {
   const isSame = changes === others[0] && previous === others[1] && isWhole === others[2];
   return isSame && watches.length < costs.MAX_WATCHES_PER_STEP;
@@ -91,7 +91,7 @@ export class Watches {
   readonly #progressTimers: ProgressTimers;
   /** Up-to-date watches whose clients have requested a progress message. */
   readonly #progressRequests = new Set<ServerWatch>();
-  /** The bytes that this turn has sent, in total and to each connection. See `BYTES_PER_TURN`. */
+  /** The bytes that this turn has sent, in total and to each connection. See `MAX_BYTES_PER_TURN`. */
   #sentBytes = 0;
   #sentBytesTo = new Map<ConnectionId, number>();
   /** The watches whose access permissions are still to be rechecked after a change of the rules; null if there are none. */
@@ -398,7 +398,7 @@ export class Watches {
     )) {
       let count = 0;
       for (const [connection, all] of groups) {
-        const isReached = this.#sentBytes < costs.BYTES_PER_TURN.all && this.#hasSendBudget(connection);
+        const isReached = this.#sentBytes < costs.MAX_BYTES_PER_TURN.all && this.#hasSendBudget(connection);
         const receivers: ServerWatch[] = [];
         for (const watch of all) {
           // Skip a watch that starts at a later revision, or that has fallen behind, perhaps earlier in this loop.
@@ -408,7 +408,8 @@ export class Watches {
         }
         count += receivers.length;
         if (receivers.length > 0)
-          costUs += costs.MESSAGE_COST_US + this.#send(connection, receivers, batch) / costs.BYTES_PER_US;
+          costUs +=
+            costs.MESSAGE_COST_US + this.#send(connection, receivers, batch) / costs.SENT_BYTES_PER_US;
       }
       if (count === 0) break;
     }
@@ -416,7 +417,7 @@ export class Watches {
   }
 
   #hasSendBudget(connection: ConnectionId): boolean {
-    return (this.#sentBytesTo.get(connection) ?? 0) < costs.BYTES_PER_TURN.each;
+    return (this.#sentBytesTo.get(connection) ?? 0) < costs.MAX_BYTES_PER_TURN.each;
   }
 
   #hasMemoryFor({ principal }: ServerWatch): boolean {
@@ -438,7 +439,7 @@ export class Watches {
       watch.lastSentAt = this.#deps.scheduler.now;
     }
     this.#deps.clients.memory.reserve(bytes);
-    const countedBytes = costs.BYTES_PER_MESSAGE + bytes;
+    const countedBytes = costs.MESSAGE_OVERHEAD_BYTES + bytes;
     this.#sentBytes += countedBytes;
     this.#sentBytesTo.set(connection, (this.#sentBytesTo.get(connection) ?? 0) + countedBytes);
     this.#deps.clients.send(connection, message);

@@ -8,7 +8,7 @@
  */
 import type { Bytes, Operation, TxnStep } from '../../../kv/contract/operation-and-query-types.ts';
 import type { StateMachine } from '../../../kv/state-machine.ts';
-import { declaredKeyAccessesOf, rangeOf } from '../../../ops/touched-keys.ts';
+import { declaredKeyAccessesOf, touchedRangeOf } from '../../../ops/touched-keys.ts';
 import { isWrite } from '../../../ops/index.ts';
 import type { LogIndex, Term } from '../../../raft/contract/types.ts';
 import { decodeOperationWithAck } from '../../../wire/operations/acknowledged-operation.ts';
@@ -48,7 +48,7 @@ function isLongWrite({ mayTakeLong, keys }: Proposal): boolean {
 }
 
 /** Estimates the work that the request would cause now, in keys (`StateMachine.estimateKeyCount`). */
-export function estimateKeys(
+export function estimateRequestKeyCount(
   machine: StateMachine,
   { operation, session, sequence }: EncodedRequest,
 ): number {
@@ -76,7 +76,7 @@ function hasRange(step: Operation | TxnStep): boolean {
     );
   }
   if (step.type === 'scan') return !step.countOnly;
-  return isWrite(step) && declaredKeyAccessesOf(step).some((access) => rangeOf(access).end !== null);
+  return isWrite(step) && declaredKeyAccessesOf(step).some((access) => touchedRangeOf(access).end !== null);
 }
 
 export class LongWrites {
@@ -95,7 +95,7 @@ export class LongWrites {
   /** Estimates the cost of a write, and decides its priority. */
   toProposal(origin: ProposalOrigin, encoded: EncodedRequest): Proposal {
     const mayTakeLong = mayAffectManyKeys(encoded.operation);
-    const keys = estimateKeys(this.#machine, encoded);
+    const keys = estimateRequestKeyCount(this.#machine, encoded);
     this.#pendingKeys += keys;
     const isCheap = keys === 0 && !mayTakeLong;
     const fitsLimit = keys <= MAX_SHORT_WRITE_KEYS && this.#pendingKeys <= MAX_PRIORITY_KEYS;
@@ -106,7 +106,7 @@ export class LongWrites {
   /** Returns the cost of a queued write. Re-estimates a revocation, because the takes ahead of it add claims. */
   costBytes(proposal: Proposal): number {
     if (proposal.mayTakeLong && peekOperationType(proposal.encoded.operation) === 'leaseRevoke')
-      proposal.keys = estimateKeys(this.#machine, proposal.encoded);
+      proposal.keys = estimateRequestKeyCount(this.#machine, proposal.encoded);
     return proposalCostBytes(proposal);
   }
 

@@ -16,7 +16,7 @@ import { isExpiry, isRenewal } from '../../../wire/operations/write-priority.ts'
 import { groupByBytes } from '../requests/group-by-bytes.ts';
 import type { ConnectionId } from '../../runtime/contract/loop-types.ts';
 import type { WriteRequest } from '../requests/request-table.ts';
-import { estimateKeys, proposalCostBytes, mayAffectManyKeys } from './long-writes.ts';
+import { estimateRequestKeyCount, proposalCostBytes, mayAffectManyKeys } from './long-writes.ts';
 import type { InboundBatch, Proposal } from './proposal.ts';
 
 /**
@@ -179,7 +179,7 @@ export function groupIntoForwardBatches(
   const bytesOf = (request: WriteRequest): number =>
     mayAffectManyKeys(request.operation)
       ? maxBytes
-      : forwardedBytes(request) + (maxBytes * estimateKeys(machine, request)) / MAX_BATCH_KEYS;
+      : forwardedBytes(request) + (maxBytes * estimateRequestKeyCount(machine, request)) / MAX_BATCH_KEYS;
   return [...groupByPrincipal(others), renewals].flatMap((each) => groupByBytes(each, bytesOf, maxBytes));
 }
 

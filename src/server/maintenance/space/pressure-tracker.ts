@@ -25,7 +25,7 @@ import {
 import { encodeOperation } from '../../../wire/operations/operation-codec.ts';
 import type { EncodedRequest } from '../../../wire/log/envelope.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
-import { RESOURCES, type StorageResourceKind } from '../../../wire/messages/peer-protocol.ts';
+import { STORAGE_RESOURCE_KINDS, type StorageResourceKind } from '../../../wire/messages/peer-protocol.ts';
 import type { LeaderView } from '../../runtime/contract/leader-view.ts';
 import type { LoopDeps } from '../../runtime/contract/loop-types.ts';
 import type { NodeLimits } from '../../config/settings.ts';
@@ -45,7 +45,7 @@ export const VOTER_UNAVAILABLE_AFTER_MS = 10_000;
  * The shortest interval between two attempts to transfer leadership for lack of space. It is long because writes wait
  * during each attempt, and a failed attempt is likely to fail again.
  */
-export const TRANSFER_RETRY_MS = 10_000;
+export const TRANSFER_RETRY_INTERVAL_MS = 10_000;
 /**
  * The request id (`ref`) of the leadership transfers that this class starts. It must differ from the ids in
  * loop/graceful-shutdown.ts and leader/transfer-requests.ts.
@@ -241,13 +241,13 @@ export class PressureTracker {
     if (now < this.#nextTransferAt || this.#raft.status().transferTarget !== null) return;
     const successor = this.#transfers().successor(now);
     if (successor === null) return;
-    this.#nextTransferAt = now + TRANSFER_RETRY_MS;
+    this.#nextTransferAt = now + TRANSFER_RETRY_INTERVAL_MS;
     this.#transfers().transferTo(successor, TRANSFER_REF, now);
   }
 
   #pressureMessage(gone: readonly MemberId[]): string {
     const names = { disk: 'disk space', memory: 'memory' } as const;
-    const what = RESOURCES.filter((resource) => this.membersLowOn(resource).length > 0);
+    const what = STORAGE_RESOURCE_KINDS.filter((resource) => this.membersLowOn(resource).length > 0);
     const others = gone.length === 0 ? '' : `, not connected: ${gone.map(nodeNameOf).join(', ')}`;
     const lack = what.map((resource) => names[resource]).join(' or ');
     return `too few nodes have enough ${lack} (low: ${this.membersUnderPressure.map(nodeNameOf).join(', ')}${others})`;

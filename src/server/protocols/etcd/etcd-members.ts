@@ -1,12 +1,12 @@
 /** Describes the members as etcd's clients know them. */
 import type { EtcdMember } from '../../../etcd/index.ts';
 import { hasAddress } from '../../../wire/names/registrations.ts';
-import { memberNumberOf, type Numbering } from '../../cluster/members/member-numbers.ts';
+import { memberNumberOf, type MemberNumberInputs } from '../../cluster/members/member-numbers.ts';
 import type { NodeStatus } from '../../../admin/status.ts';
 
 type Members = Pick<NodeStatus, 'clusterId' | 'members' | 'invited' | 'registrations'>;
 
-export function etcdMemberId(name: string, numbering: Numbering): bigint {
+export function etcdMemberId(name: string, numbering: MemberNumberInputs): bigint {
   return BigInt(`0x${memberNumberOf(name, numbering)}`);
 }
 

@@ -28,13 +28,13 @@ import { createClusterActions } from './etcd-actions.ts';
 import type { ActiveRuntime } from '../../runtime/contract/active-runtime.ts';
 import { WaitingConnections } from './waiting-connections.ts';
 import { etcdMemberId, etcdMembers } from './etcd-members.ts';
-import { hashToUint64, type Numbering } from '../../cluster/members/member-numbers.ts';
+import { hashToUint64, type MemberNumberInputs } from '../../cluster/members/member-numbers.ts';
 
 export interface EtcdPortDeps {
   /** The name of this node. */
   readonly name: string;
   /** Returns undefined while the node does not know its members. */
-  readonly numbering: () => Numbering | undefined;
+  readonly numbering: () => MemberNumberInputs | undefined;
   readonly connect: OpenConnection;
   /** Returns null while the node does not serve. */
   readonly runtime: () => ActiveRuntime | null;
@@ -77,8 +77,10 @@ export class EtcdPort implements EtcdAdapterDeps {
   #phase: 'starting' | 'open' | 'draining' | 'closed' = 'starting';
   #term = 0;
   /** The ids for the header of every response. They change if the node joins anew, or after a recovery. */
-  #identity: { readonly numbering: Numbering; readonly ids: ReturnType<EtcdAdapterDeps['identity']> } | null =
-    null;
+  #identity: {
+    readonly numbering: MemberNumberInputs;
+    readonly ids: ReturnType<EtcdAdapterDeps['identity']>;
+  } | null = null;
 
   constructor(owner: EtcdPortDeps) {
     this.#deps = owner;

@@ -6,7 +6,7 @@ import { invalidArgumentError } from '../../../wire/errors.ts';
 
 export type RevisionBounds = Pick<ParamsOf<'scan'>, RevisionFilterFieldName>;
 
-export function conditionsOf(params: Partial<ParamsOf<'put'>>): Condition[] {
+export function conditionsFromParams(params: Partial<ParamsOf<'put'>>): Condition[] {
   const { ifAbsent, ifPresent, ifRevision: modRevision = null, ifVersion: version = null } = params;
   const conditions: Condition[] = [];
   if (ifAbsent === true) conditions.push({ type: 'absent' });
@@ -17,7 +17,9 @@ export function conditionsOf(params: Partial<ParamsOf<'put'>>): Condition[] {
 }
 
 /** Returns the lease that a put assigns to its key. */
-export function leaseOf({ lease: id, keepLease }: ParamsOf<'put'>): { readonly lease?: bigint | 'keep' } {
+export function leaseFromParams({ lease: id, keepLease }: ParamsOf<'put'>): {
+  readonly lease?: bigint | 'keep';
+} {
   if (id === undefined) return keepLease ? { lease: 'keep' } : {};
   if (keepLease) throw invalidArgumentError('lease and keepLease are mutually exclusive');
   const lease = BigInt(id);
@@ -27,18 +29,18 @@ export function leaseOf({ lease: id, keepLease }: ParamsOf<'put'>): { readonly l
 }
 
 /** Returns the time to live that a write gives to its key. */
-export function ttlOf({ ttlMs }: ParamsOf<'put' | 'increment'>): { readonly ttlMs?: number } {
+export function ttlFromParams({ ttlMs }: ParamsOf<'put' | 'increment'>): { readonly ttlMs?: number } {
   return ttlMs === undefined ? {} : { ttlMs };
 }
 
 export function parsePutTtl(params: ParamsOf<'put'>): { readonly ttlMs?: number | 'keep' } {
-  if (!params.keepTtl) return ttlOf(params);
+  if (!params.keepTtl) return ttlFromParams(params);
   if (params.ttlMs !== undefined) throw invalidArgumentError('ttlMs and keepTtl are mutually exclusive');
   return { ttlMs: 'keep' };
 }
 
 /** Returns the revision filter of a scan, or undefined if no bound is given. */
-export function revisionFilterOf(bounds: RevisionBounds): RevisionFilter | undefined {
+export function revisionFilterFromParams(bounds: RevisionBounds): RevisionFilter | undefined {
   if (REVISION_BOUNDS.every((name) => bounds[name] === undefined)) return undefined;
   const { minModRevision = 0, maxModRevision = 0, minCreateRevision = 0, maxCreateRevision = 0 } = bounds;
   return { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision };

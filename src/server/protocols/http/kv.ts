@@ -20,10 +20,10 @@ import type { HttpExchange } from './exchange.ts';
 import { sendBody, sendError } from './responses.ts';
 import type { ResponseBody } from './bodies.ts';
 import {
-  conditionsOf,
-  revisionFilterOf,
-  leaseOf,
-  ttlOf,
+  conditionsFromParams,
+  revisionFilterFromParams,
+  leaseFromParams,
+  ttlFromParams,
   parsePutTtl,
   type RevisionBounds,
 } from './key-options.ts';
@@ -73,8 +73,8 @@ export async function handleKeyRequest(
   switch (method) {
     case 'PUT': {
       const params = parseQuery(ROUTES.put.params, url.searchParams);
-      const lifetime = { ...leaseOf(params), ...parsePutTtl(params) };
-      const conditions = conditionsOf(params);
+      const lifetime = { ...leaseFromParams(params), ...parsePutTtl(params) };
+      const conditions = conditionsFromParams(params);
       const value = await body();
       return write(params, client, {
         type: 'put',
@@ -88,12 +88,12 @@ export async function handleKeyRequest(
     case 'POST': {
       const params = parseQuery(ROUTES.increment.params, url.searchParams);
       const by = BigInt(params.increment);
-      return write(params, client, { type: 'increment', key, by, ...ttlOf(params) });
+      return write(params, client, { type: 'increment', key, by, ...ttlFromParams(params) });
     }
     case 'DELETE': {
       const params = parseQuery(ROUTES.delete.params, url.searchParams);
       const target = { start: key, end: null };
-      const conditions = conditionsOf(params);
+      const conditions = conditionsFromParams(params);
       return write(params, client, { type: 'delete', target, conditions, returnPrevious: false });
     }
     default:
@@ -198,7 +198,7 @@ async function read(
 ): Promise<ReadOutcome> {
   const level = parseReadLevel(params.level, params.maxStalenessMs);
   const revision = params.atRevision ?? null;
-  const filter = revisionFilterOf(params);
+  const filter = revisionFilterFromParams(params);
   const isPlain = revision === null && filter === undefined;
   const response = await client.read({
     timeoutMs: params.timeoutMs,

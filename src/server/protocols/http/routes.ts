@@ -3,7 +3,7 @@
  * checked the login and the headers `Origin` and `Host`.
  */
 import type { ServerResponse } from 'node:http';
-import { groupOf, ROUTE_GROUPS } from '../../../admin/route.ts';
+import { routeGroupOf, ROUTE_GROUPS } from '../../../admin/route.ts';
 import { type RawRouteName, ROUTE_NAMES, ROUTES, type RouteName } from '../../../admin/routes.ts';
 import { ETCD_VERSION } from '../../../etcd/contract/version.ts';
 import { invalidArgumentError, QuorateError } from '../../../wire/errors.ts';
@@ -79,7 +79,7 @@ async function dispatch(exchange: HttpExchange): Promise<void> {
   if (names.length === 0) return servePage(exchange);
   const name = names.find((each) => methodsOf(each).includes(method));
   if (name === undefined) return sendNotAllowed(response, names.flatMap(methodsOf).join(', '));
-  if (groupOf(ROUTES[name]) === 'Administer' && headers[ADMIN_REQUEST_HEADER] === undefined)
+  if (routeGroupOf(ROUTES[name]) === 'Administer' && headers[ADMIN_REQUEST_HEADER] === undefined)
     return sendHeaderMissing(response);
   if (hasHandler(name))
     return sendJson(response, 200, await callRoute(name, url.searchParams, adminRequestOf(exchange)));
@@ -98,7 +98,7 @@ function routesAt(path: string): readonly RouteName[] {
 /** An administrative route does not take HEAD, because it would do all its work for the headers alone. */
 function methodsOf(name: RouteName): readonly string[] {
   const route = ROUTES[name];
-  return route.method === 'GET' && groupOf(route) !== 'Administer' ? ['GET', 'HEAD'] : [route.method];
+  return route.method === 'GET' && routeGroupOf(route) !== 'Administer' ? ['GET', 'HEAD'] : [route.method];
 }
 
 function adminRequestOf({ response, admin, caller, bodies }: HttpExchange): AdminRequest {
@@ -138,7 +138,7 @@ function routeIndex(): string {
   const lines = ROUTE_GROUPS.flatMap((group) => [
     `\n${group}:`,
     ...Object.values(ROUTES)
-      .filter((route) => groupOf(route) === group)
+      .filter((route) => routeGroupOf(route) === group)
       .flatMap(({ method, path, about, params }) => [
         `${method.padEnd(7)}${path.padEnd(14)} ${about}`,
         ...(Object.keys(params).length === 0 ? [] : [`${' '.repeat(22)}?${Object.keys(params).join(' ?')}`]),

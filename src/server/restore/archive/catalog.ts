@@ -38,7 +38,7 @@ export interface ArchiveCorruption {
   readonly error: QuorateError;
 }
 
-export interface Catalog {
+export interface ArchiveCatalog {
   /** The readable snapshots, and the log files with at least one intact page; both oldest first. */
   readonly snapshots: readonly SnapshotInfo[];
   readonly logs: readonly LogFileInfo[];
@@ -68,7 +68,7 @@ export interface CatalogOptions {
   readonly interrupt?: AbortSignal | undefined;
 }
 
-export async function readCatalog(dir: ArchiveDirectory, options: CatalogOptions): Promise<Catalog> {
+export async function readCatalog(dir: ArchiveDirectory, options: CatalogOptions): Promise<ArchiveCatalog> {
   const { check, snapshot, interrupt } = options;
   const names = options.names ?? (await dir.list());
   const snapshots: SnapshotInfo[] = [];
@@ -111,7 +111,7 @@ export async function readCatalog(dir: ArchiveDirectory, options: CatalogOptions
 }
 
 /** Returns each cluster that has a snapshot, oldest first. */
-export function lineagesOf({ snapshots }: Catalog): readonly Lineage[] {
+export function lineagesOf({ snapshots }: ArchiveCatalog): readonly Lineage[] {
   const byId = new Map(snapshots.map(({ last, originalClusters }) => [last.clusterId, originalClusters]));
   return [...byId].map(([clusterId, originalClusters]) => ({ clusterId, originalClusters }));
 }
@@ -131,7 +131,7 @@ export function mayInclude({ last, terms }: SnapshotInfo, position: ArchivePosit
  * The job begins each log file at the end of a snapshot or of another log file. If there is neither, a file is lost.
  * The exception is the oldest file of a history, whose original cluster was deleted with an old snapshot.
  */
-function findMissingFiles(catalog: Catalog): readonly ArchiveCorruption[] {
+function findMissingFiles(catalog: ArchiveCatalog): readonly ArchiveCorruption[] {
   const { snapshots, logs, corruption } = catalog;
   const ranges = findRanges(catalog);
   const ends = new Set(snapshots.map(({ last }) => keyOf(last)));
@@ -157,7 +157,7 @@ function keyOf({ clusterId, index, term }: ArchivePosition): string {
 }
 
 /** Returns the ranges that can be restored, oldest first. */
-export function findRanges({ snapshots, logs }: Catalog): readonly ArchiveRange[] {
+export function findRanges({ snapshots, logs }: ArchiveCatalog): readonly ArchiveRange[] {
   const ranges: ArchiveRange[] = [];
   let rest = snapshots.toSorted((a, b) => a.last.index - b.last.index);
   for (let first = rest[0]; first !== undefined; first = rest[0]) {

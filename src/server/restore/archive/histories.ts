@@ -2,10 +2,14 @@
 import path from 'node:path';
 import { invalidArgumentError, type QuorateError } from '../../../wire/errors.ts';
 import { findRecoveredCluster } from '../../../wire/names/lineage.ts';
-import { type ArchiveRange, type Catalog, findRanges, lineagesOf } from './catalog.ts';
+import { type ArchiveRange, type ArchiveCatalog, findRanges, lineagesOf } from './catalog.ts';
 
 /** Returns the files of the cluster `chosen`, or all. Throws INVALID_ARGUMENT unless they are of one history. */
-export function chooseHistory(dir: string, whole: Catalog, chosen: string | undefined): Catalog {
+export function chooseHistory(
+  dir: string,
+  whole: ArchiveCatalog,
+  chosen: string | undefined,
+): ArchiveCatalog {
   const ids = lineagesOf(whole).map(({ clusterId }) => clusterId);
   if (ids.length === 0) return whole;
   if (chosen === undefined ? ids.length > 1 : !ids.includes(chosen)) {
@@ -38,7 +42,7 @@ export function canFollowRange({ first }: ArchiveRange, before: ArchiveRange | u
   );
 }
 
-function filesOfCluster({ snapshots, logs, corruption }: Catalog, clusterId: string): Catalog {
+function filesOfCluster({ snapshots, logs, corruption }: ArchiveCatalog, clusterId: string): ArchiveCatalog {
   const others = new Set(
     [...snapshots, ...logs].flatMap(({ name, last }) => (last.clusterId === clusterId ? [] : name)),
   );
@@ -50,7 +54,7 @@ function filesOfCluster({ snapshots, logs, corruption }: Catalog, clusterId: str
   };
 }
 
-function describeClusters(catalog: Catalog): readonly string[] {
+function describeClusters(catalog: ArchiveCatalog): readonly string[] {
   const lineages = lineagesOf(catalog);
   const newest = new Map(findRanges(catalog).map((range) => [range.last.clusterId, range]));
   return [...newest].map(([clusterId, { lastRevision, times }]) => {

@@ -13,7 +13,7 @@ import type { ArchiveDirectory } from './archive-directory.ts';
 import { chooseHistory, canFollowRange } from './histories.ts';
 import {
   type ArchiveRange,
-  type Catalog,
+  type ArchiveCatalog,
   type CatalogOptions,
   corruptFile,
   corruptionError,
@@ -80,7 +80,7 @@ export async function loadRestorePoint(
 
 async function loadFromCatalog(
   dir: ArchiveDirectory,
-  whole: Catalog,
+  whole: ArchiveCatalog,
   options: RestorePointOptions,
 ): Promise<RestorePoint> {
   // A revision is itself a choice, unless several histories have it.
@@ -170,7 +170,7 @@ async function readPages(
 /** Returns null if no range has the target. */
 async function planRestore(
   dir: ArchiveDirectory,
-  catalog: Catalog,
+  catalog: ArchiveCatalog,
   ranges: readonly ArchiveRange[],
   target: RestoreTarget,
 ): Promise<RestorePlan | null> {
@@ -251,7 +251,7 @@ async function findMark(
 
 /** Returns the range of the newest snapshot; null if a file may have later writes than that range. */
 function rangeWithEnd(
-  { snapshots, logs, corruption }: Catalog,
+  { snapshots, logs, corruption }: ArchiveCatalog,
   ranges: readonly ArchiveRange[],
 ): ArchiveRange | null {
   const newest = snapshots.at(-1);
@@ -266,7 +266,7 @@ function rangeWithEnd(
 
 function unreachableTargetError(
   dir: ArchiveDirectory,
-  { corruption }: Catalog,
+  { corruption }: ArchiveCatalog,
   ranges: readonly ArchiveRange[],
   target: RestoreTarget,
 ): QuorateError {

@@ -1,6 +1,6 @@
 /** Deletes the old files of an archive. */
 import { type ArchiveDirectory, archiveFileTime } from './archive-directory.ts';
-import { type Catalog, findRanges, mayInclude, readCatalog, type SnapshotInfo } from './catalog.ts';
+import { type ArchiveCatalog, findRanges, mayInclude, readCatalog, type SnapshotInfo } from './catalog.ts';
 import { finalizedLogFileName } from './log-file.ts';
 
 /** Matches the temporary file that remains when the process is killed during a save. */
@@ -45,7 +45,10 @@ export async function deleteOldFiles(
 }
 
 /** After a cluster has got an older copy of its data, the archive may have the only copy of the writes since. */
-function withoutForkedHistories(catalog: Catalog, newest: SnapshotInfo): Pick<Catalog, 'snapshots' | 'logs'> {
+function withoutForkedHistories(
+  catalog: ArchiveCatalog,
+  newest: SnapshotInfo,
+): Pick<ArchiveCatalog, 'snapshots' | 'logs'> {
   const forked = new Set(
     findRanges(catalog)
       .filter((range) => !range.snapshots.includes(newest) && !mayInclude(newest, range.last))

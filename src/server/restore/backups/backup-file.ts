@@ -17,7 +17,7 @@ import { encodeManifest, type SnapshotManifest } from '../../../storage/index.ts
 
 export const MAGIC = Buffer.from('quorate snapshot', 'latin1');
 export const HEADER_BYTES = MAGIC.length + 4;
-export const HASH = 'sha256';
+export const HASH_ALGORITHM = 'sha256';
 export const HASH_BYTES = 32;
 
 const BLOCK_BYTES = 512;
@@ -53,7 +53,7 @@ export async function* encodeBackup(
   manifest: BackupManifest,
   read: (chunk: number) => Promise<Uint8Array>,
 ): AsyncGenerator<Uint8Array> {
-  const hash = createHash(HASH);
+  const hash = createHash(HASH_ALGORITHM);
   const record = encodeManifest(manifest);
   const length = Buffer.alloc(HEADER_BYTES - MAGIC.length);
   length.writeUInt32BE(record.length);

@@ -23,7 +23,7 @@ import {
   readIdentity,
 } from '../inspection/offline-directory.ts';
 import { withScratchFile } from '../inspection/offline-state.ts';
-import { replay } from '../inspection/replay.ts';
+import { replayDirectory } from '../inspection/replay.ts';
 import {
   type BackupSource,
   type NewCluster,
@@ -76,7 +76,7 @@ async function isIntact(directory: OfflineDirectory, identity: IdentityRecord): 
   if (check.verdict === 'rejected' && !isDataLoss(check.error)) throw check.error;
   if (check.verdict === 'rejected' || identity.genesis === null) return false;
   // The start check does not read the contents of snapshots.
-  const replayed = await replay(directory, false).catch(nullIfDataLoss);
+  const replayed = await replayDirectory(directory, false).catch(nullIfDataLoss);
   replayed?.machine.close();
   return replayed !== null;
 }

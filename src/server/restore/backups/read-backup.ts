@@ -9,12 +9,12 @@ import {
   SNAPSHOT_CHUNK_BYTES,
 } from '../../../storage/index.ts';
 import { errorWithHint, type QuorateError, wrapError } from '../../../wire/errors.ts';
-import { HEAD_BYTES, rejectWrongFileKind } from '../../../wire/snapshots/file-kinds.ts';
+import { FILE_TYPE_DETECTION_BYTES, rejectWrongFileKind } from '../../../wire/snapshots/file-kinds.ts';
 import { FEATURE_LEVELS } from '../../../wire/versions.ts';
 import {
   type BackupManifest,
   hasValidBackupFields,
-  HASH,
+  HASH_ALGORITHM,
   HASH_BYTES,
   HEADER_BYTES,
   MAGIC,
@@ -51,7 +51,9 @@ export async function readBackup(path: string, file: ByteSource): Promise<Backup
     const head = await file.read(HEADER_BYTES);
     if (head.length === 0) throw corruptBackupError(path, 'is not a snapshot: it is empty');
     if (!head.subarray(0, MAGIC.length).equals(MAGIC)) {
-      rejectWrongFileKind(Buffer.concat([head, await file.read(HEAD_BYTES)]), path, { kind: 'backup' });
+      rejectWrongFileKind(Buffer.concat([head, await file.read(FILE_TYPE_DETECTION_BYTES)]), path, {
+        kind: 'backup',
+      });
       const message = `${path} is not a snapshot created by quorate snapshot save, or its header is corrupt`;
       const hint = 'Decompress or decrypt it first if necessary; otherwise use another snapshot file.';
       throw errorWithHint('CORRUPT', message, hint);
@@ -95,7 +97,7 @@ export class BackupFile implements AsyncDisposable {
   async *#findCorruption(
     onIntactChunk: (chunk: Uint8Array) => void = () => {},
   ): AsyncGenerator<BackupCorruption> {
-    const hash = createHash(HASH).update(this.#head);
+    const hash = createHash(HASH_ALGORITHM).update(this.#head);
     let isSound = true;
     for (const index of this.manifest.chunks.keys()) {
       const [from, to] = chunkRange(this.manifest, index, SNAPSHOT_CHUNK_BYTES);

@@ -2,7 +2,7 @@
 import { readFile, stat } from 'node:fs/promises';
 import path from 'node:path';
 import type { StateMachine } from '../../../kv/index.ts';
-import type { Change } from '../../../kv/records/change-log.ts';
+import type { KeyChange } from '../../../kv/records/change-log.ts';
 import type { KvRecord, Revision } from '../../../ops/records.ts';
 import type { LogIndex } from '../../../raft/contract/types.ts';
 import { readState } from '../../../storage/log/log-records.ts';
@@ -14,7 +14,7 @@ import type { OfflineDirectory } from '../../../storage/offline/offline-director
 import type { InheritedLog } from '../../../wire/messages/peer-protocol.ts';
 import { latestGenesisOf } from '../../cluster/members/genesis-members.ts';
 import { openLatestData, readIdentity } from './offline-directory.ts';
-import { replay } from './replay.ts';
+import { replayDirectory } from './replay.ts';
 
 const PAGE = { maxPageRecords: 1_000, maxPageBytes: 1024 * 1024 };
 
@@ -41,17 +41,17 @@ export interface LostState extends Divergence, Disposable {
   /** Returns one of those records by its key, given as a latin1 string. */
   get(text: string): LostRecord | null;
   /** Returns the changes of each revision after `sharedRevision`; null if that is unknown, or some were compacted. */
-  lostRevisions(): Iterable<readonly Change[]> | null;
+  lostRevisions(): Iterable<readonly KeyChange[]> | null;
 }
 
-/** Applies the whole log, because any entry may have been acknowledged. Rejects as `replay` and `openLatestData` do. */
+/** Applies the whole log, because any entry may have been acknowledged. Rejects as `replayDirectory` and `openLatestData` do. */
 export async function readLostState(dir: string, clusterId: string | null): Promise<LostState> {
   await using directory = await openLatestData(dir);
   const former = await readIdentity(directory).catch(() => null);
   const taken = former === null ? null : await findTakenOver(directory, former, clusterId);
   const shared = former === null ? null : sharedIndexOf(former, taken, clusterId);
   const sharedRevision = shared === taken?.lastIndex ? taken.revision : await revisionAt(directory, shared);
-  const { machine, corruption, lastIndex } = await replay(directory, true);
+  const { machine, corruption, lastIndex } = await replayDirectory(directory, true);
   const isShort = corruption.length === 0 && machine.appliedIndex < lastIndex;
   const written = await stat(path.join(directory.path, WATERMARK_FILE)).catch(() => null);
   return {
@@ -112,7 +112,7 @@ function sharedIndexOf(
 async function revisionAt(directory: OfflineDirectory, index: LogIndex | null): Promise<Revision | null> {
   if (index === null) return null;
   try {
-    const { machine } = await replay(directory, true, index);
+    const { machine } = await replayDirectory(directory, true, index);
     const { appliedIndex, revision } = machine;
     machine.close();
     return appliedIndex === index ? revision : null;
@@ -125,15 +125,15 @@ async function revisionAt(directory: OfflineDirectory, index: LogIndex | null): 
 function revisionsAfter(
   { changes, revision: last }: StateMachine,
   shared: Revision,
-): Iterable<readonly Change[]> | null {
-  function changesAt(revision: Revision): readonly Change[] {
+): Iterable<readonly KeyChange[]> | null {
+  function changesAt(revision: Revision): readonly KeyChange[] {
     const [start, end] = [changes.positionOf(revision), changes.positionOf(revision + 1)];
     return changes.read(
       Array.from({ length: end - start }, (_, at) => start + at),
       end,
     );
   }
-  function* revisions(): Generator<readonly Change[]> {
+  function* revisions(): Generator<readonly KeyChange[]> {
     for (let revision = shared + 1; revision <= last; revision += 1) yield changesAt(revision);
   }
   // A replay frees no history, so only a compaction before the snapshot has removed changes.

@@ -32,7 +32,7 @@ export interface ReplayResult {
  * true. Rejects with REPAIRING if there is no usable snapshot and the log does not begin at the first entry.
  * Snapshots and entries after the index `through` are ignored.
  */
-export async function replay(
+export async function replayDirectory(
   directory: OfflineDirectory,
   includeUncommitted: boolean,
   through: number = LOG_END,

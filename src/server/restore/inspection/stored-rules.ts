@@ -5,7 +5,7 @@ import type { StateMachine } from '../../../kv/index.ts';
 import { filterLostDirectories } from '../../../storage/directory/directory-inspection.ts';
 import { ACCESS_FILE, readAccessFile } from '../../../storage/index.ts';
 import { errorWithHint } from '../../../wire/errors.ts';
-import { decodeRules, versionOf } from '../../access/authentication/stored-access.ts';
+import { decodeRules, rulesVersionOf } from '../../access/authentication/stored-access.ts';
 
 /**
  * Replaces the rules of `machine` if the directory's access file has newer ones, and returns notices for the operator.
@@ -26,7 +26,7 @@ export async function applyNewerStoredRules(
   if (stored !== null) {
     // The backup of an unrelated cluster can have any version.
     const disablesLogin = !isComplete && needsLogin(stored.state.rules) && !needsLogin(machine.access.rules);
-    if (versionOf(stored.state) <= versionOf(machine.access) && !disablesLogin) return [];
+    if (rulesVersionOf(stored.state) <= rulesVersionOf(machine.access) && !disablesLogin) return [];
     machine.replaceAccess(stored.state);
     return [`the data does not include the current access rules; loading them from ${ACCESS_FILE}`];
   }

@@ -24,9 +24,9 @@ export interface NonParticipants {
 }
 
 /** Why a member takes no part. `peers-only`: it responds to another node, but not to the command. */
-export type Absence = 'excluded' | 'peers-only' | 'no-response' | 'not-contacted';
+export type NonParticipationReason = 'excluded' | 'peers-only' | 'no-response' | 'not-contacted';
 
-export interface Assessment extends LossEstimate {
+export interface RecoveryAssessment extends LossEstimate {
   /** The newest cluster that the nodes know of; null if they know of none. */
   readonly clusterId: string | null;
   readonly recoveryOrigin: RecoveryOrigin | null;
@@ -39,7 +39,7 @@ export interface Assessment extends LossEstimate {
   readonly empty: readonly NodeResponse[];
   /** The names of the members that do not respond. */
   readonly missing: readonly string[];
-  readonly absences: readonly { readonly id: string; readonly why: Absence }[];
+  readonly absences: readonly { readonly id: string; readonly why: NonParticipationReason }[];
   /** The missing voters if they are exactly half, and so could be recovered too without any warning of a loss. */
   readonly otherHalf: readonly string[];
   /** Why the cluster must not be replaced; null if no node has given a reason. */
@@ -52,10 +52,10 @@ export interface Assessment extends LossEstimate {
 }
 
 /** Throws WRONG_CLUSTER if the nodes belong to clusters of which none has replaced the other. */
-export function assess(
+export function assessRecovery(
   responses: readonly NodeResponse[],
   nonParticipants: NonParticipants = { excluded: [], asked: [] },
-): Assessment {
+): RecoveryAssessment {
   const clusterId = newestClusterOf(responses);
   const own = responses.filter((each) => each.clusterId === clusterId);
   const survivors = own
@@ -99,7 +99,7 @@ export function assess(
 
 /** Excluded nodes count too. They may keep running only without a quorum, such as the other half of a partition. */
 function blockerOf(
-  { clusterId, responses, survivors, leader, hasMajority }: Omit<Assessment, 'blocker'>,
+  { clusterId, responses, survivors, leader, hasMajority }: Omit<RecoveryAssessment, 'blocker'>,
   { excluded }: NonParticipants,
 ): string | null {
   if (leader !== null) return `${leader} is the leader`;
@@ -125,7 +125,7 @@ function absenceOf(
   name: string,
   responses: readonly NodeResponse[],
   { excluded, asked }: NonParticipants,
-): Absence {
+): NonParticipationReason {
   if (excluded.some(({ id }) => id === name)) return 'excluded';
   if (responses.some(({ peers }) => peers?.running.includes(name))) return 'peers-only';
   return asked.includes(name) ? 'no-response' : 'not-contacted';

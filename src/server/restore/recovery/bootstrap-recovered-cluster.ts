@@ -40,7 +40,7 @@ const MAX_FORMER_PEERS = 4 * MAX_MEMBERS;
 /** How much of the log is applied between two reads. The node serves status requests in between. */
 const READ_BYTES = 1024 * 1024;
 
-export interface Bootstrapping {
+export interface RecoveryBootstrapContext {
   readonly settings: NodeSettings;
   readonly host: NodeHost;
   readonly log: Logger;
@@ -56,7 +56,7 @@ export interface Bootstrapping {
  * Rejects with CORRUPT or REPAIRING if the data is corrupt, with NO_SPACE, with INVALID_ARGUMENT if the clock gives no
  * revision, or with the reason of `interrupt`. The directory then still belongs to the original cluster.
  */
-export async function bootstrapRecoveredCluster(bootstrapping: Bootstrapping): Promise<void> {
+export async function bootstrapRecoveredCluster(bootstrapping: RecoveryBootstrapContext): Promise<void> {
   const { settings, host, directory, originalCluster } = bootstrapping;
   const log = await directory.openLog(genesisMembership(originalCluster).membership);
   const warn = (message: string): void => bootstrapping.log.warn({}, message);
@@ -95,7 +95,7 @@ async function applyLogThrough(
 }
 
 async function storeRecoveredCluster(
-  bootstrapping: Bootstrapping,
+  bootstrapping: RecoveryBootstrapContext,
   machine: StateMachine,
   { last, terms, memberships }: LogStore['recovered'],
 ): Promise<void> {
@@ -144,7 +144,7 @@ function takenOverBy({ recoveryOrigin }: Genesis): readonly InheritedLog[] {
 }
 
 function formerPeersOf(
-  { settings, directory, originalCluster }: Bootstrapping,
+  { settings, directory, originalCluster }: RecoveryBootstrapContext,
   memberships: readonly MembershipAt[],
 ): readonly NamedAddress[] {
   const roster = [directory.identity.membership, memberships.at(-1)].flatMap(
@@ -162,7 +162,7 @@ function formerPeersOf(
 }
 
 function firstMembership(
-  { settings, directory, step }: Bootstrapping,
+  { settings, directory, step }: RecoveryBootstrapContext,
   invited: readonly string[],
   old: Membership | undefined,
 ): Membership {
@@ -195,7 +195,7 @@ function placeSurvivors({ leaderZones, replaceAfterMs }: Placement, zones: reado
 }
 
 /** Applies one more entry, with the record for `quorate report`. So the first snapshot also ends after the old log. */
-function recordRecovery(machine: StateMachine, bootstrapping: Bootstrapping, term: number): void {
+function recordRecovery(machine: StateMachine, bootstrapping: RecoveryBootstrapContext, term: number): void {
   const { isLossless, completeUntilMs, leaderLostAtMs, clusterId } = bootstrapping.step;
   const now = bootstrapping.timeOfDayMs();
   const since = Math.min(now, leaderLostAtMs ?? now);

@@ -18,12 +18,12 @@ import type { RecoveryOrigin } from '../../../wire/messages/peer-protocol.ts';
 import { firstRevision } from '../backups/restored-directories.ts';
 import {
   type NodeResponse,
-  assess,
-  type Assessment,
+  assessRecovery,
+  type RecoveryAssessment,
   initialMemberOf,
   type SurvivorWithLog,
 } from './assessment.ts';
-import { search } from './search.ts';
+import { discoverSurvivors } from './search.ts';
 import {
   recoveryNotNeededError,
   type LossEstimate,
@@ -59,7 +59,7 @@ export interface RecoveryDeps {
   now(): Millis;
   timeOfDayMs(): number;
   /** Called once, before anything is changed or rejected. */
-  assessed(assessment: Assessment): void | Promise<void>;
+  assessed(assessment: RecoveryAssessment): void | Promise<void>;
   /** Called with a sentence whenever the procedure begins a step, or waits for something else than before. */
   progress(text: string): void;
 }
@@ -117,10 +117,12 @@ class Recovery {
     }
   }
 
-  async #search(): Promise<Assessment> {
+  async #search(): Promise<RecoveryAssessment> {
     const { endpoints, without } = this.#options;
     const known = this.#participants;
-    const { found, tried, asked } = await search(endpoints, known, (client, step) => this.#ask(client, step));
+    const { found, tried, asked } = await discoverSurvivors(endpoints, known, (client, step) =>
+      this.#ask(client, step),
+    );
     const responses = found.filter(({ id }) => !without.includes(id));
     if (known.length === 0) {
       requireKnownNames(without, found);
@@ -132,10 +134,10 @@ class Recovery {
     );
     this.#participants = [...responses, ...unresponsive];
     this.#searchState = 'fresh';
-    return assess(responses, { excluded: found.filter(({ id }) => without.includes(id)), asked });
+    return assessRecovery(responses, { excluded: found.filter(({ id }) => without.includes(id)), asked });
   }
 
-  async #survey(): Promise<Assessment> {
+  async #survey(): Promise<RecoveryAssessment> {
     this.#searchState = 'stale';
     const responses = await Promise.all(
       this.#participants.map(async ({ client }) => {
@@ -143,11 +145,14 @@ class Recovery {
         return report === null ? [] : [{ ...report, client }];
       }),
     );
-    return assess(responses.flat());
+    return assessRecovery(responses.flat());
   }
 
   /** Takes the next step, or waits a moment. Returns null if the procedure must go on. */
-  async #advance(assessment: Assessment, staleLeaderDeadline: Millis): Promise<RecoveryResult | null> {
+  async #advance(
+    assessment: RecoveryAssessment,
+    staleLeaderDeadline: Millis,
+  ): Promise<RecoveryResult | null> {
     const { clusterId, recoveryOrigin, responses, blocker, hasMajority } = assessment;
     if (clusterId !== null && recoveryOrigin !== null && this.#isRecovered(assessment, recoveryOrigin))
       return await this.#awaitSurvivors(assessment, clusterId, recoveryOrigin);
@@ -166,7 +171,7 @@ class Recovery {
     return null;
   }
 
-  async #decide(assessment: Assessment): Promise<RecoveryResult | null> {
+  async #decide(assessment: RecoveryAssessment): Promise<RecoveryResult | null> {
     if (!this.#isAssessed) await this.#deps.assessed(assessment);
     this.#isAssessed = true;
     const chosen = requireRecoverable(assessment, this.#options);
@@ -182,7 +187,7 @@ class Recovery {
   }
 
   /** Whether the cluster is the recovered cluster that this command has bootstrapped, or one that only the survivors have joined. */
-  #isRecovered({ survivors, hasMajority }: Assessment, recoveryOrigin: RecoveryOrigin): boolean {
+  #isRecovered({ survivors, hasMajority }: RecoveryAssessment, recoveryOrigin: RecoveryOrigin): boolean {
     if (
       this.#bootstrapping !== null &&
       recoveryOrigin.originalClusters.includes(this.#bootstrapping.originalCluster)
@@ -193,7 +198,7 @@ class Recovery {
   }
 
   async #awaitSurvivors(
-    { survivors, missing }: Assessment,
+    { survivors, missing }: RecoveryAssessment,
     clusterId: string,
     recoveryOrigin: RecoveryOrigin,
   ): Promise<RecoveryResult | null> {
@@ -218,7 +223,11 @@ class Recovery {
   }
 
   /** Returns false if a node has not taken the step. The next survey then shows why. */
-  async #takeStep(assessment: Assessment, chosen: SurvivorWithLog, clusterId: string): Promise<boolean> {
+  async #takeStep(
+    assessment: RecoveryAssessment,
+    chosen: SurvivorWithLog,
+    clusterId: string,
+  ): Promise<boolean> {
     const { survivors, empty, isLossless, completeUntilMs, leaderLostAtMs, outageMs } = assessment;
     const running = survivors.filter(({ state }) => state.kind === 'running');
     if (running.length > 0) {
@@ -310,7 +319,7 @@ const PASSING_CODES: ReadonlySet<string> = new Set([
 ]);
 
 /** Returns the survivor that must bootstrap the recovered cluster. Throws RECOVERY_REJECTED if no recovery may take place. */
-function requireRecoverable(assessment: Assessment, { without }: RecoveryOptions): SurvivorWithLog {
+function requireRecoverable(assessment: RecoveryAssessment, { without }: RecoveryOptions): SurvivorWithLog {
   const { chosen, blocker, missingInitialMembers } = assessment;
   if (blocker !== null) throw recoveryNotNeededError(blocker);
   if (chosen === null) throw noDataError(assessment);
@@ -324,7 +333,7 @@ function requireRecoverable(assessment: Assessment, { without }: RecoveryOptions
 }
 
 /** Whether the next step is `choose`, which a later one can undo. */
-function isChoosing({ survivors, chosen }: Assessment): boolean {
+function isChoosing({ survivors, chosen }: RecoveryAssessment): boolean {
   return (
     survivors.every(({ state }) => state.kind === 'retired') &&
     survivors.some((each) => initialMemberOf(each) !== chosen?.member)
@@ -342,7 +351,7 @@ function requireKnownNames(without: readonly string[], found: readonly NodeRespo
     throw invalidArgumentError(`unknown member "${unknown}" in --without`);
 }
 
-function requireOtherHalfOff({ otherHalf }: Assessment, { without }: RecoveryOptions): void {
+function requireOtherHalfOff({ otherHalf }: RecoveryAssessment, { without }: RecoveryOptions): void {
   if (otherHalf.every((name) => without.includes(name))) return;
   throw rejection(
     `the other half of the voters (${otherHalf.join(', ')}) may still be running behind a partition; recovering both halves would cause split brain`,
@@ -350,7 +359,7 @@ function requireOtherHalfOff({ otherHalf }: Assessment, { without }: RecoveryOpt
   );
 }
 
-function noDataError({ recoveryOrigin, clusterId }: Assessment): QuorateError {
+function noDataError({ recoveryOrigin, clusterId }: RecoveryAssessment): QuorateError {
   const data = recoveryOrigin === null ? 'DIR' : 'DIR/lost';
   const restore = `otherwise run quorate snapshot save --data ${data} on a stopped node, then quorate snapshot restore with that snapshot or a backup`;
   if (recoveryOrigin === null)
@@ -361,7 +370,7 @@ function noDataError({ recoveryOrigin, clusterId }: Assessment): QuorateError {
   );
 }
 
-function lossError({ survivors }: Assessment): QuorateError {
+function lossError({ survivors }: RecoveryAssessment): QuorateError {
   return rejection(
     `acknowledged writes may be lost: the survivors (${namesOf(survivors)}) may have incomplete logs`,
     'start more voters if possible. Otherwise make sure that the other nodes are shut down, and confirm with --accept-loss',

@@ -4,7 +4,7 @@ import type { NodeResponse } from './assessment.ts';
 import type { RecoveryStep } from './steps.ts';
 import type { SurvivorReport } from '../../../admin/survivor-report.ts';
 
-export interface SearchResult {
+export interface DiscoveryResult {
   /** One response for each node, sorted by name. */
   readonly found: readonly NodeResponse[];
   /** The client addresses that were tried, and the names of the members that were expected there. */
@@ -15,11 +15,11 @@ export interface SearchResult {
 type Ask = (client: string, step: RecoveryStep) => Promise<SurvivorReport | null>;
 
 /** `known` has the responses of an earlier search. Rejects with the error of a node. */
-export async function search(
+export async function discoverSurvivors(
   endpoints: readonly string[],
   known: readonly NodeResponse[],
   ask: Ask,
-): Promise<SearchResult> {
+): Promise<DiscoveryResult> {
   const tried = new Set<string>();
   const asked = new Set<string>();
   const found = new Map<string, NodeResponse>();

@@ -1,6 +1,6 @@
 /** Finds out how often backups are made, so that an alert can fire when a few of them are missing. */
 import type { EventLogRecord } from '../../../kv/event-log/event-log-table.ts';
-import { detailsOf } from './event-log.ts';
+import { parseEventDetails } from './event-log.ts';
 
 /** Shorter gaps between backups are taken for an operator's attempts, and not for a schedule. */
 const MIN_GAP_MS = 55_000;
@@ -17,15 +17,15 @@ export interface BackupSchedule {
   readonly gapMs: number | null;
 }
 
-export function scheduleOf(record: EventLogRecord | undefined): BackupSchedule {
+export function parseBackupSchedule(record: EventLogRecord | undefined): BackupSchedule {
   const details: Partial<Record<keyof BackupSchedule, unknown>> =
-    record === undefined ? {} : detailsOf(record);
+    record === undefined ? {} : parseEventDetails(record);
   return { everyMs: positiveOrNull(details.everyMs), gapMs: positiveOrNull(details.gapMs) };
 }
 
 /** Whether the backup was made by a job that also archives the log. */
 export function hasLogArchive(record: EventLogRecord | undefined): boolean {
-  const details: { archivesLog?: unknown } = record === undefined ? {} : detailsOf(record);
+  const details: { archivesLog?: unknown } = record === undefined ? {} : parseEventDetails(record);
   return details.archivesLog === true;
 }
 
@@ -38,7 +38,7 @@ export function nextBackupSchedule(
   atMs: number,
   declaredMs: number | null,
 ): BackupSchedule {
-  const before = scheduleOf(last);
+  const before = parseBackupSchedule(last);
   const gapMs = last === undefined ? null : positiveOrNull(atMs - last.atMs);
   if (declaredMs !== null || gapMs === null) return { everyMs: declaredMs ?? before.everyMs, gapMs };
   const isRegular = gapMs >= MIN_GAP_MS && Math.abs(gapMs - (before.gapMs ?? 0)) <= GAP_JITTER * gapMs;

@@ -34,7 +34,7 @@ export async function writeToEventLog(
 }
 
 /** Returns an empty object for details that are no JSON object: a client with all permissions can write any bytes. */
-export function detailsOf({ details }: EventLogRecord): object {
+export function parseEventDetails({ details }: EventLogRecord): object {
   try {
     const parsed: unknown = JSON.parse(Buffer.from(details).toString());
     return typeof parsed === 'object' && parsed !== null ? parsed : {};

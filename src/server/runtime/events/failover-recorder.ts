@@ -18,7 +18,7 @@ import type { Term } from '../../../raft/contract/types.ts';
 import type { Raft } from '../../../raft/raft.ts';
 import type { RaftStatus } from '../../../raft/status.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
-import { detailsOf, writeToEventLog } from '../events/event-log.ts';
+import { parseEventDetails, writeToEventLog } from '../events/event-log.ts';
 import type { HostClock } from '../host/node-host.ts';
 import type { LeaderView } from '../contract/leader-view.ts';
 import type { Logger } from '../host/logger.ts';
@@ -161,7 +161,7 @@ export class FailoverRecorder {
   async #store(outage: UnstoredOutage): Promise<Millis> {
     const { client, log } = this.#node;
     const { atMs, details } = outage;
-    const records = this.#node.runtime()?.machine.eventLog.failover.map(detailsOf) ?? [];
+    const records = this.#node.runtime()?.machine.eventLog.failover.map(parseEventDetails) ?? [];
     try {
       if (isMissingFrom(records, outage))
         await writeToEventLog(client, { kind: 'failover', atMs, details }, TIMEOUT_MS);

@@ -2,9 +2,9 @@
 import * as v from 'valibot';
 import { INCIDENT_WINDOW_MS, type Incidents } from '../../../admin/incidents.ts';
 import type { EventLogRecord } from '../../../kv/event-log/event-log-table.ts';
-import type { Run } from '../../../storage/index.ts';
+import type { NodeRun } from '../../../storage/index.ts';
 import { IncidentLog } from '../metrics/incident-log.ts';
-import { detailsOf } from './event-log.ts';
+import { parseEventDetails } from './event-log.ts';
 
 /** A record without a duration is that of a start of the whole cluster, which may have been planned. */
 const outageSchema = v.object({
@@ -16,7 +16,7 @@ const outageSchema = v.object({
 
 export function storedIncidents(
   failovers: readonly EventLogRecord[],
-  restarts: Run['restarts'],
+  restarts: NodeRun['restarts'],
   nowMs: number,
 ): readonly Incidents[] {
   const log = new IncidentLog();
@@ -27,7 +27,7 @@ export function storedIncidents(
   // Several nodes may have recorded the same outage.
   const terms = new Set<number>();
   for (const record of failovers.filter(({ atMs }) => nowMs - atMs < INCIDENT_WINDOW_MS)) {
-    const outage = detailsOf(record);
+    const outage = parseEventDetails(record);
     if (!v.is(outageSchema, outage) || outage.term === outage.fromTerm || terms.has(outage.term)) continue;
     terms.add(outage.term);
     log.record('failover', record.atMs, { peer: outage.from, lastedMs: outage.servedMs });

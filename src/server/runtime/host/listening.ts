@@ -25,7 +25,7 @@ export interface Caller {
 }
 
 /** A login token whose signature is right. The ids are hashes, from which the token cannot be made. */
-export interface Login {
+export interface VerifiedLogin {
   readonly id: bigint;
   readonly user: string;
   readonly userId: bigint;
@@ -34,15 +34,15 @@ export interface Login {
   readonly expiresAtMs: number;
 }
 
-export interface Identity extends Caller {
+export interface ClientIdentity extends Caller {
   /** When open connections and streams end, in milliseconds since 1970. */
   readonly validUntilMs: number;
   /** The login token, which an open connection or stream keeps valid. */
-  readonly login?: Login;
+  readonly login?: VerifiedLogin;
 }
 
 /** What a request has brought, apart from a password. */
-export interface Presented {
+export interface PresentedCredentials {
   readonly certificate: CertificateCheckResult;
   readonly token: string | null;
   /** True for a request of `quorate init` to a node without rules. A node's certificate then counts as root. */
@@ -62,7 +62,7 @@ export interface LoginClient {
 export type CredentialKind = 'none' | 'certificate' | 'token' | 'password';
 
 /** What the ports need to know their clients. authentication/authenticator.ts implements it. */
-export interface Authentication {
+export interface AuthenticationService {
   readonly access: {
     readonly state: AccessState | null;
     readonly source: 'none' | 'corrupt file' | 'file' | 'runtime';
@@ -73,11 +73,11 @@ export interface Authentication {
     record(credential: CredentialKind, address: string, message: string): void;
     logSummary(): void;
   };
-  identify(presented: Presented): Identity | string;
-  identifyPassword(name: string, password: string, client: LoginClient): Promise<Identity | null>;
-  isStillValid(identity: Identity): boolean;
+  identify(presented: PresentedCredentials): ClientIdentity | string;
+  identifyPassword(name: string, password: string, client: LoginClient): Promise<ClientIdentity | null>;
+  isStillValid(identity: ClientIdentity): boolean;
   /** Counts a request, new or still open, as a use of its credential. Returns when it must be checked again. */
-  keepOpen(identity: Identity): number;
+  keepOpen(identity: ClientIdentity): number;
   /** Tells the other nodes which login tokens are in use. Call it about once a second. */
   renewLogins(): Promise<void>;
 }

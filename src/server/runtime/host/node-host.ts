@@ -10,7 +10,7 @@ import type { StateLimits } from '../../../kv/cost/limits.ts';
 import type { Entry } from '../../../raft/contract/entry.ts';
 import type { RaftOutput } from '../../../raft/contract/io.ts';
 import type { LogPosition } from '../../../raft/contract/types.ts';
-import type { DataDirectory, Run } from '../../../storage/index.ts';
+import type { DataDirectory, NodeRun } from '../../../storage/index.ts';
 import type { DialPeer } from '../../../transport/index.ts';
 import type { ReadLevel, ReceivedMessage } from '../../../wire/messages/client-protocol.ts';
 import type { VersionRange } from '../../../wire/versions.ts';
@@ -19,7 +19,7 @@ import type { RequestDiagnosticsChannel } from '../metrics/node-metrics.ts';
 import type { AuditSink } from './audit.ts';
 import type { RuntimeTuning } from '../../config/runtime-tuning.ts';
 import type { FaultInjector } from './faults.ts';
-import type { Authentication, BoundListeners, NodeHandlers } from './listening.ts';
+import type { AuthenticationService, BoundListeners, NodeHandlers } from './listening.ts';
 
 export interface NodeHost {
   readonly clock: HostClock;
@@ -42,7 +42,7 @@ export interface NodeHost {
   newProcessId(): string;
   openDirectory(settings: NodeSettings): Promise<NodeDirectory>;
   /** Records a start in the open data directory. If this is missing, the node does not know of its restarts. */
-  readonly recordNodeStart?: (dataDir: string) => Promise<Run>;
+  readonly recordNodeStart?: (dataDir: string) => Promise<NodeRun>;
   /** Finds what would stop the next start, and never rejects. If this is missing, the next start is not checked. */
   readonly findStartProblems?: (run: RunningNodeInfo) => Promise<readonly StartProblem[]>;
   /** Reads the stored access rules without opening or changing the data directory; null if there are none. */
@@ -63,7 +63,7 @@ export interface NodeHost {
   bind(
     settings: NodeSettings,
     handlers: NodeHandlers,
-    authenticator: Authentication,
+    authenticator: AuthenticationService,
   ): Promise<BoundListeners>;
   readonly dialPeer: DialPeer;
   /** Returns the milliseconds until the node's certificate or its CA expires. Missing without TLS. */

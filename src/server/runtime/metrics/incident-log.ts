@@ -1,6 +1,11 @@
 /** Keeps the incidents of the last quarter of an hour. admin/incidents.ts describes their kinds. */
 import type { Millis } from '../../../base/clock.ts';
-import { INCIDENT_WINDOW_MS, type IncidentKind, type Incidents, SLOW_MS } from '../../../admin/incidents.ts';
+import {
+  INCIDENT_WINDOW_MS,
+  type IncidentKind,
+  type Incidents,
+  INCIDENT_THRESHOLD_MS,
+} from '../../../admin/incidents.ts';
 
 const SECOND_MS = 1_000;
 /** A count stops here. It allows one incident in each second of the window. */
@@ -24,9 +29,9 @@ export class IncidentLog {
     if (incidents.push({ at, lastedMs }) > MAX_COUNT) incidents.shift();
   }
 
-  /** Records at most one incident a second, and none that was shorter than `SLOW_MS`. */
+  /** Records at most one incident a second, and none that was shorter than `INCIDENT_THRESHOLD_MS`. */
   recordSecond(kind: IncidentKind, at: Millis, details: Details = {}): void {
-    if ((details.lastedMs ?? SLOW_MS) < SLOW_MS) return;
+    if ((details.lastedMs ?? INCIDENT_THRESHOLD_MS) < INCIDENT_THRESHOLD_MS) return;
     const last = this.#seriesOf(kind, details.peer).incidents.at(-1);
     if (last === undefined || at - last.at >= SECOND_MS) this.record(kind, at, details);
     else last.lastedMs = Math.max(last.lastedMs, details.lastedMs ?? 0);

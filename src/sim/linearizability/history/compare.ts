@@ -8,11 +8,11 @@ import type {
   QueryResult,
   OperationResponse,
 } from '../../../kv/contract/operation-and-query-types.ts';
-import { pageOf, read } from '../../model/reads.ts';
+import { firstScanPage, read } from '../../model/reads.ts';
 import { UNKNOWN } from '../../model/operation-model.ts';
 import { bytesToText, recordsInRange } from '../../model/state.ts';
 import type { RecordMap } from '../../model/state.ts';
-import { UNSTATED } from './history.ts';
+import { NOT_RECORDED } from './history.ts';
 import { isBytes } from '../../../wire/bytes/is-bytes.ts';
 
 type PlainObject = Readonly<Record<string, unknown>>;
@@ -20,7 +20,7 @@ type PlainObject = Readonly<Record<string, unknown>>;
 /** Is called if a client received the number `received` for a field that is `UNKNOWN` in the model's `owner`. */
 export type OnUnknownFieldLearned = (owner: PlainObject, name: string, received: number) => void;
 
-/** The numbers that a history may leave `UNSTATED`. */
+/** The numbers that a history may leave `NOT_RECORDED`. */
 const OPTIONAL = new Set(['revision', 'createRevision', 'modRevision', 'version', 'ttlMs']);
 
 export function sameOperation(a: Operation, b: Operation): boolean {
@@ -83,7 +83,7 @@ function fieldsMatch(
   for (const name in expected) {
     const [own, other] = [expected[name], received[name]];
     if (own === other) continue;
-    if (other === UNSTATED && OPTIONAL.has(name) && !('code' in expected)) continue;
+    if (other === NOT_RECORDED && OPTIONAL.has(name) && !('code' in expected)) continue;
     // `resume` is the key after which the next page starts. The keys may differ, because a node may choose a key that
     // does not exist at the revision that was read.
     if (name === 'resume' && own !== null && isBytes(other)) continue;
@@ -129,7 +129,7 @@ export function readMatches(
   const found = recordsInRange(records, inner.range).filter(({ key }) => {
     return last === null || (inner.reverse ? bytesToText(key) >= last : bytesToText(key) <= last);
   });
-  const page = pageOf(found, inner, { maxRecords: Infinity, maxBytes: Infinity });
+  const page = firstScanPage(found, inner, { maxRecords: Infinity, maxBytes: Infinity });
   return !page.more && responsesMatch({ ...page, more: last !== null }, received.result);
 }
 

@@ -17,7 +17,7 @@ import type {
 } from '../../../kv/contract/operation-and-query-types.ts';
 import { isRead } from '../../../ops/index.ts';
 import { bytesToText, NO_LEASE } from '../../model/state.ts';
-import { UNSTATED } from './history.ts';
+import { NOT_RECORDED } from './history.ts';
 import type { RecordedReadResponse, ClientOperation } from './history.ts';
 import { isBytes } from '../../../wire/bytes/is-bytes.ts';
 
@@ -183,15 +183,15 @@ function recordsText(records: readonly KvRecord[]): string {
 function recordText(record: KvRecord | null): string {
   if (record === null) return 'absent';
   const stamp = [
-    record.modRevision === UNSTATED ? '' : `@${record.modRevision}`,
-    record.version === UNSTATED ? '' : `v${record.version}`,
+    record.modRevision === NOT_RECORDED ? '' : `@${record.modRevision}`,
+    record.version === NOT_RECORDED ? '' : `v${record.version}`,
     record.lease === NO_LEASE ? '' : ` on lease ${record.lease}`,
   ].join('');
   return `${formatBytes(record.key)} = ${formatBytes(record.value)}${stamp === '' ? '' : ` ${stamp}`}`;
 }
 
 function revisionText(revision: number): string {
-  return revision === UNSTATED ? 'revision not stated' : `revision ${revision}`;
+  return revision === NOT_RECORDED ? 'revision not stated' : `revision ${revision}`;
 }
 
 function formatBytes(given: Bytes): string {

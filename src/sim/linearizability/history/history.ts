@@ -78,7 +78,7 @@ export interface RecordedReadResponse {
  * The placeholder for a revision or version that was not recorded. The checkers do not compare such a value. Real
  * values are never 0: an empty store is at revision 1, and a new record is at version 1.
  */
-export const UNSTATED = 0;
+export const NOT_RECORDED = 0;
 
 /** A committed log entry with its decoded requests. A `CommittedLog` may omit entries that have no requests. */
 export interface CommittedEntry {

@@ -8,10 +8,16 @@ import { MalformedHistory } from './validate.ts';
 import type { RecordedReadResponse, ClientOperation, History, RecordedOutcome } from './history.ts';
 import { endMs, number, oneOf, record, text, union, JsonShapeError, withDefault } from './json-shape.ts';
 import type { JsonShape } from './json-shape.ts';
-import { operationShape, queryShape, responseShape, resultShape, unstated } from './operation-codecs.ts';
+import {
+  operationShape,
+  queryShape,
+  responseShape,
+  resultShape,
+  optionalNumberShape,
+} from './operation-codecs.ts';
 
 const level = withDefault(oneOf(...READ_LEVELS), 'linearizable');
-const response = record<RecordedReadResponse>({ revision: unstated, level, result: resultShape });
+const response = record<RecordedReadResponse>({ revision: optionalNumberShape, level, result: resultShape });
 const interval = { client: text, callId: number, callMs: number, returnMs: endMs };
 
 const operations = union<'type', ClientOperation>('type', {

@@ -23,9 +23,9 @@ import type {
   TxnStep,
 } from '../../../kv/contract/operation-and-query-types.ts';
 import { SPECS } from '../../../ops/index.ts';
-import type { FieldTypes, ResponseFieldTypes, Resolution } from '../../../ops/index.ts';
+import type { FieldTypes, ResponseFieldTypes, WriteResolution } from '../../../ops/index.ts';
 import type { OpSpec, OptionalFieldType } from '../../../ops/spec.ts';
-import { UNSTATED } from './history.ts';
+import { NOT_RECORDED } from './history.ts';
 import {
   bigint,
   bytes,
@@ -44,18 +44,18 @@ import {
 } from './json-shape.ts';
 import type { JsonFields, JsonShape } from './json-shape.ts';
 import { throwNotModeled } from './not-modeled.ts';
-import { JOB_OUTCOMES, type JobEnd } from '../../../ops/spec.ts';
+import { JOB_OUTCOMES, type JobCompletion } from '../../../ops/spec.ts';
 
-export const unstated: JsonShape<number> = withDefault(number, UNSTATED);
+export const optionalNumberShape: JsonShape<number> = withDefault(number, NOT_RECORDED);
 const optionalFlag = withDefault(flag, false);
 
 const range = record<KeyRange>({ start: bytes, end: withDefault(nullable(bytes), null) });
 const stored = record<KvRecord>({
   key: bytes,
   value: bytes,
-  createRevision: unstated,
-  modRevision: unstated,
-  version: unstated,
+  createRevision: optionalNumberShape,
+  modRevision: optionalNumberShape,
+  version: optionalNumberShape,
   lease: withDefault(bigint, 0n),
   deadlineMs: optional(number),
   remainingMs: optional(number),
@@ -165,9 +165,9 @@ const REQUEST_FIELDS: {
   note: bytes,
   delayMs: number,
   jobEnds: list(
-    record<JobEnd>({ job: bytes, outcome: oneOf(...JOB_OUTCOMES), delayMs: number, failure: bytes }),
+    record<JobCompletion>({ job: bytes, outcome: oneOf(...JOB_OUTCOMES), delayMs: number, failure: bytes }),
   ),
-  ttlMs: unstated,
+  ttlMs: optionalNumberShape,
   keyTtlMs: optional(number),
   keyTtlMsOrKeep: optional<number | 'keep'>({
     encode: (ttlMs) => ttlMs,
@@ -281,19 +281,19 @@ const RESPONSE_FIELDS: {
   records: withDefault(list(stored), []),
   results: list(stepResult),
   resolution: lazy(() =>
-    union<'type', Resolution>('type', { applied: { response: responseShape }, never: {} }),
+    union<'type', WriteResolution>('type', { applied: { response: responseShape }, never: {} }),
   ),
 };
 
 const responses = codecsPerOperation((spec) => ({
-  revision: unstated,
+  revision: optionalNumberShape,
   ...codecsForFields(spec.response, RESPONSE_FIELDS),
 }));
 
 export const responseShape: JsonShape<OperationResponse> = derivedUnion<'type', OperationResponse>('type', {
   ...responses,
-  leaseGrant: { ...responses['leaseGrant'], ttlMs: unstated },
-  failure: { revision: unstated, failure },
+  leaseGrant: { ...responses['leaseGrant'], ttlMs: optionalNumberShape },
+  failure: { revision: optionalNumberShape, failure },
 });
 
 export const resultShape: JsonShape<QueryResult> = derivedUnion<'type', QueryResult>('type', {

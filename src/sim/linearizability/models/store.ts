@@ -32,7 +32,7 @@ import { bytesToText, EMPTY_STATE, NO_LEASE } from '../../model/state.ts';
 import type { ModelState } from '../../model/state.ts';
 import { readMatches, responsesMatch, ANY_HISTORICAL_RESULT, asQueryResult } from '../history/compare.ts';
 import type { OnUnknownFieldLearned } from '../history/compare.ts';
-import { UNSTATED } from '../history/history.ts';
+import { NOT_RECORDED } from '../history/history.ts';
 import type { ClientOperation } from '../history/history.ts';
 import type { Model, TimedCall } from './model.ts';
 import { isBytes } from '../../../wire/bytes/is-bytes.ts';
@@ -87,7 +87,7 @@ function stepCompleted(state: ModelState, call: ClientOperation): ModelState | n
   if (call.type === 'write') return stepWrite(state, call.operation, call.outcome.output);
   const { revision, result } = call.outcome.output;
   if (call.query.type === 'txn')
-    return findMatchingState(state, call.query, result, revision === UNSTATED ? UNKNOWN : revision);
+    return findMatchingState(state, call.query, result, revision === NOT_RECORDED ? UNKNOWN : revision);
   const guesses = new GuessingOracle(null);
   return readMatches(state.records, call.query, result, guesses.learn) ? guesses.appliedTo(state) : null;
 }
@@ -99,7 +99,7 @@ function stepWrite(before: ModelState, requested: Operation, received: Operation
   if (requested.type === 'leaseGrant' && failure?.code === 'TOO_MANY_LEASES') return before;
   const state = missingLeases(requested, received).reduce(withoutUnusedLease, before);
   const operation = withKnownFields(requested, received);
-  if (received.revision === UNSTATED) return findMatchingState(state, operation, received, UNKNOWN - 1);
+  if (received.revision === NOT_RECORDED) return findMatchingState(state, operation, received, UNKNOWN - 1);
   // The response has either a new revision or, if nothing changed, the store's current one.
   const changed =
     failure === null ? findMatchingState(state, operation, received, received.revision - 1) : null;
@@ -147,7 +147,7 @@ function stepUnknown(state: ModelState, requested: Operation): ModelState | null
 function withKnownFields(operation: Operation, received: OperationResponse | null): Operation {
   if (operation.type !== 'leaseGrant') return operation;
   const id = operation.id === NO_LEASE && received?.type === 'leaseGrant' ? received.lease : operation.id;
-  return { ...operation, id, ttlMs: operation.ttlMs === UNSTATED ? UNKNOWN : operation.ttlMs };
+  return { ...operation, id, ttlMs: operation.ttlMs === NOT_RECORDED ? UNKNOWN : operation.ttlMs };
 }
 
 /** Returns the leases that, according to the response, did not exist before the operation. */

@@ -12,7 +12,7 @@ import { DEFAULT_CONTEXT } from '../../model/operation-model.ts';
 import type { ModelSessionLimits } from '../../model/operation-model.ts';
 import { validateHistory, MalformedHistory } from '../history/validate.ts';
 import { describeOperation } from '../history/describe.ts';
-import { UNSTATED } from '../history/history.ts';
+import { NOT_RECORDED } from '../history/history.ts';
 import type { CommittedLog, History } from '../history/history.ts';
 import { matchAcknowledged, matchUnknown } from './match-writes.ts';
 import type { AckedWrite } from './match-writes.ts';
@@ -95,7 +95,7 @@ function acknowledgedWrites(history: History): AckedWrite[] {
   for (const write of history) {
     if (write.type !== 'write' || write.outcome.type !== 'ok') continue;
     const response = write.outcome.output;
-    if (response.revision === UNSTATED) {
+    if (response.revision === NOT_RECORDED) {
       throw new MalformedHistory(
         `the replay needs the revision of every response: ${describeOperation(write)}`,
       );

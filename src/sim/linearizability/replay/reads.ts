@@ -7,7 +7,7 @@ import type { ModelState } from '../../model/state.ts';
 import { readMatches, responsesMatch, asQueryResult } from '../history/compare.ts';
 import { MalformedHistory } from '../history/validate.ts';
 import { describeOperation } from '../history/describe.ts';
-import { UNSTATED } from '../history/history.ts';
+import { NOT_RECORDED } from '../history/history.ts';
 import type { RecordedReadResponse, History, RecordedReadOperation } from '../history/history.ts';
 import { throwNotModeled } from '../history/not-modeled.ts';
 import { lowerBoundOf } from './lower-bound.ts';
@@ -29,7 +29,7 @@ export function completedReads(history: History): CompletedRead[] {
   for (const read of history) {
     if (read.type !== 'read' || read.outcome.type !== 'ok') continue;
     const response = read.outcome.output;
-    if (response.revision === UNSTATED) {
+    if (response.revision === NOT_RECORDED) {
       throw new MalformedHistory(
         `the replay needs the revision of every response: ${describeOperation(read)}`,
       );

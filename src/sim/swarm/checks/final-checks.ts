@@ -17,7 +17,7 @@ import { maxClockLossMs } from '../plan/clock-drift.ts';
 import type { RunPlan } from '../plan/plan.ts';
 import type { KvRecord, ScanQuery } from '../../../kv/contract/operation-and-query-types.ts';
 import type { LockChecker } from '../../invariants/service/locks.ts';
-import { COUNT, WAIT_QUEUE_RANGE } from '../../workload/requests/lock-keys.ts';
+import { COUNT_KEY, WAIT_QUEUE_RANGE } from '../../workload/requests/lock-keys.ts';
 import { parseCount } from '../../workload/lock-holder.ts';
 
 /** An entry of the log with the times at which it was first written and first applied. */
@@ -150,6 +150,9 @@ export function checkLocksReleased(nodes: readonly SimulatedNode[], checker: Loc
       const result = machine.query(query, PAGE);
       return result.type === 'get' || result.type === 'scan' ? result.records : [];
     };
-    checker.checkFinalState(parseCount(read({ type: 'get', keys: [COUNT] })), read(WAIT_QUEUE_SCAN).length);
+    checker.checkFinalState(
+      parseCount(read({ type: 'get', keys: [COUNT_KEY] })),
+      read(WAIT_QUEUE_SCAN).length,
+    );
   }
 }

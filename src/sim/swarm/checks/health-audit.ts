@@ -3,7 +3,7 @@
  * simulator knows. It only observes: it draws no random number and schedules no event.
  */
 import { type ClusterHealth, diagnose } from '../../../health/diagnose.ts';
-import { CAUSES, type FindingCause, needsAction } from '../../../health/finding-causes.ts';
+import { FINDING_CAUSES, type FindingCause, needsAction } from '../../../health/finding-causes.ts';
 import { buildClusterReport, NO_RESPONSE, type NodeReport } from '../../../health/report.ts';
 import { parseStatus } from '../../../admin/status.ts';
 import { formatEndpoint } from '../../../wire/names/endpoints.ts';
@@ -145,7 +145,9 @@ export class HealthAudit {
 /** Findings about the past neither excuse a missed outage, nor are they false once the faults have ended. */
 function alarmsOf({ health }: Verdict): readonly FindingCause[] {
   return health.findings.flatMap((each) =>
-    needsAction(each) && CAUSES[each.cause].about !== 'past' && !PERSISTENT.has(each.cause) ? each.cause : [],
+    needsAction(each) && FINDING_CAUSES[each.cause].about !== 'past' && !PERSISTENT.has(each.cause)
+      ? each.cause
+      : [],
   );
 }
 

@@ -13,7 +13,7 @@ import { BoundedStaleness } from '../../invariants/service/bounded-staleness.ts'
 import { Liveness, livenessOptions } from '../../invariants/service/liveness.ts';
 import { VoterPlacementInvariant } from '../../invariants/service/voter-placement-invariant.ts';
 import type { ClientOperation, History } from '../../linearizability/index.ts';
-import { SERVED } from '../../workload/bulk-client.ts';
+import { CLIENTS_SERVED_INVARIANT } from '../../workload/bulk-client.ts';
 import { CALL_DEADLINE_INVARIANT } from '../../workload/recording/call-recorder.ts';
 import { maxClockLossMs } from '../plan/clock-drift.ts';
 import { zonesOf } from '../plan/node-settings.ts';
@@ -81,7 +81,8 @@ export class SingleHistoryChecks {
    */
   isExpectedError(error: unknown): boolean {
     const invariant = error instanceof InvariantViolation ? error.invariant : null;
-    if (this.tolerance !== 'over') return this.tolerance === 'no majority' && invariant === SERVED;
+    if (this.tolerance !== 'over')
+      return this.tolerance === 'no majority' && invariant === CLIENTS_SERVED_INVARIANT;
     if (invariant !== null) return invariant !== CALL_DEADLINE_INVARIANT;
     return QuorateError.is(error) && (error.code === 'WRONG_CLUSTER' || error.code === 'HISTORY_FORKED');
   }

@@ -4,7 +4,7 @@ import type { LinkQuality } from '../../network/network-conditions.ts';
 import type { CrashKind } from '../../node/simulated-node.ts';
 
 /** The number of additional nodes that can be added to the cluster. */
-export const SPARES = 2;
+export const SPARE_NODE_COUNT = 2;
 
 /**
  * The target node of a fault: either a zero-based node number, or the role that the node has when the fault begins.

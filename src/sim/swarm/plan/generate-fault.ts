@@ -1,7 +1,7 @@
 /** Generates one fault of a given kind, with random parameters. */
 import type { RandomStream } from '../../kernel/random.ts';
 import { FEATURE_LEVELS } from '../../../wire/versions.ts';
-import { SPARES } from './faults.ts';
+import { SPARE_NODE_COUNT } from './faults.ts';
 import type { FaultSpec, FaultKind, FaultTarget } from './faults.ts';
 
 /** The feature level (format version) of a fictitious next release, used to simulate upgrades. */
@@ -113,7 +113,7 @@ export function generateFaultSpec(
     case 'lying disk':
       return { kind, target, steps: draws.between(1, 40), beyond: draws.pick([1, 1, 4]) };
     case 'other members':
-      return { kind, target: draws.chance(50) ? size + draws.below(SPARES) : target };
+      return { kind, target: draws.chance(50) ? size + draws.below(SPARE_NODE_COUNT) : target };
     case 'other version':
       return {
         kind,
@@ -234,8 +234,8 @@ function generateRestoredNodes(
 ): Pick<Extract<FaultSpec, { kind: 'restored backup' }>, 'group' | 'members'> {
   const one = draws.below(size);
   return draws.pick([
-    { group: allNodeNumbers(size + SPARES), members: 'all' },
-    { group: allNodeNumbers(size + SPARES).filter((node) => node !== one), members: 'all' },
+    { group: allNodeNumbers(size + SPARE_NODE_COUNT), members: 'all' },
+    { group: allNodeNumbers(size + SPARE_NODE_COUNT).filter((node) => node !== one), members: 'all' },
     { group: [one], members: 'group' },
     { group: randomNodeSubset(draws, size), members: 'group' },
   ] as const);

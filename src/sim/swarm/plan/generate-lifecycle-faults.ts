@@ -4,7 +4,7 @@
  */
 import type { RandomSource, RandomStream } from '../../kernel/random.ts';
 import { generateFaultSpec } from './generate-fault.ts';
-import { SPARES } from './faults.ts';
+import { SPARE_NODE_COUNT } from './faults.ts';
 import type { ScheduledFault, FaultKind } from './faults.ts';
 import type { FaultRound } from './plan.ts';
 
@@ -58,7 +58,7 @@ export function generateLifecycleFaults(
   });
   const grows = chosen.some(({ kind }) => kind === 'growth');
   const initialMembers = shape.initialMembers ?? (grows && source.stream('founders').chance(60) ? 1 : size);
-  const grown = grows && initialMembers === size ? size + SPARES : size;
+  const grown = grows && initialMembers === size ? size + SPARE_NODE_COUNT : size;
   const faults = chosen.flatMap(({ kind, draws }): readonly ScheduledFault[] => {
     if (kind === 'growth')
       return rounds.flatMap((round) => generateMemberAdditions(round, draws, initialMembers, grown));

@@ -9,7 +9,7 @@ import type { NodeLimits } from '../../../server/config/settings.ts';
 import { RandomSource } from '../../kernel/random.ts';
 import type { RandomStream } from '../../kernel/random.ts';
 import { HEALTHY_LINKS } from '../../network/network-conditions.ts';
-import { BOUNDED } from '../../workload/requests/read-levels.ts';
+import { BOUNDED_READ_LEVELS } from '../../workload/requests/read-levels.ts';
 import { withMinorityOutage } from './minority-outage.ts';
 import { generateLifecycleFaults, LIFECYCLE_FAULT_KINDS } from './generate-lifecycle-faults.ts';
 import { generateFloodSettings, generateExtraFaults, EXTRA_FAULT_KINDS } from './generate-extra-faults.ts';
@@ -21,7 +21,7 @@ import {
   ZONE_FAULT_KINDS,
   buildZoneLayout,
 } from './generate-zones.ts';
-import { FAULT_KINDS, SPARES } from './faults.ts';
+import { FAULT_KINDS, SPARE_NODE_COUNT } from './faults.ts';
 import type { ScheduledFault, FaultKind } from './faults.ts';
 import { generateHeavyLoad, HEAVY_LOAD_FAULT_KINDS, NO_HEAVY_LOAD } from './heavy-load.ts';
 import type { RunPlan, FaultRound, RaftTiming } from './plan.ts';
@@ -188,7 +188,9 @@ export function generatePlan(seed: number, options: PlanOptions = {}): RunPlan {
     ...edges.faults,
     ...(zones === null ? [] : generateZoneFaults(source, zones, { rounds, size })),
   ];
-  const nodes = faults.some(({ spec }) => spec.kind === 'other members') ? size + SPARES : edges.grown;
+  const nodes = faults.some(({ spec }) => spec.kind === 'other members')
+    ? size + SPARE_NODE_COUNT
+    : edges.grown;
   const zoning = zones === null ? null : buildZoneLayout(zones, { timing });
   const tuning = scaleReplicationWindow(zoning, source.stream('tuning').pick(TUNINGS));
   const scaling = source.stream('near the byte limits');
@@ -224,7 +226,7 @@ export function generatePlan(seed: number, options: PlanOptions = {}): RunPlan {
     snapshotLogBytes:
       options.snapshots === 'never' ? NO_SNAPSHOTS : source.stream('snapshots').pick(SNAPSHOT_LOG_BYTES),
     rounds,
-    readLevels: reads === 'every' ? BOUNDED : [],
+    readLevels: reads === 'every' ? BOUNDED_READ_LEVELS : [],
     faults,
   };
 }

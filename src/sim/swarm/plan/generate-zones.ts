@@ -6,7 +6,7 @@ import type { RuntimeTuning } from '../../../server/config/runtime-tuning.ts';
 import type { RandomSource, RandomStream } from '../../kernel/random.ts';
 import { generateFaultSpec } from './generate-fault.ts';
 import type { FaultKind, ScheduledFault } from './faults.ts';
-import type { FaultRound, RunPlan, Zoning } from './plan.ts';
+import type { FaultRound, RunPlan, ZoneLayout } from './plan.ts';
 
 export const ZONE_FAULT_KINDS: readonly FaultKind[] = ['zone down', 'zone cut', 'other placement', 'recover'];
 
@@ -53,7 +53,7 @@ export function generateZones(
 export function buildZoneLayout(
   { count, delayShare }: GeneratedZones,
   { timing }: Pick<RunPlan, 'timing'>,
-): Zoning {
+): ZoneLayout {
   return { zones: ['a', 'b', 'c'].slice(0, count), delayMs: delayShare * timing.minElectionTimeoutMs };
 }
 
@@ -63,7 +63,7 @@ export function buildZoneLayout(
  * ever without any fault.
  */
 export function scaleReplicationWindow(
-  zoning: Zoning | null,
+  zoning: ZoneLayout | null,
   tuning: Partial<RuntimeTuning>,
 ): Partial<RuntimeTuning> {
   const factor = Math.max(1, Math.ceil((2 * (zoning?.delayMs ?? 0)) / CARRIED_ROUND_TRIP_MS));

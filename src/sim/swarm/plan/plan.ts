@@ -14,7 +14,7 @@ export interface RaftTiming {
 }
 
 /** The nodes are in the zones in turn: with a and b, n1 is in a, n2 in b, n3 in a, and so on. */
-export interface Zoning {
+export interface ZoneLayout {
   readonly zones: readonly string[];
   /** The additional delay of each message between nodes of different zones. */
   readonly delayMs: number;
@@ -27,7 +27,7 @@ export interface RunPlan extends HeavyLoad {
   /** The number of spare nodes, which can be added to the cluster during the run. */
   readonly spares: number;
   /** null if the nodes have no zones. */
-  readonly zoning: Zoning | null;
+  readonly zoning: ZoneLayout | null;
   readonly timing: RaftTiming;
   /** The number of client machines. Each runs a few clients. */
   readonly clients: number;

@@ -6,9 +6,9 @@ import { type ErrorCode, QuorateError } from '../../../wire/errors.ts';
 import type { RandomStream } from '../../kernel/random.ts';
 import type { JobOrigin, QueueInvariants } from './queue-invariants.ts';
 
-export const QUEUE = 'jobs';
+export const QUEUE_NAME = 'jobs';
 /** A transaction that pushes a job also puts the job's name into this namespace. */
-export const RECEIPTS = 'receipts/';
+export const RECEIPTS_PREFIX = 'receipts/';
 /** Longer than two pushes can take together. */
 export const DEDUP_WINDOW_MS = 12_000;
 
@@ -60,7 +60,7 @@ export class Producer {
     const { name, options } = this.#newJob('alone');
     const isStale = this.#draws.chance(10);
     const fence = isStale ? { fence: { lock: 'never held', token: 1 } } : {};
-    const pushed = await resultOf(db.queue(QUEUE).push(name, { ...options, ...fence }));
+    const pushed = await resultOf(db.queue(QUEUE_NAME).push(name, { ...options, ...fence }));
     this.#invariants.onPushOutcome(name, isStale ? 'rejected' : outcomeOf(pushed));
     if (typeof pushed === 'string') return;
     this.#invariants.onId(name, pushed.id);
@@ -71,7 +71,7 @@ export class Producer {
     const { name, options } = this.#newJob('repeated');
     for (let left = 2; left > 0; left -= 1) {
       const pushed = await resultOf(
-        db.queue(QUEUE).push(name, { ...options, dedupId: name, dedupMs: DEDUP_WINDOW_MS }),
+        db.queue(QUEUE_NAME).push(name, { ...options, dedupId: name, dedupMs: DEDUP_WINDOW_MS }),
       );
       if (typeof pushed === 'string') continue;
       this.#invariants.onPushOutcome(name, 'acknowledged');
@@ -88,9 +88,9 @@ export class Producer {
       db.txn({
         when: [{ key: 'absent', version: failsAt === 'comparison' ? 1 : 0 }],
         do: [
-          ...jobs.map(({ name, options }) => ({ push: db.queue(QUEUE), value: name, ...options })),
+          ...jobs.map(({ name, options }) => ({ push: db.queue(QUEUE_NAME), value: name, ...options })),
           ...jobs.map(({ name }) => ({
-            in: db.namespace(RECEIPTS),
+            in: db.namespace(RECEIPTS_PREFIX),
             put: name,
             value: '',
             ifPresent: failsAt === 'step',
@@ -109,8 +109,8 @@ export class Producer {
     const committed = db.transact(
       async (tx) => {
         await tx.get('contended');
-        tx.push(db.queue(QUEUE), name, options);
-        tx.in(db.namespace(RECEIPTS)).put(name, '');
+        tx.push(db.queue(QUEUE_NAME), name, options);
+        tx.in(db.namespace(RECEIPTS_PREFIX)).put(name, '');
         conflicts -= 1;
         if (conflicts >= 0) await db.put('contended', name);
         return true;
@@ -124,7 +124,7 @@ export class Producer {
     const job = this.#cancellable;
     if (job === null) return;
     this.#cancellable = null;
-    const reply = await resultOf(db.queue(QUEUE).cancel(job.id));
+    const reply = await resultOf(db.queue(QUEUE_NAME).cancel(job.id));
     if (reply === true) this.#invariants.onCancel(job.name, 'acknowledged');
     if (reply === 'unknown') this.#invariants.onCancel(job.name, 'unknown');
   }

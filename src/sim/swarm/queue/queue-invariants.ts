@@ -32,7 +32,7 @@ export type AttemptOutcome =
   | { readonly how: 'givenBack'; readonly delayMs: number };
 
 /** What the store has of a job when the queue has become empty. */
-export interface JobEnd {
+export interface FinalJobState {
   /** Whether the other write of the transaction that pushed the job is there. */
   readonly hasReceipt: boolean;
   /** How often a worker has stored a result. */
@@ -137,7 +137,7 @@ export class QueueInvariants {
     this.count('jobs given back');
   }
 
-  checkEnd(name: string, { hasReceipt, results, deadAfter }: JobEnd): void {
+  checkEnd(name: string, { hasReceipt, results, deadAfter }: FinalJobState): void {
     const { origin, push, cancel, last, wasHandled } = this.#job(name);
     const isDead = deadAfter !== undefined;
     const hasExisted = last !== undefined || isDead || cancel !== 'none';

@@ -15,7 +15,7 @@ import { NO_HEAVY_LOAD } from '../plan/heavy-load.ts';
 import { OperatorScenario } from '../../workload/operator-scenario.ts';
 import { simulatedDriver } from '../../workload/recording/simulated-client.ts';
 import { IdleWorkers } from './idle-workers.ts';
-import { DEDUP_WINDOW_MS, Producer, QUEUE, RECEIPTS } from './producer.ts';
+import { DEDUP_WINDOW_MS, Producer, QUEUE_NAME, RECEIPTS_PREFIX } from './producer.ts';
 import { type AttemptOutcome, BACKOFF_MS, MAX_ATTEMPTS, QueueInvariants } from './queue-invariants.ts';
 import { WorkerHost } from './worker-host.ts';
 
@@ -152,7 +152,7 @@ export class QueueRun extends OperatorScenario {
   #startWorker(): void {
     const worker = this.#startProgram();
     this.#workers.add(worker);
-    const queue = worker.db.queue(QUEUE, RETRY);
+    const queue = worker.db.queue(QUEUE_NAME, RETRY);
     const options = { ttlMs: TTL_MS, signal: worker.stop.signal };
     const loop = async (): Promise<void> => {
       for (;;) {
@@ -221,8 +221,8 @@ export class QueueRun extends OperatorScenario {
     this.#invariants.onPush(next, 'transaction', 0);
     await db.txn({
       do: [
-        { push: db.queue(QUEUE), value: next, fence: job },
-        { put: RECEIPTS + next, value: '' },
+        { push: db.queue(QUEUE_NAME), value: next, fence: job },
+        { put: RECEIPTS_PREFIX + next, value: '' },
         { increment: `results/${name}`, fence: job },
         { delete: job.entry.key, fence: job },
       ],
@@ -231,7 +231,7 @@ export class QueueRun extends OperatorScenario {
   }
 
   async #checkEnds(db: Db): Promise<void> {
-    const [queue, longTimeout] = [db.queue(QUEUE), { timeoutMs: 30_000 }];
+    const [queue, longTimeout] = [db.queue(QUEUE_NAME), { timeoutMs: 30_000 }];
     let open = Infinity;
     await this.until(
       () => open === 0,
@@ -248,7 +248,7 @@ export class QueueRun extends OperatorScenario {
       await queue.remove(id, longTimeout);
     }
     for (const name of this.#invariants.names) {
-      const [receipt, stored] = await db.getMany([RECEIPTS + name, `results/${name}`], longTimeout);
+      const [receipt, stored] = await db.getMany([RECEIPTS_PREFIX + name, `results/${name}`], longTimeout);
       const results = Number(stored?.text() ?? 0);
       this.#invariants.checkEnd(name, {
         hasReceipt: receipt !== undefined,

@@ -106,6 +106,6 @@ export class ClusterHistories {
   }
 }
 
-export function requestsOf(entry: Entry): ReturnType<typeof decodeEnvelope>['requests'] {
+export function decodeEntryRequests(entry: Entry): ReturnType<typeof decodeEnvelope>['requests'] {
   return entry.kind === 'command' ? decodeEnvelope(entry.data).requests : [];
 }

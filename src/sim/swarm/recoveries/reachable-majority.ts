@@ -12,7 +12,7 @@ export interface ReachableMajorityDeps {
   isImpaired(this: void, node: SimulatedNode): boolean;
 }
 
-export interface Reach {
+export interface ReachableLeader {
   readonly host: string;
   readonly leader: SimulatedNode;
   readonly member: MemberId;
@@ -23,7 +23,7 @@ export interface Reach {
 
 export class ReachableMajority {
   readonly #world: ReachableMajorityDeps;
-  #reaches: readonly Reach[];
+  #reaches: readonly ReachableLeader[];
 
   constructor(world: ReachableMajorityDeps, operator: string) {
     const { nodes } = world;
@@ -59,7 +59,7 @@ export class ReachableMajority {
   }
 
   /** Returns the majorities that one of these machines has been able to reach throughout. */
-  reachedBy(hosts: readonly string[]): readonly Reach[] {
+  reachedBy(hosts: readonly string[]): readonly ReachableLeader[] {
     return this.#reaches.filter(({ host }) => hosts.includes(host));
   }
 

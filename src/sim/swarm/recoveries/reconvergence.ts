@@ -13,7 +13,7 @@ import type { CommandOutcome, RecoverCommandDeps } from './recover-command.ts';
 // Guarantees: RECOVERY-10
 const OLD_NODES_STOP = 'an old node stops soon after it can reach the recovered cluster';
 const SPLIT_BRAIN_REPORTED = 'two recovered clusters of one cluster both raise the alarm';
-export const RECOVERS = 'a recovery ends, and all nodes and clients follow it';
+export const RECONVERGENCE_INVARIANT = 'a recovery ends, and all nodes and clients follow it';
 
 const POLL_MS = 500;
 const STOP_WITHIN_MS = 10_000;
@@ -56,7 +56,7 @@ export class Reconvergence {
     await this.until(SPLIT_BRAIN_REPORTED, ALARM_WITHIN_MS, () => this.#findUnreportedSplitBrain());
     this.#chooseCluster();
     let ledAtMs = kernel.now();
-    await this.until(RECOVERS, SETTLE_WITHIN_MS, () => {
+    await this.until(RECONVERGENCE_INVARIANT, SETTLE_WITHIN_MS, () => {
       const leader = this.#leader();
       if (!this.#world.operator.isIdle) return 'the command does not end';
       if (leader !== null) ledAtMs = kernel.now();

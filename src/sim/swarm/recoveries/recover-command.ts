@@ -1,5 +1,5 @@
 /** One run of the procedure of `quorate recover` against simulated nodes. A request outlives a command that is killed. */
-import type { Assessment } from '../../../server/restore/recovery/assessment.ts';
+import type { RecoveryAssessment } from '../../../server/restore/recovery/assessment.ts';
 import { recover, type RecoveryDeps } from '../../../server/restore/recovery/procedure.ts';
 import { parseRecoveryRequest, type RecoveryRequest } from '../../../server/restore/recovery/steps.ts';
 import type { SurvivorReport } from '../../../admin/survivor-report.ts';
@@ -47,7 +47,7 @@ export interface CommandOutcome {
   /** null if the command has succeeded. */
   readonly error: QuorateError | null;
   /** What the command has printed about the nodes. */
-  readonly assessment: Assessment | null;
+  readonly assessment: RecoveryAssessment | null;
 }
 
 export class RecoverCommand {
@@ -70,7 +70,7 @@ export class RecoverCommand {
     const { kernel } = this.#world;
     const { host, acceptsLoss, without } = this.#line;
     const note = (text: string): void => this.#world.note(() => `recover on ${host}: ${text}`);
-    let assessment: Assessment | null = null;
+    let assessment: RecoveryAssessment | null = null;
     const deps: RecoveryDeps = {
       ask: (client, request, timeoutMs) => this.#ask(client, request, timeoutMs),
       sleep: (ms) => sleep(kernel, ms),

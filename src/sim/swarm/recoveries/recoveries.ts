@@ -24,7 +24,7 @@ import { ClusterHistories, type ClusterHistory } from './cluster-histories.ts';
 import { LastCopyTracker } from './last-copy-tracker.ts';
 import { NO_FAILBACK_INVARIANT, RecoveryInvariants } from './recovery-invariants.ts';
 import { RecoveryWriter } from './recovery-writer.ts';
-import { RECOVERS, Reconvergence, type ReconvergenceDeps } from './reconvergence.ts';
+import { RECONVERGENCE_INVARIANT, Reconvergence, type ReconvergenceDeps } from './reconvergence.ts';
 
 /** What the summary of a run counts. */
 export const RECOVERY_EVENTS = [
@@ -137,7 +137,10 @@ export class Recoveries {
     this.#invariants.checkRegisters();
     if (leader === null && this.copies.hasDestroyedData) return;
     if (leader === null)
-      this.#invariants.fail(RECOVERS, 'no node has usable data, although no fault has destroyed any');
+      this.#invariants.fail(
+        RECONVERGENCE_INVARIANT,
+        'no node has usable data, although no fault has destroyed any',
+      );
     this.#invariants.checkFinalState(leader);
     world.count('recoveries checked to the end');
     world.count('writes that only lost/ has', this.copies.checkServedOrReported(leader));
@@ -149,7 +152,7 @@ export class Recoveries {
 
   async #awaitWriters(): Promise<void> {
     const before = this.#writers.map(({ acknowledgedCount }) => acknowledgedCount);
-    await this.#reconvergence.until(RECOVERS, FOLLOW_WITHIN_MS, () => {
+    await this.#reconvergence.until(RECONVERGENCE_INVARIANT, FOLLOW_WITHIN_MS, () => {
       const stuck = this.#writers.findIndex(({ acknowledgedCount }, at) => acknowledgedCount === before[at]);
       return stuck === -1 ? null : `the client on ${Object.values(OPERATOR_HOSTS)[stuck]} cannot write`;
     });

@@ -15,8 +15,8 @@ import type { SimulatedNode } from '../../node/simulated-node.ts';
 import { SIMULATION_EPOCH_MS } from '../faults/backup-restorer.ts';
 import { maxClockLossMs } from '../plan/clock-drift.ts';
 import type { RunPlan } from '../plan/plan.ts';
-import { type ClusterHistories, type ClusterHistory, requestsOf } from './cluster-histories.ts';
-import type { Reach } from './reachable-majority.ts';
+import { type ClusterHistories, type ClusterHistory, decodeEntryRequests } from './cluster-histories.ts';
+import type { ReachableLeader } from './reachable-majority.ts';
 import type { AcknowledgedWrite } from './recovery-writer.ts';
 import { hasKey, keysInEntry, keysInState } from './written-keys.ts';
 
@@ -40,10 +40,10 @@ export interface BootstrapRequestContext {
   readonly initialMember: MemberId;
   readonly survivors: readonly SurvivorReport[];
   /** The working majorities that the command or a survivor could reach since the command began. */
-  readonly majorities: readonly Reach[];
+  readonly majorities: readonly ReachableLeader[];
 }
 
-type LoggedOperation = ReturnType<typeof requestsOf>[number]['operation'];
+type LoggedOperation = ReturnType<typeof decodeEntryRequests>[number]['operation'];
 
 interface Bootstrapping extends BootstrapRequestContext {
   readonly old: ClusterHistory;
@@ -98,7 +98,7 @@ export class RecoveryInvariants {
     const revision = machine.revision - Number(machine.isUnfinished);
     if (node.term === term) history.ofLeadersTerm.set(index, revision);
     history.revisions.last = Math.max(history.revisions.last, revision);
-    for (const { operation } of history.recoveryOrigin === null ? [] : requestsOf(entry))
+    for (const { operation } of history.recoveryOrigin === null ? [] : decodeEntryRequests(entry))
       if (operation.type === 'leaseRevoke') this.restores.onLeaseRevoked(operation.id);
     for (const { old, isLossless, log } of this.#bootstraps.values())
       if (old === history && isLossless && !contains(log, index, term))
@@ -190,7 +190,7 @@ export class RecoveryInvariants {
   /** Checks the register of each cluster for linearizability, once all calls have ended. */
   checkRegisters(): void {
     for (const { id, checks } of this.#histories.all) {
-      const requests = checks.archive.committed.flatMap(({ entry }) => requestsOf(entry));
+      const requests = checks.archive.committed.flatMap(({ entry }) => decodeEntryRequests(entry));
       const logged = new Set(requests.map(({ operation }) => valueOf(operation)));
       // An unanswered write that is not in the log has had no effect, and would only slow the search down.
       const calls = (this.#registerCalls.get(id) ?? []).filter(

@@ -2,7 +2,7 @@
 import type { StateMachine } from '../../../kv/index.ts';
 import type { Entry } from '../../../raft/index.ts';
 import { bytes, getQuery } from '../../workload/requests/keys.ts';
-import { requestsOf } from './cluster-histories.ts';
+import { decodeEntryRequests } from './cluster-histories.ts';
 
 export const KEY_PREFIX = 'K/';
 const RANGE = { start: bytes(KEY_PREFIX), end: bytes('K0') };
@@ -10,7 +10,7 @@ const ONE_PAGE = { maxPageRecords: 1 << 20, maxPageBytes: 1 << 30 };
 
 /** Returns the keys that an entry tries to put. A write in a session that has ended is in the log, but fails. */
 export function keysInEntry(entry: Entry): readonly string[] {
-  return requestsOf(entry)
+  return decodeEntryRequests(entry)
     .flatMap(({ operation }) => (operation.type === 'put' ? Buffer.from(operation.key).toString() : []))
     .filter((key) => key.startsWith(KEY_PREFIX));
 }

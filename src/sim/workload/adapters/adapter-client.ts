@@ -13,7 +13,7 @@ import type { ClientContext } from '../recording/simulated-client.ts';
 import { withRandomReadLevel } from '../requests/read-levels.ts';
 import { ClientObservedState } from '../requests/client-observed-state.ts';
 import { generateOperation } from '../requests/operations.ts';
-import { GRACE_MS, NodeCaller } from './node-caller.ts';
+import { TIMEOUT_GRACE_MS, NodeCaller } from './node-caller.ts';
 import type { ProtocolTranslator, ProtocolRequest } from './protocol.ts';
 
 interface AdapterClientParts {
@@ -76,7 +76,7 @@ export class AdapterClient {
     };
     this.open = 1;
     const response = await new CallRecorder(unique, driver, recording)
-      .send(request.meaning, timeoutMs + GRACE_MS)
+      .send(request.meaning, timeoutMs + TIMEOUT_GRACE_MS)
       .finally(() => {
         this.open = 0;
       });

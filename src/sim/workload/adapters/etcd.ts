@@ -4,9 +4,9 @@
  */
 import type { ResponseMessage } from '../../../client/engine/state/request.ts';
 import type { CallContext } from '../../../etcd/contract/call-context.ts';
-import { ETCD_ERRORS, NotApplied, toEtcdError } from '../../../etcd/contract/etcd-errors.ts';
+import { ETCD_ERRORS, NotAppliedError, toEtcdError } from '../../../etcd/contract/etcd-errors.ts';
 import { JSON_FORMAT } from '../../../etcd/gateway/server.ts';
-import { PREFIX_BYTES } from '../../../etcd/grpc/framing.ts';
+import { LENGTH_PREFIX_BYTES } from '../../../etcd/grpc/framing.ts';
 import { PROTOBUF_FORMAT } from '../../../etcd/grpc/server.ts';
 import { CallWriteTracker } from '../../../etcd/contract/call-write-tracker.ts';
 import { LeaderPresence } from '../../../etcd/contract/leader-presence.ts';
@@ -224,7 +224,7 @@ async function callKvMethod<Request, Response>(
   try {
     if (encoding === 'grpc') {
       const parts = await method.respond(PROTOBUF_FORMAT, requestType.encode(request), context);
-      return responseType.decode((await concatParts(parts)).subarray(PREFIX_BYTES));
+      return responseType.decode((await concatParts(parts)).subarray(LENGTH_PREFIX_BYTES));
     }
     const parts = await method.respond(JSON_FORMAT, requestType.toJson(request), context);
     const json: Json = JSON.parse((await concatParts(parts)).toString());
@@ -232,7 +232,7 @@ async function callKvMethod<Request, Response>(
   } catch (error) {
     const { message } = toEtcdError(error);
     // A client repeats such a call, so the checkers must find no trace of it.
-    if (error instanceof NotApplied)
+    if (error instanceof NotAppliedError)
       throw new QuorateError('UNAVAILABLE', message, { outcome: 'not-applied' });
     const [, code = 'INTERNAL', outcome = 'unknown'] =
       EXPECTED.find(([each]) => ETCD_ERRORS[each][1] === message) ?? [];

@@ -10,7 +10,7 @@ import type { ClientContext } from '../recording/simulated-client.ts';
 import type { IncomingRequest } from './protocol.ts';
 
 /** How much longer than a request's timeout the client waits, so that it can get the node's own timeout error. */
-export const GRACE_MS = 100;
+export const TIMEOUT_GRACE_MS = 100;
 /** How long the adapter may wait for its share of the event loop. Other requests are applied meanwhile. */
 const TURN_MS = [0, 0, 1, 20];
 
@@ -35,7 +35,7 @@ export class NodeCaller {
     const host = this.#host;
     return new Promise((resolve, reject) => {
       let hangUp: (() => void) | null = null;
-      this.#after(timeoutMs + GRACE_MS, () => {
+      this.#after(timeoutMs + TIMEOUT_GRACE_MS, () => {
         reject(new QuorateError('TIMEOUT', 'no response in time', { outcome: 'unknown' }));
         if (hangUp !== null) this.#transmit(host, node.id, hangUp);
       });

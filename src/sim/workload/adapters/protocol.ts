@@ -1,13 +1,13 @@
 import type { ResponseMessage } from '../../../client/engine/state/request.ts';
 import type { AnyQueryResult, OperationResponse } from '../../../kv/contract/operation-and-query-types.ts';
-import type { Authentication, Caller, NodeHandlers } from '../../../server/runtime/host/listening.ts';
+import type { AuthenticationService, Caller, NodeHandlers } from '../../../server/runtime/host/listening.ts';
 import type { ReadLevel } from '../../../wire/messages/client-protocol.ts';
 import type { WorkloadRequest } from '../requests/operations.ts';
 
 /** A request that has arrived at a node. */
 export interface IncomingRequest extends Caller {
   readonly node: Pick<NodeHandlers, 'connect' | 'httpClient'>;
-  readonly authentication: Authentication;
+  readonly authentication: AuthenticationService;
   readonly timeoutMs: number;
   /** Aborts when the client's connection has ended. */
   readonly signal: AbortSignal;

@@ -3,14 +3,14 @@ import type { GetQuery, KeyRange, ScanQuery } from '../../../kv/contract/operati
 import type { RandomStream } from '../../kernel/random.ts';
 
 /** The range of the keys s0 … s5, which clients use as the elements of a set. */
-export const SET: KeyRange = { start: bytes('s'), end: bytes('t') };
+export const SET_KEY_RANGE: KeyRange = { start: bytes('s'), end: bytes('t') };
 
 /**
  * The key ranges that clients use, in this order: all of the keys s0 … s5, two of those keys, a range without an upper
  * bound, a range with the counter n1 and the register r0, and a range that contains no keys.
  */
 const RANGES: readonly KeyRange[] = [
-  SET,
+  SET_KEY_RANGE,
   { start: bytes('s2'), end: bytes('s4') },
   { start: bytes('s4'), end: bytes('') },
   { start: bytes('n1'), end: bytes('r1') },
@@ -48,7 +48,7 @@ export function generateGet(draws: RandomStream): GetQuery {
 export function generateScan(draws: RandomStream): ScanQuery {
   return {
     type: 'scan',
-    range: SET,
+    range: SET_KEY_RANGE,
     limit: draws.chance(50) ? 0 : draws.between(1, 4),
     reverse: draws.chance(30),
     keysOnly: draws.chance(20),

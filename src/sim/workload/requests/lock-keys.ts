@@ -9,11 +9,11 @@ import { bytes } from './keys.ts';
 
 export const WAIT_QUEUE = waitQueuePrefix('lock', 'count');
 export const WAIT_QUEUE_RANGE: KeyRange = { start: WAIT_QUEUE, end: bytes('~lock/count$') };
-export const PREFIX = bytes('g/');
-export const FENCED_RANGE: KeyRange = { start: PREFIX, end: bytes('g0') };
+export const FENCED_PREFIX = bytes('g/');
+export const FENCED_RANGE: KeyRange = { start: FENCED_PREFIX, end: bytes('g0') };
 /** The key of the protected counter. The holder of the lock reads it and writes back the value plus one. */
-export const COUNT = bytes('g/count');
-export const SUM = bytes('g/sum');
-export const LAST = bytes('g/last');
+export const COUNT_KEY = bytes('g/count');
+export const SUM_KEY = bytes('g/sum');
+export const LAST_KEY = bytes('g/last');
 
-export const SET_FENCE: FenceOperation = { type: 'fenceSet', prefix: PREFIX, waitQueue: WAIT_QUEUE };
+export const SET_FENCE: FenceOperation = { type: 'fenceSet', prefix: FENCED_PREFIX, waitQueue: WAIT_QUEUE };

@@ -5,7 +5,9 @@ import type { WorkloadRequest } from './operations.ts';
 
 /** The staleness bounds for reads. They range from less than a request's latency to more than most faults last. */
 const BOUNDS_MS = [5, 60, 400, 3_000] as const;
-export const BOUNDED: readonly RequestedReadLevel[] = BOUNDS_MS.map((maxStalenessMs) => ({ maxStalenessMs }));
+export const BOUNDED_READ_LEVELS: readonly RequestedReadLevel[] = BOUNDS_MS.map((maxStalenessMs) => ({
+  maxStalenessMs,
+}));
 
 /**
  * Sets a read's consistency level to a random element of `levels`, with a probability of 75 %. Returns the request

@@ -13,7 +13,7 @@ import type {
   TxnStep,
 } from '../../../kv/contract/operation-and-query-types.ts';
 import type { RandomStream } from '../../kernel/random.ts';
-import { bytes, getQuery, singleKey, SET } from './keys.ts';
+import { bytes, getQuery, singleKey, SET_KEY_RANGE } from './keys.ts';
 import type { KnownState } from './client-observed-state.ts';
 
 export function generateTxn(draws: RandomStream, known: KnownState, unique: string): TxnOperation {
@@ -66,7 +66,9 @@ function generateNestedTxn(draws: RandomStream, known: KnownState, unique: strin
   const member = `s${draws.below(6)}`;
   const inner: TxnOperation = {
     type: 'txn',
-    when: [{ target: SET, operator: '<', operand: { type: 'version', number: draws.between(2, 4) } }],
+    when: [
+      { target: SET_KEY_RANGE, operator: '<', operand: { type: 'version', number: draws.between(2, 4) } },
+    ],
     do: [deleteStep(member), SCAN],
     otherwise: [put(member, `${unique}m`)],
   };
@@ -92,7 +94,7 @@ export function generateReadTxn(draws: RandomStream, known: KnownState): ReadTxn
 
 const SCAN = {
   type: 'scan',
-  range: SET,
+  range: SET_KEY_RANGE,
   limit: 0,
   reverse: false,
   keysOnly: false,

@@ -9,7 +9,7 @@ import {
   randomCounterKey,
   randomSetKey,
   randomRegisterKey,
-  SET,
+  SET_KEY_RANGE,
 } from './keys.ts';
 import type { KnownState } from './client-observed-state.ts';
 
@@ -30,7 +30,7 @@ export function createWriteSource(
   return {
     random,
     key: (kind) => bytes(KEYS[kind](random)),
-    set: SET,
+    set: SET_KEY_RANGE,
     range: () => randomRange(random),
     value: () => bytes(value()),
     condition: (key) => generateCondition(key, random, known),

@@ -7,7 +7,7 @@ import {
   checkLinearizability,
 } from '../../../../src/sim/linearizability/index.ts';
 import type { History } from '../../../../src/sim/linearizability/index.ts';
-import { leaseEnds } from '../../../../src/sim/linearizability/lease-ends.ts';
+import { syntheticLeaseRevokes } from '../../../../src/sim/linearizability/lease-ends.ts';
 import { storeCall, storeModel } from '../../../../src/sim/linearizability/models/store.ts';
 import type { StoreModel } from '../../../../src/sim/linearizability/models/store.ts';
 import { withoutLease } from '../../../../src/sim/model/leases.ts';
@@ -81,7 +81,7 @@ describe('a legal history with one wrong change', () => {
 });
 
 function triedAllOrders(history: History): boolean {
-  const calls = [...history, ...leaseEnds(history)].flatMap((operation) => {
+  const calls = [...history, ...syntheticLeaseRevokes(history)].flatMap((operation) => {
     const { type, outcome } = operation;
     const ordered = type === 'write' || (outcome.type === 'ok' && outcome.output.level === 'linearizable');
     const isHistorical =

@@ -4,7 +4,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
-import { registerModel, search } from '../../../../src/sim/linearizability/index.ts';
+import { registerModel, searchLinearization } from '../../../../src/sim/linearizability/index.ts';
 import type { TimedCall } from '../../../../src/sim/linearizability/index.ts';
 import type { RegisterInput, RegisterOutput } from '../../../../src/sim/linearizability/models/register.ts';
 import { isLinearizable } from '../../../support/histories/brute-force.ts';
@@ -50,7 +50,9 @@ describe.each([
       fc.property(register, (calls) => {
         const truth = isLinearizable(MODEL, calls);
         if (truth) legal += 1;
-        expect(search(MODEL, calls, { steps: 100_000 }, options).type).toBe(truth ? 'legal' : 'illegal');
+        expect(searchLinearization(MODEL, calls, { steps: 100_000 }, options).type).toBe(
+          truth ? 'legal' : 'illegal',
+        );
       }),
       { numRuns: RUNS },
     );

@@ -11,10 +11,10 @@ import { derivePasswordKey } from '../../../../src/server/access/authentication/
 import {
   HashQueue,
   MAX_WAIT_MS,
-  MAX_WAITING,
-  MAX_WAITING_PER_ADDRESS,
+  MAX_QUEUED_HASHES,
+  MAX_QUEUED_HASHES_PER_ADDRESS,
 } from '../../../../src/server/access/authentication/hash-queue.ts';
-import { MAX_CACHE_ENTRIES } from '../../../../src/server/access/authentication/remember.ts';
+import { MAX_CACHE_ENTRIES } from '../../../../src/server/access/authentication/credential-cache.ts';
 
 const [key, otherKey] = await Promise.all([derivePasswordKey('secret'), derivePasswordKey('secret')]);
 
@@ -112,7 +112,7 @@ test('a connection keeps its login while its address has no attempts, until it g
 test('clients with the same password share one hash, also if the first one leaves', async () => {
   const checks = new PasswordVerifier(() => 0);
   void checks.hash('x', from('a'));
-  const clients = [impatient('a'), ...Array.from({ length: MAX_WAITING_PER_ADDRESS }, () => from('a'))];
+  const clients = [impatient('a'), ...Array.from({ length: MAX_QUEUED_HASHES_PER_ADDRESS }, () => from('a'))];
   const results = await Promise.allSettled(
     clients.map((client) => checks.check({ user: 'app', password: 'secret', hash: key.hash, client })),
   );
@@ -122,7 +122,7 @@ test('clients with the same password share one hash, also if the first one leave
 test('a quiet address goes first in a full queue, and hashes that have waited too long are dropped', async () => {
   const hashed: string[] = [];
   const queue = new HashQueue<number>(() => (hashed.length < 2 ? 0 : MAX_WAIT_MS));
-  const addresses = [...Array.from({ length: 2 * MAX_WAITING }, (_, at) => `a${at % 100}`), 'quiet'];
+  const addresses = [...Array.from({ length: 2 * MAX_QUEUED_HASHES }, (_, at) => `a${at % 100}`), 'quiet'];
   await Promise.allSettled(
     addresses.map((each) => queue.add(null, from(each), () => Promise.resolve(hashed.push(each)))),
   );

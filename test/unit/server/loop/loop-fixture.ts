@@ -27,7 +27,7 @@ import { from } from './sender.ts';
 import { NEVER_FULL } from '../../../support/client-memory.ts';
 import { newScheduler, stepBudgets } from '../../../support/scheduler.ts';
 import type { LaneBudget } from '../../../../src/server/scheduling/lane.ts';
-import { TURN } from '../../../../src/server/scheduling/scheduler.ts';
+import { TURN_BUDGETS } from '../../../../src/server/scheduling/scheduler.ts';
 import { MIN_STEP_US } from '../../../../src/kv/cost/meter.ts';
 import { DEFAULT_LIMITS } from '../../../../src/wire/node-defaults.ts';
 
@@ -35,7 +35,7 @@ export const N1: MemberId = asMemberId('n1');
 export const N2: MemberId = asMemberId('n2');
 export const HEARTBEAT_MS = 50;
 export const STEPS_PER_TURN = 10;
-export const DEFAULT_STEPS_PER_TURN = TURN.apply.maxUs / MIN_STEP_US;
+export const DEFAULT_STEPS_PER_TURN = TURN_BUDGETS.apply.maxUs / MIN_STEP_US;
 
 /** The connection of the certificate root. */
 const ROOT_CONNECTION = 9_999;
@@ -88,7 +88,7 @@ export class Fixture {
     {
       maxUncommittedBytes = 1 << 20,
       stepsPerTurn = STEPS_PER_TURN,
-      reads = TURN.reads,
+      reads = TURN_BUDGETS.reads,
       memory = ALL_IN_MEMORY,
       principalWeights = new Map(),
       ...access

@@ -1,6 +1,10 @@
 import { describe, expect, it } from 'vitest';
 
-import { counterModel, registerModel, search } from '../../../../src/sim/linearizability/index.ts';
+import {
+  counterModel,
+  registerModel,
+  searchLinearization,
+} from '../../../../src/sim/linearizability/index.ts';
 import type { TimedCall } from '../../../../src/sim/linearizability/index.ts';
 import type { CounterInput } from '../../../../src/sim/linearizability/models/counter.ts';
 import type { RegisterInput, RegisterOutput } from '../../../../src/sim/linearizability/models/register.ts';
@@ -26,7 +30,7 @@ const add = (callMs: number, output: bigint): TimedCall<CounterInput, bigint> =>
 /** A cache that claims to contain every state, so that all histories go to the exact search. */
 const refutesAll = { toggle: (): void => undefined, add: (): boolean => false };
 const verdict = (calls: readonly RegisterCall[]): string =>
-  search(registerModel('0'), calls, { steps: 10_000 }).type;
+  searchLinearization(registerModel('0'), calls, { steps: 10_000 }).type;
 
 describe('the search for a linearization', () => {
   it('treats a call that begins exactly when another returns as concurrent with it', () => {
@@ -49,14 +53,14 @@ describe('the search for a linearization', () => {
   });
 
   it('accepts increments of a counter only if their results add up', () => {
-    expect(search(counterModel, [add(0, 2n), add(1, 1n)], { steps: 100 }).type).toBe('legal');
-    expect(search(counterModel, [add(0, 1n), add(1, 1n)], { steps: 100 }).type).toBe('illegal');
+    expect(searchLinearization(counterModel, [add(0, 2n), add(1, 1n)], { steps: 100 }).type).toBe('legal');
+    expect(searchLinearization(counterModel, [add(0, 1n), add(1, 1n)], { steps: 100 }).type).toBe('illegal');
   });
 
   it('repeats a failed search with exact sets, so that a hash collision cannot reject a valid history', () => {
     const calls = [write(0, 1, '1'), read(2, 3, '1')];
     const options = { hashed: (): VisitedCache => refutesAll };
-    expect(search(registerModel('0'), calls, { steps: 100 }, options).type).toBe('legal');
+    expect(searchLinearization(registerModel('0'), calls, { steps: 100 }, options).type).toBe('legal');
   });
 
   it('lets a call without a response take effect at any time after it began, or never', () => {
@@ -72,7 +76,7 @@ describe('the search for a linearization', () => {
     // Either of the unanswered writes explains the rejection, and only the other one is then left for the read.
     const calls = [lost('1'), lost('2'), rejected, write(3, 4, '3'), read(5, 6, '1')];
     for (const options of [{}, { hashed: (): VisitedCache => refutesAll }]) {
-      expect(search(registerModel('0'), calls, { steps: 100 }, options).type).toBe('legal');
+      expect(searchLinearization(registerModel('0'), calls, { steps: 100 }, options).type).toBe('legal');
     }
   });
 
@@ -80,13 +84,15 @@ describe('the search for a linearization', () => {
     const calls = [...Array.from({ length: 10 }, () => write(0, 5, '1')), read(6, 7, '2')];
     // Each subset with each remaining call, and the return from each subset, for both searches.
     const steps = 2 * (10 * 2 ** 9 + 2 ** 10) + 100;
-    expect(search(registerModel('0'), calls, { steps }).type).toBe('illegal');
+    expect(searchLinearization(registerModel('0'), calls, { steps }).type).toBe('illegal');
   });
 
   it('takes one step per call if it is given the correct order as a hint', () => {
     const calls = Array.from({ length: 100 }, (_, place) => write(0, 200, String(place)));
     const reads = calls.map((_, place) => read(place, 200, String(place)));
     const options = { hint: (at: number): number => 2 * (at % 100) + Math.trunc(at / 100) };
-    expect(search(registerModel('0'), [...calls, ...reads], { steps: 200 }, options).type).toBe('legal');
+    expect(searchLinearization(registerModel('0'), [...calls, ...reads], { steps: 200 }, options).type).toBe(
+      'legal',
+    );
   });
 });

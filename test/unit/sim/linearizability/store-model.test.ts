@@ -7,7 +7,7 @@ import type {
   OperationResponse,
   TxnStep,
 } from '../../../../src/kv/contract/operation-and-query-types.ts';
-import { UNSTATED } from '../../../../src/sim/linearizability/index.ts';
+import { NOT_RECORDED } from '../../../../src/sim/linearizability/index.ts';
 import type { ClientOperation } from '../../../../src/sim/linearizability/index.ts';
 import { storeCall, storeModel } from '../../../../src/sim/linearizability/models/store.ts';
 import type { ModelState } from '../../../../src/sim/model/state.ts';
@@ -37,13 +37,13 @@ function readAt(state: ModelState, modRevision: number): ModelState | null {
     key: X.start,
     value: bytes('1'),
     version: 1,
-    createRevision: UNSTATED,
+    createRevision: NOT_RECORDED,
     modRevision,
     lease: 0n,
   };
   const query: Query = { type: 'get', keys: [X.start] };
   const result: QueryResult = { type: 'get', records: [record] };
-  const outcome = { type: 'ok', output: { revision: UNSTATED, level: 'linearizable', result } } as const;
+  const outcome = { type: 'ok', output: { revision: NOT_RECORDED, level: 'linearizable', result } } as const;
   const call: ClientOperation = {
     ...INTERVAL,
     type: 'read',
@@ -57,7 +57,7 @@ function readAt(state: ModelState, modRevision: number): ModelState | null {
 
 function conflictAt(at: string): OperationResponse {
   const cause = { code: 'CONFLICT', current: null } as const;
-  return { type: 'failure', revision: UNSTATED, failure: { code: 'TXN_FAILED', at, cause } };
+  return { type: 'failure', revision: NOT_RECORDED, failure: { code: 'TXN_FAILED', at, cause } };
 }
 
 /** The result of a transaction at revision 3. */
@@ -75,7 +75,7 @@ function comparing(operator: '=' | '<', number: number): Operation {
 }
 
 function branch(succeeded: boolean): OperationResponse {
-  return { type: 'txn', revision: UNSTATED, succeeded, results: [] };
+  return { type: 'txn', revision: NOT_RECORDED, succeeded, results: [] };
 }
 
 describe('a transaction in the search', () => {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { ClientPrincipal } from '../../../../../src/kv/contract/principal.ts';
 import {
-  INTERVAL_MS,
+  RATE_LIMIT_WINDOW_MS,
   MAX_RECORDED_REJECTIONS,
   RejectionRateLimiter,
 } from '../../../../../src/server/access/audit/rejection-rate-limiter.ts';
@@ -19,7 +19,7 @@ test('repeated rejections of one principal produce a few audit records and one s
   for (let count = 0; count < 1_000; count += 1) limit.add(rejection('user:app'));
   limit.add(rejection('user:other'));
   expect(records).toHaveLength(MAX_RECORDED_REJECTIONS + 1);
-  clock.advance(INTERVAL_MS);
+  clock.advance(RATE_LIMIT_WINDOW_MS);
   expect(records.slice(MAX_RECORDED_REJECTIONS + 1)).toEqual([
     { ...rejection('user:app'), count: 1_000 - MAX_RECORDED_REJECTIONS },
   ]);

@@ -3,7 +3,7 @@ import { createStateMachine } from '../../../../../src/kv/index.ts';
 import type { Operation } from '../../../../../src/kv/contract/operation-and-query-types.ts';
 import type { StateMachine } from '../../../../../src/kv/state-machine.ts';
 import {
-  EVENTS_PER_TURN,
+  FREED_EVENTS_PER_TURN,
   AutoCompactor,
   type CompactionPolicy,
 } from '../../../../../src/server/loop/leader/auto-compactor.ts';
@@ -74,7 +74,7 @@ test('expired history is removed in limited steps per turn, and the loop sleeps 
     expect(compactor.timers.nextAt).toBe(now < 5 ? now + 1 : Infinity);
   }
   expect(left).toEqual([3_500, 2_500, 1_500, 500, 1]);
-  expect(EVENTS_PER_TURN).toBe(1_000);
+  expect(FREED_EVENTS_PER_TURN).toBe(1_000);
 });
 
 test('a node that applies much log in a turn frees as much more of the expired history', () => {

@@ -17,7 +17,7 @@ import { newScheduler, stepBudgets } from '../../../../support/scheduler.ts';
 import { ALL, bytes, put, SCAN } from '../../../kv/store.ts';
 import { Fixture, heartbeat, HEARTBEAT_MS, STEPS_PER_TURN } from '../loop-fixture.ts';
 import { from } from '../sender.ts';
-import { Meter, MIN_STEP_US } from '../../../../../src/kv/cost/meter.ts';
+import { WorkMeter, MIN_STEP_US } from '../../../../../src/kv/cost/meter.ts';
 
 const TURNS = 5;
 const KEYS = TURNS * STEPS_PER_TURN;
@@ -46,7 +46,7 @@ const historicalGet: HistoricalQuery = {
   read: { type: 'get', keys: allKeys },
 };
 
-function* stepsOf(meter: Meter, steps: number): Generator<unknown, QueryResult> {
+function* stepsOf(meter: WorkMeter, steps: number): Generator<unknown, QueryResult> {
   for (let step = 1; step < steps; step += 1) yield meter.charge(MIN_STEP_US);
   meter.charge(MIN_STEP_US);
   return { type: 'get', records: [] };
@@ -137,7 +137,7 @@ test('a read whose client has given up is stopped', () => {
 
 test('a long read restarts and lets writes pass when the writes that wait for it use too much memory', () => {
   const scheduler = newScheduler({ budgets: stepBudgets(STEPS_PER_TURN) });
-  const meter = new Meter();
+  const meter = new WorkMeter();
   const reads = new LongReads(meter, scheduler, (request) => ask(request));
   const told: number[] = [];
   let begun = 0;
@@ -180,7 +180,7 @@ test('a write that has waited four seconds for a long read is applied, and the r
 
 test('a read does not restart because of a write that has just arrived, however long the read already takes', () => {
   const scheduler = newScheduler({ budgets: stepBudgets(STEPS_PER_TURN) });
-  const meter = new Meter();
+  const meter = new WorkMeter();
   const reads = new LongReads(meter, scheduler, (request) => ask(request));
   let begun = 0;
   let told = 0;
@@ -210,7 +210,7 @@ test('the first entry of a new leader, which is empty, waits for at most one of 
 test('with many queued small reads, each is checked for cancellation only a few times', () => {
   const CLIENTS = 200;
   const scheduler = newScheduler({ budgets: stepBudgets(1) });
-  const meter = new Meter();
+  const meter = new WorkMeter();
   const reads = new LongReads(meter, scheduler, (request) => ask(request));
   let looks = 0;
   let told = 0;

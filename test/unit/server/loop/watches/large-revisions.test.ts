@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { Operation } from '../../../../../src/kv/index.ts';
-import { TURN } from '../../../../../src/server/scheduling/scheduler.ts';
+import { TURN_BUDGETS } from '../../../../../src/server/scheduling/scheduler.ts';
 import {
   MAX_SYNCED_CHANGES,
   RANGE_CHECK_COST_US,
@@ -94,7 +94,7 @@ test.each([
 );
 
 /** A number of deletions that takes more than one turn and less than two. */
-const MANY = TURN.notify.maxUs / RANGE_CHECK_COST_US + 2 * MAX_SCANNED_PER_CHUNK;
+const MANY = TURN_BUDGETS.notify.maxUs / RANGE_CHECK_COST_US + 2 * MAX_SCANNED_PER_CHUNK;
 
 test('a large revision is read in parts, once for all watches that are up to date, which then get later changes', () => {
   const fixture = filled(MANY);

@@ -4,7 +4,7 @@ import type { MemberId } from '../../../../../src/raft/contract/types.ts';
 import { asMemberId } from '../../../../../src/wire/names/member-id.ts';
 import {
   VOTER_UNAVAILABLE_AFTER_MS,
-  TRANSFER_RETRY_MS,
+  TRANSFER_RETRY_INTERVAL_MS,
 } from '../../../../../src/server/maintenance/space/pressure-tracker.ts';
 import type { ClientMessage } from '../../../../../src/wire/messages/client-protocol.ts';
 import { encodeOperation } from '../../../../../src/wire/operations/operation-codec.ts';
@@ -264,11 +264,13 @@ function offersWhileShort(fixture: Fixture, fromMs: number, untilMs: number): nu
 describe('a leader that is low on space itself', () => {
   test('transfers leadership to a node with enough space, and tries again if that node does not take over', () => {
     const fixture = leader();
-    const once = offersWhileShort(fixture, 610, 610 + TRANSFER_RETRY_MS - HEARTBEAT_MS);
+    const once = offersWhileShort(fixture, 610, 610 + TRANSFER_RETRY_INTERVAL_MS - HEARTBEAT_MS);
     // One attempt is repeated with each heartbeat for an election timeout.
     expect(once).toBeGreaterThan(0);
     expect(once).toBeLessThanOrEqual(13);
-    expect(offersWhileShort(fixture, 610 + TRANSFER_RETRY_MS, 710 + TRANSFER_RETRY_MS)).toBeGreaterThan(once);
+    expect(
+      offersWhileShort(fixture, 610 + TRANSFER_RETRY_INTERVAL_MS, 710 + TRANSFER_RETRY_INTERVAL_MS),
+    ).toBeGreaterThan(once);
   });
 
   test('remains the leader if the other nodes are low on space too', () => {

@@ -8,7 +8,7 @@ import { createStateMachine } from '../../../../../src/kv/index.ts';
 import { loadBackupState } from '../../../../../src/server/restore/backups/new-cluster.ts';
 import { openOfflineDirectory } from '../../../../../src/server/restore/inspection/offline-directory.ts';
 import { salvageState } from '../../../../../src/server/restore/inspection/salvage.ts';
-import { replay } from '../../../../../src/server/restore/inspection/replay.ts';
+import { replayDirectory } from '../../../../../src/server/restore/inspection/replay.ts';
 import {
   offlineStateOptions,
   WITHOUT_VALUES,
@@ -57,7 +57,7 @@ test('an inspection keeps only the keys of a log and a part of a state in memory
   const engine = await place.openCorruptLog();
   expect(bufferBytes() - before).toBeLessThan(MAX_BYTES);
   expect((await engine.keys(Uint8Array.of(), Uint8Array.of(255), VALUES)).length).toBeGreaterThan(1);
-  const { machine } = await replay(place, true);
+  const { machine } = await replayDirectory(place, true);
   const copy = await salvageState(
     place,
     offlineStateOptions(await temporaryDirectory()),

@@ -10,7 +10,7 @@ import {
   openLatestData,
 } from '../../../../../src/server/restore/inspection/offline-directory.ts';
 import { type SalvagedState, salvageState } from '../../../../../src/server/restore/inspection/salvage.ts';
-import { replay } from '../../../../../src/server/restore/inspection/replay.ts';
+import { replayDirectory } from '../../../../../src/server/restore/inspection/replay.ts';
 import { offlineStateOptions } from '../../../../../src/server/restore/inspection/offline-state.ts';
 import { encodeChunks } from '../../../../../src/server/maintenance/snapshots/chunks.ts';
 import type { DataDirectory } from '../../../../../src/storage/index.ts';
@@ -58,7 +58,7 @@ test('an inspection does not replay stale log entries that follow a snapshot of 
   const dir = await survivor();
   await change(dir, (directory) => snapshotAt(directory, LAST - 10, 2));
   await using place = await openOfflineDirectory(dir);
-  const { machine, lastIndex, corruption } = await replay(place, true);
+  const { machine, lastIndex, corruption } = await replayDirectory(place, true);
   expect([machine.appliedIndex, machine.keyCount, lastIndex]).toEqual([LAST - 10, 0, LAST - 10]);
   expect(corruption).toEqual([]);
 });

@@ -1,7 +1,7 @@
 /** The decisions of `quorate recover`, with scripted reports. The simulator runs the procedure against real nodes. */
 import { expect, test } from 'vitest';
 
-import { type NodeResponse, assess } from '../../../../../src/server/restore/recovery/assessment.ts';
+import { type NodeResponse, assessRecovery } from '../../../../../src/server/restore/recovery/assessment.ts';
 import { recover, type RecoveryOptions } from '../../../../../src/server/restore/recovery/procedure.ts';
 import { parseRecoveryRequest } from '../../../../../src/server/restore/recovery/steps.ts';
 import type { LogSummary } from '../../../../../src/admin/survivor-report.ts';
@@ -60,27 +60,27 @@ test.for([
 ] as const)(
   'with the survivors %s and the voters %s, "nothing is lost" is %s',
   ([names, voters, isLossless]) => {
-    expect(assess(names.split('').map((id) => survivor(id, voters)))).toMatchObject({ isLossless });
+    expect(assessRecovery(names.split('').map((id) => survivor(id, voters)))).toMatchObject({ isLossless });
   },
 );
 
 test('the newest log is that of the highest term, then the longest, then that of the lowest name', () => {
   const logs = { a: '90@1', d: '8@2', c: '8@2', b: '7@2' };
-  expect(assess(Object.entries(logs).map(([id, last]) => survivor(id, 'abcdefgh', last))).chosen?.id).toBe(
-    'c',
-  );
+  expect(
+    assessRecovery(Object.entries(logs).map(([id, last]) => survivor(id, 'abcdefgh', last))).chosen?.id,
+  ).toBe('c');
 });
 
 test('only survivors with the chosen log determine the outage', () => {
   const restarted = survivor('a', 'abcdefg');
   const lagging = survivor('b', 'abcdefg', '8@1', { outageMs: 60_000 });
   const upToDate = survivor('c', 'abcdefg', '9@1', { outageMs: 2_000 });
-  expect(assess([restarted, lagging]).outageMs).toBeNull();
-  expect(assess([restarted, lagging, upToDate]).outageMs).toBe(2_000);
+  expect(assessRecovery([restarted, lagging]).outageMs).toBeNull();
+  expect(assessRecovery([restarted, lagging, upToDate]).outageMs).toBe(2_000);
 });
 
 const judge = (last: string) =>
-  assess([survivor('a', 'abcd', last, { isTrusted: false }), survivor('b', 'abcd')]);
+  assessRecovery([survivor('a', 'abcd', last, { isTrusted: false }), survivor('b', 'abcd')]);
 
 test('a survivor with a wrong state is not chosen, and counts only if its log is no newer than the chosen one', () => {
   expect(judge('9@1')).toMatchObject({ chosen: { id: 'b' }, isLossless: true });
@@ -198,7 +198,10 @@ test('a majority that returns after the survivors have retired aborts the comman
 
 test('the assessment says why each member takes no part', () => {
   const responses = [{ ...survivor('a', 'abcde'), peers: { running: ['c'], blocker: null } }];
-  const { absences } = assess(responses, { excluded: [survivor('b', 'abcde')], asked: ['b', 'c', 'd'] });
+  const { absences } = assessRecovery(responses, {
+    excluded: [survivor('b', 'abcde')],
+    asked: ['b', 'c', 'd'],
+  });
   expect(absences.map(({ why }) => why)).toEqual(['excluded', 'peers-only', 'no-response', 'not-contacted']);
 });
 

@@ -1,6 +1,9 @@
 import { expect, test } from 'vitest';
 import type { EventLogRecord } from '../../../../../src/kv/event-log/event-log-table.ts';
-import { nextBackupSchedule, scheduleOf } from '../../../../../src/server/runtime/events/backup-schedule.ts';
+import {
+  nextBackupSchedule,
+  parseBackupSchedule,
+} from '../../../../../src/server/runtime/events/backup-schedule.ts';
 
 const HOUR_MS = 3_600_000;
 
@@ -17,7 +20,7 @@ function intervalAfter(backups: readonly (number | readonly [number, number])[])
       details: Buffer.from(JSON.stringify(schedule)),
     };
   }
-  const { everyMs } = scheduleOf(last);
+  const { everyMs } = parseBackupSchedule(last);
   return everyMs === null ? null : everyMs / HOUR_MS;
 }
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { MAX_EVENT_LOG_RECORDS } from '../../../../../src/kv/event-log/event-log-table.ts';
-import { detailsOf } from '../../../../../src/server/runtime/events/event-log.ts';
+import { parseEventDetails } from '../../../../../src/server/runtime/events/event-log.ts';
 import {
   FailoverRecorder,
   type ObservedRuntime,
@@ -90,7 +90,7 @@ class Node {
   get records(): readonly object[] {
     return this.#store.machine.eventLog.failover.map((record) => ({
       atMs: record.atMs,
-      ...detailsOf(record),
+      ...parseEventDetails(record),
     }));
   }
 }
