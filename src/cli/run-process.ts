@@ -35,7 +35,7 @@ export async function runProcess(addCommands: AddCommands): Promise<void> {
     const failure = errorWithHint(
       'IO_FAILED',
       `failed to write to standard output: ${error.message}`,
-      'only the output was lost; a write may still have been applied',
+      'the output could not be written; a write may still have been applied',
       { outcome: 'not-applied' },
     );
     process.stderr.write(formatError(failure, false));

@@ -276,7 +276,7 @@ const TABLE = {
   'node-repaired': {
     level: 'note',
     about: 'past',
-    meaning: 'A node has found corrupt or missing data, and has replaced it.',
+    meaning: 'A node detected and repaired corrupt or missing data.',
   },
   'transfers-frequent': { level: 'note', about: 'past', meaning: 'Leadership was transferred frequently.' },
   'token-expiring': {

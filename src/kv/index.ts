@@ -1,4 +1,4 @@
-export { dueCompactRevision } from './history/compaction.ts';
+export { autoCompactionRevision } from './history/compaction.ts';
 export type { Principal } from './contract/principal.ts';
 export type { StateCapture } from './state/capture.ts';
 export { ALL_IN_MEMORY } from './rows/memory-options.ts';

@@ -187,7 +187,7 @@ export interface StateMachine {
     sender: SenderIdentity,
   ): Resumable<AnyQueryResult>;
 
-  /** A summary of the stored history. The leader passes it to `dueCompactRevision` to decide what to compact. */
+  /** A summary of the stored history. The leader passes it to `autoCompactionRevision` to decide what to compact. */
   readonly history: HistoryInfo;
 
   /** The ordered log of key changes from which watches are served. */

@@ -211,9 +211,7 @@ function addRestoreCommand(parent: Command, io: Io, interruptible: RunInterrupti
     .addOption(
       flagWithoutEnv('--preserve-ttls', 'do not subtract the backup age from remaining TTLs and job delays'),
     )
-    .addOption(
-      flagWithoutEnv('--cluster <NAME>', 'name of the new cluster, as for quorate start').default('restored'),
-    )
+    .addOption(flagWithoutEnv('--cluster <NAME>', 'name of the new cluster').default('restored'))
     .addOption(bumpRevisionFlag());
   addOutputFlag(restore)
     .addHelpText('after', RESTORE_HELP)

@@ -255,7 +255,7 @@ function chargeFieldLimit(limits: DecodeLimits): void {
 function enterNestedField(from: ProtobufReader): number {
   const outerEnd = from.len;
   const end = from.size() + from.pos;
-  if (end > outerEnd) throw new MalformedMessage('a field is longer than its message');
+  if (end > outerEnd) throw new MalformedMessage('field length exceeds message size');
   from.len = end;
   return outerEnd;
 }

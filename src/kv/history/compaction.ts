@@ -1,4 +1,4 @@
-/** Decides when to compact history. The leader calls `dueCompactRevision` periodically and proposes the result. */
+/** Decides when to compact history. The leader calls `autoCompactionRevision` periodically and proposes the result. */
 import type { Revision } from '../contract/operation-and-query-types.ts';
 
 export interface HistoryRetention {
@@ -14,7 +14,7 @@ export interface HistoryRetention {
  * any of the limits. If even the newest change is too old, returns the current revision plus
  * one, which discards all history.
  */
-export function dueCompactRevision(
+export function autoCompactionRevision(
   history: HistoryInfo,
   { retentionMs, retainedRevisions, retainedBytes }: HistoryRetention,
 ): Revision | null {

@@ -65,7 +65,7 @@ const PROBES: Readonly<Record<string, Probe>> = {
     await send(GET);
     return total === GET.length;
   },
-  'suspending reads during an attack': async (socket, send) => {
+  'denial-of-service protection': async (socket, send) => {
     serveHttp(socket);
     await nextTurn();
     const resume = suspendReads([socket]);

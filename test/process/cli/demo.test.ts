@@ -316,10 +316,11 @@ test.each([
     // Other tests use dist, so it is not built again.
     const scripts = {
       start: JSON.parse(readText('package.json')).scripts.start,
-      build: 'true',
       demo: 'quorate demo',
     };
     await writeFile(path.join(dir, 'package.json'), JSON.stringify({ scripts }));
+    await mkdir(path.join(dir, 'scripts/build'), { recursive: true });
+    await writeFile(path.join(dir, 'scripts/build/build.mjs'), '');
     await symlink(path.join(ROOT, 'dist'), path.join(dir, 'dist'));
     await mkdir(path.join(dir, 'node_modules/.bin'), { recursive: true });
     await symlink(MAIN, path.join(dir, 'node_modules/.bin/quorate'));

@@ -102,7 +102,7 @@ test('init names a node that is missing or has another list of peers, and bootst
     'the peer lists differ: n1 has n1, n2, n3; n3 has n2, n3',
   );
   for (const { out } of await Promise.all([at([n1, n3], 'doctor'), at([n2], 'doctor')]))
-    expect(out).toMatch(/^critical\tpeer-mismatch\t.*n3 (?:has |has the voters |\()n2, n3/u);
+    expect(out).toMatch(/^critical\tpeer-mismatch\t.*n3(?: has | has the voters |'s peer list \()n2, n3/u);
 
   await n3.kill9();
   n3.launch();

@@ -38,7 +38,7 @@ test.for([
   ['limiting small HTTP chunks', renumber('kOnBody')],
   ['limiting small TLS records of HTTP/1.1', renumber('kOnExecute')],
   ['limiting small TLS records of WebSocket and gRPC', ignoreWrites('net.Socket.prototype', 'push')],
-  ['suspending reads during an attack', `handlePrototypeWith('readStop').readStop = () => 0;`],
+  ['denial-of-service protection', `handlePrototypeWith('readStop').readStop = () => 0;`],
   ['accepting gRPC without TLS', ignoreWrites('Error.prototype', 'rawPacket')],
   ['logging to a blocked terminal', `delete handlePrototypeWith('setBlocking').setBlocking;`],
 ] as const)(

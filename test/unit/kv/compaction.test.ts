@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 
-import { dueCompactRevision } from '../../../src/kv/index.ts';
+import { autoCompactionRevision } from '../../../src/kv/index.ts';
 import { RevisionTimes } from '../../../src/kv/history/revision-times.ts';
 import { compact, put, Store } from './store.ts';
 import { DEFAULT_HISTORY } from '../../../src/wire/node-defaults.ts';
@@ -37,15 +37,15 @@ test.each([
   ],
 ])('the retention limits determine the revision to compact to: %s', (_what, kept, due) => {
   const store = afterSeconds(100);
-  expect(dueCompactRevision(store.machine.history, kept)).toBe(due);
+  expect(autoCompactionRevision(store.machine.history, kept)).toBe(due);
 });
 
 test('no compaction is due after the due one was applied, or in an empty store', () => {
   const store = afterSeconds(100);
   const kept = { retentionMs: 40_000, retainedRevisions: 200, retainedBytes: Infinity };
-  store.runAt(100_000, compact(dueCompactRevision(store.machine.history, kept) ?? 0));
-  expect(dueCompactRevision(store.machine.history, kept)).toBe(null);
-  expect(dueCompactRevision(new Store().machine.history, kept)).toBe(null);
+  store.runAt(100_000, compact(autoCompactionRevision(store.machine.history, kept) ?? 0));
+  expect(autoCompactionRevision(store.machine.history, kept)).toBe(null);
+  expect(autoCompactionRevision(new Store().machine.history, kept)).toBe(null);
 });
 
 test('the revision at a given time is still found precisely after weeks without writes', () => {
@@ -60,7 +60,7 @@ test('the revision at a given time is still found precisely after weeks without 
 test('by default, a small history is kept however old it is', () => {
   const store = afterSeconds(100);
   store.runAt(365 * 24 * 3_600_000, put('k', 'a year later'));
-  expect(dueCompactRevision(store.machine.history, DEFAULT_HISTORY)).toBe(null);
+  expect(autoCompactionRevision(store.machine.history, DEFAULT_HISTORY)).toBe(null);
 });
 
 // Guarantees: DATA-4

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 
-import { dueCompactRevision } from '../../../src/kv/history/compaction.ts';
+import { autoCompactionRevision } from '../../../src/kv/history/compaction.ts';
 import {
   type Operation,
   type StateCapture,
@@ -252,12 +252,12 @@ describe('a state restored from a snapshot', () => {
     const kept = { retentionMs: 60_000, retainedRevisions: 1_000_000, retainedBytes: Infinity };
     for (let second = 0; second <= 100; second++) store.runAt(second * 1_000, put('k', String(second)));
     const back = new Store(restored(rowsOf(store.machine.capture())));
-    expect(dueCompactRevision(store.machine.history, kept)).toBe(41);
-    expect(dueCompactRevision(back.machine.history, kept)).toBeNull();
+    expect(autoCompactionRevision(store.machine.history, kept)).toBe(41);
+    expect(autoCompactionRevision(back.machine.history, kept)).toBeNull();
     for (let second = 101; second <= 160; second++) back.runAt(second * 1_000, put('k', String(second)));
-    expect(dueCompactRevision(back.machine.history, kept)).toBeNull();
+    expect(autoCompactionRevision(back.machine.history, kept)).toBeNull();
     back.runAt(161_000);
-    expect(dueCompactRevision(back.machine.history, kept)).toBe(102);
+    expect(autoCompactionRevision(back.machine.history, kept)).toBe(102);
   });
 });
 

@@ -9,7 +9,7 @@
  */
 import type { Millis } from '../../../base/clock.ts';
 import type { ChangePosition } from '../../../kv/records/change-log.ts';
-import { dueCompactRevision } from '../../../kv/history/compaction.ts';
+import { autoCompactionRevision } from '../../../kv/history/compaction.ts';
 import type { HistoryRetention } from '../../../kv/history/compaction.ts';
 import type { Operation } from '../../../kv/contract/operation-and-query-types.ts';
 import type { StateMachine } from '../../../kv/state-machine.ts';
@@ -139,7 +139,7 @@ export class AutoCompactor {
       retainedRevisions,
       retainedBytes: this.#retainedBytes,
     };
-    const revision = dueCompactRevision(machine.history, kept);
+    const revision = autoCompactionRevision(machine.history, kept);
     if (revision !== null) propose({ type: 'compact', revision });
   }
 

@@ -6,7 +6,7 @@ import type { ActiveFault } from './active-fault.ts';
 import {
   afterDiskSteps,
   interruptSnapshotTransfers,
-  keepRequestingMemberChange,
+  retryMemberChange,
   keepRequestingPlacement,
   crashInTruncation,
   onCorruptionTrigger,
@@ -166,12 +166,12 @@ export class SimulatedFaultInjector {
         return this.#targets.inits.sendInit(node);
       case 'growth':
         if (this.#targets.members().includes(node)) return false;
-        active.cleanups.push(keepRequestingMemberChange(node, this.#targets, 'add'));
+        active.cleanups.push(retryMemberChange(node, this.#targets, 'add'));
         return true;
       case 'low disk':
         return node.freeBytes !== null;
       case 'other members':
-        active.cleanups.push(keepRequestingMemberChange(node, this.#targets));
+        active.cleanups.push(retryMemberChange(node, this.#targets));
         return true;
       case 'crash in truncation':
       case 'resets':

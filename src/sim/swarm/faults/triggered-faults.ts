@@ -106,7 +106,7 @@ const MIN_VOTERS = 2;
  * node that was added as a replica is then promoted. The request is sent to one node after another, until the returned
  * function is called.
  */
-export function keepRequestingMemberChange(
+export function retryMemberChange(
   node: SimulatedNode,
   { kernel, nodes, corrupt }: Pick<FaultTargets, 'kernel' | 'nodes' | 'corrupt'>,
   only?: 'add',

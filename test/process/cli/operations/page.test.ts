@@ -243,7 +243,7 @@ async function investigate(operator: Operator): Promise<void> {
     ['Find out what is wrong', ...sections].map((heading) => operator.follow(heading)),
   );
   expect(findings).toMatch(/^n3\t/mu);
-  expect(await operator.follow('The log of a node')).toMatch(/n\d leads/u);
+  expect(await operator.follow('The log of a node')).toMatch(/n\d is the leader/u);
   // The leader rejects a transfer while the other nodes are behind, which they can be on a busy machine.
   await waitFor('a transfer', async () => await operator.follow('A disk is slow'));
 }
