@@ -15,7 +15,7 @@ ARG BUILD="npm ci --include=dev --ignore-scripts --no-audit && npm run build \
   && npm prune --omit=dev --ignore-scripts --no-audit && rm -rf src scripts ~/.npm && chmod -R a+rX ."
 RUN ["node", "-e", "if (!fs.existsSync('dist')) child_process.execSync(process.env.BUILD, { stdio: 'inherit' }); fs.symlinkSync('/app/dist/bin/quorate.js', '/usr/local/bin/quorate');"]
 
-# The directories belong to a user without a name and without permissions. New volumes take over the owner. Those in /ca are for
+# The directories belong to an unnamed, unprivileged user. New volumes take over the owner. Those in /ca are for
 # the service `certs` of compose.yaml.
 RUN ["node", "-e", "for (const directory of ['/data', '/certs', '/ca', '/ca/n1', '/ca/n2', '/ca/n3', '/ca/root']) { fs.mkdirSync(directory, { mode: 0o700 }); fs.chownSync(directory, 10001, 10001); }"]
 USER 10001:10001

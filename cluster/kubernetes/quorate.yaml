@@ -83,7 +83,7 @@ spec:
               valueFrom:
                 fieldRef: { fieldPath: metadata.namespace }
             - { name: QUORATE_CLUSTER, value: kubernetes }
-            # The nodes that found the cluster, and this one, which may have been added later.
+            # The initial members, and this one, which may have been added later.
             - name: QUORATE_PEERS
               value: >-
                 quorate-0=quorate-0.quorate-peers:7401,

@@ -12,7 +12,7 @@ import { startCluster, type Containers } from './support/cluster.ts';
 import { testOverTrials, type Bound } from '../support/trials/trials.ts';
 
 const DEADLINE_MS = 2_000;
-/** The time from the deadline until the principal gets the error on a busy machine. */
+/** The time from the deadline until the caller gets the error on a busy machine. */
 const SLACK_MS = 300;
 
 testOverTrials(

@@ -64,7 +64,7 @@ export async function reserveProcessors(count: number): Promise<void> {
   for (const { file, ofOne } of weights) if (existsSync(file)) await writeFile(file, String(count * ofOne));
 }
 
-/** Removes the control groups that killed containers leave behind. The kernel rejects while their processes still end. */
+/** Removes the control groups that killed containers leave behind. This fails until their processes have exited. */
 export async function removeControlGroups(): Promise<void> {
   // Version 1 has a directory for each controller.
   const parents = ['.', ...(await readdir(CGROUPS))].map((controller) =>
