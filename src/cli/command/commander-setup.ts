@@ -64,14 +64,14 @@ export function toUsageError(
   return errorWithHint('INVALID_ARGUMENT', rewordCommanderError(sentence), hint, { cause: error });
 }
 
-/** Rewrites Commander's message for an invalid value to the form `--timeout is "5": it must be a time like 3s`. */
+/** Rewrites Commander's message for an invalid value to the form `invalid --timeout "5": it must be …`. */
 function rewordCommanderError(sentence: string): string {
   return (
     sentence
       // The value of a misspelled option may be a password.
       .replace(/^(unknown option '(?:--[^=]*(?==)|-[up])).+/su, "$1'")
-      .replace(/^option '.*?(--[\w-]+).*?' argument '(.*)' is invalid\. /su, '$1 is "$2": ')
-      .replace(/^command-argument value '(.*)' is invalid for argument '(.*?)'\. /su, '$2 is "$1": ')
+      .replace(/^option '.*?(--[\w-]+).*?' argument '(.*)' is invalid\. /su, 'invalid $1 "$2": ')
+      .replace(/^command-argument value '(.*)' is invalid for argument '(.*?)'\. /su, 'invalid $2 "$1": ')
       .replace(/\.$/u, '')
   );
 }
@@ -80,5 +80,5 @@ function rewordCommanderError(sentence: string): string {
 export function parseFlagValue<T>(flag: string, kind: SettingKind<T>, text: string): T {
   const result = kind.parse(text);
   if (result.ok) return result.value;
-  throw invalidArgumentError(`${flag} is "${text}"; allowed: ${result.rule}`);
+  throw invalidArgumentError(`invalid ${flag} "${text}"; allowed: ${result.rule}`);
 }

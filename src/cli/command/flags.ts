@@ -46,7 +46,7 @@ function parseEnvValue(option: Option, variable: string, text: string): unknown 
   try {
     return option.parseArg === undefined ? text : option.parseArg(text, undefined);
   } catch (error) {
-    throw wrapError('INVALID_ARGUMENT', `${variable} is "${text}"`, error);
+    throw wrapError('INVALID_ARGUMENT', `invalid ${variable} "${text}"`, error);
   }
 }
 

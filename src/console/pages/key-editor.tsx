@@ -133,7 +133,7 @@ function optionsFor(base: Entry | undefined, ttl: string): PutOptions {
   if (Number.isNaN(ttlMs))
     throw new QuorateError(
       'INVALID_ARGUMENT',
-      `the TTL is "${ttl}": it must be a duration such as 30s or 7d`,
+      `invalid TTL "${ttl}": it must be a duration such as 30s or 7d`,
     );
   if (base === undefined) return { ifAbsent: true, ttlMs };
   const ifRevision = base.modRevision;

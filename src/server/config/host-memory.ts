@@ -22,7 +22,7 @@ export function hostMemoryBytes(): number {
   return Math.min(totalmem(), process.constrainedMemory() || Infinity);
 }
 
-/** Rejects to start with too little memory, because the kernel would kill the process under load. */
+/** Fails to start with too little memory, because the kernel would kill the process under load. */
 function assertEnoughMemory({ memoryBytes, limits: { maxValueBytes } }: NodeSettings): void {
   const neededBytes = minMemoryFor(maxValueBytes);
   if (memoryBytes >= neededBytes) return;

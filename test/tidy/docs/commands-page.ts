@@ -8,7 +8,7 @@ import { fakeIo } from '../../unit/cli/fake-io.ts';
 
 const INTRODUCTION = `# Commands
 
-This reference is generated from \`quorate COMMAND --help\`. See [The command line](../guide/cli.md) for contexts, output, export and completion.`;
+The same text is available from \`quorate COMMAND --help\`. See [The command line](../guide/cli.md) for contexts, output, export and completion.`;
 
 export function commandsPage(): string {
   const program = buildProgram(fakeIo(), () => {});

@@ -33,7 +33,7 @@ describe('usage errors exit with 2, and standard error contains the mistake and 
     ['help lease grnt', "unknown command 'grnt'", 'quorate lease --help'],
     [
       'lease grant 30',
-      'TIME is "30": it must be a duration (ms, s, m, h, d) from 100ms',
+      'invalid TIME "30": it must be a duration (ms, s, m, h, d) from 100ms',
       'quorate lease grant --help',
     ],
     ['snapshot save', "missing required argument 'FILE'", 'quorate snapshot save --help'],
@@ -56,11 +56,11 @@ describe('usage errors exit with 2, and standard error contains the mistake and 
     ['lease revoke 5 --version', "unknown option '--version'", 'quorate lease revoke --help'],
     ['put k v --if-revision x', 'it must be an integer of at least 1', 'quorate put --help'],
     ['get k --level eventual', 'it must be one of linearizable, bounded, local', 'quorate get --help'],
-    ['get k -o xml', '--output is "xml": it must be one of table, json, raw', 'quorate get --help'],
+    ['get k -o xml', 'invalid --output "xml": it must be one of table, json, raw', 'quorate get --help'],
     ['get k --timeout 3h', 'it must be a duration (ms, s, m, h, d) from 1ms to 10m', 'quorate get --help'],
     [
       'get k --timeout 5',
-      '--timeout is "5": it must be a duration (ms, s, m, h, d) from 1ms to 10m',
+      'invalid --timeout "5": it must be a duration (ms, s, m, h, d) from 1ms to 10m',
       'quorate get --help',
     ],
     ['get k --endpoints', 'argument missing', 'quorate get --help'],
@@ -76,18 +76,18 @@ describe('usage errors exit with 2, and standard error contains the mistake and 
       '--max-staleness is required for --level bounded and invalid for other levels',
       '',
     ],
-    ['resolve 5', 'OPERATION is "5": it must be SESSION/SEQUENCE', 'quorate resolve --help'],
+    ['resolve 5', 'invalid OPERATION "5": it must be SESSION/SEQUENCE', 'quorate resolve --help'],
     ['delete', 'delete requires either KEY or --prefix PREFIX', ''],
     ['delete k --prefix p', 'delete requires either KEY or --prefix PREFIX', ''],
     ['delete --prefix p --if-revision 3', '--if-revision cannot be used with --prefix', ''],
     ['delete --prefix=', 'an empty prefix matches all keys', 'add --yes to delete all keys'],
     ['scan --count --limit 2', '--count cannot be used with --limit', ''],
     // Results from `--data "$DIR"` with a misspelled variable. It would be the working directory.
-    ['demo --port 65530 --data=', '--data is "": it must be a path', 'quorate demo --help'],
-    ['snapshot save ', 'FILE is "": it must be a path', 'quorate snapshot save --help'],
+    ['demo --port 65530 --data=', 'invalid --data "": it must be a path', 'quorate demo --help'],
+    ['snapshot save ', 'invalid FILE "": it must be a path', 'quorate snapshot save --help'],
     [
       'snapshot restore f --peers p --dir=',
-      '--dir is "": it must be a path',
+      'invalid --dir "": it must be a path',
       'quorate snapshot restore --help',
     ],
     ['demo --nodes 0', 'it must be an integer from 1 to 9', 'quorate demo --help'],
@@ -143,7 +143,7 @@ describe('usage errors exit with 2, and standard error contains the mistake and 
   test('an environment variable with an invalid value is reported by name', async () => {
     const { code, err } = await quorate('get k', { env: { QUORATE_TIMEOUT: 'soon' } });
     expect(err).toContain(
-      'QUORATE_TIMEOUT is "soon": it must be a duration (ms, s, m, h, d) from 1ms to 10m',
+      'invalid QUORATE_TIMEOUT "soon": it must be a duration (ms, s, m, h, d) from 1ms to 10m',
     );
     expect(code).toBe(2);
   });

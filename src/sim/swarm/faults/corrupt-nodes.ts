@@ -8,7 +8,7 @@ import type { SimulatedNode } from '../../node/simulated-node.ts';
 import { InvariantViolation } from '../../invariants/model/invariant.ts';
 
 /**
- * The error codes with which a node rejects to open its data directory. They fail the run unless the simulator has
+ * The error codes with which a node fails to open its data directory. They fail the run unless the simulator has
  * corrupt that directory.
  */
 const REJECTIONS: ReadonlySet<string> = new Set(['WRONG_NODE', 'FORMAT_UNSUPPORTED', 'DATA_DIR_UNUSABLE']);

@@ -26,7 +26,7 @@ export interface FaultTargets {
   recover(this: void, spec: Extract<FaultSpec, { kind: 'recover' }>, active: ActiveFault): void;
   /** Returns the nodes of the last committed membership. */
   members(this: void): readonly SimulatedNode[];
-  /** Reports that the node's directory is corrupt or replaced. The node may then reject to open it. */
+  /** Reports that the node's directory is corrupt or replaced. The node may then fail to open it. */
   onDataLost(this: void, node: SimulatedNode): void;
   /** Reports that the node's directory was rolled back to an older copy, which belongs to `member`. */
   onRollback(this: void, node: SimulatedNode, member: MemberId, copy: DiskImage): void;

@@ -29,7 +29,7 @@ const BOOTSTRAP_MS = 100;
 const GROWTH_MS = 1_500;
 
 export interface LifecycleFaults {
-  /** The number of nodes that found the cluster. */
+  /** The number of initial members. */
   readonly initialMembers: number;
   /** The number of members after the cluster has grown. */
   readonly grown: number;
