@@ -246,7 +246,7 @@ export const REGRESSIONS: readonly Regression[] = [
         'stop',
         'corruption',
       ],
-      found: 'two corrupts to one directory together lost batches without a trace in the watermark file',
+      found: 'two corruptions of one directory together lost batches without a trace in the watermark file',
     }),
   ),
   {
