@@ -30,7 +30,7 @@ test('a placement is checked, set, kept through changes of members, and cleared'
   });
   expect(await run('member remove n1')).toMatchObject({
     code: 2,
-    err: expect.stringContaining('placement a=2'),
+    err: expect.stringContaining('placement policy a=2'),
   });
 
   const n5 = await cluster.backend.newcomer('n5');
