@@ -70,7 +70,7 @@ test('Ctrl-C lets a simulation complete the current seed, and prints that', asyn
   command.signal('SIGINT');
   expect(await command.ended).toMatchObject({
     code: 130,
-    out: expect.stringContaining('seeds                            1, from'),
+    out: expect.stringContaining('seeds                            1, starting at'),
     err: expect.stringContaining('stopping after this seed; press Ctrl-C again to stop immediately\n'),
   });
 });
