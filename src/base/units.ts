@@ -11,7 +11,7 @@ export type Quantity = keyof typeof UNITS;
 
 const DESCRIPTIONS: Readonly<Record<Quantity, (range: string) => string>> = {
   duration: (range) => `a duration (ms, s, m, h, d) ${range}, in steps of 1ms`,
-  size: (range) => `a size (B, KiB, MiB, GiB, TiB) ${range}, in steps of 1B`,
+  size: (range) => `a size (B, KiB, MiB, GiB, TiB) ${range}`,
   count: (range) => `an integer ${range}`,
 };
 
@@ -26,8 +26,11 @@ export function parseQuantity(quantity: Quantity, text: string, bareUnit = Numbe
   const units: Readonly<Record<string, number>> = UNITS[quantity];
   const [, digits, unit] = /^(\d+(?:\.\d+)?)\s*([A-Za-z]+)?$/u.exec(text.trim()) ?? [];
   const product = Number(digits) * (unit === undefined ? bareUnit : (units[unit] ?? Number.NaN));
+  // As in PostgreSQL, 1.2GiB is rounded to whole bytes.
+  const isRounded = quantity === 'size' && product > Number(digits);
   // Removes the rounding error of a decimal fraction: 1.001 * 1000 is 1000.9999999999999.
-  const value = Number.isInteger(product) ? product : Number(product.toPrecision(15));
+  const value =
+    isRounded || Number.isInteger(product) ? Math.round(product) : Number(product.toPrecision(15));
   return Number.isSafeInteger(value) ? value : Number.NaN;
 }
 

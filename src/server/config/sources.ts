@@ -125,11 +125,9 @@ export class UserSettings {
       if (!variable.startsWith('QUORATE_') || VARIABLES.includes(variable) || isUnrelatedVariable(variable))
         continue;
       const word = variable.slice('QUORATE_'.length);
-      const meant = closestSpelling(
-        word,
-        SETTING_KEYS.map((key) => toEnvName(key).slice('QUORATE_'.length)),
-      );
-      if (meant !== null) throw unknownSettingError(variable, meant, (each) => `QUORATE_${each}`);
+      const known = SETTING_KEYS.map((key) => toEnvName(key).slice('QUORATE_'.length));
+      const meant = closestSpelling(word, known) ?? known.find((each) => outlineOf(each) === outlineOf(word));
+      if (meant !== undefined) throw unknownSettingError(variable, meant, (each) => `QUORATE_${each}`);
     }
   }
 
@@ -216,4 +214,9 @@ function unknownSettingError(
 
 function quote(key: string): string {
   return `"${key}"`;
+}
+
+/** Reduces a name with a unit to its first word and the unit, so that `HISTORY_MAX_MS` matches `HISTORY_RETENTION_MS`. */
+function outlineOf(name: string): string {
+  return name.replace(/_.*_(MS|BYTES)$/u, '_$1');
 }

@@ -139,6 +139,6 @@ function checkSubprotocol(headers: IncomingHttpHeaders, rules: HeaderRules): Htt
   return {
     status: 400,
     code: 'PROTOCOL_MISMATCH',
-    message: `this port requires the WebSocket subprotocol ${rules.subprotocol}; check that the client and peer ports are not swapped`,
+    message: `this port requires the WebSocket subprotocol ${rules.subprotocol}; the versions are incompatible, or the client and peer ports are swapped`,
   };
 }

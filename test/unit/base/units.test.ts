@@ -155,3 +155,7 @@ test.each(['', 's', '5', '0.5ms', '1.s', '1KiB', '1constructor', 'Infinitys'])(
     expect(parseQuantity('duration', text)).toBeNaN();
   },
 );
+
+test('a fraction of a large unit is rounded to whole bytes, and a fraction of a byte is rejected', () => {
+  expect([parseQuantity('size', '1.2KiB'), parseQuantity('size', '1.2B')]).toEqual([1_229, Number.NaN]);
+});
