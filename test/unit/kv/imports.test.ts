@@ -102,7 +102,7 @@ test('an import does not finish if the cluster has other records than were read,
   await expect(writer.finish(7, NO_CHANGES)).rejects.toThrow('exceeds the final revision 7');
   const lists = { leases: [], records: [record('a', 6)], deletedKeys: [], endedLeases: [] };
   store.run({ type: 'importBatch', id: 1n, number: 2, ...lists });
-  await expect(writer.finish(20, NO_CHANGES)).rejects.toThrow('differ');
+  await expect(writer.finish(20, NO_CHANGES)).rejects.toThrow('do not match');
   expect(store.machine).toMatchObject({ revision: 1, lastImport: { phase: 'running' } });
 });
 
