@@ -21,27 +21,27 @@ export function describeMessage(message: Message): string {
 export function describeMessageBody(message: Message): string {
   switch (message.type) {
     case 'preVote':
-      return `pre-vote request, log ends at ${describePosition(message.last)}`;
+      return `pre-vote request, log ends at ${describePosition(message.lastLog)}`;
     case 'preVoteResponse':
       return message.granted ? 'pre-vote granted' : `pre-vote rejected${describeLogEnd(message.ahead)}`;
     case 'vote':
-      return `vote request${message.reason === 'transfer' ? ' (leadership transfer)' : ''}, log ends at ${describePosition(message.last)}`;
+      return `vote request${message.reason === 'transfer' ? ' (leadership transfer)' : ''}, log ends at ${describePosition(message.lastLog)}`;
     case 'voteResponse':
       return message.granted ? 'vote granted' : 'vote rejected';
     case 'append':
-      return `append after ${describePosition(message.prev)}: ${describeEntryRange(message.entries)}, commit ${message.commit}${describeReadBarrier(message.readSeq)}`;
+      return `append after ${describePosition(message.prevLog)}: ${describeEntryRange(message.entries)}, commit ${message.leaderCommit}${describeReadBarrier(message.readSeq)}`;
     case 'appendResponse':
       return message.result.accepted
-        ? `log matches up to ${message.result.match}${describeReadBarrier(message.readSeq)}`
-        : `log does not match at ${message.result.prevIndex}, try ${describePosition(message.result.hint)}${describeReadBarrier(message.readSeq)}`;
+        ? `log matches up to ${message.result.matchIndex}${describeReadBarrier(message.readSeq)}`
+        : `log does not match at ${message.result.prevLogIndex}, try ${describePosition(message.result.hint)}${describeReadBarrier(message.readSeq)}`;
     case 'installSnapshot':
       return `snapshot offer, log begins after ${describePosition(message.base)}${describeReadBarrier(message.readSeq)}`;
     case 'timeoutNow':
-      return `timeout now (leadership transfer), log ends at ${describePosition(message.last)}`;
+      return `timeout now (leadership transfer), log ends at ${describePosition(message.lastLog)}`;
     case 'pull':
       return `pull request for entries after ${describePosition(message.after)}`;
     case 'pullResponse':
-      return `pull response after ${describePosition(message.prev)}: ${describeEntryRange(message.entries)}`;
+      return `pull response after ${describePosition(message.prevLog)}: ${describeEntryRange(message.entries)}`;
     default:
       return unreachable(message);
   }

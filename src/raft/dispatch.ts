@@ -1,7 +1,7 @@
 import type { Millis } from '../base/clock.ts';
 import { unreachable } from '../base/assert.ts';
 import type { Role } from './contract/io.ts';
-import type { Append, Message, PullResponse } from './contract/message.ts';
+import type { AppendEntries, Message, PullResponse } from './contract/message.ts';
 import type { LogPosition, MemberId } from './contract/types.ts';
 import { onPullResponse } from './elections/catch-up.ts';
 import {
@@ -87,12 +87,12 @@ export function dispatchMessage(core: RaftState, message: Message, now: Millis):
     core.malformed += 1;
     return;
   }
-  if (message.term < core.term) return rejectStaleTerm(core, message);
+  if (message.term < core.currentTerm) return rejectStaleTerm(core, message);
   if (contradictsCommitted(core, message)) {
     core.malformed += 1;
     return;
   }
-  if (message.term > core.term && !handleHigherTerm(core, message, now)) return;
+  if (message.term > core.currentTerm && !handleHigherTerm(core, message, now)) return;
   const handlers = HANDLERS[core.role.kind];
   switch (message.type) {
     case 'preVote':
@@ -164,10 +164,10 @@ function becomeFollowerInNewTerm(
 ): void {
   core.options.explain?.(
     { about: 'election', term, peer },
-    `leaving term ${core.term}${core.role.kind === 'leader' ? ' and stepping down' : ''}: peer has higher term ${term} (${type})`,
+    `leaving term ${core.currentTerm}${core.role.kind === 'leader' ? ' and stepping down' : ''}: peer has higher term ${term} (${type})`,
   );
   // A rejected pre-vote tells of an old election, not of a split vote. It is no reason to yield once more (election.ts).
-  if (type === 'preVoteResponse' && core.yieldedInTerm === core.term) core.yieldedInTerm = term;
+  if (type === 'preVoteResponse' && core.yieldedInTerm === core.currentTerm) core.yieldedInTerm = term;
   becomeFollower(core, term, leader, now);
 }
 
@@ -183,7 +183,7 @@ function shouldIgnoreCandidate(core: RaftState, { type, term, from: peer }: Mess
 
 /** Rejects a request from an older term. The rejection carries the current term, which the sender then adopts. */
 function rejectStaleTerm(core: RaftState, message: Message): void {
-  const head = { from: core.id, to: message.from, term: core.term };
+  const head = { from: core.id, to: message.from, term: core.currentTerm };
   switch (message.type) {
     case 'preVote':
       core.outbox.push({ type: 'preVoteResponse', ...head, granted: false, ahead: null });
@@ -198,7 +198,7 @@ function rejectStaleTerm(core: RaftState, message: Message): void {
       core.outbox.push({
         type: 'appendResponse',
         ...head,
-        result: { accepted: false, prevIndex: 0, hint: { index: 0, term: 0 } },
+        result: { accepted: false, prevLogIndex: 0, hint: { index: 0, term: 0 } },
         readSeq: 0,
         sentAt: 0,
       });
@@ -208,7 +208,7 @@ function rejectStaleTerm(core: RaftState, message: Message): void {
         type: 'pullResponse',
         ...head,
         after: message.after,
-        prev: { index: 0, term: 0 },
+        prevLog: { index: 0, term: 0 },
         entries: [],
       });
       return;
@@ -228,9 +228,9 @@ function isWellFormed(message: Message, self: MemberId): boolean {
   return (message.type !== 'append' && message.type !== 'pullResponse') || areEntriesContiguous(message);
 }
 
-/** Whether the entries follow `prev` without a gap, and their terms neither decrease nor exceed the message's term. */
-function areEntriesContiguous(message: Append | PullResponse): boolean {
-  let { index, term } = message.prev;
+/** Whether the entries follow `prevLog` without a gap, and their terms neither decrease nor exceed the message's term. */
+function areEntriesContiguous(message: AppendEntries | PullResponse): boolean {
+  let { index, term } = message.prevLog;
   for (const entry of message.entries) {
     if (entry.index !== index + 1 || entry.term < term) return false;
     ({ index, term } = entry);
@@ -243,10 +243,10 @@ function areEntriesContiguous(message: Append | PullResponse): boolean {
  * later entries continue another history. A leader of this or a later term has such an entry only if voters have lost
  * data (Leader Completeness, Raft §5.4.3). A voter that responds to a `pull` may have one from a deposed leader.
  */
-function contradictsCommitted({ log, committed }: RaftState, message: Message): boolean {
+function contradictsCommitted({ log, commitIndex }: RaftState, message: Message): boolean {
   const differs = ({ index, term }: LogPosition): boolean =>
-    index <= committed && (log.termAt(index) ?? term) !== term;
+    index <= commitIndex && (log.termAt(index) ?? term) !== term;
   if (message.type === 'installSnapshot') return differs(message.base);
   if (message.type !== 'append' && message.type !== 'pullResponse') return false;
-  return differs(message.prev) || (message.prev.index < committed && message.entries.some(differs));
+  return differs(message.prevLog) || (message.prevLog.index < commitIndex && message.entries.some(differs));
 }

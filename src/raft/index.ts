@@ -26,7 +26,7 @@ export type {
 } from './contract/io.ts';
 export type { MemberRecord, Membership, MembershipAt } from './contract/membership.ts';
 export type {
-  Append,
+  AppendEntries,
   AppendAccepted,
   AppendRejected,
   AppendResponse,
@@ -37,7 +37,7 @@ export type {
   PullRequest,
   PullResponse,
   TimeoutNow,
-  Vote,
+  RequestVote,
   VoteResponse,
 } from './contract/message.ts';
 export { Raft } from './raft.ts';

@@ -144,7 +144,7 @@ export class Raft {
   /** Sets the cluster time that the next appends carry. Does nothing unless this node leads. */
   advanceClusterTime(ms: Millis): void {
     const core = this.#core;
-    if (core.role.kind === 'leader') recordClusterTime(core, core.term, ms);
+    if (core.role.kind === 'leader') recordClusterTime(core, core.currentTerm, ms);
   }
 
   /** The newest membership in the log. This getter and the next four are fields of `status()`, without its copying. */
@@ -152,8 +152,8 @@ export class Raft {
     return this.#core.log.membership;
   }
 
-  get committed(): LogIndex {
-    return this.#core.committed;
+  get commitIndex(): LogIndex {
+    return this.#core.commitIndex;
   }
 
   get durableTerm(): Term {
@@ -184,15 +184,15 @@ export class Raft {
   }
 
   outline(now: Millis): LogOutline {
-    const { term, log, committed, role, leader, leaderContactAt, options } = this.#core;
+    const { currentTerm, log, commitIndex, role, leader, leaderContactAt, options } = this.#core;
     const contactAt = role.kind === 'leader' ? this.quorumContactAt(now) : leaderContactAt;
     return {
-      term,
+      term: currentTerm,
       terms: log.termsThrough(log.lastIndex),
       lastIndex: log.lastIndex,
-      committed,
-      voters: log.membershipAt(committed).membership.voters,
-      votersIndex: log.votersIndexAt(committed),
+      commitIndex,
+      voters: log.membershipAt(commitIndex).membership.voters,
+      votersIndex: log.votersIndexAt(commitIndex),
       hasLeader: leader !== null && now - contactAt < options.maxElectionTimeoutMs,
     };
   }
@@ -290,12 +290,12 @@ function onPersisted(core: RaftState, through: WriteSeq, now: Millis): void {
 
 function onApplied(core: RaftState, through: LogIndex): void {
   invariant(through <= core.applying, 'an applied entry must have been passed to the state machine');
-  core.applied = Math.max(core.applied, through);
+  core.lastApplied = Math.max(core.lastApplied, through);
   evictAppliedEntries(core);
 }
 
 function onCompacted(core: RaftState, base: LogIndex): void {
-  invariant(base <= core.applied, 'entries must be applied before they are compacted');
+  invariant(base <= core.lastApplied, 'entries must be applied before they are compacted');
   if (base <= core.log.baseIndex) return;
   core.log.compact(base);
   cancelCompactedFetches(core);
@@ -312,16 +312,16 @@ function takeAll<T>(queue: T[]): readonly T[] {
 function takePendingLogWrite(core: RaftState, now: Millis): LogWrite | null {
   if (core.writes.inFlight >= core.options.maxWritesInFlight) return null;
   const { lastHardState } = core.writes;
-  const hasChanged = lastHardState.term !== core.term || lastHardState.votedFor !== core.votedFor;
+  const hasChanged = lastHardState.term !== core.currentTerm || lastHardState.votedFor !== core.votedFor;
   if (!hasChanged && !core.log.hasUnwritten()) return null;
-  const hardState = hasChanged ? { term: core.term, votedFor: core.votedFor } : lastHardState;
+  const hardState = hasChanged ? { term: core.currentTerm, votedFor: core.votedFor } : lastHardState;
   const { truncateFrom, append } = core.log.takeUnwritten();
   return {
     seq: core.writes.recordIssuedWrite(hardState, core.log.lastIndex, now),
     hardState: hasChanged ? hardState : null,
     truncateFrom,
     append,
-    commitHint: core.committed,
+    commitHint: core.commitIndex,
   };
 }
 
@@ -329,17 +329,20 @@ function takePendingLogWrite(core: RaftState, now: Millis): LogWrite | null {
  * Evicts applied entries, which are also durable, from memory, down to `maxTailBytes`. A node that does not lead keeps
  * only a quarter of that, because it replicates no entries. If it is elected, it reads older entries from disk.
  */
-function evictAppliedEntries({ log, applied, options, role }: RaftState): void {
-  log.evictCachedEntries(applied, role.kind === 'leader' ? options.maxTailBytes : options.maxTailBytes / 4);
+function evictAppliedEntries({ log, lastApplied, options, role }: RaftState): void {
+  log.evictCachedEntries(
+    lastApplied,
+    role.kind === 'leader' ? options.maxTailBytes : options.maxTailBytes / 4,
+  );
 }
 
 function takeLeadershipChange(core: RaftState): LeadershipStatus | null {
   const { announced } = core;
   const role = core.role.kind;
-  if (announced.term === core.term && announced.leader === core.leader && announced.role === role)
+  if (announced.term === core.currentTerm && announced.leader === core.leader && announced.role === role)
     return null;
-  const isTransfer = core.leader === null && core.transferTerm === core.term;
-  core.announced = { term: core.term, leader: core.leader, role, isTransfer };
+  const isTransfer = core.leader === null && core.transferTerm === core.currentTerm;
+  core.announced = { term: core.currentTerm, leader: core.leader, role, isTransfer };
   return core.announced;
 }
 
@@ -357,13 +360,13 @@ export function createRaftState(
     writes: new WriteQueue(hardState, durable.last.index),
     diskLatency: new DiskLatencyEstimator(options),
     heartbeatGaps: new HeartbeatGaps(options),
-    term: hardState.term,
+    currentTerm: hardState.term,
     votedFor: hardState.votedFor,
     leader: null,
     role: newFollower(now),
-    committed: Math.max(durable.commitHint, restoredThrough),
+    commitIndex: Math.max(durable.commitHint, restoredThrough),
     applying: restoredThrough,
-    applied: restoredThrough,
+    lastApplied: restoredThrough,
     leaderContactAt: -Infinity,
     leaderContactTerm: 0,
     leaderSentAt: -Infinity,

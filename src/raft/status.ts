@@ -20,13 +20,13 @@ export interface RaftStatus {
   readonly durableIndex: LogIndex;
   /** The term that is synced to disk. A snapshot made in a later term must not be stored yet (see `Raft.restore`). */
   readonly durableTerm: Term;
-  readonly committed: LogIndex;
+  readonly commitIndex: LogIndex;
   /**
-   * The leader's commit index as last known to this node. It is above `committed` while this node lacks entries. Null
+   * The leader's commit index as last known to this node. It is above `commitIndex` while this node lacks entries. Null
    * while unknown, for example because a new leader has not yet committed an entry of its own term.
    */
-  readonly leaderCommitted: LogIndex | null;
-  readonly applied: LogIndex;
+  readonly leaderCommit: LogIndex | null;
+  readonly lastApplied: LogIndex;
   readonly membership: Membership;
   /** The log index at which `membership` took effect. */
   readonly membershipIndex: LogIndex;
@@ -50,8 +50,8 @@ export interface PeerStatus {
   readonly id: MemberId;
   /** The replication state (progress.ts), or `snapshot` if the entries that the peer needs are compacted. */
   readonly state: 'probe' | 'replicate' | 'snapshot';
-  readonly match: LogIndex;
-  readonly next: LogIndex;
+  readonly matchIndex: LogIndex;
+  readonly nextIndex: LogIndex;
   readonly inFlight: number;
   /** When the peer was last known to be alive. */
   readonly contactAt: Millis;
@@ -65,7 +65,7 @@ export function raftStatusOf(core: RaftState): RaftStatus {
   return {
     id: core.id,
     role: core.role.kind,
-    term: core.term,
+    term: core.currentTerm,
     votedFor: core.votedFor,
     leader: core.leader,
     leaderHeardAt: core.leaderContactAt,
@@ -73,9 +73,9 @@ export function raftStatusOf(core: RaftState): RaftStatus {
     last: core.log.last,
     durableIndex: core.writes.durable.index,
     durableTerm: core.writes.durable.term,
-    committed: core.committed,
-    leaderCommitted: leaderCommitted(core),
-    applied: core.applied,
+    commitIndex: core.commitIndex,
+    leaderCommit: leaderCommit(core),
+    lastApplied: core.lastApplied,
     membership: core.log.membership,
     membershipIndex: core.log.membershipIndex,
     tailFirst: core.log.tailFirst,
@@ -90,11 +90,11 @@ export function raftStatusOf(core: RaftState): RaftStatus {
   };
 }
 
-function leaderCommitted({ role, committed, log, term }: RaftState): LogIndex | null {
-  const reported = role.kind === 'follower' ? role.leaderCommitted : committed;
+function leaderCommit({ role, commitIndex, log, currentTerm }: RaftState): LogIndex | null {
+  const reported = role.kind === 'follower' ? role.leaderCommit : commitIndex;
   if (reported === null) return null;
-  const index = Math.max(committed, reported);
-  return index > log.lastIndex || log.termAt(index) === term ? index : null;
+  const index = Math.max(commitIndex, reported);
+  return index > log.lastIndex || log.termAt(index) === currentTerm ? index : null;
 }
 
 /** Returns the size of the uncommitted proposals, in bytes; 0 unless this node leads. */
@@ -107,9 +107,9 @@ function peerStatuses(core: RaftState, leader: Leader): readonly PeerStatus[] {
   for (const peer of leader.peers.values()) {
     peers.push({
       id: peer.id,
-      state: core.log.isCompacted(peer.next) ? 'snapshot' : peer.state,
-      match: peer.match,
-      next: peer.next,
+      state: core.log.isCompacted(peer.nextIndex) ? 'snapshot' : peer.state,
+      matchIndex: peer.matchIndex,
+      nextIndex: peer.nextIndex,
       inFlight: peer.inFlight,
       contactAt: peer.contactAt,
       progressAt: peer.inFlight === 0 ? peer.contactAt : Math.max(peer.busySince, peer.matchedAt),

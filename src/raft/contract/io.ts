@@ -32,7 +32,7 @@ import type {
  * 6. Drain again while `raft.needsDrain` is true. Every input sets it, except an `applied` input before `wakeAt` after
  *    which no entry waits to be applied.
  *
- * Log indexes are ordered: base (the last compacted index) ≤ applied ≤ committed ≤ last, and durable ≤ last.
+ * Log indexes are ordered: base (the last compacted index) ≤ lastApplied ≤ commitIndex ≤ last, and durable ≤ last.
  */
 export type RaftInput =
   | { readonly type: 'wake' }

@@ -9,9 +9,9 @@ import type { ClusterTimeReading, LogIndex, MemberId, LogPosition, ReadSeq, Term
 export type Message =
   | PreVote
   | PreVoteResponse
-  | Vote
+  | RequestVote
   | VoteResponse
-  | Append
+  | AppendEntries
   | AppendResponse
   | InstallSnapshot
   | TimeoutNow
@@ -30,7 +30,7 @@ interface MessageHeader {
  */
 export interface PreVote extends MessageHeader {
   readonly type: 'preVote';
-  readonly last: LogPosition;
+  readonly lastLog: LogPosition;
 }
 
 /** Responds to a pre-vote. In a grant, `term` is the term of the request; in a rejection, it is the voter's own term. */
@@ -48,9 +48,9 @@ export interface PreVoteResponse extends MessageHeader {
  * Asks for a vote (RequestVote). Voters normally ignore this request while they hear from a leader. If `reason` is
  * `transfer`, they respond anyway, because the leader itself asked for the election (thesis §4.2.3).
  */
-export interface Vote extends MessageHeader {
+export interface RequestVote extends MessageHeader {
   readonly type: 'vote';
-  readonly last: LogPosition;
+  readonly lastLog: LogPosition;
   readonly reason: 'election' | 'transfer';
 }
 
@@ -62,14 +62,14 @@ export interface VoteResponse extends MessageHeader {
 }
 
 /**
- * Replicates the entries that follow `prev` (AppendEntries), and serves as the heartbeat. `readSeq` is the leader's
+ * Replicates the entries that follow `prevLog` (AppendEntries), and serves as the heartbeat. `readSeq` is the leader's
  * newest read barrier: a sequence number that followers echo to confirm its leadership for ReadIndex reads.
  */
-export interface Append extends MessageHeader {
+export interface AppendEntries extends MessageHeader {
   readonly type: 'append';
-  readonly prev: LogPosition;
+  readonly prevLog: LogPosition;
   readonly entries: readonly Entry[];
-  readonly commit: LogIndex;
+  readonly leaderCommit: LogIndex;
   readonly readSeq: ReadSeq;
   /**
    * The leader's clock when it sent this append. The response echoes the value; it is never compared with another
@@ -103,29 +103,29 @@ export interface InstallSnapshot extends MessageHeader {
   readonly sentAt: Millis;
 }
 
-/** The append succeeded: the follower's log is durable and equal to the leader's log up to `match`. */
+/** The append succeeded: the follower's log is durable and equal to the leader's log up to `matchIndex`. */
 export interface AppendAccepted {
   readonly accepted: true;
-  readonly match: LogIndex;
+  readonly matchIndex: LogIndex;
 }
 
 /**
- * The append failed, because the follower's log does not contain the append's `prev` entry. `hint` tells the leader
- * where to retry: it is the follower's last entry with index ≤ `prev.index` and term ≤ `prev.term`.
+ * The append failed, because the follower's log does not contain the append's `prevLog` entry. `hint` tells the leader
+ * where to retry: it is the follower's last entry with index ≤ `prevLog.index` and term ≤ `prevLog.term`.
  */
 export interface AppendRejected {
   readonly accepted: false;
-  readonly prevIndex: LogIndex;
+  readonly prevLogIndex: LogIndex;
   readonly hint: LogPosition;
 }
 
 /**
  * Tells the target of a leadership transfer to start an election without a pre-vote (thesis §3.10). The target ignores
- * the message if its own log does not end at `last`.
+ * the message if its own log does not end at `lastLog`.
  */
 export interface TimeoutNow extends MessageHeader {
   readonly type: 'timeoutNow';
-  readonly last: LogPosition;
+  readonly lastLog: LogPosition;
 }
 
 /**
@@ -138,15 +138,15 @@ export interface PullRequest extends MessageHeader {
 }
 
 /**
- * Responds to a `PullRequest`, a pre-candidate's request for entries that it lacks. `entries` follow the position `prev`,
- * as in an append. The sender chooses `prev` as the last position at which the two logs may match, at or before the
- * requested position `after`. If the sender has compacted the requested entries, `prev` has index 0 and term 0, and
+ * Responds to a `PullRequest`, a pre-candidate's request for entries that it lacks. `entries` follow the position `prevLog`,
+ * as in an append. The sender chooses `prevLog` as the last position at which the two logs may match, at or before the
+ * requested position `after`. If the sender has compacted the requested entries, `prevLog` has index 0 and term 0, and
  * `entries` is empty. Unlike an append, this response never commits anything.
  */
 export interface PullResponse extends MessageHeader {
   readonly type: 'pullResponse';
   /** The `after` position of the `PullRequest` request that this response belongs to. */
   readonly after: LogPosition;
-  readonly prev: LogPosition;
+  readonly prevLog: LogPosition;
   readonly entries: readonly Entry[];
 }

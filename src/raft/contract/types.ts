@@ -69,7 +69,7 @@ export interface LogOutline {
   /** The newest runs of the log in index order, including runs of compacted entries. Never empty. */
   readonly terms: readonly TermRun[];
   readonly lastIndex: LogIndex;
-  readonly committed: LogIndex;
+  readonly commitIndex: LogIndex;
   /** The voters of the newest committed membership. */
   readonly voters: readonly MemberId[];
   /** The log index at which `voters` took effect; 0 for the initial members. It may be too high if that entry is compacted. */

@@ -63,7 +63,7 @@ export function tryPullMissingEntries(core: RaftState, role: PreCandidate): bool
   const [from, goal] = mostUpToDateVoter(role.ahead) ?? [];
   if (from === undefined || goal === undefined) return false;
   core.options.explain?.(
-    { about: 'election', term: core.term, peer: from },
+    { about: 'election', term: core.currentTerm, peer: from },
     'pulling entries from peer: only this node can reach a quorum, but its log is out of date',
   );
   sendPull(core, { from, goal, after: core.log.last, pulled: [] });
@@ -92,18 +92,18 @@ export function onPullResponse(core: RaftState, message: PullResponse, now: Mill
   const catchUp = core.role.kind === 'preCandidate' ? core.role.catchUp : null;
   if (catchUp === null || message.from !== catchUp.from || !isSamePosition(message.after, catchUp.after))
     return;
-  const { prev, entries } = message;
-  if (entries.length === 0 && prev.index === 0) return pullFromAnotherVoter(core, message.from);
-  if (!isSamePosition(prev, catchUp.after) && core.log.termAt(prev.index) !== prev.term) {
-    // This node's log differs from the voter's log at `prev`. Ask again from the last earlier position at which the
+  const { prevLog, entries } = message;
+  if (entries.length === 0 && prevLog.index === 0) return pullFromAnotherVoter(core, message.from);
+  if (!isSamePosition(prevLog, catchUp.after) && core.log.termAt(prevLog.index) !== prevLog.term) {
+    // This node's log differs from the voter's log at `prevLog`. Ask again from the last earlier position at which the
     // logs can match.
-    const after = core.log.lastWithTermAtMost(prev.index, prev.term);
+    const after = core.log.lastWithTermAtMost(prevLog.index, prevLog.term);
     return after === null ? abortCatchUp(core) : sendPull(core, { ...catchUp, after, pulled: [] });
   }
   const last = entries[entries.length - 1];
   if (last === undefined) return abortCatchUp(core);
   restartElectionTimer(core, now);
-  const pulled = isSamePosition(prev, catchUp.after) ? [...catchUp.pulled, ...entries] : entries;
+  const pulled = isSamePosition(prevLog, catchUp.after) ? [...catchUp.pulled, ...entries] : entries;
   if (core.log.isAtLeastAsNewAs(last)) return bufferAndPullMore(core, { ...catchUp, after: last, pulled });
   storePulledEntries(core, pulled, now);
   if (core.log.isAtLeastAsNewAs(catchUp.goal)) becomePreCandidate(core, now);
@@ -126,7 +126,7 @@ export function storePulledEntries(core: RaftState, entries: readonly Entry[], n
   const { last } = core.log;
   const truncates = entries.some(({ index, term }) => (core.log.termAt(index) ?? term) !== term);
   if (truncates) {
-    becomeFollower(core, core.term + 1, null, now);
+    becomeFollower(core, core.currentTerm + 1, null, now);
     becomePreCandidate(core, now).hasSentRequests = true;
   }
   storeEntries(core, entries);
@@ -139,7 +139,13 @@ export function storePulledEntries(core: RaftState, entries: readonly Entry[], n
 function sendPull(core: RaftState, catchUp: CatchUpState): void {
   if (core.role.kind !== 'preCandidate') return;
   core.role.catchUp = catchUp;
-  core.outbox.push({ type: 'pull', from: core.id, to: catchUp.from, term: core.term, after: catchUp.after });
+  core.outbox.push({
+    type: 'pull',
+    from: core.id,
+    to: catchUp.from,
+    term: core.currentTerm,
+    after: catchUp.after,
+  });
 }
 
 /** Asks another voter for the missing entries. `previous` is the previous voter, which has compacted those entries. */

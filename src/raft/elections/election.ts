@@ -8,7 +8,7 @@ import {
 import { tryPullMissingEntries } from './catch-up.ts';
 import { recordClusterTime } from '../state/cluster-time.ts';
 import type { Campaign, Candidate, RaftState } from '../state/raft-state.ts';
-import type { PreVote, PreVoteResponse, TimeoutNow, Vote, VoteResponse } from '../contract/message.ts';
+import type { PreVote, PreVoteResponse, TimeoutNow, RequestVote, VoteResponse } from '../contract/message.ts';
 import { isVoter, tallyVotes, votersOf } from '../members/quorum.ts';
 import {
   becomeCandidate,
@@ -32,15 +32,15 @@ export function onElectionTimer(core: RaftState, now: Millis): void {
   if (core.role.kind === 'candidate') extendTimeoutIfVotersSilent(core, core.role, now);
   const reason = rescheduleDueCampaign(core, now);
   const { explain } = core.options;
-  const { term, leader: peer } = core;
+  const { currentTerm, leader: peer } = core;
   const obstacle = reasonNotToCampaign(core, now) ?? reasonToAwaitVoteWrite(core);
   if (obstacle !== null) {
     // A voter forgets a silent leader when it campaigns. A learner may stay one for good, so it forgets the leader here.
-    if (peer !== null && !mayBeVoter(core)) becomeFollower(core, term, null, now);
-    return explain?.({ about: 'election', term, peer }, `cannot start election: ${obstacle}`);
+    if (peer !== null && !mayBeVoter(core)) becomeFollower(core, currentTerm, null, now);
+    return explain?.({ about: 'election', term: currentTerm, peer }, `cannot start election: ${obstacle}`);
   }
   explain?.(
-    { about: 'election', term, peer },
+    { about: 'election', term: currentTerm, peer },
     `starting pre-vote: ${describeCampaignReason(core, reason, now)}`,
   );
   if (reason !== 'startup') core.leaderlessRounds += 1;
@@ -79,8 +79,8 @@ function reasonNotToCampaign(core: RaftState, now: Millis): string | null {
   return `disk write pending for ${now - oldest} ms`;
 }
 
-function mayBeVoter({ log, committed, id }: RaftState): boolean {
-  return isVoter(log.membership, id) || isVoter(log.membershipAt(committed).membership, id);
+function mayBeVoter({ log, commitIndex, id }: RaftState): boolean {
+  return isVoter(log.membership, id) || isVoter(log.membershipAt(commitIndex).membership, id);
 }
 
 /**
@@ -130,9 +130,9 @@ export function voteRejectionReason(core: RaftState, candidate: MemberId, now: M
 export function onPreVote(core: RaftState, message: PreVote, now: Millis): void {
   const { term, from: peer } = message;
   const leaderReason =
-    term > core.term ? voteRejectionReason(core, peer, now) : `already in term ${core.term}`;
+    term > core.currentTerm ? voteRejectionReason(core, peer, now) : `already in term ${core.currentTerm}`;
   const mayHelp = leaderReason === null;
-  const rejection = leaderReason ?? reasonCandidateLogIsStale(core, message.last);
+  const rejection = leaderReason ?? reasonCandidateLogIsStale(core, message.lastLog);
   const granted = rejection === null;
   core.options.explain?.(
     { about: 'election', term, peer },
@@ -143,7 +143,7 @@ export function onPreVote(core: RaftState, message: PreVote, now: Millis): void 
     type: 'preVoteResponse',
     from: core.id,
     to: message.from,
-    term: granted ? message.term : core.term,
+    term: granted ? message.term : core.currentTerm,
     granted,
     ahead: mayHelp && !granted ? core.log.last : null,
   });
@@ -152,8 +152,8 @@ export function onPreVote(core: RaftState, message: PreVote, now: Millis): void 
   if (mayHelp && !granted && core.role.kind === 'preCandidate') requestPreVote(core, message.from);
   if (!granted || !shouldAbandonPreVoteFor(core, peer)) return;
   core.options.explain?.({ about: 'election', term, peer }, 'pre-vote withdrawn: peer has priority');
-  becomeFollower(core, core.term, null, now);
-  core.yieldedInTerm = core.term;
+  becomeFollower(core, core.currentTerm, null, now);
+  core.yieldedInTerm = core.currentTerm;
   // Wait one extra election timeout. The other candidate needs one round trip for its pre-vote and another for the
   // votes, which together may take longer than a normal timeout.
   deferCampaignToOtherNode(core, now);
@@ -165,15 +165,20 @@ export function onPreVote(core: RaftState, message: PreVote, now: Millis): void 
  * It yields only once per term, because a `candidate` that cannot reach a quorum would otherwise block elections
  * forever.
  */
-function shouldAbandonPreVoteFor({ role, term, yieldedInTerm, id }: RaftState, candidate: MemberId): boolean {
-  return role.kind === 'preCandidate' && role.catchUp === null && yieldedInTerm !== term && candidate < id;
+function shouldAbandonPreVoteFor(
+  { role, currentTerm, yieldedInTerm, id }: RaftState,
+  candidate: MemberId,
+): boolean {
+  return (
+    role.kind === 'preCandidate' && role.catchUp === null && yieldedInTerm !== currentTerm && candidate < id
+  );
 }
 
 export function onPreVoteResponse(core: RaftState, message: PreVoteResponse, now: Millis): void {
   if (core.role.kind !== 'preCandidate') return;
   // A grant carries the proposed term, and a rejection the sender's own term. Ignore responses to a round for another
   // term.
-  if (message.granted !== (message.term === core.term + 1)) return;
+  if (message.granted !== (message.term === core.currentTerm + 1)) return;
   if (message.ahead !== null && core.log.isAtLeastAsNewAs(message.ahead)) return; // Stale rejection: we have caught up.
   logVoteResponse(core, message, 'pre-vote');
   core.role.votes.set(message.from, message.granted);
@@ -194,18 +199,18 @@ function reasonCandidateLogIsStale({ log }: RaftState, theirs: LogPosition): str
  * index. dispatch.ts has already adopted the request's term. `sendElectionMessages` sends the grant once the vote is
  * durable.
  */
-export function onVote(core: RaftState, message: Vote, now: Millis): void {
+export function onVote(core: RaftState, message: RequestVote, now: Millis): void {
   const { role } = core;
   const { term, from: peer } = message;
   if (message.reason === 'transfer') core.transferTerm = term;
   // Compare the logs for a repeated request too: this node's log may have grown since it first granted the vote.
-  const rejection = reasonVoteIsUnavailable(core, peer) ?? reasonCandidateLogIsStale(core, message.last);
+  const rejection = reasonVoteIsUnavailable(core, peer) ?? reasonCandidateLogIsStale(core, message.lastLog);
   core.options.explain?.(
     { about: 'election', term, peer },
     rejection === null ? 'vote granted' : `vote rejected: ${rejection}`,
   );
   if (rejection !== null) return rejectVote(core, peer);
-  const follower = role.kind === 'follower' ? role : becomeFollower(core, core.term, null, now);
+  const follower = role.kind === 'follower' ? role : becomeFollower(core, core.currentTerm, null, now);
   castVote(core, message.from);
   follower.voteOwedTo = message.from;
   restartElectionTimer(core, now);
@@ -224,7 +229,7 @@ function rejectVote(core: RaftState, to: MemberId): void {
     type: 'voteResponse',
     from: core.id,
     to,
-    term: core.term,
+    term: core.currentTerm,
     granted: false,
     clusterTime: null,
   });
@@ -239,27 +244,27 @@ export function onVoteResponse(core: RaftState, message: VoteResponse, now: Mill
 }
 
 function logVoteResponse(
-  { options, term }: RaftState,
+  { options, currentTerm }: RaftState,
   response: PreVoteResponse | VoteResponse,
   kind: string,
 ): void {
   options.explain?.(
-    { about: 'election', term, peer: response.from },
+    { about: 'election', term: currentTerm, peer: response.from },
     `${kind} ${response.granted ? 'granted' : 'rejected'} by the peer`,
   );
 }
 
 /**
  * Starts an election without a pre-vote, because the leader chose this node as its successor (thesis §3.10). Ignores
- * the message if it is not from the current leader, or if this node's log does not end at `message.last`.
+ * the message if it is not from the current leader, or if this node's log does not end at `message.lastLog`.
  */
 export function onTimeoutNow(core: RaftState, message: TimeoutNow, now: Millis): void {
-  const { index, term } = message.last;
+  const { index, term } = message.lastLog;
   if (core.leader !== message.from || index !== core.log.lastIndex || term !== core.log.lastTerm) return;
   const obstacle = reasonNotToCampaign(core, now);
   if (obstacle === null) return void becomeCandidate(core, 'transfer', [], now);
   core.options.explain?.(
-    { about: 'election', term: core.term, peer: message.from },
+    { about: 'election', term: core.currentTerm, peer: message.from },
     `leadership transfer ignored: ${obstacle}`,
   );
 }
@@ -285,7 +290,7 @@ export function onVoteDurable(core: RaftState, now: Millis): void {
 
 function isVoteDurable(core: RaftState, candidate: MemberId): boolean {
   const { durable } = core.writes;
-  return durable.term === core.term && durable.votedFor === candidate;
+  return durable.term === core.currentTerm && durable.votedFor === candidate;
 }
 
 function advanceOnPreVoteTally(core: RaftState, now: Millis): void {
@@ -295,8 +300,11 @@ function advanceOnPreVoteTally(core: RaftState, now: Millis): void {
   if (result === 'won') becomeCandidate(core, 'election', grantingPeers(core, votes), now);
   else if (tryPullMissingEntries(core, core.role)) return;
   else if (result === 'lost') {
-    core.options.explain?.({ about: 'election', term: core.term }, 'pre-vote lost: too many rejections');
-    becomeFollower(core, core.term, null, now);
+    core.options.explain?.(
+      { about: 'election', term: core.currentTerm },
+      'pre-vote lost: too many rejections',
+    );
+    becomeFollower(core, core.currentTerm, null, now);
   }
 }
 
@@ -308,11 +316,11 @@ function advanceOnVoteTally(core: RaftState, role: Candidate, now: Millis): void
   const result = tallyVotes(core.log.membership, role.votes);
   if (result === 'pending') return;
   core.options.explain?.(
-    { about: 'election', term: core.term },
+    { about: 'election', term: core.currentTerm },
     result === 'won' ? 'election won' : 'election lost: too many rejections',
   );
   if (result === 'won') becomeLeader(core, now);
-  else becomeFollower(core, core.term, null, now);
+  else becomeFollower(core, core.currentTerm, null, now);
 }
 
 /**
@@ -338,7 +346,7 @@ export function sendElectionMessages(core: RaftState): void {
         type: 'voteResponse',
         from: core.id,
         to: core.role.voteOwedTo,
-        term: core.term,
+        term: core.currentTerm,
         granted: true,
         clusterTime: core.clusterTime,
       });
@@ -354,7 +362,13 @@ function requestPreVotes(core: RaftState): void {
 }
 
 function requestPreVote(core: RaftState, to: MemberId): void {
-  core.outbox.push({ type: 'preVote', from: core.id, to, term: core.term + 1, last: core.log.last });
+  core.outbox.push({
+    type: 'preVote',
+    from: core.id,
+    to,
+    term: core.currentTerm + 1,
+    lastLog: core.log.last,
+  });
 }
 
 function requestVotes(core: RaftState, role: Candidate): void {
@@ -364,8 +378,8 @@ function requestVotes(core: RaftState, role: Candidate): void {
       type: 'vote',
       from: core.id,
       to,
-      term: core.term,
-      last: core.log.last,
+      term: core.currentTerm,
+      lastLog: core.log.last,
       reason: role.reason,
     });
   }

@@ -14,12 +14,14 @@ export function recordLeaderContact(core: RaftState, leader: MemberId, now: Mill
     core.malformed += 1;
     return null;
   }
-  const follower = core.role.kind === 'follower' ? core.role : becomeFollower(core, core.term, leader, now);
+  const follower =
+    core.role.kind === 'follower' ? core.role : becomeFollower(core, core.currentTerm, leader, now);
   core.leader = leader;
-  if (core.leaderContactTerm === core.term) core.heartbeatGaps.recordGap(now - core.leaderContactAt, now);
+  if (core.leaderContactTerm === core.currentTerm)
+    core.heartbeatGaps.recordGap(now - core.leaderContactAt, now);
   else core.leaderSentAt = -Infinity;
   core.leaderContactAt = now;
-  core.leaderContactTerm = core.term;
+  core.leaderContactTerm = core.currentTerm;
   core.leaderlessRounds = 0;
   restartElectionTimer(core, now);
   // If the connection to the leader is closed, schedule an early election after only a few missed heartbeats. Otherwise

@@ -29,7 +29,7 @@ export function transferLeadership(core: RaftState, ref: RequestRef, to: MemberI
 
 function beginTransfer(core: RaftState, to: MemberId, refs: RequestRef[], now: Millis): void {
   core.options.explain?.(
-    { about: 'election', term: core.term, peer: to },
+    { about: 'election', term: core.currentTerm, peer: to },
     'starting leadership transfer: writes are paused until it completes',
   );
   core.transfer = {
@@ -52,9 +52,9 @@ function bestTransferTarget(core: RaftState, leader: Leader, now: Millis): Membe
       core.log.membership.voters.includes(peer.id) &&
       !core.linksDown.has(peer.id) &&
       now - peer.contactAt < core.options.minElectionTimeoutMs;
-    if (!active || peer.match <= bestMatch) continue;
+    if (!active || peer.matchIndex <= bestMatch) continue;
     best = peer.id;
-    bestMatch = peer.match;
+    bestMatch = peer.matchIndex;
   }
   return best;
 }
@@ -71,8 +71,8 @@ export function sendTimeoutNow(core: RaftState, leader: Leader, now: Millis): vo
     type: 'timeoutNow',
     from: core.id,
     to: transfer.to,
-    term: core.term,
-    last: core.log.last,
+    term: core.currentTerm,
+    lastLog: core.log.last,
   });
 }
 
@@ -90,7 +90,7 @@ export function endTransferIfDecided(core: RaftState, now: Millis): void {
 function endTransfer(core: RaftState, ok: boolean): void {
   const { to: peer = null, refs = [] } = core.transfer ?? {};
   core.options.explain?.(
-    { about: 'election', term: core.term, peer },
+    { about: 'election', term: core.currentTerm, peer },
     ok ? 'leadership transfer completed' : 'leadership transfer failed: target did not become leader',
   );
   core.transfer = null;
@@ -115,10 +115,10 @@ export function stepDownIfRemovedOrStalled(core: RaftState, leader: Leader, now:
 
 function transferOrStepDown(core: RaftState, leader: Leader, now: Millis, reason: string): void {
   if (core.transfer !== null) return;
-  core.options.explain?.({ about: 'election', term: core.term }, `stepping down: ${reason}`);
+  core.options.explain?.({ about: 'election', term: core.currentTerm }, `stepping down: ${reason}`);
   const successor = leader.isSteppingDown ? null : bestTransferTarget(core, leader, now);
   if (successor === null) {
-    becomeFollower(core, core.term, null, now);
+    becomeFollower(core, core.currentTerm, null, now);
     return deferCampaignToOtherNode(core, now);
   }
   leader.isSteppingDown = true;

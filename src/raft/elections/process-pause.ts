@@ -31,7 +31,7 @@ export function onProcessPaused(core: RaftState, pausedMs: Millis, now: Millis):
   core.graceUntil = now + graceMs;
   postponeElectionTimeout(core, core.graceUntil);
   core.options.explain?.(
-    { about: 'election', term: core.term },
+    { about: 'election', term: core.currentTerm },
     `process was paused for ${pausedMs} ms; ignoring election timeouts for ${graceMs} ms`,
   );
 }

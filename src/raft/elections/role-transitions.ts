@@ -21,7 +21,7 @@ export function newFollower(now: Millis): Follower {
   return {
     kind: 'follower',
     accepted: 0,
-    leaderCommitted: null,
+    leaderCommit: null,
     acked: 0,
     ackedAt: now,
     ackOwed: false,
@@ -40,12 +40,13 @@ export function newFollower(now: Millis): Follower {
  * cannot win could keep delaying a node that can.
  */
 export function becomeFollower(core: RaftState, term: Term, leader: MemberId | null, now: Millis): Follower {
-  invariant(term >= core.term, 'the term must not decrease');
+  invariant(term >= core.currentTerm, 'the term must not decrease');
   // A leader can learn of its successor's term from a response, before the request for its vote says why the term began.
   const hasSentTimeoutNow = (core.transfer?.timeoutNowSentAt ?? -Infinity) > -Infinity;
-  if (core.role.kind === 'leader' && hasSentTimeoutNow && term === core.term + 1) core.transferTerm = term;
-  if (term > core.term) core.votedFor = null;
-  core.term = term;
+  if (core.role.kind === 'leader' && hasSentTimeoutNow && term === core.currentTerm + 1)
+    core.transferTerm = term;
+  if (term > core.currentTerm) core.votedFor = null;
+  core.currentTerm = term;
   core.leader = leader;
   cancelEarlyCampaign(core);
   if (core.role.kind === 'leader') onLeadershipLost(core, core.role, now);
@@ -87,12 +88,12 @@ export function becomeCandidate(
 ): Candidate {
   invariant(core.role.kind !== 'leader', 'a leader must not start an election');
   const preVoteMs = core.role.kind === 'preCandidate' ? cappedRoundTripMs(core, core.role.since, now) : 0;
-  core.term += 1;
+  core.currentTerm += 1;
   core.options.explain?.(
-    { about: 'election', term: core.term },
+    { about: 'election', term: core.currentTerm },
     `starting election: ${reason === 'transfer' ? 'leadership transfer requested' : 'a majority granted the pre-vote'}`,
   );
-  if (reason === 'transfer') core.transferTerm = core.term;
+  if (reason === 'transfer') core.transferTerm = core.currentTerm;
   core.votedFor = core.id;
   core.leader = null;
   restartElectionTimer(core, now);
@@ -120,14 +121,19 @@ export function becomeLeader(core: RaftState, now: Millis): Leader {
   // respond to an append as they needed to vote.
   const voteMs = cappedRoundTripMs(core, core.role.voteDurableAt, now);
   invariant(
-    durable.term === core.term && durable.votedFor === core.id,
+    durable.term === core.currentTerm && durable.votedFor === core.id,
     'a leader must have persisted its own vote',
   );
   const noopIndex = core.log.lastIndex + 1;
   const inheritedMs = knownClusterTimeMs(core);
-  core.log.append({ kind: 'noop', index: noopIndex, term: core.term, termId: core.options.termId ?? 0 });
+  core.log.append({
+    kind: 'noop',
+    index: noopIndex,
+    term: core.currentTerm,
+    termId: core.options.termId ?? 0,
+  });
   // The entries after the no-op make readings of earlier terms unusable, so this term needs one of its own.
-  recordClusterTime(core, core.term, inheritedMs);
+  recordClusterTime(core, core.currentTerm, inheritedMs);
   const role: Leader = {
     kind: 'leader',
     noopIndex,

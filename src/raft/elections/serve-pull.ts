@@ -14,15 +14,15 @@ export function onPullRequest(core: RaftState, message: PullRequest, now: Millis
   if (voteRejectionReason(core, message.from, now) !== null) return;
   const after = message.after;
   // Find the last position at or before `asked` at which the two logs can match.
-  const prev = core.log.lastWithTermAtMost(after.index, after.term);
-  if (prev === null) return sendPullResponse(core, message.from, after, { index: 0, term: 0 }, []);
-  if (prev.index === core.log.lastIndex) return sendPullResponse(core, message.from, after, prev, []);
-  if (prev.index + 1 < core.log.tailFirst) {
-    core.pendingPull = { to: message.from, after, prev, fetch: null };
+  const prevLog = core.log.lastWithTermAtMost(after.index, after.term);
+  if (prevLog === null) return sendPullResponse(core, message.from, after, { index: 0, term: 0 }, []);
+  if (prevLog.index === core.log.lastIndex) return sendPullResponse(core, message.from, after, prevLog, []);
+  if (prevLog.index + 1 < core.log.tailFirst) {
+    core.pendingPull = { to: message.from, after, prevLog, fetch: null };
     return;
   }
-  const entries = core.log.slice(prev.index + 1, core.log.lastIndex, core.options.maxAppendBytes);
-  sendPullResponse(core, message.from, after, prev, entries);
+  const entries = core.log.slice(prevLog.index + 1, core.log.lastIndex, core.options.maxAppendBytes);
+  sendPullResponse(core, message.from, after, prevLog, entries);
 }
 
 /**
@@ -32,7 +32,7 @@ export function onPullRequest(core: RaftState, message: PullRequest, now: Millis
 export function requestStorageReadForPull(core: RaftState): void {
   const { pendingPull } = core;
   if (pendingPull === null || pendingPull.fetch !== null) return;
-  const from = pendingPull.prev.index + 1;
+  const from = pendingPull.prevLog.index + 1;
   const to = core.log.tailFirst - 1;
   if (from > to || core.log.isCompacted(from)) {
     core.pendingPull = null; // The range was truncated or compacted after the pull arrived.
@@ -53,17 +53,25 @@ export function sendFetchedPullEntries(
 ): void {
   core.pendingPull = null;
   if (entries.length === 0) return;
-  const { to, after, prev } = pendingPull;
+  const { to, after, prevLog } = pendingPull;
   const isInLog = (position: LogPosition): boolean => core.log.termAt(position.index) === position.term;
-  if (isInLog(prev) && entries.every(isInLog)) sendPullResponse(core, to, after, prev, entries);
+  if (isInLog(prevLog) && entries.every(isInLog)) sendPullResponse(core, to, after, prevLog, entries);
 }
 
 function sendPullResponse(
   core: RaftState,
   to: MemberId,
   after: LogPosition,
-  prev: LogPosition,
+  prevLog: LogPosition,
   entries: readonly Entry[],
 ): void {
-  core.outbox.push({ type: 'pullResponse', from: core.id, to, term: core.term, after, prev, entries });
+  core.outbox.push({
+    type: 'pullResponse',
+    from: core.id,
+    to,
+    term: core.currentTerm,
+    after,
+    prevLog,
+    entries,
+  });
 }

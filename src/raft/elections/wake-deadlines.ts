@@ -33,7 +33,7 @@ export function nextWakeAt(core: RaftState, now: Millis): Millis {
 
 /** Whether the leader may send the peer an empty append only to tell it the commit index. */
 function canAnnounceCommit({ log }: RaftState, peer: Progress): boolean {
-  return peer.state === 'replicate' && !log.isCompacted(peer.next);
+  return peer.state === 'replicate' && !log.isCompacted(peer.nextIndex);
 }
 
 /** Returns when the leader next sends `timeoutNow`; Infinity while the target of the transfer lacks entries. */
@@ -42,7 +42,7 @@ export function timeoutNowDeadline(
   leader: Leader,
   transfer: LeadershipTransfer,
 ): Millis {
-  const hasWholeLog = leader.peers.get(transfer.to)?.match === log.lastIndex;
+  const hasWholeLog = leader.peers.get(transfer.to)?.matchIndex === log.lastIndex;
   return hasWholeLog ? transfer.timeoutNowSentAt + options.heartbeatMs : Infinity;
 }
 

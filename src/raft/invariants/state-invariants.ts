@@ -5,17 +5,17 @@ import { membersOf } from '../members/quorum.ts';
 /** Checks the cheap invariants of the current state. */
 export function checkCheapStateInvariants(core: RaftState): void {
   const { log, writes } = core;
-  invariant(log.baseIndex <= core.applied, 'the last compacted index must not exceed the applied index');
-  invariant(core.applied <= core.applying, 'an applied entry must have been passed to the state machine');
-  invariant(core.applying <= core.committed, 'an entry passed to the state machine must be committed');
-  invariant(core.committed <= log.lastIndex, 'the commit index must not exceed the last index');
+  invariant(log.baseIndex <= core.lastApplied, 'the last compacted index must not exceed the applied index');
+  invariant(core.lastApplied <= core.applying, 'an applied entry must have been passed to the state machine');
+  invariant(core.applying <= core.commitIndex, 'an entry passed to the state machine must be committed');
+  invariant(core.commitIndex <= log.lastIndex, 'the commit index must not exceed the last index');
   invariant(
     core.applying <= writes.durable.index,
     'an entry passed to the state machine must be durable on this node',
   );
   invariant(writes.durable.index <= log.lastIndex, 'the durable index must not exceed the last index');
-  invariant(writes.durable.term <= core.term, 'the durable term must not exceed the current term');
-  invariant(log.lastTerm <= core.term, 'the term of the last entry must not exceed the current term');
+  invariant(writes.durable.term <= core.currentTerm, 'the durable term must not exceed the current term');
+  invariant(log.lastTerm <= core.currentTerm, 'the term of the last entry must not exceed the current term');
   invariant(
     (core.role.kind === 'leader') === (core.leader === core.id),
     'leader ID must equal the local ID if and only if the role is leader',
@@ -27,7 +27,7 @@ export function checkCheapStateInvariants(core: RaftState): void {
 
 function checkLeaderInvariants(core: RaftState, leader: Leader): void {
   const { durable } = core.writes;
-  invariant(durable.term === core.term, 'a leader must have persisted its term');
+  invariant(durable.term === core.currentTerm, 'a leader must have persisted its term');
   invariant(durable.votedFor === core.id, 'a leader must have persisted its own vote');
   invariant(leader.noopIndex <= core.log.lastIndex, 'a leader must have appended its no-op entry');
 }
@@ -68,15 +68,18 @@ function checkPeerProgressInvariants(core: RaftState, leader: Leader): void {
     others.every((id) => leader.peers.has(id)),
     'a leader must track the progress of every member',
   );
-  const isSettled = core.committed >= Math.max(core.log.membershipIndex, leader.noopIndex);
+  const isSettled = core.commitIndex >= Math.max(core.log.membershipIndex, leader.noopIndex);
   invariant(
     !isSettled || others.length === leader.peers.size,
     'a leader must not track the progress of removed members',
   );
   for (const peer of leader.peers.values()) {
-    invariant(peer.match < peer.next, 'peer next index must exceed its match index');
-    invariant(peer.next <= core.log.lastIndex + 1, 'peer next index must not exceed the last index plus one');
-    invariant(peer.match <= core.log.lastIndex, 'peer match index must not exceed the last index');
+    invariant(peer.matchIndex < peer.nextIndex, 'peer next index must exceed its match index');
+    invariant(
+      peer.nextIndex <= core.log.lastIndex + 1,
+      'peer next index must not exceed the last index plus one',
+    );
+    invariant(peer.matchIndex <= core.log.lastIndex, 'peer match index must not exceed the last index');
     // A peer cannot have confirmed a ReadIndex round (`peer.readSeq`) that this leader has not started. Comparing with
     // `peer.readSeqSent` would be too strict, because that field restarts at 0 if the peer is removed and added again.
     invariant(

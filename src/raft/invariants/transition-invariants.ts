@@ -21,15 +21,15 @@ export interface PreviousState {
 
 export function captureState(core: RaftState): PreviousState {
   return {
-    term: core.term,
+    term: core.currentTerm,
     votedFor: core.votedFor,
     leader: core.leader,
     role: core.role.kind,
-    committed: core.committed,
-    committedTerm: core.log.termAt(core.committed),
+    committed: core.commitIndex,
+    committedTerm: core.log.termAt(core.commitIndex),
     base: core.log.baseIndex,
     handedOut: core.applying,
-    applied: core.applied,
+    applied: core.lastApplied,
     lastIndex: core.log.lastIndex,
     lastTerm: core.log.lastTerm,
   };
@@ -40,11 +40,11 @@ export function captureState(core: RaftState): PreviousState {
  * never change.
  */
 export function checkTransition(before: PreviousState, core: RaftState): void {
-  invariant(core.term >= before.term, 'the term must not decrease');
-  invariant(core.committed >= before.committed, 'the commit index must not decrease');
+  invariant(core.currentTerm >= before.term, 'the term must not decrease');
+  invariant(core.commitIndex >= before.committed, 'the commit index must not decrease');
   invariant(core.log.baseIndex >= before.base, 'the last compacted index must not decrease');
   invariant(core.applying >= before.handedOut, 'an entry must not be passed to the state machine twice');
-  invariant(core.applied >= before.applied, 'the applied index must not decrease');
+  invariant(core.lastApplied >= before.applied, 'the applied index must not decrease');
   invariant(
     core.log.termAt(before.committed) === before.committedTerm,
     'a committed entry must not change (State Machine Safety)',
@@ -53,19 +53,19 @@ export function checkTransition(before: PreviousState, core: RaftState): void {
     core.leader !== null || core.log.isAtLeastAsNewAs({ index: before.lastIndex, term: before.lastTerm }),
     'the log must not regress while there is no leader (Raft §5.4.1)',
   );
-  if (core.term === before.term) checkInvariantsWithinTerm(before, core);
+  if (core.currentTerm === before.term) checkInvariantsWithinTerm(before, core);
 }
 
 /** Checks that a leader has committed only entries that are durable on a quorum. */
 export function checkCommitIsOnQuorum(
   before: PreviousState,
-  { role, committed, log, id, writes }: RaftState,
+  { role, commitIndex, log, id, writes }: RaftState,
 ): void {
-  if (role.kind !== 'leader' || committed === before.committed) return;
+  if (role.kind !== 'leader' || commitIndex === before.committed) return;
   const quorumIndex = highestQuorumValue(log.membership, (each) =>
-    each === id ? writes.durable.index : (role.peers.get(each)?.maxMatch ?? 0),
+    each === id ? writes.durable.index : (role.peers.get(each)?.maxMatchIndex ?? 0),
   );
-  invariant(committed <= quorumIndex, 'entries that a leader commits must be durable on a quorum');
+  invariant(commitIndex <= quorumIndex, 'entries that a leader commits must be durable on a quorum');
 }
 
 function checkInvariantsWithinTerm(before: PreviousState, core: RaftState): void {
@@ -83,7 +83,7 @@ function checkInvariantsWithinTerm(before: PreviousState, core: RaftState): void
     'a leader must only append to its log (Leader Append-Only)',
   );
   invariant(
-    core.committed === before.committed || core.log.termAt(core.committed) === core.term,
+    core.commitIndex === before.committed || core.log.termAt(core.commitIndex) === core.currentTerm,
     'a leader must advance the commit index only to an entry of its own term (Raft §5.4.2)',
   );
 }

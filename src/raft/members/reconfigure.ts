@@ -31,9 +31,11 @@ export function reconfigure(core: RaftState, { membership }: ReconfigureInput, n
   appendMembership(core, core.role, { ...membership, outgoing }, now);
 }
 
-export function mayReconfigure({ role, transfer, committed, log }: RaftState): boolean {
+export function mayReconfigure({ role, transfer, commitIndex, log }: RaftState): boolean {
   return (
-    role.kind === 'leader' && transfer === null && committed >= Math.max(role.noopIndex, log.membershipIndex)
+    role.kind === 'leader' &&
+    transfer === null &&
+    commitIndex >= Math.max(role.noopIndex, log.membershipIndex)
   );
 }
 
@@ -44,7 +46,7 @@ export function mayReconfigure({ role, transfer, committed, log }: RaftState): b
  */
 export function advanceMembershipChange(core: RaftState, leader: Leader, now: Millis): void {
   const { membership, membershipIndex } = core.log;
-  if (core.committed < membershipIndex) return;
+  if (core.commitIndex < membershipIndex) return;
   if (membership.outgoing.length > 0)
     return appendMembership(core, leader, { ...membership, outgoing: [] }, now);
   const members = new Set(membersOf(membership));
@@ -58,7 +60,7 @@ export function advanceMembershipChange(core: RaftState, leader: Leader, now: Mi
 function appendMembership(core: RaftState, leader: Leader, membership: Membership, now: Millis): void {
   invariant(membership.voters.length > 0, 'a membership must have at least one voter');
   const index = core.log.lastIndex + 1;
-  core.log.append({ kind: 'membership', index, term: core.term, membership });
+  core.log.append({ kind: 'membership', index, term: core.currentTerm, membership });
   leader.uncommitted.add(index, 0, now);
   for (const id of membersOf(membership)) {
     if (id !== core.id && !leader.peers.has(id))
@@ -68,18 +70,20 @@ function appendMembership(core: RaftState, leader: Leader, membership: Membershi
 
 /** Returns the current membership if it changed or became committed since the last call; otherwise null. */
 export function takeMembershipChange(core: RaftState): EffectiveMembership | null {
-  const { committed, log, announcedMembers: told } = core;
+  const { commitIndex, log, announcedMembers: told } = core;
   const { membership, membershipIndex: index } = log;
-  const isCommitted = committed >= index;
+  const isCommitted = commitIndex >= index;
   if (told?.membership === membership && told.isCommitted === isCommitted) return null;
   core.announcedMembers = { membership, index, isCommitted };
   return core.announcedMembers;
 }
 
 /** Whether this node's removal from the voters is committed. Until then a removed leader keeps leading. */
-export function isRemovalCommitted({ id, committed, log }: RaftState): boolean {
+export function isRemovalCommitted({ id, commitIndex, log }: RaftState): boolean {
   const { membership, membershipIndex } = log;
-  return committed >= membershipIndex && membership.outgoing.length === 0 && !membership.voters.includes(id);
+  return (
+    commitIndex >= membershipIndex && membership.outgoing.length === 0 && !membership.voters.includes(id)
+  );
 }
 
 function isSameIdList(left: readonly MemberId[], right: readonly MemberId[]): boolean {

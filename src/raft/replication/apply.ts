@@ -18,7 +18,7 @@ export function takeEntriesToApply(core: RaftState): readonly Entry[] {
   if (!hasEntriesToApply(core)) return EMPTY_LIST;
   // Storage reads the next range while this one is applied. All earlier ranges must be applied by then, so that
   // replaying a long log needs little memory.
-  const mayFetch = core.applied >= core.applying;
+  const mayFetch = core.lastApplied >= core.applying;
   const ready = takeAvailableEntries(core);
   if (mayFetch && hasEntriesToApply(core)) fetchEntriesToApply(core);
   return ready;
@@ -30,7 +30,7 @@ export function hasEntriesToApply(core: RaftState): boolean {
 }
 
 function lastApplicableIndex(core: RaftState): number {
-  return Math.min(core.committed, core.writes.durable.index);
+  return Math.min(core.commitIndex, core.writes.durable.index);
 }
 
 /** Returns the next entries to apply: first those that were read from storage, then those that follow in memory. */

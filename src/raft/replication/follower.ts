@@ -1,7 +1,7 @@
 import type { Millis } from '../../base/clock.ts';
 import type { RaftState, Follower } from '../state/raft-state.ts';
 import { recordLeaderContact } from '../elections/leader-contact.ts';
-import type { Append, InstallSnapshot } from '../contract/message.ts';
+import type { AppendEntries, InstallSnapshot } from '../contract/message.ts';
 import { commitThrough } from '../state/commit.ts';
 import { recordClusterTime } from '../state/cluster-time.ts';
 import { storeEntries } from '../state/store-entries.ts';
@@ -20,23 +20,23 @@ const MAX_SILENT_HEARTBEATS = 2;
  */
 const MAX_LATENESS_MS = 10_000;
 
-/** Handles an append from this term's leader: checks `prev`, stores new entries and schedules the response. */
-export function onAppend(core: RaftState, message: Append, now: Millis): void {
+/** Handles an append from this term's leader: checks `prevLog`, stores new entries and schedules the response. */
+export function onAppend(core: RaftState, message: AppendEntries, now: Millis): void {
   if (isStaleLeaderMessage(core, message.sentAt)) return;
   const follower = recordLeaderContact(core, message.from, now);
   if (follower === null) return;
-  follower.leaderCommitted = Math.max(follower.leaderCommitted ?? 0, message.commit);
-  if (!logMatchesAt(core, message.prev)) return rejectAppend(core, message);
+  follower.leaderCommit = Math.max(follower.leaderCommit ?? 0, message.leaderCommit);
+  if (!logMatchesAt(core, message.prevLog)) return rejectAppend(core, message);
   const isSkippable = canSkipResponse(core, follower, message, now);
   storeEntries(core, message.entries);
   recordClusterTime(core, message.term, message.clusterTimeMs);
-  const matched = message.prev.index + message.entries.length;
+  const matched = message.prevLog.index + message.entries.length;
   // `accepted` is the index up to which this log matches the leader's log. It is at least this node's commit index,
   // because the leader has all committed entries (Leader Completeness).
-  follower.accepted = Math.max(follower.accepted, matched, core.committed);
+  follower.accepted = Math.max(follower.accepted, matched, core.commitIndex);
   // Commit only up to `accepted`, the last index known to match the leader's log. Later entries may be from another
   // leader. `accepted` is the "index of last new entry" in Figure 2 of the Raft paper.
-  commitThrough(core, Math.min(message.commit, follower.accepted));
+  commitThrough(core, Math.min(message.leaderCommit, follower.accepted));
   if (!isSkippable && !canDeferResponse(core, follower, message, now)) follower.ackOwed = true;
   follower.readSeq = Math.max(follower.readSeq, message.readSeq);
   recordLeaderSendTime(core, follower, message.sentAt, now);
@@ -53,7 +53,7 @@ export function onInstallSnapshot(core: RaftState, message: InstallSnapshot, now
   if (follower === null) return;
   if (logMatchesAt(core, message.base)) commitThrough(core, message.base.index);
   else follower.snapshotOffered = true;
-  follower.accepted = Math.max(follower.accepted, core.committed);
+  follower.accepted = Math.max(follower.accepted, core.commitIndex);
   follower.ackOwed = true;
   follower.readSeq = Math.max(follower.readSeq, message.readSeq);
   recordLeaderSendTime(core, follower, message.sentAt, now);
@@ -65,7 +65,8 @@ export function onInstallSnapshot(core: RaftState, message: InstallSnapshot, now
  */
 function isStaleLeaderMessage(core: RaftState, sentAt: Millis): boolean {
   return (
-    core.leaderContactTerm === core.term && core.leaderSentAt - sentAt > core.options.minElectionTimeoutMs
+    core.leaderContactTerm === core.currentTerm &&
+    core.leaderSentAt - sentAt > core.options.minElectionTimeoutMs
   );
 }
 
@@ -97,11 +98,11 @@ export function takeSnapshotOffer(core: RaftState): MemberId | null {
  * new commit index and the follower has replied within the last half heartbeat interval. Entries of earlier appends are
  * still acknowledged as soon as they are durable.
  */
-function canSkipResponse(core: RaftState, follower: Follower, message: Append, now: Millis): boolean {
+function canSkipResponse(core: RaftState, follower: Follower, message: AppendEntries, now: Millis): boolean {
   return (
     follower.acked > 0 &&
     message.entries.length === 0 &&
-    message.commit > core.committed &&
+    message.leaderCommit > core.commitIndex &&
     message.readSeq <= follower.readSeq &&
     now - follower.ackedAt < core.options.heartbeatMs / 2
   );
@@ -112,21 +113,21 @@ function canSkipResponse(core: RaftState, follower: Follower, message: Append, n
  * compacted, because every later leader has all committed entries.
  */
 function logMatchesAt(core: RaftState, { index, term }: LogPosition): boolean {
-  return index <= core.committed || core.log.termAt(index) === term;
+  return index <= core.commitIndex || core.log.termAt(index) === term;
 }
 
 /**
- * Rejects an append whose `prev` entry is not in this log. The response has a hint that tells the leader where to
- * retry. The hint skips this node's entries with a term above `prev.term`, because those cannot match. In the example,
+ * Rejects an append whose `prevLog` entry is not in this log. The response has a hint that tells the leader where to
+ * retry. The hint skips this node's entries with a term above `prevLog.term`, because those cannot match. In the example,
  * entries are written as index@term:
  *
- *   follower  1@1 2@1 3@2 4@2      prev 4@3 is rejected with hint 4@2, so the leader skips its terms above 2
- *   leader    1@1 2@1 3@1 4@3      prev 3@1 is rejected with hint 2@1, where the logs match
+ *   follower  1@1 2@1 3@2 4@2      prevLog 4@3 is rejected with hint 4@2, so the leader skips its terms above 2
+ *   leader    1@1 2@1 3@1 4@3      prevLog 3@1 is rejected with hint 2@1, where the logs match
  *
  * The logs always match at the commit index, so the search for a hint never goes past the last compacted entry.
  */
-function rejectAppend(core: RaftState, message: Append): void {
-  const hint = core.log.lastWithTermAtMost(message.prev.index, message.prev.term);
+function rejectAppend(core: RaftState, message: AppendEntries): void {
+  const hint = core.log.lastWithTermAtMost(message.prevLog.index, message.prevLog.term);
   if (hint === null) {
     core.malformed += 1;
     return;
@@ -135,8 +136,8 @@ function rejectAppend(core: RaftState, message: Append): void {
     type: 'appendResponse',
     from: core.id,
     to: message.from,
-    term: core.term,
-    result: { accepted: false, prevIndex: message.prev.index, hint },
+    term: core.currentTerm,
+    result: { accepted: false, prevLogIndex: message.prevLog.index, hint },
     readSeq: message.readSeq,
     sentAt: message.sentAt,
   });
@@ -147,10 +148,10 @@ function rejectAppend(core: RaftState, message: Append): void {
  * response cannot wait if the leader needs it to confirm a read (a new `readSeq`), or if this node has not replied for
  * two heartbeat intervals.
  */
-function canDeferResponse(core: RaftState, follower: Follower, message: Append, now: Millis): boolean {
+function canDeferResponse(core: RaftState, follower: Follower, message: AppendEntries, now: Millis): boolean {
   const barrier = message.readSeq > follower.readSeq;
   const overdue = now - follower.ackedAt >= MAX_SILENT_HEARTBEATS * core.options.heartbeatMs;
-  const matched = message.prev.index + message.entries.length;
+  const matched = message.prevLog.index + message.entries.length;
   return message.entries.length > 0 && matched > core.writes.durable.index && !barrier && !overdue;
 }
 
@@ -160,7 +161,7 @@ function canDeferResponse(core: RaftState, follower: Follower, message: Append, 
  */
 export function acknowledgeAppends(core: RaftState, now: Millis): void {
   const { role, leader, writes } = core;
-  if (role.kind !== 'follower' || leader === null || writes.durable.term !== core.term) return;
+  if (role.kind !== 'follower' || leader === null || writes.durable.term !== core.currentTerm) return;
   const match = Math.min(writes.durable.index, role.accepted);
   if (!role.ackOwed && match <= role.acked) return;
   role.acked = match;
@@ -170,8 +171,8 @@ export function acknowledgeAppends(core: RaftState, now: Millis): void {
     type: 'appendResponse',
     from: core.id,
     to: leader,
-    term: core.term,
-    result: { accepted: true, match },
+    term: core.currentTerm,
+    result: { accepted: true, matchIndex: match },
     readSeq: role.readSeq,
     sentAt: core.leaderSentAt,
   });

@@ -26,10 +26,10 @@ export function checkQuorum(core: RaftState, leader: Leader, now: Millis): void 
   leader.quorumDeadline = Math.max(leader.quorumDeadline, lastQuorumContactAt(core, leader, now) + timeoutMs);
   if (now < leader.quorumDeadline) return;
   core.options.explain?.(
-    { about: 'election', term: core.term },
+    { about: 'election', term: core.currentTerm },
     `stepping down: no quorum has responded for ${now - lastQuorumContactAt(core, leader, now)} ms`,
   );
-  becomeFollower(core, core.term, null, now);
+  becomeFollower(core, core.currentTerm, null, now);
 }
 
 /** Returns the latest time at which a quorum is known to have been alive. */
@@ -45,7 +45,7 @@ export function onAppendResponse(core: RaftState, message: AppendResponse, now: 
   const peer = role.peers.get(message.from);
   if (peer === undefined) return;
   const { result } = message;
-  const index = result.accepted ? result.match : result.prevIndex;
+  const index = result.accepted ? result.matchIndex : result.prevLogIndex;
   if (message.readSeq > role.reads.latest || index > core.log.lastIndex) {
     core.malformed += 1; // Echoes a barrier or index that this leader never sent.
     return;
@@ -65,12 +65,12 @@ export function onAppendResponse(core: RaftState, message: AppendResponse, now: 
   recordPeerContact(core, role, peer, now);
   peer.readSeq = Math.max(peer.readSeq, message.readSeq);
   if (result.accepted) {
-    const hasMore = result.match > peer.match;
-    peer.recordAccepted(result.match, now);
+    const hasMore = result.matchIndex > peer.matchIndex;
+    peer.recordAccepted(result.matchIndex, now);
     // If the peer acknowledges new entries while more are in flight, record it as alive now. Normally the time of
     // contact is derived from the append's send time, but that time is too old when appends queue up on a slow link.
     if (hasMore && peer.inFlight > 0 && now >= core.graceUntil) peer.contactAt = now;
-    if (peer.match > role.quorumMatch) advanceCommit(core, role, now);
+    if (peer.matchIndex > role.quorumMatch) advanceCommit(core, role, now);
   } else {
     onAppendRejected(core, peer, result);
   }
@@ -95,11 +95,11 @@ function recordPeerContact(core: RaftState, leader: Leader, peer: Progress, now:
 /**
  * Whether the rejection shows that the peer has lost entries which it had acknowledged, for example after a disk
  * rollback. A correct follower keeps acknowledged entries for the whole term. So data was lost if the peer rejects an
- * append that was sent after the acknowledgement, and whose `prev` is an acknowledged entry. A rejection with
- * `prevIndex` 0 is ignored, because it responds to a message from an older term (dispatch.ts).
+ * append that was sent after the acknowledgement, and whose `prevLog` is an acknowledged entry. A rejection with
+ * `prevLogIndex` 0 is ignored, because it responds to a message from an older term (dispatch.ts).
  */
-function hasLostEntries(peer: Progress, { prevIndex }: AppendRejected, sentAt: Millis): boolean {
-  return prevIndex > 0 && prevIndex <= peer.match && sentAt > peer.matchedAt;
+function hasLostEntries(peer: Progress, { prevLogIndex }: AppendRejected, sentAt: Millis): boolean {
+  return prevLogIndex > 0 && prevLogIndex <= peer.matchIndex && sentAt > peer.matchedAt;
 }
 
 /**
@@ -109,8 +109,8 @@ function hasLostEntries(peer: Progress, { prevIndex }: AppendRejected, sentAt: M
  * reaches compacted entries, the follower is offered a snapshot (replication.ts).
  */
 function onAppendRejected(core: RaftState, peer: Progress, rejection: AppendRejected): void {
-  if (peer.isStaleRejection(rejection.prevIndex)) return;
-  const below = Math.min(rejection.hint.index, rejection.prevIndex - 1);
+  if (peer.isStaleRejection(rejection.prevLogIndex)) return;
+  const below = Math.min(rejection.hint.index, rejection.prevLogIndex - 1);
   const meeting = core.log.lastWithTermAtMost(below, rejection.hint.term);
   peer.becomeProbe((meeting?.index ?? 0) + 1);
 }
@@ -122,14 +122,14 @@ function onAppendRejected(core: RaftState, peer: Progress, rejection: AppendReje
  */
 export function advanceCommit(core: RaftState, leader: Leader, now: Millis): void {
   const index = highestQuorumValue(core.log.membership, (id) =>
-    id === core.id ? core.writes.durable.index : (leader.peers.get(id)?.match ?? 0),
+    id === core.id ? core.writes.durable.index : (leader.peers.get(id)?.matchIndex ?? 0),
   );
   if (index > leader.quorumMatch) {
     leader.quorumMatch = index;
     leader.progressAt = now;
   }
-  if (index <= core.committed || index < leader.noopIndex) return;
-  const previous = core.committed;
+  if (index <= core.commitIndex || index < leader.noopIndex) return;
+  const previous = core.commitIndex;
   commitThrough(core, index);
   leader.uncommitted.commit(index);
   scheduleCommitNotices(core, leader, previous, now);
@@ -169,14 +169,14 @@ export function propose(core: RaftState, { ref, payloads, awaitedBy = [] }: Prop
   }
   const first = core.log.lastIndex + 1;
   for (const data of payloads) {
-    core.log.append({ kind: 'command', index: core.log.lastIndex + 1, term: core.term, data });
+    core.log.append({ kind: 'command', index: core.log.lastIndex + 1, term: core.currentTerm, data });
   }
   role.uncommitted.add(core.log.lastIndex, bytes, now);
   for (const id of awaitedBy) {
     const peer = role.peers.get(id);
     if (peer !== undefined) peer.awaitedIndex = core.log.lastIndex;
   }
-  core.results.push({ type: 'proposed', ref, term: core.term, first });
+  core.results.push({ type: 'proposed', ref, term: core.currentTerm, first });
 }
 
 function rejectProposal(
@@ -198,7 +198,7 @@ export function startReadIndex(core: RaftState, { ref, awaitedBy = null }: ReadI
     core.results.push({ type: 'unreadable', ref, leader: core.leader });
     return;
   }
-  role.reads.add(ref, Math.max(core.committed, role.noopIndex));
+  role.reads.add(ref, Math.max(core.commitIndex, role.noopIndex));
   const peer = awaitedBy === null ? undefined : role.peers.get(awaitedBy);
   if (peer !== undefined && peer.commitNotificationDueAt !== Infinity) peer.commitNotificationDueAt = now;
   releaseConfirmedReads(core, role);
@@ -209,7 +209,7 @@ function releaseConfirmedReads(core: RaftState, leader: Leader): void {
   const confirmed = highestQuorumValue(core.log.membership, (id) =>
     id === core.id ? leader.reads.latest : (leader.peers.get(id)?.readSeq ?? 0),
   );
-  for (const { ref, index } of leader.reads.takeConfirmed(confirmed, core.committed)) {
+  for (const { ref, index } of leader.reads.takeConfirmed(confirmed, core.commitIndex)) {
     core.results.push({ type: 'readable', ref, index });
   }
 }

@@ -31,8 +31,8 @@ export function replicate(core: RaftState, leader: Leader, now: Millis): void {
   const maxSilentMs = heartbeatThresholdMs(core, leader, now);
   let batches: SharedBatches | undefined;
   for (const peer of leader.peers.values()) {
-    const isCompacted = log.isCompacted(peer.next);
-    if (!isCompacted && peer.next <= log.lastIndex) {
+    const isCompacted = log.isCompacted(peer.nextIndex);
+    if (!isCompacted && peer.nextIndex <= log.lastIndex) {
       batches ??= new Map();
       if (sendEntries(core, leader, peer, batches, now)) continue;
     }
@@ -69,7 +69,7 @@ function sendEntries(
   now: Millis,
 ): boolean {
   let hasSent = false;
-  while (peer.next <= core.log.lastIndex && peer.canSendEntries) {
+  while (peer.nextIndex <= core.log.lastIndex && peer.canSendEntries) {
     const batch = nextBatch(core, peer, batches);
     if (batch === null) break;
     sendAppend(core, leader, peer, batch, now);
@@ -85,21 +85,21 @@ function sendAppend(
   { entries, bytes }: EntryBatch,
   now: Millis,
 ): void {
-  const prev = core.log.positionAt(peer.next - 1);
+  const prevLog = core.log.positionAt(peer.nextIndex - 1);
   core.outbox.push({
     type: 'append',
     from: core.id,
     to: peer.id,
-    term: core.term,
-    prev,
+    term: core.currentTerm,
+    prevLog,
     entries,
-    commit: core.committed,
+    leaderCommit: core.commitIndex,
     readSeq: leader.reads.latest,
     sentAt: now,
     clusterTimeMs: knownClusterTimeMs(core),
   });
   if (peer.inFlight === 0) peer.busySince = now;
-  peer.recordSent(prev.index + entries.length, bytes);
+  peer.recordSent(prevLog.index + entries.length, bytes);
   peer.sentAt = now;
   peer.readSeqSent = leader.reads.latest;
   peer.commitNotificationDueAt = Infinity;
@@ -114,7 +114,7 @@ function offerSnapshot(core: RaftState, leader: Leader, peer: Progress, now: Mil
     type: 'installSnapshot',
     from: core.id,
     to: peer.id,
-    term: core.term,
+    term: core.currentTerm,
     base: core.log.base,
     readSeq: leader.reads.latest,
     sentAt: now,
@@ -130,18 +130,23 @@ function offerSnapshot(core: RaftState, leader: Leader, peer: Progress, now: Mil
 function nextBatch(core: RaftState, peer: Progress, batches: SharedBatches): EntryBatch | null {
   const { log } = core;
   const { maxAppendBytes: maxBytes } = core.options;
-  const { next, fetched } = peer;
+  const { nextIndex, fetched } = peer;
   peer.fetched = null;
-  if (fetched?.[0]?.index === next) return toEntryBatch(fetched);
-  if (next < log.tailFirst) {
+  if (fetched?.[0]?.index === nextIndex) return toEntryBatch(fetched);
+  if (nextIndex < log.tailFirst) {
     // Read from disk only once the logs are known to match. In the probe state the peer will probably reject the
     // append, so the leader sends it without entries.
     if (peer.state === 'replicate')
-      peer.fetch ??= requestFetch(core, { purpose: 'peer', from: next, to: log.tailFirst - 1, maxBytes });
+      peer.fetch ??= requestFetch(core, {
+        purpose: 'peer',
+        from: nextIndex,
+        to: log.tailFirst - 1,
+        maxBytes,
+      });
     return null;
   }
-  const batch = batches.get(next) ?? toEntryBatch(log.slice(next, log.lastIndex, maxBytes));
-  batches.set(next, batch);
+  const batch = batches.get(nextIndex) ?? toEntryBatch(log.slice(nextIndex, log.lastIndex, maxBytes));
+  batches.set(nextIndex, batch);
   return batch;
 }
 
@@ -170,7 +175,7 @@ export function onEntriesFetchedForPeer(core: RaftState, fetch: number, entries:
 /** Cancels pending storage reads for peers whose next entry is compacted by now. Those peers need a snapshot. */
 export function cancelCompactedFetches(core: RaftState): void {
   if (core.role.kind !== 'leader') return;
-  for (const peer of core.role.peers.values()) if (core.log.isCompacted(peer.next)) peer.fetch = null;
+  for (const peer of core.role.peers.values()) if (core.log.isCompacted(peer.nextIndex)) peer.fetch = null;
 }
 
 /**

@@ -13,17 +13,17 @@ import type { Campaign, Candidate, RaftState, Leader, RoleState } from './raft-s
 export function fingerprintOf(core: RaftState, now: Millis): string {
   const age = createCappedAgeOf(core, now);
   return JSON.stringify([
-    [core.term, core.votedFor, core.leader, core.committed, core.applying, core.applied],
+    [core.currentTerm, core.votedFor, core.leader, core.commitIndex, core.applying, core.lastApplied],
     [
       age(core.leaderContactAt),
-      core.leaderContactTerm === core.term,
+      core.leaderContactTerm === core.currentTerm,
       age(core.leaderSentAt),
       campaignFingerprint(core.campaign, now),
       age(core.graceUntil),
     ],
     [
       Math.min(core.leaderlessRounds, 2),
-      core.yieldedInTerm === core.term,
+      core.yieldedInTerm === core.currentTerm,
       [...core.linksDown].toSorted(),
       core.pendingPull,
       core.transfer,
@@ -55,10 +55,10 @@ function campaignFingerprint(campaign: Campaign, now: Millis): unknown {
 function roleFingerprint(role: RoleState, age: CappedAgeOfTimestamp): unknown {
   switch (role.kind) {
     case 'follower':
-      // Replace `leaderCommitted` with a constant, because its value affects no Raft decision.
+      // Replace `leaderCommit` with a constant, because its value affects no Raft decision.
       return {
         ...role,
-        leaderCommitted: 0,
+        leaderCommit: 0,
         ackedAt: age(role.ackedAt),
         inTime: [age(role.lastOnTime.sentAt), age(role.lastOnTime.receivedAt)],
       };

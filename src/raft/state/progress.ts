@@ -19,17 +19,17 @@ export interface WindowLimits {
  * - Probe: the leader searches for the index at which the logs match, and sends one append at a time.
  * - Replicate: the leader pipelines appends, up to the limits for unacknowledged messages and bytes.
  *
- * Invariant: match < next. In either state, if the entry at `next` is compacted, the peer needs a snapshot and is sent
+ * Invariant: matchIndex < nextIndex. In either state, if the entry at `nextIndex` is compacted, the peer needs a snapshot and is sent
  * no entries. Replication resumes once the peer acknowledges the leader's last compacted index.
  */
 export class Progress {
   readonly id: MemberId;
   readonly #limits: WindowLimits;
   #state: 'probe' | 'replicate' = 'probe';
-  #match: LogIndex = 0;
-  #maxMatch: LogIndex = 0;
+  #matchIndex: LogIndex = 0;
+  #maxMatchIndex: LogIndex = 0;
   #hasLogRegressed = false;
-  #next: LogIndex;
+  #nextIndex: LogIndex;
   #window: InflightWindow;
   /** True once the leader has sent the append that probes where the logs match. Used only in the probe state. */
   #probed = false;
@@ -46,8 +46,8 @@ export class Progress {
    */
   contactAt: Millis;
   /**
-   * When `match` last increased. Used to detect data loss: in an append sent after this time, the peer must accept any
-   * `prev` index up to `match`.
+   * When `matchIndex` last increased. Used to detect data loss: in an append sent after this time, the peer must accept any
+   * `prevLog` index up to `matchIndex`.
    */
   matchedAt: Millis = -Infinity;
   /** When the leader last sent entries while none were unacknowledged. */
@@ -74,7 +74,7 @@ export class Progress {
    */
   constructor(id: MemberId, next: LogIndex, limits: WindowLimits, now: Millis) {
     this.id = id;
-    this.#next = next;
+    this.#nextIndex = next;
     this.#limits = limits;
     this.#window = new InflightWindow(limits.windowMessages, limits.windowBytes);
     this.contactAt = now;
@@ -85,16 +85,16 @@ export class Progress {
   }
 
   /** The index up to which the peer's log is durable and equal to the leader's log. */
-  get match(): LogIndex {
-    return this.#match;
+  get matchIndex(): LogIndex {
+    return this.#matchIndex;
   }
 
   /**
-   * The highest value that `match` ever had, even if the peer has lost data since. Only invariant checks use it, to
+   * The highest value that `matchIndex` ever had, even if the peer has lost data since. Only invariant checks use it, to
    * verify that committed entries were durable on a quorum.
    */
-  get maxMatch(): LogIndex {
-    return this.#maxMatch;
+  get maxMatchIndex(): LogIndex {
+    return this.#maxMatchIndex;
   }
 
   /** Whether the peer has lost entries that it had acknowledged. */
@@ -103,8 +103,8 @@ export class Progress {
   }
 
   /** The next index to send. */
-  get next(): LogIndex {
-    return this.#next;
+  get nextIndex(): LogIndex {
+    return this.#nextIndex;
   }
 
   /**
@@ -121,12 +121,12 @@ export class Progress {
 
   /** Returns this peer's state without times and pending reads, so that the simulator can compare states. */
   fingerprint(): unknown {
-    const { id, match, next, state, readSeq, readSeqSent, awaitedIndex } = this;
+    const { id, matchIndex, nextIndex, state, readSeq, readSeqSent, awaitedIndex } = this;
     const becomeProbe = [this.#probed, this.#probedThrough, this.#hasLogRegressed];
     return [
       id,
-      match,
-      next,
+      matchIndex,
+      nextIndex,
       state,
       readSeq,
       readSeqSent,
@@ -140,11 +140,11 @@ export class Progress {
     return this.#state === 'probe' ? !this.#probed : !this.#window.isFull;
   }
 
-  /** Notes that entries from `next` to `last` were sent. */
+  /** Notes that entries from `nextIndex` to `last` were sent. */
   recordSent(last: LogIndex, bytes: number): void {
-    if (last >= this.#next) this.#window.add(last, bytes);
+    if (last >= this.#nextIndex) this.#window.add(last, bytes);
     if (this.#state === 'replicate') {
-      this.#next = last + 1;
+      this.#nextIndex = last + 1;
       return;
     }
     this.#probed = true;
@@ -152,18 +152,18 @@ export class Progress {
   }
 
   recordAccepted(match: LogIndex, now: Millis): void {
-    if (match > this.#match) this.matchedAt = now;
-    this.#match = Math.max(this.#match, match);
-    this.#maxMatch = Math.max(this.#maxMatch, match);
-    this.#window.release(this.#match);
-    if (this.#state === 'probe' && match >= this.#next - 1) {
+    if (match > this.#matchIndex) this.matchedAt = now;
+    this.#matchIndex = Math.max(this.#matchIndex, match);
+    this.#maxMatchIndex = Math.max(this.#maxMatchIndex, match);
+    this.#window.release(this.#matchIndex);
+    if (this.#state === 'probe' && match >= this.#nextIndex - 1) {
       this.#state = 'replicate';
-      this.#next = Math.max(this.#next, this.#probedThrough + 1);
+      this.#nextIndex = Math.max(this.#nextIndex, this.#probedThrough + 1);
     }
-    if (this.#match < this.#next) return;
-    this.#next = this.#match + 1;
-    // `next` has just advanced past entries that the peer already has. Discard any entries that are being read from
-    // storage for this peer, because they start at the old `next`.
+    if (this.#matchIndex < this.#nextIndex) return;
+    this.#nextIndex = this.#matchIndex + 1;
+    // `nextIndex` has just advanced past entries that the peer already has. Discard any entries that are being read from
+    // storage for this peer, because they start at the old `nextIndex`.
     this.fetch = null;
     this.fetched = null;
   }
@@ -173,26 +173,26 @@ export class Progress {
    */
   markLogRegressed(): void {
     this.#hasLogRegressed = true;
-    this.#match = 0;
+    this.#matchIndex = 0;
   }
 
   /**
-   * Whether the peer's rejection of an append is outdated and must be ignored. `prevIndex` is the index that the
+   * Whether the peer's rejection of an append is outdated and must be ignored. `prevLogIndex` is the index that the
    * rejected append followed. In the probe state, every rejection is outdated except the response to the current probe.
-   * In the replicate state, a rejection is outdated if `prevIndex` is known to match, or is at or beyond `next`.
+   * In the replicate state, a rejection is outdated if `prevLogIndex` is known to match, or is at or beyond `nextIndex`.
    */
-  isStaleRejection(prevIndex: LogIndex): boolean {
-    if (this.#state === 'probe') return prevIndex !== this.#next - 1;
-    return prevIndex <= this.#match || prevIndex >= this.#next;
+  isStaleRejection(prevLogIndex: LogIndex): boolean {
+    if (this.#state === 'probe') return prevLogIndex !== this.#nextIndex - 1;
+    return prevLogIndex <= this.#matchIndex || prevLogIndex >= this.#nextIndex;
   }
 
   /**
    * Enters the probe state, in which the leader searches for the index at which the logs match. The next append starts
-   * at `next`, or at `match + 1` if that is higher.
+   * at `nextIndex`, or at `matchIndex + 1` if that is higher.
    */
   becomeProbe(next: LogIndex): void {
     this.#state = 'probe';
-    this.#next = Math.max(next, this.#match + 1);
+    this.#nextIndex = Math.max(next, this.#matchIndex + 1);
     this.#window = new InflightWindow(this.#limits.windowMessages, this.#limits.windowBytes);
     this.#probed = false;
     this.#probedThrough = 0;
@@ -241,7 +241,7 @@ export class InflightWindow {
     this.#bytes += bytes;
   }
 
-  /** Removes appends up to `match`, which the peer has acknowledged. */
+  /** Removes appends up to `matchIndex`, which the peer has acknowledged. */
   release(match: LogIndex): void {
     let count = 0;
     for (const flight of this.#appends) {

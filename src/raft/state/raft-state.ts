@@ -30,7 +30,7 @@ import type { WriteQueue } from '../log/write-queue.ts';
  * change it. State that only one role needs is in `role`, and is dropped when the role changes. `applying` is the last
  * index given to the state machine, and `log.base` is the last compacted entry. These invariants hold:
  *
- *   log.base ≤ applied ≤ applying ≤ committed ≤ log.last,  applying ≤ writes.durable.index ≤ log.last
+ *   log.base ≤ lastApplied ≤ applying ≤ commitIndex ≤ log.last,  applying ≤ writes.durable.index ≤ log.last
  */
 export interface RaftState {
   readonly options: RaftOptions;
@@ -39,15 +39,15 @@ export interface RaftState {
   readonly writes: WriteQueue;
   readonly diskLatency: DiskLatencyEstimator;
   readonly heartbeatGaps: HeartbeatGaps;
-  term: Term;
+  currentTerm: Term;
   /** The vote in the current term. It is cleared only when the term increases, so that this node never votes twice. */
   votedFor: MemberId | null;
   /** The leader of the current term, which may be this node; null while unknown. */
   leader: MemberId | null;
   role: RoleState;
-  committed: LogIndex;
+  commitIndex: LogIndex;
   applying: LogIndex;
-  applied: LogIndex;
+  lastApplied: LogIndex;
   leaderContactAt: Millis;
   /** The term in which `leaderContactAt` was set. */
   leaderContactTerm: Term;
@@ -114,7 +114,7 @@ export interface Follower {
   /**
    * The highest commit index that the leader has sent; null before the first append. It may be beyond this node's log.
    */
-  leaderCommitted: LogIndex | null;
+  leaderCommit: LogIndex | null;
   /** The match index last sent to the leader; initially 0. `ackedAt` is when it was sent, or when this role began. */
   acked: LogIndex;
   ackedAt: Millis;
@@ -168,7 +168,7 @@ export interface CatchUpState {
 export interface PendingPull {
   readonly to: MemberId;
   readonly after: LogPosition;
-  readonly prev: LogPosition;
+  readonly prevLog: LogPosition;
   /** The id of the storage read; null until the read is requested. */
   fetch: number | null;
 }

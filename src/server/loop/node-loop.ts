@@ -226,7 +226,7 @@ export class NodeLoop {
       { hasTls: options.hasTls ?? false, propose: (...own) => this.#writes.proposeInternal(...own) },
       machine.access,
     );
-    this.#committedAtStart = raft.committed;
+    this.#committedAtStart = raft.commitIndex;
   }
 
   /**
@@ -251,7 +251,7 @@ export class NodeLoop {
   /** Returns the access rules if this node leads and has applied all that is committed; otherwise null. */
   readonly #newestAccess = (): AccessState | null => {
     const { index, term } = this.#applier.applied;
-    const isCurrent = this.#view.isLeader && term === this.#view.term && index >= this.#raft.committed;
+    const isCurrent = this.#view.isLeader && term === this.#view.term && index >= this.#raft.commitIndex;
     return isCurrent && !this.#applier.isBehind ? this.#machine.access : null;
   };
 

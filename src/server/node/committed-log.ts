@@ -18,7 +18,7 @@ export async function readCommittedEntries(
   maxBytes: number,
 ): Promise<CommittedEntries> {
   // Applied entries are both committed and on this node's disk.
-  const { base, applied: lastIndex } = raft.status();
+  const { base, lastApplied: lastIndex } = raft.status();
   if (index > lastIndex)
     throw new QuorateError(
       'FUTURE_REVISION',

@@ -268,7 +268,7 @@ function consensusStatus(runtime: NodeRuntime | null, now: Millis): ConsensusSta
     appliedIndex: machine?.appliedIndex ?? 0,
     snapshotIndex: runtime?.snapshotIndex ?? 0,
     snapshotFailure: runtime?.snapshotFailure ?? null,
-    membersIndex: runtime?.raft.membershipAt(raft?.committed ?? 0).index ?? 0,
+    membersIndex: runtime?.raft.membershipAt(raft?.commitIndex ?? 0).index ?? 0,
     revision: machine?.revision ?? 0,
     clusterTimeMs: machine?.clusterTimeMs ?? 0,
     keyCount: machine?.keyCount ?? 0,
@@ -294,15 +294,15 @@ function replicationProgressOf(
       commitIndex: 0,
       appliedIndex: 0,
     };
-  const { leader, leaderCommitted, committed, applied } = runtime.raft.status();
+  const { leader, leaderCommit, commitIndex, lastApplied } = runtime.raft.status();
   const hasVote = isCommittedVoter(runtime.raft);
   return {
     leader: leader === null ? null : nodeNameOf(leader),
-    isCatchingUp: runtime.isCatchingUp || (leader !== null && leaderCommitted === null),
+    isCatchingUp: runtime.isCatchingUp || (leader !== null && leaderCommit === null),
     hasVote,
     isReplica: !hasVote && isReplicaEligible(runtime.raft),
-    commitIndex: leaderCommitted ?? committed,
-    appliedIndex: applied,
+    commitIndex: leaderCommit ?? commitIndex,
+    appliedIndex: lastApplied,
   };
 }
 

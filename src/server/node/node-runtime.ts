@@ -254,8 +254,8 @@ export class NodeRuntime implements ActiveRuntime {
   #checkWriteStall(): void {
     let isStalled = this.#writeBegunAt !== null && this.#clock.now() - this.#writeBegunAt >= this.#stallMs;
     if (isStalled && !this.#isStalled) {
-      const { leaderCommitted, durableIndex, role } = this.raft.status();
-      isStalled = role !== 'leader' && (leaderCommitted ?? 0) > durableIndex;
+      const { leaderCommit, durableIndex, role } = this.raft.status();
+      isStalled = role !== 'leader' && (leaderCommit ?? 0) > durableIndex;
     }
     if (isStalled === this.#isStalled) return;
     this.#isStalled = isStalled;
@@ -372,8 +372,8 @@ export class NodeRuntime implements ActiveRuntime {
    */
   async storeCommitIndex(): Promise<void> {
     await this.#writing;
-    const { term, durableTerm, durableIndex, committed } = this.raft.status();
-    const commitHint = Math.min(committed, durableIndex);
+    const { term, durableTerm, durableIndex, commitIndex } = this.raft.status();
+    const commitHint = Math.min(commitIndex, durableIndex);
     if (durableTerm !== term || commitHint <= this.#commitHint) return;
     this.#writing = new Promise((resolve) => {
       this.#log.write({ seq: 0, hardState: null, truncateFrom: null, append: [], commitHint }, () =>

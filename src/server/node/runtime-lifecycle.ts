@@ -137,7 +137,7 @@ export class RuntimeLifecycle {
       if (this.#runtime === null) return this.#openingStep;
       const { loop, machine, raft } = this.#runtime;
       return loop.isReplaying
-        ? `replaying the log, entry ${machine.appliedIndex} of ${raft.committed}`
+        ? `replaying the log, entry ${machine.appliedIndex} of ${raft.commitIndex}`
         : null;
     });
   }

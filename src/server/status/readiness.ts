@@ -97,8 +97,8 @@ function lagReason(status: Readiness, maxLagMs: number | null): string | null {
  * A and B keep their votes throughout, so a change of members does not take them out of a load balancer.
  */
 export function isCommittedVoter(raft: Pick<Raft, 'status' | 'membershipAt'>): boolean {
-  const { id, membership, committed } = raft.status();
-  const { voters, outgoing } = raft.membershipAt(committed).membership;
+  const { id, membership, commitIndex } = raft.status();
+  const { voters, outgoing } = raft.membershipAt(commitIndex).membership;
   const isSettled = voters.includes(id) && (outgoing.length === 0 || outgoing.includes(id));
   return isSettled && membership.voters.includes(id);
 }
@@ -108,8 +108,8 @@ export function isCommittedVoter(raft: Pick<Raft, 'status' | 'membershipAt'>): b
  * replaces a voter with its name, for the reason above, and once its removal has begun.
  */
 export function isReplicaEligible(raft: Pick<Raft, 'status' | 'membershipAt'>): boolean {
-  const { id, membership: latest, committed } = raft.status();
-  const { membership } = raft.membershipAt(committed);
+  const { id, membership: latest, commitIndex } = raft.status();
+  const { membership } = raft.membershipAt(commitIndex);
   if (!canRemainNonVoter(membership, id) || ![...latest.voters, ...latest.learners].includes(id))
     return false;
   const namesakes = membersOf(membership).filter((member) => nodeNameOf(member) === nodeNameOf(id));

@@ -29,9 +29,9 @@ export function checkDurableBeforeSend(message: Message, disk: ExploredDisk): vo
     );
   }
   if (message.type === 'appendResponse' && message.result.accepted) {
-    const { match } = message.result;
+    const { matchIndex } = message.result;
     assertInvariant(
-      term === message.term && disk.entries.length >= match,
+      term === message.term && disk.entries.length >= matchIndex,
       'an acknowledgement is sent only after the entries are on disk',
     );
   }

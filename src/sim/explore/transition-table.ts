@@ -97,7 +97,7 @@ export class TransitionTable {
       term: status.term,
       leads: status.role === 'leader',
       openWrites: node.pendingWriteCount,
-      committed: status.committed,
+      committed: status.commitIndex,
       last: status.last,
       log: node.log.map(entryLabel),
       onDisk: node.disk.entries.map(entryLabel),

@@ -163,8 +163,9 @@ export class TracePrinter {
     const roleText = describeRole(status);
     if (roleText !== turn.roleText) this.#addEffect(turn, roleText);
     turn.roleText = roleText;
-    if (status.committed > turn.committed) this.#addEffect(turn, `knows ${status.committed} to be committed`);
-    turn.committed = status.committed;
+    if (status.commitIndex > turn.committed)
+      this.#addEffect(turn, `knows ${status.commitIndex} to be committed`);
+    turn.committed = status.commitIndex;
   }
 
   #flush(node: MemberId, turn: PendingLine, nowMs: number): void {

@@ -25,12 +25,12 @@ export function describeSent(message: Message): { readonly before: string; reado
     case 'append':
       return {
         before: 'sends',
-        after: `${formatEntryRange(message.entries)} after ${formatPosition(message.prev)}, commit ${message.commit}`,
+        after: `${formatEntryRange(message.entries)} after ${formatPosition(message.prevLog)}, commit ${message.leaderCommit}`,
       };
     case 'appendResponse':
       return message.result.accepted
-        ? { before: 'acknowledges', after: `up to ${message.result.match}` }
-        : { before: 'tells', after: `that its log does not match at ${message.result.prevIndex}` };
+        ? { before: 'acknowledges', after: `up to ${message.result.matchIndex}` }
+        : { before: 'tells', after: `that its log does not match at ${message.result.prevLogIndex}` };
     case 'installSnapshot':
       return { before: 'tells', after: `that its log begins after ${formatPosition(message.base)}` };
     case 'timeoutNow':
@@ -40,7 +40,7 @@ export function describeSent(message: Message): { readonly before: string; reado
     case 'pullResponse':
       return {
         before: 'lends',
-        after: `${formatEntryRange(message.entries)} after ${formatPosition(message.prev)}`,
+        after: `${formatEntryRange(message.entries)} after ${formatPosition(message.prevLog)}`,
       };
   }
 }
@@ -56,11 +56,11 @@ function describeReceiverState(message: Message, own: NodeShadow): string {
   switch (message.type) {
     case 'vote':
     case 'preVote':
-      return `: ${describeVoteEligibility(message.type, message.term, message.from, message.last, own)}`;
+      return `: ${describeVoteEligibility(message.type, message.term, message.from, message.lastLog, own)}`;
     case 'append': {
-      const held = own.written.log.termAt(message.prev.index);
-      if (held === message.prev.term) return '';
-      return `: it has ${held === undefined ? 'nothing' : `${message.prev.index}@${held}`} there`;
+      const held = own.written.log.termAt(message.prevLog.index);
+      if (held === message.prevLog.term) return '';
+      return `: it has ${held === undefined ? 'nothing' : `${message.prevLog.index}@${held}`} there`;
     }
     case 'preVoteResponse':
     case 'voteResponse':

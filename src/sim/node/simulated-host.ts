@@ -284,7 +284,7 @@ export function createLoopObserver(
         digest: entry.index % DIGEST_EVERY === 0 ? source.digest() : null,
       }),
     read: (level, ageMs) => {
-      const applied = level === 'bounded' ? source.status()?.applied : undefined;
+      const applied = level === 'bounded' ? source.status()?.lastApplied : undefined;
       if (applied !== undefined) observe({ type: 'answered', node: member(), applied, ageMs });
     },
     turned: () => {

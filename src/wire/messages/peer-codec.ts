@@ -75,16 +75,18 @@ function encodeEntriesCached(slice: readonly Entry[]): Uint8Array {
   return encoded;
 }
 
-const rejected = record<Omit<AppendRejected, 'accepted'>>({ prevIndex: count, hint: position });
+const rejected = record<Omit<AppendRejected, 'accepted'>>({ prevLogIndex: count, hint: position });
 
 /**
  * The schema of a follower's response to an append. Success is sent as the match index. A rejection is sent as the
- * tuple [prevIndex, hint], where `hint` is the log position from which the leader should retry.
+ * tuple [prevLogIndex, hint], where `hint` is the log position from which the leader should retry.
  */
 const appendResult: Shape<AppendResponse['result']> = {
-  toWire: (result) => (result.accepted ? result.match : rejected.toWire(result)),
+  toWire: (result) => (result.accepted ? result.matchIndex : rejected.toWire(result)),
   read: (from) =>
-    from.isAtList ? { accepted: false, ...rejected.read(from) } : { accepted: true, match: count.read(from) },
+    from.isAtList
+      ? { accepted: false, ...rejected.read(from) }
+      : { accepted: true, matchIndex: count.read(from) },
 };
 
 const clusterTime: Shape<ClusterTimeReading> = record<ClusterTimeReading>({ term: count, ms: count });
@@ -92,29 +94,33 @@ const clusterTime: Shape<ClusterTimeReading> = record<ClusterTimeReading>({ term
 const head = { from: memberId, to: memberId, term: count };
 
 const raftMessage: Shape<Message> = unionByTypeShape<Message>({
-  preVote: { tag: 1, fields: { ...head, last: position } },
+  preVote: { tag: 1, fields: { ...head, lastLog: position } },
   preVoteResponse: { tag: 2, fields: { ...head, granted: bool, ahead: nullable(position) } },
   vote: {
     tag: 3,
-    fields: { ...head, last: position, reason: enumShape<'election' | 'transfer'>('election', 'transfer') },
+    fields: {
+      ...head,
+      lastLog: position,
+      reason: enumShape<'election' | 'transfer'>('election', 'transfer'),
+    },
   },
   voteResponse: { tag: 4, fields: { ...head, granted: bool, clusterTime: nullable(clusterTime) } },
   append: {
     tag: 5,
     fields: {
       ...head,
-      prev: position,
+      prevLog: position,
       entries,
-      commit: count,
+      leaderCommit: count,
       readSeq: count,
       sentAt: count,
       clusterTimeMs: count,
     },
   },
   appendResponse: { tag: 6, fields: { ...head, result: appendResult, readSeq: count, sentAt: count } },
-  timeoutNow: { tag: 7, fields: { ...head, last: position } },
+  timeoutNow: { tag: 7, fields: { ...head, lastLog: position } },
   pull: { tag: 8, fields: { ...head, after: position } },
-  pullResponse: { tag: 9, fields: { ...head, after: position, prev: position, entries } },
+  pullResponse: { tag: 9, fields: { ...head, after: position, prevLog: position, entries } },
   installSnapshot: { tag: 10, fields: { ...head, base: position, readSeq: count, sentAt: count } },
 });
 
@@ -309,7 +315,7 @@ const outline: Shape<LogOutline> = record<LogOutline>({
   term: count,
   terms,
   lastIndex: count,
-  committed: count,
+  commitIndex: count,
   voters: ids,
   votersIndex: count,
   hasLeader: bool,

@@ -33,7 +33,7 @@ function forgedFork(nodeId: string, clusterName: string, clusterId: string | nul
     zone: null,
     memberSince: 0,
     replaces: null,
-    outline: { term: 20, terms, lastIndex: 20, committed: 20, voters, votersIndex: 20, hasLeader: true },
+    outline: { term: 20, terms, lastIndex: 20, commitIndex: 20, voters, votersIndex: 20, hasLeader: true },
     minLevel: FEATURE_LEVELS.min,
     maxLevel: FEATURE_LEVELS.max,
   };

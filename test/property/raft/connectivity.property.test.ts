@@ -127,8 +127,8 @@ function expectOneStableLeader(world: Planted, within: number): void {
   world.run(10 * E_MS);
   if (leader?.leading !== true || leader.leadership.term !== term)
     throw new Error(`it does not last\n${tell()}`);
-  const { committed, last } = leader.status() ?? {};
-  expect(committed, `nothing commits\n${tell()}`).toBe(last?.index);
+  const { commitIndex, last } = leader.status() ?? {};
+  expect(commitIndex, `nothing commits\n${tell()}`).toBe(last?.index);
   expect(
     world.nodes.filter((node) => node.leading),
     'others lead too',

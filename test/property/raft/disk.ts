@@ -60,9 +60,9 @@ export class Disk {
   }
 
   /** Takes a snapshot of everything that is applied, and then trims the log up to `base`. */
-  compact({ term, applied }: Pick<RaftStatus, 'term' | 'applied'>, base: number): void {
-    const { membership } = this.#membershipAt(applied);
-    this.snapshot = { term, last: this.#positionAt(applied), membership };
+  compact({ term, lastApplied }: Pick<RaftStatus, 'term' | 'lastApplied'>, base: number): void {
+    const { membership } = this.#membershipAt(lastApplied);
+    this.snapshot = { term, last: this.#positionAt(lastApplied), membership };
     const kept = this.read(base + 1, this.lastIndex);
     this.#beginBehind(this.#positionAt(base), this.#membershipAt(base), kept);
   }

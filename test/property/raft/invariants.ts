@@ -71,7 +71,7 @@ export class Invariants {
     }
     if (message.type === 'appendResponse' && message.result.accepted) {
       check(term === message.term, `${message.from} acknowledges before its term is durable`);
-      check(disk.lastIndex >= message.result.match, `${message.from} acknowledges what is not durable`);
+      check(disk.lastIndex >= message.result.matchIndex, `${message.from} acknowledges what is not durable`);
     }
     if (message.type === 'installSnapshot') this.#offersSnapshot(message);
   }

@@ -116,9 +116,11 @@ export class SimulatedNode {
   compact(): void {
     const status = this.status();
     if (status === null || this.#world.time.now < this.#pausedUntil) return;
-    if (status.applied <= this.disk.snapshot.last.index || status.durableTerm < status.term) return;
-    const base = this.#world.random.between(this.disk.base.index, status.applied);
-    this.#world.note(() => `${this.id} has a snapshot up to ${status.applied} and its log from ${base} on`);
+    if (status.lastApplied <= this.disk.snapshot.last.index || status.durableTerm < status.term) return;
+    const base = this.#world.random.between(this.disk.base.index, status.lastApplied);
+    this.#world.note(
+      () => `${this.id} has a snapshot up to ${status.lastApplied} and its log from ${base} on`,
+    );
     this.disk.compact(status, base);
     this.#later(this.#world.random.between(0, 20), () => this.step({ type: 'compacted', base }));
   }
@@ -192,7 +194,7 @@ export class SimulatedNode {
     this.#pauses.expectTurnAt(output.wakeAt);
     this.#persist(output);
     if (output.leadership !== null) this.#announce(output.leadership);
-    invariants.maxCommitted = Math.max(invariants.maxCommitted, this.#raft.status().committed);
+    invariants.maxCommitted = Math.max(invariants.maxCommitted, this.#raft.status().commitIndex);
     for (const message of output.messages) {
       invariants.sends(message, this.disk);
       this.#world.observe({ type: 'sent', node: this.id, message });

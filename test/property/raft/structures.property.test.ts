@@ -230,9 +230,9 @@ test('the next index of a follower stays above its match index, and only outdate
       const progress = new Progress(nodeId('B'), 10, { windowMessages: 3, windowBytes: 1_000 }, 0);
       let [match, sent] = [0, 9];
       for (const each of events) {
-        const before = { state: progress.state, next: progress.next };
+        const before = { state: progress.state, next: progress.nextIndex };
         if ('sent' in each) {
-          if (progress.canSendEntries) progress.recordSent(progress.next - 1 + each.sent, each.sent);
+          if (progress.canSendEntries) progress.recordSent(progress.nextIndex - 1 + each.sent, each.sent);
         } else if ('accepted' in each) {
           progress.recordAccepted(Math.min(each.accepted, sent), 0);
           match = Math.max(match, Math.min(each.accepted, sent));
@@ -243,11 +243,11 @@ test('the next index of a follower stays above its match index, and only outdate
           expect(each.rejected < open.from || each.rejected > open.to).toBe(true);
         } else {
           progress.becomeProbe(Math.min(each.hint, each.rejected - 1) + 1);
-          expect(progress.next).toBeLessThanOrEqual(before.next);
+          expect(progress.nextIndex).toBeLessThanOrEqual(before.next);
         }
-        sent = Math.max(sent, progress.next - 1);
-        expect(progress.match).toBe(match);
-        expect(progress.next).toBeGreaterThan(match);
+        sent = Math.max(sent, progress.nextIndex - 1);
+        expect(progress.matchIndex).toBe(match);
+        expect(progress.nextIndex).toBeGreaterThan(match);
         expect(progress.inFlight).toBeLessThanOrEqual(3);
       }
     }),

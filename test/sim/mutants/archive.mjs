@@ -10,7 +10,7 @@ export const ARCHIVE = [
     effect:
       'The archive gets an entry that the cluster may discard, so a restore has a write that never happened.',
     file: 'src/server/node/committed-log.ts',
-    find: 'const { base, applied: lastIndex } = raft.status();',
+    find: 'const { base, lastApplied: lastIndex } = raft.status();',
     replace: 'const { base, durableIndex: lastIndex } = raft.status();',
     detector: WITH_ARCHIVE,
   },

@@ -23,7 +23,7 @@ export const RAFT = [
     effect:
       'A follower acknowledges entries of a term that is not durable. After a crash it accepts an older leader, which replaces them.',
     file: 'src/raft/replication/follower.ts',
-    find: "if (role.kind !== 'follower' || leader === null || writes.durable.term !== core.term) return;",
+    find: "if (role.kind !== 'follower' || leader === null || writes.durable.term !== core.currentTerm) return;",
     replace: "if (role.kind !== 'follower' || leader === null) return;",
     detector: { simulator: { snapshots: 'never' } },
   },
@@ -41,8 +41,8 @@ export const RAFT = [
     effect:
       "Committed entries are applied before they are on the node's own disk. After a power cut the state machine is ahead of its log.",
     file: 'src/raft/replication/apply.ts',
-    find: 'return Math.min(core.committed, core.writes.durable.index);',
-    replace: 'return core.committed;',
+    find: 'return Math.min(core.commitIndex, core.writes.durable.index);',
+    replace: 'return core.commitIndex;',
     detector: { simulator: { minutes: 0.1, snapshots: 'never' } },
   },
   {
@@ -86,8 +86,8 @@ export const RAFT = [
     effect:
       'A follower commits its whole log instead of the part that this leader has matched. It applies entries that were never committed.',
     file: 'src/raft/replication/follower.ts',
-    find: 'commitThrough(core, Math.min(message.commit, follower.accepted));',
-    replace: 'commitThrough(core, Math.min(message.commit, core.log.lastIndex));',
+    find: 'commitThrough(core, Math.min(message.leaderCommit, follower.accepted));',
+    replace: 'commitThrough(core, Math.min(message.leaderCommit, core.log.lastIndex));',
     detector: { test: 'test/unit/raft/log-repair.test.ts' },
   },
   {
@@ -95,8 +95,8 @@ export const RAFT = [
     effect:
       'A leader commits entries of earlier terms by counting copies (Raft §5.4.2). The next leader can replace an acknowledged write.',
     file: 'src/raft/replication/leader.ts',
-    find: 'if (index <= core.committed || index < leader.noopIndex) return;',
-    replace: 'if (index <= core.committed) return;',
+    find: 'if (index <= core.commitIndex || index < leader.noopIndex) return;',
+    replace: 'if (index <= core.commitIndex) return;',
     detector: { simulator: { snapshots: 'never' } },
   },
   {
@@ -131,7 +131,7 @@ export const RAFT = [
     effect:
       'Entries that were read from disk for one follower are sent to another one, without checking that they continue its log. Followers receive gaps and make no progress.',
     file: 'src/raft/replication/replication.ts',
-    find: 'if (fetched?.[0]?.index === next) return toEntryBatch(fetched);',
+    find: 'if (fetched?.[0]?.index === nextIndex) return toEntryBatch(fetched);',
     replace: 'if (fetched !== null) return toEntryBatch(fetched);',
     also: [
       {
@@ -150,7 +150,7 @@ export const RAFT = [
     effect:
       'A leader still counts what a peer had acknowledged before it lost its disk. It commits entries with too few copies.',
     file: 'src/raft/state/progress.ts',
-    find: 'this.#match = 0;',
+    find: 'this.#matchIndex = 0;',
     replace: '',
     detector: { test: 'test/unit/raft/log-regression.test.ts' },
   },
@@ -177,8 +177,8 @@ export const RAFT = [
     effect:
       'A leader counts its own copy before it is durable. A write is acknowledged that only one disk has.',
     file: 'src/raft/replication/leader.ts',
-    find: 'id === core.id ? core.writes.durable.index : (leader.peers.get(id)?.match ?? 0),',
-    replace: 'id === core.id ? core.log.lastIndex : (leader.peers.get(id)?.match ?? 0),',
+    find: 'id === core.id ? core.writes.durable.index : (leader.peers.get(id)?.matchIndex ?? 0),',
+    replace: 'id === core.id ? core.log.lastIndex : (leader.peers.get(id)?.matchIndex ?? 0),',
     detector: { firstSeed: 2, simulator: { snapshots: 'never' } },
   },
   {
@@ -229,7 +229,7 @@ export const RAFT = [
     effect:
       'Entries that were fetched from a voter are acknowledged to the next leader before that leader has matched them. Copies of other entries are counted.',
     file: 'src/raft/replication/follower.ts',
-    find: 'follower.accepted = Math.max(follower.accepted, matched, core.committed);',
+    find: 'follower.accepted = Math.max(follower.accepted, matched, core.commitIndex);',
     replace: 'follower.accepted = Math.max(follower.accepted, matched, core.log.lastIndex);',
     detector: { test: 'test/unit/raft/log-repair.test.ts' },
   },
@@ -256,8 +256,8 @@ export const RAFT = [
     effect:
       'A new leader answers reads before an entry of its term is committed. It does not know yet what is committed, and returns old values.',
     file: 'src/raft/replication/leader.ts',
-    find: 'role.reads.add(ref, Math.max(core.committed, role.noopIndex));',
-    replace: 'role.reads.add(ref, core.committed);',
+    find: 'role.reads.add(ref, Math.max(core.commitIndex, role.noopIndex));',
+    replace: 'role.reads.add(ref, core.commitIndex);',
     detector: { test: 'test/unit/raft/read-index.test.ts' },
   },
   {
@@ -300,7 +300,7 @@ export const RAFT = [
     effect:
       'Stepping down deletes the vote even if the term stays the same. The node votes twice in one term, and there are two leaders.',
     file: 'src/raft/elections/role-transitions.ts',
-    find: 'if (term > core.term) core.votedFor = null;',
+    find: 'if (term > core.currentTerm) core.votedFor = null;',
     replace: 'core.votedFor = null;',
     detector: { simulator: { snapshots: 'never', load: 'light' } },
   },
@@ -309,8 +309,8 @@ export const RAFT = [
     effect:
       'After a start from a snapshot, all entries of the log are applied, including those that the snapshot contains. They take effect twice.',
     file: 'src/raft/raft.ts',
-    find: 'applying: restoredThrough, applied: restoredThrough,',
-    replace: 'applying: durable.base.index, applied: durable.base.index,',
+    find: 'applying: restoredThrough, lastApplied: restoredThrough,',
+    replace: 'applying: durable.base.index, lastApplied: durable.base.index,',
     detector: { simulator: { watches: 'never', load: 'light' } },
   },
   {
@@ -327,8 +327,8 @@ export const RAFT = [
     effect:
       'A node that restarts from a snapshot uses only the commit index in its log, which can be lower than what the state machine has applied.',
     file: 'src/raft/raft.ts',
-    find: 'committed: Math.max(durable.commitHint, restoredThrough),',
-    replace: 'committed: durable.commitHint,',
+    find: 'commitIndex: Math.max(durable.commitHint, restoredThrough),',
+    replace: 'commitIndex: durable.commitHint,',
     detector: { test: 'test/unit/raft/compaction.test.ts' },
   },
   {
@@ -336,13 +336,13 @@ export const RAFT = [
     effect:
       "A late rejection lowers a follower's next index below its match index. The leader sends entries again that the follower has, and its state is inconsistent.",
     file: 'src/raft/state/progress.ts',
-    find: 'return prevIndex <= this.#match || prevIndex >= this.#next;',
-    replace: 'return prevIndex >= this.#next;',
+    find: 'return prevLogIndex <= this.#matchIndex || prevLogIndex >= this.#nextIndex;',
+    replace: 'return prevLogIndex >= this.#nextIndex;',
     also: [
       {
         file: 'src/raft/state/progress.ts',
-        find: 'this.#next = Math.max(next, this.#match + 1);',
-        replace: 'this.#next = next;',
+        find: 'this.#nextIndex = Math.max(next, this.#matchIndex + 1);',
+        replace: 'this.#nextIndex = next;',
       },
     ],
     detector: { test: 'test/unit/raft/compaction.test.ts' },
@@ -361,8 +361,8 @@ export const RAFT = [
     effect:
       'The vote is written first, and its term only with the next write. After a crash in between, the node votes again in the same term.',
     file: 'src/raft/raft.ts',
-    find: 'const hardState = hasChanged ? { term: core.term, votedFor: core.votedFor } : lastHardState;',
-    replace: `const term = lastHardState.votedFor === core.votedFor ? core.term : lastHardState.term;
+    find: 'const hardState = hasChanged ? { term: core.currentTerm, votedFor: core.votedFor } : lastHardState;',
+    replace: `const term = lastHardState.votedFor === core.votedFor ? core.currentTerm : lastHardState.term;
   const hardState = hasChanged ? { term, votedFor: core.votedFor } : lastHardState;`,
     detector: { test: 'test/unit/raft/compaction.test.ts' },
   },

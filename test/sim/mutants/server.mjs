@@ -127,8 +127,8 @@ export const SERVER = [
     effect:
       'A learner gets a vote as soon as it is connected. A majority that needs it has to wait until it has caught up.',
     file: 'src/server/loop/leader/placement-reconciler.ts',
-    find: 'return linkUp && match > 0 && match >= through;',
-    replace: 'return linkUp && match >= 0 && through >= 0;',
+    find: 'return linkUp && matchIndex > 0 && matchIndex >= through;',
+    replace: 'return linkUp && matchIndex >= 0 && through >= 0;',
     detector: {
       firstSeed: 3,
       simulator: {
@@ -178,7 +178,7 @@ export const SERVER = [
       "A leader answers other nodes' requests for a read index without confirming its leadership. If it was replaced, reads return old values.",
     file: 'src/server/loop/reads/read-path.ts',
     find: "this.#requestReadIndex( { type: 'peer', peer, link: this.#view.linkIdOf(peer), batch, requestedAt: now }, now, );",
-    replace: `const index = this.#raft.status().committed;
+    replace: `const index = this.#raft.status().commitIndex;
     this.#deps.peers.send(peer, { type: 'readIndexResponse', batch, index });`,
     detector: { test: 'test/unit/server/loop/node-loop-leading.test.ts' },
   },

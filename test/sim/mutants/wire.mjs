@@ -5,9 +5,9 @@ export const WIRE = [
     effect:
       "The hint in a follower's rejection is decoded as an acknowledgement. The leader counts entries of another branch, and commits writes without a majority.",
     file: 'src/wire/messages/peer-codec.ts',
-    find: 'from.isAtList ? { accepted: false, ...rejected.read(from) } : { accepted: true, match: count.read(from) },',
+    find: 'from.isAtList ? { accepted: false, ...rejected.read(from) } : { accepted: true, matchIndex: count.read(from) },',
     replace:
-      'from.isAtList ? { accepted: true, match: rejected.read(from).hint.index } : { accepted: true, match: count.read(from) },',
+      'from.isAtList ? { accepted: true, matchIndex: rejected.read(from).hint.index } : { accepted: true, match: count.read(from) },',
     detector: { simulator: { snapshots: 'never', load: 'light' } },
   },
   {

@@ -90,7 +90,7 @@ export const entries: Arbitrary<readonly Entry[]> = fc
   });
 
 const raftMessage: Arbitrary<Message> = fc.oneof(
-  fc.record({ type: fc.constant('preVote' as const), ...head, last: position }),
+  fc.record({ type: fc.constant('preVote' as const), ...head, lastLog: position }),
   fc.record({
     type: fc.constant('preVoteResponse' as const),
     ...head,
@@ -100,7 +100,7 @@ const raftMessage: Arbitrary<Message> = fc.oneof(
   fc.record({
     type: fc.constant('vote' as const),
     ...head,
-    last: position,
+    lastLog: position,
     reason: fc.constantFrom('election' as const, 'transfer' as const),
   }),
   fc.record({
@@ -112,9 +112,9 @@ const raftMessage: Arbitrary<Message> = fc.oneof(
   fc.record({
     type: fc.constant('append' as const),
     ...head,
-    prev: position,
+    prevLog: position,
     entries,
-    commit: count,
+    leaderCommit: count,
     readSeq: count,
     sentAt: count,
     clusterTimeMs: count,
@@ -123,19 +123,19 @@ const raftMessage: Arbitrary<Message> = fc.oneof(
     type: fc.constant('appendResponse' as const),
     ...head,
     result: fc.oneof(
-      fc.record({ accepted: fc.constant(true as const), match: count }),
-      fc.record({ accepted: fc.constant(false as const), prevIndex: count, hint: position }),
+      fc.record({ accepted: fc.constant(true as const), matchIndex: count }),
+      fc.record({ accepted: fc.constant(false as const), prevLogIndex: count, hint: position }),
     ),
     readSeq: count,
     sentAt: count,
   }),
-  fc.record({ type: fc.constant('timeoutNow' as const), ...head, last: position }),
+  fc.record({ type: fc.constant('timeoutNow' as const), ...head, lastLog: position }),
   fc.record({ type: fc.constant('pull' as const), ...head, after: position }),
   fc.record({
     type: fc.constant('pullResponse' as const),
     ...head,
     after: position,
-    prev: position,
+    prevLog: position,
     entries,
   }),
   fc.record({

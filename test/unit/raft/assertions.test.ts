@@ -57,7 +57,7 @@ test('a vote never changes within its term, in memory or on disk', () => {
 test('the commit index never decreases or passes the end of the log', () => {
   const core = follower();
   commitThrough(core, 0);
-  expect(core.committed).toBe(1);
+  expect(core.commitIndex).toBe(1);
   expect(() => commitThrough(core, 4)).toThrow('must not exceed the last index');
 });
 

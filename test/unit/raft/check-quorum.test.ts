@@ -198,7 +198,7 @@ test('a follower with a slow disk counts as reachable, also while every append c
     cluster.propose('A', 'x');
     cluster.run(40);
   }
-  expect(cluster.status('A')).toMatchObject({ role: 'leader', term: 1, committed: 1 });
+  expect(cluster.status('A')).toMatchObject({ role: 'leader', term: 1, commitIndex: 1 });
 });
 
 test('a follower on a slow link counts as reachable while it processes old appends one after the other', () => {
@@ -213,7 +213,7 @@ test('a follower on a slow link counts as reachable while it processes old appen
     if (next !== undefined) cluster.deliver(next);
     cluster.run(50);
   }
-  expect(cluster.status('A')).toMatchObject({ role: 'leader', term: 1, committed: 39 });
+  expect(cluster.status('A')).toMatchObject({ role: 'leader', term: 1, commitIndex: 39 });
 });
 
 test('old messages of a leader that arrive late over a slow link do not prevent an election', () => {

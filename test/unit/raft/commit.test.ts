@@ -25,7 +25,7 @@ test('entries of an earlier term commit only with the no-op of the leader (Raft 
     if (message.type !== 'append') continue;
     cluster.deliver({
       ...message,
-      prev: { index: 1, term: 1 },
+      prevLog: { index: 1, term: 1 },
       entries: cluster.disk('B').entries.slice(1, 2),
     });
   }
@@ -51,7 +51,7 @@ test('entries of an earlier term commit only with the no-op of the leader (Raft 
       700 C → B term 2: log matches up to 1
       700 C → B term 2: log matches up to 2"
   `);
-  expect(cluster.status('B')).toMatchObject({ role: 'leader', committed: 1 });
+  expect(cluster.status('B')).toMatchObject({ role: 'leader', commitIndex: 1 });
   cluster.say('the no-op arrives, and x is committed with it');
   cluster.release();
   cluster.run(50);
@@ -70,7 +70,7 @@ test('entries of an earlier term commit only with the no-op of the leader (Raft 
       750 C applies 2@1 x
       750 C applies 3@2 noop"
   `);
-  expect(cluster.status('B').committed).toBe(3);
+  expect(cluster.status('B').commitIndex).toBe(3);
 });
 
 test('a leader can commit an entry before its own disk has it, but applies the entry only after that', () => {
@@ -80,7 +80,7 @@ test('a leader can commit an entry before its own disk has it, but applies the e
   cluster.stallDisk('A');
   cluster.propose('A', 'x');
   cluster.settle();
-  expect(cluster.status('A').committed).toBe(2);
+  expect(cluster.status('A').commitIndex).toBe(2);
   expect(cluster.applied('A')).toEqual(['1@1 noop']);
   cluster.resumeDisk('A');
   expect(cluster.applied('A')).toEqual(['1@1 noop', '2@1 x']);
@@ -134,7 +134,7 @@ test('a single voter commits an entry when it is on its own disk, not before', (
   cluster.stallDisk('A');
   cluster.propose('A', 'x');
   cluster.input('A', { type: 'read', ref: 9 });
-  expect(cluster.status('A').committed).toBe(1);
+  expect(cluster.status('A').commitIndex).toBe(1);
   cluster.say('the disk catches up');
   cluster.resumeDisk('A');
   expect(cluster.story()).toMatchInlineSnapshot(`

@@ -81,10 +81,12 @@ test('a follower that needs a snapshot still counts for the quorum check and for
       500 A read 7 can be served at index 6"
   `);
   cluster.run(1_500);
-  expect(cluster.status('A')).toMatchObject({ role: 'leader', term: 1, committed: 6, last: { index: 7 } });
-  expect(cluster.status('A').peers.map(({ id, state, match }) => ({ id, state, match }))).toEqual([
-    { id: 'B', state: 'replicate', match: 6 },
-    { id: 'C', state: 'snapshot', match: 1 },
+  expect(cluster.status('A')).toMatchObject({ role: 'leader', term: 1, commitIndex: 6, last: { index: 7 } });
+  expect(
+    cluster.status('A').peers.map(({ id, state, matchIndex }) => ({ id, state, matchIndex: matchIndex })),
+  ).toEqual([
+    { id: 'B', state: 'replicate', matchIndex: 6 },
+    { id: 'C', state: 'snapshot', matchIndex: 1 },
   ]);
 });
 
@@ -177,7 +179,7 @@ test('a follower that already has the last compacted entry commits up to it inst
       300 C has on disk write #1: term 2, no vote
       300 C → A term 2: log matches up to 3 (lost)"
   `);
-  expect(cluster.status('C')).toMatchObject({ committed: 3, base: { index: 0 } });
+  expect(cluster.status('C')).toMatchObject({ commitIndex: 3, base: { index: 0 } });
 });
 
 test('a late or repeated snapshot offer has no effect on a follower that has caught up', () => {
@@ -198,7 +200,7 @@ test('a late or repeated snapshot offer has no effect on a follower that has cau
   cluster.settle();
   expect(cluster.story()).toMatchInlineSnapshot(`"  550 A → C term 1: snapshot offer, log begins after 5@1"`);
   expect(cluster.status('C')).toEqual(before);
-  expect(cluster.status('A').peers[1]).toMatchObject({ state: 'replicate', match: 6, next: 7 });
+  expect(cluster.status('A').peers[1]).toMatchObject({ state: 'replicate', matchIndex: 6, nextIndex: 7 });
 });
 
 test('a new leader with a longer log can send entries that the old leader had compacted', () => {
@@ -206,7 +208,7 @@ test('a new leader with a longer log can send entries that the old leader had co
   cluster.compact('B', 1);
   cluster.heal();
   cluster.run(100);
-  expect(cluster.status('A').peers[1]).toMatchObject({ state: 'snapshot', match: 1 });
+  expect(cluster.status('A').peers[1]).toMatchObject({ state: 'snapshot', matchIndex: 1 });
   cluster.story();
   cluster.input('A', { type: 'transfer', ref: 1, to: cluster.status('B').id });
   cluster.run(50);
@@ -306,8 +308,8 @@ test('a node starts with the state of its snapshot, reads only the entries after
   cluster.restart('A');
   expect(cluster.status('A')).toMatchObject({
     base: { index: 5, term: 1 },
-    committed: 6,
-    applied: 6,
+    commitIndex: 6,
+    lastApplied: 6,
     last: { index: 7, term: 1 },
   });
   cluster.story();
@@ -350,9 +352,9 @@ test('a snapshot offer or an append with an impossible log position is counted a
   cluster.deliver({
     type: 'append',
     ...head,
-    prev: { index: 9, term: 0 },
+    prevLog: { index: 9, term: 0 },
     entries: [],
-    commit: 0,
+    leaderCommit: 0,
     clusterTimeMs: 0,
   });
   expect(cluster.status('B')).toMatchObject({ malformed: 2, last: { index: 6, term: 1 } });

@@ -46,7 +46,7 @@ function expectOneStableLeader(names: string, cluster: Cluster, what: string): v
   cluster.run(STABLE_MS);
   const status = cluster.status(leader);
   expect(status, `${what}: leadership moves on`).toMatchObject({ role: 'leader', term });
-  expect(status.committed, `${what}: nothing commits`).toBe(status.last.index);
+  expect(status.commitIndex, `${what}: nothing commits`).toBe(status.last.index);
   const others = names.split('').filter((name) => name !== leader && cluster.status(name).role === 'leader');
   expect(others, `${what}: others lead too`).toEqual([]);
 }

@@ -82,7 +82,7 @@ test('a node replaces its conflicting entries with those fetched from a voter in
       600 A has on disk write #3: term 5, vote for A
       600 A has on disk write #4: append 6@5 noop"
   `);
-  expect(cluster.status('A')).toMatchObject({ role: 'leader', term: 5, committed: 6 });
+  expect(cluster.status('A')).toMatchObject({ role: 'leader', term: 5, commitIndex: 6 });
 });
 
 test('a node that fetched entries from a voter acknowledges to a leader only what that leader has matched', () => {
@@ -101,14 +101,14 @@ test('a node that fetched entries from a voter acknowledges to a leader only wha
     from,
     to,
     term: 2,
-    commit: 0,
+    leaderCommit: 0,
     readSeq: 0,
     sentAt: 600,
     clusterTimeMs: 0,
   } as const;
   cluster.story();
   cluster.say('E leads term 2 and has another entry at 2');
-  cluster.deliver({ ...head, prev: { index: 1, term: 1 }, entries: [] });
+  cluster.deliver({ ...head, prevLog: { index: 1, term: 1 }, entries: [] });
   cluster.settle();
   expect(cluster.told(/—|A → E/u)).toMatchInlineSnapshot(`
     "— E leads term 2 and has another entry at 2
@@ -132,9 +132,9 @@ test('a voter does not send the entries that it read from disk for a candidate i
     from: e,
     to: b,
     term: 3,
-    prev: { index: 1, term: 1 },
+    prevLog: { index: 1, term: 1 },
     entries: [{ kind: 'command', index: 2, term: 3, data: bytes('x') }],
-    commit: 0,
+    leaderCommit: 0,
     readSeq: 0,
     sentAt: 600,
     clusterTimeMs: 0,
@@ -145,7 +145,7 @@ test('a voter does not send the entries that it read from disk for a candidate i
       600 B reads 2 to 2 from disk"
   `);
   cluster.run(2_400);
-  expect(cluster.status('A')).toMatchObject({ role: 'leader', committed: cluster.status('A').last.index });
+  expect(cluster.status('A')).toMatchObject({ role: 'leader', commitIndex: cluster.status('A').last.index });
 });
 
 test('a candidate asks the next voter for missing entries if the first one has compacted them', () => {
@@ -202,7 +202,7 @@ function compacted(names: string): Cluster {
   const cluster = new Cluster('ABCDE');
   cluster.preload('A', 1);
   for (const name of OTHERS) cluster.preload(name, 1, 2, 2);
-  for (const name of names) cluster.disk(name).compact({ term: 2, applied: 2 }, 2);
+  for (const name of names) cluster.disk(name).compact({ term: 2, lastApplied: 2 }, 2);
   cluster.start();
   cluster.cut(...AMONG_OTHERS);
   return cluster;

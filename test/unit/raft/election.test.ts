@@ -88,7 +88,7 @@ test("a node votes once per term, and repeats that vote only while the candidate
   cluster.hold(({ type }) => type === 'voteResponse');
   cluster.run(300);
   cluster.story();
-  const vote = { type: 'vote', term: 1, reason: 'election', last: { index: 0, term: 0 } } as const;
+  const vote = { type: 'vote', term: 1, reason: 'election', lastLog: { index: 0, term: 0 } } as const;
   const [a, b, c] = [cluster.status('A').id, cluster.status('B').id, cluster.status('C').id];
   cluster.deliver({ ...vote, from: c, to: b });
   cluster.deliver({ ...vote, from: a, to: b });
@@ -132,7 +132,7 @@ test('a node that already has the term on disk still persists its vote in that t
     from: a,
     to: b,
     term: 1,
-    last: { index: 0, term: 0 },
+    lastLog: { index: 0, term: 0 },
     reason: 'election',
   });
   cluster.settle();
@@ -185,7 +185,7 @@ test('rejecting vote requests does not reset the election timer of a node, howev
       from: nodeId('C'),
       to: nodeId('A'),
       term,
-      last: { index: 0, term: 0 },
+      lastLog: { index: 0, term: 0 },
       reason: 'election',
     });
     expect(cluster.wakeAt('A')).toBe(campaignAt);

@@ -39,7 +39,7 @@ test('the explanation for a rejected vote names the last entry of both logs', ()
   cluster.settle();
   const [from, to] = [cluster.status('C').id, cluster.status('B').id];
   cluster.linkDown('B', 'A');
-  cluster.deliver({ type: 'vote', from, to, term: 2, last: { index: 1, term: 1 }, reason: 'election' });
+  cluster.deliver({ type: 'vote', from, to, term: 2, lastLog: { index: 1, term: 1 }, reason: 'election' });
   expect(reasons).toMatchInlineSnapshot(`
     [
       "[C] leaving term 1: peer has higher term 2 (vote)",

@@ -69,7 +69,7 @@ test('a single node remains the leader while its disk hangs, and commits when th
   cluster.propose('A', 'x');
   cluster.run(10_000);
   cluster.resumeDisk('A');
-  expect(cluster.status('A')).toMatchObject({ role: 'leader', term: 1, committed: 2 });
+  expect(cluster.status('A')).toMatchObject({ role: 'leader', term: 1, commitIndex: 2 });
 });
 
 test('a leader that cannot commit yet stays the leader while a follower that lags far behind catches up', () => {
@@ -82,7 +82,12 @@ test('a leader that cannot commit yet stays the leader while a follower that lag
     for (const message of cluster.intercept(({ to }) => to === 'A')) cluster.deliver(message);
     cluster.run(40);
   }
-  expect(cluster.status('A')).toMatchObject({ role: 'leader', term: 2, committed: 0, transferTarget: null });
+  expect(cluster.status('A')).toMatchObject({
+    role: 'leader',
+    term: 2,
+    commitIndex: 0,
+    transferTarget: null,
+  });
 });
 
 test('a leader stays the leader while a large entry is being sent over a slow link, however long that takes', () => {
@@ -98,7 +103,7 @@ test('a leader stays the leader while a large entry is being sent over a slow li
     cluster.run(50);
   }
   cluster.release();
-  expect(cluster.status('A')).toMatchObject({ role: 'leader', term: 1, committed: 2 });
+  expect(cluster.status('A')).toMatchObject({ role: 'leader', term: 1, commitIndex: 2 });
 });
 
 test('a node whose disk hangs starts no election, because its vote could not become durable', () => {
@@ -110,9 +115,9 @@ test('a node whose disk hangs starts no election, because its vote could not bec
     from: cluster.status('B').id,
     to: cluster.status('A').id,
     term: 3,
-    prev: { index: 0, term: 0 },
+    prevLog: { index: 0, term: 0 },
     entries: [],
-    commit: 0,
+    leaderCommit: 0,
     readSeq: 0,
     sentAt: 0,
     clusterTimeMs: 0,

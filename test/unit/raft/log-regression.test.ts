@@ -22,7 +22,7 @@ test('the leader reports a follower that has lost entries it had acknowledged, a
       500 A finds that B has lost acknowledged entries"
   `);
   // What B acknowledged before no longer counts toward a commit.
-  expect(cluster.status('A').peers.find(({ id }) => id === 'B')?.match).toBe(0);
+  expect(cluster.status('A').peers.find(({ id }) => id === 'B')?.matchIndex).toBe(0);
 });
 
 test('the leader reports a follower that now has a different entry at an index it had acknowledged', () => {
@@ -34,7 +34,7 @@ test('the leader reports a follower that now has a different entry at an index i
   const { entries, hardState } = cluster.disk('B');
   const copy = [...entries];
   cluster.run(400);
-  expect(cluster.status('A').peers.find(({ id }) => id === 'B')?.match).toBe(3);
+  expect(cluster.status('A').peers.find(({ id }) => id === 'B')?.matchIndex).toBe(3);
 
   cluster.crash('B');
   Object.assign(cluster.disk('B'), { entries: copy, hardState, commitHint: 0 });

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { Append } from '../../../src/raft/index.ts';
+import type { AppendEntries } from '../../../src/raft/index.ts';
 import { Cluster } from './cluster.ts';
 
 test('an old leader removes its uncommitted entries and takes those of the new leader', () => {
@@ -98,7 +98,7 @@ test('a follower commits only entries that this leader has matched in its log', 
   cluster.preload('B', 1);
   cluster.start();
   cluster.say('A hears of a commit at 2 with an append that only reaches 1; its own 2 may be another');
-  cluster.deliver({ ...fromLeader(cluster), prev: { index: 1, term: 1 }, entries: [], commit: 2 });
+  cluster.deliver({ ...fromLeader(cluster), prevLog: { index: 1, term: 1 }, entries: [], leaderCommit: 2 });
   cluster.settle();
   expect(cluster.story()).toMatchInlineSnapshot(`
     "— A hears of a commit at 2 with an append that only reaches 1; its own 2 may be another
@@ -111,14 +111,14 @@ test('a follower commits only entries that this leader has matched in its log', 
         0 B follows no leader in term 2
         0 B has on disk write #1: term 2, no vote"
   `);
-  expect(cluster.status('A').committed).toBe(1);
+  expect(cluster.status('A').commitIndex).toBe(1);
 });
 
 test('an acknowledgement covers the entries that this leader has sent, not the rest of a longer log', () => {
   const cluster = new Cluster('AB');
   cluster.preload('A', 1, 1);
   cluster.start();
-  cluster.deliver({ ...fromLeader(cluster), prev: { index: 1, term: 1 }, entries: [], commit: 0 });
+  cluster.deliver({ ...fromLeader(cluster), prevLog: { index: 1, term: 1 }, entries: [], leaderCommit: 0 });
   cluster.settle();
   expect(cluster.story()).toMatchInlineSnapshot(`
     "    0 B → A term 2: append after 1@1: no entries, commit 0
@@ -134,13 +134,21 @@ test('the first message of a leader is acknowledged, even if it only contains a 
   const cluster = new Cluster('AB');
   cluster.preload('A', 1, 1);
   cluster.start();
-  cluster.deliver({ ...fromLeader(cluster), sentAt: 7, prev: { index: 0, term: 0 }, entries: [], commit: 2 });
+  cluster.deliver({
+    ...fromLeader(cluster),
+    sentAt: 7,
+    prevLog: { index: 0, term: 0 },
+    entries: [],
+    leaderCommit: 2,
+  });
   cluster.hold(({ type }) => type === 'appendResponse');
   cluster.settle();
-  expect(cluster.intercept(() => true)).toMatchObject([{ result: { accepted: true, match: 0 }, sentAt: 7 }]);
+  expect(cluster.intercept(() => true)).toMatchObject([
+    { result: { accepted: true, matchIndex: 0 }, sentAt: 7 },
+  ]);
 });
 
-function fromLeader(cluster: Cluster): Omit<Append, 'prev' | 'entries' | 'commit'> {
+function fromLeader(cluster: Cluster): Omit<AppendEntries, 'prevLog' | 'entries' | 'leaderCommit'> {
   const [to, from] = [cluster.status('A').id, cluster.status('B').id];
   return { type: 'append', from, to, term: 2, readSeq: 0, sentAt: 0, clusterTimeMs: 0 };
 }

@@ -24,7 +24,7 @@ test('a learner receives all entries and does not count for any majority', () =>
   cluster.propose('A', 'x');
   cluster.settle();
   expect(cluster.disk('D').entries).toHaveLength(2);
-  expect(cluster.status('A').committed).toBe(1);
+  expect(cluster.status('A').commitIndex).toBe(1);
   cluster.run(5_000);
   expect(cluster.status('D')).toMatchObject({ role: 'follower', votedFor: null });
 });
@@ -47,7 +47,7 @@ test('a learner votes when it is asked, because it may have been promoted withou
     from: nodeId('A'),
     to: nodeId('D'),
     term: 1,
-    last: { index: 0, term: 0 },
+    lastLog: { index: 0, term: 0 },
     reason: 'election',
   });
   cluster.settle();
@@ -92,12 +92,12 @@ test('truncating a membership entry restores the previous membership, even if it
     change(2, members('AB')),
     change(3, members('ABC', 'AB')),
   ];
-  cluster.deliver({ ...head, term: 1, prev: { index: 0, term: 0 }, entries, commit: 2 });
+  cluster.deliver({ ...head, term: 1, prevLog: { index: 0, term: 0 }, entries, leaderCommit: 2 });
   cluster.settle();
   cluster.compact('A', 2);
   expect(cluster.status('A').membership).toEqual(members('ABC', 'AB'));
   const noop = { kind: 'noop', index: 3, term: 2, termId: 0 } as const;
-  cluster.deliver({ ...head, term: 2, prev: { index: 2, term: 1 }, entries: [noop], commit: 2 });
+  cluster.deliver({ ...head, term: 2, prevLog: { index: 2, term: 1 }, entries: [noop], leaderCommit: 2 });
   cluster.settle();
   expect(cluster.status('A').membership).toEqual(members('AB'));
   cluster.crash('A');
@@ -111,7 +111,7 @@ test('a membership takes effect when it is appended, and a truncation can undo s
     type: 'append',
     from: nodeId('B'),
     to: nodeId('A'),
-    commit: 0,
+    leaderCommit: 0,
     readSeq: 0,
     sentAt: 0,
     clusterTimeMs: 0,
@@ -119,7 +119,7 @@ test('a membership takes effect when it is appended, and a truncation can undo s
   cluster.deliver({
     ...head,
     term: 1,
-    prev: { index: 0, term: 0 },
+    prevLog: { index: 0, term: 0 },
     entries: [change(1, members('AB', 'ABC')), change(2, members('AB'))],
   });
   cluster.settle();
@@ -132,7 +132,7 @@ test('a membership takes effect when it is appended, and a truncation can undo s
     ...head,
     from: nodeId('C'),
     term: 2,
-    prev: { index: 0, term: 0 },
+    prevLog: { index: 0, term: 0 },
     entries: [{ kind: 'noop', index: 1, term: 2, termId: 0 }],
   });
   expect(cluster.status('A').membership).toEqual(members('ABC'));
@@ -186,10 +186,10 @@ test('a majority of the new members alone cannot commit before the change itself
   cluster.propose('A', 'x');
   cluster.settle();
   expect(cluster.disk('D').entries).toHaveLength(3);
-  expect(cluster.status('A')).toMatchObject({ committed: 1, membership: members('AD', 'ABC') });
+  expect(cluster.status('A')).toMatchObject({ commitIndex: 1, membership: members('AD', 'ABC') });
   cluster.heal();
   cluster.run(100);
-  expect(cluster.status('A')).toMatchObject({ committed: 4, membership: members('AD') });
+  expect(cluster.status('A')).toMatchObject({ commitIndex: 4, membership: members('AD') });
 });
 
 test('a second membership change is ignored while the first one is not committed', () => {

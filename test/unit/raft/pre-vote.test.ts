@@ -37,7 +37,7 @@ test('followers with a leader reject a pre-vote, and their term does not increas
       800 C → B term 2: pre-vote request, log ends at 1@1
       800 B → C term 1: pre-vote rejected"
   `);
-  const vote = { type: 'vote', term: 9, reason: 'election', last: { index: 9, term: 8 } } as const;
+  const vote = { type: 'vote', term: 9, reason: 'election', lastLog: { index: 9, term: 8 } } as const;
   cluster.say(
     'even a real vote request of a higher term is not heard, by the follower or by the leader itself',
   );
@@ -57,8 +57,8 @@ test('a follower grants a pre-vote to its own leader immediately, because the re
   cluster.run(310);
   cluster.story();
   const [a, b, c] = [cluster.status('A').id, cluster.status('B').id, cluster.status('C').id];
-  cluster.deliver({ type: 'preVote', from: c, to: b, term: 2, last: { index: 1, term: 1 } });
-  cluster.deliver({ type: 'preVote', from: a, to: b, term: 2, last: { index: 1, term: 1 } });
+  cluster.deliver({ type: 'preVote', from: c, to: b, term: 2, lastLog: { index: 1, term: 1 } });
+  cluster.deliver({ type: 'preVote', from: a, to: b, term: 2, lastLog: { index: 1, term: 1 } });
   cluster.settle();
   expect(cluster.story()).toMatchInlineSnapshot(`
     "  310 C → B term 2: pre-vote request, log ends at 1@1
@@ -77,7 +77,7 @@ test('a returning node with a higher term makes the leader step down, and rejoin
     from: cluster.status('B').id,
     to: cluster.status('C').id,
     term: 5,
-    last: { index: 0, term: 0 },
+    lastLog: { index: 0, term: 0 },
     reason: 'transfer',
   });
   cluster.settle();

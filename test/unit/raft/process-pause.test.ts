@@ -92,7 +92,7 @@ test('a leader that was paused for a minute during its election still steps down
   const cluster = heldUpBefore('voteResponse');
   cluster.heal();
   cluster.run(200);
-  expect(cluster.status('A')).toMatchObject({ role: 'leader', committed: 1 });
+  expect(cluster.status('A')).toMatchObject({ role: 'leader', commitIndex: 1 });
   cluster.cut('A-B');
   cluster.run(1_200);
   expect(cluster.status('A').role).not.toBe('leader');

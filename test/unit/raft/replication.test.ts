@@ -46,9 +46,11 @@ test('proposals that arrive together are sent in one append, and the appends in 
       300 A → B term 1: append after 6@1: no entries, commit 6
       300 B applies 6@1 e"
   `);
-  expect(cluster.status('A').peers.map(({ id, next, inFlight }) => ({ id, next, inFlight }))).toEqual([
-    { id: 'B', next: 7, inFlight: 0 },
-    { id: 'C', next: 6, inFlight: 2 },
+  expect(
+    cluster.status('A').peers.map(({ id, nextIndex, inFlight }) => ({ id, nextIndex: nextIndex, inFlight })),
+  ).toEqual([
+    { id: 'B', nextIndex: 7, inFlight: 0 },
+    { id: 'C', nextIndex: 6, inFlight: 2 },
   ]);
   cluster.say('C may be reached again');
   cluster.release();
@@ -281,23 +283,23 @@ test('invalid messages are counted and ignored, and cause no exception', () => {
   cluster.story();
   const [a, b] = [cluster.status('A').id, cluster.status('B').id];
   const response = { type: 'appendResponse', from: b, to: a, term: 1, readSeq: 0, sentAt: 0 } as const;
-  cluster.deliver({ ...response, result: { accepted: true, match: 99 } });
-  cluster.deliver({ ...response, readSeq: 99, result: { accepted: true, match: 1 } });
+  cluster.deliver({ ...response, result: { accepted: true, matchIndex: 99 } });
+  cluster.deliver({ ...response, readSeq: 99, result: { accepted: true, matchIndex: 1 } });
   const append = {
     type: 'append',
     from: a,
     to: b,
     term: 1,
-    commit: 1,
+    leaderCommit: 1,
     readSeq: 0,
     sentAt: 0,
     clusterTimeMs: 0,
   } as const;
   const prev = { index: 1, term: 1 };
-  cluster.deliver({ ...append, prev, entries: [{ kind: 'noop', index: 3, term: 1, termId: 0 }] });
-  cluster.deliver({ ...append, prev, entries: [{ kind: 'noop', index: 2, term: 2, termId: 0 }] });
-  cluster.deliver({ ...append, from: b, prev, entries: [] });
-  expect(cluster.status('A')).toMatchObject({ malformed: 2, committed: 1 });
+  cluster.deliver({ ...append, prevLog: prev, entries: [{ kind: 'noop', index: 3, term: 1, termId: 0 }] });
+  cluster.deliver({ ...append, prevLog: prev, entries: [{ kind: 'noop', index: 2, term: 2, termId: 0 }] });
+  cluster.deliver({ ...append, from: b, prevLog: prev, entries: [] });
+  expect(cluster.status('A')).toMatchObject({ malformed: 2, commitIndex: 1 });
   expect(cluster.status('B')).toMatchObject({ malformed: 3, last: { index: 1, term: 1 } });
 });
 
@@ -311,19 +313,19 @@ test('a node stores nothing from a leader that has another entry at a committed 
     from: a,
     to: b,
     term: 2,
-    commit: 2,
+    leaderCommit: 2,
     readSeq: 0,
     sentAt: 0,
     clusterTimeMs: 0,
   } as const;
   const [first, second] = [1, 2].map((index) => ({ kind: 'noop', index, term: 2, termId: 0 }) as const);
   if (first === undefined || second === undefined) expect.unreachable('there are two entries');
-  cluster.deliver({ ...append, prev: { index: 0, term: 0 }, entries: [first, second] });
-  cluster.deliver({ ...append, prev: { index: 1, term: 2 }, entries: [second] });
+  cluster.deliver({ ...append, prevLog: { index: 0, term: 0 }, entries: [first, second] });
+  cluster.deliver({ ...append, prevLog: { index: 1, term: 2 }, entries: [second] });
   expect(cluster.status('B')).toMatchObject({
     malformed: 2,
     term: 1,
-    committed: 1,
+    commitIndex: 1,
     last: { index: 1, term: 1 },
   });
 });

@@ -15,7 +15,7 @@ test('a restarted node applies entries up to its stored commit index immediately
         0 A reads 5 to 5 from disk
         0 A applies 5@1 e5"
   `);
-  expect(cluster.status('A')).toMatchObject({ committed: 5, applied: 5, leader: null });
+  expect(cluster.status('A')).toMatchObject({ commitIndex: 5, lastApplied: 5, leader: null });
 });
 
 test('after a restart of all nodes, a tail that was not known to be committed is committed with the next no-op', () => {
@@ -89,7 +89,7 @@ test('a vote survives a crash, so the node cannot vote again in the same term', 
   cluster.restart('B');
   cluster.story();
   const [a, b, c] = [cluster.status('A').id, cluster.status('B').id, cluster.status('C').id];
-  const vote = { type: 'vote', term: 1, reason: 'election', last: { index: 0, term: 0 } } as const;
+  const vote = { type: 'vote', term: 1, reason: 'election', lastLog: { index: 0, term: 0 } } as const;
   cluster.deliver({ ...vote, from: c, to: b });
   cluster.deliver({ ...vote, from: a, to: b });
   cluster.release();

@@ -30,7 +30,7 @@ function afterSlowCommit(): Cluster {
 }
 
 const commitIndexes = (cluster: Cluster): number[] =>
-  ['A', 'B', 'C'].map((name) => cluster.status(name).committed);
+  ['A', 'B', 'C'].map((name) => cluster.status(name).commitIndex);
 
 test('the delay of a commit notice begins with the commit, so that slow disks cause no extra message', () => {
   const cluster = afterSlowCommit();
@@ -44,5 +44,5 @@ test('a follower whose client waits for a read is told the commit index immediat
   const cluster = afterSlowCommit();
   cluster.input('A', { type: 'read', ref: 1, awaitedBy: nodeId('C') });
   cluster.settle();
-  expect(cluster.status('C').committed).toBe(2);
+  expect(cluster.status('C').commitIndex).toBe(2);
 });

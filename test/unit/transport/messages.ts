@@ -21,7 +21,16 @@ export function append(dataBytes: number | null): PeerMessage {
   const prev = { index: 0, term: 0 };
   return {
     type: 'raft',
-    message: { type: 'append', ...head, prev, entries, commit: 0, readSeq: 0, sentAt: 0, clusterTimeMs: 0 },
+    message: {
+      type: 'append',
+      ...head,
+      prevLog: prev,
+      entries,
+      leaderCommit: 0,
+      readSeq: 0,
+      sentAt: 0,
+      clusterTimeMs: 0,
+    },
   };
 }
 

@@ -244,7 +244,7 @@ const outline = {
     { from: 9, term: 3, id: 7 },
   ],
   lastIndex: 12,
-  committed: 11,
+  commitIndex: 11,
   voters: [nodeId('n1'), nodeId('n2')],
   votersIndex: 3,
   hasLeader: true,
@@ -252,14 +252,14 @@ const outline = {
 const last = { index: 12, term: 2 };
 
 export const RAFT_MESSAGES: OneOfEach<Message> = {
-  preVote: { type: 'preVote', ...head, last },
+  preVote: { type: 'preVote', ...head, lastLog: last },
   preVoteResponse: { type: 'preVoteResponse', ...head, granted: false, ahead: last },
-  vote: { type: 'vote', ...head, last, reason: 'transfer' },
+  vote: { type: 'vote', ...head, lastLog: last, reason: 'transfer' },
   voteResponse: { type: 'voteResponse', ...head, granted: true, clusterTime: { term: 2, ms: 5_120 } },
   append: {
     type: 'append',
     ...head,
-    prev: last,
+    prevLog: last,
     entries: [
       { kind: 'noop', index: 13, term: 3, termId: 0 },
       { kind: 'command', index: 14, term: 3, data: Uint8Array.of(0xde, 0xad) },
@@ -270,7 +270,7 @@ export const RAFT_MESSAGES: OneOfEach<Message> = {
         membership: { voters: [nodeId('n1'), nodeId('n2')], outgoing: [], learners: [nodeId('n3')] },
       },
     ],
-    commit: 12,
+    leaderCommit: 12,
     readSeq: 4,
     sentAt: 2 ** 35,
     clusterTimeMs: 2 ** 36,
@@ -278,17 +278,17 @@ export const RAFT_MESSAGES: OneOfEach<Message> = {
   appendResponse: {
     type: 'appendResponse',
     ...head,
-    result: { accepted: false, prevIndex: 12, hint: { index: 11, term: 1 } },
+    result: { accepted: false, prevLogIndex: 12, hint: { index: 11, term: 1 } },
     readSeq: 4,
     sentAt: 2 ** 35,
   },
-  timeoutNow: { type: 'timeoutNow', ...head, last },
+  timeoutNow: { type: 'timeoutNow', ...head, lastLog: last },
   pull: { type: 'pull', ...head, after: last },
   pullResponse: {
     type: 'pullResponse',
     ...head,
     after: { index: 14, term: 2 },
-    prev: last,
+    prevLog: last,
     entries: [{ kind: 'noop', index: 13, term: 3, termId: 0 }],
   },
   installSnapshot: { type: 'installSnapshot', ...head, base: last, readSeq: 4, sentAt: 2 ** 35 },

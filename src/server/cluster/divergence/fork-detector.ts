@@ -166,13 +166,13 @@ export class ForkDetector {
     const response = ordinary();
     // A node that is still catching up may know of the sender's removal, but cannot see a fork beyond its own log.
     const isReplaced = response.type === 'reject' && response.code === 'MEMBER_REPLACED';
-    return isReplaced && report.outline.committed < outline.committed ? UNDECIDED : response;
+    return isReplaced && report.outline.commitIndex < outline.commitIndex ? UNDECIDED : response;
   }
 
   /** Whether this node has the same history as `other`, and has committed at least as much. Raises no alarm. */
   covers(other: LogOutline): boolean {
     const report = this.#historyReport;
-    if (report?.type !== 'outline' || report.outline.committed < other.committed) return false;
+    if (report?.type !== 'outline' || report.outline.commitIndex < other.commitIndex) return false;
     return findForkPoint(report.outline, other) === null;
   }
 

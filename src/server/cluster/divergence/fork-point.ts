@@ -30,8 +30,8 @@ export function findForkPoint(one: LogOutline, other: LogOutline): LogIndex | nu
 }
 
 function lacksCommittedEntry(log: LogOutline, other: LogOutline, differing: LogIndex): boolean {
-  if (differing > other.committed) return false;
-  return differing <= log.committed || (log.terms.at(-1)?.term ?? 0) >= other.term;
+  if (differing > other.commitIndex) return false;
+  return differing <= log.commitIndex || (log.terms.at(-1)?.term ?? 0) >= other.term;
 }
 
 /** Returns the first index that both outlines cover, and at which their terms differ. */

@@ -317,7 +317,7 @@ export class ClusterMembers {
     const latest = this.#committedMembership;
     if (latest === null) return configuredMembers(this.#settings);
     // The runtime reports only the last membership of its log. An earlier one may have been committed without a report.
-    const committed = raft?.status().committed ?? 0;
+    const committed = raft?.status().commitIndex ?? 0;
     const membership =
       raft !== null && committed > latest.index ? raft.membershipAt(committed).membership : latest.membership;
     return listMembers(membership, (id) => ({ peer: this.#addressOf(id), zone: this.#zoneOf(id) }));

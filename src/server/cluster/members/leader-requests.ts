@@ -186,11 +186,11 @@ export class LeaderRequests {
     for (let hasBegun = false; ; await this.#polled()) {
       const raft = this.#runtime?.raft;
       if (raft === undefined) return leadershipLost(task, { hasBegun });
-      const { role, committed, mayReconfigure } = raft.status();
+      const { role, commitIndex, mayReconfigure } = raft.status();
       const leads = role === 'leader';
       // A leader that removes itself steps down as soon as the change is committed.
-      if ((leads || hasBegun) && isChangeApplied(task, raft.membershipAt(committed).membership))
-        return { type: 'committed', hasChanged: hasBegun, index: committed };
+      if ((leads || hasBegun) && isChangeApplied(task, raft.membershipAt(commitIndex).membership))
+        return { type: 'committed', hasChanged: hasBegun, index: commitIndex };
       if (!leads) return leadershipLost(task, { hasBegun });
       if (this.#remainingMs(open) === 0) throw timeoutError(task, { hasBegun });
       if (mayReconfigure) hasBegun = this.#node.begin(task) || hasBegun;
@@ -229,8 +229,8 @@ export class LeaderRequests {
     const { result } = forwarded;
     // A node that is being removed may never hear that this was committed.
     const isBehind = (index: number): boolean => {
-      const { committed, membership } = runtime.raft.status();
-      return committed < index && [...membership.voters, ...membership.learners].includes(view.self);
+      const { commitIndex, membership } = runtime.raft.status();
+      return commitIndex < index && [...membership.voters, ...membership.learners].includes(view.self);
     };
     if (result.type === 'committed')
       while (this.#runtime === runtime && isBehind(result.index) && this.#remainingMs(open) > 0)

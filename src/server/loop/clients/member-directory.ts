@@ -20,10 +20,10 @@ export class MemberDirectory {
   readonly #addresses = new Map<MemberId, string>();
 
   constructor(view: LeaderView, { self, client }: NodeIdentity, raft: Pick<Raft, 'status'>) {
-    const { membership, membershipIndex, committed } = raft.status();
+    const { membership, membershipIndex, commitIndex } = raft.status();
     this.#view = view;
     this.#members = membersOf(membership);
-    this.#index = committed < membershipIndex ? 0 : membershipIndex;
+    this.#index = commitIndex < membershipIndex ? 0 : membershipIndex;
     this.#hasSelf = this.#members.includes(self);
     this.#addresses.set(self, client);
   }

@@ -55,10 +55,10 @@ export class PlacementReconciler {
   /** Whether the peer responds, and has every entry that was committed at the last check, or else now. */
   isCaughtUp(id: MemberId, now: Millis): boolean {
     const { raft, view, transfers } = this.#parts;
-    const { peers, committed } = raft.status();
+    const { peers, commitIndex } = raft.status();
     const peer = peers.find((each) => each.id === id);
     if (peer === undefined || view.linkIdOf(id) === null || transfers.isUnresponsive(peer, now)) return false;
-    return hasEntries(peer, Math.min(this.#committed, committed));
+    return hasEntries(peer, Math.min(this.#committed, commitIndex));
   }
 
   #restartCheckTimer(firstAt: Millis): void {
@@ -74,7 +74,7 @@ export class PlacementReconciler {
     const status = raft.status();
     const conditions = new Map(status.peers.map((peer) => [peer.id, this.#conditionOf(peer, status, now)]));
     const conditionOf = (id: MemberId): MemberCondition => conditions.get(id) ?? UNKNOWN;
-    this.#committed = status.committed;
+    this.#committed = status.commitIndex;
     // After a pause of this process, every peer seems to have been unresponsive.
     if (pausedMs === 0)
       for (const peer of status.peers)
@@ -101,7 +101,7 @@ export class PlacementReconciler {
   }
 }
 
-function hasEntries({ linkUp, match }: PeerStatus, through: LogIndex): boolean {
+function hasEntries({ linkUp, matchIndex }: PeerStatus, through: LogIndex): boolean {
   // `match` is 0 until the peer has responded to this leader.
-  return linkUp && match > 0 && match >= through;
+  return linkUp && matchIndex > 0 && matchIndex >= through;
 }

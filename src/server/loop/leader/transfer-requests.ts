@@ -136,7 +136,7 @@ export class TransferRequests {
           isLate(a) - isLate(b) ||
           isUnstable(a) - isUnstable(b) ||
           leaderRankOf(membership, a.id) - leaderRankOf(membership, b.id) ||
-          b.match - a.match,
+          b.matchIndex - a.matchIndex,
       );
   }
 
@@ -166,14 +166,15 @@ export class TransferRequests {
     );
   }
 
-  #whyCannotTakeOver(peer: PeerStatus, { committed }: RaftStatus, now: Millis): string | null {
-    const { id, linkUp, contactAt, state, match } = peer;
+  #whyCannotTakeOver(peer: PeerStatus, { commitIndex }: RaftStatus, now: Millis): string | null {
+    const { id, linkUp, contactAt, state, matchIndex } = peer;
     const name = nodeNameOf(id);
     if (!linkUp || this.#view.linkIdOf(id) === null)
       return `${name} is not reachable from ${nodeNameOf(this.#view.self)}`;
     if (this.isUnresponsive(peer, now)) return `${name} has not responded for ${now - contactAt} ms`;
     if (state === 'snapshot') return `${name} is lagging and is fetching a snapshot`;
-    if (committed - match > MAX_LAG_ENTRIES) return `${name} is ${committed - match} entries behind`;
+    if (commitIndex - matchIndex > MAX_LAG_ENTRIES)
+      return `${name} is ${commitIndex - matchIndex} entries behind`;
     if (this.#space.membersUnderPressure.includes(id)) return `${name} is low on disk space or memory`;
     return null;
   }

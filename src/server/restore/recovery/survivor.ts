@@ -247,11 +247,11 @@ export class Survivor {
     { isTrusted }: Pick<LogSummary, 'isTrusted'>,
     timeOfDayMs: number,
   ): SurvivorState {
-    const { last, committed, membership, membershipIndex } = raft.status();
+    const { last, commitIndex, membership, membershipIndex } = raft.status();
     const { revision, stalenessMs, leaderChanges } = this.#node.status();
     const leaderlessMs = view.leaderlessMs(this.#node.host.clock.now());
     const log = {
-      ...shapeOf(last, committed, (index) => raft.membershipAt(index)),
+      ...shapeOf(last, commitIndex, (index) => raft.membershipAt(index)),
       revision,
       isTrusted,
       completeUntilMs: stalenessMs === null ? null : timeOfDayMs - stalenessMs,
@@ -259,7 +259,12 @@ export class Survivor {
       outageMs: leaderChanges.length === 0 ? null : Math.floor(leaderlessMs),
     };
     const leader = view.hasReachableLeader && view.leader !== null ? nodeNameOf(view.leader) : null;
-    return { kind: 'running', log, leader, isSettled: committed >= membershipIndex && isSettled(membership) };
+    return {
+      kind: 'running',
+      log,
+      leader,
+      isSettled: commitIndex >= membershipIndex && isSettled(membership),
+    };
   }
 }
 

@@ -41,7 +41,7 @@ export type FailoverRecord = Readonly<
 export type RecoveryRecord = Readonly<ReportedFailover['recovery'] & { firstRevision: number }>;
 
 export interface ObservedRuntime {
-  readonly raft: Pick<Raft, 'clusterTimeMs' | 'committed' | 'termsThrough'> & {
+  readonly raft: Pick<Raft, 'clusterTimeMs' | 'commitIndex' | 'termsThrough'> & {
     status(): Pick<RaftStatus, 'base'>;
   };
   readonly machine: Pick<StateMachine, 'clusterTimeMs' | 'eventLog'>;
@@ -108,7 +108,7 @@ export class FailoverRecorder {
     if (served === null) {
       if (view.isLeader) return false;
       // A leader that has committed nothing has not ended an outage.
-      if (raft.termsThrough(raft.committed).at(-1)?.term !== seen.term) return true;
+      if (raft.termsThrough(raft.commitIndex).at(-1)?.term !== seen.term) return true;
     } else if (served.term === seen.term) {
       if (view.isLeader && outageBetween(served, seen) > TOLERANCE_MS) return false;
       if (seen.clusterTimeMs <= served.clusterTimeMs) return true;
@@ -209,7 +209,7 @@ function describeOutage({ served, lostAt, elected, servedAt }: OutageTimes): Fai
 
 /** Describes the outage that was ended by the first leader that this process knows; null if the cluster is new. */
 function describeRestart({ raft }: ObservedRuntime, { leader, term }: Observation): FailoverRecord | null {
-  const earlier = raft.termsThrough(raft.committed).findLast((run) => run.term < term);
+  const earlier = raft.termsThrough(raft.commitIndex).findLast((run) => run.term < term);
   // The log of a restored cluster begins with this term.
   const fromTerm = earlier?.term ?? raft.status().base.term;
   if (fromTerm === 0 || fromTerm === term) return null;

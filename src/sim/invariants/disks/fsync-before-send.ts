@@ -48,7 +48,7 @@ export class FsyncBeforeSend implements Invariant {
           ? null
           : `it gives ${message.to} its vote in term ${message.term}, ${describeDisk(sender)}`;
       case 'appendResponse':
-        return message.result.accepted ? this.#checkAck(sender, message, message.result.match) : null;
+        return message.result.accepted ? this.#checkAck(sender, message, message.result.matchIndex) : null;
       case 'preVote':
       case 'preVoteResponse':
       case 'timeoutNow':

@@ -41,8 +41,8 @@ export class PreviousEntryConsistency implements Invariant {
       return;
     const { own } = this.#logs.of(by);
     const { offered } = this.#logs.of(message.to);
-    const previous = own.get(message.prev.index);
-    let before = previous?.term === message.prev.term ? previous : undefined;
+    const previous = own.get(message.prevLog.index);
+    let before = previous?.term === message.prevLog.term ? previous : undefined;
     for (const entry of message.entries) {
       own.set(entry.index, entry);
       if (before !== undefined) offered.set(entry.index, { entry, before, by });

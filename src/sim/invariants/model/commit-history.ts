@@ -59,12 +59,12 @@ export class CommitHistory {
     const { node } = observation;
     switch (observation.type) {
       case 'sent':
-        if (observation.message.type === 'append') this.#recordCommit(node, observation.message.commit);
+        if (observation.message.type === 'append') this.#recordCommit(node, observation.message.leaderCommit);
         return;
       case 'persist':
         return this.#recordCommit(node, observation.write.commitHint);
       case 'turned':
-        return this.#recordCommit(node, observation.status.committed);
+        return this.#recordCommit(node, observation.status.commitIndex);
       case 'applied':
         return this.#recordApplied(node, observation.entry.index, observation.entry.term);
       case 'opened':

@@ -28,11 +28,11 @@ export class ElectionRestriction implements Invariant {
   observe(observation: Observation, nowMs: number): void {
     const { node } = observation;
     if (observation.type === 'sent' && observation.message.type === 'vote') {
-      const { term, last } = observation.message;
+      const { term, lastLog } = observation.message;
       const asked = this.#voteRequests.of(node);
       asked.term = term;
-      asked.lastIndex = last.index;
-      asked.lastTerm = last.term;
+      asked.lastIndex = lastLog.index;
+      asked.lastTerm = lastLog.term;
     }
     if (observation.type !== 'persist') return;
     const { write } = observation;

@@ -52,7 +52,7 @@ export class LogMatching implements Invariant {
       case 'sent': {
         const { message } = observation;
         if (message.type !== 'append' && message.type !== 'pullResponse') return;
-        return this.#checkEntries(node, 'sends', message.entries, message.prev.term, nowMs);
+        return this.#checkEntries(node, 'sends', message.entries, message.prevLog.term, nowMs);
       }
       case 'opened':
       case 'bootstrapped':

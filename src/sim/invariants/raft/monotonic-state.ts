@@ -59,13 +59,13 @@ export class MonotonicState implements Invariant {
     const reached = this.#reached.of(node);
     const broken =
       hardStateRegression(reached, status) ??
-      describeRegression('its commit index', reached.committed, status.committed) ??
-      describeRegression('its applied index', reached.applied, status.applied);
+      describeRegression('its commit index', reached.committed, status.commitIndex) ??
+      describeRegression('its applied index', reached.applied, status.lastApplied);
     if (broken !== null) throw new InvariantViolation(this.name, node, nowMs, broken);
     reached.term = status.term;
     reached.votedFor = status.votedFor;
-    reached.committed = status.committed;
-    reached.applied = status.applied;
+    reached.committed = status.commitIndex;
+    reached.applied = status.lastApplied;
   }
 }
 

@@ -167,8 +167,8 @@ export class Liveness {
   #onTurn(node: MemberId, seen: ObservedNode, status: RaftStatus, nowMs: number): void {
     seen.term = status.term;
     seen.leader = status.leader;
-    seen.applied = status.applied;
-    if (status.applied > this.#top.applied) this.#top = { applied: status.applied, atMs: nowMs };
+    seen.applied = status.lastApplied;
+    if (status.lastApplied > this.#top.applied) this.#top = { applied: status.lastApplied, atMs: nowMs };
     if (this.#healedAtMs !== null && isTransferForPlacement(status)) {
       this.#healedAtMs = nowMs;
       this.#stable = null;

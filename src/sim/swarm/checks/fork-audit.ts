@@ -133,7 +133,7 @@ export class ForkAudit {
   #findLaggingMembers(leader: ServingNode): readonly ForkProblem[] {
     const due = this.#due.get(leader.node) ?? leader.lastCommitted;
     return this.#membersOf(leader).flatMap((node): ForkProblem[] => {
-      const applied = node.running?.runtime?.raft.status().applied ?? 0;
+      const applied = node.running?.runtime?.raft.status().lastApplied ?? 0;
       const isSettled = settledMembersOf(leader.status.membership).includes(node.member);
       if (!isInSameCluster(node, leader) || (isSettled && applied >= due.index)) return [];
       const { phase = 'down', waitingFor = '' } = node.running?.status() ?? {};

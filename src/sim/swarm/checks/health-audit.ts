@@ -74,7 +74,7 @@ export class HealthAudit {
    */
   check(nowMs: number, faultFreeSinceMs: number): void {
     const { nodes } = this.#cluster;
-    const committed = Math.max(...nodes.map(({ running }) => running?.runtime?.raft.committed ?? 0));
+    const committed = Math.max(...nodes.map(({ running }) => running?.runtime?.raft.commitIndex ?? 0));
     if (committed > this.#committed || nodes.some((node) => this.#isIdleLeader(node))) this.#ableAtMs = nowMs;
     this.#committed = Math.max(this.#committed, committed);
     if (!this.#cluster.members().every(this.#cluster.isIntact)) this.#repairedAtMs = nowMs;
@@ -117,7 +117,7 @@ export class HealthAudit {
   #isIdleLeader(leader: SimulatedNode): boolean {
     const { nodes, conditions } = this.#cluster;
     const status = leader.isLeader && isAwake(leader) ? leader.running?.runtime?.raft.status() : undefined;
-    if (status === undefined || status.committed < status.last.index) return false;
+    if (status === undefined || status.commitIndex < status.last.index) return false;
     const reached = nodes.filter(
       (node) =>
         isAwake(node) &&

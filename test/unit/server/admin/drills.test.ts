@@ -28,13 +28,19 @@ const LEADER: Status = {
 };
 
 function follower(id: string, but: Partial<PeerStatus> = {}): PeerStatus {
-  const healthy = { state: 'replicate', match: 5_000, next: 5_001, inFlight: 0, linkUp: true } as const;
+  const healthy = {
+    state: 'replicate',
+    matchIndex: 5_000,
+    nextIndex: 5_001,
+    inFlight: 0,
+    linkUp: true,
+  } as const;
   return { id: asMemberId(id), ...healthy, contactAt: NOW - 50, progressAt: 0, ...but };
 }
 
 describe('a fault drill', () => {
   const others = [follower('n2'), follower('n3')];
-  const behind = [follower('n2', { match: 10 }), follower('n3')];
+  const behind = [follower('n2', { matchIndex: 10 }), follower('n3')];
   test.each<[string, Partial<Status>, readonly PeerStatus[], RegExp | null]>([
     ['is allowed in a healthy cluster', {}, others, null],
     [

@@ -11,7 +11,16 @@ function log(runs: string, lastIndex: number, committed: number, more: Partial<L
     return { from, term, id };
   });
   const term = terms.at(-1)?.term ?? 0;
-  return { term, terms, lastIndex, committed, voters: [], votersIndex: 0, hasLeader: false, ...more };
+  return {
+    term,
+    terms,
+    lastIndex,
+    commitIndex: committed,
+    voters: [],
+    votersIndex: 0,
+    hasLeader: false,
+    ...more,
+  };
 }
 
 test.each<readonly [string, LogOutline, LogOutline, number | null]>([

@@ -236,16 +236,16 @@ export class Fixture {
   /** The index of the last entry that was sent to n2. */
   get lastSent(): number {
     const ends = this.sent('raft').map(({ message }) =>
-      message.type === 'append' ? message.prev.index + message.entries.length : 0,
+      message.type === 'append' ? message.prevLog.index + message.entries.length : 0,
     );
     return Math.max(...ends);
   }
 
-  /** n2 stores everything up to `match`, and confirms all barriers so far. */
-  acknowledge(match: number, now: number): void {
+  /** n2 stores everything up to `matchIndex`, and confirms all barriers so far. */
+  acknowledge(matchIndex: number, now: number): void {
     const newest = this.toPeer.findLast((each) => each.type === 'raft' && each.message.type === 'append');
     const readSeq = newest?.type === 'raft' && newest.message.type === 'append' ? newest.message.readSeq : 0;
-    const result = { accepted: true as const, match };
+    const result = { accepted: true as const, matchIndex };
     this.hearRaft({ type: 'appendResponse', from: N2, to: N1, term: 1, result, readSeq, sentAt: now }, now);
   }
 
@@ -264,9 +264,9 @@ export class Fixture {
 
 export function heartbeat(now: number, term: number) {
   const at = {
-    prev: { index: 0, term: 0 },
+    prevLog: { index: 0, term: 0 },
     entries: [],
-    commit: 0,
+    leaderCommit: 0,
     readSeq: 0,
     sentAt: now,
     clusterTimeMs: 0,

@@ -248,14 +248,14 @@ describe('a leader', () => {
     ]);
     const last = { index: 1, term: 1 };
     const head = { from: N2, to: N1, term: 2 };
-    fixture.hearRaft({ type: 'vote', ...head, last, reason: 'transfer' }, 612);
+    fixture.hearRaft({ type: 'vote', ...head, lastLog: last, reason: 'transfer' }, 612);
     fixture.hearRaft(
       {
         type: 'append',
         ...head,
-        prev: last,
+        prevLog: last,
         entries: [],
-        commit: 1,
+        leaderCommit: 1,
         readSeq: 0,
         sentAt: 0,
         clusterTimeMs: 0,
@@ -274,14 +274,14 @@ describe('a leader', () => {
     fixture.settle(610);
     const last = { index: 1, term: 1 };
     const head = { from: N2, to: N1, term: 2 };
-    fixture.hearRaft({ type: 'vote', ...head, last, reason: 'transfer' }, 612);
+    fixture.hearRaft({ type: 'vote', ...head, lastLog: last, reason: 'transfer' }, 612);
     fixture.hearRaft(
       {
         type: 'append',
         ...head,
-        prev: last,
+        prevLog: last,
         entries: [],
-        commit: 1,
+        leaderCommit: 1,
         readSeq: 0,
         sentAt: 0,
         clusterTimeMs: 0,

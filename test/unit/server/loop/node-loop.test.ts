@@ -10,7 +10,15 @@ import { DEFAULT_LIMITS } from '../../../../src/wire/node-defaults.ts';
 /** Delivers an append of n2, the leader of the term, with entries that follow the log of n1. */
 function told(fixture: Fixture, now: number, term: number, entries: readonly Entry[], commit: number): void {
   const { last } = fixture.raft.status();
-  const message = { type: 'append', from: N2, to: N1, term, prev: last, entries, commit } as const;
+  const message = {
+    type: 'append',
+    from: N2,
+    to: N1,
+    term,
+    prevLog: last,
+    entries,
+    leaderCommit: commit,
+  } as const;
   fixture.hearRaft({ ...message, readSeq: 0, sentAt: now, clusterTimeMs: 0 }, now);
 }
 
@@ -36,11 +44,11 @@ describe('entries that the last leader committed without informing anyone', () =
       { type: 'voteResponse', from: N2, to: N1, term: 2, granted: true, clusterTime: null },
       now,
     );
-    expect(fixture.raft.status()).toMatchObject({ role: 'leader', applied: 2 });
+    expect(fixture.raft.status()).toMatchObject({ role: 'leader', lastApplied: 2 });
     expect(isRuntimeReady({ isCatchingUp: false, raft: fixture.raft })).toBe(false);
     const response = { type: 'appendResponse', from: N2, to: N1, term: 2, readSeq: 0, sentAt: now } as const;
-    fixture.hearRaft({ ...response, result: { accepted: true, match: 4 } }, now);
-    expect(fixture.raft.status().applied).toBe(4);
+    fixture.hearRaft({ ...response, result: { accepted: true, matchIndex: 4 } }, now);
+    expect(fixture.raft.status().lastApplied).toBe(4);
     expect(isRuntimeReady({ isCatchingUp: false, raft: fixture.raft })).toBe(true);
   });
 
@@ -86,16 +94,24 @@ describe('a follower', () => {
     fixture.follow(10);
     const append = (entries: readonly Entry[], at: number): void => {
       const prev = { index: (entries[0]?.index ?? 6) - 1, term: entries[0]?.index === 1 ? 0 : 1 };
-      const message = { type: 'append', from: N2, to: N1, term: 1, prev, entries, commit: 5 } as const;
+      const message = {
+        type: 'append',
+        from: N2,
+        to: N1,
+        term: 1,
+        prevLog: prev,
+        entries,
+        leaderCommit: 5,
+      } as const;
       fixture.hearRaft({ ...message, readSeq: 0, sentAt: at, clusterTimeMs: 0 }, at);
     };
     const entries = [1, 2, 3, 4, 5].map((index) => ({ kind: 'noop', index, term: 1, termId: 0 }) as const);
     append([], 20);
     append(entries.slice(0, 3), 30);
-    expect(fixture.raft.status()).toMatchObject({ committed: 3, applied: 3, leaderCommitted: 5 });
+    expect(fixture.raft.status()).toMatchObject({ commitIndex: 3, lastApplied: 3, leaderCommit: 5 });
     expect(isRuntimeReady({ isCatchingUp: false, raft: fixture.raft })).toBe(false);
     append(entries.slice(3), 40);
-    expect(fixture.raft.status()).toMatchObject({ committed: 5, applied: 5, leaderCommitted: 5 });
+    expect(fixture.raft.status()).toMatchObject({ commitIndex: 5, lastApplied: 5, leaderCommit: 5 });
     expect(isRuntimeReady({ isCatchingUp: false, raft: fixture.raft })).toBe(true);
   });
 });
@@ -147,7 +163,7 @@ describe('a node that was paused between receiving a message and its turn', () =
     const fixture = new Fixture(['n1', 'n2', 'n3']);
     fixture.lead(600);
     for (let now = 650; now < 1_000; now += HEARTBEAT_MS) fixture.acknowledge(1, now);
-    const result = { accepted: true, match: 1 } as const;
+    const result = { accepted: true, matchIndex: 1 } as const;
     const response = {
       type: 'appendResponse',
       from: N2,

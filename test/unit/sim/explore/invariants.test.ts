@@ -73,10 +73,10 @@ test('sending a vote, a vote request or an acknowledgement before its state is o
     from: A,
     to: B,
     term: 1,
-    last: { index: 0, term: 0 },
+    lastLog: { index: 0, term: 0 },
     reason: 'election',
   } as const;
-  const result = { accepted: true, match: 1 } as const;
+  const result = { accepted: true, matchIndex: 1 } as const;
   const ack: Message = { type: 'appendResponse', from: A, to: B, term: 1, result, readSeq: 0, sentAt: 0 };
   expect(() => checkDurableBeforeSend(response, onDisk)).not.toThrow();
   expect(() => checkDurableBeforeSend({ ...response, term: 2 }, onDisk)).toThrow('a vote is sent');

@@ -125,7 +125,12 @@ export class History {
   }
 
   asksVote(from: string, to: string, term: number, last = '0@0'): this {
-    return this.#sends({ type: 'vote', ...head(from, to, term), last: position(last), reason: 'election' });
+    return this.#sends({
+      type: 'vote',
+      ...head(from, to, term),
+      lastLog: position(last),
+      reason: 'election',
+    });
   }
 
   grantsVote(from: string, to: string, term: number): this {
@@ -141,9 +146,9 @@ export class History {
     return this.#sends({
       type: 'append',
       ...head(from, to, term),
-      prev: position(body.after ?? '0@0'),
+      prevLog: position(body.after ?? '0@0'),
       entries: logOf(body.log ?? ''),
-      commit: body.commit ?? 0,
+      leaderCommit: body.commit ?? 0,
       readSeq: 0,
       sentAt: 0,
       clusterTimeMs: 0,
@@ -151,7 +156,7 @@ export class History {
   }
 
   acknowledges(from: string, to: string, term: number, match: number): this {
-    const result = { accepted: true, match } as const;
+    const result = { accepted: true, matchIndex: match } as const;
     return this.#sends({ type: 'appendResponse', ...head(from, to, term), result, readSeq: 0, sentAt: 0 });
   }
 
@@ -210,9 +215,9 @@ function statusOf(node: string, turn: Turn): RaftStatus {
     last: position(turn.last ?? '0@0'),
     durableIndex: 0,
     durableTerm: 0,
-    committed: turn.committed ?? 0,
-    leaderCommitted: turn.committed ?? 0,
-    applied: turn.applied ?? 0,
+    commitIndex: turn.committed ?? 0,
+    leaderCommit: turn.committed ?? 0,
+    lastApplied: turn.applied ?? 0,
     membershipIndex: 0,
     membership: { voters: VOTERS, outgoing: [], learners: [] },
     tailFirst: 1,

@@ -7,7 +7,15 @@ const N3 = asMemberId('n3');
 
 function append(fixture: Fixture, entries: readonly Entry[], commit: number): void {
   const { last } = fixture.raft.status();
-  const message = { type: 'append', from: N2, to: N1, term: 1, prev: last, entries, commit } as const;
+  const message = {
+    type: 'append',
+    from: N2,
+    to: N1,
+    term: 1,
+    prevLog: last,
+    entries,
+    leaderCommit: commit,
+  } as const;
   fixture.hearRaft({ ...message, readSeq: 0, sentAt: 10, clusterTimeMs: 0 }, 10);
 }
 

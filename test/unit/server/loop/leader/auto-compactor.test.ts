@@ -119,13 +119,16 @@ test.each([40, 2])(
       from: N2,
       to: N1,
       term: 1,
-      prev: { index: 0, term: 0 },
+      prevLog: { index: 0, term: 0 },
       entries,
     } as const;
     while (fixture.machine.appliedIndex < entries.length - 4) {
-      const commit = Math.min(entries.length, fixture.raft.status().committed + atOnce);
+      const commit = Math.min(entries.length, fixture.raft.status().commitIndex + atOnce);
       fixture.hear(
-        { type: 'raft', message: { ...message, commit, readSeq: 0, sentAt: 20, clusterTimeMs: 0 } },
+        {
+          type: 'raft',
+          message: { ...message, leaderCommit: commit, readSeq: 0, sentAt: 20, clusterTimeMs: 0 },
+        },
         20,
       );
       fixture.loop.turn(20);

@@ -430,9 +430,9 @@ it('a former leader expires no leases or sessions, and neither does a follower',
   fixture.acknowledge(2, 620);
   expect(fixture.responses()).toMatchObject([{ id: 1, response: { type: 'leaseGrant' } }]);
   const heartbeat = {
-    prev: { index: 2, term: 1 },
+    prevLog: { index: 2, term: 1 },
     entries: [],
-    commit: 2,
+    leaderCommit: 2,
     readSeq: 0,
     sentAt: 640,
     clusterTimeMs: 0,

@@ -36,6 +36,6 @@ test('a new leader ignores cluster time from any other term than that of its las
 test('a vote carries the cluster time that the voter has heard', () => {
   const fixture = follower(5_000);
   const last = { index: 1, term: 2 };
-  fixture.hearRaft({ type: 'vote', from: N2, to: N1, term: 3, last, reason: 'transfer' }, 10);
+  fixture.hearRaft({ type: 'vote', from: N2, to: N1, term: 3, lastLog: last, reason: 'transfer' }, 10);
   expect(fixture.sent('raft').at(-1)?.message).toMatchObject({ clusterTime: { term: 2, ms: 5_000 } });
 });

@@ -24,9 +24,9 @@ function ask(fixture: Fixture, to: string | null, now: number): readonly Transfe
 
 function follow(fixture: Fixture, from: typeof N2, now: number): void {
   const at = {
-    prev: { index: 1, term: 1 },
+    prevLog: { index: 1, term: 1 },
     entries: [],
-    commit: 1,
+    leaderCommit: 1,
     readSeq: 0,
     sentAt: now,
     clusterTimeMs: 0,
@@ -69,7 +69,7 @@ describe('a leader that is asked to transfer its leadership', () => {
   test('reports the new leader only after the election, even if the election outlasts the transfer timeout', () => {
     const fixture = leader();
     const told = ask(fixture, 'n2', 610);
-    const vote = { type: 'vote', from: N2, to: N1, term: 2, last: { index: 1, term: 1 } } as const;
+    const vote = { type: 'vote', from: N2, to: N1, term: 2, lastLog: { index: 1, term: 1 } } as const;
     fixture.hearRaft({ ...vote, reason: 'transfer' }, 620);
     fixture.settle(1_300);
     expect([told, fixture.loop.view.leader]).toEqual([[], null]);

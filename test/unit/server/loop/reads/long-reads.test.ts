@@ -202,7 +202,7 @@ test('the first entry of a new leader, which is empty, waits for at most one of 
   for (let id = 101; id <= 110; id += 1) fixture.say(read(id, compareAll), 620);
   fixture.loop.turn(620);
   const entries = [{ kind: 'noop', index: 3, term: 2, termId: 0 }] as const;
-  fixture.hearRaft({ ...heartbeat(621, 2), prev: { index: 2, term: 1 }, entries, commit: 3 }, 621);
+  fixture.hearRaft({ ...heartbeat(621, 2), prevLog: { index: 2, term: 1 }, entries, leaderCommit: 3 }, 621);
   for (let now = 622; fixture.machine.appliedIndex < 3 && now < 800; now += 1) fixture.settle(now);
   expect(answeredIds(fixture)).toEqual([101]);
 });

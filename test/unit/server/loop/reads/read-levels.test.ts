@@ -39,7 +39,14 @@ describe('a read with bounded staleness on a follower', () => {
     const fixture = informed(1);
     expect(fixture.responses()).toEqual([]);
     const entries = [{ kind: 'noop', index: 1, term: 1, termId: 0 }] as const;
-    const at = { prev: { index: 0, term: 0 }, entries, commit: 1, readSeq: 0, sentAt: 50, clusterTimeMs: 0 };
+    const at = {
+      prevLog: { index: 0, term: 0 },
+      entries,
+      leaderCommit: 1,
+      readSeq: 0,
+      sentAt: 50,
+      clusterTimeMs: 0,
+    };
     fixture.hearRaft({ type: 'append', from: N2, to: fixture.loop.view.self, term: 1, ...at }, 50);
     expect(fixture.responses()).toMatchObject([{ type: 'readResponse', id: 1, ageMs: 41 }]);
   });

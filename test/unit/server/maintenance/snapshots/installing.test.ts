@@ -67,11 +67,22 @@ test('a node that has installed a snapshot is not ready before it knows the curr
   await tellUntil(behind, () => node.life.runtime !== null && node.life.runtime !== before);
   behind.tell();
   await node.run(1);
-  expect(node.runtime.raft.status()).toMatchObject({ leader: memberNamed('n2'), applied: 20, committed: 20 });
+  expect(node.runtime.raft.status()).toMatchObject({
+    leader: memberNamed('n2'),
+    applied: 20,
+    commitIndex: 20,
+  });
   expect(isRuntimeReady(node.runtime)).toBe(false);
   const [from, to] = [memberNamed('n2'), memberNamed('n1')];
-  const message = { type: 'append', from, to, term: 1, prev: { index: 20, term: 1 }, entries: [] } as const;
-  const said = { ...message, commit: 20, readSeq: 0, sentAt: node.clock.now(), clusterTimeMs: 0 };
+  const message = {
+    type: 'append',
+    from,
+    to,
+    term: 1,
+    prevLog: { index: 20, term: 1 },
+    entries: [],
+  } as const;
+  const said = { ...message, leaderCommit: 20, readSeq: 0, sentAt: node.clock.now(), clusterTimeMs: 0 };
   node.life.post({ type: 'peerMessages', peer: from, messages: [{ type: 'raft', message: said }] });
   expect(isRuntimeReady(node.runtime)).toBe(true);
 });
@@ -100,9 +111,9 @@ test('a node whose log conflicts with a fetched snapshot uses the snapshot only 
     type: 'append',
     ...head,
     term: 2,
-    prev: { index: 0, term: 0 },
+    prevLog: { index: 0, term: 0 },
     entries,
-    commit: 0,
+    leaderCommit: 0,
     clusterTimeMs: 0,
   });
   const before = node.runtime;
@@ -113,7 +124,7 @@ test('a node whose log conflicts with a fetched snapshot uses the snapshot only 
   await tellUntil({ ...behind, tell }, () => node.life.runtime !== null && node.life.runtime !== before);
   expect(node.runtime.raft.status()).toMatchObject({
     last: { index: 25, term: 2 },
-    committed: 0,
+    commitIndex: 0,
     applied: 0,
   });
   await tellUntil({ ...behind, tell }, () => node.life.runtime?.machine.appliedIndex === 20);

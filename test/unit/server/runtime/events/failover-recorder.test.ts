@@ -56,7 +56,7 @@ class Node {
   get #runtime(): ObservedRuntime {
     const raft = {
       clusterTimeMs: this.#clusterTimeMs,
-      committed: 1,
+      commitIndex: 1,
       termsThrough: () => this.#terms.map((term) => ({ term, id: 0, from: 1 })),
       status: () => ({ base: { index: 0, term: 0 } }),
     };
