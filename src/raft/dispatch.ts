@@ -16,6 +16,7 @@ import { becomeFollower } from './elections/role-transitions.ts';
 import { onPullRequest } from './elections/serve-pull.ts';
 import { onAppend, onInstallSnapshot } from './replication/follower.ts';
 import { onAppendResponse } from './replication/leader.ts';
+import { ownHealth } from './state/health.ts';
 import type { RaftState } from './state/raft-state.ts';
 
 type MessageOfType<T extends Message['type']> = Extract<Message, { readonly type: T }>;
@@ -87,7 +88,7 @@ export function dispatchMessage(core: RaftState, message: Message, now: Millis):
     core.malformed += 1;
     return;
   }
-  if (message.term < core.currentTerm) return rejectStaleTerm(core, message);
+  if (message.term < core.currentTerm) return rejectStaleTerm(core, message, now);
   if (contradictsCommitted(core, message)) {
     core.malformed += 1;
     return;
@@ -182,7 +183,7 @@ function shouldIgnoreCandidate(core: RaftState, { type, term, from: peer }: Mess
 }
 
 /** Rejects a request from an older term. The rejection carries the current term, which the sender then adopts. */
-function rejectStaleTerm(core: RaftState, message: Message): void {
+function rejectStaleTerm(core: RaftState, message: Message, now: Millis): void {
   const head = { from: core.id, to: message.from, term: core.currentTerm };
   switch (message.type) {
     case 'preVote':
@@ -201,6 +202,7 @@ function rejectStaleTerm(core: RaftState, message: Message): void {
         result: { accepted: false, prevLogIndex: 0, hint: { index: 0, term: 0 } },
         readSeq: 0,
         sentAt: 0,
+        health: ownHealth(core, now),
       });
       return;
     case 'pull':

@@ -27,6 +27,8 @@ import {
 import { onPartialMessage, onLinkChange } from './elections/link-events.ts';
 import { RaftLog } from './log/log.ts';
 import { onProcessPaused } from './elections/process-pause.ts';
+import { ApplyProgress } from './state/apply-progress.ts';
+import { hasCaughtUp, quorumWriteLatencyMs } from './state/health.ts';
 import { DiskLatencyEstimator } from './state/disk-latency.ts';
 import { reconfigure, takeMembershipChange } from './members/reconfigure.ts';
 import { onEntriesFetchedForPeer, replicate, cancelCompactedFetches } from './replication/replication.ts';
@@ -92,7 +94,13 @@ export class Raft {
     // Deadlines come before the input, so that a leader whose process was paused steps down before it confirms a read.
     const isDue = now >= core.wakeAt;
     if (isDue) checkDeadlines(core, now);
+    const wasCaughtUp = hasCaughtUp(core);
     handleInput(core, input, now);
+    if (!wasCaughtUp && hasCaughtUp(core)) {
+      // Tell the leader immediately, or end the delay of a campaign.
+      if (core.role.kind === 'follower' && core.role.acked > 0) core.role.ackOwed = true;
+      this.#needsDrain = true;
+    }
     this.#needsDrain ||= isDue || input.type !== 'applied' || hasEntriesToApply(core);
     this.#checker?.afterStep();
   }
@@ -108,6 +116,8 @@ export class Raft {
     const { role } = core;
     const persist = takePendingLogWrite(core, now);
     if (role.kind === 'leader') {
+      core.applyProgress.observeCommit(core.commitIndex, now);
+      core.diskLatency.quorumLatencyMs = quorumWriteLatencyMs(core, role, now);
       replicate(core, role, now);
       sendTimeoutNow(core, role, now);
     } else {
@@ -283,9 +293,22 @@ function onPersisted(core: RaftState, through: WriteSeq, now: Millis): void {
     'the durable index must not exceed the last index',
   );
   const hasAdvanced = core.writes.inFlight < inFlight;
-  if (hasAdvanced && oldestIssuedAt !== null) core.diskLatency.observe(now - oldestIssuedAt, now);
+  if (hasAdvanced && oldestIssuedAt !== null) recordWriteLatency(core, oldestIssuedAt, now);
   onVoteDurable(core, now);
   if (core.role.kind === 'leader') advanceCommit(core, core.role, now);
+}
+
+function recordWriteLatency({ diskLatency, options }: RaftState, issuedAt: Millis, now: Millis): void {
+  const wasDegraded = diskLatency.isDegraded;
+  diskLatency.recordWrite(issuedAt, now);
+  if (diskLatency.isDegraded === wasDegraded) return;
+  const state = wasDegraded
+    ? 'disk is no longer degraded'
+    : 'disk is degraded, so this node avoids leadership';
+  options.warn?.(
+    { about: 'election' },
+    `${state}: the last log write took ${now - issuedAt} ms, and a quorum needs ${diskLatency.quorumLatencyMs} ms`,
+  );
 }
 
 function onApplied(core: RaftState, through: LogIndex): void {
@@ -307,18 +330,19 @@ function takeAll<T>(queue: T[]): readonly T[] {
 
 /**
  * Returns the unwritten changes to the term, vote and log as one atomic write. Returns null if nothing has changed, or
- * if too many writes are in flight.
+ * if too many writes are in flight. A latency probe rewrites the unchanged term and vote.
  */
 function takePendingLogWrite(core: RaftState, now: Millis): LogWrite | null {
   if (core.writes.inFlight >= core.options.maxWritesInFlight) return null;
   const { lastHardState } = core.writes;
   const hasChanged = lastHardState.term !== core.currentTerm || lastHardState.votedFor !== core.votedFor;
-  if (!hasChanged && !core.log.hasUnwritten()) return null;
+  const isProbe = core.writes.inFlight === 0 && core.diskLatency.needsProbe(now);
+  if (!hasChanged && !isProbe && !core.log.hasUnwritten()) return null;
   const hardState = hasChanged ? { term: core.currentTerm, votedFor: core.votedFor } : lastHardState;
   const { truncateFrom, append } = core.log.takeUnwritten();
   return {
     seq: core.writes.recordIssuedWrite(hardState, core.log.lastIndex, now),
-    hardState: hasChanged ? hardState : null,
+    hardState: hasChanged || isProbe ? hardState : null,
     truncateFrom,
     append,
     commitHint: core.commitIndex,
@@ -359,6 +383,7 @@ export function createRaftState(
     log: new RaftLog(durable),
     writes: new WriteQueue(hardState, durable.last.index),
     diskLatency: new DiskLatencyEstimator(options),
+    applyProgress: new ApplyProgress(options.maxElectionTimeoutMs, durable.commitHint),
     heartbeatGaps: new HeartbeatGaps(options),
     currentTerm: hardState.term,
     votedFor: hardState.votedFor,
@@ -377,6 +402,7 @@ export function createRaftState(
     yieldedInTerm: null,
     linksDown: new Set(),
     transfer: null,
+    nextDegradedTransferAt: now,
     transferTerm: null,
     fetches: { lastId: 0, requests: [], applyFetch: null, applyEntries: EMPTY_LIST },
     pendingPull: null,

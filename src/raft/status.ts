@@ -2,6 +2,7 @@ import type { Millis } from '../base/clock.ts';
 import type { RaftState, Leader } from './state/raft-state.ts';
 import type { Role } from './contract/io.ts';
 import type { Membership } from './contract/membership.ts';
+import type { NodeHealth } from './contract/message.ts';
 import { mayReconfigure } from './members/reconfigure.ts';
 import type { LogIndex, MemberId, LogPosition, Term } from './contract/types.ts';
 
@@ -58,6 +59,7 @@ export interface PeerStatus {
   /** When the peer last responded with nothing left to store, stored entries, or was given some after a pause. */
   readonly progressAt: Millis;
   readonly linkUp: boolean;
+  readonly health: NodeHealth;
 }
 
 export function raftStatusOf(core: RaftState): RaftStatus {
@@ -113,6 +115,7 @@ function peerStatuses(core: RaftState, leader: Leader): readonly PeerStatus[] {
       inFlight: peer.inFlight,
       contactAt: peer.contactAt,
       progressAt: peer.inFlight === 0 ? peer.contactAt : Math.max(peer.busySince, peer.matchedAt),
+      health: peer.health,
       linkUp: !core.linksDown.has(peer.id),
     });
   }

@@ -30,7 +30,7 @@ import type {
  *    on time is covered by `wakeAt`, so an earlier `wake` is harmless but never needed. If the process was paused, pass
  *    a `paused` input before any other.
  * 6. Drain again while `raft.needsDrain` is true. Every input sets it, except an `applied` input before `wakeAt` after
- *    which no entry waits to be applied.
+ *    which no entry waits to be applied, and which does not make the node caught up.
  *
  * Log indexes are ordered: base (the last compacted index) ≤ lastApplied ≤ commitIndex ≤ last, and durable ≤ last.
  */
@@ -67,8 +67,8 @@ export type RaftInput =
       readonly awaitedBy?: MemberId | null;
     }
   /**
-   * Asks the leader to transfer leadership to `to`. If `to` is null, the leader chooses the reachable voter with the
-   * most up-to-date log. The transfer fails if this node is not the leader.
+   * Asks the leader to transfer leadership to `to`. If `to` is null, the leader chooses a reachable voter,
+   * preferably one that is ready to lead. The transfer fails if this node is not the leader.
    */
   | { readonly type: 'transfer'; readonly ref: RequestRef; readonly to: MemberId | null }
   /**
@@ -292,6 +292,8 @@ export interface RaftOptions {
   readonly checkInvariants?: 'all' | 'cheap' | 'none';
   /** Called during a step with the reason of each decision about elections and leadership. */
   readonly explain?: DecisionLogger | undefined;
+  /** Like `explain`, for the rare decisions that an operator must see: a degraded disk, and giving up leadership. */
+  readonly warn?: DecisionLogger | undefined;
 }
 
 /**

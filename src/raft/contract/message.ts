@@ -78,11 +78,26 @@ export interface AppendEntries extends MessageHeader {
   readonly sentAt: Millis;
   /** The leader's cluster time, from which its successor continues (state/cluster-time.ts). */
   readonly clusterTimeMs: Millis;
+  /** How long a quorum needs to store an entry. The follower compares its own disk with it (state/health.ts). */
+  readonly quorumWriteLatencyMs: Millis;
 }
+
+/** Describes how well a node could serve as the leader. Raft's safety never depends on it. */
+export interface NodeHealth {
+  /** The node has applied, not only stored, what was committed a moment ago (state/apply-progress.ts). */
+  readonly isCaughtUp: boolean;
+  /** The node's disk is persistently much slower than those of a quorum (state/disk-latency.ts). */
+  readonly isDiskDegraded: boolean;
+  /** The recent latency of the node's log writes, in whole milliseconds from 0 to 5,000. */
+  readonly writeLatencyMs: Millis;
+}
+
+export const HEALTHY: NodeHealth = { isCaughtUp: true, isDiskDegraded: false, writeLatencyMs: 0 };
 
 export interface AppendResponse extends MessageHeader {
   readonly type: 'appendResponse';
   readonly result: AppendAccepted | AppendRejected;
+  readonly health: NodeHealth;
   /**
    * `readSeq` and `sentAt` are copied from the newest append that this response acknowledges. Echoing `readSeq` confirms the
    * leader for all ReadIndex reads with that sequence number or a lower one.

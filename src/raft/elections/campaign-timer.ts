@@ -16,6 +16,7 @@
 import type { Millis } from '../../base/clock.ts';
 import type { Campaign, RaftState, EarlyCampaign, ElectionTimeout } from '../state/raft-state.ts';
 import { isQuorum, votersOf } from '../members/quorum.ts';
+import { isReadyToLead, ownHealth } from '../state/health.ts';
 import type { MemberId } from '../contract/types.ts';
 
 /**
@@ -31,6 +32,20 @@ export function startElectionTimer(core: RaftState, now: Millis): void {
   const voters = votersOf(core.log.membership);
   const isOnlyVoter = voters.length === 1 && voters[0] === core.id;
   core.campaign = { reason: 'firstTimeout', at: isOnlyVoter ? now : now + timeoutMs, connected: new Set() };
+}
+
+/**
+ * Returns when the next campaign starts. A node that is not ready to lead delays its first attempt until the timeout of
+ * every other node has passed, or until it is ready. It votes as usual meanwhile.
+ */
+export function campaignDueAt(core: RaftState, now: Millis): Millis {
+  const { campaign, log, id } = core;
+  const isOnTime =
+    isReadyToLead(ownHealth(core, now)) ||
+    core.leaderlessRounds > 0 ||
+    isQuorum(log.membership, (voter) => voter === id);
+  const [, maxTimeoutMs] = followerTimeoutRange(core, now);
+  return campaign.at + (isOnTime ? 0 : maxTimeoutMs);
 }
 
 /** Replaces the next campaign with a new election timeout, which is extended by `extraMs`. */

@@ -1,5 +1,6 @@
 import type { Millis } from '../../base/clock.ts';
 import {
+  campaignDueAt,
   postponeEarlyCampaign,
   restartElectionTimer,
   rescheduleDueCampaign,
@@ -28,7 +29,7 @@ const LATE_ELECTION_TIMEOUTS = 3;
 
 /** Starts a pre-vote if a campaign is due (campaign-timer.ts). Called on each `wake` unless this node leads. */
 export function onElectionTimer(core: RaftState, now: Millis): void {
-  if (now < core.campaign.at) return;
+  if (now < campaignDueAt(core, now)) return;
   if (core.role.kind === 'candidate') extendTimeoutIfVotersSilent(core, core.role, now);
   const reason = rescheduleDueCampaign(core, now);
   const { explain } = core.options;

@@ -5,6 +5,11 @@ import { isRemovalCommitted } from '../members/reconfigure.ts';
 import { leaderStallDeadline, timeoutNowDeadline } from './wake-deadlines.ts';
 import { becomeFollower } from './role-transitions.ts';
 import type { MemberId, RequestRef } from '../contract/types.ts';
+import { isReadyToLead, isResponsive, ownHealth } from '../state/health.ts';
+import type { Progress } from '../state/progress.ts';
+
+/** Limits how often a leader with a degraded disk tries to transfer leadership, because each attempt pauses writes. */
+const DEGRADED_TRANSFER_INTERVAL_MS = 10_000;
 
 /**
  * Starts a leadership transfer (thesis §3.10). It lasts at most an election timeout, and proposals are rejected
@@ -13,7 +18,7 @@ import type { MemberId, RequestRef } from '../contract/types.ts';
 export function transferLeadership(core: RaftState, ref: RequestRef, to: MemberId | null, now: Millis): void {
   const { role } = core;
   if (role.kind !== 'leader') return reportTransferResult(core, [ref], false);
-  const target = to ?? bestTransferTarget(core, role, now);
+  const target = to ?? bestTransferTarget(core, role, now)?.id ?? null;
   if (target === core.id) return reportTransferResult(core, [ref], true);
   if (target === null || !role.peers.has(target) || !core.log.membership.voters.includes(target)) {
     return reportTransferResult(core, [ref], false);
@@ -41,22 +46,14 @@ function beginTransfer(core: RaftState, to: MemberId, refs: RequestRef[], now: M
 }
 
 /**
- * Returns the voter with the highest match index among those that are connected and responded recently; null if there is
- * none. In a tie, the voter that comes first in `leader.peers` wins.
+ * Returns the responsive voter that is best suited to lead: one that is ready, then the one with the longest log. In a
+ * tie, the voter that comes first in `leader.peers` wins.
  */
-function bestTransferTarget(core: RaftState, leader: Leader, now: Millis): MemberId | null {
-  let best: MemberId | null = null;
-  let bestMatch = -1;
-  for (const peer of leader.peers.values()) {
-    const active =
-      core.log.membership.voters.includes(peer.id) &&
-      !core.linksDown.has(peer.id) &&
-      now - peer.contactAt < core.options.minElectionTimeoutMs;
-    if (!active || peer.matchIndex <= bestMatch) continue;
-    best = peer.id;
-    bestMatch = peer.matchIndex;
-  }
-  return best;
+function bestTransferTarget(core: RaftState, leader: Leader, now: Millis): Progress | undefined {
+  const readiness = ({ health }: Progress): number => Number(isReadyToLead(health));
+  return [...leader.peers.values()]
+    .filter((peer) => core.log.membership.voters.includes(peer.id) && isResponsive(core, peer, now))
+    .toSorted((a, b) => readiness(b) - readiness(a) || b.matchIndex - a.matchIndex)[0];
 }
 
 /**
@@ -105,22 +102,39 @@ function reportTransferResult(core: RaftState, refs: readonly RequestRef[], ok: 
  * Gives up leadership if this leader's removal from the voters is committed, or if it is stuck: it still sends
  * heartbeats, but a disk write does not finish or its oldest entry does not commit. The leader first tries a leadership
  * transfer. If the transfer fails, it steps down and delays its own next election by one election timeout.
+ *
+ * A leader with a degraded disk still serves, so it only transfers to a better node, and stays if that fails.
  */
 export function stepDownIfRemovedOrStalled(core: RaftState, leader: Leader, now: Millis): void {
-  if (isRemovalCommitted(core)) transferOrStepDown(core, leader, now, 'removed from the cluster');
-  else if (now >= leaderStallDeadline(core, leader))
-    transferOrStepDown(core, leader, now, 'disk writes or commits are stalled');
-  else leader.isSteppingDown = false;
+  if (isRemovalCommitted(core)) return transferOrStepDown(core, leader, now, 'removed from the cluster');
+  if (now >= leaderStallDeadline(core, leader, now))
+    return transferOrStepDown(core, leader, now, 'disk writes or commits are stalled');
+  leader.isSteppingDown = false;
+  if (core.diskLatency.remainsDegraded) transferToFasterNode(core, leader, now);
+}
+
+function transferToFasterNode(core: RaftState, leader: Leader, now: Millis): void {
+  const { diskLatency } = core;
+  const { writeLatencyMs } = ownHealth(core, now);
+  if (core.transfer !== null || now < core.nextDegradedTransferAt) return;
+  const target = bestTransferTarget(core, leader, now);
+  if (target === undefined || target.matchIndex < leader.noopIndex || !isReadyToLead(target.health)) return;
+  core.options.warn?.(
+    { about: 'election', term: core.currentTerm, peer: target.id },
+    `transferring leadership: slow disk; log writes take ${writeLatencyMs} ms here and ${diskLatency.quorumLatencyMs} ms on a quorum`,
+  );
+  core.nextDegradedTransferAt = now + DEGRADED_TRANSFER_INTERVAL_MS;
+  beginTransfer(core, target.id, [], now);
 }
 
 function transferOrStepDown(core: RaftState, leader: Leader, now: Millis, reason: string): void {
   if (core.transfer !== null) return;
-  core.options.explain?.({ about: 'election', term: core.currentTerm }, `stepping down: ${reason}`);
-  const successor = leader.isSteppingDown ? null : bestTransferTarget(core, leader, now);
-  if (successor === null) {
+  core.options.warn?.({ about: 'election', term: core.currentTerm }, `stepping down: ${reason}`);
+  const successor = leader.isSteppingDown ? undefined : bestTransferTarget(core, leader, now);
+  if (successor === undefined) {
     becomeFollower(core, core.currentTerm, null, now);
     return deferCampaignToOtherNode(core, now);
   }
   leader.isSteppingDown = true;
-  beginTransfer(core, successor, [], now);
+  beginTransfer(core, successor.id, [], now);
 }

@@ -23,6 +23,7 @@ const GRACE_HEARTBEATS = 3;
  */
 export function onProcessPaused(core: RaftState, pausedMs: Millis, now: Millis): void {
   const { heartbeatMs, maxElectionTimeoutMs } = core.options;
+  if (core.writes.inFlight > 0) core.diskLatency.excludePause(pausedMs);
   if (pausedMs < heartbeatMs) return;
   if (core.role.kind === 'leader' && pausedMs >= maxElectionTimeoutMs) return;
   const graceMs = GRACE_HEARTBEATS * heartbeatMs;

@@ -1,13 +1,8 @@
 import type { Millis } from '../../base/clock.ts';
 import type { RaftState, Leader, LeadershipTransfer } from '../state/raft-state.ts';
 import type { Progress } from '../state/progress.ts';
-
-/**
- * How many election timeouts a leader may go without progress on its disk or its commit index before it gives up
- * leadership (a "gray failure"). With a value below 2, one slow sync would cause an election. With a much higher value,
- * a stuck leader would block the cluster for a long time.
- */
-export const STALL_ELECTION_TIMEOUTS = 3;
+import { quorumWriteLatencyMs } from '../state/health.ts';
+import { campaignDueAt } from './campaign-timer.ts';
 
 /**
  * Returns when the next timer expires, so that the caller can pass a `wake` input then. The result is at most one
@@ -18,7 +13,7 @@ export function nextWakeAt(core: RaftState, now: Millis): Millis {
   const { maxElectionTimeoutMs, heartbeatMs } = core.options;
   let at = Math.min(now + maxElectionTimeoutMs, core.transfer?.deadline ?? Infinity);
   const { role } = core;
-  if (role.kind !== 'leader') return Math.min(at, core.campaign.at);
+  if (role.kind !== 'leader') return Math.min(at, campaignDueAt(core, now));
   for (const peer of role.peers.values()) {
     at = Math.min(at, peer.sentAt + heartbeatMs);
     if (peer.commitNotificationDueAt < at && canAnnounceCommit(core, peer)) at = peer.commitNotificationDueAt;
@@ -27,7 +22,9 @@ export function nextWakeAt(core: RaftState, now: Millis): Millis {
   at = Math.min(at, Math.max(role.quorumDeadline, core.graceUntil));
   return Math.min(
     at,
-    core.transfer === null ? leaderStallDeadline(core, role) : timeoutNowDeadline(core, role, core.transfer),
+    core.transfer === null
+      ? leaderStallDeadline(core, role, now)
+      : timeoutNowDeadline(core, role, core.transfer),
   );
 }
 
@@ -52,13 +49,16 @@ export function readIndexBroadcastDeadline({ options }: RaftState, leader: Leade
 }
 
 /**
- * Returns the time at which this leader counts as stuck and must give up leadership. A leader is stuck if a disk write
- * is unfinished, or its uncommitted entries make no progress, for `STALL_ELECTION_TIMEOUTS` election timeouts. Returns
- * Infinity for a leader without peers, because no other node could take over.
+ * Returns when this leader counts as stalled, because a disk write is unfinished or its uncommitted entries make no
+ * progress. The deadline is later if every reachable quorum has a slow disk, because another leader would do no better.
+ * Returns Infinity for a leader without peers.
  */
-export function leaderStallDeadline(core: RaftState, leader: Leader): Millis {
+export function leaderStallDeadline(core: RaftState, leader: Leader, now: Millis): Millis {
   if (leader.peers.size === 0) return Infinity;
   const write = core.writes.oldestIssuedAt ?? Infinity;
   const entry = Math.max(leader.uncommitted.oldestSince ?? Infinity, leader.progressAt);
-  return Math.min(write, entry) + STALL_ELECTION_TIMEOUTS * core.options.maxElectionTimeoutMs;
+  return (
+    Math.min(write, entry) +
+    core.diskLatency.stallTimeoutMs(quorumWriteLatencyMs(core, leader, now, Infinity))
+  );
 }

@@ -4,6 +4,7 @@ import { recordLeaderContact } from '../elections/leader-contact.ts';
 import type { AppendEntries, InstallSnapshot } from '../contract/message.ts';
 import { commitThrough } from '../state/commit.ts';
 import { recordClusterTime } from '../state/cluster-time.ts';
+import { ownHealth } from '../state/health.ts';
 import { storeEntries } from '../state/store-entries.ts';
 import type { MemberId, LogPosition } from '../contract/types.ts';
 
@@ -26,7 +27,9 @@ export function onAppend(core: RaftState, message: AppendEntries, now: Millis): 
   const follower = recordLeaderContact(core, message.from, now);
   if (follower === null) return;
   follower.leaderCommit = Math.max(follower.leaderCommit ?? 0, message.leaderCommit);
-  if (!logMatchesAt(core, message.prevLog)) return rejectAppend(core, message);
+  core.applyProgress.observeCommit(follower.leaderCommit, now);
+  core.diskLatency.quorumLatencyMs = message.quorumWriteLatencyMs;
+  if (!logMatchesAt(core, message.prevLog)) return rejectAppend(core, message, now);
   const isSkippable = canSkipResponse(core, follower, message, now);
   storeEntries(core, message.entries);
   recordClusterTime(core, message.term, message.clusterTimeMs);
@@ -51,6 +54,7 @@ export function onInstallSnapshot(core: RaftState, message: InstallSnapshot, now
   if (isStaleLeaderMessage(core, message.sentAt)) return;
   const follower = recordLeaderContact(core, message.from, now);
   if (follower === null) return;
+  core.applyProgress.observeCommit(message.base.index, now);
   if (logMatchesAt(core, message.base)) commitThrough(core, message.base.index);
   else follower.snapshotOffered = true;
   follower.accepted = Math.max(follower.accepted, core.commitIndex);
@@ -126,7 +130,7 @@ function logMatchesAt(core: RaftState, { index, term }: LogPosition): boolean {
  *
  * The logs always match at the commit index, so the search for a hint never goes past the last compacted entry.
  */
-function rejectAppend(core: RaftState, message: AppendEntries): void {
+function rejectAppend(core: RaftState, message: AppendEntries, now: Millis): void {
   const hint = core.log.lastWithTermAtMost(message.prevLog.index, message.prevLog.term);
   if (hint === null) {
     core.malformed += 1;
@@ -140,6 +144,7 @@ function rejectAppend(core: RaftState, message: AppendEntries): void {
     result: { accepted: false, prevLogIndex: message.prevLog.index, hint },
     readSeq: message.readSeq,
     sentAt: message.sentAt,
+    health: ownHealth(core, now),
   });
 }
 
@@ -175,5 +180,6 @@ export function acknowledgeAppends(core: RaftState, now: Millis): void {
     result: { accepted: true, matchIndex: match },
     readSeq: role.readSeq,
     sentAt: core.leaderSentAt,
+    health: ownHealth(core, now),
   });
 }

@@ -63,6 +63,7 @@ export function onAppendResponse(core: RaftState, message: AppendResponse, now: 
   // this process was paused does not prove that the peer is alive now.
   peer.ackedSentAt = Math.max(peer.ackedSentAt, Math.min(message.sentAt, now));
   recordPeerContact(core, role, peer, now);
+  peer.health = message.health;
   peer.readSeq = Math.max(peer.readSeq, message.readSeq);
   if (result.accepted) {
     const hasMore = result.matchIndex > peer.matchIndex;

@@ -97,6 +97,7 @@ function sendAppend(
     readSeq: leader.reads.latest,
     sentAt: now,
     clusterTimeMs: knownClusterTimeMs(core),
+    quorumWriteLatencyMs: core.diskLatency.quorumLatencyMs,
   });
   if (peer.inFlight === 0) peer.busySince = now;
   peer.recordSent(prevLog.index + entries.length, bytes);

@@ -8,8 +8,32 @@ import type { RaftOptions } from '../contract/io.ts';
 const DECAY_PER_MS = 0.1;
 
 /**
- * Measures how long votes take to become durable, so that election timeouts can be extended on slow disks. The
- * measurement is a slowly decaying maximum of two durations:
+ * How many election timeouts a leader may go without progress on its disk or its commit index before it gives up
+ * leadership (a "gray failure"). With a value below 2, one slow sync would cause an election. With a much higher value,
+ * a stalled leader would block the cluster for a long time.
+ */
+const STALL_ELECTION_TIMEOUTS = 3;
+/** A write is slow if it takes this many times as long as on a quorum, and more than `SLOW_HEARTBEATS` intervals. */
+const SLOW_FACTOR = 3;
+const SLOW_HEARTBEATS = 2;
+/** A disk becomes degraded, or recovers, after this many writes over at least `SUSTAINED_MS`. */
+const SUSTAINED_WRITES = 4;
+const SUSTAINED_MS = 5_000;
+/** The time constant of the average write latency. */
+const AVERAGE_WINDOW_MS = 2_000;
+/** Caps the write latency, so that a leader steps down eventually even if every disk hangs. */
+const MAX_WRITE_LATENCY_MS = 5_000;
+const PROBE_INTERVAL_MS = 1_000;
+
+/**
+ * Measures the latency of this node's log writes, for two purposes.
+ *
+ * **Leadership.** The disk is degraded after one stalled write, or while its writes are persistently much slower than
+ * those of a quorum (health.ts). Each write that contradicts the current state adds 1 to a score, and each other write
+ * subtracts 2, so occasional stalls never add up. Time in which the process was paused or busy does not count: that load
+ * would follow leadership to the next node.
+ *
+ * **Election timeouts** are extended on slow disks, by a slowly decaying maximum of two durations:
  *
  * - the time from issuing a write until its completion is reported, including event-loop lag;
  * - the time that this node, as a candidate, waited for voters that granted the pre-vote but then did not respond.
@@ -32,10 +56,78 @@ export class DiskLatencyEstimator {
   readonly #maxPeakMs: Millis;
   #peakMs: Millis = 0;
   #observedAt: Millis = 0;
+  readonly #stallMs: Millis;
+  #averageMs: Millis = 0;
+  #lastWriteAt: Millis = -Infinity;
+  /** How long the process was paused during the oldest pending write. */
+  #pausedMs: Millis = 0;
+  #isDegraded = false;
+  /** The evidence against `#isDegraded`, and when its first write began. */
+  #score = 0;
+  #scoreSince: Millis = 0;
+  /** The write latency of a quorum, as last computed by a leader; Infinity until then. */
+  quorumLatencyMs: Millis = Infinity;
 
   constructor({ heartbeatMs, maxElectionTimeoutMs }: RaftOptions) {
+    this.#stallMs = STALL_ELECTION_TIMEOUTS * maxElectionTimeoutMs;
     this.#toleratedMs = heartbeatMs;
     this.#maxPeakMs = heartbeatMs + maxElectionTimeoutMs;
+  }
+
+  get isDegraded(): boolean {
+    return this.#isDegraded;
+  }
+
+  /** Whether the disk is degraded, and neither its latest writes nor a slower quorum suggest that this is ending. */
+  get remainsDegraded(): boolean {
+    return this.#isDegraded && this.#score === 0 && this.#isSlow(this.#averageMs);
+  }
+
+  /** Returns the time-weighted average latency, or the age of the pending write if that is higher. */
+  writeLatencyMs(pendingSince: Millis | null, now: Millis): Millis {
+    const pendingMs = now - (pendingSince ?? now);
+    return Math.floor(Math.min(Math.max(this.#averageMs, pendingMs), MAX_WRITE_LATENCY_MS));
+  }
+
+  /** Whether a write of this duration is much slower than on a quorum. */
+  #isSlow(latencyMs: Millis): boolean {
+    return latencyMs > Math.max(SLOW_FACTOR * this.quorumLatencyMs, SLOW_HEARTBEATS * this.#toleratedMs);
+  }
+
+  /** Returns after how long a write or commit is stalled. It may first have to wait for the write before it. */
+  stallTimeoutMs(quorumLatencyMs: Millis): Millis {
+    return this.#stallMs + 2 * Math.min(quorumLatencyMs, MAX_WRITE_LATENCY_MS);
+  }
+
+  /** Whether an idle node should write anyway, to find out if its disk is still slow. */
+  needsProbe(now: Millis): boolean {
+    return (this.#isDegraded || this.#score > 0) && now - this.#lastWriteAt >= PROBE_INTERVAL_MS;
+  }
+
+  /** Excludes a pause of the process from the pending write. */
+  excludePause(pausedMs: Millis): void {
+    this.#pausedMs += pausedMs;
+  }
+
+  /** Records a write that has just completed. */
+  recordWrite(issuedAt: Millis, now: Millis): void {
+    this.observe(now - issuedAt, now);
+    const weight = Math.min(0.5, (now - this.#lastWriteAt) / AVERAGE_WINDOW_MS);
+    this.#averageMs += weight * (Math.min(now - issuedAt, MAX_WRITE_LATENCY_MS) - this.#averageMs);
+    this.#lastWriteAt = now;
+    const diskMs = now - issuedAt - this.#pausedMs;
+    this.#pausedMs = 0;
+    const isSlow = this.#isSlow(diskMs);
+    if (isSlow === this.#isDegraded) {
+      this.#score = Math.max(0, this.#score - 2);
+      return;
+    }
+    if (this.#score === 0) this.#scoreSince = issuedAt;
+    this.#score = Math.min(this.#score + 1, SUSTAINED_WRITES);
+    const isSustained = this.#score === SUSTAINED_WRITES && now - this.#scoreSince >= SUSTAINED_MS;
+    if (!isSustained && !(isSlow && diskMs >= this.#stallMs)) return;
+    this.#isDegraded = isSlow;
+    this.#score = 0;
   }
 
   /**

@@ -8,7 +8,8 @@ import type { Campaign, Candidate, RaftState, Leader, RoleState } from './raft-s
  * as no disk loses data. Times are relative to `now`, and ages are capped where they no longer affect any decision.
  *
  * The outbox and the unwritten entries are left out. They are empty directly after `drain`, which is when fingerprints
- * are taken. Cluster time is left out too, because no decision depends on it.
+ * are taken. Cluster time is left out too, because no decision depends on it. So is health (health.ts): it only changes
+ * when a node campaigns or steps down, which the model checker chooses freely.
  */
 export function fingerprintOf(core: RaftState, now: Millis): string {
   const age = createCappedAgeOf(core, now);

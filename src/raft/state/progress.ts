@@ -1,5 +1,6 @@
 import type { Millis } from '../../base/clock.ts';
 import type { Entry } from '../contract/entry.ts';
+import { HEALTHY, type NodeHealth } from '../contract/message.ts';
 import type { LogIndex, MemberId, ReadSeq } from '../contract/types.ts';
 
 export interface WindowLimits {
@@ -36,6 +37,8 @@ export class Progress {
   /** The last index in the append that probes where the logs match. Used only in the probe state. */
   #probedThrough: LogIndex = 0;
 
+  /** What the peer last reported. A new leader assumes the best until the first response. */
+  health: NodeHealth = HEALTHY;
   /** Send time, by the leader's clock, of the newest append that the peer has acknowledged. */
   ackedSentAt: Millis = -Infinity;
   /** The shortest time between an append and its response in this term. */

@@ -10,6 +10,7 @@ import type {
 } from '../contract/io.ts';
 import type { RaftLog } from '../log/log.ts';
 import type { Message } from '../contract/message.ts';
+import type { ApplyProgress } from './apply-progress.ts';
 import type { DiskLatencyEstimator } from './disk-latency.ts';
 import type { Progress } from './progress.ts';
 import type { ReadBarriers } from './read-barriers.ts';
@@ -38,6 +39,7 @@ export interface RaftState {
   readonly log: RaftLog;
   readonly writes: WriteQueue;
   readonly diskLatency: DiskLatencyEstimator;
+  readonly applyProgress: ApplyProgress;
   readonly heartbeatGaps: HeartbeatGaps;
   currentTerm: Term;
   /** The vote in the current term. It is cleared only when the term increases, so that this node never votes twice. */
@@ -68,6 +70,8 @@ export interface RaftState {
   yieldedInTerm: Term | null;
   readonly linksDown: Set<MemberId>;
   transfer: LeadershipTransfer | null;
+  /** The earliest time for the next transfer because of a degraded disk. It outlasts the term. */
+  nextDegradedTransferAt: Millis;
   /** The newest term that began with a leadership transfer (thesis §3.10). */
   transferTerm: Term | null;
   readonly fetches: FetchState;

@@ -158,7 +158,7 @@ export type DrillTargetStatus = Pick<
 /** Returns the reason why a drill (a failover test) must not run now, or null if it may run. */
 export function checkDrillPreconditions(
   status: DrillTargetStatus,
-  followers: readonly Pick<PeerStatus, 'id' | 'state' | 'matchIndex' | 'contactAt'>[],
+  followers: readonly Pick<PeerStatus, 'id' | 'state' | 'matchIndex' | 'contactAt' | 'health'>[],
   now: Millis,
   maxSilentMs: Millis,
 ): string | null {
@@ -174,7 +174,8 @@ export function checkDrillPreconditions(
   if (silent.length > 0)
     return `not all nodes are up: ${id} is not connected to ${silent.map((member) => member.id).join(', ')}`;
   const behind = followers.filter(
-    ({ state, matchIndex }) => state !== 'replicate' || matchIndex < commitIndex - MAX_ENTRIES_BEHIND,
+    ({ state, matchIndex, health }) =>
+      state !== 'replicate' || !health.isCaughtUp || matchIndex < commitIndex - MAX_ENTRIES_BEHIND,
   );
   if (behind.length > 0)
     return `not all nodes are caught up: ${behind.map((each) => nodeNameOf(each.id)).join(', ')}`;

@@ -113,6 +113,7 @@ export class NodeRuntime implements ActiveRuntime {
         random: () => randomUint32(host),
         termId: randomUint32(host),
         explain: this.#explain,
+        warn: createDecisionLogger('warn', logger),
       },
       log.recovered,
       now,

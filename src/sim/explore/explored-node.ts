@@ -12,6 +12,7 @@ import type {
   TermRun,
   LogWrite,
 } from '../../raft/index.ts';
+import { HEALTHY } from '../../raft/contract/message.ts';
 import { termRunFrom } from '../../raft/contract/entry.ts';
 import { Raft } from '../../raft/index.ts';
 import { assertInvariant } from './invariants.ts';
@@ -245,9 +246,11 @@ function isPreVote(message: Message): boolean {
   return message.type === 'preVote' || message.type === 'preVoteResponse';
 }
 
-/** Zeroes the timestamp of an outgoing message, so that messages with the same content compare as equal. */
+/** Normalizes the timestamp and health hints of an outgoing message, so that messages with the same content compare as equal. */
 function normalizeOutgoing(message: Message): Message {
-  return message.type === 'append' || message.type === 'appendResponse' ? { ...message, sentAt: 0 } : message;
+  if (message.type === 'append')
+    return { ...message, sentAt: 0, quorumWriteLatencyMs: Number.MAX_SAFE_INTEGER };
+  return message.type === 'appendResponse' ? { ...message, sentAt: 0, health: HEALTHY } : message;
 }
 
 /**

@@ -4,7 +4,7 @@
  */
 import type { Principal } from '../../kv/contract/principal.ts';
 import type { Entry } from '../../raft/contract/entry.ts';
-import type { AppendRejected, AppendResponse, Message } from '../../raft/contract/message.ts';
+import type { AppendRejected, AppendResponse, Message, NodeHealth } from '../../raft/contract/message.ts';
 import type { ClusterTimeReading, LogOutline, LogPosition, TermRun } from '../../raft/contract/types.ts';
 import { isPrincipal } from '../names/principals.ts';
 import type { EncodedRequest } from '../log/envelope.ts';
@@ -91,6 +91,8 @@ const appendResult: Shape<AppendResponse['result']> = {
 
 const clusterTime: Shape<ClusterTimeReading> = record<ClusterTimeReading>({ term: count, ms: count });
 
+const health = record<NodeHealth>({ isCaughtUp: bool, isDiskDegraded: bool, writeLatencyMs: count });
+
 const head = { from: memberId, to: memberId, term: count };
 
 const raftMessage: Shape<Message> = unionByTypeShape<Message>({
@@ -115,9 +117,13 @@ const raftMessage: Shape<Message> = unionByTypeShape<Message>({
       readSeq: count,
       sentAt: count,
       clusterTimeMs: count,
+      quorumWriteLatencyMs: count,
     },
   },
-  appendResponse: { tag: 6, fields: { ...head, result: appendResult, readSeq: count, sentAt: count } },
+  appendResponse: {
+    tag: 6,
+    fields: { ...head, result: appendResult, readSeq: count, sentAt: count, health },
+  },
   timeoutNow: { tag: 7, fields: { ...head, lastLog: position } },
   pull: { tag: 8, fields: { ...head, after: position } },
   pullResponse: { tag: 9, fields: { ...head, after: position, prevLog: position, entries } },

@@ -118,10 +118,12 @@ const raftMessage: Arbitrary<Message> = fc.oneof(
     readSeq: count,
     sentAt: count,
     clusterTimeMs: count,
+    quorumWriteLatencyMs: count,
   }),
   fc.record({
     type: fc.constant('appendResponse' as const),
     ...head,
+    health: fc.record({ isCaughtUp: fc.boolean(), isDiskDegraded: fc.boolean(), writeLatencyMs: count }),
     result: fc.oneof(
       fc.record({ accepted: fc.constant(true as const), matchIndex: count }),
       fc.record({ accepted: fc.constant(false as const), prevLogIndex: count, hint: position }),

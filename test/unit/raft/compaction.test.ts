@@ -351,6 +351,7 @@ test('a snapshot offer or an append with an impossible log position is counted a
   cluster.deliver({ type: 'installSnapshot', ...head, base: { index: 9, term: 2 } });
   cluster.deliver({
     type: 'append',
+    quorumWriteLatencyMs: 0,
     ...head,
     prevLog: { index: 9, term: 0 },
     entries: [],

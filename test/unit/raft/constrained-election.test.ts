@@ -105,6 +105,7 @@ test('a node that fetched entries from a voter acknowledges to a leader only wha
     readSeq: 0,
     sentAt: 600,
     clusterTimeMs: 0,
+    quorumWriteLatencyMs: 0,
   } as const;
   cluster.story();
   cluster.say('E leads term 2 and has another entry at 2');
@@ -138,6 +139,7 @@ test('a voter does not send the entries that it read from disk for a candidate i
     readSeq: 0,
     sentAt: 600,
     clusterTimeMs: 0,
+    quorumWriteLatencyMs: 0,
   });
   cluster.respondToFetches('B');
   expect(cluster.told(/—|B reads|B → A/u)).toMatchInlineSnapshot(`

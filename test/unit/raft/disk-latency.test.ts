@@ -86,6 +86,7 @@ describe('the election timeout', () => {
         readSeq: 0,
         sentAt: 0,
         clusterTimeMs: 0,
+        quorumWriteLatencyMs: 0,
       });
       expect(cluster.wakeAt('A') - heardAt, `syncs of ${syncMs} ms`).toBe(300);
     }

@@ -43,9 +43,9 @@ test('a leader that cannot commit and finds no successor steps down and starts n
   cluster.story();
   cluster.stallDisk('B', 'C');
   cluster.propose('A', 'x');
-  cluster.run(2_400);
+  cluster.run(12_400);
   expect(cluster.told(/ A (follows|starts a pre-vote|is a)/u)).toMatchInlineSnapshot(
-    `" 2700 A follows no leader in term 1"`,
+    `"12700 A follows no leader in term 1"`,
   );
   expect(cluster.wakeAt('A')).toBeGreaterThan(cluster.now + 300);
 });
@@ -55,7 +55,7 @@ test('a leader that cannot commit steps down even while data keeps arriving from
   cluster.run(300);
   cluster.stallDisk('B', 'C');
   cluster.propose('A', 'x');
-  for (let ms = 0; ms < 2_400; ms += 50) {
+  for (let ms = 0; ms < 12_400; ms += 50) {
     for (const peer of ['B', 'C']) cluster.input('A', { type: 'arriving', peer: nodeId(peer) });
     cluster.run(50);
   }
@@ -121,6 +121,7 @@ test('a node whose disk hangs starts no election, because its vote could not bec
     readSeq: 0,
     sentAt: 0,
     clusterTimeMs: 0,
+    quorumWriteLatencyMs: 0,
   });
   cluster.run(2_000);
   // The first timeout comes before the write counts as stuck. No later one starts a pre-vote.

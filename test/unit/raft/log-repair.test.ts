@@ -150,5 +150,14 @@ test('the first message of a leader is acknowledged, even if it only contains a 
 
 function fromLeader(cluster: Cluster): Omit<AppendEntries, 'prevLog' | 'entries' | 'leaderCommit'> {
   const [to, from] = [cluster.status('A').id, cluster.status('B').id];
-  return { type: 'append', from, to, term: 2, readSeq: 0, sentAt: 0, clusterTimeMs: 0 };
+  return {
+    type: 'append',
+    from,
+    to,
+    term: 2,
+    readSeq: 0,
+    sentAt: 0,
+    clusterTimeMs: 0,
+    quorumWriteLatencyMs: 0,
+  };
 }

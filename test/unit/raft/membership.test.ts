@@ -86,6 +86,7 @@ test('truncating a membership entry restores the previous membership, even if it
     readSeq: 0,
     sentAt: 0,
     clusterTimeMs: 0,
+    quorumWriteLatencyMs: 0,
   } as const;
   const entries = [
     change(1, members('AB', 'ABC')),
@@ -115,6 +116,7 @@ test('a membership takes effect when it is appended, and a truncation can undo s
     readSeq: 0,
     sentAt: 0,
     clusterTimeMs: 0,
+    quorumWriteLatencyMs: 0,
   } as const;
   cluster.deliver({
     ...head,

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { HEALTHY } from '../../../src/raft/contract/message.ts';
 import type { RaftInput } from '../../../src/raft/index.ts';
 import { bytes, Cluster } from './cluster.ts';
 
@@ -282,7 +283,15 @@ test('invalid messages are counted and ignored, and cause no exception', () => {
   cluster.run(300);
   cluster.story();
   const [a, b] = [cluster.status('A').id, cluster.status('B').id];
-  const response = { type: 'appendResponse', from: b, to: a, term: 1, readSeq: 0, sentAt: 0 } as const;
+  const response = {
+    type: 'appendResponse',
+    health: HEALTHY,
+    from: b,
+    to: a,
+    term: 1,
+    readSeq: 0,
+    sentAt: 0,
+  } as const;
   cluster.deliver({ ...response, result: { accepted: true, matchIndex: 99 } });
   cluster.deliver({ ...response, readSeq: 99, result: { accepted: true, matchIndex: 1 } });
   const append = {
@@ -294,6 +303,7 @@ test('invalid messages are counted and ignored, and cause no exception', () => {
     readSeq: 0,
     sentAt: 0,
     clusterTimeMs: 0,
+    quorumWriteLatencyMs: 0,
   } as const;
   const prev = { index: 1, term: 1 };
   cluster.deliver({ ...append, prevLog: prev, entries: [{ kind: 'noop', index: 3, term: 1, termId: 0 }] });
@@ -317,6 +327,7 @@ test('a node stores nothing from a leader that has another entry at a committed 
     readSeq: 0,
     sentAt: 0,
     clusterTimeMs: 0,
+    quorumWriteLatencyMs: 0,
   } as const;
   const [first, second] = [1, 2].map((index) => ({ kind: 'noop', index, term: 2, termId: 0 }) as const);
   if (first === undefined || second === undefined) expect.unreachable('there are two entries');

@@ -30,6 +30,7 @@ export function append(dataBytes: number | null): PeerMessage {
       readSeq: 0,
       sentAt: 0,
       clusterTimeMs: 0,
+      quorumWriteLatencyMs: 0,
     },
   };
 }

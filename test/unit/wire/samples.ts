@@ -1,5 +1,6 @@
 /** One message of each kind, with a different value in each field. The types ensure that the lists are complete. */
 import type { Operation } from '../../../src/kv/contract/operation-and-query-types.ts';
+import { HEALTHY } from '../../../src/raft/contract/message.ts';
 import type { Message } from '../../../src/raft/contract/message.ts';
 import type { MemberId } from '../../../src/raft/contract/types.ts';
 import type { ClientMessage, ServerMessage, Topology } from '../../../src/wire/messages/client-protocol.ts';
@@ -274,9 +275,11 @@ export const RAFT_MESSAGES: OneOfEach<Message> = {
     readSeq: 4,
     sentAt: 2 ** 35,
     clusterTimeMs: 2 ** 36,
+    quorumWriteLatencyMs: 0,
   },
   appendResponse: {
     type: 'appendResponse',
+    health: HEALTHY,
     ...head,
     result: { accepted: false, prevLogIndex: 12, hint: { index: 11, term: 1 } },
     readSeq: 4,

@@ -17,7 +17,7 @@ import { canRemainNonVoter, withMemberRegistrations } from '../../../wire/names/
 /** What the leader knows of another member. */
 export interface MemberCondition {
   readonly isConnected: boolean;
-  /** It has every entry that was committed a moment ago. */
+  /** It has applied every entry that was committed a moment ago. */
   readonly isCaughtUp: boolean;
   /** It has been unresponsive, or has stored nothing that it was sent, for the placement's `replaceAfterMs`. */
   readonly isAbsent: boolean;

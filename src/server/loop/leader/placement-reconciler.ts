@@ -16,8 +16,8 @@ import type { PressureTracker } from '../../maintenance/space/pressure-tracker.t
 import type { TransferRequests } from './transfer-requests.ts';
 
 /**
- * The interval between checks. A member counts as caught up if it has every entry that was committed at the time of the
- * previous check.
+ * The interval between checks. A member counts as caught up if it reports so (raft/state/apply-progress.ts), and has
+ * every entry that was committed at the previous check. A member on a slow link cannot know the latter.
  */
 const CHECK_INTERVAL_MS: Millis = 500;
 
@@ -58,7 +58,7 @@ export class PlacementReconciler {
     const { peers, commitIndex } = raft.status();
     const peer = peers.find((each) => each.id === id);
     if (peer === undefined || view.linkIdOf(id) === null || transfers.isUnresponsive(peer, now)) return false;
-    return hasEntries(peer, Math.min(this.#committed, commitIndex));
+    return hasCaughtUp(peer, Math.min(this.#committed, commitIndex));
   }
 
   #restartCheckTimer(firstAt: Millis): void {
@@ -91,7 +91,7 @@ export class PlacementReconciler {
     const { id, contactAt, progressAt } = peer;
     return {
       isConnected: view.linkIdOf(id) !== null,
-      isCaughtUp: hasEntries(peer, this.#committed),
+      isCaughtUp: hasCaughtUp(peer, this.#committed),
       isAbsent: now - Math.min(contactAt, progressAt) >= (membership.placement?.replaceAfterMs ?? Infinity),
       isFit:
         !transfers.isUnresponsive(peer, now) &&
@@ -101,7 +101,8 @@ export class PlacementReconciler {
   }
 }
 
-function hasEntries({ linkUp, matchIndex }: PeerStatus, through: LogIndex): boolean {
-  // `match` is 0 until the peer has responded to this leader.
+function hasCaughtUp({ linkUp, matchIndex, health }: PeerStatus, through: LogIndex): boolean {
+  if (!health.isCaughtUp) return false;
+  // `matchIndex` is 0 until the peer has responded to this leader.
   return linkUp && matchIndex > 0 && matchIndex >= through;
 }

@@ -167,7 +167,7 @@ export class TransferRequests {
   }
 
   #whyCannotTakeOver(peer: PeerStatus, { commitIndex }: RaftStatus, now: Millis): string | null {
-    const { id, linkUp, contactAt, state, matchIndex } = peer;
+    const { id, linkUp, contactAt, state, matchIndex, health } = peer;
     const name = nodeNameOf(id);
     if (!linkUp || this.#view.linkIdOf(id) === null)
       return `${name} is not reachable from ${nodeNameOf(this.#view.self)}`;
@@ -175,6 +175,8 @@ export class TransferRequests {
     if (state === 'snapshot') return `${name} is lagging and is fetching a snapshot`;
     if (commitIndex - matchIndex > MAX_LAG_ENTRIES)
       return `${name} is ${commitIndex - matchIndex} entries behind`;
+    if (health.isDiskDegraded) return `${name} has a slow disk (${health.writeLatencyMs} ms per log write)`;
+    if (!health.isCaughtUp) return `${name} is still applying committed entries`;
     if (this.#space.membersUnderPressure.includes(id)) return `${name} is low on disk space or memory`;
     return null;
   }

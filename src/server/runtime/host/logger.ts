@@ -16,8 +16,11 @@ export interface Logger {
 }
 
 /** Returns a function that logs the reasons for decisions at this level, or undefined if the level is disabled. */
-export function createDecisionLogger(level: 'debug' | 'trace', log: Logger): DecisionLogger | undefined {
-  if (log.isLevelEnabled?.(level) !== true) return undefined;
+export function createDecisionLogger(
+  level: 'warn' | 'debug' | 'trace',
+  log: Logger,
+): DecisionLogger | undefined {
+  if (level !== 'warn' && log.isLevelEnabled?.(level) !== true) return undefined;
   return ({ peer = null, ...facts }, text) =>
     log[level]?.(peer === null ? facts : { ...facts, peer: nodeNameOf(peer) }, text);
 }

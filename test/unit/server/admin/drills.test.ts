@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { HEALTHY } from '../../../../src/raft/contract/message.ts';
 import type { PeerStatus } from '../../../../src/raft/status.ts';
 import {
   MIN_DRILL_INTERVAL_MS,
@@ -35,7 +36,7 @@ function follower(id: string, but: Partial<PeerStatus> = {}): PeerStatus {
     inFlight: 0,
     linkUp: true,
   } as const;
-  return { id: asMemberId(id), ...healthy, contactAt: NOW - 50, progressAt: 0, ...but };
+  return { id: asMemberId(id), ...healthy, contactAt: NOW - 50, progressAt: 0, health: HEALTHY, ...but };
 }
 
 describe('a fault drill', () => {

@@ -1,4 +1,5 @@
 import { expect } from 'vitest';
+import { HEALTHY } from '../../../../src/raft/contract/message.ts';
 import type { PrincipalWeights } from '../../../../src/kv/contract/principal.ts';
 import { ALL_IN_MEMORY, type MemoryOptions } from '../../../../src/kv/rows/memory-options.ts';
 import { createStateMachine } from '../../../../src/kv/index.ts';
@@ -246,7 +247,10 @@ export class Fixture {
     const newest = this.toPeer.findLast((each) => each.type === 'raft' && each.message.type === 'append');
     const readSeq = newest?.type === 'raft' && newest.message.type === 'append' ? newest.message.readSeq : 0;
     const result = { accepted: true as const, matchIndex };
-    this.hearRaft({ type: 'appendResponse', from: N2, to: N1, term: 1, result, readSeq, sentAt: now }, now);
+    this.hearRaft(
+      { type: 'appendResponse', health: HEALTHY, from: N2, to: N1, term: 1, result, readSeq, sentAt: now },
+      now,
+    );
   }
 
   responses(): ServerMessage[] {
@@ -270,6 +274,7 @@ export function heartbeat(now: number, term: number) {
     readSeq: 0,
     sentAt: now,
     clusterTimeMs: 0,
+    quorumWriteLatencyMs: 0,
   };
   return { type: 'append' as const, from: N2, to: N1, term, ...at };
 }

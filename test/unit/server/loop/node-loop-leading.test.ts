@@ -259,6 +259,7 @@ describe('a leader', () => {
         readSeq: 0,
         sentAt: 0,
         clusterTimeMs: 0,
+        quorumWriteLatencyMs: 0,
       },
       613,
     );
@@ -285,6 +286,7 @@ describe('a leader', () => {
         readSeq: 0,
         sentAt: 0,
         clusterTimeMs: 0,
+        quorumWriteLatencyMs: 0,
       },
       613,
     );

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { HEALTHY } from '../../../../src/raft/contract/message.ts';
 import type { Entry } from '../../../../src/raft/contract/entry.ts';
 import type { LoopEvent } from '../../../../src/server/runtime/contract/loop-types.ts';
 import { encodeOperation } from '../../../../src/wire/operations/operation-codec.ts';
@@ -19,7 +20,7 @@ function told(fixture: Fixture, now: number, term: number, entries: readonly Ent
     entries,
     leaderCommit: commit,
   } as const;
-  fixture.hearRaft({ ...message, readSeq: 0, sentAt: now, clusterTimeMs: 0 }, now);
+  fixture.hearRaft({ ...message, readSeq: 0, sentAt: now, clusterTimeMs: 0, quorumWriteLatencyMs: 0 }, now);
 }
 
 const add = (key: number) => ({ type: 'increment', key: Uint8Array.of(key), by: 1n }) as const;
@@ -46,7 +47,15 @@ describe('entries that the last leader committed without informing anyone', () =
     );
     expect(fixture.raft.status()).toMatchObject({ role: 'leader', lastApplied: 2 });
     expect(isRuntimeReady({ isCatchingUp: false, raft: fixture.raft })).toBe(false);
-    const response = { type: 'appendResponse', from: N2, to: N1, term: 2, readSeq: 0, sentAt: now } as const;
+    const response = {
+      type: 'appendResponse',
+      health: HEALTHY,
+      from: N2,
+      to: N1,
+      term: 2,
+      readSeq: 0,
+      sentAt: now,
+    } as const;
     fixture.hearRaft({ ...response, result: { accepted: true, matchIndex: 4 } }, now);
     expect(fixture.raft.status().lastApplied).toBe(4);
     expect(isRuntimeReady({ isCatchingUp: false, raft: fixture.raft })).toBe(true);
@@ -103,7 +112,7 @@ describe('a follower', () => {
         entries,
         leaderCommit: 5,
       } as const;
-      fixture.hearRaft({ ...message, readSeq: 0, sentAt: at, clusterTimeMs: 0 }, at);
+      fixture.hearRaft({ ...message, readSeq: 0, sentAt: at, clusterTimeMs: 0, quorumWriteLatencyMs: 0 }, at);
     };
     const entries = [1, 2, 3, 4, 5].map((index) => ({ kind: 'noop', index, term: 1, termId: 0 }) as const);
     append([], 20);
@@ -166,6 +175,7 @@ describe('a node that was paused between receiving a message and its turn', () =
     const result = { accepted: true, matchIndex: 1 } as const;
     const response = {
       type: 'appendResponse',
+      health: HEALTHY,
       from: N2,
       to: N1,
       term: 1,

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { HEALTHY } from '../../../../src/raft/contract/message.ts';
 import type { Message } from '../../../../src/raft/index.ts';
 import type { NodeState } from '../../../../src/sim/explore/states.ts';
 import { EMPTY_DISK } from '../../../../src/sim/explore/states.ts';
@@ -77,7 +78,16 @@ test('sending a vote, a vote request or an acknowledgement before its state is o
     reason: 'election',
   } as const;
   const result = { accepted: true, matchIndex: 1 } as const;
-  const ack: Message = { type: 'appendResponse', from: A, to: B, term: 1, result, readSeq: 0, sentAt: 0 };
+  const ack: Message = {
+    type: 'appendResponse',
+    health: HEALTHY,
+    from: A,
+    to: B,
+    term: 1,
+    result,
+    readSeq: 0,
+    sentAt: 0,
+  };
   expect(() => checkDurableBeforeSend(response, onDisk)).not.toThrow();
   expect(() => checkDurableBeforeSend({ ...response, term: 2 }, onDisk)).toThrow('a vote is sent');
   expect(() => checkDurableBeforeSend(vote, onDisk)).toThrow('a candidate requests votes');

@@ -9,6 +9,7 @@ import type {
   TermRun,
 } from '../../../../src/raft/index.ts';
 import type { Observation } from '../../../../src/sim/invariants/model/invariant.ts';
+import { HEALTHY } from '../../../../src/raft/contract/message.ts';
 import { nodeId } from '../../../property/raft/ids.ts';
 
 export const VOTERS: readonly MemberId[] = ['n1', 'n2', 'n3'].map(nodeId);
@@ -152,12 +153,20 @@ export class History {
       readSeq: 0,
       sentAt: 0,
       clusterTimeMs: 0,
+      quorumWriteLatencyMs: 0,
     });
   }
 
   acknowledges(from: string, to: string, term: number, match: number): this {
     const result = { accepted: true, matchIndex: match } as const;
-    return this.#sends({ type: 'appendResponse', ...head(from, to, term), result, readSeq: 0, sentAt: 0 });
+    return this.#sends({
+      type: 'appendResponse',
+      health: HEALTHY,
+      ...head(from, to, term),
+      result,
+      readSeq: 0,
+      sentAt: 0,
+    });
   }
 
   applies(node: string, entry: string, digest: string | null = null): this {

@@ -16,7 +16,7 @@ function append(fixture: Fixture, entries: readonly Entry[], commit: number): vo
     entries,
     leaderCommit: commit,
   } as const;
-  fixture.hearRaft({ ...message, readSeq: 0, sentAt: 10, clusterTimeMs: 0 }, 10);
+  fixture.hearRaft({ ...message, readSeq: 0, sentAt: 10, clusterTimeMs: 0, quorumWriteLatencyMs: 0 }, 10);
 }
 
 test('a joining node accepts clients once its log lists it as a member, and reports only committed members', () => {

@@ -127,7 +127,14 @@ test.each([40, 2])(
       fixture.hear(
         {
           type: 'raft',
-          message: { ...message, leaderCommit: commit, readSeq: 0, sentAt: 20, clusterTimeMs: 0 },
+          message: {
+            ...message,
+            leaderCommit: commit,
+            readSeq: 0,
+            sentAt: 20,
+            clusterTimeMs: 0,
+            quorumWriteLatencyMs: 0,
+          },
         },
         20,
       );

@@ -436,6 +436,7 @@ it('a former leader expires no leases or sessions, and neither does a follower',
     readSeq: 0,
     sentAt: 640,
     clusterTimeMs: 0,
+    quorumWriteLatencyMs: 0,
   };
   fixture.hearRaft({ type: 'append', from: N2, to: fixture.loop.view.self, term: 2, ...heartbeat }, 640);
   fixture.writes.length = 0;

@@ -30,6 +30,7 @@ function follow(fixture: Fixture, from: typeof N2, now: number): void {
     readSeq: 0,
     sentAt: now,
     clusterTimeMs: 0,
+    quorumWriteLatencyMs: 0,
   };
   fixture.hearRaft({ type: 'append', from, to: N1, term: 2, ...at }, now);
 }

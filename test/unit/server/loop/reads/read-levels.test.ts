@@ -46,6 +46,7 @@ describe('a read with bounded staleness on a follower', () => {
       readSeq: 0,
       sentAt: 50,
       clusterTimeMs: 0,
+      quorumWriteLatencyMs: 0,
     };
     fixture.hearRaft({ type: 'append', from: N2, to: fixture.loop.view.self, term: 1, ...at }, 50);
     expect(fixture.responses()).toMatchObject([{ type: 'readResponse', id: 1, ageMs: 41 }]);

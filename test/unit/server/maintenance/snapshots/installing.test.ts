@@ -82,7 +82,14 @@ test('a node that has installed a snapshot is not ready before it knows the curr
     prevLog: { index: 20, term: 1 },
     entries: [],
   } as const;
-  const said = { ...message, leaderCommit: 20, readSeq: 0, sentAt: node.clock.now(), clusterTimeMs: 0 };
+  const said = {
+    ...message,
+    leaderCommit: 20,
+    readSeq: 0,
+    sentAt: node.clock.now(),
+    clusterTimeMs: 0,
+    quorumWriteLatencyMs: 0,
+  };
   node.life.post({ type: 'peerMessages', peer: from, messages: [{ type: 'raft', message: said }] });
   expect(isRuntimeReady(node.runtime)).toBe(true);
 });
@@ -109,6 +116,7 @@ test('a node whose log conflicts with a fetched snapshot uses the snapshot only 
   );
   say({
     type: 'append',
+    quorumWriteLatencyMs: 0,
     ...head,
     term: 2,
     prevLog: { index: 0, term: 0 },
