@@ -49,3 +49,14 @@ jobs:
       # The tests have built the package.
       - run: node scripts/campaigns/bit-flips.mjs
       - run: node scripts/campaigns/file-corruption.mjs
+
+  model-checker:
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    container:
+      image: node:24-bookworm
+    steps:
+      - uses: actions/checkout@v4
+      - run: npm ci --ignore-scripts
+      - run: npm run build
+      - run: node --max-old-space-size=6000 scripts/campaigns/explore.mjs

@@ -1,63 +1,80 @@
 /**
- * Explores every order of events of the real raft core within large bounds, and prints its progress:
+ * Runs the model checker on the real Raft core (docs/internals/simulator.md#the-model-checker):
  *
- *   npm run build && node --max-old-space-size=6000 scripts/campaigns/explore.mjs --minutes 5
- *   node scripts/campaigns/explore.mjs --campaigns 2 --crashes 1 --proposals 1 --maxTerm 2
+ *   npm run build && node scripts/campaigns/explore.mjs
+ *   node --max-old-space-size=6000 scripts/campaigns/explore.mjs --scenario pull-joint --proposals 1 --minutes 20
  *
- * Exits with 1 and prints a shortest sequence of events if an invariant is violated.
+ * Runs every scenario by default. A flag named after a bound overrides it; `--minutes` and `--states` limit each
+ * scenario. Exits with 1 if an invariant is violated, a coverage goal is missed, or an exploration is incomplete.
  */
 import { parseArgs } from 'node:util';
 
 /**
- * @typedef {import('../../src/sim/explore/index.ts').ExplorationBounds} Bounds
+ * @typedef {import('../../src/sim/explore/index.ts').ExplorationScenario} Scenario
  * @typedef {import('../../src/sim/explore/index.ts').ExplorationReport} Report
  */
 
 const MINUTE_MS = 60_000;
+const BOUNDS = [
+  'maxTerm',
+  'proposals',
+  'campaigns',
+  'heartbeats',
+  'crashes',
+  'repeats',
+  'catchUps',
+  'reconfigurations',
+  'reads',
+];
 
-const { values: flags } = parseArgs({
-  options: {
-    minutes: { type: 'string', default: '5' },
-    states: { type: 'string', default: '8000000' },
-    nodes: { type: 'string', default: '3' },
-    maxTerm: { type: 'string', default: '2' },
-    proposals: { type: 'string', default: '2' },
-    campaigns: { type: 'string', default: '2' },
-    heartbeats: { type: 'string', default: '0' },
-    crashes: { type: 'string', default: '1' },
-    repeats: { type: 'string', default: '0' },
-    catchUps: { type: 'string', default: '0' },
-  },
+const {
+  values: { scenario: wanted, ...flags },
+} = parseArgs({
+  options: Object.fromEntries(
+    ['scenario', 'minutes', 'states', ...BOUNDS].map((name) => [name, { type: 'string' }]),
+  ),
 });
+const {
+  minutes = 5,
+  states: maxStates = 8_000_000,
+  ...overrides
+} = Object.fromEntries(Object.entries(flags).map(([name, text]) => [name, parseCount(name, String(text))]));
 
-/** @type {{ explore: typeof import('../../src/sim/explore/index.ts').explore }} */
-const { explore } = await import(new URL('../../dist/sim/explore/index.js', import.meta.url).href);
+/** @type {typeof import('../../src/sim/explore/index.ts')} */
+const { explore, SCENARIOS } = await import(new URL('../../dist/sim/explore/index.js', import.meta.url).href);
 
-/** @type {Bounds} */
-const bounds = {
-  nodes: flags.nodes === '2' ? 2 : 3,
-  maxTerm: Number(flags.maxTerm),
-  proposals: Number(flags.proposals),
-  campaigns: Number(flags.campaigns),
-  heartbeats: Number(flags.heartbeats),
-  crashes: Number(flags.crashes),
-  repeats: Number(flags.repeats),
-  catchUps: Number(flags.catchUps),
-};
-const startedAt = Date.now();
-const endAt = startedAt + Number(flags.minutes) * MINUTE_MS;
-say(JSON.stringify(bounds));
-const report = explore(bounds, {
-  states: Number(flags.states),
-  shouldStop: () => Date.now() > endAt,
-  onProgress: print,
-});
-print(report);
-say(report.complete ? 'complete: there are no other states within these bounds' : 'not complete');
-if (report.finding !== null) {
-  say(`${report.finding.invariant}, after ${report.finding.depth} steps:`);
-  for (const line of report.finding.trace) say(`  ${line}`);
-  process.exitCode = 1;
+const selected = SCENARIOS.filter(({ name }) => wanted === undefined || name === wanted);
+if (selected.length === 0)
+  throw new Error(`--scenario must be one of: ${SCENARIOS.map(({ name }) => name).join(', ')}`);
+for (const scenario of selected) if (!run({ ...scenario, ...overrides })) process.exitCode = 1;
+
+/** Explores a scenario, and returns whether it passed. @param {Scenario} scenario */
+function run(scenario) {
+  const startedAt = Date.now();
+  say(JSON.stringify(scenario));
+  const report = explore(scenario, {
+    states: maxStates,
+    shouldStop: () => Date.now() > startedAt + minutes * MINUTE_MS,
+    onProgress: (progress) => print(progress, startedAt),
+  });
+  if (report.finding !== null) {
+    say(`${scenario.name}: ${report.finding.invariant}, ${report.finding.depth} steps after the setup:`);
+    for (const line of report.finding.trace) say(`  ${line}`);
+    return false;
+  }
+  say(
+    `${scenario.name}: ${report.complete ? 'complete' : 'incomplete'}, ${report.states} states, no violation`,
+  );
+  for (const [goal, count] of Object.entries(report.coverage)) say(`  ${goal}: ${count}`);
+  const missed = scenario.goals.filter((goal) => report.coverage[goal] === undefined);
+  for (const goal of missed) say(`  ${goal}: not reached`);
+  return report.complete && missed.length === 0;
+}
+
+/** @param {string} name @param {string} text */
+function parseCount(name, text) {
+  if (!/^\d+$/u.test(text)) throw new Error(`--${name} must be a non-negative integer, got "${text}"`);
+  return Number(text);
 }
 
 /** @param {string} line */
@@ -65,8 +82,8 @@ function say(line) {
   process.stdout.write(`${line}\n`);
 }
 
-/** @param {Report} report */
-function print({ depth, states, transitions, nodeStates, messages, replays, committing }) {
+/** @param {Report} report @param {number} startedAt */
+function print({ depth, states, transitions, nodeStates, messages, replays, committing }, startedAt) {
   const seconds = (Date.now() - startedAt) / 1_000;
   say(
     `depth ${depth}  states ${states}  (committing ${committing})  transitions ${transitions}  node states ${nodeStates}  ` +

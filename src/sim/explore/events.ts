@@ -1,5 +1,7 @@
 import { describeMessage } from '../../raft/index.ts';
 import type { MemberId } from '../../raft/index.ts';
+import { isVoter } from '../../raft/members/quorum.ts';
+import type { Topology } from './topology.ts';
 import type { TransitionTable } from './transition-table.ts';
 import { EVENT_BUDGETS, type EventBudget } from './bounds.ts';
 import type { ExploredClusterEvent, GlobalState, ExploredNodeEvent, NodeState } from './states.ts';
@@ -12,13 +14,19 @@ const PERSIST = -1;
 const CAMPAIGN = -2;
 const HEARTBEAT = -3;
 const PROPOSE = -10;
-const CRASH = -20;
+const CRASH = -100;
+const RECONFIGURE = -200;
+const READ = -300;
 const REJECTED = -1_000;
 
 /** Returns all events that can happen next. Message loss needs no event: a lost message is simply never delivered. */
-export function enabledEvents(state: GlobalState, table: TransitionTable): ExploredClusterEvent[] {
+export function enabledEvents(
+  state: GlobalState,
+  table: TransitionTable,
+  topology: Topology,
+): ExploredClusterEvent[] {
   const events: ExploredClusterEvent[] = [];
-  state.nodes.forEach((_, at) => addLocalEvents(events, state, at));
+  state.nodes.forEach((_, at) => addLocalEvents(events, state, at, topology));
   for (const number of state.inFlight) {
     const message = table.message(number);
     const at = state.nodes.findIndex(({ id }) => id === message.to);
@@ -30,7 +38,12 @@ export function enabledEvents(state: GlobalState, table: TransitionTable): Explo
   return events;
 }
 
-function addLocalEvents(events: ExploredClusterEvent[], state: GlobalState, at: number): void {
+function addLocalEvents(
+  events: ExploredClusterEvent[],
+  state: GlobalState,
+  at: number,
+  topology: Topology,
+): void {
   const node = state.nodes[at];
   if (node === undefined) return;
   const add = (key: number, what: ExploredNodeEvent, costs: EventBudget | null): void => {
@@ -44,11 +57,16 @@ function addLocalEvents(events: ExploredClusterEvent[], state: GlobalState, at: 
     const value = remainingBudget(state, 'proposals');
     add(PROPOSE - value, { type: 'propose', value }, 'proposals');
     add(HEARTBEAT, { type: 'heartbeat' }, 'heartbeats');
+    const minIndex = state.memory.committed.length;
+    add(READ - minIndex, { type: 'read', minIndex }, 'reads');
+    for (const [position, voters] of topology.targets.entries())
+      add(RECONFIGURE - position, { type: 'reconfigure', voters }, 'reconfigurations');
     return;
   }
+  if (!topology.candidates.includes(node.id)) return;
   add(CAMPAIGN, { type: 'campaign' }, 'campaigns');
   state.nodes.forEach((rejecter, position) => {
-    if (!wouldRejectStaleLog(rejecter, node)) return;
+    if (!wouldRejectStaleLog(rejecter, node) || !topology.connects(node.id, rejecter.id)) return;
     const { id: by, last: ahead } = rejecter;
     add(
       REJECTED - (ahead.index * 100 + ahead.term) * 10 - position,
@@ -64,6 +82,7 @@ function remainingBudget(state: GlobalState, budget: EventBudget): number {
 
 function wouldRejectStaleLog(rejecter: NodeState, node: NodeState): boolean {
   if (rejecter.leads || rejecter.id === node.id || rejecter.term !== node.term) return false;
+  if (!isVoter(node.membership, rejecter.id)) return false;
   const [theirs, ours] = [rejecter.last, node.last];
   return theirs.term === ours.term ? theirs.index > ours.index : theirs.term > ours.term;
 }
@@ -78,6 +97,10 @@ export function describeEvent(id: MemberId, { what, takes }: ExploredClusterEven
       return `${id} fails two pre-votes and learns from ${what.by} that its log is behind`;
     case 'propose':
       return `${id} receives a proposal for entry ${what.value}`;
+    case 'read':
+      return `${id} starts a read, which must see index ${what.minIndex}`;
+    case 'reconfigure':
+      return `${id} is asked to change the voters to ${what.voters.join(', ')}`;
     case 'persist':
       return `${id} completes its oldest open write to disk`;
     case 'campaign':

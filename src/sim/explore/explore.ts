@@ -1,12 +1,13 @@
-import { asMemberId } from '../../wire/names/member-id.ts';
+import { Coverage, type CoverageCounts } from './coverage.ts';
+import { runSetup } from './setup.ts';
+import { Topology } from './topology.ts';
 import { TransitionTable } from './transition-table.ts';
-import type { NodeState } from './states.ts';
+import type { NodeState, NodeTransition } from './states.ts';
 import { EVENT_BUDGETS, type ExplorationBounds } from './bounds.ts';
 import { enabledEvents, describeEvent } from './events.ts';
 import type { ExploredClusterEvent } from './states.ts';
 import type { GlobalState } from './states.ts';
 import { checkLogMatching, checkCommit, checkElection, EMPTY_HISTORY } from './invariants.ts';
-import type { HistoryVariables } from './states.ts';
 import { SymmetryReducer } from './symmetry.ts';
 
 export interface StopConditions {
@@ -36,6 +37,8 @@ export interface ExplorationReport {
    * test commits.
    */
   readonly committing: number;
+  /** How many transitions reached each coverage goal, not counting the setup. */
+  readonly coverage: CoverageCounts;
   readonly finding: Counterexample | null;
 }
 
@@ -46,12 +49,12 @@ export interface Counterexample {
   readonly trace: readonly string[];
 }
 
-const IDS = ['nodeA', 'nodeB', 'nodeC'];
 const STOP_CHECK_INTERVAL = 4_096;
 
 /**
  * Explores all states of a small Raft cluster within `bounds`. The search is breadth-first, so a violation is reported
  * with a shortest sequence of events. The same limits always give the same report.
+ * @throws if a step of `bounds.setup` has no effect or violates an invariant.
  */
 export function explore(bounds: ExplorationBounds, stop: StopConditions): ExplorationReport {
   return new Exploration(bounds).run(stop);
@@ -61,6 +64,8 @@ class Exploration {
   readonly #bounds: ExplorationBounds;
   readonly #table: TransitionTable;
   readonly #symmetry: SymmetryReducer;
+  readonly #topology: Topology;
+  readonly #coverage = new Coverage();
   readonly #seen = new Set<number>();
   readonly #matched = new Set<number>();
   #depth = 0;
@@ -70,9 +75,9 @@ class Exploration {
 
   constructor(bounds: ExplorationBounds) {
     this.#bounds = bounds;
-    const ids = IDS.slice(0, bounds.nodes).map(asMemberId);
-    this.#table = new TransitionTable(ids);
-    this.#symmetry = new SymmetryReducer(this.#table, ids);
+    this.#topology = new Topology(bounds);
+    this.#table = new TransitionTable(this.#topology.initialMembership);
+    this.#symmetry = new SymmetryReducer(this.#table, this.#topology.interchangeable);
   }
 
   run(stop: StopConditions): ExplorationReport {
@@ -92,15 +97,25 @@ class Exploration {
   }
 
   #initialState(): GlobalState {
-    const nodes = IDS.slice(0, this.#bounds.nodes).map((id) => this.#table.initialNodeState(asMemberId(id)));
+    const nodes = this.#topology.ids.map((id) => this.#table.initialNodeState(id));
     const left = EVENT_BUDGETS.map((budget) => this.#bounds[budget]);
-    const state = { nodes, inFlight: [], left, memory: EMPTY_HISTORY, depth: 0, before: null, event: null };
+    const empty = { nodes, inFlight: [], left, memory: EMPTY_HISTORY, depth: 0, before: null, event: null };
+    const prepared = runSetup(empty, this.#bounds.setup ?? [], this.#table, (...step) =>
+      this.#successor(...step),
+    );
+    const state = {
+      ...prepared,
+      inFlight: this.#deliverable(prepared.inFlight),
+      depth: 0,
+      before: null,
+      event: null,
+    };
     this.#seen.add(this.#symmetry.keyOf(state));
     return state;
   }
 
   #expand(state: GlobalState, next: GlobalState[]): void {
-    for (const event of enabledEvents(state, this.#table)) {
+    for (const event of enabledEvents(state, this.#table, this.#topology)) {
       const after = this.#applyEvent(state, event);
       if (this.#finding !== null) return;
       if (after === null) continue;
@@ -122,20 +137,12 @@ class Exploration {
     const node = state.nodes[event.at];
     if (node === undefined) return null;
     try {
-      const { to, sent, elected } = this.#table.transition(node, event.key, event.what);
+      const transition = this.#table.transition(node, event.key, event.what);
+      const { to, sent } = transition;
       if (to.term > this.#bounds.maxTerm) return null;
+      this.#coverage.record(node, event.what, transition);
       if (to === node && event.takes === null) return null;
-      const nodes = state.nodes.with(event.at, to);
-      const memory = this.#checkInvariants(state.memory, nodes, to, elected);
-      return {
-        nodes,
-        inFlight: inFlightAfter(state.inFlight, event.takes, sent),
-        left: event.costs === null ? state.left : spendBudget(state.left, EVENT_BUDGETS.indexOf(event.costs)),
-        memory,
-        depth: state.depth + 1,
-        before: state,
-        event,
-      };
+      return this.#successor(state, node, event, { ...transition, sent: this.#deliverable(sent) });
     } catch (error) {
       this.#finding = {
         invariant: String(error),
@@ -146,12 +153,34 @@ class Exploration {
     }
   }
 
-  #checkInvariants(
-    before: HistoryVariables,
-    nodes: readonly NodeState[],
-    changed: NodeState,
-    elected: readonly number[],
-  ): HistoryVariables {
+  #deliverable(messages: readonly number[]): readonly number[] {
+    return messages.filter((number) => {
+      const { from, to } = this.#table.message(number);
+      return this.#topology.connects(from, to);
+    });
+  }
+
+  /** Returns the cluster state after a transition of `node`. Throws if that state violates an invariant. */
+  #successor(
+    state: GlobalState,
+    node: NodeState,
+    event: ExploredClusterEvent,
+    { to, sent, elected }: NodeTransition,
+  ): GlobalState {
+    const nodes = state.nodes.with(event.at, to);
+    this.#checkLogMatching(nodes, to);
+    return {
+      nodes,
+      inFlight: inFlightAfter(state.inFlight, event.takes, sent),
+      left: event.costs === null ? state.left : spendBudget(state.left, EVENT_BUDGETS.indexOf(event.costs)),
+      memory: checkElection(checkCommit(state.memory, to, nodes, node), to, elected),
+      depth: state.depth + 1,
+      before: state,
+      event,
+    };
+  }
+
+  #checkLogMatching(nodes: readonly NodeState[], changed: NodeState): void {
     for (const other of nodes) {
       if (other === changed) continue;
       const pair = other.number * 2 ** 26 + changed.number;
@@ -160,7 +189,6 @@ class Exploration {
       checkLogMatching(other.onDisk, changed.log);
       this.#matched.add(pair);
     }
-    return checkElection(checkCommit(before, changed, nodes), changed, elected);
   }
 
   #report(complete: boolean): ExplorationReport {
@@ -173,6 +201,7 @@ class Exploration {
       messages: this.#table.messageCount,
       replays: this.#table.replays,
       committing: this.#committing,
+      coverage: this.#coverage.counts(),
       finding: this.#finding,
     };
   }

@@ -9,13 +9,15 @@ import type {
   RaftOutput,
   LogPosition,
   RaftOptions,
+  RaftResult,
   TermRun,
   LogWrite,
 } from '../../raft/index.ts';
 import { HEALTHY } from '../../raft/contract/message.ts';
 import { termRunFrom } from '../../raft/contract/entry.ts';
+import { votersOf } from '../../raft/members/quorum.ts';
 import { Raft } from '../../raft/index.ts';
-import { assertInvariant } from './invariants.ts';
+import { assertInvariant, checkRead } from './invariants.ts';
 import { type ExploredDisk, EMPTY_DISK, type ExploredNodeEvent } from './states.ts';
 
 const ELECTION_TIMEOUT_MS = 100;
@@ -37,6 +39,10 @@ export class ExploredNode {
   #wakeAt = 0;
   /** The terms in which this node became leader since the last call of `takeOutput`. */
   #elected: number[] = [];
+  #confirmedReads = 0;
+  /** Pending reads by request. `commitIndex` determines the read index, which the core's fingerprint omits. */
+  readonly #reads = new Map<number, { readonly minIndex: number; readonly commitIndex: number }>();
+  #lastReadRef = 0;
 
   constructor(id: MemberId, membership: Membership, disk: ExploredDisk) {
     this.id = id;
@@ -67,12 +73,17 @@ export class ExploredNode {
   fingerprint(): string {
     const log = this.#log.map(entryLabel);
     const disk = [this.#disk.hardState, this.#disk.entries.map(entryLabel), this.#disk.commitHint];
-    return `["${this.id}",${this.#raft.fingerprint(this.#now)},${JSON.stringify([log, disk])}]`;
+    return `["${this.id}",${this.#raft.fingerprint(this.#now)},${JSON.stringify([log, disk, [...this.#reads.values()]])}]`;
   }
 
-  /** Returns the messages that the node has sent and the terms that it has won since the last call. */
-  takeOutput(): { readonly sent: readonly Message[]; readonly elected: readonly number[] } {
-    const news = { sent: this.#sent, elected: this.#elected };
+  /** Returns the messages sent, the terms won and the number of reads confirmed since the last call. */
+  takeOutput(): {
+    readonly sent: readonly Message[];
+    readonly elected: readonly number[];
+    readonly confirmedReads: number;
+  } {
+    const news = { sent: this.#sent, elected: this.#elected, confirmedReads: this.#confirmedReads };
+    this.#confirmedReads = 0;
     this.#sent = [];
     this.#elected = [];
     return news;
@@ -85,7 +96,15 @@ export class ExploredNode {
       case 'heartbeat':
         this.#now = this.#wakeAt;
         return this.#step({ type: 'wake' });
+      case 'read':
+        return this.#read(what.minIndex);
+      case 'reconfigure':
+        return this.#step({
+          type: 'reconfigure',
+          membership: { voters: what.voters, outgoing: [], learners: [] },
+        });
       case 'message':
+        this.#expireLeaderContactFor(what.message);
         return this.#step({ type: 'message', message: normalizeIncoming(what.message) });
       case 'propose':
         return this.#step({ type: 'propose', ref: 0, payloads: [Uint8Array.of(what.value)] });
@@ -96,6 +115,34 @@ export class ExploredNode {
       case 'rejected':
         return this.#rejectPreVote(what.by, what.ahead);
     }
+  }
+
+  #read(minIndex: number): void {
+    this.#lastReadRef += 1;
+    this.#reads.set(this.#lastReadRef, { minIndex, commitIndex: this.#raft.commitIndex });
+    this.#step({ type: 'read', ref: this.#lastReadRef });
+  }
+
+  #finishRead(result: RaftResult): void {
+    if (result.type !== 'readable' && result.type !== 'unreadable') return;
+    const read = this.#reads.get(result.ref);
+    assertInvariant(this.#reads.delete(result.ref), 'a read has only one result');
+    if (read === undefined || result.type === 'unreadable') return;
+    checkRead(result.index, read.minIndex, this.#raft.commitIndex);
+    this.#confirmedReads += 1;
+  }
+
+  /**
+   * Advances a follower's clock until it no longer ignores candidates in favor of its leader (thesis §4.2.3). An ignored
+   * request needs no separate case, because it has the same effect as a lost one.
+   */
+  #expireLeaderContactFor(message: Message): void {
+    if (message.type !== 'vote' && message.type !== 'pull') return;
+    const { role, leader, term } = this.status;
+    const minTerm = message.type === 'vote' ? term + 1 : term;
+    if (role !== 'follower' || leader === null || message.term < minTerm) return;
+    const timeoutMs = ELECTION_TIMEOUT_MS * this.#raft.timeoutMultiplier(this.#now);
+    this.#now = Math.max(this.#now, this.#raft.leaderHeardAt + timeoutMs);
   }
 
   #boot(): Raft {
@@ -119,18 +166,18 @@ export class ExploredNode {
   }
 
   /**
-   * Fires the node's election timeout and grants its pre-vote with a fabricated response. The exploration needs no
+   * Fires the node's election timeout and grants its pre-vote with fabricated responses. The exploration needs no
    * separate case for a rejected pre-vote, because it has the same effect as a granted pre-vote followed by a lost
    * election.
    */
   #campaign(): void {
     this.#startPreVote();
-    this.#grantPreVote(this.#membership.voters.find((id) => id !== this.id));
+    for (const id of votersOf(this.#raft.membership)) this.#grantPreVote(id);
   }
 
-  #grantPreVote(from: MemberId | undefined): void {
+  #grantPreVote(from: MemberId): void {
     const { role, term } = this.status;
-    if (role !== 'preCandidate' || from === undefined) return;
+    if (role !== 'preCandidate' || from === this.id) return;
     const response = {
       type: 'preVoteResponse',
       from,
@@ -159,7 +206,11 @@ export class ExploredNode {
     const { role, term } = this.status;
     if (role !== 'preCandidate') return;
     const response = { type: 'preVoteResponse', from: by, to: this.id, term, granted: false, ahead } as const;
+    const sentBefore = this.#sent.length;
     this.#step({ type: 'message', message: response });
+    // The node sends `pull` only if a newer log would win it a quorum, which may take more voters than `by`.
+    for (const id of votersOf(this.#raft.membership))
+      if (id !== by && this.#sent.length === sentBefore) this.#grantPreVote(id);
   }
 
   #completeOldestWrite(): void {
@@ -172,6 +223,7 @@ export class ExploredNode {
   #crash(kept: number): void {
     for (const write of this.#open.slice(0, kept)) this.#disk = applyWrite(this.#disk, write);
     this.#open = [];
+    this.#reads.clear();
     this.#log = this.#disk.entries;
     this.#now = 0;
     this.#boot();
@@ -196,6 +248,7 @@ export class ExploredNode {
     for (const message of output.messages)
       if (!isPreVote(message)) this.#sent.push(normalizeOutgoing(message));
     if (output.leadership?.role === 'leader') this.#elected.push(output.leadership.term);
+    for (const result of output.results) this.#finishRead(result);
     this.#handleOutput(output);
   }
 
@@ -211,8 +264,10 @@ export class ExploredNode {
   }
 }
 
-/** Returns a short text that identifies an entry at a given index: its term and, for a command, its value. */
+/** Returns a short text that identifies an entry at a given index: its term, and its value or its voters. */
 export function entryLabel(entry: Entry): string {
+  if (entry.kind === 'membership')
+    return `${entry.term}=${entry.membership.voters.join()}/${entry.membership.outgoing.join()}`;
   return entry.kind === 'command' ? `${entry.term}=${entry.data[0] ?? ''}` : `${entry.term}`;
 }
 
@@ -237,7 +292,7 @@ function toDurableState(
     base: { index: 0, term: 0 },
     last: { index: last.index, term: last.term },
     terms,
-    memberships: [{ index: 0, membership }],
+    memberships: [{ index: 0, membership }, ...entries.filter((entry) => entry.kind === 'membership')],
     commitHint,
   };
 }

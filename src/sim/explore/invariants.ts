@@ -1,4 +1,4 @@
-import type { Message } from '../../raft/index.ts';
+import type { MemberId, Message } from '../../raft/index.ts';
 import type { ExploredDisk, HistoryVariables, NodeState } from './states.ts';
 
 /** Thrown when a cluster-wide invariant is violated. The Raft core itself asserts the invariants of a single node. */
@@ -62,23 +62,42 @@ export function checkElection(
   return { ...memory, led: [...memory.led, ...terms].toSorted((a, b) => a - b) };
 }
 
-/** Checks State Machine Safety, and that newly committed entries are on the disks of a majority. */
+/** Checks that a confirmed read sees every entry that was committed before it started, and no uncommitted entry. */
+export function checkRead(readIndex: number, minIndex: number, commitIndex: number): void {
+  assertInvariant(
+    readIndex >= minIndex,
+    'a read sees everything that was committed before it started (Linearizability)',
+  );
+  assertInvariant(readIndex <= commitIndex, 'a read is confirmed only after its index is committed');
+}
+
+/**
+ * Checks State Machine Safety, and that only a leader commits new entries, once they are on the disks of a quorum. The
+ * last parameter is the node before the event. Counts without raft/members/quorum.ts, so that it can find bugs there.
+ */
 export function checkCommit(
   memory: HistoryVariables,
   node: NodeState,
   nodes: readonly NodeState[],
+  { leads, membership }: NodeState,
 ): HistoryVariables {
-  const agreed = Math.min(node.committed, memory.committed.length);
+  const agreed = Math.min(node.commitIndex, memory.committed.length);
   for (let at = 0; at < agreed; at += 1) {
     assertInvariant(
       node.log[at] === memory.committed[at],
       `index ${at + 1} is committed once (State Machine Safety)`,
     );
   }
-  if (node.committed <= memory.committed.length) return memory;
-  const committed = node.log.slice(0, node.committed);
+  if (node.commitIndex <= memory.committed.length) return memory;
+  assertInvariant(leads, 'only a leader commits new entries');
+  const committed = node.log.slice(0, node.commitIndex);
   const holders = nodes.filter(({ onDisk }) => committed.every((name, at) => onDisk[at] === name));
-  assertInvariant(holders.length * 2 > nodes.length, 'what is committed is on the disks of a majority');
+  const hasMajority = (voters: readonly MemberId[]): boolean =>
+    voters.length === 0 || holders.filter(({ id }) => voters.includes(id)).length * 2 > voters.length;
+  assertInvariant(
+    hasMajority(membership.voters) && hasMajority(membership.outgoing),
+    'what is committed is on the disks of a majority',
+  );
   const terms = [...memory.committedIn, ...committed.slice(memory.committedIn.length).map(() => node.term)];
   return { led: memory.led, committed, committedIn: terms };
 }

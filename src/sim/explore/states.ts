@@ -1,5 +1,5 @@
 /** The types of the state-space exploration: node states, cluster states, and the events that change them. */
-import type { Entry, HardState, MemberId, Message, LogPosition } from '../../raft/index.ts';
+import type { Entry, HardState, MemberId, Membership, Message, LogPosition } from '../../raft/index.ts';
 import type { EventBudget } from './bounds.ts';
 
 /** An event that can happen to one node. */
@@ -13,6 +13,9 @@ export type ExploredNodeEvent =
   | { readonly type: 'heartbeat' }
   | { readonly type: 'message'; readonly message: Message }
   | { readonly type: 'propose'; readonly value: number }
+  /** A linearizable read starts. `minIndex` is the highest index that any node has committed by then. */
+  | { readonly type: 'read'; readonly minIndex: number }
+  | { readonly type: 'reconfigure'; readonly voters: readonly MemberId[] }
   /** The node's oldest pending disk write becomes durable, and the Raft core is notified. */
   | { readonly type: 'persist' }
   /** The node crashes and restarts. The first `kept` of its unfinished writes have reached the disk. */
@@ -44,9 +47,11 @@ export interface NodeState {
   readonly term: number;
   readonly leads: boolean;
   readonly openWrites: number;
-  readonly committed: number;
+  readonly commitIndex: number;
+  /** The newest membership in the node's log. */
+  readonly membership: Membership;
   readonly last: { readonly index: number; readonly term: number };
-  /** The node's log in memory. Each entry is a short string of its term and value (see `nameOf`). */
+  /** The node's log in memory. Each entry is a short string of its term and value (see `entryLabel`). */
   readonly log: readonly string[];
   /** The node's durable log, in the same form as `log`. */
   readonly onDisk: readonly string[];
@@ -62,10 +67,12 @@ export interface NodeState {
 /** The effect of one event on one node. */
 export interface NodeTransition {
   readonly to: NodeState;
-  /** The ids of the messages that the node sent. `Automaton.message` returns the message for an id. */
+  /** The ids of the messages that the node sent. `TransitionTable.message` returns the message for an id. */
   readonly sent: readonly number[];
   /** The terms in which the node became leader during this event. */
   readonly elected: readonly number[];
+  /** The number of reads that the node confirmed during this event. */
+  readonly confirmedReads: number;
 }
 
 /** A possible next event in the cluster. `at` is the index of the affected node in `GlobalState.nodes`. */
@@ -83,7 +90,7 @@ export interface ExploredClusterEvent {
 export interface HistoryVariables {
   /** Terms that have had a leader. */
   readonly led: readonly number[];
-  /** The committed entries from index 1 on. Each entry is a short string of its term and value (see `nameOf`). */
+  /** The committed entries from index 1 on. Each entry is a short string of its term and value (see `entryLabel`). */
   readonly committed: readonly string[];
   /** For each entry of `committed`, the term in which it was committed. */
   readonly committedIn: readonly number[];

@@ -23,8 +23,8 @@ export class TransitionTable {
   readonly #messageNumbers = new Map<string, number>();
   replays = 0;
 
-  constructor(ids: readonly MemberId[]) {
-    this.#membership = { voters: ids, outgoing: [], learners: [] };
+  constructor(membership: Membership) {
+    this.#membership = membership;
   }
 
   get nodeStateCount(): number {
@@ -62,23 +62,29 @@ export class TransitionTable {
   transition(state: NodeState, key: number, what: ExploredNodeEvent): NodeTransition {
     const known = state.next.get(key);
     if (known !== undefined) return known;
-    const transition = this.#computeTransition(state, what);
+    const transition = this.computeTransition(state, what);
     state.next.set(key, transition);
     return transition;
   }
 
-  #computeTransition(state: NodeState, what: ExploredNodeEvent): NodeTransition {
+  /** Like `transition`, but does not cache the result. */
+  computeTransition(state: NodeState, what: ExploredNodeEvent): NodeTransition {
     this.replays += 1;
     const node = new ExploredNode(state.id, this.#membership, state.origin);
     for (const earlier of state.history) node.handleEvent(earlier);
     node.takeOutput();
     node.handleEvent(what);
-    const { sent, elected } = node.takeOutput();
+    const { sent, elected, confirmedReads } = node.takeOutput();
     for (const message of sent) checkDurableBeforeSend(message, node.disk);
     const [origin, history] =
       what.type === 'crash' ? [node.disk, []] : [state.origin, [...state.history, what]];
     const numbers = sent.map((message) => this.#internMessage(message));
-    return { to: this.#internNodeState(node, origin, history), sent: [...new Set(numbers)], elected };
+    return {
+      to: this.#internNodeState(node, origin, history),
+      sent: [...new Set(numbers)],
+      elected,
+      confirmedReads,
+    };
   }
 
   #internNodeState(
@@ -97,7 +103,8 @@ export class TransitionTable {
       term: status.term,
       leads: status.role === 'leader',
       openWrites: node.pendingWriteCount,
-      committed: status.commitIndex,
+      commitIndex: status.commitIndex,
+      membership: status.membership,
       last: status.last,
       log: node.log.map(entryLabel),
       onDisk: node.disk.entries.map(entryLabel),

@@ -10,6 +10,8 @@ const NOTHING_ELSE: ExplorationBounds = {
   crashes: 0,
   repeats: 0,
   catchUps: 0,
+  reconfigurations: 0,
+  reads: 0,
 };
 
 /** The tests take a second on an idle machine, and many times that on a busy one. */
@@ -68,4 +70,23 @@ test('the same limits give the same report', LONG, () => {
 test('states that differ only in node names count as one, so only one of three first elections is explored', () => {
   const report = explore({ ...NOTHING_ELSE, maxTerm: 1, campaigns: 1 }, { states: 2 });
   expect(report).toMatchObject({ states: 2, transitions: 3 });
+});
+
+test('a setup step that has no effect is an error', () => {
+  const bounds: ExplorationBounds = { ...NOTHING_ELSE, setup: [['reconfigure', 'A', 'AB']] };
+  expect(() => explore(bounds, { states: 1 })).toThrow('setup step "reconfigure A AB" has no effect');
+});
+
+test('coverage counts only what happens after the setup', () => {
+  const bounds: ExplorationBounds = {
+    ...NOTHING_ELSE,
+    campaigns: 0,
+    reads: 1,
+    setup: [
+      ['campaign', 'A'],
+      ['settle', 'ABC'],
+    ],
+  };
+  expect(Object.keys(explore(bounds, { states: 100 }).coverage)).toEqual(['readConfirmed']);
+  expect(explore({ ...bounds, partition: ['BC'] }, { states: 100 }).coverage).toEqual({});
 });

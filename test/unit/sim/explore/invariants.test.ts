@@ -8,11 +8,12 @@ import {
   checkDurableBeforeSend,
   checkCommit,
   checkElection,
+  checkRead,
   EMPTY_HISTORY,
 } from '../../../../src/sim/explore/invariants.ts';
 import { nodeId } from '../../../property/raft/ids.ts';
 
-const [A, B] = [nodeId('nodeA'), nodeId('nodeB')];
+const [A, B, C] = [nodeId('nodeA'), nodeId('nodeB'), nodeId('nodeC')];
 
 function node(log: readonly string[], seen: Partial<NodeState> = {}): NodeState {
   return {
@@ -22,7 +23,8 @@ function node(log: readonly string[], seen: Partial<NodeState> = {}): NodeState 
     term: 1,
     leads: false,
     openWrites: 0,
-    committed: 0,
+    commitIndex: 0,
+    membership: { voters: [A, B, C], outgoing: [], learners: [] },
     last: { index: log.length, term: 1 },
     log,
     onDisk: log,
@@ -46,11 +48,35 @@ test('a leader that lacks a committed entry is a violation, unless its term is o
 });
 
 test('committing an entry that is not on a majority of disks, or a second entry at one index, is a violation', () => {
-  const nodes = [node(['1', '1=2']), node(['1']), node([])];
-  expect(() => checkCommit(EMPTY_HISTORY, node(['1', '1=2'], { committed: 2 }), nodes)).toThrow('majority');
-  const memory = checkCommit(EMPTY_HISTORY, node(['1', '1=2'], { committed: 1 }), nodes);
+  const nodes = [node(['1', '1=2']), node(['1'], { id: B }), node([], { id: C })];
+  const leader = node([], { leads: true });
+  expect(() => checkCommit(EMPTY_HISTORY, node(['1', '1=2'], { commitIndex: 2 }), nodes, leader)).toThrow(
+    'majority',
+  );
+  const memory = checkCommit(EMPTY_HISTORY, node(['1', '1=2'], { commitIndex: 1 }), nodes, leader);
   expect(memory.committed).toEqual(['1']);
-  expect(() => checkCommit(memory, node(['2'], { committed: 1 }), nodes)).toThrow('State Machine Safety');
+  expect(() => checkCommit(memory, node(['2'], { commitIndex: 1 }), nodes, leader)).toThrow(
+    'State Machine Safety',
+  );
+});
+
+test('a commit needs a leader, and during joint consensus a majority of both sets of voters', () => {
+  const after = node(['1'], { commitIndex: 1 });
+  const nodes = [after, node(['1'], { id: B }), node([], { id: C })];
+  expect(() => checkCommit(EMPTY_HISTORY, after, nodes, node(['1']))).toThrow('only a leader');
+  for (const sets of [
+    { voters: [A, B], outgoing: [A, C] },
+    { voters: [A, C], outgoing: [A, B] },
+  ]) {
+    const leader = node(['1'], { leads: true, membership: { ...sets, learners: [] } });
+    expect(() => checkCommit(EMPTY_HISTORY, after, nodes, leader)).toThrow('majority');
+  }
+});
+
+test('a read that misses a committed entry, or sees an uncommitted one, is a violation', () => {
+  expect(() => checkRead(1, 2, 2)).toThrow('Linearizability');
+  expect(() => checkRead(3, 2, 2)).toThrow('its index is committed');
+  expect(() => checkRead(2, 2, 2)).not.toThrow();
 });
 
 test('two logs that have the same term at an index but differ up to that index are a violation', () => {
