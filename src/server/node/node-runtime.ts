@@ -291,6 +291,8 @@ export class NodeRuntime implements ActiveRuntime {
       {
         timers: this.loop.timers,
         appliedState: () => this.#appliedState(),
+        appliedBytes: () => this.loop.appliedBytes,
+        connectedFollowers: () => this.raft.status().peers.filter(({ id }) => this.#node.linked.has(id)),
         store,
         machine: this.machine,
         clock: host.clock,

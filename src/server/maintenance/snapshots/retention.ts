@@ -47,16 +47,17 @@ export class SnapshotRetention {
     this.#halted = true;
   }
 
-  /** Deletes the snapshots and the log that are no longer needed. Called after a new snapshot was made. */
-  prune(): void {
+  /**
+   * Deletes the snapshots and the log that are no longer needed. Called after a new snapshot was made. Only this
+   * method keeps the snapshots that followers have pinned, so disk pressure and log repair override a pin.
+   */
+  prune(pinnedBefore: (index: LogIndex) => Iterable<SnapshotManifest>): void {
     const { store, agreedIndex } = this.#options;
     const kept = store.manifests.slice(0, RETAINED_SNAPSHOTS);
     const agreed = store.manifests.find(({ last }) => last.index <= agreedIndex());
-    if (!this.#halted)
-      this.#deleteAllExcept(
-        agreed === undefined ? kept : [...kept, agreed],
-        kept.length === RETAINED_SNAPSHOTS,
-      );
+    const needed = [...kept, ...pinnedBefore(kept.at(-1)?.last.index ?? 0)];
+    if (agreed !== undefined) needed.push(agreed);
+    if (!this.#halted) this.#deleteAllExcept(needed, kept.length === RETAINED_SNAPSHOTS);
   }
 
   /**

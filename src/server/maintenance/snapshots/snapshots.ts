@@ -7,7 +7,7 @@ import { type FetcherOptions, SnapshotFetcher } from './fetcher.ts';
 import { type AppliedLogState, type AppliedLogTotals, type BuilderDeps, SnapshotBuilder } from './builder.ts';
 import { type PinnedSnapshot, OnDemandSnapshots } from './on-demand.ts';
 import { SnapshotRetention } from './retention.ts';
-import { SnapshotSource } from './source.ts';
+import { SnapshotSource, type SourceOptions } from './source.ts';
 import { IMMEDIATELY, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';
 
 /** How often snapshots are reviewed while one is wanted, made or fetched, or while disk space is low. */
@@ -15,7 +15,9 @@ const ACTIVE_REVIEW_MS = 50;
 /** How often they are reviewed otherwise. Free disk space is measured at this interval. */
 const IDLE_REVIEW_MS = 1_000;
 
-export interface SnapshotsOptions extends BuilderDeps {
+export interface SnapshotsOptions
+  extends BuilderDeps,
+    Pick<SourceOptions, 'appliedBytes' | 'connectedFollowers'> {
   readonly timers: TimerQueue;
   /** Returns the position, term and membership of the state as it is now. */
   readonly appliedState: () => AppliedLogState;
@@ -81,7 +83,7 @@ export class Snapshots {
     const made = (manifest: SnapshotManifest): void => {
       this.#onDemand.made(manifest);
       this.#source.onSnapshotCreated();
-      this.#retention.prune();
+      this.#retention.prune((index) => this.#source.pinnedByFollowers(index));
       if (this.#replacesLog) this.#retention.discardCorruptLog();
       this.#replacesLog = false;
       effects.made(manifest);

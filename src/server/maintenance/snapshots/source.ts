@@ -21,10 +21,11 @@ const MAX_WAITING = 2 * MAX_PARTS;
  */
 const IN_USE_MS = 60_000;
 /**
- * After a peer has received the last part of a snapshot, this node keeps the snapshot and the log after it for this
- * long. The peer needs that time to install the snapshot and to resume replication.
+ * A follower pins the log until the log has grown by this many bytes or by `PINNED_LOG_TO_STATE_RATIO` times the snapshot's
+ * size, whichever is more: a larger snapshot takes longer to install.
  */
-const INSTALLED_MS = 10_000;
+const PINNED_LOG_BYTES = 1024 * 1024 * 1024;
+const PINNED_LOG_TO_STATE_RATIO = 8;
 
 export interface SourceOptions {
   readonly store: SnapshotStore;
@@ -32,6 +33,10 @@ export interface SourceOptions {
   readonly pacer: TransferPacer;
   /** Whether the state in the snapshot is known to be right. */
   readonly isTrusted: (manifest: SnapshotManifest) => boolean;
+  /** Returns the bytes of log that were applied since this runtime started. */
+  readonly appliedBytes: () => number;
+  /** Returns the followers that are connected; none unless this node is the leader. */
+  readonly connectedFollowers: () => readonly { readonly id: MemberId; readonly matchIndex: LogIndex }[];
   readonly send: (peer: MemberId, message: PeerMessage) => void;
   readonly warn: (message: string) => void;
   readonly failed: (error: unknown) => void;
@@ -41,6 +46,7 @@ export interface SourceOptions {
 interface OutgoingTransfer {
   readonly peer: MemberId;
   readonly manifest: SnapshotManifest;
+  readonly logBytesAtStart: number;
   requestedAt: Millis;
   /** The numbers of the parts that the peer has requested and that are not sent yet. */
   readonly waiting: number[];
@@ -65,7 +71,17 @@ export class SnapshotSource {
   *inUse(): IterableIterator<string> {
     const now = this.#options.clock.now();
     for (const { manifest, requestedAt, hasAll } of this.#transfers.values()) {
-      if (now - requestedAt <= (hasAll ? INSTALLED_MS : IN_USE_MS)) yield manifest.id;
+      if (!hasAll && now - requestedAt <= IN_USE_MS) yield manifest.id;
+    }
+  }
+
+  /** Returns the snapshots that were sent to connected followers whose logs have not reached `index` yet. */
+  *pinnedByFollowers(index: LogIndex): IterableIterator<SnapshotManifest> {
+    for (const { id, matchIndex } of this.#options.connectedFollowers()) {
+      const transfer = this.#transfers.get(id);
+      if (transfer === undefined || matchIndex >= index) continue;
+      const maxBytes = Math.max(PINNED_LOG_BYTES, PINNED_LOG_TO_STATE_RATIO * transfer.manifest.bytes);
+      if (this.#options.appliedBytes() - transfer.logBytesAtStart <= maxBytes) yield transfer.manifest;
     }
   }
 
@@ -94,7 +110,7 @@ export class SnapshotSource {
    * has partly received; one of those is preferred. If no snapshot is recent enough, responds once the next one is made.
    */
   onSnapshotRequest(peer: MemberId, begun: readonly string[], minIndex: LogIndex): void {
-    const { store, clock, send, isTrusted, explain } = this.#options;
+    const { store, clock, send, isTrusted, appliedBytes, explain } = this.#options;
     const trusted = store.manifests.filter(isTrusted);
     const manifests = trusted.filter(({ last }) => last.index >= minIndex);
     const isBegun = ({ id }: SnapshotManifest): boolean => begun.some((each) => haveSameLastIndex(each, id));
@@ -117,7 +133,7 @@ export class SnapshotSource {
     );
     if (manifest !== null) {
       const transfer = { peer, manifest, waiting: [], isSending: false, hasAll: false, chunk: null };
-      this.#transfers.set(peer, { ...transfer, requestedAt: clock.now() });
+      this.#transfers.set(peer, { ...transfer, logBytesAtStart: appliedBytes(), requestedAt: clock.now() });
     }
     send(peer, { type: 'snapshot', manifest });
   }

@@ -298,15 +298,52 @@ describe('a snapshot that is being sent', () => {
     await renewTwice(pair);
     expect(leader.store.manifests).toHaveLength(2);
   });
+});
 
-  test('is deleted soon after the peer has all of it', async () => {
-    const pair = await leaderAndNewcomer();
-    const { nodes, leader, away } = pair;
-    away.lacks('n1');
-    await nodes.until(() => away.installed.length > 0);
-    await nodes.run(11_000);
+/** Returns a leader whose follower received the snapshot at index 20 ten minutes and two snapshots ago. */
+async function slowInstall(): Promise<Pair> {
+  const pair = await leaderAndNewcomer();
+  const { nodes, leader, away } = pair;
+  leader.connectedFollowers = [{ id: nodeId('n2'), matchIndex: 0 }];
+  away.lacks('n1');
+  await nodes.until(() => away.installed.length > 0);
+  await nodes.run(600_000);
+  await renewTwice(pair);
+  expect(leader.compacted.at(-1)).toBe(20);
+  return pair;
+}
+
+describe('the log after a snapshot that a follower has received', () => {
+  test('is pinned during the install and the log catch-up', async () => {
+    const pair = await slowInstall();
+    pair.leader.connectedFollowers = [{ id: nodeId('n2'), matchIndex: 21 }];
     await renewTwice(pair);
-    expect(leader.store.manifests).toHaveLength(2);
+    expect(pair.leader.compacted.at(-1)).toBe(20);
+    expect(pair.leader.store.manifests).toHaveLength(3);
+  });
+
+  test.each([
+    [
+      'the follower reaches the older snapshot',
+      { connectedFollowers: [{ id: nodeId('n2'), matchIndex: 24 }] },
+    ],
+    ['the follower is disconnected', { connectedFollowers: [] }],
+    ['it exceeds the byte limit', { logBytes: 2 ** 30 + 1_000 }],
+  ])('is released when %s', async (_, change) => {
+    const pair = await slowInstall();
+    Object.assign(pair.leader, change);
+    await renewTwice(pair);
+    expect(pair.leader.compacted.at(-1)).toBe(24);
+    expect(pair.leader.store.manifests).toHaveLength(2);
+  });
+
+  test.each(['disk space is low', 'it is corrupt'])('is released at once when %s', async (reason) => {
+    const { nodes, leader } = await slowInstall();
+    if (reason === 'it is corrupt') leader.snapshots.replaceLog();
+    else leader.isLow = true;
+    leader.turn();
+    await nodes.until(() => leader.store.manifests.length === 1);
+    expect(leader.compacted.at(-1)).toBe(23);
   });
 });
 

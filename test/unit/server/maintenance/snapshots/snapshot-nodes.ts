@@ -6,7 +6,10 @@ import type { HostClock } from '../../../../../src/server/runtime/host/node-host
 import { SnapshotInstaller } from '../../../../../src/server/maintenance/snapshots/installer.ts';
 import type { RestoredState } from '../../../../../src/server/maintenance/snapshots/restore.ts';
 import { StageTimer } from '../../../../../src/server/runtime/metrics/stage-timer.ts';
-import { Snapshots } from '../../../../../src/server/maintenance/snapshots/snapshots.ts';
+import {
+  Snapshots,
+  type SnapshotsOptions,
+} from '../../../../../src/server/maintenance/snapshots/snapshots.ts';
 import type { SnapshotFiles } from '../../../../../src/storage/snapshots/snapshot-files.ts';
 import type { PeerMessage, SnapshotManifest } from '../../../../../src/wire/messages/peer-protocol.ts';
 import { put, Store } from '../../../kv/store.ts';
@@ -82,6 +85,7 @@ export class SnapshotNode {
   readonly memories = new Set<MemoryOptions>();
   /** The free disk space for a snapshot. */
   roomBytes = Number.POSITIVE_INFINITY;
+  connectedFollowers: ReturnType<SnapshotsOptions['connectedFollowers']> = [];
   isLow = false;
   isLowOnMemory = false;
   isInDoubt = false;
@@ -137,6 +141,8 @@ export class SnapshotNode {
             membership: this.membership,
           }),
           store: this.store,
+          appliedBytes: () => this.logBytes,
+          connectedFollowers: () => this.connectedFollowers,
           machine: this.machine,
           clock: hostClock,
           pacer: new TransferPacer(hostClock, () => ({
