@@ -17,7 +17,7 @@ test('a node that lagged far behind continues from the snapshot, and its clients
   expect(before.isCatchingUp).toBe(true);
   await tellUntil(behind, () => node.life.runtime !== null && node.life.runtime !== before);
   expect(node.runtime.machine.digest()).toBe(leader.machine.digest());
-  expect(node.runtime.raft.status()).toMatchObject({ base: { index: 20, term: 1 }, applied: 20 });
+  expect(node.runtime.raft.status()).toMatchObject({ base: { index: 20, term: 1 }, lastApplied: 20 });
   expect([node.interruptions, node.failures, node.runtime.isCatchingUp]).toEqual([1, [], false]);
 });
 
@@ -69,7 +69,7 @@ test('a node that has installed a snapshot is not ready before it knows the curr
   await node.run(1);
   expect(node.runtime.raft.status()).toMatchObject({
     leader: memberNamed('n2'),
-    applied: 20,
+    lastApplied: 20,
     commitIndex: 20,
   });
   expect(isRuntimeReady(node.runtime)).toBe(false);
@@ -133,7 +133,7 @@ test('a node whose log conflicts with a fetched snapshot uses the snapshot only 
   expect(node.runtime.raft.status()).toMatchObject({
     last: { index: 25, term: 2 },
     commitIndex: 0,
-    applied: 0,
+    lastApplied: 0,
   });
   await tellUntil({ ...behind, tell }, () => node.life.runtime?.machine.appliedIndex === 20);
   expect(node.runtime.raft.status()).toMatchObject({
