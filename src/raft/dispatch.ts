@@ -16,7 +16,7 @@ import { becomeFollower } from './elections/role-transitions.ts';
 import { onPullRequest } from './elections/serve-pull.ts';
 import { onAppend, onInstallSnapshot } from './replication/follower.ts';
 import { onAppendResponse } from './replication/leader.ts';
-import { ownHealth } from './state/health.ts';
+import { ownHealth } from './elections/health.ts';
 import type { RaftState } from './state/raft-state.ts';
 
 type MessageOfType<T extends Message['type']> = Extract<Message, { readonly type: T }>;

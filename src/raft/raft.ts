@@ -28,7 +28,7 @@ import { onPartialMessage, onLinkChange } from './elections/link-events.ts';
 import { RaftLog } from './log/log.ts';
 import { onProcessPaused } from './elections/process-pause.ts';
 import { ApplyProgress } from './state/apply-progress.ts';
-import { hasCaughtUp, quorumWriteLatencyMs } from './state/health.ts';
+import { hasCaughtUp, quorumWriteLatencyMs } from './elections/health.ts';
 import { DiskLatencyEstimator } from './state/disk-latency.ts';
 import { reconfigure, takeMembershipChange } from './members/reconfigure.ts';
 import { onEntriesFetchedForPeer, replicate, cancelCompactedFetches } from './replication/replication.ts';

@@ -78,7 +78,7 @@ export interface AppendEntries extends MessageHeader {
   readonly sentAt: Millis;
   /** The leader's cluster time, from which its successor continues (state/cluster-time.ts). */
   readonly clusterTimeMs: Millis;
-  /** How long a quorum needs to store an entry. The follower compares its own disk with it (state/health.ts). */
+  /** How long a quorum needs to store an entry. The follower compares its own disk with it (elections/health.ts). */
   readonly quorumWriteLatencyMs: Millis;
 }
 

@@ -16,7 +16,7 @@
 import type { Millis } from '../../base/clock.ts';
 import type { Campaign, RaftState, EarlyCampaign, ElectionTimeout } from '../state/raft-state.ts';
 import { isQuorum, votersOf } from '../members/quorum.ts';
-import { isReadyToLead, ownHealth } from '../state/health.ts';
+import { isReadyToLead, ownHealth } from './health.ts';
 import type { MemberId } from '../contract/types.ts';
 
 /**

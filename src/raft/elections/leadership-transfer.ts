@@ -5,7 +5,7 @@ import { isRemovalCommitted } from '../members/reconfigure.ts';
 import { leaderStallDeadline, timeoutNowDeadline } from './wake-deadlines.ts';
 import { becomeFollower } from './role-transitions.ts';
 import type { MemberId, RequestRef } from '../contract/types.ts';
-import { isReadyToLead, isResponsive, ownHealth } from '../state/health.ts';
+import { isReadyToLead, isResponsive, ownHealth } from './health.ts';
 import type { Progress } from '../state/progress.ts';
 
 /** Limits how often a leader with a degraded disk tries to transfer leadership, because each attempt pauses writes. */

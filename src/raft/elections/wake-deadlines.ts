@@ -1,7 +1,7 @@
 import type { Millis } from '../../base/clock.ts';
 import type { RaftState, Leader, LeadershipTransfer } from '../state/raft-state.ts';
 import type { Progress } from '../state/progress.ts';
-import { quorumWriteLatencyMs } from '../state/health.ts';
+import { quorumWriteLatencyMs } from './health.ts';
 import { campaignDueAt } from './campaign-timer.ts';
 
 /**

@@ -4,7 +4,7 @@ import { recordLeaderContact } from '../elections/leader-contact.ts';
 import type { AppendEntries, InstallSnapshot } from '../contract/message.ts';
 import { commitThrough } from '../state/commit.ts';
 import { recordClusterTime } from '../state/cluster-time.ts';
-import { ownHealth } from '../state/health.ts';
+import { ownHealth } from '../elections/health.ts';
 import { storeEntries } from '../state/store-entries.ts';
 import type { MemberId, LogPosition } from '../contract/types.ts';
 

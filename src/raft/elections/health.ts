@@ -2,8 +2,8 @@
 import type { Millis } from '../../base/clock.ts';
 import type { NodeHealth } from '../contract/message.ts';
 import { highestQuorumValue } from '../members/quorum.ts';
-import type { Progress } from './progress.ts';
-import type { Leader, RaftState } from './raft-state.ts';
+import type { Progress } from '../state/progress.ts';
+import type { Leader, RaftState } from '../state/raft-state.ts';
 
 export function ownHealth(core: RaftState, now: Millis): NodeHealth {
   return {
