@@ -1,8 +1,8 @@
 /** Defines `access`, which shows and changes the users, roles, tokens and revoked certificates of a cluster. */
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { UNITS } from '../../base/units.ts';
 import { addClientFlags, addOutputFlag, readClientFlags } from '../command/client-flags.ts';
-import { flagWithoutEnv, parseFilePath, quantityParser } from '../command/flags.ts';
+import { parseFilePath, quantityParser } from '../command/flags.ts';
 import { withCliUnavailableHint } from '../terminal/format-error.ts';
 import type { Io } from '../terminal/io.ts';
 import type { AccessContext } from './access-client.ts';
@@ -47,15 +47,15 @@ function addRuleCommands(access: Command, io: Io, setExitCode: (code: number) =>
         'from the file are deleted. Passwords, tokens and revocations not listed in the file are preserved.',
     )
     .argument('<FILE>', 'rules file, or - for standard input')
-    .addOption(flagWithoutEnv('--dry-run', 'show the diff without applying it'))
-    .addOption(flagWithoutEnv('--yes', 'skip the confirmation prompt'))
+    .option('--dry-run', 'show the diff without applying it')
+    .option('--yes', 'skip the confirmation prompt')
     .action((file: string, flags: ApplyFlags, command: Command) =>
       run(command, io, (context, { applyRules }) => applyRules(context, file, flags)),
     );
   addClientFlags(access.command('export'))
     .summary('Export the access rules')
     .description('Print the access rules in the format accepted by access apply.')
-    .addOption(flagWithoutEnv('--credentials', 'include password and token hashes'))
+    .option('--credentials', 'include password and token hashes')
     .action((flags: { readonly credentials?: boolean }, command: Command) =>
       run(command, io, (context, { exportRules }) => exportRules(context, flags)),
     );
@@ -73,12 +73,10 @@ function addRuleCommands(access: Command, io: Io, setExitCode: (code: number) =>
     .description('Print yes or no with the reason. The exit code is 0 for yes and 1 for no.')
     .argument('<USER>', 'user name')
     .argument('<PERMISSION...>', 'in rule syntax: read config/db, lock nightly, observe, …')
-    .addOption(
-      flagWithoutEnv(
-        '--file <FILE>',
-        'check against this file instead of the cluster; - for standard input',
-        parseFilePath,
-      ),
+    .option(
+      '--file <FILE>',
+      'check against this file instead of the cluster; - for standard input',
+      parseFilePath,
     )
     .action(
       (user: string, permission: readonly string[], { file }: { readonly file?: string }, command: Command) =>
@@ -99,7 +97,7 @@ function addRuleCommands(access: Command, io: Io, setExitCode: (code: number) =>
     .description(
       'Stop enforcing permissions. With TLS, clients must still authenticate. Users and roles are preserved.',
     )
-    .addOption(flagWithoutEnv('--anonymous', 'allow unauthenticated clients, even with TLS'))
+    .option('--anonymous', 'allow unauthenticated clients, even with TLS')
     .action((flags: { readonly anonymous?: boolean }, command: Command) =>
       run(command, io, (context, { disableRules }) => disableRules(context, flags)),
     );
@@ -113,8 +111,8 @@ function addCredentialCommands(access: Command, io: Io): void {
         'logins that used the old password.',
     )
     .argument('<USER>', 'user name')
-    .addOption(flagWithoutEnv('--remove', 'remove the password').conflicts('print'))
-    .addOption(flagWithoutEnv('--print', 'print the hash as a rules file line instead of applying it'))
+    .addOption(new Option('--remove', 'remove the password').conflicts('print'))
+    .option('--print', 'print the hash as a rules file line instead of applying it')
     .action((user: string, flags: PasswordFlags, command: Command) =>
       run(command, io, (context, { setPassword }) => setPassword(context, user, flags)),
     );
@@ -128,12 +126,10 @@ function addCredentialCommands(access: Command, io: Io): void {
     .summary('Create an access token')
     .description('Create and print a token. It is shown only once. Creates the user if needed.')
     .argument('<USER>', 'user name')
-    .addOption(
-      flagWithoutEnv(
-        '--expires <TIME>',
-        'token lifetime, such as 12h or 30d; default: no expiration',
-        quantityParser('duration', UNITS.duration.s, MAX_TOKEN_TTL_MS),
-      ),
+    .option(
+      '--expires <TIME>',
+      'token lifetime, such as 12h or 30d; default: no expiration',
+      quantityParser('duration', UNITS.duration.s, MAX_TOKEN_TTL_MS),
     )
     .action((user: string, { expires }: { readonly expires?: number }, command: Command) =>
       run(command, io, (context, { addToken }) => addToken(context, user, expires)),
@@ -157,7 +153,7 @@ function addCredentialCommands(access: Command, io: Io): void {
       'Permanently revoke client, node or intermediate CA certificates, and close connections that use them.',
     )
     .argument('<CERTIFICATE...>', 'certificate file, certificate directory or serial number')
-    .addOption(flagWithoutEnv('--yes', 'skip the confirmation prompt'))
+    .option('--yes', 'skip the confirmation prompt')
     .action((names: readonly string[], flags: { readonly yes?: boolean }, command: Command) =>
       run(command, io, (context, { revokeCertificates }) => revokeCertificates(context, names, flags)),
     );

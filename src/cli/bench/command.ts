@@ -1,15 +1,8 @@
 /** Defines `bench`. */
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { UNITS } from '../../base/units.ts';
 import { addClientFlags, readClientFlags } from '../command/client-flags.ts';
-import {
-  choiceParser,
-  flagWithoutEnv,
-  integerParser,
-  parseDuration,
-  utf8Parser,
-  quantityParser,
-} from '../command/flags.ts';
+import { choiceParser, integerParser, parseDuration, utf8Parser, quantityParser } from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';
 import type { BenchFlags, BenchOperation } from './bench.ts';
 
@@ -26,22 +19,12 @@ export function addBenchCommand(parent: Command, io: Io, runInterruptible: RunIn
     )
     .argument('[OPERATION]', 'put or get; default: both', choiceParser('put', 'get'))
     .addOption(
-      flagWithoutEnv('--duration <TIME>', 'duration per operation', parseDuration).default(5_000, '5s'),
+      new Option('--duration <TIME>', 'duration per operation').argParser(parseDuration).default(5_000, '5s'),
     )
-    .addOption(flagWithoutEnv('--concurrency <N>', 'requests in flight', integerParser(1, 1_024)).default(64))
-    .addOption(flagWithoutEnv('--keys <N>', 'number of keys', integerParser(1, 100_000)).default(1_000))
-    .addOption(
-      flagWithoutEnv(
-        '--value-bytes <BYTES>',
-        'value size',
-        quantityParser('size', 0, UNITS.size.MiB, 1),
-      ).default(256),
-    )
-    .addOption(
-      flagWithoutEnv('--prefix <PREFIX>', 'base prefix for test keys', utf8Parser('prefix')).default(
-        'quorate-bench/',
-      ),
-    );
+    .option('--concurrency <N>', 'requests in flight', integerParser(1, 1_024), 64)
+    .option('--keys <N>', 'number of keys', integerParser(1, 100_000), 1_000)
+    .option('--value-bytes <BYTES>', 'value size', quantityParser('size', 0, UNITS.size.MiB, 1), 256)
+    .option('--prefix <PREFIX>', 'base prefix for test keys', utf8Parser('prefix'), 'quorate-bench/');
   addClientFlags(bench)
     .addHelpText('after', BENCH_EXAMPLES)
     .action(async (operation: BenchOperation | undefined, flags: BenchFlags) => {

@@ -1,8 +1,8 @@
 /** Defines `certs`, which writes the directories of nodes and clients. */
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { UNITS } from '../../base/units.ts';
 import { addOutputFlag, type ClientFlags, createOutput } from '../command/client-flags.ts';
-import { applyEnvVariables, flagWithoutEnv, parseDirectoryPath, quantityParser } from '../command/flags.ts';
+import { applyEnvVariables, parseDirectoryPath, quantityParser } from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';
 import type { CertsFlags } from './owners.ts';
 
@@ -25,41 +25,30 @@ export function addCertsCommand(parent: Command, io: Io): void {
         'the specified certificates are renewed with their existing names. Copy them over the old ones; nodes ' +
         'reload them without a restart.',
     )
-    .addOption(
-      flagWithoutEnv(
-        '--peers <ID=HOST:PORT,…>',
-        'all members, as for quorate start; for an existing directory, only new members and changed addresses',
-      ),
+    .option(
+      '--peers <ID=HOST:PORT,…>',
+      'all members, as for quorate start; for an existing directory, only new members and changed addresses',
     )
-    .addOption(
-      flagWithoutEnv(
-        '--cluster <NAME>',
-        'cluster name; also generates configuration, systemd units, install.sh and restore.sh',
-      ),
+    .option(
+      '--cluster <NAME>',
+      'cluster name; also generates configuration, systemd units, install.sh and restore.sh',
     )
     .requiredOption(
       '--dir <DIR>',
       'parent directory: DIR/n1, DIR/n2, …, DIR/client, DIR/root',
       parseDirectoryPath,
     )
+    .option('--names <HOST,…>', 'host names to add to node certificates, besides those in --peers')
+    .option('--clients <NAME,…>', 'clients to issue certificates for; default for a new cluster: client')
+    .option('--days <N>', 'certificate lifetime in days', parseDays, DEFAULT_DAYS)
     .addOption(
-      flagWithoutEnv('--names <HOST,…>', 'host names to add to node certificates, besides those in --peers'),
-    )
-    .addOption(
-      flagWithoutEnv(
-        '--clients <NAME,…>',
-        'clients to issue certificates for; default for a new cluster: client',
-      ),
-    )
-    .addOption(flagWithoutEnv('--days <N>', 'certificate lifetime in days', parseDays).default(DEFAULT_DAYS))
-    .addOption(
-      flagWithoutEnv(
+      new Option(
         '--renew [NAME,…]',
         'renew the listed certificates, or all in DIR, preserving their names',
       ).conflicts(['peers', 'cluster', 'clients']),
     )
     .addOption(
-      flagWithoutEnv(
+      new Option(
         '--serials <NAME,…>',
         'print the serial numbers of all certificates issued for these names, for quorate access revoke',
       ).conflicts(['peers', 'cluster', 'clients', 'names', 'renew']),

@@ -14,18 +14,12 @@ const choices = new WeakMap<object, readonly string[]>();
 
 /** Defines a flag with an environment variable. */
 export function envFlag(flags: string, about: string, parse?: (text: string) => unknown): Option {
-  const option = flagWithoutEnv(flags, about, parse);
+  const option = new Option(flags, about);
+  if (parse !== undefined) option.argParser(parse);
   const name = (option.long ?? '').replace(/^--/, '');
   const variable = `QUORATE_${name.replaceAll('-', '_').toUpperCase()}`;
   variables.set(option, variable);
   option.description = `${about} [${variable}]`;
-  return option;
-}
-
-/** Defines a flag that has no environment variable. */
-export function flagWithoutEnv(flags: string, about: string, parse?: (text: string) => unknown): Option {
-  const option = new Option(flags, about);
-  if (parse !== undefined) option.argParser(parse);
   return option;
 }
 
@@ -126,17 +120,14 @@ const MAX_TIMEOUT_MS = 600_000;
 export const parseDuration = quantityParser('duration', 1, MAX_TIMEOUT_MS);
 
 export function ifRevisionFlag(): Option {
-  return flagWithoutEnv(
-    '--if-revision <N>',
-    'only if the key was last modified at revision N',
+  return new Option('--if-revision <N>', 'only if the key was last modified at revision N').argParser(
     integerParser(1),
   );
 }
 
 export function bumpRevisionFlag(): Option {
-  return flagWithoutEnv(
+  return new Option(
     '--bump-revision <N>',
     'advance the revision by at least N; needed only if a revision derived from the system clock is too low',
-    integerParser(1),
-  );
+  ).argParser(integerParser(1));
 }

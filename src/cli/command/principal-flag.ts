@@ -1,13 +1,12 @@
 /** The flag `--principal NAME`, which selects all sessions, leases or fenced prefixes that one principal owns. */
-import type { Command, Option } from 'commander';
-import { flagWithoutEnv } from './flags.ts';
+import { type Command, Option } from 'commander';
 
 export interface PrincipalFlag {
   readonly principal?: string;
 }
 
 export function principalFlag(what: string): Option {
-  return flagWithoutEnv('--principal <NAME>', `${what}: user:NAME or address:IP`);
+  return new Option('--principal <NAME>', `${what}: user:NAME or address:IP`);
 }
 
 /**

@@ -1,8 +1,8 @@
 /** Defines `context …`. */
-import { type Command, InvalidArgumentError } from 'commander';
+import { type Command, InvalidArgumentError, Option } from 'commander';
 import { addOutputFlag, type ClientFlags, createOutput } from '../command/client-flags.ts';
 import type { NamedContext } from '../command/contexts-file.ts';
-import { applyEnvVariables, flagWithoutEnv, parseDirectoryPath } from '../command/flags.ts';
+import { applyEnvVariables, parseDirectoryPath } from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';
 
 export function addContextCommands(parent: Command, io: Io): void {
@@ -20,17 +20,15 @@ export function addContextCommands(parent: Command, io: Io): void {
     .description('Create or replace a context. Only flags are stored; environment variables are ignored.')
     .argument('<NAME>', '', parseName)
     .requiredOption('--endpoints <URL>', 'node addresses')
-    .addOption(flagWithoutEnv('--tls <DIR>', 'certificate directory', parseDirectoryPath))
+    .option('--tls <DIR>', 'certificate directory', parseDirectoryPath)
     .addOption(
-      flagWithoutEnv('--access-token <TOKEN>', 'access token, or - to read it from standard input').conflicts(
+      new Option('--access-token <TOKEN>', 'access token, or - to read it from standard input').conflicts(
         'user',
       ),
     )
-    .addOption(
-      flagWithoutEnv(
-        '--user <NAME[:PASSWORD]>',
-        'credentials, or - to read them from standard input. If PASSWORD is omitted, each command prompts',
-      ),
+    .option(
+      '--user <NAME[:PASSWORD]>',
+      'credentials, or - to read them from standard input. If PASSWORD is omitted, each command prompts',
     )
     .action(async (name: string, flags: NamedContext) => {
       await (await import('./actions.ts')).setContext(io, name, flags);
@@ -40,7 +38,7 @@ export function addContextCommands(parent: Command, io: Io): void {
     .summary('Set the current context')
     .description('Set the context to use when a command specifies neither a context nor endpoints.')
     .argument('[NAME]')
-    .addOption(flagWithoutEnv('--none', 'clear the current context'))
+    .option('--none', 'clear the current context')
     .action(async (name: string | undefined, { none = false }: { none?: boolean }, command: Command) => {
       if (none !== (name === undefined)) command.error('error: specify either NAME or --none');
       await (await import('./actions.ts')).useContext(io, name);

@@ -1,7 +1,7 @@
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { addOutputFlag } from '../command/client-flags.ts';
 import type { ExitCode } from '../terminal/exit-codes.ts';
-import { applyEnvVariables, parseDirectoryPath, flagWithoutEnv, integerParser } from '../command/flags.ts';
+import { applyEnvVariables, parseDirectoryPath, integerParser } from '../command/flags.ts';
 import { readContexts } from '../command/contexts-file.ts';
 import type { Io } from '../terminal/io.ts';
 import type { DemoFlags } from './demo.ts';
@@ -17,29 +17,23 @@ export function addDemoCommand(parent: Command, io: Io, setExitCode: (code: Exit
         'With --no-shell, print one JSON line when the cluster is ready and run until SIGTERM. Stopped nodes are ' +
         'not restarted automatically.',
     )
-    .addOption(flagWithoutEnv('--nodes <N>', 'number of nodes; default 3', integerParser(1, MAX_DEMO_NODES)))
+    .option('--nodes <N>', 'number of nodes; default 3', integerParser(1, MAX_DEMO_NODES))
     .addOption(
-      flagWithoutEnv('--sites', 'start five nodes in two sites a and b, with a witness in zone c').conflicts(
+      new Option('--sites', 'start five nodes in two sites a and b, with a witness in zone c').conflicts(
         'nodes',
       ),
     )
-    .addOption(
-      flagWithoutEnv(
-        '--port <PORT>',
-        'first client port, incremented by 10 per node; peer ports are one higher; default 7400',
-        integerParser(1, 65_535),
-      ),
+    .option(
+      '--port <PORT>',
+      'first client port, incremented by 10 per node; peer ports are one higher; default 7400',
+      integerParser(1, 65_535),
     )
-    .addOption(
-      flagWithoutEnv(
-        '--data <DIR>',
-        'persist data in this directory; default: a temporary directory',
-        parseDirectoryPath,
-      ),
+    .option(
+      '--data <DIR>',
+      'persist data in this directory; default: a temporary directory',
+      parseDirectoryPath,
     )
-    .addOption(
-      flagWithoutEnv('--no-shell', 'skip the shell: print a line when ready, then run until SIGTERM'),
-    );
+    .option('--no-shell', 'skip the shell: print a line when ready, then run until SIGTERM');
   return addOutputFlag(command)
     .addHelpText('after', DEMO_HELP)
     .action(async () => {

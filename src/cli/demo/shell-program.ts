@@ -15,7 +15,6 @@ import { configureCommander } from '../command/commander-setup.ts';
 import type { Db } from '../../client/index.ts';
 import { DEFAULT_TIMEOUT_MS } from '../../wire/defaults.ts';
 import { invalidArgumentError, type QuorateError } from '../../wire/errors.ts';
-import { flagWithoutEnv } from '../command/flags.ts';
 import { addPlacementCommands } from '../placement/command.ts';
 import { transferLeadership } from '../transfer/transfer.ts';
 import { hasColor } from '../terminal/format-error.ts';
@@ -129,7 +128,7 @@ function addTransferCommand(program: Command, context: ShellContext): void {
   addOutputFlag(program.command('transfer'))
     .summary('Transfer leadership without failing requests')
     .argument('[NODE]', 'n1, n2, …; default: the most up-to-date node')
-    .addOption(flagWithoutEnv('--to <NODE>', 'same as the NODE argument'))
+    .option('--to <NODE>', 'same as the NODE argument')
     .action(async (name: string | undefined, { to = name }: { readonly to?: string }, command: Command) => {
       const connection = { endpoints: context.cluster.url };
       const report = await context.cluster.fetchReport();

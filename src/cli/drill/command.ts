@@ -1,7 +1,7 @@
 /** `drill` and `report`: make the leader fail on purpose, measure the effect, and list earlier results. */
 import type { Command } from 'commander';
 import { invalidArgumentError } from '../../wire/errors.ts';
-import { flagWithoutEnv, choiceParser, quantityParser } from '../command/flags.ts';
+import { choiceParser, quantityParser } from '../command/flags.ts';
 import { FAULT_DURATION_MS, FAULTS, type FaultName } from '../../admin/faults.ts';
 import type { RunWithClient } from '../command/context.ts';
 
@@ -21,14 +21,12 @@ export function addDrillCommands(parent: Command, run: RunWithClient): readonly 
         'was at least ten seconds ago.',
     )
     .argument('[FAULT]', FAULTS.join(' or '), choiceParser(...FAULTS))
-    .addOption(
-      flagWithoutEnv(
-        '--for <TIME>',
-        `fault duration; at most ${FAULT_DURATION_MS.max / 1_000}s, default ${FAULT_DURATION_MS.default / 1_000}s`,
-        quantityParser('duration', FAULT_DURATION_MS.min, FAULT_DURATION_MS.max),
-      ),
+    .option(
+      '--for <TIME>',
+      `fault duration; at most ${FAULT_DURATION_MS.max / 1_000}s, default ${FAULT_DURATION_MS.default / 1_000}s`,
+      quantityParser('duration', FAULT_DURATION_MS.min, FAULT_DURATION_MS.max),
     )
-    .addOption(flagWithoutEnv('--dry-run', 'check preconditions and show the plan without injecting a fault'))
+    .option('--dry-run', 'check preconditions and show the plan without injecting a fault')
     .addHelpText('after', DRILL_HELP)
     .action(async (fault: FaultName | undefined, flags: DrillFlags, command: Command) => {
       if (fault === undefined) throw invalidArgumentError(`FAULT is required: ${FAULTS.join(' or ')}`);

@@ -1,9 +1,8 @@
 /** Defines `fence …`, for the command line and the shell of `demo`. */
-import { InvalidArgumentError } from 'commander';
-import type { Command, Option } from 'commander';
+import { InvalidArgumentError, type Command, Option } from 'commander';
 import type { LockToken } from '../../client/index.ts';
 import { principalFlag, type PrincipalFlag, selectItemOrPrincipal } from '../command/principal-flag.ts';
-import { flagWithoutEnv, utf8Parser } from '../command/flags.ts';
+import { utf8Parser } from '../command/flags.ts';
 import type { RunWithClient } from '../command/context.ts';
 
 /** Returns the commands that connect to a cluster. The caller adds the client flags to them. */
@@ -54,11 +53,10 @@ export function addFenceCommands(parent: Command, run: RunWithClient): readonly 
 
 /** Defines the flag `--fence`, which lets a write succeed only while the given lock holder still holds its lock. */
 export function fenceFlag(): Option {
-  return flagWithoutEnv(
+  return new Option(
     '--fence <KEY>',
     'only if the lock is still held; pass $QUORATE_FENCE, set by quorate lock',
-    parseSequentialKey,
-  );
+  ).argParser(parseSequentialKey);
 }
 
 /**

@@ -1,13 +1,7 @@
 /** Defines `inspect …`, which examines the data of a stopped node. */
 import type { Command } from 'commander';
 import { addOutputFlag, createOutput } from '../command/client-flags.ts';
-import {
-  applyEnvVariables,
-  flagWithoutEnv,
-  integerParser,
-  parseFilePath,
-  parseDirectoryPath,
-} from '../command/flags.ts';
+import { applyEnvVariables, integerParser, parseFilePath, parseDirectoryPath } from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';
 import type { Output } from '../terminal/output.ts';
 import type { InspectFlags } from './actions.ts';
@@ -61,9 +55,9 @@ export function addInspectCommands(parent: Command, io: Io): void {
     '<DIR>',
     (actions, out, path, flags) => actions.inspectLog(out, io.stderr, path, flags),
   )
-    .addOption(flagWithoutEnv('--from <INDEX>', 'first log index to show', integerParser(1)))
-    .addOption(flagWithoutEnv('--to <INDEX>', 'last log index to show', integerParser(1)))
-    .addOption(flagWithoutEnv('--keys', 'also print the keys that each entry writes or deletes'));
+    .option('--from <INDEX>', 'first log index to show', integerParser(1))
+    .option('--to <INDEX>', 'last log index to show', integerParser(1))
+    .option('--keys', 'also print the keys that each entry writes or deletes');
 
   add(
     'state',
@@ -72,9 +66,7 @@ export function addInspectCommands(parent: Command, io: Io): void {
       'accepts a backup file created by quorate snapshot save.',
     '<DIR|FILE>',
     (actions, out, path, flags) => actions.inspectState(out, io.stderr, path, flags),
-  ).addOption(
-    flagWithoutEnv('--uncommitted', 'include uncommitted log entries, which the cluster may have discarded'),
-  );
+  ).option('--uncommitted', 'include uncommitted log entries, which the cluster may have discarded');
 
   add(
     'identity',

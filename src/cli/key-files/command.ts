@@ -1,14 +1,8 @@
 /** Defines `export keys` and `import keys`. The word `keys` may be left out. */
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { addDefaultCommand } from '../command/command-words.ts';
 import type { RunWithClient } from '../command/context.ts';
-import {
-  flagWithoutEnv,
-  integerParser,
-  parseFilePath,
-  parseDirectoryPath,
-  utf8Parser,
-} from '../command/flags.ts';
+import { integerParser, parseFilePath, parseDirectoryPath, utf8Parser } from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';
 import type { ExportFlags } from './export-keys.ts';
 import type { ImportFlags } from './import-keys.ts';
@@ -23,14 +17,12 @@ export function addExportKeysCommand(parent: Command, run: RunWithClient): Comma
         'replaced only when the export is complete.',
     )
     .argument('[FILE]', 'output file, or - for standard output', parseFilePath, '-')
-    .addOption(flagWithoutEnv('--prefix <PREFIX>', 'export only keys with this prefix', utf8Parser('prefix')))
-    .addOption(flagWithoutEnv('--revision <N>', 'export keys as of this revision', integerParser(1)))
+    .option('--prefix <PREFIX>', 'export only keys with this prefix', utf8Parser('prefix'))
+    .option('--revision <N>', 'export keys as of this revision', integerParser(1))
     .addOption(
-      flagWithoutEnv(
-        '--lost <DIR>',
-        "export the writes saved in a node's lost/ directory",
-        parseDirectoryPath,
-      ).conflicts('revision'),
+      new Option('--lost <DIR>', "export the writes saved in a node's lost/ directory")
+        .argParser(parseDirectoryPath)
+        .conflicts('revision'),
     )
     .addHelpText('after', LOST_HELP)
     .addHelpText('after', EXPORT_EXAMPLES)
@@ -55,8 +47,8 @@ export function addImportKeysCommand(parent: Command, io: Io, run: RunWithClient
         'TTLs start at import time. An interrupted import is safe to rerun.',
     )
     .argument('[FILE]', 'input file, or - for standard input', parseFilePath, '-')
-    .addOption(flagWithoutEnv('--if-absent', 'skip existing keys'))
-    .addOption(flagWithoutEnv('--dry-run', 'validate the input without importing it'))
+    .option('--if-absent', 'skip existing keys')
+    .option('--dry-run', 'validate the input without importing it')
     .addHelpText('after', IMPORT_EXAMPLES)
     .action(async (file: string, flags: ImportFlags, command: Command) => {
       const { importKeys } = await import('./import-keys.ts');

@@ -1,11 +1,9 @@
 /** Defines the commands for single keys and ranges of keys. */
-import { Argument, InvalidArgumentError } from 'commander';
-import type { Command } from 'commander';
+import { Argument, InvalidArgumentError, type Command, Option } from 'commander';
 import { MAX_TTL_MS } from '../../wire/defaults.ts';
 import type { LockToken } from '../../client/index.ts';
 import { invalidArgumentError } from '../../wire/errors.ts';
 import {
-  flagWithoutEnv,
   parseDuration,
   choiceParser,
   utf8Parser,
@@ -30,22 +28,14 @@ export function addPutCommand(parent: Command, run: RunWithClient): Command {
     )
     .argument('<KEY>', '', utf8Parser('key'))
     .argument('[VALUE]', '', utf8Parser('value'))
-    .addOption(flagWithoutEnv('--if-absent', 'only if the key does not exist (otherwise exit code 4)'))
-    .addOption(flagWithoutEnv('--if-present', 'only if the key exists'))
+    .option('--if-absent', 'only if the key does not exist (otherwise exit code 4)')
+    .option('--if-present', 'only if the key exists')
     .addOption(ifRevisionFlag())
-    .addOption(
-      flagWithoutEnv(
-        '--if-version <N>',
-        'only if the key is at version N (writes since creation)',
-        integerParser(1),
-      ),
-    )
-    .addOption(
-      flagWithoutEnv('--ttl <TIME>', 'delete the key after this time, such as 30s, 5m or 1h', parseKeyTtl),
-    )
-    .addOption(flagWithoutEnv('--keep-ttl', "preserve the key's existing TTL"))
-    .addOption(flagWithoutEnv('--lease <ID>', 'attach the key to this lease', parseLeaseId))
-    .addOption(flagWithoutEnv('--keep-lease', "preserve the key's existing lease"))
+    .option('--if-version <N>', 'only if the key is at version N (writes since creation)', integerParser(1))
+    .option('--ttl <TIME>', 'delete the key after this time, such as 30s, 5m or 1h', parseKeyTtl)
+    .option('--keep-ttl', "preserve the key's existing TTL")
+    .option('--lease <ID>', 'attach the key to this lease', parseLeaseId)
+    .option('--keep-lease', "preserve the key's existing lease")
     .addOption(fenceFlag())
     .addHelpText('after', PUT_EXAMPLES)
     .action(async (key: string, value: string | undefined, flags: PutFlags, command: Command) => {
@@ -108,9 +98,9 @@ export function addDeleteCommand(parent: Command, run: RunWithClient): Command {
       'Delete a key, or all keys that begin with a prefix. Prints the number of deleted keys; 0 is not an error.',
     )
     .argument('[KEY]', '', utf8Parser('key'))
-    .addOption(flagWithoutEnv('--prefix <PREFIX>', 'delete all keys with this prefix', utf8Parser('prefix')))
+    .option('--prefix <PREFIX>', 'delete all keys with this prefix', utf8Parser('prefix'))
     .addOption(ifRevisionFlag())
-    .addOption(flagWithoutEnv('--yes', 'allow the empty prefix, which deletes all keys'))
+    .option('--yes', 'allow the empty prefix, which deletes all keys')
     .addOption(fenceFlag())
     .addHelpText('after', DELETE_EXAMPLES)
     .action(async (key: string | undefined, flags: DeleteFlags, command: Command) => {
@@ -150,38 +140,14 @@ export function addScanCommand(parent: Command, run: RunWithClient): Command {
         'Keys are fetched in pages; --timeout applies to each page.',
     )
     .argument('[PREFIX]', '', utf8Parser('prefix'), '')
-    .addOption(flagWithoutEnv('--limit <N>', 'maximum number of keys', integerParser(1)))
-    .addOption(flagWithoutEnv('--reverse', 'list in reverse order'))
-    .addOption(flagWithoutEnv('--keys-only', 'omit values'))
-    .addOption(flagWithoutEnv('--count', 'print only the key count'))
-    .addOption(
-      flagWithoutEnv(
-        '--min-mod-revision <N>',
-        'only keys last modified at this revision or later',
-        integerParser(1),
-      ),
-    )
-    .addOption(
-      flagWithoutEnv(
-        '--max-mod-revision <N>',
-        'only keys last modified at this revision or earlier',
-        integerParser(1),
-      ),
-    )
-    .addOption(
-      flagWithoutEnv(
-        '--min-create-revision <N>',
-        'only keys created at this revision or later',
-        integerParser(1),
-      ),
-    )
-    .addOption(
-      flagWithoutEnv(
-        '--max-create-revision <N>',
-        'only keys created at this revision or earlier',
-        integerParser(1),
-      ),
-    )
+    .option('--limit <N>', 'maximum number of keys', integerParser(1))
+    .option('--reverse', 'list in reverse order')
+    .option('--keys-only', 'omit values')
+    .option('--count', 'print only the key count')
+    .option('--min-mod-revision <N>', 'only keys last modified at this revision or later', integerParser(1))
+    .option('--max-mod-revision <N>', 'only keys last modified at this revision or earlier', integerParser(1))
+    .option('--min-create-revision <N>', 'only keys created at this revision or later', integerParser(1))
+    .option('--max-create-revision <N>', 'only keys created at this revision or earlier', integerParser(1))
     .addHelpText('after', SCAN_EXAMPLES)
     .action(async (prefix: string, flags: ScanFlags, command: Command) => {
       if (flags.count === true && flags.limit !== undefined) {
@@ -203,7 +169,7 @@ export function addIncrementCommand(parent: Command, run: RunWithClient): Comman
     .addArgument(
       new Argument('[N]', 'amount to add; negative to decrement').argParser(parseInt64).default(1n, '1'),
     )
-    .addOption(flagWithoutEnv('--ttl <TIME>', 'TTL to set if the key is created', parseKeyTtl))
+    .option('--ttl <TIME>', 'TTL to set if the key is created', parseKeyTtl)
     .addOption(fenceFlag())
     .addHelpText('after', INCREMENT_EXAMPLES)
     .action(async (key: string, by: bigint, flags: IncrementFlags, command: Command) => {
@@ -215,22 +181,20 @@ export function addIncrementCommand(parent: Command, run: RunWithClient): Comman
 }
 
 function addReadFlags(command: Command): Command {
-  const level = flagWithoutEnv(
+  const level = new Option(
     '--level <LEVEL>',
     "linearizable: latest data (default); bounded: see --max-staleness; local: one node's data, available " +
       'without quorum',
-    choiceParser('linearizable', 'bounded', 'local'),
-  );
-  const bound = flagWithoutEnv(
+  ).argParser(choiceParser('linearizable', 'bounded', 'local'));
+  const bound = new Option(
     '--max-staleness <TIME>',
     'read from any node within this staleness bound, such as 500ms',
-    parseDuration,
-  );
+  ).argParser(parseDuration);
   return command
     .addOption(level)
     .addOption(bound)
-    .addOption(flagWithoutEnv('--min-revision <N>', 'read at this revision or later', integerParser(1)))
-    .addOption(flagWithoutEnv('--revision <N>', 'read at this revision', integerParser(1)));
+    .option('--min-revision <N>', 'read at this revision or later', integerParser(1))
+    .option('--revision <N>', 'read at this revision', integerParser(1));
 }
 
 function parseInt64(text: string): bigint {

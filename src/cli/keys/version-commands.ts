@@ -2,7 +2,7 @@
 import type { Command } from 'commander';
 import type { RevertOptions } from '../../client/index.ts';
 import type { RunWithClient } from '../command/context.ts';
-import { flagWithoutEnv, integerParser, utf8Parser } from '../command/flags.ts';
+import { integerParser, utf8Parser } from '../command/flags.ts';
 import { fenceFlag } from '../fence/command.ts';
 import type { HistoryFlags } from './versions.ts';
 
@@ -16,10 +16,8 @@ export function addHistoryCommand(parent: Command, run: RunWithClient): Command 
         'versions are found.',
     )
     .argument('<KEY>', '', utf8Parser('key'))
-    .addOption(
-      flagWithoutEnv('--limit <N>', 'maximum number of versions', integerParser(1, 10_000)).default(100),
-    )
-    .addOption(flagWithoutEnv('--max-revision <N>', 'only versions up to this revision', integerParser(1)))
+    .option('--limit <N>', 'maximum number of versions', integerParser(1, 10_000), 100)
+    .option('--max-revision <N>', 'only versions up to this revision', integerParser(1))
     .addHelpText('after', '\nExamples:\n  quorate history config/color')
     .action(async (key: string, flags: HistoryFlags, command: Command) => {
       await run(
@@ -39,12 +37,10 @@ export function addRevertCommand(parent: Command, run: RunWithClient): Command {
     )
     .argument('<KEY>', '', utf8Parser('key'))
     .argument('[REVISION]', 'revision to restore; default: the previous version', integerParser(1))
-    .addOption(
-      flagWithoutEnv(
-        '--if-revision <N>',
-        'only if the key was last modified at revision N; 0: only if it is absent',
-        integerParser(0),
-      ),
+    .option(
+      '--if-revision <N>',
+      'only if the key was last modified at revision N; 0: only if it is absent',
+      integerParser(0),
     )
     .addOption(fenceFlag())
     .addHelpText('after', REVERT_EXAMPLES)

@@ -3,7 +3,7 @@ import { InvalidArgumentError } from 'commander';
 import type { Command } from 'commander';
 import { MAX_LEASES_HARD_LIMIT, MAX_TTL_MS } from '../../wire/defaults.ts';
 import { principalFlag, type PrincipalFlag, selectItemOrPrincipal } from '../command/principal-flag.ts';
-import { flagWithoutEnv, integerParser, quantityParser } from '../command/flags.ts';
+import { integerParser, quantityParser } from '../command/flags.ts';
 import type { RunWithClient } from '../command/context.ts';
 
 const MIN_TTL_MS = 100;
@@ -20,7 +20,7 @@ export function addLeaseCommands(parent: Command, run: RunWithClient): readonly 
       .command('grant')
       .summary('Grant a lease and print its ID')
       .argument('<TIME>', 'TTL, such as 30s, 500ms, 5m or 1h', parseTtl)
-      .addOption(flagWithoutEnv('--id <ID>', 'lease ID; default: assigned by the cluster', parseLeaseId))
+      .option('--id <ID>', 'lease ID; default: assigned by the cluster', parseLeaseId)
       .action(async (ttlMs: number, { id }: { readonly id?: bigint }, command: Command) => {
         await run(
           command,
@@ -43,7 +43,7 @@ export function addLeaseCommands(parent: Command, run: RunWithClient): readonly 
           'renewal. A failed renewal is retried, because leases do not expire while the cluster is unavailable.',
       )
       .argument('<ID>', '', parseLeaseId)
-      .addOption(flagWithoutEnv('--once', 'renew once and exit'))
+      .option('--once', 'renew once and exit')
       .action(async (id: bigint, { once = false }: { readonly once?: boolean }, command: Command) => {
         await run(command, async (session) => {
           const { keepAlive, renewLease } = await loadActions();

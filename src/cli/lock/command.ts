@@ -1,7 +1,7 @@
 /** Defines `lock` and `elect`, which run a command while they hold a lock or lead an election. */
 import type { Command } from 'commander';
 import { addEndpointsFlag } from '../command/client-flags.ts';
-import { parseDuration, flagWithoutEnv, utf8Parser } from '../command/flags.ts';
+import { parseDuration, utf8Parser } from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';
 import { parseTtl } from '../lease/command.ts';
 
@@ -13,12 +13,10 @@ export function addLockAndElectCommands(parent: Command, io: Io, setExitCode: (c
     .description(
       `Wait for a lock, and run a command while holding it. ${describeEnvVariables('LOCK')} ${describeTermination('releases the lock')}`,
     )
-    .addOption(
-      flagWithoutEnv(
-        '--who <TEXT>',
-        'holder name shown by quorate locks; default: host name and PID',
-        utf8Parser('text'),
-      ),
+    .option(
+      '--who <TEXT>',
+      'holder name shown by quorate locks; default: host name and PID',
+      utf8Parser('text'),
     )
     .addHelpText('after', LOCK_EXAMPLES);
   const elect = parent
@@ -27,31 +25,25 @@ export function addLockAndElectCommands(parent: Command, io: Io, setExitCode: (c
     .description(
       `Campaign in an election, and run a command as leader. ${describeEnvVariables('ELECTION')} ${describeTermination('resigns leadership')}`,
     )
-    .addOption(
-      flagWithoutEnv(
-        '--value <TEXT>',
-        'value to publish as the leader, such as an address; default: the host name',
-        utf8Parser('text'),
-      ),
+    .option(
+      '--value <TEXT>',
+      'value to publish as the leader, such as an address; default: the host name',
+      utf8Parser('text'),
     )
     .addHelpText('after', ELECT_EXAMPLES);
   for (const [kind, command] of [['lock', lock] as const, ['election', elect] as const]) {
     addEndpointsFlag(command)
       .argument('<NAME>', '', utf8Parser('name'))
       .argument('<COMMAND...>', 'command and arguments, after --')
-      .addOption(
-        flagWithoutEnv(
-          '--ttl <TIME>',
-          `lease TTL, after which ${kind === 'lock' ? 'the lock' : 'leadership'} is released if this host fails; default 20s`,
-          parseTtl,
-        ),
+      .option(
+        '--ttl <TIME>',
+        `lease TTL, after which ${kind === 'lock' ? 'the lock' : 'leadership'} is released if this host fails; default 20s`,
+        parseTtl,
       )
-      .addOption(
-        flagWithoutEnv(
-          '--timeout <TIME>',
-          `how long to wait ${kind === 'lock' ? 'for the lock' : 'to be elected'}; default: no limit. QUORATE_TIMEOUT does not apply`,
-          parseDuration,
-        ),
+      .option(
+        '--timeout <TIME>',
+        `how long to wait ${kind === 'lock' ? 'for the lock' : 'to be elected'}; default: no limit. QUORATE_TIMEOUT does not apply`,
+        parseDuration,
       )
       .action(async (name: string, line: readonly string[], _flags: object, self: Command) => {
         const { runUnderLock } = await import('./run-under-lock.ts');

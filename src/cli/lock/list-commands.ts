@@ -2,7 +2,7 @@
 import type { Command } from 'commander';
 import type { LockKind } from '../../client/index.ts';
 import type { RunWithClient } from '../command/context.ts';
-import { choiceParser, flagWithoutEnv, integerParser, utf8Parser } from '../command/flags.ts';
+import { choiceParser, integerParser, utf8Parser } from '../command/flags.ts';
 
 const KINDS = ['lock', 'election', 'semaphore'] as const;
 
@@ -15,15 +15,11 @@ export function addLockListCommands(parent: Command, run: RunWithClient): readon
         'token, remaining TTL and number of waiters. -o json includes the first 20 waiters.',
     )
     .argument('[PREFIX]', '', utf8Parser('name'), '')
-    .addOption(
-      flagWithoutEnv('--kind <KIND>', 'filter by kind: lock, election or semaphore', choiceParser(...KINDS)),
-    )
-    .addOption(
-      flagWithoutEnv(
-        '--name <NAME>',
-        "show a lock's holder and all waiters in order, with tokens and leases; empty if the lock is free",
-        utf8Parser('name'),
-      ),
+    .option('--kind <KIND>', 'filter by kind: lock, election or semaphore', choiceParser(...KINDS))
+    .option(
+      '--name <NAME>',
+      "show a lock's holder and all waiters in order, with tokens and leases; empty if the lock is free",
+      utf8Parser('name'),
     )
     .addHelpText(
       'after',
@@ -50,9 +46,7 @@ export function addLockListCommands(parent: Command, run: RunWithClient): readon
     )
     .argument('<NAME>', '', utf8Parser('name'))
     .argument('<TOKEN>', "the holder's token, as shown by quorate locks", integerParser(1))
-    .addOption(
-      flagWithoutEnv('--kind <KIND>', 'lock, election or semaphore', choiceParser(...KINDS)).default('lock'),
-    )
+    .option('--kind <KIND>', 'lock, election or semaphore', choiceParser(...KINDS), 'lock')
     .addHelpText('after', '\nExamples:\n  quorate unlock nightly 42')
     .action(async (name: string, token: number, { kind }: { kind: LockKind }, command: Command) => {
       const { unlock } = await import('./list-locks.ts');

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { addClientFlags, readClientFlags } from '../command/client-flags.ts';
-import { envFlag, flagWithoutEnv, parseDuration, parseFilePath } from '../command/flags.ts';
+import { envFlag, parseDuration, parseFilePath } from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';
 import type { MigrationContext } from './context.ts';
 
@@ -50,21 +50,17 @@ export function addMigrationCommands(
         'is treated as compacted. If the command is interrupted, rerun it, or run quorate import abort.',
     );
   addEtcdFlags(from, 'from')
-    .addOption(
-      flagWithoutEnv(
-        '--from-snapshot <FILE>',
-        'file from etcdctl snapshot save, or member/snap/db of a stopped etcd; - for standard input',
-        parseFilePath,
-      ),
+    .option(
+      '--from-snapshot <FILE>',
+      'file from etcdctl snapshot save, or member/snap/db of a stopped etcd; - for standard input',
+      parseFilePath,
     )
-    .addOption(
-      flagWithoutEnv(
-        '--idle-timeout <TIME>',
-        'finish automatically once etcd has had no writes for TIME',
-        parseDuration,
-      ),
+    .option(
+      '--idle-timeout <TIME>',
+      'finish automatically once etcd has had no writes for TIME',
+      parseDuration,
     )
-    .addOption(flagWithoutEnv('--skip-users', 'do not import users and roles'));
+    .option('--skip-users', 'do not import users and roles');
   addClientFlags(from)
     .addHelpText('after', IMPORT_HELP)
     .action((_, command: Command) =>
@@ -95,12 +91,10 @@ export function addMigrationCommands(
 
 function addEtcdFlags(command: Command, side: 'from' | 'to'): Command {
   return command
-    .addOption(flagWithoutEnv(`--${side} <URL,…>`, 'etcd client URLs'))
-    .addOption(flagWithoutEnv(`--${side}-ca <FILE>`, 'etcd CA certificate (etcdctl --cacert)', parseFilePath))
-    .addOption(
-      flagWithoutEnv(`--${side}-cert <FILE>`, 'etcd client certificate (etcdctl --cert)', parseFilePath),
-    )
-    .addOption(flagWithoutEnv(`--${side}-key <FILE>`, 'etcd client key (etcdctl --key)', parseFilePath))
+    .option(`--${side} <URL,…>`, 'etcd client URLs')
+    .option(`--${side}-ca <FILE>`, 'etcd CA certificate (etcdctl --cacert)', parseFilePath)
+    .option(`--${side}-cert <FILE>`, 'etcd client certificate (etcdctl --cert)', parseFilePath)
+    .option(`--${side}-key <FILE>`, 'etcd client key (etcdctl --key)', parseFilePath)
     .addOption(
       envFlag(
         `--${side}-user <NAME:PASSWORD>`,

@@ -2,7 +2,7 @@
 import type { Command } from 'commander';
 import { addDefaultCommand } from '../command/command-words.ts';
 import { DEFAULT_REPLACE_AFTER_MS, REPLACE_AFTER_RANGE_MS } from '../../wire/names/zones.ts';
-import { flagWithoutEnv, quantityParser } from '../command/flags.ts';
+import { quantityParser } from '../command/flags.ts';
 import type { PlacementContext, PlacementFlags } from './actions.ts';
 
 const ABOUT = `
@@ -43,16 +43,14 @@ export function addPlacementCommands(
       'Replace the placement policy and wait for it to take effect, for up to --timeout plus 10s. Clients keep ' +
         'their sessions, locks and watches. Rejected if a zone has too few connected members.',
     )
-    .addOption(flagWithoutEnv('--voters <ZONE=N,…>', 'number of voters per zone').makeOptionMandatory())
-    .addOption(flagWithoutEnv('--leader <ZONE,…>', 'leader zones, in order of preference; default: any'))
-    .addOption(
-      flagWithoutEnv(
-        '--replace-after <TIME>',
-        `delay before an unresponsive voter is replaced by a replica; default ${DEFAULT_REPLACE_AFTER_MS / 1_000}s`,
-        quantityParser('duration', REPLACE_AFTER_RANGE_MS.min, REPLACE_AFTER_RANGE_MS.max),
-      ),
+    .requiredOption('--voters <ZONE=N,…>', 'number of voters per zone')
+    .option('--leader <ZONE,…>', 'leader zones, in order of preference; default: any')
+    .option(
+      '--replace-after <TIME>',
+      `delay before an unresponsive voter is replaced by a replica; default ${DEFAULT_REPLACE_AFTER_MS / 1_000}s`,
+      quantityParser('duration', REPLACE_AFTER_RANGE_MS.min, REPLACE_AFTER_RANGE_MS.max),
     )
-    .addOption(flagWithoutEnv('--dry-run', 'validate and preview the policy without applying it'))
+    .option('--dry-run', 'validate and preview the policy without applying it')
     .action(async (flags: PlacementFlags, command: Command) => {
       const { setPlacement } = await import('./actions.ts');
       await run(command, (context) => setPlacement(context, flags));

@@ -1,7 +1,7 @@
 /** Defines `queue …`. */
 import type { Command } from 'commander';
 import type { RunWithClient } from '../command/context.ts';
-import { flagWithoutEnv, utf8Parser } from '../command/flags.ts';
+import { utf8Parser } from '../command/flags.ts';
 
 export function addQueueCommands(parent: Command, run: RunWithClient): readonly Command[] {
   const queue = parent
@@ -38,7 +38,7 @@ export function addQueueCommands(parent: Command, run: RunWithClient): readonly 
       .description(`${summary}. Exit code 3 if the job is not found.`)
       .argument('<NAME>', '', utf8Parser('name'))
       .argument('[ID]', 'job ID from quorate queue dead')
-      .addOption(flagWithoutEnv('--all', 'all dead-letter jobs in the queue'))
+      .option('--all', 'all dead-letter jobs in the queue')
       .action(
         async (
           name: string,

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { addEndpointsFlag, addOutputFlag, readClientFlags } from '../command/client-flags.ts';
-import { flagWithoutEnv, parseDuration, bumpRevisionFlag } from '../command/flags.ts';
+import { parseDuration, bumpRevisionFlag } from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';
 
 /** Long enough for the survivors to fetch a large state. */
@@ -16,23 +16,11 @@ interface RecoverFlags {
 
 export function addRecoverCommand(parent: Command, io: Io): Command {
   const command = addEndpointsFlag(parent.command('recover'))
-    .addOption(
-      flagWithoutEnv(
-        '--dry-run',
-        'show the surviving nodes, newest log and risk of data loss without recovering',
-      ),
-    )
-    .addOption(flagWithoutEnv('--accept-loss', 'proceed even if acknowledged writes may be lost'))
-    .addOption(
-      flagWithoutEnv(
-        '--without <IDS>',
-        'confirm that these nodes (such as n1,n2) are shut down, and exclude them',
-      ),
-    )
+    .option('--dry-run', 'show the surviving nodes, newest log and risk of data loss without recovering')
+    .option('--accept-loss', 'proceed even if acknowledged writes may be lost')
+    .option('--without <IDS>', 'confirm that these nodes (such as n1,n2) are shut down, and exclude them')
     .addOption(bumpRevisionFlag())
-    .addOption(
-      flagWithoutEnv('--timeout <TIME>', `recovery timeout; default ${TIMEOUT_MS / 60_000}m`, parseDuration),
-    );
+    .option('--timeout <TIME>', `recovery timeout; default ${TIMEOUT_MS / 60_000}m`, parseDuration);
   return addOutputFlag(command)
     .summary('Recover the cluster from the surviving nodes after quorum loss')
     .description(

@@ -4,13 +4,7 @@ import { MAX_TIMER_MS } from '../../base/clock.ts';
 import { UNITS } from '../../base/units.ts';
 import { addOutputFlag } from '../command/client-flags.ts';
 import type { ExitCode } from '../terminal/exit-codes.ts';
-import {
-  applyEnvVariables,
-  flagWithoutEnv,
-  choiceParser,
-  integerParser,
-  quantityParser,
-} from '../command/flags.ts';
+import { applyEnvVariables, choiceParser, integerParser, quantityParser } from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';
 import type { SimFlags } from './flags.ts';
 
@@ -27,98 +21,66 @@ export function addSimCommand(parent: Command, io: Io, setExitCode: (code: ExitC
         'determines the cluster size, timing and faults, and always produces the same run. Each run is checked ' +
         'against Raft invariants and client-visible guarantees. Writes no files and opens no ports.',
     )
-    .addOption(flagWithoutEnv('--seed <N>', 'first seed; default: random', integerParser(0, MAX_SEED)))
-    .addOption(
-      flagWithoutEnv(
-        '--seeds <N>',
-        'number of consecutive seeds to run; default: unlimited with --until, 1 with --seed, else 10',
-        integerParser(1, MAX_SEEDS),
-      ),
+    .option('--seed <N>', 'first seed; default: random', integerParser(0, MAX_SEED))
+    .option(
+      '--seeds <N>',
+      'number of consecutive seeds to run; default: unlimited with --until, 1 with --seed, else 10',
+      integerParser(1, MAX_SEEDS),
     )
-    .addOption(flagWithoutEnv('--minutes <M>', 'simulated minutes per seed; default 2', parseMinutes))
-    .addOption(
-      flagWithoutEnv(
-        '--nodes <N>',
-        'initial cluster size: 1, 3 or 5; default: chosen by the seed',
-        parseClusterSize,
-      ),
+    .option('--minutes <M>', 'simulated minutes per seed; default 2', parseMinutes)
+    .option('--nodes <N>', 'initial cluster size: 1, 3 or 5; default: chosen by the seed', parseClusterSize)
+    .option(
+      '--load <LOAD>',
+      'full: about 50 operations per second; light: fewer, for long runs; heavy: adds requests with 100 keys, ' +
+        'clients that do not read their responses, and nearly full disks; default full',
+      choiceParser('full', 'light', 'heavy'),
     )
-    .addOption(
-      flagWithoutEnv(
-        '--load <LOAD>',
-        'full: about 50 operations per second; light: fewer, for long runs; heavy: adds requests with 100 keys, ' +
-          'clients that do not read their responses, and nearly full disks; default full',
-        choiceParser('full', 'light', 'heavy'),
-      ),
+    .option(
+      '--snapshots <WHEN>',
+      'whether nodes take snapshots and compact their logs: often or never; default often',
+      choiceParser('often', 'never'),
     )
-    .addOption(
-      flagWithoutEnv(
-        '--snapshots <WHEN>',
-        'whether nodes take snapshots and compact their logs: often or never; default often',
-        choiceParser('often', 'never'),
-      ),
+    .option(
+      '--reads <LEVELS>',
+      'read consistency levels: "plain" (linearizable, local) or "every" (also bounded); default: chosen by the seed',
+      choiceParser('every', 'plain'),
     )
-    .addOption(
-      flagWithoutEnv(
-        '--reads <LEVELS>',
-        'read consistency levels: "plain" (linearizable, local) or "every" (also bounded); default: chosen by the seed',
-        choiceParser('every', 'plain'),
-      ),
+    .option(
+      '--watches <WHEN>',
+      'whether some clients use watches: often or never; default: same as --snapshots',
+      choiceParser('often', 'never'),
     )
-    .addOption(
-      flagWithoutEnv(
-        '--watches <WHEN>',
-        'whether some clients use watches: often or never; default: same as --snapshots',
-        choiceParser('often', 'never'),
-      ),
+    .option(
+      '--locks <WHEN>',
+      'whether some clients take a lock and write with its token: often or never; default: same as --watches',
+      choiceParser('often', 'never'),
     )
-    .addOption(
-      flagWithoutEnv(
-        '--locks <WHEN>',
-        'whether some clients take a lock and write with its token: often or never; default: same as --watches',
-        choiceParser('often', 'never'),
-      ),
+    .option(
+      '--extras <WHEN>',
+      'enable the extended fault set: often or never (to replay older seeds); default: same as --locks',
+      choiceParser('often', 'never'),
     )
-    .addOption(
-      flagWithoutEnv(
-        '--extras <WHEN>',
-        'enable the extended fault set: often or never (to replay older seeds); default: same as --locks',
-        choiceParser('often', 'never'),
-      ),
+    .option(
+      '--protocols <SET>',
+      'client protocols: websocket, or all to include HTTP and etcd; default websocket',
+      choiceParser('all', 'websocket'),
     )
-    .addOption(
-      flagWithoutEnv(
-        '--protocols <SET>',
-        'client protocols: websocket, or all to include HTTP and etcd; default websocket',
-        choiceParser('all', 'websocket'),
-      ),
+    .option(
+      '--expiry <WHEN>',
+      'whether some clients write keys with a TTL: often or never; default never',
+      choiceParser('often', 'never'),
     )
-    .addOption(
-      flagWithoutEnv(
-        '--expiry <WHEN>',
-        'whether some clients write keys with a TTL: often or never; default never',
-        choiceParser('often', 'never'),
-      ),
+    .option('--faults <KINDS>', 'comma-separated fault types; default all', parseList)
+    .option('--only <INDEXES>', 'indexes of the faults to inject, such as 3,9, or none', parseFaultIndexes)
+    .option(
+      '--until <TIME>',
+      'wall-clock time limit for starting new runs, such as 90s, 10m or 2h',
+      quantityParser('duration', 1, MAX_TIMER_MS),
     )
-    .addOption(flagWithoutEnv('--faults <KINDS>', 'comma-separated fault types; default all', parseList))
-    .addOption(
-      flagWithoutEnv(
-        '--only <INDEXES>',
-        'indexes of the faults to inject, such as 3,9, or none',
-        parseFaultIndexes,
-      ),
-    )
-    .addOption(
-      flagWithoutEnv(
-        '--until <TIME>',
-        'wall-clock time limit for starting new runs, such as 90s, 10m or 2h',
-        quantityParser('duration', 1, MAX_TIMER_MS),
-      ),
-    )
-    .addOption(flagWithoutEnv('--twice', 'run every seed twice, and check that the runs are identical'))
-    .addOption(flagWithoutEnv('--fail-fast', 'stop at the first seed that violates an invariant'))
-    .addOption(flagWithoutEnv('--trace', 'print the events of every run on standard error'))
-    .addOption(flagWithoutEnv('--profile', 'print a CPU profile'));
+    .option('--twice', 'run every seed twice, and check that the runs are identical')
+    .option('--fail-fast', 'stop at the first seed that violates an invariant')
+    .option('--trace', 'print the events of every run on standard error')
+    .option('--profile', 'print a CPU profile');
   return addOutputFlag(command)
     .addHelpText('after', SIM_HELP)
     .action(async () => {

@@ -1,13 +1,11 @@
 /** Defines `snapshot …`: backup and restore of a whole cluster. */
-import { InvalidArgumentError } from 'commander';
-import type { Command } from 'commander';
+import { InvalidArgumentError, type Command, Option } from 'commander';
 import { UNITS } from '../../base/units.ts';
 import { invalidArgumentError } from '../../wire/errors.ts';
 import { addEndpointsFlag, addOutputFlag, createOutput, readClientFlags } from '../command/client-flags.ts';
 import type { ClientFlags } from '../command/client-flags.ts';
 import {
   applyEnvVariables,
-  flagWithoutEnv,
   parseDuration,
   parseFilePath,
   envFlag,
@@ -79,36 +77,31 @@ function addSaveCommand(parent: Command, io: Io, interruptible: RunInterruptible
       ),
     )
     .addOption(
-      flagWithoutEnv(
+      new Option(
         '--data <DIR>',
         'read the data directory of a stopped node instead of the cluster, without changing it',
-        parseDirectoryPath,
-      ).conflicts(['context', 'endpoints', 'timeout', 'every']),
+      )
+        .argParser(parseDirectoryPath)
+        .conflicts(['context', 'endpoints', 'timeout', 'every']),
     )
-    .addOption(flagWithoutEnv('--accept-loss', ACCEPT_LOSS_HELP))
+    .option('--accept-loss', ACCEPT_LOSS_HELP)
     .addOption(
-      flagWithoutEnv(
+      new Option(
         '--local',
         'save the state of the most up-to-date running node; works without quorum, but may miss acknowledged writes',
       ).conflicts(['data', 'every']),
     )
-    .addOption(
-      flagWithoutEnv(
-        '--every <TIME>',
-        'save snapshots periodically at this interval, such as 30m, 6h or 1d; FILE must be an existing directory',
-        parseInterval,
-      ),
+    .option(
+      '--every <TIME>',
+      'save snapshots periodically at this interval, such as 30m, 6h or 1d; FILE must be an existing directory',
+      parseInterval,
     )
-    .addOption(
-      flagWithoutEnv(
-        '--keep <COUNT>',
-        `with --every: number of snapshots to retain; default ${DEFAULT_KEEP}`,
-        integerParser(1),
-      ),
+    .option(
+      '--keep <COUNT>',
+      `with --every: number of snapshots to retain; default ${DEFAULT_KEEP}`,
+      integerParser(1),
     )
-    .addOption(
-      flagWithoutEnv('--log', 'with --every: enable continuous archiving for point-in-time recovery'),
-    );
+    .option('--log', 'with --every: enable continuous archiving for point-in-time recovery');
   addOutputFlag(save).action(async (file: string) => {
     const { connection, timeoutMs, out } = readClientFlags(save, io);
     const flags = save.opts<SaveFlags>();
@@ -181,37 +174,27 @@ function addRestoreCommand(parent: Command, io: Io, interruptible: RunInterrupti
     .requiredOption('--peers <ID=HOST:PORT,…>', 'all members of the new cluster, as for quorate start')
     .option('--dir <DIR>', 'parent directory: DIR/n1, DIR/n2, …', parseDirectoryPath)
     .addOption(
-      flagWithoutEnv(
+      new Option(
         '--data <DIR>',
         'instead of --dir: restore a single node in place. Without FILE, salvage its data',
-        parseDirectoryPath,
-      ).conflicts('dir'),
+      )
+        .argParser(parseDirectoryPath)
+        .conflicts('dir'),
     )
-    .addOption(flagWithoutEnv('--accept-loss', ACCEPT_LOSS_HELP).conflicts('dir'))
+    .addOption(new Option('--accept-loss', ACCEPT_LOSS_HELP).conflicts('dir'))
     .addOption(
-      flagWithoutEnv(
-        '--revision <N>',
-        'with a log archive: restore to this revision',
-        integerParser(1),
-      ).conflicts('time'),
+      new Option('--revision <N>', 'with a log archive: restore to this revision')
+        .argParser(integerParser(1))
+        .conflicts('time'),
     )
-    .addOption(
-      flagWithoutEnv(
-        '--time <TIMESTAMP>',
-        'with a log archive: restore the writes archived by this time, such as 2026-12-22T10:36:00Z',
-        parseTime,
-      ),
+    .option(
+      '--time <TIMESTAMP>',
+      'with a log archive: restore the writes archived by this time, such as 2026-12-22T10:36:00Z',
+      parseTime,
     )
-    .addOption(
-      flagWithoutEnv(
-        '--history <CLUSTER_ID>',
-        'cluster ID to restore if the archive has several, as listed by verify',
-      ),
-    )
-    .addOption(
-      flagWithoutEnv('--preserve-ttls', 'do not subtract the backup age from remaining TTLs and job delays'),
-    )
-    .addOption(flagWithoutEnv('--cluster <NAME>', 'name of the new cluster').default('restored'))
+    .option('--history <CLUSTER_ID>', 'cluster ID to restore if the archive has several, as listed by verify')
+    .option('--preserve-ttls', 'do not subtract the backup age from remaining TTLs and job delays')
+    .option('--cluster <NAME>', 'name of the new cluster', 'restored')
     .addOption(bumpRevisionFlag());
   addOutputFlag(restore)
     .addHelpText('after', RESTORE_HELP)

@@ -3,7 +3,6 @@ import { STATUS_TIMEOUT_MS } from '../../wire/defaults.ts';
 import { addClientFlagsWithTimeout, readClientFlags } from '../command/client-flags.ts';
 import { EXIT } from '../terminal/exit-codes.ts';
 import type { ExitCode } from '../terminal/exit-codes.ts';
-import { flagWithoutEnv } from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';
 
 export function addStatusCommand(parent: Command, io: Io, setExitCode: (code: ExitCode) => void): Command {
@@ -15,11 +14,9 @@ export function addStatusCommand(parent: Command, io: Io, setExitCode: (code: Ex
         'Exit code 0 if at least one node responds, 5 if none does, 7 if the nodes belong to different clusters. ' +
         'One reachable endpoint is enough to discover the others.',
     )
-    .addOption(
-      flagWithoutEnv(
-        '--check',
-        'exit code 7 unless all members are running and voting (except replicas), have disk space, agree on a leader and can restart',
-      ),
+    .option(
+      '--check',
+      'exit code 7 unless all members are running and voting (except replicas), have disk space, agree on a leader and can restart',
     )
     .addHelpText(
       'after',

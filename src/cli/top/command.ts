@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { addClientFlags, readClientFlags } from '../command/client-flags.ts';
 import type { ExitCode } from '../terminal/exit-codes.ts';
-import { flagWithoutEnv, parseDuration, integerParser } from '../command/flags.ts';
+import { parseDuration, integerParser } from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';
 
 const REFRESH_MS = 1_000;
@@ -21,8 +21,8 @@ export function addTopCommand(parent: Command, io: Io, setExitCode: (code: ExitC
         'time, event loop utilization and memory, followed by the findings of quorate doctor and recent leader ' +
         'changes. On a terminal, the screen refreshes until q or Ctrl-C. Otherwise each refresh prints one line per node, or one object with -o json.',
     )
-    .addOption(flagWithoutEnv('--every <TIME>', 'refresh interval; default 1s', parseDuration))
-    .addOption(flagWithoutEnv('--limit <N>', 'stop after this many refreshes', integerParser(1)))
+    .option('--every <TIME>', 'refresh interval; default 1s', parseDuration)
+    .option('--limit <N>', 'stop after this many refreshes', integerParser(1))
     .addHelpText('after', '\nExamples:\n  quorate top\n  quorate top --limit 1 -o json | jq .writesPerSecond')
     .action(async ({ every, limit }: TopFlags, command: Command) => {
       const { connection, timeoutMs, out } = readClientFlags(command, io);

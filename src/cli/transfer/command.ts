@@ -1,7 +1,6 @@
 import type { Command } from 'commander';
 import { STATUS_TIMEOUT_MS } from '../../wire/defaults.ts';
 import { addClientFlags, readClientFlags } from '../command/client-flags.ts';
-import { flagWithoutEnv } from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';
 
 export function addTransferCommand(parent: Command, io: Io): Command {
@@ -13,7 +12,7 @@ export function addTransferCommand(parent: Command, io: Io): Command {
         'recovering its data or unreachable, or if there is no other node. If the placement policy specifies leader zones, ' +
         'leadership returns to one of them.',
     )
-    .addOption(flagWithoutEnv('--to <NODE>', 'target node; default: the best eligible voter'))
+    .option('--to <NODE>', 'target node; default: the best eligible voter')
     .addHelpText(
       'after',
       '\nExamples:\n  quorate transfer\n  quorate transfer --to n2\n  quorate transfer -o json | jq .leaderlessMs',

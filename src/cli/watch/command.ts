@@ -1,7 +1,7 @@
 /** Defines `watch`, for the command line and the shell of `demo`. */
 import type { Command } from 'commander';
 import { invalidArgumentError, type QuorateError } from '../../wire/errors.ts';
-import { flagWithoutEnv, choiceParser, utf8Parser, integerParser } from '../command/flags.ts';
+import { choiceParser, utf8Parser, integerParser } from '../command/flags.ts';
 import type { WatchFlags } from './actions.ts';
 import type { RunWithClient } from '../command/context.ts';
 
@@ -15,18 +15,12 @@ export function addWatchCommand(parent: Command, run: RunWithClient): Command {
         '--timeout applies only to starting the watch.',
     )
     .argument('[PREFIX]', 'watch the keys with this prefix; default: all keys', utf8Parser('prefix'))
-    .addOption(flagWithoutEnv('--key <KEY>', 'watch only this key', utf8Parser('key')))
-    .addOption(flagWithoutEnv('--from <N>', 'start revision; default: only new changes', integerParser(1)))
-    .addOption(flagWithoutEnv('--snapshot', 'first print the existing keys, then their changes'))
-    .addOption(
-      flagWithoutEnv(
-        '--filter <TYPE>',
-        'filter by event type: puts or deletes',
-        choiceParser('puts', 'deletes'),
-      ),
-    )
-    .addOption(flagWithoutEnv('--previous', 'also print the previous value'))
-    .addOption(flagWithoutEnv('--limit <N>', 'stop after this many revisions', integerParser(1)))
+    .option('--key <KEY>', 'watch only this key', utf8Parser('key'))
+    .option('--from <N>', 'start revision; default: only new changes', integerParser(1))
+    .option('--snapshot', 'first print the existing keys, then their changes')
+    .option('--filter <TYPE>', 'filter by event type: puts or deletes', choiceParser('puts', 'deletes'))
+    .option('--previous', 'also print the previous value')
+    .option('--limit <N>', 'stop after this many revisions', integerParser(1))
     .addHelpText('after', WATCH_EXAMPLES)
     .action(async (prefix: string | undefined, flags: WatchFlags, command: Command) => {
       const { key, from, snapshot } = flags;
