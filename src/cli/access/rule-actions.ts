@@ -1,4 +1,5 @@
 /** The commands of `quorate access` that concern the rules as a whole. */
+import { buffer } from 'node:stream/consumers';
 import { describeDenial } from '../../server/access/authorization/rejections.ts';
 import {
   parseAccessName,
@@ -17,7 +18,7 @@ import { applyChanges } from '../../kv/access/rules-draft.ts';
 import { NO_RULES } from '../../kv/access/rules.ts';
 import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import { EXIT, type ExitCode } from '../terminal/exit-codes.ts';
-import { type Io, readAll } from '../terminal/io.ts';
+import type { Io } from '../terminal/io.ts';
 import type { Output } from '../terminal/output.ts';
 import { type AccessContext, fetchAccess, sendChanges, updateAccess } from './access-client.ts';
 import { confirm } from '../terminal/prompt.ts';
@@ -125,7 +126,7 @@ async function printLines(out: Output, lines: readonly string[]): Promise<void> 
 
 /** Reads a file of rules; `-` is standard input. Rejects with INVALID_ARGUMENT or CONFIG_INVALID. */
 export async function readRulesFile(file: string, { stdin, stderr }: Io): Promise<RulesFile> {
-  const bytes = await (file === '-' ? readAll(stdin) : readTextBytes(file, 'the rules file'));
+  const bytes = await (file === '-' ? buffer(stdin) : readTextBytes(file, 'the rules file'));
   const rules = parseText(bytes, { name: inputName(file) }, (text) => {
     // An empty file would delete every user. It is more likely the result of a command that has failed.
     if (text.trim() === '')

@@ -1,4 +1,5 @@
 /** The flags that all client commands share, and the connection that is made from them. */
+import { buffer } from 'node:stream/consumers';
 import { fstatSync } from 'node:fs';
 import { addAbortSignal } from 'node:stream';
 import type { Command } from 'commander';
@@ -8,7 +9,6 @@ import { DEFAULT_ENDPOINTS } from '../../wire/names/endpoints.ts';
 import { applyEnvVariables, parseDuration, parseDirectoryPath, envFlag, choiceParser } from './flags.ts';
 import { withCliUnavailableHint, hasColor } from '../terminal/format-error.ts';
 import type { Io } from '../terminal/io.ts';
-import { readAll } from '../terminal/io.ts';
 import { OUTPUT_FORMATS, Output } from '../terminal/output.ts';
 import type { OutputFormat } from '../terminal/output.ts';
 import { credentialsOf } from '../cluster/connection.ts';
@@ -147,7 +147,7 @@ async function readValueFromStdin({ stdin, stderr }: Io, signal: AbortSignal): P
     if (!hasTerminal) printNotice('still waiting for the end of standard input');
   }, STDIN_NOTICE_MS);
   try {
-    return await readAll(addAbortSignal(signal, stdin));
+    return await buffer(addAbortSignal(signal, stdin));
   } catch (cause) {
     throw wrapError('INVALID_ARGUMENT', 'failed to read standard input', cause);
   } finally {

@@ -3,6 +3,7 @@ import type { Command, CommanderError } from 'commander';
 import type { SettingKind } from '../../server/config/setting-kinds.ts';
 import { errorWithHint, invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import type { Io } from '../terminal/io.ts';
+import { findCommand } from './command-words.ts';
 
 const HELP_WIDTH = 100;
 const MAX_HELP_WIDTH = 110;
@@ -33,7 +34,7 @@ export function rewriteHelpCommand(program: Command, words: readonly string[]): 
   if (path.length === 0) return ['help'];
   let command = program;
   for (const word of path) {
-    const next = command.commands.find((each) => [each.name(), ...each.aliases()].includes(word));
+    const next = findCommand(command, word);
     if (next === undefined) return command.error(`error: unknown command '${word}'`);
     command = next;
   }

@@ -21,10 +21,8 @@ export function addFenceCommands(parent: Command, run: RunWithClient): readonly 
       .argument('<PREFIX>', '', utf8Parser('fenced prefix'))
       .argument('<LOCK>', 'lock name', utf8Parser('name'))
       .action(async (prefix: string, lock: string, _flags: object, command: Command) => {
-        await run(
-          command,
-          async ({ db, out }) => await (await loadActions()).setFence(db, out, prefix, lock),
-        );
+        const { setFence } = await import('./actions.ts');
+        await run(command, ({ db, out }) => setFence(db, out, prefix, lock));
       }),
     fence
       .command('list')
@@ -32,7 +30,8 @@ export function addFenceCommands(parent: Command, run: RunWithClient): readonly 
       .summary('List fenced prefixes and their owners')
       .addOption(principalFlag('filter by principal'))
       .action(async ({ principal }: PrincipalFlag, command: Command) => {
-        await run(command, async ({ db, out }) => await (await loadActions()).listFences(db, out, principal));
+        const { listFences } = await import('./actions.ts');
+        await run(command, ({ db, out }) => listFences(db, out, principal));
       }),
     fence
       .command('remove')
@@ -42,7 +41,7 @@ export function addFenceCommands(parent: Command, run: RunWithClient): readonly 
       .action(async (prefix: string | undefined, { principal }: PrincipalFlag, command: Command) => {
         const which = selectItemOrPrincipal(command, prefix, principal, 'PREFIX');
         await run(command, async ({ db, out }) => {
-          const { removeFence, removeFencesByPrincipal } = await loadActions();
+          const { removeFence, removeFencesByPrincipal } = await import('./actions.ts');
           await ('one' in which
             ? removeFence(db, out, which.one)
             : removeFencesByPrincipal(db, out, which.principal));
@@ -69,10 +68,6 @@ export function parseSequentialKey(text: string): LockToken {
   throw new InvalidArgumentError(
     'it must be the sequential key of a lock, such as ~lock/nightly#0000000000000042.',
   );
-}
-
-async function loadActions(): Promise<typeof import('./actions.ts')> {
-  return await import('./actions.ts');
 }
 
 const FENCE_EXAMPLES = `

@@ -126,11 +126,10 @@ async function* toEntryRows(entries: AsyncIterable<Entry>, keysOnly: boolean): A
 
 function toEntryRow(entry: Entry): OutputRow {
   const key = entry.keyBytes;
-  const { revision, version } = revisionCells(entry);
   return {
     json: toEntryJson(entry),
     raw: Buffer.concat([key, Buffer.from('\t'), entry.value]),
-    cells: [bytesToPrintableText(key), bytesToPrintableText(entry.value), revision, version],
+    cells: [bytesToPrintableText(key), bytesToPrintableText(entry.value), ...revisionCells(entry)],
   };
 }
 
@@ -139,11 +138,10 @@ export function toEntryJson(entry: Entry): Record<string, unknown> {
 }
 
 function toKeyRow(entry: Entry): OutputRow {
-  const { revision, version } = revisionCells(entry);
   return {
     json: { key: bytesToJson(entry.keyBytes), ...entryMetadata(entry) },
     raw: entry.keyBytes,
-    cells: [bytesToPrintableText(entry.keyBytes), revision, version],
+    cells: [bytesToPrintableText(entry.keyBytes), ...revisionCells(entry)],
   };
 }
 
@@ -190,11 +188,8 @@ function revisionBoundsOf(flags: ScanFlags): RevisionBounds {
   return { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision };
 }
 
-function revisionCells({ modRevision, version }: Entry): {
-  readonly revision: string;
-  readonly version: string;
-} {
-  return { revision: String(modRevision), version: String(version) };
+function revisionCells({ modRevision, version }: Entry): readonly string[] {
+  return [String(modRevision), String(version)];
 }
 
 function entryMetadata({

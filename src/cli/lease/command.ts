@@ -22,17 +22,16 @@ export function addLeaseCommands(parent: Command, run: RunWithClient): readonly 
       .argument('<TIME>', 'TTL, such as 30s, 500ms, 5m or 1h', parseTtl)
       .option('--id <ID>', 'lease ID; default: assigned by the cluster', parseLeaseId)
       .action(async (ttlMs: number, { id }: { readonly id?: bigint }, command: Command) => {
-        await run(
-          command,
-          async ({ db, out }) => await (await loadActions()).grantLease(db, out, { ttlMs, id }),
-        );
+        const { grantLease } = await import('./actions.ts');
+        await run(command, ({ db, out }) => grantLease(db, out, { ttlMs, id }));
       }),
     lease
       .command('renew')
       .summary('Renew a lease once')
       .argument('<ID>', '', parseLeaseId)
       .action(async (id: bigint, _flags: object, command: Command) => {
-        await run(command, async ({ db, out }) => void (await (await loadActions()).renewLease(db, out, id)));
+        const { renewLease } = await import('./actions.ts');
+        await run(command, async ({ db, out }) => void (await renewLease(db, out, id)));
       }),
     lease
       .command('keep-alive')
@@ -46,7 +45,7 @@ export function addLeaseCommands(parent: Command, run: RunWithClient): readonly 
       .option('--once', 'renew once and exit')
       .action(async (id: bigint, { once = false }: { readonly once?: boolean }, command: Command) => {
         await run(command, async (session) => {
-          const { keepAlive, renewLease } = await loadActions();
+          const { keepAlive, renewLease } = await import('./actions.ts');
           await (once ? renewLease(session.db, session.out, id) : keepAlive(session, id));
         });
       }),
@@ -58,7 +57,7 @@ export function addLeaseCommands(parent: Command, run: RunWithClient): readonly 
       .action(async (id: bigint | undefined, { principal }: PrincipalFlag, command: Command) => {
         const which = selectItemOrPrincipal(command, id, principal, 'ID');
         await run(command, async ({ db, out }) => {
-          const { revokeLease, revokeLeasesByPrincipal } = await loadActions();
+          const { revokeLease, revokeLeasesByPrincipal } = await import('./actions.ts');
           await ('one' in which
             ? revokeLease(db, out, which.one)
             : revokeLeasesByPrincipal(db, out, which.principal));
@@ -70,14 +69,16 @@ export function addLeaseCommands(parent: Command, run: RunWithClient): readonly 
       .summary('List all leases with their principals')
       .addOption(principalFlag('filter by principal'))
       .action(async ({ principal }: PrincipalFlag, command: Command) => {
-        await run(command, async ({ db, out }) => await (await loadActions()).listLeases(db, out, principal));
+        const { listLeases } = await import('./actions.ts');
+        await run(command, ({ db, out }) => listLeases(db, out, principal));
       }),
     lease
       .command('show')
       .summary('Show a lease and its keys')
       .argument('<ID>', '', parseLeaseId)
       .action(async (id: bigint, _flags: object, command: Command) => {
-        await run(command, async ({ db, out }) => await (await loadActions()).printLease(db, out, id));
+        const { printLease } = await import('./actions.ts');
+        await run(command, ({ db, out }) => printLease(db, out, id));
       }),
     lease
       .command('limit')
@@ -90,14 +91,10 @@ export function addLeaseCommands(parent: Command, run: RunWithClient): readonly 
       .action(async (maxLeases: number | undefined, _flags: object, command: Command) => {
         await run(command, async ({ db, out }) => {
           if (maxLeases !== undefined) await db.leases.setLimit(maxLeases);
-          await (await loadActions()).printLeaseLimit(db, out);
+          await (await import('./actions.ts')).printLeaseLimit(db, out);
         });
       }),
   ];
-}
-
-async function loadActions(): Promise<typeof import('./actions.ts')> {
-  return await import('./actions.ts');
 }
 
 export function parseLeaseId(text: string): bigint {

@@ -14,7 +14,11 @@ import type { ClusterReport } from '../../health/report.ts';
 import type { MemberStatus } from '../../admin/status.ts';
 import { nodeClient } from '../cluster/node-client.ts';
 import type { Output } from '../terminal/output.ts';
-import type { ConnectionSettings } from '../cluster/connection.ts';
+import type { ConnectionSettings, RequestContext } from '../cluster/connection.ts';
+
+interface MemberContext extends RequestContext {
+  readonly out: Output;
+}
 
 interface MemberChange {
   readonly type: 'add' | 'remove';
@@ -45,9 +49,7 @@ type MemberList = ResponseOf<'members'>;
 
 /** Prints the committed members. If no leader confirms them, prints the newest known list and calls `warn`. */
 export async function listMembers(
-  out: Output,
-  connection: ConnectionSettings,
-  timeoutMs: number,
+  { out, connection, timeoutMs }: MemberContext,
   warn: (line: string) => void,
 ): Promise<void> {
   const report = await fetchClusterReport(connection, Math.min(timeoutMs, STATUS_TIMEOUT_MS));
@@ -120,9 +122,7 @@ function newestKnownMembers(
  * prints progress messages.
  */
 export async function changeMembers(
-  out: Output,
-  connection: ConnectionSettings,
-  timeoutMs: number,
+  { out, connection, timeoutMs }: MemberContext,
   change: MemberChange,
   printNotice: NoticePrinter,
 ): Promise<void> {
@@ -181,9 +181,7 @@ export async function changeMembers(
 
 /** Asks the leader for the change. Repeats the request during `timeoutMs`, while it is rejected for a passing reason. */
 export async function commitChange(
-  out: Output,
-  connection: ConnectionSettings,
-  timeoutMs: number,
+  { out, connection, timeoutMs }: MemberContext,
   change: CommittedChange,
 ): Promise<void> {
   const admin = clusterClient({ connection, timeoutMs });

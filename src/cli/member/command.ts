@@ -37,13 +37,8 @@ export function addMemberCommands(parent: Command, io: Io): Command {
         'the most recent list available from a voter, with a warning.',
     )
     .action(async (_flags: object, command: Command) => {
-      const { connection, timeoutMs, out } = readClientFlags(command, io);
-      await (await import('./actions.ts')).listMembers(
-        out,
-        connection,
-        timeoutMs,
-        (line) => void io.stderr.write(`${line}\n`),
-      );
+      const context = readClientFlags(command, io);
+      await (await import('./actions.ts')).listMembers(context, (line) => void io.stderr.write(`${line}\n`));
     });
   addClientFlags(member.command('add'))
     .summary('Add a member')
@@ -56,18 +51,12 @@ export function addMemberCommands(parent: Command, io: Io): Command {
     .option('--replica', 'add a non-voting member; see member promote')
     .action(
       async (id: string | undefined, { peer, replica: isReplica = false }: AddFlags, command: Command) => {
-        const { connection, timeoutMs, out } = readClientFlags(command, io);
+        const context = readClientFlags(command, io);
         const { changeMembers, commitChange } = await import('./actions.ts');
         if (id !== undefined && peer === undefined)
-          await changeMembers(
-            out,
-            connection,
-            timeoutMs,
-            { type: 'add', id, isReplica },
-            createNoticePrinter(io),
-          );
+          await changeMembers(context, { type: 'add', id, isReplica }, createNoticePrinter(io));
         else if (id === undefined && peer !== undefined)
-          await commitChange(out, connection, timeoutMs, { type: 'register', peer, isReplica });
+          await commitChange(context, { type: 'register', peer, isReplica });
         else command.error('error: member add requires either a node ID or --peer');
       },
     );
@@ -79,8 +68,8 @@ export function addMemberCommands(parent: Command, io: Io): Command {
     )
     .argument('<ID>', 'node name (--id)')
     .action(async (id: string, _flags: object, command: Command) => {
-      const { connection, timeoutMs, out } = readClientFlags(command, io);
-      await (await import('./actions.ts')).commitChange(out, connection, timeoutMs, { type: 'promote', id });
+      const context = readClientFlags(command, io);
+      await (await import('./actions.ts')).commitChange(context, { type: 'promote', id });
     });
   addClientFlags(member.command('update'))
     .summary('Update the peer address of a member')
@@ -91,12 +80,8 @@ export function addMemberCommands(parent: Command, io: Io): Command {
     .argument('<ID>', MEMBER_ID)
     .requiredOption('--peer <HOST:PORT>', 'new peer address')
     .action(async (id: string, { peer }: { readonly peer: string }, command: Command) => {
-      const { connection, timeoutMs, out } = readClientFlags(command, io);
-      await (await import('./actions.ts')).commitChange(out, connection, timeoutMs, {
-        type: 'update',
-        id,
-        peer,
-      });
+      const context = readClientFlags(command, io);
+      await (await import('./actions.ts')).commitChange(context, { type: 'update', id, peer });
     });
   addClientFlags(member.command('remove'))
     .summary('Remove a member')
@@ -106,19 +91,16 @@ export function addMemberCommands(parent: Command, io: Io): Command {
     )
     .argument('<ID>', MEMBER_ID)
     .action(async (id: string, _flags: object, command: Command) => {
-      const { connection, timeoutMs, out } = readClientFlags(command, io);
+      const context = readClientFlags(command, io);
       const { changeMembers } = await import('./actions.ts');
-      await changeMembers(out, connection, timeoutMs, { type: 'remove', id }, createNoticePrinter(io));
+      await changeMembers(context, { type: 'remove', id }, createNoticePrinter(io));
     });
   return member;
 }
 
 /** Returns a function that prints to standard error. A script gets the warnings, and a terminal the progress too. */
 function createNoticePrinter({ stderr }: Io): NoticePrinter {
-  return (line, kind) =>
-    void (
-      (kind === 'warning' || stderr.isTTY === true) &&
-      stderr.write(`${line}
-`)
-    );
+  return (line, kind) => {
+    if (kind === 'warning' || stderr.isTTY === true) stderr.write(`${line}\n`);
+  };
 }

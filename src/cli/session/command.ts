@@ -21,10 +21,8 @@ export function addSessionCommands(parent: Command, run: RunWithClient): readonl
       .summary('List sessions and their principals')
       .addOption(principalFlag('filter by principal'))
       .action(async ({ principal }: PrincipalFlag, command: Command) => {
-        await run(
-          command,
-          async ({ db, out }) => await (await loadActions()).listSessions(db, out, principal),
-        );
+        const { listSessions } = await import('./actions.ts');
+        await run(command, ({ db, out }) => listSessions(db, out, principal));
       }),
     session
       .command('close')
@@ -34,17 +32,13 @@ export function addSessionCommands(parent: Command, run: RunWithClient): readonl
       .action(async (id: bigint | undefined, { principal }: PrincipalFlag, command: Command) => {
         const which = selectItemOrPrincipal(command, id, principal, 'ID');
         await run(command, async ({ db, out }) => {
-          const { closeSession, closeSessionsByPrincipal } = await loadActions();
+          const { closeSession, closeSessionsByPrincipal } = await import('./actions.ts');
           await ('one' in which
             ? closeSession(db, out, which.one)
             : closeSessionsByPrincipal(db, out, which.principal));
         });
       }),
   ];
-}
-
-async function loadActions(): Promise<typeof import('./actions.ts')> {
-  return await import('./actions.ts');
 }
 
 function parseSessionId(text: string): bigint {

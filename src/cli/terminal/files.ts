@@ -1,4 +1,5 @@
 /** Reads and replaces the files that a command line names. */
+import { buffer } from 'node:stream/consumers';
 import { randomBytes } from 'node:crypto';
 import { createReadStream, createWriteStream, existsSync } from 'node:fs';
 import { mkdtemp, realpath, rename, rm, stat, writeFile } from 'node:fs/promises';
@@ -7,7 +8,7 @@ import path from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { deleteAtExit } from '../../server/restore/backups/delete-at-exit.ts';
 import { invalidArgumentError, QuorateError, wrapError } from '../../wire/errors.ts';
-import { type Io, readAll } from './io.ts';
+import type { Io } from './io.ts';
 import { FILE_TYPE_DETECTION_BYTES, rejectForeignDataDirectory } from '../../wire/snapshots/file-kinds.ts';
 
 /**
@@ -43,7 +44,7 @@ export function inputName(name: string): string {
 
 /** Returns enough of a file to tell its kind. Rejects with INVALID_ARGUMENT. */
 export async function readFileHeader(file: string): Promise<Uint8Array> {
-  return await readAll(createReadStream(file, { end: FILE_TYPE_DETECTION_BYTES - 1 })).catch(
+  return await buffer(createReadStream(file, { end: FILE_TYPE_DETECTION_BYTES - 1 })).catch(
     (cause: unknown) => {
       rejectForeignDataDirectory(file, existsSync);
       throw fileError('INVALID_ARGUMENT', `${file} cannot be read`, cause);

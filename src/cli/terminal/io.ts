@@ -51,12 +51,3 @@ export async function waitForFlush(stream: Writable, withinMs: number): Promise<
     });
   });
 }
-
-export async function readAll(stream: Readable): Promise<Uint8Array> {
-  const chunks: Buffer[] = [];
-  for await (const chunk of stream) {
-    if (typeof chunk === 'string') chunks.push(Buffer.from(chunk));
-    else if (chunk instanceof Uint8Array) chunks.push(Buffer.from(chunk));
-  }
-  return Buffer.concat(chunks);
-}

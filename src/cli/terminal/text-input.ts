@@ -1,10 +1,11 @@
 /** Reads text from the files that a command line names, and from standard input. */
+import { buffer } from 'node:stream/consumers';
 import { createReadStream, existsSync } from 'node:fs';
 import { rejectForeignDataDirectory, rejectWrongFileKind } from '../../wire/snapshots/file-kinds.ts';
 import { decodeTextFile, trimFileValue } from '../../wire/bytes/text-file.ts';
 import { invalidArgumentError } from '../../wire/errors.ts';
 import { fileError } from './files.ts';
-import { type Io, readAll } from './io.ts';
+import type { Io } from './io.ts';
 
 export const ENCODING_HINT = 'save the text as UTF-8, or as UTF-16 with a byte order mark';
 /** More than any text that a node accepts. A larger file is probably the database of another store. */
@@ -12,7 +13,7 @@ const MAX_TEXT_BYTES = 128 * 1024 * 1024;
 
 /** Returns the bytes of a text file. `what` names its content in errors. */
 export async function readTextBytes(file: string, what: string): Promise<Uint8Array> {
-  const bytes = await readAll(createReadStream(file, { end: MAX_TEXT_BYTES })).catch((cause: unknown) => {
+  const bytes = await buffer(createReadStream(file, { end: MAX_TEXT_BYTES })).catch((cause: unknown) => {
     rejectForeignDataDirectory(file, existsSync);
     throw fileError('INVALID_ARGUMENT', `${what} cannot be read`, cause);
   });
@@ -39,7 +40,7 @@ export function parseText<Parsed>(
 
 /** Reads a password or a token from standard input. */
 export async function readSecretLine({ stdin }: Io): Promise<string> {
-  return parseText(await readAll(stdin), { name: 'standard input' }, (text) => {
+  return parseText(await buffer(stdin), { name: 'standard input' }, (text) => {
     const line = trimFileValue(text);
     if (!line.includes('\n')) return line;
     throw invalidArgumentError('standard input has multiple lines; provide only the secret');

@@ -75,7 +75,11 @@ async function change(
   const io = fakeIo();
   const out = new Output(io.stdout, { format: 'raw', color: false, lines: true });
   const printNotice = (line: string): void => void notes.push(line);
-  await changeMembers(out, { endpoints: `quorate://${client}` }, timeoutMs, { type, id }, printNotice);
+  await changeMembers(
+    { out, connection: { endpoints: `quorate://${client}` }, timeoutMs },
+    { type, id },
+    printNotice,
+  );
   return io.said.out();
 }
 
