@@ -49,16 +49,12 @@ async function setLeaderValue(
 ): Promise<{ readonly revision: number; readonly term: number }> {
   // A key without a lease would stay for ever, and the other candidates would wait for it.
   const lease = given === 0n ? 'keep' : given;
-  const response = await executeWrite(
-    'txn',
-    {
-      type: 'txn',
-      when: [createRevisionEquals(key, rev)],
-      do: [{ type: 'put', key, value, conditions: [], returnPrevious: false, lease }],
-      otherwise: [],
-    },
-    call,
-  );
+  const response = await executeWrite(call, {
+    type: 'txn',
+    when: [createRevisionEquals(key, rev)],
+    do: [{ type: 'put', key, value, conditions: [], returnPrevious: false, lease }],
+    otherwise: [],
+  });
   if (!response.succeeded) throw notLeaderError();
   return response;
 }

@@ -32,11 +32,7 @@ export async function grantLease(
   for (;;) {
     const id = requestedId === 0n ? randomLeaseId(call) : requestedId;
     try {
-      const response = await executeWrite(
-        'leaseGrant',
-        { type: 'leaseGrant', id, ttlMs, shared: true },
-        call,
-      );
+      const response = await executeWrite(call, { type: 'leaseGrant', id, ttlMs, shared: true });
       return { header: responseHeader(call, response), ID: id, TTL: ttlMs / 1_000 };
     } catch (error) {
       if (requestedId !== 0n || !QuorateError.is(error) || error.code !== 'LEASE_EXISTS') throw error;
@@ -57,7 +53,7 @@ export async function revokeLease(
   call: CallContext,
 ): Promise<PartialMessage<MessageOf<typeof schema.LeaseRevokeResponse>>> {
   return {
-    header: responseHeader(call, await executeWrite('leaseRevoke', { type: 'leaseRevoke', id }, call)),
+    header: responseHeader(call, await executeWrite(call, { type: 'leaseRevoke', id })),
   };
 }
 
@@ -103,11 +99,7 @@ async function renewLease(
   call: CallContext,
 ): Promise<PartialMessage<MessageOf<typeof schema.LeaseKeepAliveResponse>>> {
   const response = await repeatAtNextLeader(call, (timeoutMs) =>
-    executeWrite(
-      'leaseRenew',
-      { type: 'leaseRenew', ids: [id] },
-      { link: call.link, writes: call.writes, timeoutMs },
-    ),
+    executeWrite({ link: call.link, writes: call.writes, timeoutMs }, { type: 'leaseRenew', ids: [id] }),
   );
   return {
     header: responseHeader(call, response),
@@ -152,11 +144,7 @@ export async function timeToLive(
   { ID: id, keys: wantsKeys }: MessageOf<typeof schema.LeaseTimeToLiveRequest>,
   call: CallContext,
 ): Promise<PartialMessage<MessageOf<typeof schema.LeaseTimeToLiveResponse>>> {
-  const { result, ...response } = await runLeaseOrFenceQuery(
-    'leaseInspect',
-    { type: 'leaseInspect', id, after: null },
-    call,
-  );
+  const { result, ...response } = await runLeaseOrFenceQuery(call, { type: 'leaseInspect', id, after: null });
   const header = responseHeader(call, response);
   if (result.lease === null) return { header, ID: id, TTL: -1 };
   const { remainingMs, ttlMs, keyCount } = result.lease;
@@ -196,7 +184,7 @@ async function readAllKeys(
       bytes = page.reduce((sum, { length }) => sum + length + KEY_BYTES, bytes);
       setHeldBytes(bytes);
       const query = { type: 'leaseInspect', id, after: page.at(-1) ?? null } as const;
-      const { result } = await runLeaseOrFenceQuery('leaseInspect', query, call);
+      const { result } = await runLeaseOrFenceQuery(call, query);
       if (result.lease === null) return null;
       page = requireReadable(result.keys);
     }
@@ -214,11 +202,11 @@ export async function listLeases(
   const leases: LeaseInfo[] = [];
   let after: bigint | null = null;
   for (;;) {
-    const { result, ...response }: QueryResponse<'leaseList'> = await runLeaseOrFenceQuery(
-      'leaseList',
-      { type: 'leaseList', after, limit: 0 },
-      call,
-    );
+    const { result, ...response }: QueryResponse<'leaseList'> = await runLeaseOrFenceQuery(call, {
+      type: 'leaseList',
+      after,
+      limit: 0,
+    });
     leases.push(...result.leases);
     after = result.leases.at(-1)?.id ?? null;
     if (result.more && after !== null) continue;

@@ -15,9 +15,8 @@ export interface QueryResponse<Type extends QueryName> {
 }
 
 export async function runLeaseOrFenceQuery<Type extends QueryName>(
-  type: Type,
-  query: MetadataQuery,
   { link, timeoutMs }: CallContext,
+  query: MetadataQuery & { readonly type: Type },
 ): Promise<QueryResponse<Type>> {
   const { result, revision, term } = await link.read({
     timeoutMs,
@@ -25,6 +24,6 @@ export async function runLeaseOrFenceQuery<Type extends QueryName>(
     minRevision: 0,
     query,
   });
-  if (hasType(result, type)) return { result, revision, term };
-  throw new QuorateError('INTERNAL', `unexpected response to ${type}: ${result.type}`);
+  if (hasType<typeof result, Type>(result, query.type)) return { result, revision, term };
+  throw new QuorateError('INTERNAL', `unexpected response to ${query.type}: ${result.type}`);
 }

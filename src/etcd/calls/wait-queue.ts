@@ -42,18 +42,12 @@ export async function joinQueue(
   const lease = given === 0n ? ((await grantLease({ TTL: LEASE_TTL, ID: 0n }, call)).ID ?? 0n) : given;
   const key = Buffer.concat([name, Buffer.from(`/${lease.toString(16)}`)]);
   const target = { start: key, end: null };
-  const { results, revision } = await executeWrite(
-    'txn',
-    {
-      type: 'txn',
-      when: [createRevisionEquals(key, 0)],
-      do: [{ type: 'put', key, value, conditions: [], returnPrevious: false, lease }],
-      otherwise: [
-        { type: 'scan', range: target, limit: 1, reverse: false, keysOnly: false, countOnly: false },
-      ],
-    },
-    call,
-  );
+  const { results, revision } = await executeWrite(call, {
+    type: 'txn',
+    when: [createRevisionEquals(key, 0)],
+    do: [{ type: 'put', key, value, conditions: [], returnPrevious: false, lease }],
+    otherwise: [{ type: 'scan', range: target, limit: 1, reverse: false, keysOnly: false, countOnly: false }],
+  });
   const [result] = results;
   const known = result?.type === 'scan' ? result.records[0] : undefined;
   const waiter = { name, key, rev: known?.createRevision ?? revision, lease };
@@ -64,11 +58,7 @@ export async function joinQueue(
 /** Whether the waiter's key still exists, and was created in this cluster and not restored from a backup. */
 export async function isStillQueued({ key, rev }: Waiter, call: CallContext): Promise<boolean> {
   if (rev <= 0) return false;
-  const { result } = await runLeaseOrFenceQuery(
-    'fenceVerify',
-    { type: 'fenceVerify', waitQueue: key, token: rev },
-    call,
-  );
+  const { result } = await runLeaseOrFenceQuery(call, { type: 'fenceVerify', waitQueue: key, token: rev });
   return result.holds;
 }
 
@@ -144,16 +134,12 @@ export async function leaveQueue(
   call: CallContext,
 ): Promise<{ readonly revision: number; readonly term: number }> {
   const isOwn = createRevisionEquals(key, rev);
-  return await executeWrite(
-    'txn',
-    {
-      type: 'txn',
-      when: [isOwn],
-      do: [{ type: 'delete', target: isOwn.target, conditions: [], returnPrevious: false }],
-      otherwise: [],
-    },
-    call,
-  );
+  return await executeWrite(call, {
+    type: 'txn',
+    when: [isOwn],
+    do: [{ type: 'delete', target: isOwn.target, conditions: [], returnPrevious: false }],
+    otherwise: [],
+  });
 }
 
 /**

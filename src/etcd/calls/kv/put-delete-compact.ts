@@ -31,19 +31,18 @@ type SuccessResponse = Exclude<OperationResponse, { type: 'failure' }>;
  * Sends a write operation to the node and returns its response. Throws if the write failed or its outcome is unknown.
  */
 export async function executeWrite<Type extends SuccessResponse['type']>(
-  type: Type,
-  operation: Operation,
   { link, timeoutMs, writes }: Pick<CallContext, 'link' | 'timeoutMs' | 'writes'>,
+  operation: Operation & { readonly type: Type },
 ): Promise<Extract<SuccessResponse, { type: Type }> & { readonly term: number }> {
   const { response, term } = await writes.track(link.write({ operation, timeoutMs }));
-  if (hasType(response, type)) return { term, ...response };
-  throw new QuorateError('INTERNAL', `unexpected response to ${type}: ${response.type}`);
+  if (hasType<SuccessResponse, Type>(response, operation.type)) return { term, ...response };
+  throw new QuorateError('INTERNAL', `unexpected response to ${operation.type}: ${response.type}`);
 }
 
 export async function put(request: PutRequest, call: CallContext): Promise<PartialMessage<PutResponse>> {
   const error = validatePut(request);
   if (error !== null) throw error;
-  const response = await executeWrite('put', toPutOperation(request), call);
+  const response = await executeWrite(call, toPutOperation(request));
   const previous = request.prev_kv && response.previous !== null ? toKeyValue(response.previous) : undefined;
   return { header: responseHeader(call, response), prev_kv: previous };
 }
@@ -75,7 +74,7 @@ export async function deleteRange(
   const target = toKeyRangeOrEmpty(request.key, request.range_end);
   const response = await runWithResultSizeFallback(async (hasRecords) => {
     const returnPrevious = request.prev_kv && hasRecords;
-    return await executeWrite('delete', { type: 'delete', target, conditions: [], returnPrevious }, call);
+    return await executeWrite(call, { type: 'delete', target, conditions: [], returnPrevious });
   });
   const { deleted, previous, revision } = response;
   const header = responseHeader(call, response);
@@ -116,6 +115,6 @@ export async function compact(
   // Check that the revision exists. etcd rejects every future revision, but Quorate's `compact` would accept the
   // current revision plus one.
   await new RevisionReader(call, { at: revision, isSerializable: false }).checkRevision();
-  const response = await executeWrite('compact', { type: 'compact', revision }, call);
+  const response = await executeWrite(call, { type: 'compact', revision });
   return { header: responseHeader(call, response) };
 }

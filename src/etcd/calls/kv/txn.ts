@@ -92,7 +92,7 @@ async function executeTxn(
   call: CallContext,
 ): Promise<{ readonly response: TxnResponse; readonly term: number }> {
   if (!isReadOnly(operation)) {
-    const response = await executeWrite('txn', operation, call);
+    const response = await executeWrite(call, operation);
     return { response, term: response.term };
   }
   const { link, timeoutMs } = call;
