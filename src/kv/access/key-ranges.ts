@@ -1,5 +1,6 @@
 /** A set of keys, stored as sorted ranges that are neither overlapping nor adjacent. */
 import type { TextRange } from '../tables/key-text.ts';
+import { partitionPoint } from '../../base/binary-search.ts';
 
 export class KeyRangeSet {
   readonly #ranges: readonly TextRange[];
@@ -37,15 +38,7 @@ export class KeyRangeSet {
 
   /** Returns the last range that begins at or before the key. */
   #lastStartingAtOrBefore(key: string): TextRange | undefined {
-    let low = 0;
-    let high = this.#ranges.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      const range = this.#ranges[middle];
-      if (range !== undefined && range.start <= key) low = middle + 1;
-      else high = middle;
-    }
-    return this.#ranges[low - 1];
+    return this.#ranges[partitionPoint(this.#ranges, ({ start }) => start <= key) - 1];
   }
 }
 

@@ -8,6 +8,7 @@ import { SetDigest } from '../digest/set-digest.ts';
 import { FenceHasher } from '../digest/state-hash.ts';
 import type { TableRows } from '../contract/state-row.ts';
 import { COST_US, type WorkMeter } from '../cost/meter.ts';
+import { partitionPoint } from '../../base/binary-search.ts';
 
 /** Maximum number of fenced prefixes. It must be the same on every node, because it affects responses. */
 export const MAX_FENCES = 1_024;
@@ -93,13 +94,7 @@ export class FenceTable {
 
   /** Returns the number of fenced prefixes that sort before `text`. */
   #countBelow(text: string): number {
-    let [low, high] = [0, this.#sorted.length];
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((this.#sorted[middle]?.prefix ?? text) < text) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    return partitionPoint(this.#sorted, ({ prefix }) => prefix < text);
   }
 
   #updatePrefixLengths(): void {

@@ -12,7 +12,6 @@
  *         65   entries           wire/log/entry-codec.ts
  */
 import type { Entry } from '../../raft/contract/entry.ts';
-import type { LogIndex, Term } from '../../raft/contract/types.ts';
 import {
   decodeEntries,
   encodedEntriesBytes,
@@ -36,8 +35,10 @@ import {
 export const BLOCK_VERSION = 3;
 
 const PREVIOUS_AT = CHECKSUM_HEADER_BYTES + 4;
-const RANGE_AT = PREVIOUS_AT + CHAIN_POINT_BYTES;
-const HEADER_BYTES = RANGE_AT + 24;
+const FIRST_TERM_AT = PREVIOUS_AT + CHAIN_POINT_BYTES;
+const LAST_INDEX_AT = FIRST_TERM_AT + 8;
+const LAST_TERM_AT = LAST_INDEX_AT + 8;
+const HEADER_BYTES = LAST_TERM_AT + 8;
 
 export interface LogBlock {
   readonly previous: ChainPoint;
@@ -63,7 +64,9 @@ export function encodeBlock(previous: ChainPoint, entries: readonly Entry[]): Lo
   const view = new DataView(value.buffer, value.byteOffset, value.byteLength);
   view.setUint32(CHECKSUM_HEADER_BYTES, value.length);
   writeChainPoint(value, PREVIOUS_AT, previous);
-  writeBlockBounds(view, { firstTerm: first.term, lastIndex: last.index, lastTerm: last.term });
+  setUint53(view, FIRST_TERM_AT, first.term);
+  setUint53(view, LAST_INDEX_AT, last.index);
+  setUint53(view, LAST_TERM_AT, last.term);
   encodeEntriesInto(value, HEADER_BYTES, entries);
   writeChecksumHeader(value, BLOCK_VERSION);
   return { previous, entries, end: chainPointAfterBlock(value, last), value };
@@ -108,36 +111,15 @@ function decodeBody(value: Uint8Array): LogBlock | null {
   const last = entries?.at(-1);
   if (view.getUint32(CHECKSUM_HEADER_BYTES) !== value.length || previous === null) return null;
   if (entries === null || first === undefined || last === undefined) return null;
-  const range = readBlockBounds(view);
   const fits =
     first.index === previous.index + 1 &&
     first.term >= previous.term &&
-    first.term === range.firstTerm &&
-    last.index === range.lastIndex &&
-    last.term === range.lastTerm;
+    first.term === getUint53(view, FIRST_TERM_AT) &&
+    last.index === getUint53(view, LAST_INDEX_AT) &&
+    last.term === getUint53(view, LAST_TERM_AT);
   return fits ? { previous, entries, end: chainPointAfterBlock(value, last), value } : null;
 }
 
 function chainPointAfterBlock(value: Uint8Array, last: Entry): ChainPoint {
   return { index: last.index, term: last.term, hash: truncatedSha256(value.subarray(0, HEADER_BYTES)) };
-}
-
-interface BlockBounds {
-  readonly firstTerm: Term;
-  readonly lastIndex: LogIndex;
-  readonly lastTerm: Term;
-}
-
-function writeBlockBounds(view: DataView, range: BlockBounds): void {
-  setUint53(view, RANGE_AT, range.firstTerm);
-  setUint53(view, RANGE_AT + 8, range.lastIndex);
-  setUint53(view, RANGE_AT + 16, range.lastTerm);
-}
-
-function readBlockBounds(view: DataView): BlockBounds {
-  return {
-    firstTerm: getUint53(view, RANGE_AT),
-    lastIndex: getUint53(view, RANGE_AT + 8),
-    lastTerm: getUint53(view, RANGE_AT + 16),
-  };
 }

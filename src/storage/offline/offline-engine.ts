@@ -2,6 +2,7 @@
 import { takeUpToBytes } from '../contract/take-up-to-bytes.ts';
 import type { EngineBatch, EngineRecord, KeyValueEngine } from '../contract/interfaces.ts';
 import { type DatabaseContents, toLatin1 } from '../level-files/read-database.ts';
+import { partitionPoint } from '../../base/binary-search.ts';
 
 /**
  * Number of records that `page` reads at a time. If they exceed the caller's byte limit, `page` discards the surplus
@@ -69,26 +70,10 @@ export class OfflineEngine implements KeyValueEngine {
   #keysBetween(gte: Uint8Array, lte: Uint8Array): readonly string[] {
     this.#keys ??= [...this.#present].toSorted();
     const [first, last] = [toLatin1(gte), toLatin1(lte)];
-    const from = lowerBound(this.#keys, (key) => key >= first);
-    return this.#keys.slice(
-      from,
-      lowerBound(this.#keys, (key) => key > last),
-    );
+    const from = partitionPoint(this.#keys, (key) => key < first);
+    const to = partitionPoint(this.#keys, (key) => key <= last);
+    return this.#keys.slice(from, to);
   }
-}
-
-/**
- * Returns the index of the first key that satisfies `matches`. This is a binary search, so all later keys must satisfy
- * `matches` too.
- */
-function lowerBound(keys: readonly string[], matches: (key: string) => boolean): number {
-  let [low, high] = [0, keys.length];
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    if (matches(keys[middle] ?? '')) high = middle;
-    else low = middle + 1;
-  }
-  return low;
 }
 
 function fromLatin1(text: string): Uint8Array {

@@ -97,6 +97,18 @@ export const bytes: Shape<Uint8Array> = {
   },
 };
 
+/** Returns a schema that decodes like `shape`, but fails with `message` unless the value satisfies `isValid`. */
+export function refine<T>(shape: Shape<T>, isValid: (value: T) => boolean, message: string): Shape<T> {
+  return {
+    toWire: shape.toWire,
+    read: (from) => {
+      const value = shape.read(from);
+      if (isValid(value)) return value;
+      throw new SchemaMismatchError(message);
+    },
+  };
+}
+
 export function nullable<T>(shape: Shape<T>): Shape<T | null> {
   return {
     toWire: (value) => (value === null ? null : shape.toWire(value)),

@@ -16,8 +16,9 @@ import {
   SchemaMismatchError,
   unionByTypeShape,
   text,
+  type Shape,
+  refine,
 } from '../frames/shape.ts';
-import type { Shape } from '../frames/shape.ts';
 import { isWellFormedPlacement, memberRecord, usesZones } from '../log/membership-codec.ts';
 import { asMemberId } from '../names/member-id.ts';
 import { areWellFormedRegistrations } from '../names/registrations.ts';
@@ -45,14 +46,7 @@ const roster = list(record<Omit<MemberRecord, 'zone'>>({ id: memberId, address: 
 
 const invited = list(name);
 
-export const zoneName: Shape<string> = {
-  toWire: (zone) => zone,
-  read: (from) => {
-    const zone = name.read(from);
-    if (zone !== '') return zone;
-    throw new SchemaMismatchError('a zone cannot be empty');
-  },
-};
+export const zoneName = refine(name, (zone) => zone !== '', 'a zone cannot be empty');
 
 const placementFields = record<Placement>({
   voters: list(record<ZoneCount>({ zone: zoneName, count })),
@@ -60,14 +54,11 @@ const placementFields = record<Placement>({
   replaceAfterMs: count,
 });
 
-const placementShape: Shape<Placement> = {
-  toWire: placementFields.toWire,
-  read: (from) => {
-    const placement = placementFields.read(from);
-    if (isWellFormedPlacement(placement)) return placement;
-    throw new SchemaMismatchError('placement zones must be sorted and have voters');
-  },
-};
+const placementShape = refine(
+  placementFields,
+  isWellFormedPlacement,
+  'placement zones must be sorted and have voters',
+);
 
 /** The zone of each member of the roster, and the placement. */
 const zoning = record<{ zones: readonly (string | null)[]; placement: Placement | null }>({
@@ -76,8 +67,10 @@ const zoning = record<{ zones: readonly (string | null)[]; placement: Placement 
 });
 
 const peerUrls = list(name);
-const registrationList = list(
-  record<Registration>({ number: name, name: nullable(name), peerUrls, isReplica: bool }),
+const registrationList = refine(
+  list(record<Registration>({ number: name, name: nullable(name), peerUrls, isReplica: bool })),
+  (registrations) => registrations.length > 0 && areWellFormedRegistrations(registrations),
+  'registrations must be non-empty, valid and sorted',
 );
 
 const featureLevel = nullable(count);
@@ -112,7 +105,7 @@ export const membership: Shape<Membership> = {
     const level = length < 6 ? null : (length === 6 ? count : featureLevel).read(from);
     const zones = length < 7 ? null : (length === 7 ? zoning : nullable(zoning)).read(from);
     const zoned = zones === null ? listed : withZones(listed, zones);
-    const value = length === 8 ? { ...zoned, registrations: readRegistrations(from) } : zoned;
+    const value = length === 8 ? { ...zoned, registrations: registrationList.read(from) } : zoned;
     from.leaveList();
     return level === null ? value : { ...value, level };
   },
@@ -125,12 +118,6 @@ function withZones(value: Membership, { zones, placement }: ReturnType<typeof zo
   if (zones.length !== addresses.length || !usesZones(zoned))
     throw new SchemaMismatchError('invalid membership: zone list is empty or does not match the member list');
   return zoned;
-}
-
-function readRegistrations(from: Parameters<typeof registrationList.read>[0]): readonly Registration[] {
-  const registrations = registrationList.read(from);
-  if (registrations.length > 0 && areWellFormedRegistrations(registrations)) return registrations;
-  throw new SchemaMismatchError('registrations must be non-empty, valid and sorted');
 }
 
 function withInvitedNodeNames(value: Membership, names: readonly string[]): Membership {

@@ -41,8 +41,9 @@ import {
   enumShape,
   record,
   unionByTypeShape,
+  type Shape,
+  refine,
 } from '../frames/shape.ts';
-import type { Shape } from '../frames/shape.ts';
 import { count, errorCode, name, outcome, freeText, principal as principalShape } from './shared-shapes.ts';
 import { MAX_INITIAL_RULES_BYTES } from '../node-defaults.ts';
 
@@ -308,14 +309,11 @@ const snapshotId: Shape<string> = {
 };
 
 /** Term runs. They must be in order, because they are searched and may become part of this node's log. */
-const terms: Shape<readonly TermRun[]> = {
-  toWire: runs.toWire,
-  read: (from) => {
-    const value = runs.read(from);
-    if (isAscending(value.map((run) => run.from)) && isAscending(value.map((run) => run.term))) return value;
-    throw new SchemaMismatchError('term ranges are not in order');
-  },
-};
+const terms = refine(
+  runs,
+  (value) => isAscending(value.map((run) => run.from)) && isAscending(value.map((run) => run.term)),
+  'term ranges are not in order',
+);
 
 const outline: Shape<LogOutline> = record<LogOutline>({
   term: count,

@@ -212,13 +212,12 @@ function readHistoricalQuery(source: TxnDecodeContext): DecodeOutcome<Historical
 
 function readRevisionFilteredQuery(source: TxnDecodeContext): DecodeOutcome<HistoricalQuery> {
   const { reader } = source;
-  const [minModRevision, maxModRevision, minCreateRevision, maxCreateRevision] = [
-    reader.uint53(),
-    reader.uint53(),
-    reader.uint53(),
-    reader.uint53(),
-  ];
-  const filter = { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision };
+  const filter = {
+    minModRevision: reader.uint53(),
+    maxModRevision: reader.uint53(),
+    minCreateRevision: reader.uint53(),
+    maxCreateRevision: reader.uint53(),
+  };
   if (REVISION_BOUNDS.some((bound) => filter[bound] < 0))
     return decodeFailure('INVALID_ARGUMENT', 'a revision bound must be less than 2^53');
   if (reader.byte() !== KIND_HISTORICAL) {
