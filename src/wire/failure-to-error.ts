@@ -1,17 +1,13 @@
 /** Converts a node's `failed` messages and the state machine's failure responses into `QuorateError`s. */
 import type { Failure, QuotaFailure } from '../kv/contract/operation-and-query-types.ts';
 import { QuorateError, errorWithHint } from './errors.ts';
-import type { ErrorCode, ErrorDetails, Outcome } from './errors.ts';
 
 export const IMPORTING_MESSAGE = 'the cluster is unavailable while an import is in progress';
 
 /** Returns the error for a node's `failed` message. */
-export function errorFromFailedMessage(failed: {
-  readonly code: ErrorCode;
-  readonly message: string;
-  readonly outcome: Outcome;
-  readonly details: ErrorDetails;
-}): QuorateError {
+export function errorFromFailedMessage(
+  failed: Pick<QuorateError, 'code' | 'message' | 'outcome' | 'details'>,
+): QuorateError {
   const { code, message, outcome, details } = failed;
   return new QuorateError(code, message, { outcome, details });
 }

@@ -36,12 +36,10 @@ export const NATIVE_METRICS: readonly MetricDefinition[] = [
     type: 'gauge',
     help: '1 for the current phase, 0 for the others.',
     value: ({ status }) =>
-      PHASES.map((phase) => ({ value: toGaugeValue(status.phase === phase), labels: { phase } })),
+      PHASES.map((phase) => ({ value: Number(status.phase === phase), labels: { phase } })),
   },
-  gauge('quorate_is_leader', '1 on the leader.', ({ role }) => toGaugeValue(role === 'leader')),
-  gauge('quorate_has_leader', '1 while the node has a leader.', ({ leader }) =>
-    toGaugeValue(leader !== null),
-  ),
+  gauge('quorate_is_leader', '1 on the leader.', ({ role }) => Number(role === 'leader')),
+  gauge('quorate_has_leader', '1 while the node has a leader.', ({ leader }) => Number(leader !== null)),
   gauge('quorate_term', 'The current Raft term.', ({ term }) => term),
   {
     name: 'quorate_leader_changes_total',
@@ -129,7 +127,7 @@ export const NATIVE_METRICS: readonly MetricDefinition[] = [
     name: 'quorate_queues_truncated',
     type: 'gauge',
     help: '1 if there are too many queues to count and the queue metrics are incomplete.',
-    value: ({ queues }) => (queues === null ? [] : toGaugeValue(queues.isTruncated)),
+    value: ({ queues }) => (queues === null ? [] : Number(queues.isTruncated)),
   },
   {
     name: 'quorate_request_duration_seconds',
@@ -177,7 +175,7 @@ export const NATIVE_METRICS: readonly MetricDefinition[] = [
     type: 'gauge',
     help: '1 for each member that this node is connected to.',
     value: ({ status }) =>
-      status.members.map(({ id, linked }) => ({ value: toGaugeValue(linked), labels: { member: id } })),
+      status.members.map(({ id, linked }) => ({ value: Number(linked), labels: { member: id } })),
   },
   {
     name: 'quorate_spare_voters',
@@ -230,10 +228,10 @@ export const NATIVE_METRICS: readonly MetricDefinition[] = [
   gauge(
     'quorate_no_space',
     '1 while writes that grow the store are rejected (NO_SPACE).',
-    ({ rejectsGrowth }) => toGaugeValue(rejectsGrowth),
+    ({ rejectsGrowth }) => Number(rejectsGrowth),
   ),
   gauge('quorate_importing', '1 while an incomplete import blocks client requests.', ({ isImporting }) =>
-    toGaugeValue(isImporting),
+    Number(isImporting),
   ),
   gauge('quorate_values_memory_bytes', 'Size of values in memory.', ({ values }) => values.memoryBytes),
   gauge(
@@ -259,7 +257,7 @@ export const NATIVE_METRICS: readonly MetricDefinition[] = [
   gauge(
     'quorate_integrity_diverged',
     '1 while node states have diverged and no majority agrees.',
-    ({ integrity }) => toGaugeValue(integrity.undecided !== null),
+    ({ integrity }) => Number(integrity.undecided !== null),
   ),
   gauge(
     'quorate_forks',
@@ -413,8 +411,4 @@ function tableSamples(
 
 function gauge(name: string, help: string, value: (status: NodeStatus) => number): MetricDefinition {
   return { name, type: 'gauge', help, value: ({ status }) => value(status) };
-}
-
-function toGaugeValue(is: boolean): number {
-  return is ? 1 : 0;
 }

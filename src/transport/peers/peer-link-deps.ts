@@ -28,7 +28,6 @@ export interface LinkCounters {
   bytesSent: number;
   bytesReceived: number;
   messagesSent: number;
-  messagesReceived: number;
   /** The number of Raft messages that were dropped because the send backlog was too large. */
   messagesDropped: number;
 }

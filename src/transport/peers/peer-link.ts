@@ -64,7 +64,6 @@ export class PeerLink {
     bytesSent: 0,
     bytesReceived: 0,
     messagesSent: 0,
-    messagesReceived: 0,
     messagesDropped: 0,
   };
   readonly #socket: FrameSocket;
@@ -220,7 +219,6 @@ export class PeerLink {
     if (messages.length === 0) return this.#closeAsInvalid('empty frame');
     if (arrival === 'in pieces' && messages.some(isPiece))
       return this.#closeAsInvalid('a nested frame fragment');
-    this.counters.messagesReceived += messages.length;
     let at = 0;
     while (!this.isUp) {
       const message = messages[at];

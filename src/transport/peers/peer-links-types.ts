@@ -112,8 +112,6 @@ export interface PeerStats {
   readonly bufferedBytes: number;
   /** The counters of the current connection. */
   readonly link: LinkCounters | null;
-  readonly downs: number;
-  readonly lastDown: LinkCloseReason | null;
   readonly dialAttempts: number;
 }
 

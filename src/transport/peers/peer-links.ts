@@ -42,8 +42,6 @@ interface PeerState {
   link: PeerLink | null;
   /** Cancels the timer that disconnects a removed member; null unless that timer is running. */
   cancelRemoval: Cancel | null;
-  downs: number;
-  lastDown: LinkCloseReason | null;
   /** How often an earlier process has replaced a live connection. Reset every `REPLACEMENT_WINDOW_HEARTBEATS`. */
   replacements: number;
   /** The ids of the last processes that have connected as this peer, the latest first. */
@@ -225,13 +223,11 @@ export class PeerLinks {
   }
 
   stats(): PeerLinksStats {
-    const peers = [...this.#slots.values()].map(({ id, dialer, link, downs, lastDown }) => ({
+    const peers = [...this.#slots.values()].map(({ id, dialer, link }) => ({
       id,
       up: link?.isUp ?? false,
       bufferedBytes: link?.bufferedBytes ?? 0,
       link: link?.isUp === true ? { ...link.counters } : null,
-      downs,
-      lastDown,
       dialAttempts: dialer?.attempts ?? 0,
     }));
     let messagesDropped = this.#messagesDropped;
@@ -283,8 +279,6 @@ export class PeerLinks {
       dialer,
       link: null,
       cancelRemoval: null,
-      downs: 0,
-      lastDown: null,
       replacements: 0,
       processIds: [],
       rejected: null,
@@ -399,8 +393,6 @@ export class PeerLinks {
     if (slot.link === link) slot.link = null;
     if (link.remote.dialed !== null) slot.dialer?.redial();
     if (!wasUp) return;
-    slot.downs += 1;
-    slot.lastDown = reason;
     this.#handlers.onDown(slot.id, reason);
   }
 

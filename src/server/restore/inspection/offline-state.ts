@@ -8,7 +8,8 @@ import path from 'node:path';
 import { ALL_IN_MEMORY, type MemoryOptions } from '../../../kv/index.ts';
 import { ScratchFile } from '../../../storage/index.ts';
 import type { StateOptions } from '../../maintenance/snapshots/chunks.ts';
-import { isError, errorCodeOf } from '../../../wire/thrown.ts';
+import { isError } from '../../../wire/thrown.ts';
+import { isDiskFull } from '../../../storage/contract/errors.ts';
 
 const VALUES_BYTES = 8 * 1024 * 1024;
 
@@ -51,8 +52,7 @@ export async function withScratchFile<T>(
 }
 
 function isDiskFullError(error: unknown): boolean {
-  const code = errorCodeOf(error);
-  return code === 'ENOSPC' || code === 'EDQUOT' || (isError(error) && isDiskFullError(error.cause));
+  return isDiskFull(error) || (isError(error) && isDiskFullError(error.cause));
 }
 
 /** State machine options that discard values beyond the memory budget, for commands that only check or count. */
