@@ -10,11 +10,10 @@ import { ALL_IN_MEMORY, type MemoryOptions } from './rows/memory-options.ts';
 import { IdMap } from './tables/id-map.ts';
 import { keyToLatin1 } from './tables/key-text.ts';
 import { NO_LEASE } from '../ops/records.ts';
-import { KvStateMachine } from './kv-state-machine.ts';
 import type { Revision } from './contract/operation-and-query-types.ts';
 import { EMPTY_STORE_REVISION } from './entry/apply-progress.ts';
 import { STATE_LIMITS, type StateLimits } from './cost/limits.ts';
-import type { StateMachine } from './state-machine.ts';
+import { StateMachine } from './state-machine.ts';
 import type { ScalarsRow, StateRow, TableRows } from './contract/state-row.ts';
 import { KvState } from './state/state.ts';
 
@@ -136,6 +135,6 @@ export class StateRestorer {
     for (const [id] of this.#endedLeases) leases.remove(id);
     if (scalars.compactRevision > history.compactRevision) history.compact(scalars.compactRevision);
     this.#state.restore(scalars);
-    return new KvStateMachine(this.#state);
+    return new StateMachine(this.#state);
   }
 }

@@ -1,16 +1,17 @@
+import type { RevisionPeriod } from './history/revision-times.ts';
 import type { OperationOf } from '../ops/index.ts';
 import type { AccessState } from './access/access-state.ts';
-import type { RevisionPeriod } from './history/revision-times.ts';
-import type { EventLog } from './event-log/event-log-table.ts';
-import type { Principal, SenderIdentity } from './contract/principal.ts';
+import { runRead } from './records/reads.ts';
+import { invariant } from '../base/assert.ts';
 import type { ImportProgress } from './contract/state-row.ts';
-import type { TableOccupancy } from './tables/principal-quotas.ts';
-import type { ExpiredCounts, NewClusterIdentity } from './state/new-cluster.ts';
+import { StateCapture } from './state/capture.ts';
 import type { RecordOrder } from './state/captured-history.ts';
-import type { StateCapture } from './state/capture.ts';
-import type { ChangeLog, ChangePosition } from './records/change-log.ts';
+import { ChangeLog, type ChangePosition } from './records/change-log.ts';
+import { ALL_IN_MEMORY, type MemoryOptions } from './rows/memory-options.ts';
 import type { HistoryInfo } from './history/compaction.ts';
-import type { RejectedFencedWrite } from './fences/fence-table.ts';
+import { keyToLatin1 } from './tables/key-text.ts';
+import { type ExpiredCounts, type NewClusterIdentity, resetStateForNewCluster } from './state/new-cluster.ts';
+import type { Principal, SenderIdentity } from './contract/principal.ts';
 import type {
   AnyQuery,
   AnyQueryResult,
@@ -22,38 +23,118 @@ import type {
   OperationResponse,
   Revision,
 } from './contract/operation-and-query-types.ts';
+import { executeEntryRequests } from './operations/execute-operations.ts';
+import { runMetadataQuery } from './operations/execute-queries.ts';
+import { isMetadata } from '../ops/queries.ts';
 import type { PageLimits, CommittedRequest } from './contract/request.ts';
-import type { Resumable } from './entry/partially-applied-entry.ts';
+import { STATE_LIMITS, type StateLimits } from './cost/limits.ts';
+import type { EventLog } from './event-log/event-log-table.ts';
+import { KvState } from './state/state.ts';
+import { estimateKeyCount, estimateReplayKeyCount } from './operations/estimate.ts';
+import { restrictQueueTake } from './operations/queue-operations.ts';
+import { DrainReserve } from './queues/drain-reserve.ts';
+import { runReadTxn } from './operations/txn.ts';
+import { runToCompletion, type Resumable } from './entry/partially-applied-entry.ts';
 import type { ValueStorageStats } from './rows/value-blocks.ts';
-import type { WorkCounters } from './cost/meter.ts';
-import type { QueueDepths } from './queues/queue-depths.ts';
+import { WorkCounters } from './cost/meter.ts';
+import { type QueueDepths, queueDepths } from './queues/queue-depths.ts';
+import type { TableOccupancy } from './tables/principal-quotas.ts';
+import type { RejectedFencedWrite } from './fences/fence-table.ts';
+
+/**
+ * The default for the `term` argument of `apply`. No leader has term 0, so with this default `leaseExpire` and
+ * `sessionExpire` do nothing.
+ */
+const NO_TERM = 0;
+/**
+ * `cleanUp(maxEvents)` frees up to `maxEvents` history events, and examines up to `maxEvents * DEFRAG_COST_PER_EVENT`
+ * values for defragmentation. With this ratio, both jobs take about equally long.
+ */
+const DEFRAG_COST_PER_EVENT = 10;
+
+/**
+ * Creates an empty state machine. Only tests should override `stateLimits`, because all nodes must use the same
+ * limits. `memory` may differ between nodes: no response or digest depends on it. `firstRules` are the encoded
+ * access changes with which the cluster was bootstrapped.
+ */
+export function createStateMachine(
+  stateLimits: StateLimits = STATE_LIMITS,
+  memory: MemoryOptions = ALL_IN_MEMORY,
+  firstRules?: Uint8Array,
+): StateMachine {
+  const state = new KvState(stateLimits, memory);
+  if (firstRules !== undefined) {
+    const rejection = state.tables.access.change({
+      type: 'accessChange',
+      ifRevision: 0,
+      changes: firstRules,
+    });
+    invariant(rejection === null, 'the initial access rules must be valid');
+  }
+  return new StateMachine(state);
+}
 
 /**
  * The replicated state machine: it applies log entries and returns responses. It is deterministic: it uses no
  * randomness and no I/O, and its only clock is the timestamps in the entries (cluster time). So the same entries
  * produce the same responses and digests on every node.
  */
-export interface StateMachine {
+export class StateMachine {
+  /** The ordered log of key changes from which watches are served. */
+  readonly changes: ChangeLog;
+  readonly #state: KvState;
+
+  constructor(state: KvState) {
+    this.#state = state;
+    this.changes = new ChangeLog(state.tables.records, state.tables.history, state.unfinished);
+  }
+
   /** The index of the last applied entry; 0 before the first. */
-  readonly appliedIndex: number;
-  readonly revision: Revision;
+  get appliedIndex(): number {
+    return this.#state.appliedIndex;
+  }
+
+  get revision(): Revision {
+    return this.#state.revision;
+  }
+
   /** The replicated clock, in milliseconds: the highest timestamp that a leader wrote into any applied log entry. */
-  readonly clusterTimeMs: number;
+  get clusterTimeMs(): number {
+    return this.#state.clusterTimeMs;
+  }
+
   /** The users, roles, tokens and revocations. Every change replaces this object. */
-  readonly access: AccessState;
-  /** The records of backups, drills and failovers. Every change replaces this object. */
-  readonly eventLog: EventLog;
+  get access(): AccessState {
+    return this.#state.tables.access.current;
+  }
+
   /** Returns the expiry that `loginRenew` has given to a login token, or null. */
-  loginExpiry(id: bigint): number | null;
+  loginExpiry(id: bigint): number | null {
+    return this.#state.tables.logins.expiryOf(id);
+  }
+
+  /** The records of backups, drills and failovers. Every change replaces this object. */
+  get eventLog(): EventLog {
+    return this.#state.tables.eventLog.current;
+  }
+
   /** The last import; null if none has begun. While it runs, the server must reject reads and watches. */
-  readonly lastImport: ImportProgress | null;
-  readonly keyCount: number;
+  get lastImport(): ImportProgress | null {
+    return this.#state.tables.imports.last;
+  }
+
+  get keyCount(): number {
+    return this.#state.tables.records.size;
+  }
+
   /** How many of the keys have a deadline. */
-  readonly expiringKeyCount: number;
-  readonly leaseCount: number;
-  readonly sessionCount: number;
-  /** How full the tables of sessions, leases and fences are. Reading it is O(n) in the number of client identities. */
-  readonly tableOccupancies: TableOccupancies;
+  get expiringKeyCount(): number {
+    return this.#state.tables.records.expiring.size;
+  }
+
+  get sessionCount(): number {
+    return this.#state.tables.sessions.size;
+  }
 
   /**
    * Applies the requests of one entry in order and returns their responses. `index` must be `appliedIndex + 1`. `term`
@@ -63,8 +144,12 @@ export interface StateMachine {
     index: number,
     clusterTimeMs: number,
     requests: readonly CommittedRequest[],
-    term?: number,
-  ): OperationResponse[];
+    term = NO_TERM,
+  ): OperationResponse[] {
+    const responses = this.begin(index, clusterTimeMs, requests, term);
+    while (responses.length < requests.length && this.isUnfinished) this.advance(1);
+    return responses;
+  }
 
   /**
    * Like `apply`, but may return before a long entry is fully executed. The returned array then holds only the
@@ -78,8 +163,14 @@ export interface StateMachine {
     clusterTimeMs: number,
     requests: readonly CommittedRequest[],
     term: number,
-    isAwaited?: (ordinal: number) => boolean,
-  ): OperationResponse[];
+    isAwaited: (ordinal: number) => boolean = () => true,
+  ): OperationResponse[] {
+    const responses: OperationResponse[] = [];
+    this.#state.unfinished.finish();
+    this.#state.beginEntry(index, clusterTimeMs, term);
+    this.#state.unfinished.begin(executeEntryRequests(this.#state, requests, responses, isAwaited));
+    return responses;
+  }
 
   /**
    * Whether the last log entry is only partly executed, so that `advance` must continue it. In that state:
@@ -88,62 +179,108 @@ export interface StateMachine {
    * - Responses that were already returned are final.
    * - `revision` and the counts are provisional, because a transaction may still fail and be rolled back.
    */
-  readonly isUnfinished: boolean;
+  get isUnfinished(): boolean {
+    return this.#state.unfinished.hasWork;
+  }
 
   /** Continues a partly executed entry until `workUs` has grown by `maxUs`. The last step may exceed that. */
-  advance(maxUs: number): void;
+  advance(maxUs: number): void {
+    this.#state.unfinished.advance(maxUs);
+  }
 
   /**
    * The estimated processor time of all work so far, in microseconds (cost/meter.ts). The cost of any call is the
    * difference that it makes here.
    */
-  readonly workUs: number;
+  get workUs(): number {
+    return this.#state.meter.workUs;
+  }
 
   /** What the applied entries have read and written. An entry adds the same figures on every node. */
-  readonly appliedTally: Readonly<WorkCounters>;
-
-  /** The bytes that were ever added to the history of this state machine, including those that are compacted. */
-  readonly addedHistoryBytes: number;
+  get appliedTally(): Readonly<WorkCounters> {
+    return this.#state.unfinished.tally;
+  }
 
   /** The puts that this state machine has executed, including those of transactions that failed afterwards. */
-  readonly putCount: number;
+  get putCount(): number {
+    return this.#state.putCount;
+  }
+
+  /** The bytes that were ever added to the history of this state machine, including those that are compacted. */
+  get addedHistoryBytes(): number {
+    return this.#state.tables.history.events.appendedBytes;
+  }
 
   /**
    * Estimates the work of an operation that its encoded size does not show, in keys and at most `max`: the keys of
    * ranges and revoked leases, the jobs of a take, and one key per KiB of stored data that it reads. For a transaction,
    * counts the more expensive branch. Unlike most reads, this method leaves a partly executed log entry unfinished.
    */
-  estimateKeyCount(operation: Operation, max: number): number;
+  estimateKeyCount(operation: Operation, max: number): number {
+    return estimateKeyCount(this.#state, operation, max);
+  }
 
   /** Estimates the work of resending the response that a session has stored, in the same unit; 0 if there is none. */
-  estimateReplayKeyCount(session: bigint, sequence: number): number;
+  estimateReplayKeyCount(session: bigint, sequence: number): number {
+    return estimateReplayKeyCount(this.#state, session, sequence);
+  }
 
   /** Starts or stops counting what workers add to a full store (queues/drain-reserve.ts). Affects no response. */
-  setSpace(space: 'full' | 'available'): void;
+  setSpace(space: 'full' | 'available'): void {
+    const { leases, records } = this.#state.tables;
+    if (space === 'available') this.#state.drainReserve = null;
+    else this.#state.drainReserve ??= new DrainReserve(() => leases.weight + records.expiring.weight);
+  }
 
   /**
    * Returns the take as it may enter the log of a full store: with truncated texts, and with `maxJobs` 0 if the
    * principal has used up its share of the reserve. In that case, returns null for the first take of a new worker.
    */
-  restrictQueueTake(take: OperationOf<'queueTake'>, principal: Principal): OperationOf<'queueTake'> | null;
+  restrictQueueTake(take: OperationOf<'queueTake'>, principal: Principal): OperationOf<'queueTake'> | null {
+    return restrictQueueTake(this.#state, take, principal);
+  }
+
+  /** How full the tables of sessions, leases and fences are. Reading it is O(n) in the number of client identities. */
+  get tableOccupancies(): TableOccupancies {
+    const { sessions, leases, fences } = this.#state.tables;
+    return {
+      sessions: sessions.quotas.usage,
+      leases: leases.quotas.usage,
+      fences: fences.quotas.usage,
+      lastFencedWrite: fences.lastFencedWrite,
+    };
+  }
+
+  get leaseCount(): number {
+    return this.#state.tables.leases.size;
+  }
 
   /** Whether the key exists. During a partly executed entry, which it does not finish, the result is provisional. */
-  hasKey(key: Uint8Array): boolean;
+  hasKey(key: Uint8Array): boolean {
+    return this.#state.tables.records.find(keyToLatin1(key)) !== undefined;
+  }
 
   /**
    * Returns the identity of the client that a lease was granted to, or null if there is no such lease. Unlike most
    * reads, this does not first finish a partly executed entry.
    */
-  leaseOwner(id: bigint): Principal | null;
+  leaseOwner(id: bigint): Principal | null {
+    return this.#state.tables.leases.find(id)?.owner.principal ?? null;
+  }
 
   /**
    * A cluster time before which no key, lease or session is due; Infinity if there is none. After a renewal it may be
    * too early, until `leasesDue` and `sessionsDue` are called.
    */
-  readonly earliestDeadlineMs: number;
+  get earliestDeadlineMs(): number {
+    const { leases, sessions } = this.#state.tables;
+    return Math.min(leases.earliestDeadlineMs, sessions.earliestDeadlineMs, this.earliestKeyDeadlineMs);
+  }
 
   /** The cluster time from which the leader proposes a `keyExpire`; Infinity if no key has a deadline. */
-  readonly earliestKeyDeadlineMs: number;
+  get earliestKeyDeadlineMs(): number {
+    return this.#state.tables.records.expiring.earliestMs;
+  }
 
   /**
    * Returns leases whose deadline has passed at `clusterTimeMs`, which may be later than the last applied entry's
@@ -152,25 +289,28 @@ export interface StateMachine {
    * The returned leases and their keys together number at most `max`, so that the expiry is quick to apply. The first
    * due lease is always returned, even if it has too many keys.
    */
-  leasesDue(clusterTimeMs: number, max: number): bigint[];
-
-  /** Counts the jobs of the queues. During a partly executed entry, which it does not finish, they are provisional. */
-  queueDepths(clusterTimeMs: number): QueueDepths;
-
-  /** Returns when a revision was created; null if this node does not know. The result is not replicated state. */
-  periodOf(revision: number): RevisionPeriod | null;
+  leasesDue(clusterTimeMs: number, max: number): bigint[] {
+    this.#state.unfinished.finish();
+    return this.#state.tables.leases.expiredIds(clusterTimeMs, max);
+  }
 
   /**
    * Returns at most `max` sessions whose deadline has passed at `clusterTimeMs`, which may be later than the last
    * applied entry's timestamp. The leader proposes a `sessionExpire` for them, and calls this again once that operation
    * is applied.
    */
-  sessionsDue(clusterTimeMs: number, max: number): bigint[];
+  sessionsDue(clusterTimeMs: number, max: number): bigint[] {
+    this.#state.unfinished.finish();
+    return this.#state.tables.sessions.expiredIds(clusterTimeMs, max);
+  }
 
   /** Handles a query. `maxPageBytes` and `maxPageRecords` limit the page of a scan. */
   query(query: Query, limits: PageLimits): QueryResult;
   query<Q extends MetadataQuery>(query: Q, limits: PageLimits): MetadataResult<Q['type']>;
   query(query: AnyQuery, limits: PageLimits): AnyQueryResult;
+  query(query: AnyQuery, limits: PageLimits): AnyQueryResult {
+    return runToCompletion(this.queryInSteps(query, limits, 0, { principal: 'node' }));
+  }
 
   /**
    * Like `query`, but for a transaction or a read of a past revision it returns a generator, which works in short
@@ -186,12 +326,77 @@ export interface StateMachine {
     clusterTimeMs: number,
     sender: SenderIdentity,
   ): Resumable<AnyQueryResult>;
+  queryInSteps(
+    query: AnyQuery,
+    limits: PageLimits,
+    clusterTimeMs = 0,
+    sender: SenderIdentity = { principal: 'node' },
+  ): Resumable<AnyQueryResult> {
+    const work = this.#runQuery(query, limits, clusterTimeMs, sender);
+    return 'next' in work ? this.#stepQuery(work) : work;
+  }
+
+  *#stepQuery<T>(work: Generator<unknown, T>): Generator<unknown, T> {
+    const index = this.appliedIndex;
+    const tally = new WorkCounters();
+    for (;;) {
+      invariant(index === this.appliedIndex, 'cannot apply an entry during an incremental query');
+      const { done, value } = this.#state.meter.step(work, tally);
+      if (done === true) return value;
+      yield;
+    }
+  }
+
+  #runQuery(
+    query: AnyQuery,
+    limits: PageLimits,
+    clusterTimeMs: number,
+    sender: SenderIdentity,
+  ): Resumable<AnyQueryResult> {
+    this.#state.unfinished.finish();
+    if (isMetadata(query)) {
+      const nowMs = Math.max(this.#state.clusterTimeMs, clusterTimeMs);
+      return runMetadataQuery(this.#state, query, { limits, nowMs, sender });
+    }
+    const view = this.#state.readView('value', clusterTimeMs);
+    return query.type === 'txn' ? runReadTxn(view, query) : runRead(view, query, limits);
+  }
 
   /** A summary of the stored history. The leader passes it to `autoCompactionRevision` to decide what to compact. */
-  readonly history: HistoryInfo;
+  get history(): HistoryInfo {
+    this.#state.unfinished.finish();
+    const { tables, revision, clusterTimeMs, times } = this.#state;
+    const { compactRevision, events } = tables.history;
+    return {
+      compactRevision,
+      revision,
+      clusterTimeMs,
+      eventCount: events.next - events.front,
+      revisionKeeping: (retainedBytes) => tables.history.revisionKeeping(retainedBytes),
+      revisionAt: (timeMs) => times.revisionAt(timeMs),
+    };
+  }
 
-  /** The ordered log of key changes from which watches are served. */
-  readonly changes: ChangeLog;
+  /** Counts the jobs of the queues. During a partly executed entry, which it does not finish, they are provisional. */
+  queueDepths(clusterTimeMs: number): QueueDepths {
+    return queueDepths(this.#state.tables.records, this.#state.meter, clusterTimeMs);
+  }
+
+  /** Returns when a revision was created; null if this node does not know. The result is not replicated state. */
+  periodOf(revision: number): RevisionPeriod | null {
+    return revision > this.#state.revision ? null : this.#state.times.periodOf(revision);
+  }
+
+  /** Whether `cleanUp` has history events to free. A snapshot in progress may still keep them. */
+  get hasCompactedEvents(): boolean {
+    return this.#state.tables.history.hasCompactedEvents;
+  }
+
+  /** Whether `cleanUp` has values to move. Reads can cause that, too: they bring values back from disk. */
+  get isFragmented(): boolean {
+    const { values } = this.#state;
+    return values.isFragmented || values.coldStore?.canShrink === true;
+  }
 
   /**
    * Reclaims memory, without affecting any response or digest. Call this method when the node is idle.
@@ -201,53 +406,76 @@ export interface StateMachine {
    * - Spends about as much time again on defragmenting the storage of values (rows/value-blocks.ts).
    * - Returns some disk space of freed values to the file system.
    */
-  cleanUp(maxEvents: number, before?: ChangePosition): number;
-
-  /** Whether `cleanUp` has history events to free. A snapshot in progress may still keep them. */
-  readonly hasCompactedEvents: boolean;
-
-  /** Whether `cleanUp` has values to move. Reads can cause that, too: they bring values back from disk. */
-  readonly isFragmented: boolean;
+  cleanUp(maxEvents: number, before: ChangePosition = Number.POSITIVE_INFINITY): number {
+    this.#state.unfinished.finish();
+    const { history, records } = this.#state.tables;
+    this.#state.values.coldStore?.shrink();
+    records.defragmenter.advance(maxEvents * DEFRAG_COST_PER_EVENT);
+    return history.freeCompactedEvents(Math.min(maxEvents, before - history.events.front));
+  }
 
   /** Statistics of value storage on this node: the bytes in memory and on disk, and the number of reads from each. */
-  readonly values: ValueStorageStats;
+  get values(): ValueStorageStats {
+    return this.#state.values.status;
+  }
+
+  /** Frees the values stored on disk. The state machine must not be used afterwards. */
+  close(): void {
+    this.#state.values.close();
+  }
 
   /**
    * Returns the hash of the replicated state as 32 lower-case hex digits. Barring hash collisions, two nodes have equal
    * digests if and only if their states are equal.
    */
-  digest(): string;
-
-  /**
-   * Returns a point-in-time view of the state, for writing a snapshot. Finishes a partly executed entry first. Only one
-   * view may be open at a time.
-   */
-  capture(order?: RecordOrder): StateCapture;
+  digest(): string {
+    this.#state.unfinished.finish();
+    return this.#state.digest();
+  }
 
   /**
    * Announces that the log will be replayed through `index`. The keys are then sorted once, as part of that entry or of
    * an earlier one that reads a range. If `index` is applied already, the sort begins now, and `advance` continues it.
    * Without this call, a state from a snapshot is sorted by its first read of a range.
    */
-  sortKeysAt(index: number): void;
+  sortKeysAt(index: number): void {
+    const { order } = this.#state.tables.records;
+    this.#state.unfinished.finish();
+    this.#state.sortKeysAtIndex = index;
+    if (index > this.appliedIndex) order.defer();
+    else this.#state.unfinished.begin(order.sortIncrementally());
+  }
 
   /**
-   * Turns a state loaded from a backup into the initial state of a new cluster (new-cluster.ts). Never call it in a
-   * running node.
+   * Returns a point-in-time view of the state, for writing a snapshot. Finishes a partly executed entry first. Only one
+   * view may be open at a time.
    */
-  beginNewCluster(beginning: NewClusterIdentity): ExpiredCounts;
-
-  /** Replaces the access rules of a salvaged or restored state. Never call it in a running node. */
-  replaceAccess(access: AccessState): void;
+  capture(order: RecordOrder = 'by key'): StateCapture {
+    this.#state.unfinished.finish();
+    return new StateCapture(this.#state, order);
+  }
 
   /**
    * Makes `apply` skip everything after the change that reaches `revision`, even within an entry. This is for a restore
    * to a revision. Never call it in a running node.
    */
-  stopAtRevision(revision: Revision): void;
+  stopAtRevision(revision: Revision): void {
+    this.#state.stopAtRevision(revision);
+  }
 
-  /** Frees the values stored on disk. The state machine must not be used afterwards. */
-  close(): void;
+  /** Replaces the access rules of a salvaged or restored state. Never call it in a running node. */
+  replaceAccess(access: AccessState): void {
+    this.#state.tables.access.replace(access);
+  }
+
+  /**
+   * Turns a state loaded from a backup into the initial state of a new cluster (new-cluster.ts). Never call it in a
+   * running node.
+   */
+  beginNewCluster(beginning: NewClusterIdentity): ExpiredCounts {
+    this.#state.unfinished.finish();
+    return resetStateForNewCluster(this.#state, beginning);
+  }
 }
 
 export interface TableOccupancies {

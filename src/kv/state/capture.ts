@@ -11,18 +11,6 @@ import type { ClusterOrigin, ScalarsRow, StateRow, TableRows } from '../contract
 import type { KvState, KvTables } from './state.ts';
 import type { PartiallyAppliedEntry } from '../entry/partially-applied-entry.ts';
 
-export interface StateCapture extends Omit<ScalarsRow, 'type' | 'origin'> {
-  /** The hash of the captured state. A state that is restored from the snapshot's rows has the same hash. */
-  readonly digest: string;
-  /**
-   * Yields all rows of the snapshot in pages; a page may be empty. Log entries may be applied between two pages.
-   * `maxCost` limits the work per page (see `RowPage`). With the default, a page takes less than half a millisecond.
-   */
-  pages(maxCost?: number): IterableIterator<readonly StateRow[]>;
-  /** Closes this view. Always call it: until then, history events that `pages` has not reached cannot be freed. */
-  release(): void;
-}
-
 /**
  * A snapshot must read its rows between log entries, so `pages` first finishes any partly applied entry. It yields
  * after this much work of that entry, which takes about as long as producing one page of rows.
@@ -32,11 +20,12 @@ const PAGE_US = 512;
 /** The snapshot rows of each table, in pages. The tables are read in the order in which they must be restored. */
 type CapturedTables = { readonly [K in keyof KvTables]: Iterable<readonly TableRows[K][]> };
 
-export class CopyOnWriteCapture implements StateCapture {
+export class StateCapture {
   readonly appliedIndex: number;
   readonly clusterTimeMs: number;
   readonly revision: Revision;
   readonly compactRevision: Revision;
+  /** The hash of the captured state. A state that is restored from the snapshot's rows has the same hash. */
   readonly digest: string;
   readonly #origin: ClusterOrigin;
   readonly #tables: KvTables;
@@ -73,6 +62,10 @@ export class CopyOnWriteCapture implements StateCapture {
     this.#unfinished = state.unfinished;
   }
 
+  /**
+   * Yields all rows of the snapshot in pages; a page may be empty. Log entries may be applied between two pages.
+   * `maxCost` limits the work per page (see `RowPage`). With the default, a page takes less than half a millisecond.
+   */
   *pages(maxCost: number = DEFAULT_PAGE_COST): Generator<readonly StateRow[]> {
     invariant(!this.#hasStarted, 'state snapshot can be read only once');
     this.#hasStarted = true;
@@ -110,6 +103,7 @@ export class CopyOnWriteCapture implements StateCapture {
     }
   }
 
+  /** Closes this view. Always call it: until then, history events that `pages` has not reached cannot be freed. */
   release(): void {
     if (this.#isReleased) return;
     this.#isReleased = true;
