@@ -28,8 +28,7 @@ import { addLockListCommands } from './lock/list-commands.ts';
 import { addQueueCommands } from './queue/command.ts';
 import { addDataCommands } from './data/commands.ts';
 import type { Io } from './terminal/io.ts';
-import { createProgram, runInterruptible, runProgram } from './run-program.ts';
-import type { ProgramContext } from './run-program.ts';
+import { createProgram, runInterruptible, runProgram, type ProgramContext } from './run-program.ts';
 
 /** The commands that `quorate --help` describes. It only names the others, so that it fits 50 lines. */
 const USUAL_COMMANDS = new Set(

@@ -5,8 +5,7 @@ import { EXIT } from './terminal/exit-codes.ts';
 import { formatError } from './terminal/format-error.ts';
 import { waitForFlush } from './terminal/io.ts';
 import { watchNpmParent } from './terminal/npm-parent.ts';
-import { runProgram } from './run-program.ts';
-import type { AddCommands } from './run-program.ts';
+import { runProgram, type AddCommands } from './run-program.ts';
 import { stdoutClosed, markStdoutClosed } from './terminal/stop-signals.ts';
 import { errorWithHint } from '../wire/errors.ts';
 

@@ -5,8 +5,7 @@ import { peers, hostName, listOf, name } from '../../server/config/setting-kinds
 import { TLS_FILES } from '../../wire/defaults.ts';
 import { errorWithHint, invalidArgumentError, type QuorateError } from '../../wire/errors.ts';
 import { parseFlagValue } from '../command/commander-setup.ts';
-import { isServerCertificate } from './certificate.ts';
-import type { CertificateSubject } from './certificate.ts';
+import { isServerCertificate, type CertificateSubject } from './certificate.ts';
 import { listDirectories, readTextIfExists } from './file-io.ts';
 
 /** Host names that every node's certificate includes, so that local clients can connect. */

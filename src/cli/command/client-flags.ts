@@ -9,10 +9,8 @@ import { DEFAULT_ENDPOINTS } from '../../wire/names/endpoints.ts';
 import { applyEnvVariables, parseDuration, parseDirectoryPath, envFlag, choiceParser } from './flags.ts';
 import { withCliUnavailableHint, hasColor } from '../terminal/format-error.ts';
 import type { Io } from '../terminal/io.ts';
-import { OUTPUT_FORMATS, Output } from '../terminal/output.ts';
-import type { OutputFormat } from '../terminal/output.ts';
-import { credentialsOf } from '../cluster/connection.ts';
-import type { ConnectionSettings } from '../cluster/connection.ts';
+import { OUTPUT_FORMATS, Output, type OutputFormat } from '../terminal/output.ts';
+import { credentialsOf, type ConnectionSettings } from '../cluster/connection.ts';
 import type { CommandContext } from './context.ts';
 
 export interface ClientFlags extends Partial<ConnectionSettings> {

@@ -13,8 +13,7 @@ import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import { setPlacement } from '../placement/actions.ts';
 import { Output } from '../terminal/output.ts';
 import { hostMemoryBytes } from '../../server/config/host-memory.ts';
-import { NodeProcess } from './node-process.ts';
-import type { ExitStatus } from './node-process.ts';
+import { NodeProcess, type ExitStatus } from './node-process.ts';
 import type { NodePorts } from './ports.ts';
 
 /** The cluster of `--sites`: two sites and a witness. */

@@ -1,16 +1,13 @@
 /** Reads commands from a terminal or a pipe, and runs one after another. */
-import { createInterface } from 'node:readline';
-import type { Interface } from 'node:readline';
+import { createInterface, type Interface } from 'node:readline';
 import { CommanderError } from 'commander';
-import { EXIT, exitCodeOf } from '../terminal/exit-codes.ts';
-import type { ExitCode } from '../terminal/exit-codes.ts';
+import { EXIT, exitCodeOf, type ExitCode } from '../terminal/exit-codes.ts';
 import { formatError, hasColor, colorize, toQuorateError, withHint } from '../terminal/format-error.ts';
 import type { Io } from '../terminal/io.ts';
 import { rewriteHelpCommand, toUsageError } from '../command/commander-setup.ts';
 import { invalidArgumentError, type QuorateError } from '../../wire/errors.ts';
 import type { DemoCluster } from './demo-cluster.ts';
-import { SHELL_COMMANDS, buildShellProgram } from './shell-program.ts';
-import type { ShellContext } from './shell-program.ts';
+import { SHELL_COMMANDS, buildShellProgram, type ShellContext } from './shell-program.ts';
 import { split } from 'shlex';
 
 const HISTORY_LINES = 500;

@@ -3,8 +3,7 @@ import { systemClock } from '../../base/system-clock.ts';
 import { sleep } from '../../base/wait.ts';
 import { STATUS_TIMEOUT_MS } from '../../wire/defaults.ts';
 import { addClientFlagsWithTimeout, readClientFlags } from '../command/client-flags.ts';
-import { EXIT } from '../terminal/exit-codes.ts';
-import type { ExitCode } from '../terminal/exit-codes.ts';
+import { EXIT, type ExitCode } from '../terminal/exit-codes.ts';
 import type { Io } from '../terminal/io.ts';
 
 export function addDoctorCommand(parent: Command, io: Io, setExitCode: (code: ExitCode) => void): Command {

@@ -11,8 +11,7 @@ import {
 import type { StartCheck } from '../../server/restore/inspection/offline-directory.ts';
 import { type LogListingItem, listLog } from '../../server/restore/inspection/log-listing.ts';
 import { replayDirectory } from '../../server/restore/inspection/replay.ts';
-import { listSnapshots } from '../../server/restore/inspection/snapshot-listing.ts';
-import type { SnapshotSummary } from '../../server/restore/inspection/snapshot-listing.ts';
+import { listSnapshots, type SnapshotSummary } from '../../server/restore/inspection/snapshot-listing.ts';
 import { WITHOUT_VALUES } from '../../server/restore/inspection/offline-state.ts';
 import { errorWithHint, invalidArgumentError } from '../../wire/errors.ts';
 import { nodeNameOf } from '../../wire/names/member-id.ts';

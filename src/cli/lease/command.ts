@@ -1,6 +1,5 @@
 /** Defines `lease …`, for the command line and the shell of `demo`. */
-import { InvalidArgumentError } from 'commander';
-import type { Command } from 'commander';
+import { InvalidArgumentError, type Command } from 'commander';
 import { MAX_LEASES_HARD_LIMIT, MAX_TTL_MS } from '../../wire/defaults.ts';
 import { principalFlag, type PrincipalFlag, selectItemOrPrincipal } from '../command/principal-flag.ts';
 import { integerParser, quantityParser } from '../command/flags.ts';

@@ -1,6 +1,5 @@
 /** The command that runs while a lock is held, from its start until all of its processes have exited. */
-import { spawn } from 'node:child_process';
-import type { ChildProcess } from 'node:child_process';
+import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { constants } from 'node:os';
 import { systemClock } from '../../base/system-clock.ts';
@@ -8,8 +7,7 @@ import { sleep } from '../../base/wait.ts';
 import { exponentialBackoffMs } from '../../base/backoff.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { messageOf } from '../../wire/thrown.ts';
-import { createProcessGroup } from './process-group.ts';
-import type { ProcessGroup } from './process-group.ts';
+import { createProcessGroup, type ProcessGroup } from './process-group.ts';
 import { Watchdog } from './watchdog.ts';
 
 /**

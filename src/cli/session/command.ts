@@ -1,6 +1,5 @@
 /** Defines `session …`, for the command line and the shell of `demo`. */
-import { InvalidArgumentError } from 'commander';
-import type { Command } from 'commander';
+import { InvalidArgumentError, type Command } from 'commander';
 import { principalFlag, type PrincipalFlag, selectItemOrPrincipal } from '../command/principal-flag.ts';
 import type { RunWithClient } from '../command/context.ts';
 

@@ -1,5 +1,4 @@
-import { InvalidArgumentError } from 'commander';
-import type { Command } from 'commander';
+import { InvalidArgumentError, type Command } from 'commander';
 import { MAX_TIMER_MS } from '../../base/clock.ts';
 import { UNITS } from '../../base/units.ts';
 import { addOutputFlag } from '../command/client-flags.ts';

@@ -1,6 +1,5 @@
 /** Prints results on standard output: as a table, as JSON, or as plain bytes. */
-import type { OutputStream } from './io.ts';
-import { writeWithBackpressure } from './io.ts';
+import { type OutputStream, writeWithBackpressure } from './io.ts';
 import { toPrintableJson, escapeKeepingStyles } from './bytes-to-text.ts';
 import { colorize } from './format-error.ts';
 import { stdoutClosed } from './stop-signals.ts';

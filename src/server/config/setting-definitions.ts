@@ -15,8 +15,7 @@ import type { Principal } from '../../kv/contract/principal.ts';
 import { parseKeyRange } from './key-patterns.ts';
 import { principalWeights } from './principal-weights.ts';
 import * as kinds from './setting-kinds.ts';
-import { toSettingRow } from './setting-types.ts';
-import type { Setting, SettingRow } from './setting-types.ts';
+import { toSettingRow, type Setting, type SettingRow } from './setting-types.ts';
 import { DEFAULT_LIMITS, DEFAULT_HISTORY } from '../../wire/node-defaults.ts';
 
 const MIB = 1_024 * 1_024;

@@ -1,5 +1,4 @@
-import { formatEndpoint } from '../../wire/names/endpoints.ts';
-import type { Endpoint } from '../../wire/names/endpoints.ts';
+import { formatEndpoint, type Endpoint } from '../../wire/names/endpoints.ts';
 import { QuorateError } from '../../wire/errors.ts';
 
 /** Converts an error from binding a port to a QuorateError, with a hint on what the operator can do. */

@@ -2,8 +2,7 @@
  * Serves HTTP requests and WebSocket connections on one TCP port. Each node has two listeners: one for clients and one
  * for other nodes. A listener limits the memory and file descriptors that unauthenticated clients can use.
  */
-import { createServer } from 'node:http';
-import type { IncomingMessage, Server, ServerResponse } from 'node:http';
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { Server as SecureServer } from 'node:https';
 import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';

@@ -2,8 +2,7 @@
  * An HTTP server with TLS. Node.js emits two events for each connection, with different socket objects: one when TCP
  * connects and one when TLS is established. This module matches the two sockets by their remote address and port.
  */
-import { createServer } from 'node:https';
-import type { Server, ServerOptions } from 'node:https';
+import { createServer, type Server, type ServerOptions } from 'node:https';
 import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import type { Cancel, Clock } from '../../base/clock.ts';

@@ -21,10 +21,8 @@ import { isBytes } from '../../wire/bytes/is-bytes.ts';
 import { Dialer } from './dialer.ts';
 import { dialWebSocket } from '../sockets/dial-socket.ts';
 import type { FrameSocket } from '../sockets/frame-socket.ts';
-import { linkTuning } from './link-tuning.ts';
-import type { LinkTuning } from './link-tuning.ts';
-import { groupAddressesByPeer } from './peer-links-types.ts';
-import type { PeerLinksOptions } from './peer-links-types.ts';
+import { linkTuning, type LinkTuning } from './link-tuning.ts';
+import { groupAddressesByPeer, type PeerLinksOptions } from './peer-links-types.ts';
 import { CLOSE_GOING_AWAY } from '../sockets/websocket-options.ts';
 
 /** The pause between two requests to the same node. Retrying sooner would only get the same rejection. */

@@ -2,8 +2,7 @@
 import type { ConnectionOptions } from 'node:tls';
 import { WebSocket } from 'ws';
 import { systemClock } from '../../base/system-clock.ts';
-import { formatEndpoint } from '../../wire/names/endpoints.ts';
-import type { Endpoint } from '../../wire/names/endpoints.ts';
+import { formatEndpoint, type Endpoint } from '../../wire/names/endpoints.ts';
 import { DnsLookupQueue } from '../../wire/names/dns-lookup-queue.ts';
 import { systemLookup } from './system-lookup.ts';
 import { PEER_SUBPROTOCOL } from '../../wire/versions.ts';

@@ -4,8 +4,7 @@
  */
 import { Packr, RESET_BUFFER_MODE } from 'msgpackr/pack';
 import { allocateUnsafe } from '../bytes/allocate.ts';
-import { SchemaMismatchError } from './shape.ts';
-import type { Shape } from './shape.ts';
+import { SchemaMismatchError, type Shape } from './shape.ts';
 import { InvalidFrameError, WireReader } from './wire-reader.ts';
 
 export type DecodeResult<T> =

@@ -23,8 +23,7 @@ import { type OpName, type ResponseFieldTypes, type ResponseOf, SPECS } from '..
 import { QUERY_SPECS, type QueryFields, type QueryName } from '../../ops/queries.ts';
 import type { QueryFieldTypes } from '../../ops/query-spec.ts';
 import { MAX_KEYS_PER_READ } from '../defaults.ts';
-import { isErrorCode, QuorateError } from '../errors.ts';
-import type { ErrorCode, ErrorDetails, Outcome } from '../errors.ts';
+import { isErrorCode, QuorateError, type ErrorCode, type ErrorDetails, type Outcome } from '../errors.ts';
 import { decodeOperation, encodeOperation } from '../operations/operation-codec.ts';
 import { isPrincipal } from '../names/principals.ts';
 import type { Principal } from '../../kv/contract/principal.ts';

@@ -14,9 +14,8 @@
  */
 import type { Millis, Cancel } from '../../../base/clock.ts';
 import type { MemberId } from '../../../raft/contract/types.ts';
-import type { LogStore, PeerWriteCounts } from '../../../storage/index.ts';
 import type { PeerMessage } from '../../../wire/messages/peer-protocol.ts';
-import { isOutOfDescriptors } from '../../../storage/index.ts';
+import { type LogStore, type PeerWriteCounts, isOutOfDescriptors } from '../../../storage/index.ts';
 import type { HostClock } from '../../runtime/host/node-host.ts';
 import type { LoopEvent } from '../../runtime/contract/loop-types.ts';
 

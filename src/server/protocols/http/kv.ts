@@ -18,7 +18,6 @@ import { prefixRange } from '../../../wire/keys/ranges.ts';
 import { parseReadLevel } from '../../../wire/messages/read-level.ts';
 import type { HttpExchange } from './exchange.ts';
 import { sendBody, sendError } from './responses.ts';
-import type { ResponseBody } from './bodies.ts';
 import {
   conditionsFromParams,
   revisionFilterFromParams,
@@ -30,7 +29,7 @@ import {
 import { parseQuery } from '../../../admin/params.ts';
 import { bytesJson, recordsBody, valueBody } from './record-bodies.ts';
 import { type HttpTarget, percentDecode } from './request-target.ts';
-import { readBody } from './bodies.ts';
+import { type ResponseBody, readBody } from './bodies.ts';
 
 const JSON_TYPE = 'application/json';
 /** The special revision number with which a query reads the current state instead of a past revision. */
