@@ -11,9 +11,11 @@ export const hostClock: SchedulerOptions['clock'] = {
   },
 };
 
-/** Returns the scheduler of a node whose memory is never full. Only its lane `io` uses the clock. */
+/** Returns the scheduler of a warmed-up node whose memory is never full. Only its lane `io` uses the clock. */
 export function newScheduler(options: Partial<SchedulerOptions> = {}): Scheduler {
-  return new Scheduler({ clock: hostClock, hasMemoryFor: () => true, ...options });
+  const scheduler = new Scheduler({ clock: hostClock, hasMemoryFor: () => true, ...options });
+  scheduler.setBudgetScale(1);
+  return scheduler;
 }
 
 /** Returns budgets with which the state machine executes this many steps in a turn. */

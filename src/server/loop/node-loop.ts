@@ -377,7 +377,7 @@ export class NodeLoop {
     this.#outages.excludeQuorumLoss(now);
     if (this.#view.isLeader) this.#raft.advanceClusterTime(this.#clock.stamp(now));
     this.clients.beginTurn(now);
-    scheduler.beginTurn(now);
+    scheduler.beginTurn(now, pausedMs);
     if (this.#applier.isBehind)
       this.#apply([], now, () => this.#serveReadsAndWatches(now, { hasApplied: true }));
     this.timers.runDue(now, pausedMs);

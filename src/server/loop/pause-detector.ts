@@ -11,6 +11,7 @@ const MIN_PAUSE_MS = 10;
  *   part               a pause of at least     makes it
  *   bounded reads      10 ms                   wait one turn before it rejects a read as too stale
  *   expirer            50 ms                   skip one check for expired leases and sessions
+ *   scheduler          50 ms                   reduce the budgets of the following turns
  *   Raft core          a heartbeat interval    ignore election and quorum timeouts for three heartbeat intervals
  *   cluster time       an election timeout     leave out the pause, so that leases do not age
  */

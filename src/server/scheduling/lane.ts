@@ -48,6 +48,8 @@ const SLICES = 8;
 const RUN_US: Micros = 2;
 
 export class Lane {
+  /** The fraction of the budget that is available; above 0, and at most 1. */
+  budgetScale = 1;
   readonly #options: LaneOptions;
   readonly #sliceUs: Micros;
   readonly #tasks: RoundRobin<Principal, LaneTask>;
@@ -72,7 +74,12 @@ export class Lane {
   }
 
   get maxUs(): Micros {
-    return this.#budget.maxUs;
+    return this.#budget.maxUs * this.budgetScale;
+  }
+
+  /** The fraction of the unscaled budget that this turn has used; at most `budgetScale`. */
+  get utilization(): number {
+    return Math.min(this.budgetScale, this.#spentUs / this.#budget.maxUs);
   }
 
   get isEmpty(): boolean {
@@ -101,9 +108,9 @@ export class Lane {
   /** Returns the time that the principal may still use in this turn. */
   remainingUs(principal: Principal): Micros {
     const { maxUs, maxPrincipalUs = maxUs } = this.#budget;
-    const ownUs =
-      maxPrincipalUs * quotaWeightOf(this.#options.weights, principal) - (this.#spentBy.get(principal) ?? 0);
-    return Math.max(0, Math.min(ownUs, maxUs - this.#spentUs));
+    const shareUs = maxPrincipalUs * this.budgetScale * quotaWeightOf(this.#options.weights, principal);
+    const ownUs = shareUs - (this.#spentBy.get(principal) ?? 0);
+    return Math.max(0, Math.min(ownUs, this.maxUs - this.#spentUs));
   }
 
   /** Whether work may run immediately. It may not overtake waiting tasks of its principal, unless one of them asks. */

@@ -39,6 +39,11 @@ export const TURN_BUDGETS: Readonly<Record<LaneName, LaneBudget>> = {
 
 /** Replaces `TURN_BUDGETS.io` while several principals are active, so that one of them cannot delay the others for long. */
 const SHARED_IO: LaneBudget = { maxUs: 3_280, maxPrincipalUs: 1_640 };
+/** A turn that is later than this reduces the budgets in proportion, down to `MIN_BUDGET_SCALE`. */
+const MAX_TURN_DELAY_MS = 50;
+const MIN_BUDGET_SCALE = 1 / 8;
+/** Reduced budgets grow by this fraction of what a turn has used. Idle time says nothing about the node's speed. */
+const BUDGET_GROWTH = 1 / 16;
 /** Encoding and sending this many bytes of a response takes a microsecond. */
 export const RESPONSE_BYTES_PER_US = 256;
 
@@ -83,6 +88,7 @@ export class Scheduler {
     this.catchUp = new Lane({ budget: turn.catchUp, weights, isBlocked, observer });
     this.longReads = new Lane({ budget: turn.longReads, weights, observer });
     this.#queuing = [this.background, this.notify, this.reads, this.catchUp, this.longReads];
+    this.setBudgetScale(MIN_BUDGET_SCALE);
   }
 
   /** The time at which the current turn of `NodeLoop` began. Its tasks use no other clock. */
@@ -96,7 +102,8 @@ export class Scheduler {
   }
 
   /** Begins a turn of `NodeLoop`, and runs the tasks that do not read the state machine. */
-  beginTurn(now: Millis): void {
+  beginTurn(now: Millis, pausedMs: Millis = 0): void {
+    this.#adaptBudgets(pausedMs);
     this.#now = now;
     this.#mayHaveTasks &&= this.#queuing.some(({ isEmpty }) => !isEmpty);
     this.#hasRenewedReads = !this.#mayHaveTasks;
@@ -135,5 +142,23 @@ export class Scheduler {
   /** Drops the tasks of a `NodeLoop` that has stopped. */
   dropLoopTasks(): void {
     for (const lane of this.#queuing) lane.clear();
+  }
+
+  /** Sets the available fraction of the budgets of the lanes that serve requests; clamped to 1/8 to 1. */
+  setBudgetScale(scale: number): void {
+    const clamped = Math.min(1, Math.max(MIN_BUDGET_SCALE, scale));
+    for (const lane of [this.io, this.apply, this.reads]) lane.budgetScale = clamped;
+  }
+
+  /**
+   * Adapts the budgets to the node's speed, like TCP slow start. Estimated costs assume optimized code and a whole core.
+   * On a newly started node with a CPU quota, one turn with full budgets can outlast the election timeout.
+   */
+  #adaptBudgets(pausedMs: Millis): void {
+    const scale = this.io.budgetScale;
+    if (pausedMs > MAX_TURN_DELAY_MS) return this.setBudgetScale((scale * MAX_TURN_DELAY_MS) / pausedMs);
+    if (scale === 1) return;
+    const utilization = Math.max(this.io.utilization, this.apply.utilization, this.reads.utilization);
+    this.setBudgetScale(scale + BUDGET_GROWTH * utilization);
   }
 }

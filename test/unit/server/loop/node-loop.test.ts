@@ -370,3 +370,22 @@ describe('a follower', () => {
     expect(fixture.responses()).toMatchObject([{ id: most + 1, code: 'OVERLOADED', outcome: 'not-applied' }]);
   });
 });
+
+describe('a node that is short of CPU time', () => {
+  it('applies fewer entries per turn after a late turn, and more again once its turns are on time', () => {
+    const fixture = new Fixture(['n1', 'n2', 'n3'], { stepsPerTurn: 64 });
+    const appliedInOneTurn = (now: number): number => {
+      const before = fixture.machine.appliedIndex;
+      fixture.loop.turn(now);
+      return fixture.machine.appliedIndex - before;
+    };
+    const entries = Array.from({ length: 300 }, (_, at) => noop(at + 1, 1));
+    told(fixture, 10, 1, entries, 0);
+    const message = { ...heartbeat(20, 1), prevLog: { index: 300, term: 1 }, leaderCommit: 300 };
+    fixture.hear({ type: 'raft', message }, 20);
+    const full = appliedInOneTurn(20);
+    fixture.loop.step({ type: 'paused', forMs: 100 }, 120);
+    expect(appliedInOneTurn(120)).toBe(full / 2);
+    expect(appliedInOneTurn(130)).toBeGreaterThan(full / 2);
+  });
+});

@@ -1,4 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { Scheduler, TURN_BUDGETS } from '../../../../src/server/scheduling/scheduler.ts';
+import { hostClock, newScheduler } from '../../../support/scheduler.ts';
 import type { Principal } from '../../../../src/kv/contract/principal.ts';
 import { MemoryBudget } from '../../../../src/server/scheduling/memory-budget.ts';
 import { Lane, type LaneOptions, type LaneTask } from '../../../../src/server/scheduling/lane.ts';
@@ -122,6 +124,35 @@ describe('a memory budget', () => {
         }
       }
       expect(accounts.map(({ account }) => account.bytes)).toEqual(bytes);
+    },
+  );
+});
+
+describe('the scheduler', () => {
+  it.each(['io', 'apply', 'reads'] as const)('reduces the budget of %s while turns are late', (name) => {
+    const scheduler = newScheduler();
+    const fullUs = scheduler[name].remainingUs('user:a');
+    const scaleAt = (now: number, pausedMs: number): number => {
+      scheduler.beginTurn(now, pausedMs);
+      return scheduler[name].remainingUs('user:a') / fullUs;
+    };
+    expect(scaleAt(50, 50)).toBe(1);
+    expect(scaleAt(250, 200)).toBe(1 / 4);
+    expect(scaleAt(10_000, 9_000)).toBe(1 / 8);
+  });
+
+  it.each(['io', 'apply', 'reads'] as const)(
+    'starts %s with a small budget that grows only with use',
+    (name) => {
+      const scheduler = new Scheduler({ clock: hostClock, hasMemoryFor: () => true });
+      const lane = scheduler[name];
+      scheduler.beginTurn(60_000);
+      expect(lane.maxUs).toBe(TURN_BUDGETS[name].maxUs / 8);
+      for (let turn = 1; turn <= 40; turn += 1) {
+        lane.charge('node', lane.maxUs);
+        scheduler.beginTurn(60_000 + turn);
+      }
+      expect(lane.maxUs).toBe(TURN_BUDGETS[name].maxUs);
     },
   );
 });
