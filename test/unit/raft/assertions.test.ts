@@ -79,3 +79,8 @@ test('the state machine cannot report an entry as applied that it never received
   const raft = Raft.restore(OPTIONS, emptyDisk(), 0);
   expect(() => raft.step({ type: 'applied', through: 1 }, 0)).toThrow('must have been passed');
 });
+
+test('a node does not start from inconsistent durable state', () => {
+  expect(() => Raft.restore(OPTIONS, { ...emptyDisk(), commitHint: 1 }, 0)).toThrow('must not exceed');
+  expect(() => Raft.restore(OPTIONS, emptyDisk(), 0, 1)).toThrow('the log must reach');
+});

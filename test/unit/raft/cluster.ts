@@ -1,6 +1,7 @@
 import {
   describeMessage,
   describePosition,
+  type Raft,
   type RaftInput,
   type Membership,
   type Message,
@@ -77,6 +78,10 @@ export class Cluster implements Fixture {
     return this.#node(name).raft.status();
   }
 
+  raft(name: string): Raft {
+    return this.#node(name).raft;
+  }
+
   isTransfer(name: string): boolean {
     return this.#node(name).isTransfer;
   }
@@ -133,6 +138,19 @@ export class Cluster implements Fixture {
     const taken = this.#flying.filter(like);
     this.#flying = this.#flying.filter((message) => !like(message));
     return taken;
+  }
+
+  /** Runs for `forMs` without delivering messages of this type to the node. Returns the first, and drops the others. */
+  capture<T extends Message['type']>(type: T, to: string, forMs = 0): Extract<Message, { type: T }> {
+    const like = (message: Message): message is Extract<Message, { type: T }> =>
+      message.type === type && message.to === to;
+    const held = this.#held;
+    this.hold((message) => like(message) || held(message));
+    this.run(forMs);
+    this.hold(held);
+    const first = this.intercept(like).find(like);
+    if (first === undefined) throw new Error(`no ${type} was sent to ${to}`);
+    return first;
   }
 
   deliver(message: Message): void {

@@ -188,3 +188,25 @@ test('proposals beyond the limit of uncommitted bytes are rejected, unless no ot
       360 A proposal 360 rejected: overloaded, leader A"
   `);
 });
+
+test('a follower acknowledges only durable entries', () => {
+  const cluster = new Cluster('ABC', { maxWritesInFlight: 1 }).start();
+  cluster.run(300);
+  cluster.stallDisk('B', 'C');
+  cluster.propose('A', 'x');
+  cluster.propose('A', 'y');
+  cluster.run(100);
+  expect(cluster.status('A').commitIndex).toBe(1);
+  expect(cluster.status('B').writesInFlight).toBe(1);
+  cluster.persistOne('B');
+  cluster.settle();
+  expect(cluster.status('A').commitIndex).toBe(2);
+});
+
+test('a follower acknowledges nothing before the term is durable', () => {
+  const cluster = new Cluster('ABC').start();
+  cluster.stallDisk('C');
+  cluster.run(400);
+  expect(cluster.status('C').leader).toBe('A');
+  expect(cluster.told(/C → A.*log matches/u)).toBe('');
+});

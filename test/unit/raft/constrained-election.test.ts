@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import type { RaftOptions } from '../../../src/raft/index.ts';
 import { bytes, Cluster } from './cluster.ts';
 
 /** All other nodes are only connected with A. */
@@ -242,4 +243,72 @@ test('in a normal failover, the node with the newer log wins and no node fetches
   cluster.run(3_000);
   expect(cluster.told(/pull request/u)).toBe('');
   expect(cluster.status('C').role).toBe('leader');
+});
+
+/** Returns a cluster in which only A reaches a quorum. It pulls from B at 600 ms. The arrays are the terms of the logs. */
+function constrained(
+  own: readonly number[],
+  others: readonly number[],
+  options: Partial<RaftOptions> = {},
+): Cluster {
+  const cluster = new Cluster('ABCDE', options);
+  cluster.preload('A', ...own);
+  for (const name of OTHERS) cluster.preload(name, ...others);
+  cluster.cut(...AMONG_OTHERS);
+  return cluster.start();
+}
+
+test('a node stores only the response to its current pull, and commits none of it', () => {
+  const cluster = constrained([1], [1, 1, 1]);
+  const response = cluster.capture('pullResponse', 'A', 600);
+  cluster.deliver({ ...response, from: cluster.status('E').id });
+  cluster.deliver({ ...response, after: { index: 2, term: 1 } });
+  expect(cluster.status('A').last.index).toBe(1);
+  cluster.deliver(response);
+  cluster.deliver(response);
+  expect(cluster.status('A')).toMatchObject({ last: { index: 3 }, commitIndex: 0 });
+});
+
+test('pulled entries are stored only once they make the log more up to date', () => {
+  for (const [own, others] of [
+    [
+      [1, 2],
+      [1, 1, 1, 1, 3, 3],
+    ],
+    [
+      [1, 1, 1, 1],
+      [1, 2, 2],
+    ],
+    [[], [1, 1]],
+  ] as const) {
+    const cluster = constrained(own, others, { maxAppendBytes: 1 });
+    cluster.run(600);
+    expect(cluster.status('A')).toMatchObject({ role: 'leader', commitIndex: others.length + 1 });
+  }
+});
+
+test('a node gives up a pull that would buffer more than the limit of uncommitted bytes', () => {
+  const cluster = constrained([1, 2], [1, 1, 1, 1, 3], { maxAppendBytes: 1, maxUncommittedBytes: 1 });
+  cluster.run(600);
+  expect(cluster.story()).toContain('pull response');
+  expect(cluster.status('A').last).toEqual({ index: 2, term: 2 });
+});
+
+test('a voter adopts the higher term of a pull, and sends no entries if it has no later ones', () => {
+  const cluster = constrained([1], [1, 1]);
+  const pull = cluster.capture('pull', 'B', 600);
+  cluster.deliver({ ...pull, term: 5, after: { index: 2, term: 1 } });
+  expect(cluster.capture('pullResponse', 'A')).toMatchObject({ term: 5, entries: [] });
+});
+
+test("a node discards the entries that it has buffered if the voter's log changes during a pull", () => {
+  const cluster = constrained([1, 2, 2, 4], [1, 3, 3, 5], { maxAppendBytes: 1 });
+  cluster.deliver(cluster.capture('pullResponse', 'A', 600));
+  cluster.deliver(cluster.capture('pullResponse', 'A'));
+  cluster.deliver(cluster.capture('pullResponse', 'A'));
+  const response = cluster.capture('pullResponse', 'A');
+  expect(response.after).toEqual({ index: 3, term: 3 });
+  cluster.deliver({ ...response, prevLog: { index: 3, term: 2 } });
+  cluster.persistOne('A');
+  expect(cluster.disk('A').entries.map(({ term }) => term)).toEqual([1, 2, 2, 5]);
 });

@@ -287,3 +287,20 @@ test('a candidate with a shorter log is rejected, and the one with the longer lo
      1150 B → A term 2: append after 2@1: no entries, commit 3 (lost)"
   `);
 });
+
+test('a follower that cannot store an entry starts no pre-vote', () => {
+  const cluster = new Cluster('ABC').start();
+  cluster.run(300);
+  cluster.stallDisk('B');
+  cluster.propose('A', 'x');
+  cluster.run(600);
+  cluster.cut('A-B');
+  cluster.run(600);
+  expect(cluster.told(/B starts a pre-vote/u)).toBe('');
+});
+
+test('granting a vote restarts the election timer', () => {
+  const cluster = new Cluster('ABC').start();
+  cluster.deliver(cluster.capture('vote', 'B', 300));
+  expect(cluster.wakeAt('B')).toBe(700);
+});

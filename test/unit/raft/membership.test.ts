@@ -1,21 +1,7 @@
 import { expect, test } from 'vitest';
-import type { Entry, MemberId, Membership } from '../../../src/raft/index.ts';
 import { nodeId } from '../../property/raft/ids.ts';
 import { Cluster } from './cluster.ts';
-
-const ids = (names: string): readonly MemberId[] => names.split('').map(nodeId);
-const members = (voters: string, outgoing = '', learners = ''): Membership => ({
-  voters: ids(voters),
-  outgoing: ids(outgoing),
-  learners: ids(learners),
-});
-
-const change = (index: number, membership: Membership): Entry => ({
-  kind: 'membership',
-  index,
-  term: 1,
-  membership,
-});
+import { change, ids, members } from './memberships.ts';
 
 test('a learner receives all entries and does not count for any majority', () => {
   const cluster = new Cluster('ABCD', {}, members('ABC', '', 'D')).start();
@@ -254,4 +240,81 @@ test('replacing a voter by a new node of the same name enters joint consensus wi
   cluster.cut('A-B', 'A-C#1');
   cluster.input('A', { type: 'reconfigure', membership: { ...before, voters: [a, b, next], learners: [] } });
   expect(cluster.status('A').membership).toMatchObject({ voters: [a, b, next], outgoing: [a, b, lost] });
+});
+
+test('a new leader changes no members before its no-op is committed', () => {
+  const cluster = new Cluster('ABC').start();
+  cluster.hold(({ type }) => type === 'append');
+  cluster.run(300);
+  cluster.input('A', { type: 'reconfigure', membership: members('AB') });
+  expect(cluster.status('A')).toMatchObject({ role: 'leader', membership: members('ABC') });
+});
+
+test('neither a follower nor a transferring leader changes members', () => {
+  const cluster = led();
+  cluster.input('A', { type: 'transfer', ref: 1, to: nodeId('B') });
+  for (const name of 'AB') {
+    cluster.input(name, { type: 'reconfigure', membership: members('AC') });
+    expect(cluster.status(name)).toMatchObject({ membership: members('ABC'), mayReconfigure: false });
+  }
+});
+
+test('the joint membership lasts until its own entry is committed', () => {
+  const cluster = led();
+  cluster.stallDisk('B', 'C');
+  cluster.propose('A', 'x');
+  cluster.input('A', { type: 'reconfigure', membership: members('ABD') });
+  cluster.settle();
+  cluster.persistOne('B');
+  cluster.settle();
+  expect(cluster.status('A')).toMatchObject({ commitIndex: 2, membership: members('ABD', 'ABC') });
+});
+
+test('a change of learners needs no joint membership', () => {
+  const cluster = led();
+  cluster.input('A', { type: 'reconfigure', membership: members('ABC', '', 'D') });
+  expect(cluster.status('A').membership).toEqual(members('ABC', '', 'D'));
+});
+
+test('a leader that removes itself counts for no quorum of the new voters', () => {
+  const cluster = led();
+  cluster.cut('A-C');
+  cluster.input('A', { type: 'reconfigure', membership: members('BC') }, { type: 'read', ref: 1 });
+  cluster.settle();
+  expect(cluster.status('A')).toMatchObject({ role: 'leader', commitIndex: 1, readsPending: 1 });
+  cluster.run(700);
+  expect(cluster.status('A').role).toBe('follower');
+});
+
+test('a snapshot gets the membership at its index, not a later one', () => {
+  const cluster = led();
+  cluster.input('A', { type: 'reconfigure', membership: members('ABD') });
+  expect(cluster.raft('A').membershipAt(1)).toEqual({ index: 0, membership: members('ABC') });
+  cluster.settle();
+  expect(cluster.raft('A').membershipAt(2)).toMatchObject({ index: 2, membership: members('ABD', 'ABC') });
+});
+
+test('a voter of the newest or of the committed membership can be elected', () => {
+  for (const [committed, newest] of [
+    [members('BC', 'ABC'), members('BC')],
+    [members('BC', '', 'A'), members('ABC', 'BC')],
+  ] as const) {
+    const cluster = new Cluster('ABC', {}, committed);
+    cluster.preload('A', 1);
+    cluster.disk('A').entries.push(change(2, newest));
+    cluster.start().run(300);
+    expect(cluster.story()).toContain('A leads term 2');
+  }
+});
+
+test('a membership is reported once when it is appended, and once when it is committed', () => {
+  const cluster = new Cluster('AB', {}, members('A')).start();
+  cluster.run(0);
+  const raft = cluster.raft('A');
+  raft.step({ type: 'reconfigure', membership: members('A', '', 'B') }, 0);
+  const appended = raft.drain(0);
+  expect(appended.members).toMatchObject({ index: 2, isCommitted: false });
+  expect(raft.drain(0).members).toBeNull();
+  raft.step({ type: 'persisted', through: appended.persist?.seq ?? 0 }, 0);
+  expect(raft.drain(0).members).toMatchObject({ index: 2, isCommitted: true });
 });

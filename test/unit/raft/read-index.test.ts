@@ -202,3 +202,25 @@ test('for a read, the leader asks only a quorum of recently responsive nodes, an
       310 A read 3 can be served at index 1"
   `);
 });
+
+test('reads that share a barrier are served at the commit index of the latest one', () => {
+  const cluster = new Cluster('ABC').start();
+  cluster.run(300);
+  cluster.propose('A', 'x');
+  const message = cluster.capture('appendResponse', 'A');
+  cluster.input('A', { type: 'read', ref: 1 }, { type: 'message', message }, { type: 'read', ref: 2 });
+  cluster.settle();
+  expect(cluster.story()).toContain('read 2 can be served at index 2');
+});
+
+test("a read that waits for the no-op is served when the leader's own write commits it", () => {
+  const cluster = new Cluster('AB').start();
+  const grant = cluster.capture('voteResponse', 'A', 300);
+  cluster.stallDisk('A');
+  cluster.deliver(grant);
+  cluster.input('A', { type: 'read', ref: 1 });
+  cluster.settle();
+  expect(cluster.status('A').readsPending).toBe(1);
+  cluster.persistOne('A');
+  expect(cluster.story()).toContain('read 1 can be served at index 1');
+});

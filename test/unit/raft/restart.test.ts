@@ -99,3 +99,18 @@ test('a vote survives a crash, so the node cannot vote again in the same term', 
       300 B → A term 1: log matches up to 1"
   `);
 });
+
+test('disk reads for a peer and for the state machine are not confused, also after the leader steps down', () => {
+  const cluster = new Cluster('ABC');
+  for (const name of 'AB') cluster.preload(name, 1, 1, 1);
+  cluster.preload('C', 1);
+  cluster.holdFetches('A');
+  cluster.hold(({ type, to }) => type === 'append' && to === 'B');
+  cluster.start().run(300);
+  cluster.release();
+  cluster.cut('A-B', 'A-C');
+  cluster.run(700);
+  cluster.respondToFetches('A');
+  expect(cluster.told(/A reads/u)).toMatch(/reads 2 to 3.*reads 1 to 3/su);
+  expect(cluster.applied('A')).toEqual(['1@1 e1', '2@1 e2', '3@1 e3', '4@2 noop']);
+});

@@ -32,3 +32,15 @@ describe('an acknowledgement of the disk', () => {
     expect(writes.durable.index).toBe(4);
   });
 });
+
+test('a truncation lowers the durable index, and never raises it', () => {
+  const hardState = { term: 1, votedFor: null };
+  const writes = new WriteQueue(hardState, 2);
+  const seq = writes.recordIssuedWrite(hardState, 3, 0);
+  writes.truncateFrom(6);
+  expect(writes.durable.index).toBe(2);
+  writes.acknowledge(seq);
+  expect(writes.durable.index).toBe(3);
+  writes.truncateFrom(3);
+  expect(writes.durable.index).toBe(2);
+});
