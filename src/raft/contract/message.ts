@@ -45,8 +45,8 @@ export interface PreVoteResponse extends MessageHeader {
 }
 
 /**
- * Asks for a vote (RequestVote). Voters normally ignore this request while they hear from a leader. If `reason` is
- * `transfer`, they respond anyway, because the leader itself asked for the election (thesis §4.2.3).
+ * Asks for a vote. `lastLog` is the paper's `lastLogIndex` and `lastLogTerm`. Voters ignore this request while they hear
+ * from a leader, unless `reason` is `transfer`: then the leader itself asked for the election (thesis §4.2.3).
  */
 export interface RequestVote extends MessageHeader {
   readonly type: 'vote';
@@ -62,8 +62,8 @@ export interface VoteResponse extends MessageHeader {
 }
 
 /**
- * Replicates the entries that follow `prevLog` (AppendEntries), and serves as the heartbeat. `readSeq` is the leader's
- * newest read barrier: a sequence number that followers echo to confirm its leadership for ReadIndex reads.
+ * Replicates the entries that follow `prevLog`, the paper's `prevLogIndex` and `prevLogTerm`, and serves as the heartbeat.
+ * `readSeq` is the leader's newest read barrier: a number that followers echo to confirm its leadership (ReadIndex).
  */
 export interface AppendEntries extends MessageHeader {
   readonly type: 'append';

@@ -21,7 +21,7 @@ export function onLinkChange(core: RaftState, peer: MemberId, up: boolean, now: 
     onPeerConnectedAtStartup(core, peer, now);
     if (core.role.kind !== 'leader') return;
     const progress = core.role.peers.get(peer);
-    // Search for the point where the logs match, starting after the peer's `matchIndex` index but never within the compacted
+    // Search for the point where the logs match, starting after the peer's `matchIndex` but never within the compacted
     // entries. `matchIndex` is 0 until the peer first responds. Starting there could make the leader offer a snapshot to a
     // peer that already has the whole log.
     progress?.becomeProbe(Math.max(progress.matchIndex, core.log.baseIndex) + 1);

@@ -160,10 +160,10 @@ function cappedRoundTripMs({ options }: RaftState, sentAt: Millis, now: Millis):
   return Math.min(now - sentAt, options.maxElectionTimeoutMs);
 }
 
-function createPeerProgress(core: RaftState, next: number, now: Millis): Map<MemberId, Progress> {
+function createPeerProgress(core: RaftState, nextIndex: number, now: Millis): Map<MemberId, Progress> {
   const peers = new Map<MemberId, Progress>();
   for (const id of membersOf(core.log.membership)) {
-    if (id !== core.id) peers.set(id, new Progress(id, next, core.options, now));
+    if (id !== core.id) peers.set(id, new Progress(id, nextIndex, core.options, now));
   }
   return peers;
 }

@@ -13,7 +13,7 @@ import type { MemberId, LogPosition } from '../contract/types.ts';
 export function onPullRequest(core: RaftState, message: PullRequest, now: Millis): void {
   if (voteRejectionReason(core, message.from, now) !== null) return;
   const after = message.after;
-  // Find the last position at or before `asked` at which the two logs can match.
+  // Find the last position at or before `after` at which the two logs can match.
   const prevLog = core.log.lastWithTermAtMost(after.index, after.term);
   if (prevLog === null) return sendPullResponse(core, message.from, after, { index: 0, term: 0 }, []);
   if (prevLog.index === core.log.lastIndex) return sendPullResponse(core, message.from, after, prevLog, []);

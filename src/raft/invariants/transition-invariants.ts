@@ -10,7 +10,7 @@ export interface PreviousState {
   readonly votedFor: MemberId | null;
   readonly leader: MemberId | null;
   readonly role: Role;
-  readonly committed: LogIndex;
+  readonly commitIndex: LogIndex;
   readonly committedTerm: Term | null;
   readonly base: LogIndex;
   readonly handedOut: LogIndex;
@@ -25,7 +25,7 @@ export function captureState(core: RaftState): PreviousState {
     votedFor: core.votedFor,
     leader: core.leader,
     role: core.role.kind,
-    committed: core.commitIndex,
+    commitIndex: core.commitIndex,
     committedTerm: core.log.termAt(core.commitIndex),
     base: core.log.baseIndex,
     handedOut: core.applying,
@@ -41,12 +41,12 @@ export function captureState(core: RaftState): PreviousState {
  */
 export function checkTransition(before: PreviousState, core: RaftState): void {
   invariant(core.currentTerm >= before.term, 'the term must not decrease');
-  invariant(core.commitIndex >= before.committed, 'the commit index must not decrease');
+  invariant(core.commitIndex >= before.commitIndex, 'the commit index must not decrease');
   invariant(core.log.baseIndex >= before.base, 'the last compacted index must not decrease');
   invariant(core.applying >= before.handedOut, 'an entry must not be passed to the state machine twice');
   invariant(core.lastApplied >= before.applied, 'the applied index must not decrease');
   invariant(
-    core.log.termAt(before.committed) === before.committedTerm,
+    core.log.termAt(before.commitIndex) === before.committedTerm,
     'a committed entry must not change (State Machine Safety)',
   );
   invariant(
@@ -61,7 +61,7 @@ export function checkCommitIsOnQuorum(
   before: PreviousState,
   { role, commitIndex, log, id, writes }: RaftState,
 ): void {
-  if (role.kind !== 'leader' || commitIndex === before.committed) return;
+  if (role.kind !== 'leader' || commitIndex === before.commitIndex) return;
   const quorumIndex = highestQuorumValue(log.membership, (each) =>
     each === id ? writes.durable.index : (role.peers.get(each)?.maxMatchIndex ?? 0),
   );
@@ -83,7 +83,7 @@ function checkInvariantsWithinTerm(before: PreviousState, core: RaftState): void
     'a leader must only append to its log (Leader Append-Only)',
   );
   invariant(
-    core.commitIndex === before.committed || core.log.termAt(core.commitIndex) === core.currentTerm,
+    core.commitIndex === before.commitIndex || core.log.termAt(core.commitIndex) === core.currentTerm,
     'a leader must advance the commit index only to an entry of its own term (Raft §5.4.2)',
   );
 }

@@ -167,9 +167,9 @@ function canDeferResponse(core: RaftState, follower: Follower, message: AppendEn
 export function acknowledgeAppends(core: RaftState, now: Millis): void {
   const { role, leader, writes } = core;
   if (role.kind !== 'follower' || leader === null || writes.durable.term !== core.currentTerm) return;
-  const match = Math.min(writes.durable.index, role.accepted);
-  if (!role.ackOwed && match <= role.acked) return;
-  role.acked = match;
+  const matchIndex = Math.min(writes.durable.index, role.accepted);
+  if (!role.ackOwed && matchIndex <= role.acked) return;
+  role.acked = matchIndex;
   role.ackedAt = now;
   role.ackOwed = false;
   core.outbox.push({
@@ -177,7 +177,7 @@ export function acknowledgeAppends(core: RaftState, now: Millis): void {
     from: core.id,
     to: leader,
     term: core.currentTerm,
-    result: { accepted: true, matchIndex: match },
+    result: { accepted: true, matchIndex },
     readSeq: role.readSeq,
     sentAt: core.leaderSentAt,
     health: ownHealth(core, now),

@@ -11,17 +11,17 @@ export interface WindowLimits {
 /**
  * What the leader knows about one peer.
  *
- *             accepted at next - 1
+ *             accepted at nextIndex - 1
  *    Probe ──────────────────────────▶ Replicate
  *      ▲                                   │
  *      └───────────────────────────────────┘
- *        rejected above match, or the connection opened again
+ *        rejected above matchIndex, or the connection opened again
  *
  * - Probe: the leader searches for the index at which the logs match, and sends one append at a time.
  * - Replicate: the leader pipelines appends, up to the limits for unacknowledged messages and bytes.
  *
- * Invariant: matchIndex < nextIndex. In either state, if the entry at `nextIndex` is compacted, the peer needs a snapshot and is sent
- * no entries. Replication resumes once the peer acknowledges the leader's last compacted index.
+ * Invariant: matchIndex < nextIndex. In either state, if the entry at `nextIndex` is compacted, the peer needs a
+ * snapshot and is sent no entries. Replication resumes once the peer acknowledges the last compacted index.
  */
 export class Progress {
   readonly id: MemberId;
@@ -75,9 +75,9 @@ export class Progress {
    * Treats the new peer as last heard at `now`. So the peer has a full election timeout to respond before CheckQuorum
    * counts it as unreachable.
    */
-  constructor(id: MemberId, next: LogIndex, limits: WindowLimits, now: Millis) {
+  constructor(id: MemberId, nextIndex: LogIndex, limits: WindowLimits, now: Millis) {
     this.id = id;
-    this.#nextIndex = next;
+    this.#nextIndex = nextIndex;
     this.#limits = limits;
     this.#window = new InflightWindow(limits.windowMessages, limits.windowBytes);
     this.contactAt = now;
@@ -154,12 +154,12 @@ export class Progress {
     this.#probedThrough = Math.max(this.#probedThrough, last);
   }
 
-  recordAccepted(match: LogIndex, now: Millis): void {
-    if (match > this.#matchIndex) this.matchedAt = now;
-    this.#matchIndex = Math.max(this.#matchIndex, match);
-    this.#maxMatchIndex = Math.max(this.#maxMatchIndex, match);
+  recordAccepted(matchIndex: LogIndex, now: Millis): void {
+    if (matchIndex > this.#matchIndex) this.matchedAt = now;
+    this.#matchIndex = Math.max(this.#matchIndex, matchIndex);
+    this.#maxMatchIndex = Math.max(this.#maxMatchIndex, matchIndex);
     this.#window.release(this.#matchIndex);
-    if (this.#state === 'probe' && match >= this.#nextIndex - 1) {
+    if (this.#state === 'probe' && matchIndex >= this.#nextIndex - 1) {
       this.#state = 'replicate';
       this.#nextIndex = Math.max(this.#nextIndex, this.#probedThrough + 1);
     }
@@ -193,9 +193,9 @@ export class Progress {
    * Enters the probe state, in which the leader searches for the index at which the logs match. The next append starts
    * at `nextIndex`, or at `matchIndex + 1` if that is higher.
    */
-  becomeProbe(next: LogIndex): void {
+  becomeProbe(nextIndex: LogIndex): void {
     this.#state = 'probe';
-    this.#nextIndex = Math.max(next, this.#matchIndex + 1);
+    this.#nextIndex = Math.max(nextIndex, this.#matchIndex + 1);
     this.#window = new InflightWindow(this.#limits.windowMessages, this.#limits.windowBytes);
     this.#probed = false;
     this.#probedThrough = 0;
@@ -245,10 +245,10 @@ export class InflightWindow {
   }
 
   /** Removes appends up to `matchIndex`, which the peer has acknowledged. */
-  release(match: LogIndex): void {
+  release(matchIndex: LogIndex): void {
     let count = 0;
     for (const flight of this.#appends) {
-      if (flight.lastIndex > match) break;
+      if (flight.lastIndex > matchIndex) break;
       this.#bytes -= flight.bytes;
       count += 1;
     }

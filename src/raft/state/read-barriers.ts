@@ -72,11 +72,11 @@ export class ReadBarriers {
   }
 
   /** Removes and returns, in order, every read that a quorum has confirmed and whose index is committed. */
-  takeConfirmed(confirmed: ReadSeq, committed: LogIndex): readonly ConfirmedRead[] {
+  takeConfirmed(confirmed: ReadSeq, commitIndex: LogIndex): readonly ConfirmedRead[] {
     const readable: ConfirmedRead[] = [];
     let count = 0;
     for (const barrier of this.#barriers) {
-      if (barrier.seq > confirmed || barrier.index > committed) break;
+      if (barrier.seq > confirmed || barrier.index > commitIndex) break;
       for (const ref of barrier.refs) readable.push({ ref, index: barrier.index });
       count += 1;
     }

@@ -7,7 +7,7 @@ export const WIRE = [
     file: 'src/wire/messages/peer-codec.ts',
     find: 'from.isAtList ? { accepted: false, ...rejected.read(from) } : { accepted: true, matchIndex: count.read(from) },',
     replace:
-      'from.isAtList ? { accepted: true, matchIndex: rejected.read(from).hint.index } : { accepted: true, match: count.read(from) },',
+      'from.isAtList ? { accepted: true, matchIndex: rejected.read(from).hint.index } : { accepted: true, matchIndex: count.read(from) },',
     detector: { simulator: { snapshots: 'never', load: 'light' } },
   },
   {
