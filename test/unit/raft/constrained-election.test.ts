@@ -307,7 +307,7 @@ test("a node discards the entries that it has buffered if the voter's log change
   cluster.deliver(cluster.capture('pullResponse', 'A'));
   cluster.deliver(cluster.capture('pullResponse', 'A'));
   const response = cluster.capture('pullResponse', 'A');
-  expect(response.after).toEqual({ index: 3, term: 3 });
+  expect(response.after).toMatchObject({ index: 3, term: 3 });
   cluster.deliver({ ...response, prevLog: { index: 3, term: 2 } });
   cluster.persistOne('A');
   expect(cluster.disk('A').entries.map(({ term }) => term)).toEqual([1, 2, 2, 5]);

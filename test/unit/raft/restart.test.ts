@@ -114,3 +114,16 @@ test('disk reads for a peer and for the state machine are not confused, also aft
   expect(cluster.told(/A reads/u)).toMatch(/reads 2 to 3.*reads 1 to 3/su);
   expect(cluster.applied('A')).toEqual(['1@1 e1', '2@1 e2', '3@1 e3', '4@2 noop']);
 });
+
+test('a restarted node does not apply the entries of its snapshot again, although its log still has them', () => {
+  const cluster = new Cluster('ABC').start();
+  cluster.run(300);
+  cluster.propose('A', 'x');
+  cluster.settle();
+  cluster.compact('B', 1);
+  cluster.crash('B');
+  cluster.restart('B');
+  cluster.propose('A', 'y');
+  cluster.run(50);
+  expect(cluster.applied('B')).toEqual(['3@1 y']);
+});

@@ -150,3 +150,15 @@ test('a follower drops replayed messages of its leader, but follows a new leader
   cluster.deliver({ ...append, from: C, term: 3 });
   expect(cluster.capture('appendResponse', 'C').sentAt).toBe(append.sentAt);
 });
+
+test('a repeated append removes no later entries, even if none is known to be committed', () => {
+  const cluster = led();
+  cluster.cut('B>A', 'C>A');
+  cluster.propose('A', 'x');
+  const append = cluster.capture('append', 'B');
+  cluster.deliver(append);
+  cluster.propose('A', 'y');
+  cluster.settle();
+  cluster.deliver(append);
+  expect(cluster.status('B')).toMatchObject({ last: at(4, 2), commitIndex: 2 });
+});
