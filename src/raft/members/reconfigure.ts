@@ -20,9 +20,9 @@ type ReconfigureInput = Extract<RaftInput, { type: 'reconfigure' }>;
  * A membership takes effect as soon as it is appended, so a new leader can finish the change from its own log. A change
  * that affects only learners needs a single entry, because it changes no majority.
  *
- * Only one change runs at a time, and only after this leader has committed an entry of its own term. Otherwise two
- * leaders could append different memberships and find majorities without a common voter (Ongaro, "bug in single-server
- * membership changes", raft-dev, 2015).
+ * Only one change runs at a time, and only after this leader has committed an entry of its own term. Single-server
+ * changes are unsafe without the latter (Ongaro, raft-dev, 2015). Here it is defense in depth, because competing joint
+ * memberships share their outgoing voters.
  */
 export function reconfigure(core: RaftState, { membership }: ReconfigureInput, now: Millis): void {
   if (core.role.kind !== 'leader' || !mayReconfigure(core)) return;
