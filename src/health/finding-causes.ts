@@ -158,7 +158,10 @@ const TABLE = {
     check: 'fails',
     meaning: 'A disk write is hung, so the node cannot serve requests.',
   },
-  'disk-slow': { level: 'warning', meaning: 'Log fsync latency is high, which delays every write.' },
+  'disk-slow': {
+    level: 'warning',
+    meaning: 'Log fsync latency is high, which delays writes if the node leads or is needed for a quorum.',
+  },
   'event-loop-lag': { level: 'warning', meaning: 'A node is starved of CPU time.' },
   'replication-lag': {
     level: 'warning',

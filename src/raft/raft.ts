@@ -307,7 +307,7 @@ function recordWriteLatency({ diskLatency, options }: RaftState, issuedAt: Milli
     : 'disk is degraded, so this node avoids leadership';
   options.warn?.(
     { about: 'election' },
-    `${state}: the last log write took ${now - issuedAt} ms, and a quorum needs ${diskLatency.quorumLatencyMs} ms`,
+    `${state}: the last log write took ${now - issuedAt} ms, compared with ${diskLatency.quorumLatencyMs} ms on a quorum`,
   );
 }
 

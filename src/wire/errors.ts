@@ -98,7 +98,8 @@ export const ERROR_DESCRIPTIONS = {
     'The cluster is not bootstrapped yet: a node is missing or has different settings (init only).',
   NOT_FOUND: 'The key or fence does not exist (CLI and HTTP only).',
   NO_QUORUM: 'This node is not connected to a leader with a quorum.',
-  TRANSFER_REJECTED: 'Leadership transfer failed: no eligible node is available (CLI and HTTP only).',
+  TRANSFER_REJECTED:
+    'Leadership transfer failed: the target is unreachable, lagging or slow (CLI and HTTP only).',
   TOO_STALE: 'This node cannot guarantee the requested staleness bound; see ageMs.',
   TIMEOUT: 'The deadline passed before a response arrived.',
   UNAVAILABLE: 'No endpoint could be reached.',

@@ -175,7 +175,8 @@ export class TransferRequests {
     if (state === 'snapshot') return `${name} is lagging and is fetching a snapshot`;
     if (commitIndex - matchIndex > MAX_LAG_ENTRIES)
       return `${name} is ${commitIndex - matchIndex} entries behind`;
-    if (health.isDiskDegraded) return `${name} has a slow disk (${health.writeLatencyMs} ms per log write)`;
+    if (health.isDiskDegraded)
+      return `${name} has a slow disk (retry after it logs "disk is no longer degraded")`;
     if (!health.isCaughtUp) return `${name} is still applying committed entries`;
     if (this.#space.membersUnderPressure.includes(id)) return `${name} is low on disk space or memory`;
     return null;
