@@ -20,6 +20,10 @@ export const FIGURES = {
   clientCpuUs: 'client, µs CPU/op',
   killMs: 'after kill -9: ms to the first acknowledged put',
   stopMs: 'after SIGTERM: ms without any acknowledged put',
+  healthyP50Ms: 'healthy, p50 ms',
+  recoverySeconds: 's until p50 is within twice the healthy value',
+  finalP50Ms: 'after 15 s, p50 ms',
+  finalP90Ms: 'after 15 s, p90 ms',
   caughtUpMs: 'ms from start to the last key',
   duringCatchUpPercent: 'during a catch-up, % of the usual rate',
   duringBackupPercent: 'during a backup, % of the usual rate',
@@ -67,6 +71,7 @@ function isFigureName(name) {
 /** The compared figures for which less is better, and what each measures. @type {Partial<Record<FigureName, string>>} */
 export const COSTS = {
   killMs: 'time',
+  finalP50Ms: 'time',
   caughtUpMs: 'time',
   loadSeconds: 'time',
   restartSeconds: 'time',

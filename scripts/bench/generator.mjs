@@ -176,6 +176,11 @@ export class WarmGenerator {
   }
 }
 
+/** Returns the current time on the clock that `Ack` uses. */
+export function epochMs() {
+  return performance.timeOrigin + performance.now();
+}
+
 /** @param {string} line @returns {Ack} */
 function ackOf(line) {
   const [, key, begunAt, answeredAt] = line.split(' ').map(Number);

@@ -30,7 +30,8 @@ export async function* measure(turn, workloads) {
 
 /** @param {Turn} turn @param {readonly Workload[]} workloads @returns {AsyncGenerator<Sample>} */
 async function* measureOnOneCluster({ repeat, ...settings }, workloads) {
-  const started = settings.contender.start(workloads[0]?.nodes ?? 3);
+  const { nodes = 3, canDelayFsync = false } = workloads[0] ?? {};
+  const started = settings.contender.start(nodes, { canDelayFsync });
   const generator = new WarmGenerator(settings.name);
   /** @type {Promise<void> | undefined} */
   let filled;

@@ -22,6 +22,7 @@
  * @property {(trial: Trial) => Promise<Figures>} run
  * @property {number} [nodes] of the cluster, if not three
  * @property {Partial<import('./load.mjs').Order>} [order] of a steady one
+ * @property {true} [canDelayFsync] its servers run under contenders/delay-fsync.c
  * @property {true} [onlyQuorate]
  * @property {string} [forEtcd] the workload that measures the same for etcd, and is not run a second time
  * @property {true} [isRunOnce] its figure does not depend on speed, so all contenders run it together, and only once
@@ -36,6 +37,7 @@ import { idleWorkers, jobs } from './scenarios/jobs.mjs';
 import { largeStore } from './scenarios/large-store.mjs';
 import { overload } from './scenarios/overload.mjs';
 import { requests } from './scenarios/requests.mjs';
+import { slowLeader } from './scenarios/slow-leader.mjs';
 import { putsDuringTransfers } from './scenarios/transfers.mjs';
 
 /**
@@ -113,6 +115,8 @@ export const DEFAULT_WORKLOADS = [
 /** @type {readonly Workload[]} */
 export const WORKLOADS = [
   ...DEFAULT_WORKLOADS,
+  withSlowLeader('F2', 200),
+  withSlowLeader('F3', 1_500),
   steady('W2c', '64 clients with one put each', { outstanding: 64, clients: 64 }),
   steady('R2c', '64 clients with one get each', { operation: 'get', outstanding: 64, clients: 64 }),
   // Its keys are new ones, and expire while it runs. A cluster of its own keeps their history from the other workloads.
@@ -200,6 +204,12 @@ function ofQueue(name, about, workers) {
 function ofLargeStore(name, about, size) {
   const compared = /** @type {const} */ (['loadSeconds', 'restartSeconds', 'saveSeconds', 'restoreSeconds']);
   return { name, about, compared, cluster: name, nodes: 1, phase: 'new', run: largeStore(size) };
+}
+
+/** @param {string} name @param {number} delayMs @returns {Workload} */
+function withSlowLeader(name, delayMs) {
+  const about = `slow leader: ${delayMs} ms added to each fsync`;
+  return { ...onEmptyCluster(name, about, 'finalP50Ms', slowLeader(delayMs)), canDelayFsync: true };
 }
 
 /** @param {Workload} workload @returns {Workload} */

@@ -21,9 +21,10 @@ export async function etcdGenerator() {
 }
 
 /** @param {string} program @param {number} nodes @returns {Promise<import('./list.mjs').Instance>} */
-export async function startEtcd(program, nodes) {
+export async function startEtcd(program, nodes, { canDelayFsync = false } = {}) {
   const etcdctl = await newestEtcdctl().catch(() => 'etcdctl');
-  const cluster = await launchServers({ servers: nodes, portsEach: 2 }, ({ id, dataDir, ports }, all) => {
+  const layout = { servers: nodes, portsEach: 2, canDelayFsync };
+  const cluster = await launchServers(layout, ({ id, dataDir, ports }, all) => {
     const [client, peer] = ports.map((port) => `http://127.0.0.1:${port}`);
     const flags = {
       name: id,

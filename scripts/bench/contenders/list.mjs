@@ -26,7 +26,7 @@
  * @property {string} about
  * @property {readonly Requirement[]} requires
  * @property {readonly string[] | 'all'} workloads that make sense for it
- * @property {(nodes: number) => Promise<Instance>} start so many nodes; a contender with a list of workloads always has its usual number
+ * @property {(nodes: number, options?: { canDelayFsync: boolean }) => Promise<Instance>} start so many nodes; a contender with a list of workloads always has its usual number
  * @property {string} [checkout] of Quorate, whose SDK and command line are used
  * @property {true} [isBound] no store to choose, but a bound on what any could do; measured empty
  * @property {() => Promise<readonly string[]>} [generator] the command of a load generator of its own, instead of load.mjs
@@ -78,7 +78,7 @@ export function quorateIn(checkout, about) {
     requires: GO,
     workloads: 'all',
     checkout,
-    start: (nodes) => startQuorate({ nodes, checkout }),
+    start: (nodes, options) => startQuorate({ nodes, checkout, ...options }),
   };
 }
 
@@ -86,7 +86,8 @@ export function quorateIn(checkout, about) {
 export function contendersOfEtcd({ program, version, whyNotNewest }) {
   const caveat =
     whyNotNewest === undefined ? '' : '. **This is the installed version: a newer one could not be fetched**';
-  const start = (/** @type {number} */ nodes) => startEtcd(program, nodes);
+  /** @type {Contender['start']} */
+  const start = (nodes, options) => startEtcd(program, nodes, options);
   return {
     etcd: {
       about: `etcd ${version}, with its Go client${caveat}`,

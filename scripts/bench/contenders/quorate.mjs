@@ -23,6 +23,7 @@ import { COMMAND_TIMEOUT_MS, launchServers } from './servers.mjs';
  * @property {string} [checkout] a built one; this tree by default
  * @property {string} [main] another program than the command line of the checkout
  * @property {Readonly<Record<string, string>>} [env] more variables
+ * @property {boolean} [canDelayFsync] see delay-fsync.mjs
  * @property {boolean} [hasRules] whether clients need the login of drivers/quorate-user.mjs
  */
 
@@ -35,8 +36,10 @@ export async function startQuorate({
   main = commandLineOf(checkout),
   env,
   hasRules = false,
+  canDelayFsync = false,
 } = {}) {
-  const cluster = await launchServers({ servers: nodes, portsEach: 2 }, ({ id, dataDir, ports }, all) => {
+  const layout = { servers: nodes, portsEach: 2, canDelayFsync };
+  const cluster = await launchServers(layout, ({ id, dataDir, ports }, all) => {
     const flags = {
       id,
       data: dataDir,

@@ -5,6 +5,7 @@ import path from 'node:path';
 import { ProcessGroup } from '../../../test/support/harness/process-group.mjs';
 import { SupervisedProcess } from '../../../test/support/harness/supervised-process.mjs';
 import { freePorts } from '../../../test/support/harness/free-ports.mjs';
+import { withFsyncDelay } from './delay-fsync.mjs';
 
 /**
  * @typedef {object} Place where one server lives
@@ -21,10 +22,10 @@ export const COMMAND_TIMEOUT_MS = 180_000;
 
 /**
  * Starts the processes without waiting until they are ready.
- * @param {{ servers: number, portsEach: number }} size
+ * @param {{ servers: number, portsEach: number, canDelayFsync?: boolean }} options
  * @param {(place: Place, all: readonly Place[]) => Command | Promise<Command>} commandOf
  */
-export async function launchServers({ servers: count, portsEach }, commandOf) {
+export async function launchServers({ servers: count, portsEach, canDelayFsync = false }, commandOf) {
   const group = await ProcessGroup.create();
   const ports = await freePorts(count * portsEach);
   const places = Array.from({ length: count }, (_, index) => ({
@@ -35,7 +36,8 @@ export async function launchServers({ servers: count, portsEach }, commandOf) {
   const servers = await Promise.all(
     places.map(async (place) => {
       await mkdir(place.dataDir);
-      const command = { ...(await commandOf(place, places)), cwd: group.dir };
+      const plain = { ...(await commandOf(place, places)), cwd: group.dir };
+      const command = canDelayFsync ? await withFsyncDelay(place, plain) : plain;
       const server = new SupervisedProcess(place.id, group);
       const launch = (/** @type {readonly string[]} */ ...moreArgs) =>
         server.spawn({ ...command, args: [...command.args, ...moreArgs] });

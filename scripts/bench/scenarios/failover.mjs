@@ -3,7 +3,7 @@
  * gracefully.
  */
 import { waitFor } from '../../../test/support/harness/wait-for.mjs';
-import { generate } from '../generator.mjs';
+import { epochMs, generate } from '../generator.mjs';
 import { keyOf } from '../keys.mjs';
 
 const PER_SECOND = 200;
@@ -61,8 +61,4 @@ async function begin({ contender, name, instance }) {
   const writer = await generate(contender, name, targets, order);
   await writer.firstAck(0, WAIT_TIMEOUT_MS);
   return { leader, writer };
-}
-
-function epochMs() {
-  return performance.timeOrigin + performance.now();
 }
