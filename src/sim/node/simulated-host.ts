@@ -11,7 +11,7 @@ import type {
   ScrubSchedule,
 } from '../../server/runtime/host/node-host.ts';
 import type { NodeSettings } from '../../server/config/settings.ts';
-import { openDataDirectory } from '../../storage/index.ts';
+import { type LogStore, openDataDirectory } from '../../storage/index.ts';
 import { addressPrincipal } from '../../wire/names/principals.ts';
 import type { VersionRange } from '../../wire/versions.ts';
 import { MemoryBlocks, type ProcessDisk } from '../disk/index.ts';
@@ -55,6 +55,7 @@ export interface HostEnvironment extends Omit<NodeTuning, 'freeBytes'> {
    * Returns the free disk space, or null if it is unknown. After a null result the node stops calling this function.
    */
   freeBytes(this: void): number | null;
+  logReadDelayMs(this: void): number;
   observe(this: void, observation: Observation): void;
   /** Returns the incarnation (the unique id of a data directory, 32 hex digits) for the node's next new directory. */
   incarnation(this: void): string;
@@ -152,7 +153,7 @@ function callerOf(client: SimulatedSocket | null, authentication: Authentication
 function observedDirectory(
   directory: NodeDirectory,
   self: SimulatedProcess,
-  { observe, onOpened }: HostEnvironment,
+  { observe, onOpened, logReadDelayMs }: HostEnvironment,
   kernel: Kernel,
 ): NodeDirectory {
   const renew = async (replace: () => Promise<void>): Promise<void> => {
@@ -222,9 +223,19 @@ function observedDirectory(
       const log = await directory.openLog(membership);
       const entries = await readRecoveredEntries(log);
       observe({ type: 'started', node, recovered: log.recovered, entries });
-      return observedLog(log, node, self, observe, kernel);
+      const observed = observedLog(log, node, self, observe, kernel);
+      return delayReads(observed, self, logReadDelayMs);
     },
   };
+}
+
+function delayReads(log: LogStore, self: SimulatedProcess, delayMs: () => number): LogStore {
+  const read = log.read.bind(log);
+  log.read = (...request) => {
+    if (delayMs() === 0) read(...request);
+    else self.clock.schedule(delayMs(), () => read(...request));
+  };
+  return log;
 }
 
 interface DirectoryIdentity {

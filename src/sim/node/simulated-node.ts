@@ -75,6 +75,8 @@ export class SimulatedNode {
    * does not poll the free space, which saves simulation events.
    */
   freeBytes: number | null;
+  /** The extra latency of each log read, cached or not. It simulates the replay of a large log after a restart. */
+  logReadDelayMs = 0;
   /** The feature levels (wire and storage format versions) that the node supports from its next start on. */
   levels: VersionRange = FEATURE_LEVELS;
   /** Callbacks that run at each stage of a durable disk operation on this node. A callback may crash the process. */
@@ -234,6 +236,7 @@ export class SimulatedNode {
       network,
       disk,
       freeBytes: () => this.freeBytes,
+      logReadDelayMs: () => this.logReadDelayMs,
       random: random.stream(`node ${this.id} start ${this.#starts}`),
       processIds: random.stream(`process ids of ${self.host} start ${this.#starts}`),
       observe,

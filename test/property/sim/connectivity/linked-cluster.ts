@@ -262,6 +262,13 @@ export class LinkedCluster implements SimulationContext {
     this.#loader.call({ kind: 'write', operation: encodeOperation(operation) }, CALL).catch(this.kernel.fail);
   }
 
+  /** Sends a put from the additional client, and reports its latency. A failed put fails the run. */
+  timePut(put: Put, timeoutMs: number, record: (latencyMs: number) => void): void {
+    const sinceMs = this.nowMs;
+    this.kernel.expectMicrotasks();
+    this.#putOne(put, timeoutMs).then(() => record(this.nowMs - sinceMs), this.kernel.fail);
+  }
+
   /** Stops a node gracefully. */
   stop(node: SimulatedNode): void {
     this.#stopped.add(node);
