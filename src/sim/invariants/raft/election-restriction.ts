@@ -10,16 +10,17 @@
  *   n2 has written 1@1 2@2, and writes "term 3, vote for n1"
  *     <- broken: 2@2 may be committed, and n1 would overwrite it
  */
-import type { MemberId, Term, LogWrite } from '../../../raft/index.ts';
+import type { HardState, MemberId, Term, LogWrite } from '../../../raft/index.ts';
 import { type Invariant, InvariantViolation, type Observation } from '../model/invariant.ts';
 import { PerNode } from '../model/per-node.ts';
 import type { ShadowLogs } from '../model/shadow-logs.ts';
 
 export class ElectionRestriction implements Invariant {
   readonly name = 'votes only for up-to-date logs';
-  readonly eventTypes = ['sent', 'persist'] as const;
+  readonly eventTypes = ['started', 'sent', 'persist'] as const;
   readonly #shadows: ShadowLogs;
   readonly #voteRequests = new PerNode(() => ({ term: 0, lastIndex: 0, lastTerm: 0 }));
+  readonly #hardStates = new Map<MemberId, HardState>();
 
   constructor(shadows: ShadowLogs) {
     this.#shadows = shadows;
@@ -28,16 +29,22 @@ export class ElectionRestriction implements Invariant {
   observe(observation: Observation, nowMs: number): void {
     const { node } = observation;
     if (observation.type === 'sent' && observation.message.type === 'vote') {
-      const { term, lastLog } = observation.message;
+      const { lastLog } = observation.message;
       const asked = this.#voteRequests.of(node);
-      asked.term = term;
+      asked.term = observation.message.term;
       asked.lastIndex = lastLog.index;
       asked.lastTerm = lastLog.term;
     }
+    if (observation.type === 'started') this.#hardStates.set(node, observation.recovered.hardState);
     if (observation.type !== 'persist') return;
     const { write } = observation;
-    if (write.hardState === null || write.hardState.votedFor === null) return;
-    this.#checkVote(node, write.hardState.votedFor, write.hardState.term, write, nowMs);
+    if (write.hardState === null) return;
+    const { term, votedFor } = write.hardState;
+    const previous = this.#hardStates.get(node);
+    this.#hardStates.set(node, write.hardState);
+    // A disk probe rewrites the unchanged hard state, which is not a new vote.
+    if (votedFor === null || (previous?.term === term && previous.votedFor === votedFor)) return;
+    this.#checkVote(node, votedFor, term, write, nowMs);
   }
 
   #checkVote(node: MemberId, candidate: MemberId, term: Term, write: LogWrite, nowMs: number): void {
