@@ -290,6 +290,8 @@ export interface RaftOptions {
    * @default 'cheap'
    */
   readonly checkInvariants?: 'all' | 'cheap' | 'none';
+  /** Ranks the targets of a transfer that the core chooses itself; lower is better. Must be a pure function. */
+  readonly leaderRankOf?: (membership: Membership, id: MemberId) => number;
   /** Called during a step with the reason of each decision about elections and leadership. */
   readonly explain?: DecisionLogger | undefined;
   /** Like `explain`, for the rare decisions that an operator must see: a degraded disk, and giving up leadership. */

@@ -46,14 +46,18 @@ function beginTransfer(core: RaftState, to: MemberId, refs: RequestRef[], now: M
 }
 
 /**
- * Returns the responsive voter that is best suited to lead: one that is ready, then the one with the longest log. In a
+ * Returns the responsive voter that is best suited to lead: by readiness, then by zone, then by log length. In a
  * tie, the voter that comes first in `leader.peers` wins.
  */
 function bestTransferTarget(core: RaftState, leader: Leader, now: Millis): Progress | undefined {
-  const readiness = ({ health }: Progress): number => Number(isReadyToLead(health));
+  const rank = ({ id }: Progress): number => core.options.leaderRankOf?.(core.log.membership, id) ?? 0;
   return [...leader.peers.values()]
     .filter((peer) => core.log.membership.voters.includes(peer.id) && isResponsive(core, peer, now))
-    .toSorted((a, b) => readiness(b) - readiness(a) || b.matchIndex - a.matchIndex)[0];
+    .toSorted((a, b) => readiness(b) - readiness(a) || rank(a) - rank(b) || b.matchIndex - a.matchIndex)[0];
+}
+
+function readiness({ health }: Progress): number {
+  return Number(isReadyToLead(health));
 }
 
 /**

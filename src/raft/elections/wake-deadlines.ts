@@ -57,8 +57,8 @@ export function leaderStallDeadline(core: RaftState, leader: Leader, now: Millis
   if (leader.peers.size === 0) return Infinity;
   const write = core.writes.oldestIssuedAt ?? Infinity;
   const entry = Math.max(leader.uncommitted.oldestSince ?? Infinity, leader.progressAt);
-  return (
-    Math.min(write, entry) +
-    core.diskLatency.stallTimeoutMs(quorumWriteLatencyMs(core, leader, now, Infinity))
-  );
+  const timeoutMs = (unresponsiveMs: Millis): Millis =>
+    core.diskLatency.stallTimeoutMs(quorumWriteLatencyMs(core, leader, now, unresponsiveMs));
+  // If this node's own disk hangs, assume the best of voters that it cannot reach: another leader may reach them.
+  return Math.min(write + timeoutMs(0), entry + timeoutMs(Infinity));
 }

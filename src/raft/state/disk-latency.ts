@@ -16,9 +16,9 @@ const STALL_ELECTION_TIMEOUTS = 3;
 /** A write is slow if it takes this many times as long as on a quorum, and more than `SLOW_HEARTBEATS` intervals. */
 const SLOW_FACTOR = 3;
 const SLOW_HEARTBEATS = 2;
-/** A disk becomes degraded, or recovers, after this many writes over at least `SUSTAINED_MS`. */
-const SUSTAINED_WRITES = 4;
+/** A disk becomes degraded, or recovers, after this much evidence. One write contributes at most a quarter. */
 const SUSTAINED_MS = 5_000;
+const MIN_RUN_WRITES = 3;
 /** The time constant of the average write latency. */
 const AVERAGE_WINDOW_MS = 2_000;
 /** Caps the write latency, so that a leader steps down eventually even if every disk hangs. */
@@ -29,9 +29,10 @@ const PROBE_INTERVAL_MS = 1_000;
  * Measures the latency of this node's log writes, for two purposes.
  *
  * **Leadership.** The disk is degraded after one stalled write, or while its writes are persistently much slower than
- * those of a quorum (health.ts). Each write that contradicts the current state adds 1 to a score, and each other write
- * subtracts 2, so occasional stalls never add up. Time in which the process was paused or busy does not count: that load
- * would follow leadership to the next node.
+ * those of a quorum (health.ts). Runs of writes that contradict the current state add their time to the evidence, and
+ * other writes subtract twice their time. So stalls add up only if they fill two thirds of the time, and isolated
+ * ones never do. Time in which the process was paused or busy does not count: that load would follow
+ * leadership to the next node.
  *
  * **Election timeouts** are extended on slow disks, by a slowly decaying maximum of two durations:
  *
@@ -62,9 +63,10 @@ export class DiskLatencyEstimator {
   /** How long the process was paused during the oldest pending write. */
   #pausedMs: Millis = 0;
   #isDegraded = false;
-  /** The evidence against `#isDegraded`, and when its first write began. */
-  #score = 0;
-  #scoreSince: Millis = 0;
+  /** The evidence against `#isDegraded` from earlier runs of writes, and the current run. */
+  #evidenceMs: Millis = 0;
+  #runWrites = 0;
+  #runMs: Millis = 0;
   /** The write latency of a quorum, as last computed by a leader; Infinity until then. */
   quorumLatencyMs: Millis = Infinity;
 
@@ -80,7 +82,7 @@ export class DiskLatencyEstimator {
 
   /** Whether the disk is degraded, and neither its latest writes nor a slower quorum suggest that this is ending. */
   get remainsDegraded(): boolean {
-    return this.#isDegraded && this.#score === 0 && this.#isSlow(this.#averageMs);
+    return this.#isDegraded && this.#runWrites === 0 && this.#isSlow(this.#averageMs);
   }
 
   /** Returns the time-weighted average latency, or the age of the pending write if that is higher. */
@@ -101,7 +103,7 @@ export class DiskLatencyEstimator {
 
   /** Whether an idle node should write anyway, to find out if its disk is still slow. */
   needsProbe(now: Millis): boolean {
-    return (this.#isDegraded || this.#score > 0) && now - this.#lastWriteAt >= PROBE_INTERVAL_MS;
+    return (this.#isDegraded || this.#runWrites > 0) && now - this.#lastWriteAt >= PROBE_INTERVAL_MS;
   }
 
   /** Excludes a pause of the process from the pending write. */
@@ -112,22 +114,31 @@ export class DiskLatencyEstimator {
   /** Records a write that has just completed. */
   recordWrite(issuedAt: Millis, now: Millis): void {
     this.observe(now - issuedAt, now);
-    const weight = Math.min(0.5, (now - this.#lastWriteAt) / AVERAGE_WINDOW_MS);
+    const elapsedMs = now - this.#lastWriteAt;
+    const weight = Math.min(0.5, elapsedMs / AVERAGE_WINDOW_MS);
     this.#averageMs += weight * (Math.min(now - issuedAt, MAX_WRITE_LATENCY_MS) - this.#averageMs);
     this.#lastWriteAt = now;
     const diskMs = now - issuedAt - this.#pausedMs;
     this.#pausedMs = 0;
     const isSlow = this.#isSlow(diskMs);
     if (isSlow === this.#isDegraded) {
-      this.#score = Math.max(0, this.#score - 2);
-      return;
+      return this.#endRun(Math.max(0, this.#totalEvidenceMs - 2 * elapsedMs));
     }
-    if (this.#score === 0) this.#scoreSince = issuedAt;
-    this.#score = Math.min(this.#score + 1, SUSTAINED_WRITES);
-    const isSustained = this.#score === SUSTAINED_WRITES && now - this.#scoreSince >= SUSTAINED_MS;
-    if (!isSustained && !(isSlow && diskMs >= this.#stallMs)) return;
+    this.#runWrites += 1;
+    this.#runMs += Math.min(elapsedMs, SUSTAINED_MS / 4);
+    if (this.#totalEvidenceMs < SUSTAINED_MS && !(isSlow && diskMs >= this.#stallMs)) return;
     this.#isDegraded = isSlow;
-    this.#score = 0;
+    this.#endRun(0);
+  }
+
+  get #totalEvidenceMs(): Millis {
+    return this.#evidenceMs + (this.#runWrites >= MIN_RUN_WRITES ? this.#runMs : 0);
+  }
+
+  #endRun(evidenceMs: Millis): void {
+    this.#evidenceMs = evidenceMs;
+    this.#runWrites = 0;
+    this.#runMs = 0;
   }
 
   /**

@@ -2,6 +2,7 @@
  * The consensus part of a running node, created once it has joined a cluster. It connects log, Raft core, state machine
  * and loop, and turns results of disk operations into events.
  */
+import { leaderRankOf } from '../../wire/names/zones.ts';
 import type { Millis } from '../../base/clock.ts';
 import type { Principal } from '../../kv/contract/principal.ts';
 import type { QueueDepths } from '../../kv/queues/queue-depths.ts';
@@ -113,6 +114,7 @@ export class NodeRuntime implements ActiveRuntime {
         random: () => randomUint32(host),
         termId: randomUint32(host),
         explain: this.#explain,
+        leaderRankOf,
         warn: createDecisionLogger('warn', logger),
       },
       log.recovered,

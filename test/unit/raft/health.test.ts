@@ -50,7 +50,7 @@ describe('a slow disk', () => {
     expect(cluster.status('A')).toMatchObject({ role: 'leader', term: 1 });
   });
 
-  test.each([{ A: 200 }, { A: 2_500 }, { B: 2_500 }])(
+  test.each([{ A: 200 }, { A: 1_500 }, { B: 2_500 }])(
     'causes no transfer while a follower is down: %o',
     (latenciesMs) => {
       const cluster = startCluster();
@@ -63,10 +63,37 @@ describe('a slow disk', () => {
   test('is not inferred from repeated short stalls', () => {
     const cluster = startCluster();
     for (let round = 0; round < 6; round += 1) {
-      runLoad(cluster, 1_500, { A: round % 2 === 0 ? 1_500 : 200 });
+      runLoad(cluster, 1_500, { A: 1_500 });
       runLoad(cluster, 100);
+      runLoad(cluster, 1_200, { A: 200 });
+      runLoad(cluster, 600);
     }
     expect(cluster.status('A')).toMatchObject({ role: 'leader', term: 1 });
+  });
+
+  test('is detected although it is fast for a tenth of the time', () => {
+    const cluster = startCluster();
+    runLoad(cluster, 3_600, { A: 200 });
+    runLoad(cluster, 400);
+    runLoad(cluster, 3_600, { A: 200 });
+    expect(cluster.status('B').role).toBe('leader');
+  });
+
+  test('that hangs ends leadership promptly even if the leader reaches only one follower', () => {
+    const cluster = startCluster();
+    cluster.cut('A-C');
+    runLoad(cluster, 2_000, { A: 60_000 });
+    expect(cluster.status('B').role).toBe('leader');
+  });
+
+  test('moves leadership directly to the preferred follower', () => {
+    const cluster = new Cluster(NAMES, {
+      maxWritesInFlight: 1,
+      leaderRankOf: (_, id) => Number(id === 'B'),
+    }).start();
+    cluster.run(300);
+    runLoad(cluster, 7_000, { A: 200 });
+    expect(cluster.status('C')).toMatchObject({ role: 'leader', term: 2 });
   });
 
   test('is not inferred from a busy event loop', () => {

@@ -74,8 +74,8 @@ export class PeerStability {
     if (!peer.isJoining) peer.graceUntil = ALWAYS;
   }
 
-  /** Records that the peer does not respond to this leader. */
-  recordSilence(id: MemberId, now: Millis): void {
+  /** Records that the peer does not respond to this leader, or has a degraded disk. */
+  recordTrouble(id: MemberId, now: Millis): void {
     const peer = this.#recordOf(id, now);
     if (peer.connectedAt !== null) peer.troubleAt = now;
   }

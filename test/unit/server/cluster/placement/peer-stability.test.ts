@@ -44,7 +44,7 @@ test('a peer is stable immediately in a new cluster, and ten seconds after it ha
   expect(observer.waitOf(A, 1)).toBe(0);
   observer.stability.linkDown(A);
   observer.stability.linkUp(A, 2_000);
-  observer.stability.recordSilence(B, 2_000);
+  observer.stability.recordTrouble(B, 2_000);
   expect([observer.waitOf(A, 2_000), observer.waitOf(B, 2_000)]).toEqual([10, 10]);
 });
 
