@@ -373,7 +373,7 @@ export class StateMachine {
       clusterTimeMs,
       eventCount: events.next - events.front,
       revisionKeeping: (retainedBytes) => tables.history.revisionKeeping(retainedBytes),
-      revisionAt: (timeMs) => times.revisionAt(timeMs),
+      revisionAt: (timeMs) => (timeMs >= clusterTimeMs ? revision : times.revisionAt(timeMs)),
     };
   }
 

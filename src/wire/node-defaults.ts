@@ -49,6 +49,11 @@ export const DEFAULT_HISTORY = {
   retainedRevisions: 1_000_000,
   /** How many bytes of keys and replaced values the history holds; 1 MiB to 1 TiB. A small disk or memory lowers this. */
   retainedBytes: KIB * KIB * KIB,
+  /**
+   * Applies unless a retention setting is given. History is in memory, in every snapshot and in every restart, so a
+   * small store keeps little. Kubernetes needs ten minutes: every five, it compacts what is five minutes old.
+   */
+  softLimit: { bytes: 32 * MIB, minAgeMs: 600_000 },
 } as const;
 
 /** The size of the encoded rules that `quorate init` takes: some 500 users. Every node keeps them in its identity file. */

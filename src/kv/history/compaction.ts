@@ -7,21 +7,42 @@ export interface HistoryRetention {
   readonly retainedRevisions: number;
   /** It also leaves once the later changes hold this many bytes: their keys, and the values that they replaced. */
   readonly retainedBytes: number;
+  /** A lower byte limit that only discards changes older than `minAgeMs`. The other limits ignore that age. */
+  readonly softLimit?: { readonly bytes: number; readonly minAgeMs: number } | undefined;
 }
 
 /**
  * Returns the revision to compact history to, or null if no compaction is due. A change is discarded once it exceeds
  * any of the limits. If even the newest change is too old, returns the current revision plus
- * one, which discards all history.
+ * one, which discards all history. `nowMs` is the cluster time, which in an idle cluster is ahead of the last entry.
  */
 export function autoCompactionRevision(
   history: HistoryInfo,
-  { retentionMs, retainedRevisions, retainedBytes }: HistoryRetention,
+  { retentionMs, retainedRevisions, retainedBytes, softLimit }: HistoryRetention,
+  nowMs: number = history.clusterTimeMs,
 ): Revision | null {
-  const reached = history.revisionAt(history.clusterTimeMs - retentionMs);
-  const old = reached === history.revision ? reached + 1 : reached;
-  const due = Math.max(old, history.revision - retainedRevisions, history.revisionKeeping(retainedBytes));
-  return due > history.compactRevision && due > 0 ? due : null;
+  const revisionByAge = (ageMs: number): Revision => {
+    const reached = history.revisionAt(nowMs - ageMs);
+    return reached === history.revision ? reached + 1 : reached;
+  };
+  const due = Math.max(
+    revisionByAge(retentionMs),
+    history.revision - retainedRevisions,
+    history.revisionKeeping(retainedBytes),
+    softLimit === undefined
+      ? 0
+      : Math.min(revisionByAge(softLimit.minAgeMs), revisionWithin(history, softLimit.bytes)),
+  );
+  return due > history.compactRevision && history.eventCount > 0 ? due : null;
+}
+
+/**
+ * Like `revisionKeeping`, but also discards the revision that crosses the limit and the state before it. Otherwise one
+ * large deletion would stay in the history of a quiet store forever.
+ */
+function revisionWithin(history: HistoryInfo, bytes: number): Revision {
+  const beforeCrossing = history.revisionKeeping(bytes);
+  return beforeCrossing === 0 ? 0 : beforeCrossing + 2;
 }
 
 export interface HistoryInfo {

@@ -41,14 +41,18 @@ export class RevisionTimes {
   /** The revision before the latest entry, and the time of that entry. No revision has a time before the first entry. */
   #latestRevision = Number.POSITIVE_INFINITY;
   #latestMs = 0;
+  /** When the store reached `#latestRevision`. For a revision from a snapshot, the time of the next entry. */
+  #reachedMs = Number.POSITIVE_INFINITY;
 
   /** Records that the store is at `revision` when cluster time reaches `clusterTimeMs`. */
   record(clusterTimeMs: number, revision: Revision): void {
     if (revision > this.#latestRevision) this.#addToPeriod(this.#latestRevision + 1, this.#latestMs);
+    this.#reachedMs =
+      revision > this.#latestRevision ? this.#latestMs : Math.min(this.#reachedMs, clusterTimeMs);
     this.#latestRevision = revision;
     this.#latestMs = clusterTimeMs;
     if (clusterTimeMs < this.#nextMs || this.#samples.at(-1)?.revision === revision) return;
-    this.#samples.push({ clusterTimeMs, revision });
+    this.#samples.push({ clusterTimeMs: this.#reachedMs, revision });
     if (this.#samples.length > MAX_SAMPLES) this.#thinSamples(clusterTimeMs);
     this.#nextMs = clusterTimeMs + STEP_MS;
   }
@@ -83,6 +87,7 @@ export class RevisionTimes {
 
   /** Returns the revision of the last sample taken at or before `clusterTimeMs`; 0 if there is no such sample. */
   revisionAt(clusterTimeMs: number): Revision {
+    if (clusterTimeMs >= this.#reachedMs) return this.#latestRevision;
     return this.#samples.findLast((mark) => mark.clusterTimeMs <= clusterTimeMs)?.revision ?? 0;
   }
 

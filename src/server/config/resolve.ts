@@ -55,11 +55,7 @@ export function resolveSettings(input: SettingsInput): ResolvedSettings {
     limits: resolveLimits(given, memory.clientMemoryFor(memoryBytes, heapBytes)),
     memoryBytes,
     memoryBudgetBytes: given.get('memoryBudgetBytes') ?? memory.memoryBudgetFor(memoryBytes),
-    history: {
-      retentionMs: given.get('historyRetentionMs') ?? DEFAULT_HISTORY.retentionMs,
-      retainedRevisions: given.require('historyRetentionRevisions'),
-      retainedBytes: given.get('historyRetentionBytes') ?? memory.historyBytesFor(memoryBytes),
-    },
+    history: resolveHistory(given, memoryBytes),
   };
   checkConsistency(settings);
   return {
@@ -248,4 +244,17 @@ function rejectExposedAddress(key: string, address: HostPort): void {
 
 function configError(message: string, hint?: string): QuorateError {
   return new QuorateError('CONFIG_INVALID', message, hint === undefined ? {} : { details: { hint } });
+}
+
+/** An operator who sets any limit expects history up to that limit, so the default soft limit no longer applies. */
+function resolveHistory(given: UserSettings, memoryBytes: number): NodeSettings['history'] {
+  const ms = given.get('historyRetentionMs');
+  const revisions = given.get('historyRetentionRevisions');
+  const bytes = given.get('historyRetentionBytes');
+  return {
+    retentionMs: ms ?? DEFAULT_HISTORY.retentionMs,
+    retainedRevisions: revisions ?? DEFAULT_HISTORY.retainedRevisions,
+    retainedBytes: bytes ?? memory.historyBytesFor(memoryBytes),
+    softLimit: (ms ?? revisions ?? bytes) === undefined ? DEFAULT_HISTORY.softLimit : undefined,
+  };
 }

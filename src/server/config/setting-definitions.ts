@@ -382,7 +382,7 @@ const TABLE = {
     about:
       'Maximum number of revisions that remain readable. Limits the space used by old values: beyond this number, ' +
       'the oldest revisions are compacted. The leader’s setting applies.',
-    fallback: { type: 'value', value: DEFAULT_HISTORY.retainedRevisions },
+    fallback: { type: 'derived', from: String(DEFAULT_HISTORY.retainedRevisions) },
   },
   /** Amount of writes after which a revision is discarded. */
   historyRetentionBytes: {
@@ -390,7 +390,9 @@ const TABLE = {
     group: 'history',
     about:
       'History size above which the oldest revisions are compacted. Each change counts as its key, the value that ' +
-      'it replaced or deleted, and about 100 bytes. At most an eighth of the free disk space above the reserve. The leader’s setting applies.',
+      'it replaced or deleted, and about 100 bytes. Unless one of the three retention settings is given, ' +
+      'revisions older than 10 minutes are already compacted above 32 MiB. ' +
+      'At most an eighth of the free disk space above the reserve. The leader’s setting applies.',
     fallback: {
       type: 'derived',
       from: 'about a quarter of host or container memory, up to 1 GiB',

@@ -210,6 +210,7 @@ export class NodeLoop {
         },
         timers,
         propose: (operation) => this.#writes.proposeInternal(operation),
+        clusterTimeMs: () => raft.clusterTimeMs,
         firstUnsent: () => this.clients.watches.firstUnsent,
       },
       now,

@@ -80,7 +80,12 @@ test('a node with only the required settings has the documented defaults', () =>
     memoryBudgetBytes: 1_073_741_824,
     snapshotLogBytes: 67_108_864,
     watchProgressMs: 5_000,
-    history: { retentionMs: Infinity, retainedRevisions: 1_000_000, retainedBytes: 1_024 ** 3 },
+    history: {
+      retentionMs: Infinity,
+      retainedRevisions: 1_000_000,
+      retainedBytes: 1_024 ** 3,
+      softLimit: { bytes: 32 << 20, minAgeMs: 600_000 },
+    },
     loginTtlMs: 3_600_000,
     allowedOrigins: [],
     allowedHosts: [],
@@ -414,3 +419,12 @@ test('a small host keeps less history by default, and its peers do not warn of t
     retentionMs: 60_000,
   });
 });
+
+test.each(['historyRetentionMs', 'historyRetentionRevisions', 'historyRetentionBytes'])(
+  'an explicit %s disables the default soft limit, which peers notice',
+  (setting) => {
+    const { settings } = resolveSettings({ flags: { ...ENOUGH, [setting]: 2_000_000 } });
+    expect(settings.history.softLimit).toBeUndefined();
+    expect(sharedSettings(settings)['historyRetentionBytes']).not.toBe('unset');
+  },
+);

@@ -16,6 +16,9 @@ export function sharedSettings(settings: NodeSettings): Readonly<Record<string, 
   const { heartbeatMs, minElectionTimeoutMs, maxElectionTimeoutMs, limits, history } = settings;
   const { maxKeyBytes, maxValueBytes, maxRequestBytes } = limits;
   const { auditWrites, auditReads } = settings;
+  // Machines with different memory have different defaults, which deserves no warning.
+  const isDefault = history.retainedBytes === historyBytesFor(settings.memoryBytes);
+  const retainedBytes = isDefault ? DEFAULT_HISTORY.retainedBytes : history.retainedBytes;
   const shared = {
     heartbeatMs,
     minElectionTimeoutMs,
@@ -25,11 +28,7 @@ export function sharedSettings(settings: NodeSettings): Readonly<Record<string, 
     maxRequestBytes,
     historyRetentionMs: history.retentionMs === Infinity ? 'unset' : history.retentionMs,
     historyRetentionRevisions: history.retainedRevisions,
-    // Machines with different memory have different defaults, which deserves no warning.
-    historyRetentionBytes:
-      history.retainedBytes === historyBytesFor(settings.memoryBytes)
-        ? DEFAULT_HISTORY.retainedBytes
-        : history.retainedBytes,
+    historyRetentionBytes: history.softLimit === undefined ? retainedBytes : 'unset',
     // The text of `auditWrites` may be long, so only its beginning is sent to other nodes for comparison.
     ...(auditWrites.length === 0 ? {} : { auditWrites: auditWrites.join(' ').slice(0, MAX_SHOWN_LENGTH) }),
     ...(auditReads.length === 0 ? {} : { auditReads: auditReads.join(' ').slice(0, MAX_SHOWN_LENGTH) }),

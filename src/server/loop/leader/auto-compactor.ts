@@ -65,6 +65,8 @@ interface AutoCompactorParts {
   readonly view: LeaderView;
   readonly policy: CompactionPolicy;
   readonly timers: TimerQueue;
+  /** Returns the cluster time, which advances without writes. */
+  readonly clusterTimeMs: () => Millis;
   readonly propose: (operation: Operation) => void;
   /** Returns the position of the first change not yet sent to watches. History from there on is kept. */
   readonly firstUnsent: () => ChangePosition;
@@ -129,17 +131,17 @@ export class AutoCompactor {
 
   /** Proposes a `compact` if history is older, longer or larger than the policy allows. */
   #enforceRetention(now: Millis): void {
-    const { machine, policy, propose } = this.#parts;
+    const { machine, policy, propose, clusterTimeMs } = this.#parts;
     if (machine.isUnfinished) return this.#retentionTimer.runBy(now);
     this.#nextCheckAt = now + COMPACTION_CHECK_INTERVAL_MS;
     this.#retentionTimer.at = this.#nextCheckAt;
-    const { retentionMs, retainedRevisions, isFull } = policy;
+    const { retentionMs, isFull } = policy;
     const kept = {
+      ...policy,
       retentionMs: isFull() ? Math.min(retentionMs, RETENTION_WHEN_FULL_MS) : retentionMs,
-      retainedRevisions,
       retainedBytes: this.#retainedBytes,
     };
-    const revision = autoCompactionRevision(machine.history, kept);
+    const revision = autoCompactionRevision(machine.history, kept, clusterTimeMs());
     if (revision !== null) propose({ type: 'compact', revision });
   }
 

@@ -8,8 +8,13 @@ import { DEFAULT_LIMITS } from '../../../wire/node-defaults.ts';
 
 const CLIENT_PORT = 7400;
 const PEER_PORT = 7401;
-/** How long nodes keep old revisions. The revision limit is low, so that leaders compact several times in a run. */
-const HISTORY = { retentionMs: 3_600_000, retainedRevisions: 200, retainedBytes: 64 * 1_024 };
+/** How long nodes keep old revisions. The limits are low, so that leaders compact several times in a run. */
+const HISTORY = {
+  retentionMs: 3_600_000,
+  retainedRevisions: 200,
+  retainedBytes: 64 * 1_024,
+  softLimit: { bytes: 4 * 1_024, minAgeMs: 10_000 },
+};
 /** The memory that a node may use for values. It is tiny, so that most values spill to the node's scratch file. */
 const MEMORY_BUDGET_BYTES = 512;
 

@@ -52,7 +52,10 @@ function startCompactor(parts: {
   propose: (operation: Operation) => void;
 }) {
   const timers = new TimerQueue();
-  const compactor = new AutoCompactor({ ...parts, timers, firstUnsent: () => Infinity }, 0);
+  const compactor = new AutoCompactor(
+    { ...parts, timers, clusterTimeMs: () => parts.machine.clusterTimeMs, firstUnsent: () => Infinity },
+    0,
+  );
   compactor.onLeadershipChanged();
   return { timers, onApplied: (now: number, bytes = 0) => compactor.onApplied(now, bytes) };
 }
