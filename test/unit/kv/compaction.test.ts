@@ -52,7 +52,7 @@ test('the revision at a given time is still found precisely after weeks without 
   const times = new RevisionTimes();
   const weeksMs = 14 * 24 * 60 * 60 * 1_000;
   for (let ms = 0; ms < weeksMs; ms += 10_000) times.record(ms, 7);
-  for (let second = 0; second < 100; second += 1) times.record(weeksMs + second * 1_000, 8 + second);
+  for (let second = 0; second < 100; second += 1) times.record(weeksMs + second * 1_000, 7 + second);
   expect(times.revisionAt(weeksMs - 1)).toBe(7);
   expect(times.revisionAt(weeksMs + 65_000)).toBeGreaterThanOrEqual(8 + 50);
 });
@@ -67,7 +67,8 @@ test('by default, a small history is kept however old it is', () => {
 test('after a month without a compaction, a full store still finds the revision of half a minute ago', () => {
   const times = new RevisionTimes();
   const seconds = 30 * 24 * 3_600;
-  for (let second = 0; second <= seconds; second += 10) times.record(second * 1_000, second);
+  // `record` gets the revision before the entry.
+  for (let second = 10; second <= seconds; second += 10) times.record(second * 1_000, second - 10);
   for (const age of [30, 3_600, seconds / 2]) {
     const error = seconds - age - times.revisionAt((seconds - age) * 1_000);
     expect(error).toBeGreaterThanOrEqual(0);

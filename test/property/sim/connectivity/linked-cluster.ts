@@ -3,6 +3,7 @@
  * parts and checks all invariants, with no other faults than those of the test.
  */
 import type { EngineDriver } from '../../../../src/client/requests/driver.ts';
+import type { HistoryRetention } from '../../../../src/kv/history/compaction.ts';
 import type { Operation } from '../../../../src/kv/contract/operation-and-query-types.ts';
 import { HEALTHY_DISK, type LatencyRange } from '../../../../src/sim/disk/index.ts';
 import { Kernel } from '../../../../src/sim/kernel/kernel.ts';
@@ -40,6 +41,8 @@ const STORY_LINES = 120;
 const CALL = { timeoutMs: 60_000, signal: undefined };
 
 export interface Premises {
+  /** @default the simulator's small limits */
+  readonly history?: HistoryRetention;
   /** The zone of each node. @default none */
   readonly zones?: readonly string[];
   /** Leaves out the clients that read and write all the time. @default false */
@@ -106,7 +109,16 @@ export class LinkedCluster implements SimulationContext {
   constructor(
     seed: number,
     size: number,
-    { timing = TIMING, syncMs, freeBytes, lifeSize, scrubPace, zones, isQuiet = false }: Premises = {},
+    {
+      timing = TIMING,
+      syncMs,
+      freeBytes,
+      lifeSize,
+      scrubPace,
+      zones,
+      history,
+      isQuiet = false,
+    }: Premises = {},
   ) {
     // Without the extras, the limits are never scaled down.
     const { stateLimits } = generatePlan(seed, { extras: 'never' });
@@ -126,7 +138,11 @@ export class LinkedCluster implements SimulationContext {
       trace: new TraceHash(),
     });
     this.network.conditions.linkQuality = plan.linkQuality;
-    const settings = nodeSettingsOf(plan).map((each, place) => ({ ...each, zone: zones?.[place] ?? null }));
+    const settings = nodeSettingsOf(plan).map((each, place) => ({
+      ...each,
+      history: history ?? each.history,
+      zone: zones?.[place] ?? null,
+    }));
     this.nodes = settings.map(
       (each) => new SimulatedNode(each, { ...plan, ...(scrubPace === undefined ? {} : { scrubPace }) }, this),
     );

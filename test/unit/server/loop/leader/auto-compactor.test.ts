@@ -208,7 +208,7 @@ test.each([
     const propose = (operation: Operation): void => apply(machine, operation);
     const compactor = startCompactor({ machine, view: viewOf(true), policy: kept, propose });
     const compactRevisions: number[] = [];
-    for (const atMs of [10_000, afterMs, afterMs + 20_000]) {
+    for (const atMs of [10_000, afterMs - 1, afterMs + 10_000]) {
       machine.apply(machine.appliedIndex + 1, atMs, []);
       compactor.onApplied(atMs);
       compactRevisions.push(machine.history.compactRevision);
