@@ -35,6 +35,7 @@ import { restrictQueueTake } from './operations/queue-operations.ts';
 import { DrainReserve } from './queues/drain-reserve.ts';
 import { runReadTxn } from './operations/txn.ts';
 import { runToCompletion, type Resumable } from './entry/partially-applied-entry.ts';
+import { ROW_BYTES } from './rows/record-layout.ts';
 import type { ValueStorageStats } from './rows/value-blocks.ts';
 import { WorkCounters } from './cost/meter.ts';
 import { type QueueDepths, queueDepths } from './queues/queue-depths.ts';
@@ -204,6 +205,13 @@ export class StateMachine {
   /** The puts that this state machine has executed, including those of transactions that failed afterwards. */
   get putCount(): number {
     return this.#state.putCount;
+  }
+
+  /** The approximate size of the keys, their values, and the history that is not compacted. */
+  get estimatedBytes(): number {
+    const { records, history } = this.#state.tables;
+    const oldest = history.events.firstEventAfterRevision(history.compactRevision - 1);
+    return records.bytes + records.size * ROW_BYTES + history.events.bytesFrom(oldest);
   }
 
   /** The bytes that were ever added to the history of this state machine, including those that are compacted. */

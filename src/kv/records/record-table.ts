@@ -59,6 +59,7 @@ export class RecordTable {
   readonly defragmenter: ValueDefragmenter;
   /** Number of keys that `removeKeys` has scheduled for deletion but not deleted yet. */
   #pendingDeletes = 0;
+  #bytes = 0;
 
   constructor({ meter, history, leases, values, keySeed }: RecordTableOptions) {
     const rows = new RecordRows(values);
@@ -72,6 +73,11 @@ export class RecordTable {
     this.#rows = rows;
     this.defragmenter = new ValueDefragmenter(values, [rows, history.events]);
     this.#rowOf = new KeyHashTable(meter, keySeed, (row) => rows.keyTextOf(row));
+  }
+
+  /** The total size of the current keys and values. */
+  get bytes(): number {
+    return this.#bytes;
   }
 
   get size(): number {
@@ -216,6 +222,7 @@ export class RecordTable {
     const hash = this.#hasher.hash(record);
     const event = this.#history.events.appendReplacement(this.#rows, row, revision, hash);
     this.#reindex(row, record, hash);
+    this.#bytes += record.value.length - this.#rows.valueBytes(row);
     this.#rows.write(row, record, hash, event);
   }
 
@@ -261,6 +268,7 @@ export class RecordTable {
     this.digest.add(hash);
     this.#leases.attach(record.lease, text);
     this.#deadlines.move(text, undefined, record.deadlineMs);
+    this.#bytes += text.length + record.value.length;
     this.#rows.write(this.#allocateAndIndexRow(text), record, hash, lastEvent);
   }
 
@@ -331,6 +339,7 @@ export class RecordTable {
     this.#leases.detach(this.#rows.lease(row), text);
     this.#deadlines.move(text, this.#rows.deadlineMs(row), undefined);
     this.digest.subtract(this.#rows.hash(row));
+    this.#bytes -= text.length + this.#rows.valueBytes(row);
     this.#rows.release(row);
   }
 
@@ -363,10 +372,12 @@ export class RecordTable {
     if (row === undefined) this.#history.takeTombstone(text);
     else {
       this.digest.subtract(this.#rows.hash(row));
+      this.#bytes -= text.length + this.#rows.valueBytes(row);
       this.#rows.releaseValue(row);
     }
     const restored = row ?? this.#allocateAndIndexRow(text);
     events.restorePreviousRecord(this.#rows, restored);
+    this.#bytes += text.length + this.#rows.valueBytes(restored);
     this.digest.add(this.#rows.hash(restored));
     this.#moveKeyBetweenLeases(text, lease, this.#rows.lease(restored));
     this.#deadlines.move(text, deadlineMs, this.#rows.deadlineMs(restored));

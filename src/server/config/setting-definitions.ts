@@ -405,7 +405,7 @@ const TABLE = {
     about:
       'Log growth after which a snapshot is taken (more if the last snapshot is large). Higher values slow restarts; ' +
       'lower values write more to disk. The log since the second-newest snapshot is kept for lagging followers.',
-    fallback: { type: 'value', value: 64 * MIB },
+    fallback: { type: 'value', value: 16 * MIB },
   },
 } as const;
 

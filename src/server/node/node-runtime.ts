@@ -315,6 +315,7 @@ export class NodeRuntime implements ActiveRuntime {
         isLowOnMemory: () => this.loop.space.isLowOnMemory,
         durableTerm: () => this.raft.durableTerm,
         isUnconfirmed: () => this.#owner.isStateDisputed(),
+        hasUnresolvedMismatch: () => this.#owner.hasUnresolvedMismatch(),
         agreedIndex: () => this.#owner.agreedIndex(),
       },
       {

@@ -281,6 +281,7 @@ export class RuntimeLifecycle {
         stallChanged: (isStalled) => this.#onStallChanged(isStalled),
         reportDigest: this.#guard.publishDigest,
         isStateDisputed: () => this.#guard.isUnconfirmed,
+        hasUnresolvedMismatch: () => this.#guard.status.undecided !== null,
         agreedIndex: () => this.#guard.status.agreedIndex,
         logRegressed: (by) =>
           this.#onLogRegression(

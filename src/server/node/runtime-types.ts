@@ -53,6 +53,8 @@ export interface RuntimeCallbacks {
   logRegressed(by: MemberId): void;
   /** Returns true if another node's state differs from this node's, and no majority shows which state is right. */
   isStateDisputed(): boolean;
+  /** Returns true from such a mismatch until a majority confirms this node's state, even if the peer disconnects. */
+  hasUnresolvedMismatch(): boolean;
   /** Returns the last log index at which a comparison of state hashes showed that a majority agrees with this node. */
   agreedIndex(): LogIndex;
   /** Called with the digest of the state after each log entry at which the nodes compare their digests. */

@@ -38,7 +38,7 @@ export class LogCompaction {
   #isInProgress = false;
   #next: CompactionStep | null = null;
   /** True if blocks were deleted, but the database has not yet been asked to free their disk space. */
-  #needsReclaim = false;
+  #needsReclaim: boolean;
 
   /** `onDeletesReady` is called whenever deletions are ready to be included in the next write. */
   constructor(engine: KeyValueEngine, base: ChainPoint, onDeletesReady: () => void) {
@@ -46,6 +46,8 @@ export class LogCompaction {
     this.#onDeletesReady = onDeletesReady;
     this.#base = base;
     this.#through = base.index;
+    // The previous process may have exited before the space was freed.
+    this.#needsReclaim = base.index > 0;
   }
 
   /** The index up to which the log's entries may be removed. */
@@ -59,11 +61,11 @@ export class LogCompaction {
   }
 
   /**
-   * Allows the removal of entries up to `through`. Does nothing if that was already allowed. If `through` is the log's
-   * last index, pass the end of the log as `end`.
+   * Allows the removal of entries up to `through`. If that was already allowed, only resumes unfinished work. If
+   * `through` is the log's last index, pass the end of the log as `end`.
    */
   allowCompactionThrough(through: LogIndex, end: ChainPoint | null = null): void {
-    if (through <= this.#through) return;
+    if (through <= this.#through) return this.#planNextStep();
     this.#end = end;
     this.#through = through;
     this.#planNextStep();

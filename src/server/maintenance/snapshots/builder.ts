@@ -1,7 +1,7 @@
 /**
  * Regularly makes a snapshot, in steps between other work:
  *
- *   1  enough log was applied: capture a fixed view of the state; later writes do not affect that view
+ *   1  the log has grown or the state has shrunk: capture a fixed view of the state, which later writes do not affect
  *   2  write it chunk by chunk, with pauses, and then the manifest
  *   3  delete what the snapshot makes unnecessary (retention.ts)
  *
@@ -27,6 +27,7 @@ import type { StageTimer } from '../../runtime/metrics/stage-timer.ts';
 import { SnapshotBackoff } from './backoff.ts';
 import { BatchingWriter } from './batching-writer.ts';
 import { encodeChunks } from './chunks.ts';
+import { ShrinkDetector } from './shrink-detector.ts';
 
 /** The shortest pause between two chunks of a dry run or a regular snapshot, so that other work can run. */
 const MIN_PAUSE_MS = 4;
@@ -37,6 +38,12 @@ const MIN_PAUSE_MS = 4;
  */
 const LOG_TO_STATE_RATIO = 2;
 /**
+ * The ratio that applies instead while snapshots average less than `LIGHT_LOAD_BYTES_PER_MS` (128 kB/s). They then cost
+ * little, and a shorter log saves disk space and restart time.
+ */
+const LIGHT_LOAD_LOG_TO_STATE_RATIO = 1 / 2;
+const LIGHT_LOAD_BYTES_PER_MS = 128;
+/**
  * A snapshot is due when a restart would take this long to replay the log. The goal is that a restarted node serves
  * within three seconds. For a large state the limit is higher (`LOG_TO_STATE_RATIO`).
  */
@@ -44,8 +51,8 @@ const MAX_REPLAY_MS = 1_500;
 /** The time that a restart needs to load one byte of a snapshot: 7 µs for a row of 280 bytes (docs/reference/limits.md). */
 const RESTORE_MS_PER_BYTE = 0.000_025;
 /**
- * When disk space is low, the node makes an extra snapshot so that it can delete older files. It does so only if the
- * bytes freed, minus the new snapshot's size, exceed both this value and `WORTHWHILE_SHARE` of that size.
+ * When disk space is low or the state has shrunk, the node makes an extra snapshot so that it can delete older files.
+ * It does so only if the bytes saved exceed both this value and `WORTHWHILE_SHARE` of the new snapshot's size.
  */
 const WORTHWHILE_BYTES = 1024 * 1024;
 const WORTHWHILE_SHARE = 1 / 4;
@@ -153,6 +160,8 @@ interface SnapshotInProgress {
 export class SnapshotBuilder {
   readonly #options: BuilderOptions;
   readonly #backoff: SnapshotBackoff;
+  readonly #shrinkDetector: ShrinkDetector;
+  #isDueByShrinking = false;
   #current: SnapshotInProgress | null = null;
   /** The current totals of the applied log. `#logBefore` holds the totals at the last complete snapshot. */
   #log: AppliedLogTotals = EMPTY_LOG;
@@ -177,6 +186,7 @@ export class SnapshotBuilder {
   constructor(options: BuilderOptions) {
     this.#options = options;
     this.#backoff = new SnapshotBackoff(options.clock);
+    this.#shrinkDetector = new ShrinkDetector(options.machine, options.store.manifests);
     const [newest] = options.store.manifests;
     this.#expectedBytes = newest?.bytes ?? 0;
     this.#compactRevisionKnown = newest?.compactRevision ?? NEVER;
@@ -195,7 +205,18 @@ export class SnapshotBuilder {
   /** Records the totals of the applied log. Returns true if a snapshot is due by them. */
   recordLogAndCheckDue(log: AppliedLogTotals): boolean {
     this.#log = log;
+    this.#shrinkDetector.onEntryApplied();
     return this.#isDueByLogGrowth;
+  }
+
+  /** Makes a snapshot due if the state has shrunk enough. With low disk space, `#wouldFreeSpace` decides instead. */
+  checkForShrinking(): void {
+    const { machine, everyLogBytes, isLowOnDisk } = this.#options;
+    const minBytes = Math.max(
+      Math.min(WORTHWHILE_BYTES, everyLogBytes),
+      WORTHWHILE_SHARE * machine.estimatedBytes,
+    );
+    this.#isDueByShrinking = this.#shrinkDetector.check(minBytes) && !isLowOnDisk();
   }
 
   /** Begins a snapshot, or a dry run that measures one, if due. Call it only while no entry is partly applied. */
@@ -210,7 +231,7 @@ export class SnapshotBuilder {
       this.#abandon(this.#current, 'a backup requires a newer snapshot');
     const freesSpace = this.#wouldFreeSpace();
     const isWanted = store.hasLostSnapshot || isAwaited(machine.appliedIndex) || freesSpace === 'yes';
-    const isDue = isWanted || this.#isDueByLogGrowth || this.#failure !== null;
+    const isDue = isWanted || this.#isDueByLogGrowth || this.#isDueByShrinking || this.#failure !== null;
     if (!isDue && freesSpace === 'no') return;
     // After a failed snapshot, wait for the backoff before writing another. A dry run, which only measures the
     // snapshot's size, may start during the backoff. If the snapshot now fits on the disk, the dry run ends the
@@ -263,11 +284,11 @@ export class SnapshotBuilder {
   }
 
   get #snapshotReason(): string {
-    const { store, machine, isAwaited, isLowOnDisk } = this.#options;
+    const { store, machine, isAwaited } = this.#options;
     if (store.hasLostSnapshot) return 'a previous snapshot is corrupt';
     if (isAwaited(machine.appliedIndex)) return 'requested by a peer or client';
     if (this.#failure !== null) return 'the last attempt failed';
-    if (isLowOnDisk() && !this.#isDueByLogGrowth) return 'reclaiming disk space';
+    if (!this.#isDueByLogGrowth) return 'reclaiming disk space';
     const { bytes, replayMs } = this.#log;
     const [moreBytes, moreMs] = [bytes - this.#logBefore.bytes, replayMs - this.#logBefore.replayMs];
     return `${moreBytes} bytes applied since the last snapshot; estimated replay time ${Math.round(moreMs)} ms`;
@@ -278,12 +299,16 @@ export class SnapshotBuilder {
    * much longer to replay than their size suggests.
    */
   get #isDueByLogGrowth(): boolean {
-    const stateBytes = this.#options.store.manifests[0]?.bytes ?? 0;
+    const { store, machine, everyLogBytes } = this.#options;
+    const stateBytes = store.manifests[0]?.bytes ?? 0;
+    const ageMs = machine.clusterTimeMs - (store.manifests[0]?.clusterTimeMs ?? 0);
+    const ratio =
+      stateBytes < LIGHT_LOAD_BYTES_PER_MS * ageMs ? LIGHT_LOAD_LOG_TO_STATE_RATIO : LOG_TO_STATE_RATIO;
     const bytes = this.#log.bytes - this.#logBefore.bytes;
     const replayMs = this.#log.replayMs - this.#logBefore.replayMs;
     return (
-      bytes >= Math.max(this.#options.everyLogBytes, LOG_TO_STATE_RATIO * stateBytes) ||
-      replayMs >= Math.max(MAX_REPLAY_MS, LOG_TO_STATE_RATIO * RESTORE_MS_PER_BYTE * stateBytes)
+      bytes >= Math.max(everyLogBytes, ratio * stateBytes) ||
+      replayMs >= Math.max(MAX_REPLAY_MS, ratio * RESTORE_MS_PER_BYTE * stateBytes)
     );
   }
 
@@ -363,6 +388,7 @@ export class SnapshotBuilder {
       hasAllRows: false,
     };
     this.#current = current;
+    this.#shrinkDetector.onSnapshotStarted();
     writeLimiter.begin(this.#expectedBytes);
     this.#writeNextChunk(current);
   }
@@ -451,6 +477,8 @@ export class SnapshotBuilder {
     this.#releaseCurrentSnapshot();
     this.#rowsKnown = rows;
     this.#logBefore = log;
+    this.#shrinkDetector.onSnapshotCreated();
+    this.#isDueByShrinking = false;
     this.#restarts = 0;
     this.#failure = null;
     this.#backoff.succeeded();

@@ -21,8 +21,6 @@ export interface RetentionOptions {
   readonly idsBeingSent: () => Iterable<string>;
   /** Returns the ids of the snapshots that clients are downloading. The log after them need not be kept. */
   readonly idsBeingSaved: () => Iterable<string>;
-  /** Returns the last log index at which a comparison of state hashes showed that a majority agrees with this node. */
-  readonly agreedIndex: () => LogIndex;
   /** Deletes the log up to this index. */
   readonly compact: (through: LogIndex) => void;
   readonly warn: (message: string) => void;
@@ -48,13 +46,14 @@ export class SnapshotRetention {
   }
 
   /**
-   * Deletes the snapshots and the log that are no longer needed. Called after a new snapshot was made. Only this
-   * method keeps the snapshots that followers have pinned, so disk pressure and log repair override a pin.
+   * Deletes the snapshots and the log that are no longer needed. Only this method keeps the snapshots that followers
+   * have pinned, so disk pressure and log repair override a pin. The last snapshot at or before `agreedIndex`, where a
+   * majority had this node's state, is kept too.
    */
-  prune(pinnedBefore: (index: LogIndex) => Iterable<SnapshotManifest>): void {
-    const { store, agreedIndex } = this.#options;
+  prune(agreedIndex: LogIndex, pinnedBefore: (index: LogIndex) => Iterable<SnapshotManifest>): void {
+    const { store } = this.#options;
     const kept = store.manifests.slice(0, RETAINED_SNAPSHOTS);
-    const agreed = store.manifests.find(({ last }) => last.index <= agreedIndex());
+    const agreed = store.manifests.find(({ last }) => last.index <= agreedIndex);
     const needed = [...kept, ...pinnedBefore(kept.at(-1)?.last.index ?? 0)];
     if (agreed !== undefined) needed.push(agreed);
     if (!this.#halted) this.#deleteAllExcept(needed, kept.length === RETAINED_SNAPSHOTS);
@@ -115,7 +114,7 @@ export class SnapshotRetention {
     const { store, idsBeingSent, idsBeingSaved, compact, warn } = this.#options;
     const withLog = new Set([...kept.map(({ id }) => id), ...idsBeingSent()]);
     const oldest = store.manifests.findLast(({ id }) => withLog.has(id));
-    // A file that cannot be deleted only takes space, and the next snapshot retries the deletion.
+    // A file that cannot be deleted only takes space, and the next pruning retries the deletion.
     store
       .deleteAllExcept(new Set([...withLog, ...idsBeingSaved()]))
       .catch((error: unknown) => warn(messageOf(error)));

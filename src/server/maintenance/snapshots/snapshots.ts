@@ -1,4 +1,5 @@
 /** Manages the snapshots of a running node: makes them, sends them to peers, and fetches one if the node is behind. */
+import type { Millis } from '../../../base/clock.ts';
 import type { Principal } from '../../../kv/contract/principal.ts';
 import type { LogIndex, MemberId } from '../../../raft/contract/types.ts';
 import { QuorateError } from '../../../wire/errors.ts';
@@ -7,6 +8,7 @@ import { type FetcherOptions, SnapshotFetcher } from './fetcher.ts';
 import { type AppliedLogState, type AppliedLogTotals, type BuilderDeps, SnapshotBuilder } from './builder.ts';
 import { type PinnedSnapshot, OnDemandSnapshots } from './on-demand.ts';
 import { SnapshotRetention } from './retention.ts';
+import { SHRINK_CHECK_INTERVAL_MS } from './shrink-detector.ts';
 import { SnapshotSource, type SourceOptions } from './source.ts';
 import { IMMEDIATELY, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';
 
@@ -24,6 +26,8 @@ export interface SnapshotsOptions
   readonly installer: FetcherOptions['installer'];
   /** Returns true if another node's state differs from this node's, and no majority shows which state is right. */
   readonly isUnconfirmed: () => boolean;
+  /** Returns true from such a mismatch until a majority confirms this node's state, even if the peer disconnects. */
+  readonly hasUnresolvedMismatch: () => boolean;
   /** Returns the last log index at which a comparison of state hashes showed that a majority agrees with this node. */
   readonly agreedIndex: () => LogIndex;
 }
@@ -52,6 +56,7 @@ export class Snapshots {
   readonly #timer: Timer;
   /** True if each applied entry leads to a review. Otherwise only the entry that makes a snapshot due does. */
   #isActive = true;
+  #reclaimAt: Millis;
   #halted = false;
   #isDistrusted = false;
   /** True if the log is corrupt: a snapshot is made as soon as possible, and the log before it is then deleted. */
@@ -60,6 +65,7 @@ export class Snapshots {
   constructor(options: SnapshotsOptions, effects: SnapshotsEffects) {
     this.#options = options;
     this.#send = effects.send.bind(effects);
+    this.#reclaimAt = options.clock.now() + SHRINK_CHECK_INTERVAL_MS;
     this.#timer = options.timers.add(() => this.beginOrPruneIfDue());
     this.#timer.runBy(IMMEDIATELY);
     // While the nodes' states differ and this node's may be the wrong one, send only snapshots that a majority has
@@ -83,7 +89,7 @@ export class Snapshots {
     const made = (manifest: SnapshotManifest): void => {
       this.#onDemand.made(manifest);
       this.#source.onSnapshotCreated();
-      this.#retention.prune((index) => this.#source.pinnedByFollowers(index));
+      this.#retention.prune(options.agreedIndex(), (index) => this.#source.pinnedByFollowers(index));
       if (this.#replacesLog) this.#retention.discardCorruptLog();
       this.#replacesLog = false;
       effects.made(manifest);
@@ -118,11 +124,24 @@ export class Snapshots {
     const isLow = isLowOnDisk();
     if (isLow) this.#retention.freeSpace();
     this.#fetcher.discardObsolete();
+    if (clock.now() >= this.#reclaimAt) this.#reclaimSpace();
     this.#builder.beginIfDue(appliedState);
     const isWanted =
       store.hasLostSnapshot || this.#replacesLog || this.#onDemand.isAwaited || this.#source.hasWaitingPeers;
     this.#isActive = isLow || isWanted || this.#builder.isRunning || this.#fetcher.isCatchingUp;
     this.#timer.at = clock.now() + (this.#isActive ? ACTIVE_REVIEW_MS : IDLE_REVIEW_MS);
+  }
+
+  /** Deletes what is no longer pinned, and has the snapshots replaced if the state has shrunk. */
+  #reclaimSpace(): void {
+    const { store, clock, isUnconfirmed, hasUnresolvedMismatch } = this.#options;
+    this.#reclaimAt = clock.now() + SHRINK_CHECK_INTERVAL_MS;
+    if (isUnconfirmed() || hasUnresolvedMismatch()) return;
+    this.#builder.checkForShrinking();
+    // A download can reuse the files of a corrupt or partly fetched snapshot.
+    if (store.manifests.length === 0 || store.hasLostSnapshot || store.unfinished.length > 0) return;
+    // The last entries of an idle cluster are never compared, so the absence of a mismatch counts as agreement.
+    this.#retention.prune(Infinity, (index) => this.#source.pinnedByFollowers(index));
   }
 
   /**
@@ -182,6 +201,7 @@ export class Snapshots {
 
   peerDown(peer: MemberId): void {
     this.#fetcher.peerDown(peer);
+    this.#source.peerDown(peer);
   }
 
   /** Handles the peer's messages about snapshots, and ignores all others. */

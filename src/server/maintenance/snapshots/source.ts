@@ -15,10 +15,7 @@ import { chunkIndexOf, slicePart, countParts, MAX_PARTS } from './transfer-parts
 
 /** The most requests for parts that are queued for one receiver. Further requests are ignored. */
 const MAX_WAITING = 2 * MAX_PARTS;
-/**
- * How long this node keeps a snapshot after a peer last requested a part of it. The time is long enough for the peer to
- * restart and resume the download.
- */
+/** How long this node keeps a snapshot after a connected peer last requested a part of it. */
 const IN_USE_MS = 60_000;
 /**
  * A follower pins the log until the log has grown by this many bytes or by `PINNED_LOG_TO_STATE_RATIO` times the snapshot's
@@ -70,8 +67,9 @@ export class SnapshotSource {
   /** Returns the snapshots that are being sent. */
   *inUse(): IterableIterator<string> {
     const now = this.#options.clock.now();
-    for (const { manifest, requestedAt, hasAll } of this.#transfers.values()) {
-      if (!hasAll && now - requestedAt <= IN_USE_MS) yield manifest.id;
+    for (const transfer of this.#transfers.values()) {
+      const isActive = !transfer.hasAll && now - transfer.requestedAt <= IN_USE_MS;
+      if (isActive && this.#isWithinPinLimit(transfer)) yield transfer.manifest.id;
     }
   }
 
@@ -79,10 +77,20 @@ export class SnapshotSource {
   *pinnedByFollowers(index: LogIndex): IterableIterator<SnapshotManifest> {
     for (const { id, matchIndex } of this.#options.connectedFollowers()) {
       const transfer = this.#transfers.get(id);
-      if (transfer === undefined || matchIndex >= index) continue;
-      const maxBytes = Math.max(PINNED_LOG_BYTES, PINNED_LOG_TO_STATE_RATIO * transfer.manifest.bytes);
-      if (this.#options.appliedBytes() - transfer.logBytesAtStart <= maxBytes) yield transfer.manifest;
+      if (transfer !== undefined && matchIndex < index && this.#isWithinPinLimit(transfer))
+        yield transfer.manifest;
     }
+  }
+
+  #isWithinPinLimit({ manifest, logBytesAtStart }: OutgoingTransfer): boolean {
+    const maxBytes = Math.max(PINNED_LOG_BYTES, PINNED_LOG_TO_STATE_RATIO * manifest.bytes);
+    return this.#options.appliedBytes() - logBytesAtStart <= maxBytes;
+  }
+
+  /** Releases the peer's pin. It can still resume its download for as long as the snapshot exists. */
+  peerDown(peer: MemberId): void {
+    const transfer = this.#transfers.get(peer);
+    if (transfer !== undefined) transfer.requestedAt = Number.NEGATIVE_INFINITY;
   }
 
   halt(): void {

@@ -160,6 +160,7 @@ export class SnapshotNode {
           isLowOnMemory: () => this.isLowOnMemory,
           durableTerm: () => this.durableTerm,
           isUnconfirmed: () => this.isInDoubt,
+          hasUnresolvedMismatch: () => this.isInDoubt,
           agreedIndex: () => this.agreedIndex,
           randomSuffix: () => `${id.charCodeAt(1).toString(16)}${String((drawn += 1)).padStart(6, '0')}`,
         },
