@@ -61,6 +61,7 @@ test('a restored state equals the captured one, whatever was applied while it wa
       const then = createStateMachine(LIMITS);
       log.replay(then, capture.appliedIndex);
       expect(capture).toMatchObject({ digest: then.digest(), compactRevision: then.history.compactRevision });
+      expect(machine.estimatedBytes).toBe(then.estimatedBytes);
       expect([...responsesOf(machine)].map(plainBytes)).toEqual([...responsesOf(then)].map(plainBytes));
 
       // The restored state must also give equal answers afterwards, and the capture must not have changed the

@@ -24,6 +24,24 @@ test('a snapshot is due each time the log since the last one would take long to 
   expect(due).toEqual([false, true, false, true]);
 });
 
+test.each([
+  { load: 'light', elapsedMs: 60_000, isDue: true },
+  { load: 'heavy', elapsedMs: 0, isDue: false },
+])(
+  'under $load load, a log as large as the last snapshot makes one due: $isDue',
+  async ({ elapsedMs, isDue }) => {
+    const nodes = new SnapshotNodes();
+    const node = nodes.node('n1', instantDisk(), SMALL_BYTES);
+    node.write(20);
+    await nodes.until(() => node.made.length === 1);
+    node.machine.apply(node.machine.appliedIndex + 1, node.machine.clusterTimeMs + elapsedMs, [], 1);
+    node.logBytes += node.made[0]?.bytes ?? 0;
+    node.turn();
+    for (let second = 0; second < 5; second += 1) await nodes.run(1_000);
+    expect(node.made.length === 2).toBe(isDue);
+  },
+);
+
 // Guarantees: MEMBER-6
 test.each([
   { what: 'is begun again', isLowOnMemory: true, compacts: true, rounds: 1, indexes: [22] },

@@ -284,7 +284,23 @@ async function renewTwice({ nodes, leader }: Pair): Promise<void> {
 }
 
 describe('a snapshot that is being sent', () => {
-  test('is kept with the log after it while the peer restarts', async () => {
+  test.each(['the peer disconnects', 'the log exceeds the byte limit'])(
+    'is released when %s',
+    async (reason) => {
+      const pair = await leaderAndNewcomer();
+      const { nodes, leader, away } = pair;
+      away.lacks('n1');
+      await nodes.until(() => nodes.count('part', 'n1') > 5);
+      nodes.delivers = () => false;
+      await nodes.run(10);
+      if (reason === 'the peer disconnects') leader.snapshots.peerDown(nodeId('n2'));
+      else leader.logBytes += 2 ** 30;
+      await renewTwice(pair);
+      expect(leader.compacted.at(-1)).toBe(21);
+    },
+  );
+
+  test('is kept with the log after it while a connected peer pauses', async () => {
     const pair = await leaderAndNewcomer();
     const { nodes, leader, away } = pair;
     away.lacks('n1');
@@ -335,6 +351,17 @@ describe('the log after a snapshot that a follower has received', () => {
     await renewTwice(pair);
     expect(pair.leader.compacted.at(-1)).toBe(24);
     expect(pair.leader.store.manifests).toHaveLength(2);
+  });
+
+  test.each([
+    { what: 'is released without further writes', isInDoubt: false, snapshots: 2 },
+    { what: 'stays during a state mismatch', isInDoubt: true, snapshots: 3 },
+  ])('$what after the follower disconnects', async ({ isInDoubt, snapshots }) => {
+    const { nodes, leader } = await slowInstall();
+    Object.assign(leader, { connectedFollowers: [], agreedIndex: 20, isInDoubt });
+    await nodes.run(60_000);
+    leader.turn();
+    expect(leader.store.manifests).toHaveLength(snapshots);
   });
 
   test.each(['disk space is low', 'it is corrupt'])('is released at once when %s', async (reason) => {
