@@ -78,7 +78,7 @@ test('a node with only the required settings has the documented defaults', () =>
     diskReserveBytes: 268_435_456,
     memoryBytes: Infinity,
     memoryBudgetBytes: 1_073_741_824,
-    snapshotLogBytes: 67_108_864,
+    snapshotLogBytes: 16_777_216,
     watchProgressMs: 5_000,
     history: {
       retentionMs: Infinity,
