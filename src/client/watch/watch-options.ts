@@ -1,5 +1,4 @@
 /** The options of a watch, and the types of the batches and events that it yields. */
-import { MAX_TIMER_MS } from '../../base/clock.ts';
 import type { WatchFilter } from '../../wire/messages/client-protocol.ts';
 import { invalidArgumentError } from '../../wire/errors.ts';
 import { checkOptionNames, checkBoolean, describeValue, checkInteger } from '../arguments/checked-options.ts';
@@ -38,7 +37,7 @@ export interface WatchOptions {
 
   /**
    * Also yields batches of type `progress`, which report the revision that an idle watch has reached. Pass the interval
-   * in milliseconds (at least 100), or `true` for every 5 s.
+   * in milliseconds (at least 100), or `true` for every 5 s. Intervals above one minute are reduced to one minute.
    *
    * @default false
    */
@@ -100,6 +99,8 @@ export interface CheckedWatchOptions {
 
 const FILTERS: ReadonlySet<unknown> = new Set<WatchFilter>(['all', 'puts', 'deletes']);
 const MIN_PROGRESS_MS = 100;
+/** An idle watch resumes from its last progress report, which must be well within the default history retention. */
+const MAX_PROGRESS_MS = 60_000;
 
 export function checkWatchOptions(options: WatchOptions): CheckedWatchOptions {
   checkOptionNames('watch', options);
@@ -115,8 +116,7 @@ export function checkWatchOptions(options: WatchOptions): CheckedWatchOptions {
     from: from === undefined ? 'now' : from === 'snapshot' ? from : checkInteger('from', from, 1),
     filter,
     previous: checkBoolean('previous', options.previous, false),
-    // Cap the progress interval, because a node closes the connection if the interval exceeds `MAX_TIMER_MS`.
-    progressMs: Math.min(progressMs, MAX_TIMER_MS),
+    progressMs: Math.min(progressMs, MAX_PROGRESS_MS),
     yieldsProgress: progress !== false,
   };
 }

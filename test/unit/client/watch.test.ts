@@ -292,6 +292,20 @@ test('no write overtakes one that waits for the start of a watch', async () => {
   });
 });
 
+test('an idle watch requests progress at least once a minute, so that it can resume after a compaction', async () => {
+  const intervalsMs: number[] = [];
+  await using node = await ScriptedNode.start({
+    watch: (message, to) => {
+      if (message.type !== 'watch') return;
+      intervalsMs.push(message.progressMs);
+      to.say({ type: 'progress', id: message.id, revision: 4 });
+    },
+  });
+  await using db = await connect(node.url);
+  await take(db.watch('a', { from: 5, progress: 3_600_000 }), 1);
+  expect(intervalsMs).toEqual([60_000]);
+});
+
 test('a watch with a longer idle time than the protocol supports does not close the connection', async () => {
   await withStore(async (db) => {
     await db.put('a', '1');
