@@ -261,10 +261,11 @@ export const ROUTES = {
     about: 'reports the backup status; used internally by quorate snapshot save',
     params: {
       outcome: text(
-        '`saved`: a backup was saved. An error code: the backup directory is unusable. `usable`: the error has cleared',
+        '`saved`: a backup was saved. `archiving`: the job needs the log after `archivedIndex`. An error code: the backup directory is unusable. `usable`: the error has cleared',
       ),
       everyMs,
       archivesLog: flag('whether the backup job uses continuous archiving'),
+      archivedIndex: v.optional(integer('the last log index in the archive', 0), 0),
       timeoutMs,
     },
     response: fields({}),

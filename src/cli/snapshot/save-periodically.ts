@@ -67,7 +67,7 @@ export async function savePeriodically(
   await Promise.all([
     ...(archiver === null ? [] : [archiveLog(archiver, options.interrupt)]),
     snapshots.run(() => archiver?.requestNewFile()),
-    watchCluster(options, newReporter(), () => [...snapshots.failures, archiver?.failure ?? null]),
+    watchCluster(options, newReporter(), () => [...snapshots.failures, archiver?.failure ?? null], archiver),
   ]);
 }
 

@@ -39,11 +39,17 @@ async function confirmBackup(client: string, options: DownloadOptions): Promise<
 /** Tells a node the outcome. Returns false if that fails, which does not affect the backup itself. */
 export async function reportOutcome(
   client: string,
-  outcome: 'saved' | 'usable' | ErrorCode,
+  outcome: 'saved' | 'archiving' | 'usable' | ErrorCode,
   options: DownloadOptions,
+  archivedIndex?: number,
 ): Promise<boolean> {
   const { connection, timeoutMs, everyMs, archivesLog } = options;
-  const params = { outcome, archivesLog, everyMs: everyMs === undefined ? undefined : Math.ceil(everyMs) };
+  const params = {
+    outcome,
+    archivesLog,
+    archivedIndex,
+    everyMs: everyMs === undefined ? undefined : Math.ceil(everyMs),
+  };
   const [sent] = await Promise.allSettled([
     nodeClient(connection).call('reportBackup', params, { node: client, timeoutMs }),
   ]);

@@ -1,6 +1,7 @@
-/** The loop of a backup job that looks for a recovered cluster, and tells the nodes whether its directory is usable. */
+/** The loop of a backup job that looks for a recovered cluster, and tells the nodes the state of its directory. */
 import { systemClock } from '../../base/system-clock.ts';
 import { sleepUnlessAborted } from '../../base/wait.ts';
+import type { LogArchiver } from '../../server/restore/archive/log-archiver.ts';
 import type { ErrorCode, QuorateError } from '../../wire/errors.ts';
 import { type FailureReporter, toJobError } from './background-job.ts';
 import type { DownloadOptions } from './download.ts';
@@ -17,6 +18,7 @@ export async function watchCluster(
   options: DownloadOptions,
   reporter: FailureReporter,
   failures: () => readonly (QuorateError | null)[],
+  archiver: Pick<LogArchiver, 'archivedIndex'> | null,
 ): Promise<void> {
   // A healthy job says so only once, or it would hide the failure of another job.
   let isReportedUsable = false;
@@ -32,6 +34,9 @@ export async function watchCluster(
     });
     if (nodes.length === 0) continue;
     reporter.forget();
+    // Pin the log on every node, because the archiver may fail over to any of them.
+    if (archiver !== null)
+      await Promise.all(nodes.map((node) => reportOutcome(node, 'archiving', brief, archiver.archivedIndex)));
     const outcome =
       failures().find((each) => each !== null && DIRECTORY_CODES.has(each.code))?.code ?? 'usable';
     if (outcome === 'usable' && isReportedUsable) continue;

@@ -13,11 +13,12 @@ const MIN_DOWNLOAD_RATE: MinRate = { bytes: 4 * 1024 * 1024, everyMs: 120_000 };
 
 /** Only the client knows whether a backup has reached its disk, and whether it is still there. */
 export const handleBackupReport: RouteHandler<'reportBackup'> = async (params, { admin }) => {
-  const { outcome, everyMs = null, archivesLog } = params;
+  const { outcome, everyMs = null, archivesLog, archivedIndex } = params;
   if (outcome === 'saved') await admin.recordBackupTime(everyMs, archivesLog);
+  else if (outcome === 'archiving') admin.node.runtime()?.pinLog(archivedIndex);
   else if (outcome === 'usable') admin.backupJobs.recordFailure(null, admin.status().uptimeMs);
   else if (isErrorCode(outcome)) admin.backupJobs.recordFailure(outcome, admin.status().uptimeMs);
-  else throw invalidArgumentError('"outcome" must be saved, usable or an error code');
+  else throw invalidArgumentError('"outcome" must be saved, archiving, usable or an error code');
   return {};
 };
 

@@ -60,6 +60,7 @@ export interface RevisionAge {
 
 interface AdminRuntime extends Pick<ActiveRuntime, 'post' | 'meters'> {
   takeSnapshot(principal: Principal): Promise<PinnedSnapshot>;
+  pinLog(after: LogIndex): void;
   readLog(after: LogIndex, maxBytes: number): Promise<CommittedEntries>;
   /** Returns what each open connection of this node uses. */
   clientUsage(): readonly ClientUsage[];

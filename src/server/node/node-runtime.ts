@@ -28,6 +28,7 @@ import { SCRUB_SCHEDULE, Scrubber } from '../maintenance/integrity/scrubber.ts';
 import { NodeMetrics } from '../runtime/metrics/node-metrics.ts';
 import { RecentLoad } from '../runtime/metrics/recent-load.ts';
 import type { AppliedLogState } from '../maintenance/snapshots/builder.ts';
+import { hasLogArchive } from '../runtime/events/backup-schedule.ts';
 import type { PinnedSnapshot } from '../maintenance/snapshots/on-demand.ts';
 import { Snapshots } from '../maintenance/snapshots/snapshots.ts';
 import { isDiskLow, maxSnapshotBytes } from '../maintenance/space/disk-thresholds.ts';
@@ -141,6 +142,8 @@ export class NodeRuntime implements ActiveRuntime {
       failed: (error) => this.#diskFailed(error),
     });
     this.#snapshots = this.#openSnapshots(settings, genesis, stores, host, logger);
+    // Pins are not persistent, so give an archiver time to renew its pin.
+    if (hasLogArchive(this.machine.eventLog.backup.at(-1))) this.pinLog(0);
     this.scrubber = new Scrubber({
       clock: host.clock,
       log,
@@ -215,6 +218,10 @@ export class NodeRuntime implements ActiveRuntime {
   /** Takes a snapshot that contains everything that is applied now. Rejects with the errors of `Snapshots.take`. */
   takeSnapshot(principal: Principal): Promise<PinnedSnapshot> {
     return this.#snapshots.take(this.machine.appliedIndex, principal);
+  }
+
+  pinLog(after: LogIndex): void {
+    this.#snapshots.pinLog(after);
   }
 
   readLog(after: LogIndex, maxBytes: number): Promise<CommittedEntries> {

@@ -259,8 +259,45 @@ test('a second job is rejected, and the directory is free again after a kill', {
   await second.logs(/the log archive is up to date/u);
 });
 
+test('every node retains the log for a lagging job, across snapshots and a restart', {
+  tags: ['long'],
+}, async () => {
+  await using cluster = await startCluster();
+  const dir = await newDirectory(cluster);
+  const db = await cluster.connect();
+  const writeAndSnapshot = async (): Promise<void> => {
+    for (let round = 0; round < 4; round += 1) {
+      await db.put('app/a', new Uint8Array(500_000));
+      for (const { client } of cluster.nodes)
+        await (await fetch(`http://${client}/v1/snapshot?confirms`)).arrayBuffer();
+    }
+  };
+  const post = { method: 'POST', headers: { 'quorate-request': '1' } };
+  // The job clears this failure after its first heartbeat.
+  for (const { client } of cluster.nodes)
+    expect((await fetch(`http://${client}/v1/backup?outcome=IO_FAILED`, post)).status).toBe(200);
+  await using job = new Running(jobArguments(dir, cluster));
+  await job.logs(/the log archive is up to date/u);
+  for (const node of cluster.nodes)
+    await waitFor('a heartbeat', async () => (await node.status()).backupFailure === null || undefined);
+  const { lastIndex } = await (await cluster.leader()).status();
+  job.signal('SIGSTOP');
+  await writeAndSnapshot();
+  await Promise.all(cluster.nodes.map((node) => node.kill9()));
+  await Promise.all(cluster.nodes.map((node) => node.start()));
+  await writeAndSnapshot();
+  const { revision } = await db.put('app/a', 'last');
+  // The job could fail over to any node.
+  for (const node of cluster.nodes) expect((await node.status()).logBaseIndex).toBeLessThanOrEqual(lastIndex);
+  job.signal('SIGCONT');
+  await archived(dir, revision);
+  job.signal('SIGTERM');
+  expect((await job.ended).err).not.toContain('has a gap');
+});
+
 test('the job reports a gap after compaction and after a restore, and a target in a gap is rejected', {
   tags: ['long'],
+  timeout: 180_000,
 }, async () => {
   await using cluster = await startCluster({ nodes: 1 });
   const dir = await newDirectory(cluster);
@@ -275,15 +312,19 @@ test('the job reports a gap after compaction and after a restore, and a target i
   await runJob(cluster);
   const { revision: inGap } = await db.put('app/b', 'in the gap');
   await db.put('app/b', 'after the gap');
-  // A node keeps its log from the older of two snapshots on.
+  // A node keeps its log from the older of two snapshots on, once the job's pin has expired.
   const file = path.join(cluster.backend.dir, 'by hand');
   const node = await cluster.leader();
   const { lastIndex } = await node.status();
-  await waitFor('the compaction of the log', async () => {
-    await db.delete('nothing');
-    await quorate(['snapshot', 'save', file, '--endpoints', cluster.endpoints]);
-    return (await node.status()).logBaseIndex >= lastIndex || undefined;
-  });
+  await waitFor(
+    'the compaction of the log',
+    async () => {
+      await db.delete('nothing');
+      await quorate(['snapshot', 'save', file, '--endpoints', cluster.endpoints]);
+      return (await node.status()).logBaseIndex >= lastIndex || undefined;
+    },
+    90_000,
+  );
   expect(await runJob(cluster)).toMatch(/error\[COMPACTED\].*\nhint: the log archive has a gap/u);
 
   const { restore, ...planned } = await planRestored(dir, cluster);

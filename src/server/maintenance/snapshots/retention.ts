@@ -21,6 +21,8 @@ export interface RetentionOptions {
   readonly idsBeingSent: () => Iterable<string>;
   /** Returns the ids of the snapshots that clients are downloading. The log after them need not be kept. */
   readonly idsBeingSaved: () => Iterable<string>;
+  /** Returns how far the log can be deleted, up to `through`, without entries that an archiver has pinned. */
+  readonly releaseUnpinned: (through: LogIndex) => LogIndex;
   /** Deletes the log up to this index. */
   readonly compact: (through: LogIndex) => void;
   readonly warn: (message: string) => void;
@@ -46,7 +48,7 @@ export class SnapshotRetention {
   }
 
   /**
-   * Deletes the snapshots and the log that are no longer needed. Only this method keeps the snapshots that followers
+   * Deletes the snapshots and the log that are no longer needed. Only this method keeps what followers and archivers
    * have pinned, so disk pressure and log repair override a pin. The last snapshot at or before `agreedIndex`, where a
    * majority had this node's state, is kept too.
    */
@@ -56,7 +58,8 @@ export class SnapshotRetention {
     const agreed = store.manifests.find(({ last }) => last.index <= agreedIndex);
     const needed = [...kept, ...pinnedBefore(kept.at(-1)?.last.index ?? 0)];
     if (agreed !== undefined) needed.push(agreed);
-    if (!this.#halted) this.#deleteAllExcept(needed, kept.length === RETAINED_SNAPSHOTS);
+    if (!this.#halted)
+      this.#deleteAllExcept(needed, kept.length === RETAINED_SNAPSHOTS, this.#options.releaseUnpinned);
   }
 
   /**
@@ -110,7 +113,11 @@ export class SnapshotRetention {
     this.#deleteAllExcept([newest], true);
   }
 
-  #deleteAllExcept(kept: readonly SnapshotManifest[], compacts: boolean): void {
+  #deleteAllExcept(
+    kept: readonly SnapshotManifest[],
+    compacts: boolean,
+    limit = (through: LogIndex) => through,
+  ): void {
     const { store, idsBeingSent, idsBeingSaved, compact, warn } = this.#options;
     const withLog = new Set([...kept.map(({ id }) => id), ...idsBeingSent()]);
     const oldest = store.manifests.findLast(({ id }) => withLog.has(id));
@@ -118,6 +125,6 @@ export class SnapshotRetention {
     store
       .deleteAllExcept(new Set([...withLog, ...idsBeingSaved()]))
       .catch((error: unknown) => warn(messageOf(error)));
-    if (compacts && oldest !== undefined) compact(oldest.last.index);
+    if (compacts && oldest !== undefined) compact(limit(oldest.last.index));
   }
 }

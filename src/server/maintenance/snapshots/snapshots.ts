@@ -6,6 +6,7 @@ import { QuorateError } from '../../../wire/errors.ts';
 import type { PeerMessage, SnapshotManifest } from '../../../wire/messages/peer-protocol.ts';
 import { type FetcherOptions, SnapshotFetcher } from './fetcher.ts';
 import { type AppliedLogState, type AppliedLogTotals, type BuilderDeps, SnapshotBuilder } from './builder.ts';
+import { ArchiverPins, maxPinnedLogBytes } from './log-pins.ts';
 import { type PinnedSnapshot, OnDemandSnapshots } from './on-demand.ts';
 import { SnapshotRetention } from './retention.ts';
 import { SHRINK_CHECK_INTERVAL_MS } from './shrink-detector.ts';
@@ -52,6 +53,7 @@ export class Snapshots {
   readonly #newFetcher: (machine: FetcherOptions['machine']) => SnapshotFetcher;
   #fetcher: SnapshotFetcher;
   readonly #retention: SnapshotRetention;
+  readonly #archiverPins = new ArchiverPins();
   readonly #onDemand: OnDemandSnapshots;
   readonly #timer: Timer;
   /** True if each applied entry leads to a review. Otherwise only the entry that makes a snapshot due does. */
@@ -79,6 +81,10 @@ export class Snapshots {
       ...effects,
       idsBeingSent: () => this.#source.inUse(),
       idsBeingSaved: () => this.#onDemand.inUse(),
+      releaseUnpinned: (through) => {
+        const maxBytes = maxPinnedLogBytes(options.store.manifests[0]?.bytes ?? 0);
+        return this.#archiverPins.release(through, options.appliedBytes() - maxBytes, options.clock.now());
+      },
     });
     const onNoSpace = (): void => this.#retention.onNoSpace();
     // A fetched snapshot replaces this node's log and last snapshot, so their size counts as space that it frees.
@@ -87,6 +93,7 @@ export class Snapshots {
       new SnapshotFetcher({ ...options, ...effects, availableBytes, onNoSpace, machine });
     this.#fetcher = this.#newFetcher(options.machine);
     const made = (manifest: SnapshotManifest): void => {
+      this.#archiverPins.onSnapshotCreated(manifest.last.index, options.appliedBytes());
       this.#onDemand.made(manifest);
       this.#source.onSnapshotCreated();
       this.#retention.prune(options.agreedIndex(), (index) => this.#source.pinnedByFollowers(index));
@@ -157,6 +164,11 @@ export class Snapshots {
     const taking = this.#onDemand.take(through, principal);
     this.beginOrPruneIfDue();
     return await taking;
+  }
+
+  /** Retains the log after this index for an archiver, until the pin expires. */
+  pinLog(after: LogIndex): void {
+    this.#archiverPins.pin(after, this.#options.clock.now());
   }
 
   get failure(): string | null {

@@ -11,18 +11,13 @@ import { QuorateError } from '../../../wire/errors.ts';
 import type { PeerMessage, SnapshotManifest } from '../../../wire/messages/peer-protocol.ts';
 import type { TransferPacer } from '../../scheduling/transfer-pacer.ts';
 import type { HostClock } from '../../runtime/host/node-host.ts';
+import { maxPinnedLogBytes } from './log-pins.ts';
 import { chunkIndexOf, slicePart, countParts, MAX_PARTS } from './transfer-parts.ts';
 
 /** The most requests for parts that are queued for one receiver. Further requests are ignored. */
 const MAX_WAITING = 2 * MAX_PARTS;
 /** How long this node keeps a snapshot after a connected peer last requested a part of it. */
 const IN_USE_MS = 60_000;
-/**
- * A follower pins the log until the log has grown by this many bytes or by `PINNED_LOG_TO_STATE_RATIO` times the snapshot's
- * size, whichever is more: a larger snapshot takes longer to install.
- */
-const PINNED_LOG_BYTES = 1024 * 1024 * 1024;
-const PINNED_LOG_TO_STATE_RATIO = 8;
 
 export interface SourceOptions {
   readonly store: SnapshotStore;
@@ -83,7 +78,7 @@ export class SnapshotSource {
   }
 
   #isWithinPinLimit({ manifest, logBytesAtStart }: OutgoingTransfer): boolean {
-    const maxBytes = Math.max(PINNED_LOG_BYTES, PINNED_LOG_TO_STATE_RATIO * manifest.bytes);
+    const maxBytes = maxPinnedLogBytes(manifest.bytes);
     return this.#options.appliedBytes() - logBytesAtStart <= maxBytes;
   }
 

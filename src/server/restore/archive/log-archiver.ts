@@ -1,5 +1,5 @@
 /**
- * Copies the committed log of a cluster to an archive directory. Nodes keep no log for it, so it must keep up:
+ * Copies the committed log of a cluster to an archive directory. Nodes retain only a limited amount of log for it:
  *
  *   response of the nodes                                      what the archiver does
  *   one of them: a page that continues the archive             appends it
@@ -99,6 +99,11 @@ export class LogArchiver {
   /** The last failure; null if a page was stored since. */
   get failure(): QuorateError | null {
     return this.#failure;
+  }
+
+  /** The index of the last archived entry; 0 until the first snapshot is saved. */
+  get archivedIndex(): LogIndex {
+    return this.#last?.index ?? 0;
   }
 
   /** Makes the next step close the open file. A restore distrusts a last file that follows a lost one. */

@@ -37,6 +37,7 @@ function requests(
         putCount: 0,
         watchCount: 0,
         queueDepths: () => expect.unreachable(),
+        pinLog: () => expect.unreachable(),
         takeSnapshot: () => Promise.reject(new Error('nobody asks for one')),
         meters: new NodeMetrics(),
         raft: { status: () => ({ peers: [] }) },

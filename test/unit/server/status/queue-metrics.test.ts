@@ -20,6 +20,7 @@ function scrape({ machine }: Store, rules = 'auth off'): string {
   const runtime = {
     post: () => {},
     readLog: () => expect.unreachable(),
+    pinLog: () => expect.unreachable(),
     takeSnapshot: () => expect.unreachable(),
     clientUsage: () => [],
     ageOf: () => null,

@@ -329,6 +329,46 @@ async function slowInstall(): Promise<Pair> {
   return pair;
 }
 
+/** Returns a node that has made two snapshots since an archiver pinned the log after index 20. */
+async function slowArchiver(): Promise<Pair> {
+  const pair = await leaderAndNewcomer();
+  pair.leader.snapshots.pinLog(20);
+  await renewTwice(pair);
+  expect(pair.leader.compacted.at(-1)).toBe(20);
+  return pair;
+}
+
+describe('the log that an archiver needs', () => {
+  test('is pinned for the slowest archiver, without an additional snapshot', async () => {
+    const pair = await slowArchiver();
+    await pair.nodes.run(40_000);
+    for (const index of [22, 23]) pair.leader.snapshots.pinLog(index);
+    await pair.nodes.run(40_000);
+    await renewTwice(pair);
+    expect(pair.leader.compacted.at(-1)).toBe(21);
+    expect(pair.leader.store.manifests).toHaveLength(2);
+  });
+
+  test.each(['the archiver is absent', 'it exceeds the byte limit'])(
+    'is released when %s',
+    async (reason) => {
+      const pair = await slowArchiver();
+      if (reason === 'the archiver is absent') await pair.nodes.run(61_000);
+      else pair.leader.logBytes += 2 ** 30;
+      await renewTwice(pair);
+      expect(pair.leader.compacted.at(-1)).toBe(24);
+    },
+  );
+
+  test('is released at once when disk space is low', async () => {
+    const { nodes, leader } = await slowArchiver();
+    leader.isLow = true;
+    leader.turn();
+    await nodes.until(() => leader.store.manifests.length === 1);
+    expect(leader.compacted.at(-1)).toBe(23);
+  });
+});
+
 describe('the log after a snapshot that a follower has received', () => {
   test('is pinned during the install and the log catch-up', async () => {
     const pair = await slowInstall();
