@@ -57,7 +57,7 @@ export class Db extends Namespace implements AsyncDisposable {
   /**
    * Discards the history before `revision`, which becomes the oldest readable revision. To discard all history,
    * including what remains of deleted keys, pass the current revision plus one. Nodes also discard old history
-   * automatically, by default when it has a million revisions or at most 1 GiB.
+   * automatically: by default, history older than 10 minutes while the total exceeds 32 MiB.
    */
   async compact(revision: number, options: CallOptions = NO_OPTIONS): Promise<CompactResult> {
     checkOptionNames('call', options);

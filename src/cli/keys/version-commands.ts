@@ -33,6 +33,7 @@ export function addRevertCommand(parent: Command, run: RunWithClient): Command {
     .summary('Revert a key to an earlier value')
     .description(
       'Write the value that a key had at REVISION as a new version, or delete the key if it did not exist then. ' +
+        'On a busy cluster, history covers about 10 minutes unless the nodes set --history-retention-bytes. ' +
         'The current lease or TTL is preserved. Exit code 4 if the key is modified concurrently.',
     )
     .argument('<KEY>', '', utf8Parser('key'))

@@ -34,6 +34,8 @@ interface ImportFlags extends EtcdFlags<'from'> {
 
 /** After Enter, writes that were under way get this long to arrive. */
 const QUIET_AFTER_ENTER_MS = 1_000;
+const RETENTION_NOTICE =
+  'By default, history older than 10 minutes is compacted once the total exceeds 32 MiB. To retain more, start the nodes with --history-retention-bytes 1GiB.';
 
 export async function importEtcd(context: MigrationContext, flags: ImportFlags): Promise<void> {
   const { from, fromSnapshot, idleTimeout, skipUsers = false } = flags;
@@ -55,6 +57,7 @@ export async function importEtcd(context: MigrationContext, flags: ImportFlags):
       : withInputFile(context.io, fromSnapshot, signal, (file) =>
           fromFile(job, file, inputName(fromSnapshot)),
         ));
+    reporter.notice(RETENTION_NOTICE);
     reporter[Symbol.dispose]();
     await printResult(context, result, 'imported', 'the cluster is serving clients');
   } catch (error) {

@@ -51,7 +51,8 @@ const HINTS: Partial<Record<QuorateError['code'], string>> = {
   CONFLICT: 'read the key again and retry if the change still applies',
   LOCK_LOST:
     'raise --ttl to survive longer pauses; put --fence "$QUORATE_FENCE" is rejected once the lock is lost',
-  COMPACTED: 'by default, history retention is limited to one million revisions or 1 GiB',
+  COMPACTED:
+    'by default, history older than 10 minutes is compacted once the total exceeds 32 MiB; to retain more, start the nodes with --history-retention-bytes 1GiB',
   DATA_LOCKED:
     'the data directory is in use by another process; specify a separate --data directory for each node',
   MEMBER_RUNNING:

@@ -34,7 +34,7 @@ export function addCompactCommand(parent: Command, run: RunWithClient): Command 
     .summary('Compact the history before a revision')
     .description(
       'Remove the history before REVISION, which becomes the oldest readable revision. The leader compacts ' +
-        'automatically when history exceeds --history-retention-bytes, --history-retention-revisions or --history-retention-ms. ' +
+        'automatically: by default, history older than 10 minutes while the total exceeds 32 MiB (see --history-retention-bytes). ' +
         'Without REVISION, remove all history, so that deleted keys no longer use disk space.',
     )
     .argument('[REVISION]', '', integerParser(1))
