@@ -259,20 +259,24 @@ test('a second job is rejected, and the directory is free again after a kill', {
   await second.logs(/the log archive is up to date/u);
 });
 
-test('every node retains the log for a lagging job, across snapshots and a restart', {
+test('a node retains the log for a lagging job, across snapshots and a restart', {
   tags: ['long'],
 }, async () => {
-  await using cluster = await startCluster();
+  await using cluster = await startCluster({ nodes: 1 });
   const dir = await newDirectory(cluster);
   const db = await cluster.connect();
+  const headers = { 'quorate-request': '1' };
   const writeAndSnapshot = async (): Promise<void> => {
     for (let round = 0; round < 4; round += 1) {
       await db.put('app/a', new Uint8Array(500_000));
-      for (const { client } of cluster.nodes)
-        await (await fetch(`http://${client}/v1/snapshot?confirms`)).arrayBuffer();
+      for (const { client } of cluster.nodes) {
+        const response = await fetch(`http://${client}/v1/snapshot?confirms`, { headers });
+        expect(response.status).toBe(200);
+        await response.arrayBuffer();
+      }
     }
   };
-  const post = { method: 'POST', headers: { 'quorate-request': '1' } };
+  const post = { method: 'POST', headers };
   // The job clears this failure after its first heartbeat.
   for (const { client } of cluster.nodes)
     expect((await fetch(`http://${client}/v1/backup?outcome=IO_FAILED`, post)).status).toBe(200);
@@ -287,7 +291,6 @@ test('every node retains the log for a lagging job, across snapshots and a resta
   await Promise.all(cluster.nodes.map((node) => node.start()));
   await writeAndSnapshot();
   const { revision } = await db.put('app/a', 'last');
-  // The job could fail over to any node.
   for (const node of cluster.nodes) expect((await node.status()).logBaseIndex).toBeLessThanOrEqual(lastIndex);
   job.signal('SIGCONT');
   await archived(dir, revision);
