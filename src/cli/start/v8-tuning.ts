@@ -16,14 +16,20 @@
  *
  * In a small container the allowed growth is smaller (src/server/config/memory-allocation.ts), because the kernel kills a
  * process that uses too much memory, even if that memory is garbage.
+ *
+ * Only allocation makes V8 collect, so a quiet node would keep the memory of compacted history indefinitely. This
+ * file therefore also starts a collection periodically, as the Go runtime does.
  */
 import { PerformanceObserver } from 'node:perf_hooks';
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
+import { measureMemory } from 'node:vm';
 
 /** How much bytecode a function executes before V8 optimizes it (`--interrupt-budget`). V8's default is 67,584. */
 const INTERRUPT_BUDGET = 10_000;
 const MIN_PERCENT = 25;
 const MAX_PERCENT = 700;
+/** Longer than the 100 s without a collection after which V8's memory reducer shrinks a heap that has grown. */
+const COLLECTION_INTERVAL_MS = 120_000;
 
 /** Sets the V8 options for this process. The heap may grow by `growthBytes` between two full garbage collections. */
 export function tuneV8(growthBytes: number): void {
@@ -41,6 +47,19 @@ export function tuneV8(growthBytes: number): void {
   letHeapGrow();
   // Recompute the percentage after each garbage collection. Minor collections are frequent enough to keep it current.
   new PerformanceObserver(letHeapGrow).observe({ entryTypes: ['gc'] });
+  setInterval(startIncrementalCollection, COLLECTION_INTERVAL_MS).unref();
+}
+
+/**
+ * Starts a full garbage collection that marks the heap concurrently. Node.js offers that only as a side effect of
+ * `measureMemory`; `gc()` would block the event loop for the whole collection.
+ */
+function startIncrementalCollection(): void {
+  // The function's ExperimentalWarning would break the JSON log on standard error.
+  const emitWarning = process.emitWarning;
+  process.emitWarning = () => {};
+  measureMemory({ execution: 'eager' }).catch(() => {});
+  process.emitWarning = emitWarning;
 }
 
 /** Returns the percentage by which a heap of `usedBytes` may grow before the next full garbage collection. */

@@ -3,6 +3,7 @@
  * session, for example, hash differently even if their bytes are equal. All nodes must hash the same way, so any change
  * here must increase `STATE_DIGEST_FORMAT`.
  */
+import { isMapped } from '../rows/mapped-bytes.ts';
 import type { Principal } from '../contract/principal.ts';
 import { type Hash128, Murmur128, writeHash128 } from './murmur128.ts';
 import type { Bytes, KvRecord, Revision } from '../contract/operation-and-query-types.ts';
@@ -101,7 +102,11 @@ export class RecordHasher {
   }
 
   #absorb(bytes: Bytes): void {
-    if (this.#view.buffer !== bytes.buffer) this.#view = new DataView(bytes.buffer);
+    if (this.#view.buffer !== bytes.buffer) {
+      // On Node.js 20, one DataView of mapped memory would slow down the hash function for all later input.
+      if (isMapped(bytes)) return this.#absorb(Buffer.from(bytes));
+      this.#view = new DataView(bytes.buffer);
+    }
     this.#murmur.absorb(this.#view, bytes.byteOffset, bytes.byteLength);
   }
 }

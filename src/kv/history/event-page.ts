@@ -12,6 +12,7 @@
  * modRevision of 0 means that the key did not exist. That buffer is allocated on demand, because events that create a
  * key do not need it.
  */
+import { mappedBytes } from '../rows/mapped-bytes.ts';
 import { MOD_REVISION_OFFSET, ROW_BYTES } from '../rows/record-layout.ts';
 
 export interface EventPage {
@@ -53,19 +54,33 @@ export function distanceToEarlierEvent(number: number, earlier: number): number 
   return earlier === 0 || number - earlier > MAX_EVENT_DISTANCE ? 0 : number - earlier;
 }
 
-export function emptyPage(): EventPage {
+export function emptyPage(
+  fields: DataView = new DataView(new ArrayBuffer(EVENTS_PER_PAGE * EVENT_BYTES)),
+): EventPage {
+  return { fields, texts: Array.from<string>({ length: EVENTS_PER_PAGE }).fill(''), before: null };
+}
+
+export function emptyPreviousRecords(spareRows: DataView | null): PreviousRecords {
+  if (spareRows !== null) new Uint8Array(spareRows.buffer).fill(0);
   return {
-    fields: new DataView(new ArrayBuffer(EVENTS_PER_PAGE * EVENT_BYTES)),
-    texts: Array.from<string>({ length: EVENTS_PER_PAGE }).fill(''),
-    before: null,
+    rows: spareRows ?? new DataView(new ArrayBuffer(EVENTS_PER_PAGE * ROW_BYTES)),
+    blocks: new Uint32Array(EVENTS_PER_PAGE),
   };
 }
 
-export function emptyPreviousRecords(): PreviousRecords {
+/** Returns a page that replaces the given one, with copies of its two buffers in mapped memory. */
+export function toMappedPage({ fields, texts, before }: EventPage): EventPage {
   return {
-    rows: new DataView(new ArrayBuffer(EVENTS_PER_PAGE * ROW_BYTES)),
-    blocks: new Uint32Array(EVENTS_PER_PAGE),
+    fields: mappedCopy(fields),
+    texts,
+    before: before && { rows: mappedCopy(before.rows), blocks: before.blocks },
   };
+}
+
+function mappedCopy({ buffer }: DataView): DataView {
+  const copy = mappedBytes(buffer.byteLength);
+  copy.set(new Uint8Array(buffer));
+  return new DataView(copy.buffer, 0, copy.length);
 }
 
 export function hasNoPreviousRecord({ rows }: PreviousRecords, slot: number): boolean {

@@ -28,6 +28,7 @@ import {
   EVENTS_PER_PAGE,
   PREVIOUS_OFFSET,
   REVISION_OFFSET,
+  toMappedPage,
 } from './event-page.ts';
 import { type Hash128, readHash128, writeHash128 } from '../digest/murmur128.ts';
 import type { Bytes, KvRecord, Revision } from '../contract/operation-and-query-types.ts';
@@ -58,6 +59,11 @@ export interface HistoryEventListener {
 
 const GOLDEN_RATIO = 0x9e3779b1;
 const SKIP_LEVEL_BITS = 6;
+/**
+ * The number of newest pages that stay in ordinary buffers; older ones move to mapped memory (mapped-bytes.ts). Writes
+ * and rollbacks must avoid mapped pages, which would double the cost of a put on Node.js 20.
+ */
+const UNMAPPED_PAGES = 4;
 
 export class EventRing implements ValueOwnerTable {
   /**
@@ -74,8 +80,8 @@ export class EventRing implements ValueOwnerTable {
   #base: EventNumber = 1;
   #front: EventNumber = 1;
   #next: EventNumber = 1;
-  /** The page that was freed last. It is kept for reuse, which is cheaper than allocating a new page. */
-  #spare: EventPage | null = null;
+  /** The row buffer of the page that last moved to mapped memory. Reusing it saves garbage collections. */
+  #spareRows: DataView | null = null;
   #lastRevision: Revision = 0;
   #ordinal = 0;
   #appendedBytes = 0;
@@ -142,7 +148,10 @@ export class EventRing implements ValueOwnerTable {
   #appendWithRecord(rows: RecordRows, row: RowNumber, revision: Revision, hash: Hash128): EventNumber {
     const page = this.#append(rows.keyTextOf(row), revision, rows.lastEvent(row), hash);
     const slot = this.#slotInPage(this.#next - 1);
-    page.before ??= emptyPreviousRecords();
+    if (page.before === null) {
+      page.before = emptyPreviousRecords(this.#spareRows);
+      this.#spareRows = null;
+    }
     page.before.blocks[slot] = rows.copy(row, page.before.rows, slot * ROW_BYTES);
     return this.#next - 1;
   }
@@ -174,8 +183,10 @@ export class EventRing implements ValueOwnerTable {
   }
 
   #addPage(): void {
-    this.#pages.push(this.#spare ?? emptyPage());
-    this.#spare = null;
+    const aged = this.#pages.at(-UNMAPPED_PAGES);
+    if (aged !== undefined) this.#pages[this.#pages.length - UNMAPPED_PAGES] = toMappedPage(aged);
+    this.#pages.push(emptyPage(aged?.fields));
+    this.#spareRows = aged?.before?.rows ?? null;
   }
 
   /**
@@ -292,10 +303,8 @@ export class EventRing implements ValueOwnerTable {
     }
     this.#front += 1;
     if (this.#front - this.#base < EVENTS_PER_PAGE) return;
-    const page = this.#pages.shift();
+    this.#pages.shift();
     this.#base += EVENTS_PER_PAGE;
-    page?.before?.blocks.fill(NO_BLOCK);
-    this.#spare = page ?? null;
   }
 
   /** Writes the record that the newest event replaced or deleted back into `row`, to undo that event. */

@@ -16,6 +16,7 @@
  * hold the number of a `SharedValue`, so that the value can be moved without finding them.
  */
 import { invariant } from '../../base/assert.ts';
+import { mappedBytes } from './mapped-bytes.ts';
 import type { ColdBlockHandle, ColdBlockStore, MemoryOptions } from './memory-options.ts';
 import type { Bytes } from '../contract/operation-and-query-types.ts';
 import { COST_US, type WorkMeter } from '../cost/meter.ts';
@@ -92,6 +93,10 @@ const DEFRAG_RESUME_FRACTION = 1 / 8;
  * memory.
  */
 const COLD_READS_PER_PROMOTION = 8;
+/** A memory mapping consists of whole pages, so it would waste too much for a smaller block. */
+const MIN_MAPPED_BYTES = 16 * 1_024;
+/** Further blocks come from malloc, because Linux allows a process 65,530 mappings by default (`vm.max_map_count`). */
+const MAX_MAPPED_BLOCKS = 20_000;
 
 export class ValueBlocks {
   readonly #blockBytes: number;
@@ -194,7 +199,9 @@ export class ValueBlocks {
 
   #addInOwnBlock(value: Bytes): ValueLocation {
     const block = newBlock(value.length);
-    block.content = new Uint8Array(value).buffer;
+    const content = this.#allocate(value.length);
+    content.set(value);
+    block.content = content.buffer;
     block.filledBytes = value.length;
     block.liveBytes = value.length;
     const number = this.#assignBlockNumber(block);
@@ -207,8 +214,7 @@ export class ValueBlocks {
     const [full, number] = [this.#open, this.#openNumber];
     full.filledBytes = this.#filled;
     this.#open = newBlock(this.#blockBytes);
-    // Leave the block uninitialized: zeroing it would cost as much as all other work for its values.
-    this.#openContent = Buffer.allocUnsafeSlow(this.#blockBytes);
+    this.#openContent = this.#allocate(this.#blockBytes);
     this.#open.content = this.#openContent.buffer;
     this.#openNumber = this.#assignBlockNumber(this.#open);
     this.#filled = 0;
@@ -216,6 +222,11 @@ export class ValueBlocks {
     this.#inMemory.add(number);
     if (full.liveBytes === 0) this.#freeBlock(number, full);
     this.#spillToDisk(this.#blockBytes);
+  }
+
+  #allocate(bytes: number): Bytes {
+    const isMapped = bytes >= MIN_MAPPED_BYTES && this.#inMemory.size < MAX_MAPPED_BLOCKS;
+    return isMapped ? mappedBytes(bytes) : Buffer.allocUnsafeSlow(bytes);
   }
 
   #assignBlockNumber(block: ValueBlock): BlockNumber {
