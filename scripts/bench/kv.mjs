@@ -175,10 +175,10 @@ function memoryNow() {
   globalThis.gc?.();
   const start = performance.now();
   globalThis.gc?.();
-  const { heapUsed, arrayBuffers } = process.memoryUsage();
+  const { heapUsed, external } = process.memoryUsage();
   const each = keyCount * 2;
   return (
     `two stores of ${figure(keyCount)} keys: heap ${figure(heapUsed / each)} B and buffers ` +
-    `${figure(arrayBuffers / each)} B a key; a full garbage collection takes ${figure(performance.now() - start)} ms`
+    `${figure(external / each)} B a key; a full garbage collection takes ${figure(performance.now() - start)} ms`
   );
 }

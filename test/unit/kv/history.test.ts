@@ -1,5 +1,6 @@
 import { expect, test, vi } from 'vitest';
 
+import { EVENTS_PER_PAGE } from '../../../src/kv/history/event-page.ts';
 import { unwrapEventNumber } from '../../../src/kv/history/history.ts';
 import { ALL, between, bytes, compact, increment, one, put, remove, SCAN, Store, text } from './store.ts';
 
@@ -213,5 +214,17 @@ test('the full number of a history event is recovered from its low 31 bits, even
     for (const event of [front, front + 1, front + 3, front + ends - 1]) {
       expect(unwrapEventNumber(event % ends, front)).toBe(event);
     }
+  }
+});
+
+test('revisions stay readable when their pages move to mapped memory and the buffers are reused', () => {
+  const store = new Store();
+  const count = 7 * EVENTS_PER_PAGE;
+  // Each key is created and then replaced twice, so creations fall on other slots in each page.
+  for (let event = 0; event < count; event += 1) store.run(put(`${Math.floor(event / 3)}`, `${event}`));
+  for (let event = 0; event < count; event += 64) {
+    const before = store.historical(event + 1, { ...SCAN, range: one(`${Math.floor(event / 3)}`) });
+    const records = event % 3 === 0 ? [] : [{ value: bytes(`${event - 1}`) }];
+    expect(before).toMatchObject({ result: { records } });
   }
 });
