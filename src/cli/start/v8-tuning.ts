@@ -56,6 +56,7 @@ export function tuneV8(growthBytes: number): void {
  */
 function startIncrementalCollection(): void {
   // The function's ExperimentalWarning would break the JSON log on standard error.
+  // oxlint-disable-next-line typescript/unbound-method -- only saved and restored
   const emitWarning = process.emitWarning;
   process.emitWarning = () => {};
   measureMemory({ execution: 'eager' }).catch(() => {});
