@@ -3,7 +3,7 @@
  * session, for example, hash differently even if their bytes are equal. All nodes must hash the same way, so any change
  * here must increase `STATE_DIGEST_FORMAT`.
  */
-import { isMapped } from '../rows/mapped-bytes.ts';
+import { isMapped } from '../../base/mapped-bytes.ts';
 import type { Principal } from '../contract/principal.ts';
 import { type Hash128, Murmur128, writeHash128 } from './murmur128.ts';
 import type { Bytes, KvRecord, Revision } from '../contract/operation-and-query-types.ts';

@@ -12,7 +12,7 @@
  * modRevision of 0 means that the key did not exist. That buffer is allocated on demand, because events that create a
  * key do not need it.
  */
-import { mappedBytes } from '../rows/mapped-bytes.ts';
+import { mappedBytes } from '../../base/mapped-bytes.ts';
 import { MOD_REVISION_OFFSET, ROW_BYTES } from '../rows/record-layout.ts';
 
 export interface EventPage {

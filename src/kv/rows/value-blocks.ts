@@ -16,7 +16,7 @@
  * hold the number of a `SharedValue`, so that the value can be moved without finding them.
  */
 import { invariant } from '../../base/assert.ts';
-import { mappedBytes } from './mapped-bytes.ts';
+import { mappedBytes } from '../../base/mapped-bytes.ts';
 import type { ColdBlockHandle, ColdBlockStore, MemoryOptions } from './memory-options.ts';
 import type { Bytes } from '../contract/operation-and-query-types.ts';
 import { COST_US, type WorkMeter } from '../cost/meter.ts';
