@@ -395,7 +395,7 @@ const TABLE = {
       'At most an eighth of the free disk space above the reserve. The leader’s setting applies.',
     fallback: {
       type: 'derived',
-      from: 'about a quarter of host or container memory, up to 1 GiB',
+      from: 'about a quarter of host or container memory, up to 1 GiB; 32 MiB after 10 minutes',
     },
   },
   /** Log growth after which a snapshot is taken. */
