@@ -1,6 +1,12 @@
 /** Decides when to compact history. The leader calls `autoCompactionRevision` periodically and proposes the result. */
 import type { Revision } from '../contract/operation-and-query-types.ts';
 
+/**
+ * etcd clients can compact only up to the current revision, which keeps the values that this revision deleted. If those
+ * exceed this size, the leader discards them too.
+ */
+const MAX_LAST_REVISION_BYTES = 4 * 1_024 * 1_024;
+
 export interface HistoryRetention {
   /** A change stays in history until it is older than `retentionMs` milliseconds or `retainedRevisions` revisions. */
   readonly retentionMs: number;
@@ -29,6 +35,7 @@ export function autoCompactionRevision(
     revisionByAge(retentionMs),
     history.revision - retainedRevisions,
     history.revisionKeeping(retainedBytes),
+    history.compactRevision === history.revision ? revisionWithin(history, MAX_LAST_REVISION_BYTES) : 0,
     softLimit === undefined
       ? 0
       : Math.min(revisionByAge(softLimit.minAgeMs), revisionWithin(history, softLimit.bytes)),

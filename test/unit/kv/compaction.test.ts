@@ -75,3 +75,16 @@ test('after a month without a compaction, a full store still finds the revision 
     expect(error).toBeLessThanOrEqual(age / 100);
   }
 });
+
+test.each([
+  ['a large deletion is discarded too', 1_000_000, 11],
+  ['a small one stays available to watches', 1_000, null],
+])('after a compaction at the current revision, %s', (_, valueBytes, due) => {
+  const store = new Store();
+  for (let key = 0; key < 8; key += 1) store.run(put(`k${key}`, 'v'.repeat(valueBytes)));
+  const target = { start: Buffer.from('k'), end: Buffer.from('l') };
+  store.run({ type: 'delete', target, conditions: [], returnPrevious: false });
+  expect(autoCompactionRevision(store.machine.history, DEFAULT_HISTORY)).toBe(null);
+  store.run(compact(10));
+  expect(autoCompactionRevision(store.machine.history, DEFAULT_HISTORY)).toBe(due);
+});
