@@ -20,6 +20,7 @@
  * @property {number} putShare of the operations; the others are `operation`
  * @property {'sequential' | 'scattered' | 'uniform' | 'zipf'} keys
  * @property {number} firstKey
+ * @property {number} [keySpace] sequential keys wrap around after this many. Only in Go
  * @property {number} valueBytes
  * @property {number | undefined} [ttlMs] of the keys that are put; only for Quorate
  * @property {number} outstanding in a closed loop: so many requests at any time

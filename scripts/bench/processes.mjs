@@ -85,6 +85,11 @@ export function peakRssMib(pids) {
   });
 }
 
+/** Returns the resident memory of a process, excluding mapped files. @param {number} pid */
+export function anonymousRssMib(pid) {
+  return Number(/RssAnon:\s+(\d+)/u.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]) / 1_024;
+}
+
 /** The size of a directory on the disk. @param {string} dir */
 export async function diskMib(dir) {
   const names = await readdir(dir, { recursive: true });

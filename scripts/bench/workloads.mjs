@@ -28,6 +28,7 @@
  * @property {true} [isRunOnce] its figure does not depend on speed, so all contenders run it together, and only once
  */
 import { etcdGenerator } from './contenders/etcd.mjs';
+import { agedStore } from './scenarios/aged-store.mjs';
 import { catchUp } from './scenarios/catch-up.mjs';
 import { commandLine } from './scenarios/command-line.mjs';
 import { failover } from './scenarios/failover.mjs';
@@ -115,6 +116,15 @@ export const DEFAULT_WORKLOADS = [
 /** @type {readonly Workload[]} */
 export const WORKLOADS = [
   ...DEFAULT_WORKLOADS,
+  {
+    name: 'A1',
+    about: 'aged store',
+    compared: ['restartSeconds', 'anonymousMib', 'backupMib', 'diskMib'],
+    cluster: 'A1',
+    nodes: 1,
+    phase: 'new',
+    run: agedStore,
+  },
   withSlowLeader('F2', 200),
   withSlowLeader('F3', 1_500),
   steady('W2c', '64 clients with one put each', { outstanding: 64, clients: 64 }),

@@ -67,9 +67,19 @@ export async function startEtcd(program, nodes, { canDelayFsync = false } = {}) 
         return Array.isArray((await ask(port, 'kv/range', { key }))['kvs']);
       };
     },
+    compact: (server, retainedRevisions) => compact(cluster.server(server).ports[0], retainedRevisions),
     backups: backupsOf(etcdctl, cluster),
     stop: () => cluster.dispose(),
   };
+}
+
+/** @param {number | undefined} port @param {number} retainedRevisions */
+async function compact(port, retainedRevisions) {
+  const { header } = await ask(port, 'maintenance/status', {}, COMMAND_TIMEOUT_MS);
+  if (!isRecord(header)) throw new Error('etcd did not return a response header');
+  const revision = Number(header['revision']) - retainedRevisions;
+  await ask(port, 'kv/compaction', { revision, physical: true }, COMMAND_TIMEOUT_MS);
+  await ask(port, 'maintenance/defragment', {}, COMMAND_TIMEOUT_MS);
 }
 
 /** @param {string} etcdctl @param {import('./servers.mjs').Servers} cluster @returns {import('./list.mjs').Backups} */
@@ -117,11 +127,11 @@ function memberOf(header) {
 }
 
 /** @param {number | undefined} port @param {string} what @param {unknown} body @returns {Promise<Record<string, unknown>>} */
-async function ask(port, what, body) {
+async function ask(port, what, body, timeoutMs = 1_000) {
   const response = await fetch(`http://127.0.0.1:${port}/v3/${what}`, {
     method: 'POST',
     body: JSON.stringify(body),
-    signal: AbortSignal.timeout(1_000),
+    signal: AbortSignal.timeout(timeoutMs),
   });
   if (!response.ok) throw new Error(`etcd returned ${response.status}`);
   const answer = await response.json();

@@ -15,6 +15,7 @@
  * @property {(server: Server, key: string) => Promise<boolean>} holds asks that one server alone; may reject while it does not answer
  * @property {() => Promise<number>} [term] grows with every election
  * @property {(ttlMs: number) => Promise<() => Promise<boolean>>} [keepLease] renews one lease until the returned function is called, which tells whether the lease is still alive
+ * @property {(server: Server, retainedRevisions: number) => Promise<void>} [compact] compacts and defragments a store that does neither by default
  * @property {Backups} [backups]
  * @property {() => Promise<void>} stop
  *

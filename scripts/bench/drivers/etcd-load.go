@@ -32,6 +32,7 @@ type order struct {
 	PutShare    float64
 	Keys        string
 	FirstKey    int64
+	KeySpace    int64
 	ValueBytes  int
 	Outstanding int
 	Clients     int
@@ -319,6 +320,9 @@ func (l *load) chooseKey(number int64, random *rand.Rand) int64 {
 	}
 	switch l.Keys {
 	case "sequential":
+		if l.KeySpace > 0 {
+			number %= l.KeySpace
+		}
 		return l.FirstKey + number
 	case "scattered":
 		return scattered(number)
