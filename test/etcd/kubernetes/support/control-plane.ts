@@ -93,6 +93,11 @@ export class ControlPlane {
     await waitFor('the namespace default', () => this.api.get('/api/v1/namespaces/default'));
   }
 
+  /** The most recent lines of the API server's log. */
+  get apiServerLog(): readonly string[] {
+    return this.#apiServer.log;
+  }
+
   async stopApiServer(): Promise<void> {
     await this.#apiServer.stop();
   }
