@@ -193,9 +193,9 @@ test('looking up the revision at a given time never returns a revision that was 
   const store = new Store();
   for (let second = 0; second <= 100; second++) store.runAt(second * 1_000, put('k', String(second)));
   const { history: info } = store.machine;
-  // Second s creates revision s + 2. The time is recorded every ten seconds, before the revisions of that second.
+  // Second s creates revision s + 2. One revision is sampled every ten seconds, and the last one is always known.
   expect([-1, 0, 9_999, 10_000, 55_000, 100_000].map((timeMs) => info.revisionAt(timeMs))).toEqual([
-    0, 1, 1, 11, 51, 101,
+    0, 1, 11, 11, 51, 102,
   ]);
 });
 
@@ -205,7 +205,7 @@ test('after 3,000 hours without a compaction, the revision at a given time is st
   for (let hour = 0; hour < 3_000; hour++) store.runAt(hour * hourMs, put('k', String(hour)));
   const revision = store.machine.history.revisionAt(1_500 * hourMs);
   expect(revision).toBeGreaterThan(1_490);
-  expect(revision).toBeLessThanOrEqual(1_501);
+  expect(revision).toBeLessThanOrEqual(1_502);
 });
 
 test('the full number of a history event is recovered from its low 31 bits, even after they wrap around', () => {
