@@ -1,5 +1,6 @@
 /** Codecs, which convert an application's values to the bytes that are stored, and back. */
 import { invalidArgumentError } from '../../wire/errors.ts';
+import { checkEncodable } from './plain-data.ts';
 import { type StandardSchema, createValidator } from './schema.ts';
 import { type Value, valueBytes } from './values.ts';
 import { strictDecoder } from '../../wire/bytes/text-coders.ts';
@@ -40,7 +41,8 @@ export function stripByteOrderMark(text: string): string {
 
 /**
  * Returns a codec that stores values as JSON: `db.withCodec(json<Settings>())`. Decoded values are not validated
- * against `T`.
+ * against `T`. `toJSON` is applied, and `undefined` properties are omitted. A write rejects with INVALID_ARGUMENT if
+ * JSON would lose part of the value, such as a Promise, Map, Set, function or NaN.
  */
 export function json<T>(): Codec<T>;
 /** Returns a JSON codec that validates what is written and what is read: `db.withCodec(json(z.object({ … })))`. */
@@ -48,9 +50,8 @@ export function json<In, Out = In>(schema: StandardSchema<In, Out>): Codec<In, O
 export function json(schema?: StandardSchema): Codec<unknown> {
   return withSchema(schema, {
     encode: (value) => {
-      const text: unknown = JSON.stringify(value);
-      if (typeof text === 'string') return text;
-      throw invalidArgumentError(`JSON cannot represent a ${typeof value}`);
+      checkEncodable(value, { name: 'JSON' });
+      return JSON.stringify(value);
     },
     decode: (bytes) => JSON.parse(stripByteOrderMark(strictDecoder.decode(bytes))),
   });

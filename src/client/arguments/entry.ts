@@ -3,6 +3,8 @@ import { QuorateError } from '../../wire/errors.ts';
 import { describeWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
 import { type Codec, IDENTITY_CODEC, stripByteOrderMark } from './codec.ts';
 import { keyText } from './keys.ts';
+import { tagOf } from './plain-data.ts';
+import { isBytes } from '../../wire/bytes/is-bytes.ts';
 import { defineCustomInspect } from './print.ts';
 import { lenientDecoder, strictDecoder } from '../../wire/bytes/text-coders.ts';
 import { messageOf } from '../../wire/thrown.ts';
@@ -10,7 +12,10 @@ import { type StandardSchema, createValidator } from './schema.ts';
 
 export interface EntryJson {
   readonly key: string;
-  readonly value: string | { readonly b64: string };
+  /** The decoded value. Without a codec, the text, or `{ b64: … }` if it is not UTF-8. */
+  readonly value?: unknown;
+  /** Replaces `value` if the codec cannot decode it. */
+  readonly error?: 'VALUE_INVALID';
   readonly createRevision: number;
   readonly modRevision: number;
   readonly version: number;
@@ -41,8 +46,8 @@ export class Entry<Out = Uint8Array> {
    * value is decoded on first access, so that one invalid value does not fail a whole scan or watch.
    */
   declare readonly value: Out;
-  /** The stored value. Empty if the entry comes from a scan with `keysOnly`. */
-  readonly valueBytes: Uint8Array;
+  /** The stored value. Empty if the entry comes from a scan with `keysOnly`. With a codec, `{ ...entry }` omits it. */
+  declare readonly valueBytes: Uint8Array;
   /** The revision that created the key. A key that is deleted and put again gets a new `createRevision`. */
   readonly createRevision: number;
   /** The revision of the key's last put. Pass it as the `ifRevision` option for a compare-and-swap. */
@@ -71,21 +76,22 @@ export class Entry<Out = Uint8Array> {
     defineCustomInspect(this, (entry: Entry<unknown>) => {
       const { key, createRevision, modRevision, version, remainingMs, lease } = entry;
       const metadata = { createRevision, modRevision, version, remainingMs };
-      return { key, value: entry.#printedValue(), ...metadata, lease: lease === 0n ? undefined : lease };
+      return { key, ...entry.#shownValue(), ...metadata, lease: lease === 0n ? undefined : lease };
     });
   }
 
   constructor(record: KvRecord, prefixLength: number, codec: Codec<never, Out>, { keysOnly }: EntrySource) {
     this.keyBytes = new Uint8Array(record.key.subarray(prefixLength));
     this.key = keyText(this.keyBytes);
-    this.valueBytes = new Uint8Array(record.value);
+    const isRaw = Object.is(codec, IDENTITY_CODEC);
+    Object.defineProperty(this, 'valueBytes', { value: new Uint8Array(record.value), enumerable: isRaw });
     this.createRevision = record.createRevision;
     this.modRevision = record.modRevision;
     this.version = record.version;
     this.lease = record.lease;
     this.remainingMs = record.remainingMs;
     this.#codec = codec;
-    if (this.#codec === IDENTITY_CODEC) this.value = codec.decode(this.valueBytes);
+    if (isRaw) this.value = codec.decode(this.valueBytes);
     else
       Object.defineProperty(this, 'value', keysOnly ? { ...Entry.#VALUE, enumerable: false } : Entry.#VALUE);
   }
@@ -105,27 +111,26 @@ export class Entry<Out = Uint8Array> {
   }
 
   /**
-   * Returns the object that `JSON.stringify` serializes. The value becomes text, or `{ b64: … }` if it is not UTF-8.
-   * The lease id becomes a decimal string. The HTTP API and the command line use the same format.
+   * Returns the object that `JSON.stringify` serializes, with the decoded value. Bigints, including the lease id, become
+   * decimal strings, sets and maps become arrays, and a Uint8Array becomes `{ b64: … }`.
    */
   toJSON(): EntryJson {
     const { key, createRevision, modRevision, version, lease, remainingMs } = this;
-    const value = textOrBase64(this.valueBytes);
-    const json = { key, value, createRevision, modRevision, version, lease: String(lease) };
-    return remainingMs === undefined ? json : { ...json, remainingMs };
+    const { value, error } = this.#shownValue();
+    // The error message can quote the stored value, so it must not reach an HTTP response.
+    const shown = error === undefined ? { value } : { error: 'VALUE_INVALID' };
+    const fields = { key, ...shown, createRevision, modRevision, version, lease, remainingMs };
+    return JSON.parse(JSON.stringify(fields, replaceNonJson));
   }
 
-  /** Returns the decoded value. Without a codec, or if it fails, returns the text, or the bytes if they are not UTF-8. */
-  #printedValue(): unknown {
+  /** Returns what to print or serialize. With a codec this is never the stored text, from which a schema may strip secrets. */
+  #shownValue(): { readonly value?: unknown; readonly error?: string } {
+    const isRaw = this.#codec === IDENTITY_CODEC;
     try {
-      if (this.#codec !== IDENTITY_CODEC) return this.value;
-    } catch {
-      // Printing must not throw. The stored value shows why it cannot be decoded.
-    }
-    try {
-      return strictDecoder.decode(this.valueBytes);
-    } catch {
-      return this.valueBytes;
+      if (isRaw) return { value: strictDecoder.decode(this.valueBytes) };
+      return Object.keys(this).includes('value') ? { value: this.value } : {};
+    } catch (error) {
+      return isRaw ? { value: this.valueBytes } : { error: messageOf(error) };
     }
   }
 
@@ -141,10 +146,8 @@ export class Entry<Out = Uint8Array> {
   }
 }
 
-function textOrBase64(bytes: Uint8Array): EntryJson['value'] {
-  try {
-    return strictDecoder.decode(bytes);
-  } catch {
-    return { b64: btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join('')) };
-  }
+function replaceNonJson(_key: string, value: unknown): unknown {
+  if (typeof value === 'bigint') return String(value);
+  if (isBytes(value)) return { b64: btoa(Array.from(value, (byte) => String.fromCharCode(byte)).join('')) };
+  return ['Set', 'Map'].includes(tagOf(value)) ? Array.from(Object(value)) : value;
 }

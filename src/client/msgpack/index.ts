@@ -1,17 +1,17 @@
 /** `quorate/msgpack`: a MessagePack codec for values. It is a separate entry point because few applications need it. */
 import { Packr } from 'msgpackr/pack';
 import { Unpackr } from 'msgpackr/unpack-no-eval';
-import { invalidArgumentError } from '../../wire/errors.ts';
 import { type Codec, withSchema } from '../arguments/codec.ts';
+import { checkEncodable } from '../arguments/plain-data.ts';
 import type { StandardSchema } from '../arguments/schema.ts';
-import { toCurrentRealm } from './own-realm.ts';
+import { extensionFields, toCurrentRealm } from './own-realm.ts';
 
 const OPTIONS = { useRecords: false, variableMapSize: true, moreTypes: true, copyBuffers: true };
 
 /**
  * Returns a codec that stores values as MessagePack: `db.withCodec(msgpack<Settings>())`. Unlike `json()`, it preserves
- * bytes, dates, bigints, sets and `undefined` properties. Maps are decoded as plain objects. Decoded values are not
- * validated against `T`.
+ * bytes, dates, bigints, sets and `undefined` properties. A write that contains a Map, Promise or function rejects
+ * with INVALID_ARGUMENT. Decoded values are not validated against `T`.
  */
 export function msgpack<T>(): Codec<T>;
 /** Returns a MessagePack codec that validates what is written and what is read, as `json(schema)` does. */
@@ -21,8 +21,8 @@ export function msgpack(schema?: StandardSchema): Codec<unknown> {
   const unpackr = new Unpackr(OPTIONS);
   return withSchema(schema, {
     encode: (value) => {
-      if (value !== undefined && typeof value !== 'function') return packr.pack(toCurrentRealm(value));
-      throw invalidArgumentError(`MessagePack cannot represent a ${typeof value}`);
+      checkEncodable(value, { name: 'MessagePack', reservedKey: '__proto__', extensionFields });
+      return packr.pack(toCurrentRealm(value));
     },
     decode: (bytes) => unpackr.unpack(bytes),
   });

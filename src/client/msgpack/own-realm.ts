@@ -3,28 +3,32 @@
  * this it would silently store a Set from another realm as `{}`, and a Date as a string.
  */
 import { isError } from '../../wire/thrown.ts';
+import { applyToJson, tagOf } from '../arguments/plain-data.ts';
 
 /** Read when the module loads, as msgpackr does. Fake timers replace the global class later. */
 const OwnDate = Date;
 const TypedArray: new () => object = Object.getPrototypeOf(Uint8Array);
 
+const SCALAR_TAGS = new Set(['Date', 'RegExp', 'ArrayBuffer']);
+
+/** Returns the values nested in a type that msgpackr preserves and JSON does not; undefined for other types. */
+export function extensionFields(value: unknown): object | undefined {
+  if (value === undefined || typeof value === 'number' || typeof value === 'bigint') return [];
+  if (isA(value, 'Set')) return [...value];
+  if (isError(value)) return { cause: value.cause, errors: Reflect.get(value, 'errors') };
+  return ArrayBuffer.isView(value) || SCALAR_TAGS.has(tagOf(value)) ? [] : undefined;
+}
+
 /** Returns `value` with all its parts in this realm. It does not change `value`. */
 export function toCurrentRealm(value: unknown): unknown {
   if (typeof value !== 'object' || value === null) return value;
-  if (Array.isArray(value)) return convertAll(value);
   if (ArrayBuffer.isView(value)) return convertView(value);
-  return value.constructor === Object ? convertFields(value) : convertInstance(value);
-}
-
-function convertInstance(value: object): unknown {
   if (isA(value, 'Date')) return new OwnDate(value.getTime());
   // As in msgpackr, `toJSON` comes before the class.
-  const replacement: unknown =
-    'toJSON' in value && typeof value.toJSON === 'function' ? value.toJSON() : value;
+  const replacement = applyToJson(value);
   if (replacement !== value) return toCurrentRealm(replacement);
   if (isA(value, 'Set')) return new Set(convertAll([...value]));
-  if (isA(value, 'Map'))
-    return new Map([...value].map(([key, item]) => [toCurrentRealm(key), toCurrentRealm(item)]));
+  if (Array.isArray(value)) return convertAll(value);
   if (isA(value, 'RegExp')) return new RegExp(value.source, value.flags);
   if (isA(value, 'ArrayBuffer')) return new Uint8Array(value).slice().buffer;
   return isError(value) ? convertError(value) : convertFields(value);
@@ -33,7 +37,7 @@ function convertInstance(value: object): unknown {
 function convertFields(value: object): object {
   const items = Object.values(value);
   const converted = convertAll(items);
-  if (converted === items) return value;
+  if (converted === items && value.constructor === Object) return value;
   return Object.fromEntries(Object.keys(value).map((name, at) => [name, converted[at]]));
 }
 
@@ -66,16 +70,10 @@ function convertError(error: Error): Error {
 interface Classes {
   readonly ArrayBuffer: ArrayBuffer;
   readonly Date: Date;
-  readonly Map: ReadonlyMap<unknown, unknown>;
   readonly RegExp: RegExp;
   readonly Set: ReadonlySet<unknown>;
 }
 
-function isA<Name extends keyof Classes>(value: object, name: Name): value is Classes[Name] {
+function isA<Name extends keyof Classes>(value: unknown, name: Name): value is Classes[Name] {
   return tagOf(value) === name;
-}
-
-/** Returns the name of the built-in class, such as `Date`. It is the same in all realms. */
-function tagOf(value: object): string {
-  return Object.prototype.toString.call(value).slice('[object '.length, -1);
 }

@@ -7,7 +7,8 @@ import {
   checkInteger,
   type TimeoutAndSignal,
 } from '../arguments/checked-options.ts';
-import type { Entry } from '../arguments/entry.ts';
+import { Entry } from '../arguments/entry.ts';
+import { freezeIfPlain } from '../arguments/plain-data.ts';
 import type { WatchStatus } from '../engine/watch-tracker.ts';
 import { compareKeys } from '../arguments/keys.ts';
 import type { Key } from '../arguments/keys.ts';
@@ -47,6 +48,8 @@ const MIN_CONFIRM_MS = 100;
  * copy may be. The copy always reflects exactly one revision, except that a value which cannot be decoded does not
  * replace the one before. If the watch falls behind compaction, the cache reloads the range,
  * and serves the old copy until the reload is complete.
+ *
+ * Values that consist of plain objects and arrays are deeply frozen. Other values are decoded again for each reader.
  */
 export class NearCache<Out = Uint8Array> implements AsyncDisposable {
   readonly #calls: RequestSender;
@@ -113,7 +116,29 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
     if (!isInAnyRange(bytes, this.#parts)) {
       throw invalidArgumentError(`"${name}" is outside the cached range`);
     }
-    return this.#loadedEntries().get(name);
+    const entry = this.#loadedEntries().get(name);
+    return entry && this.#shareOrCopy(entry);
+  }
+
+  /** Copies an entry unless it is frozen. Freezing cannot protect dates, sets, bytes or private fields. */
+  #shareOrCopy(entry: Entry<Out>): Entry<Out> {
+    if (Object.isFrozen(entry)) return entry;
+    const {
+      keyBytes: key,
+      valueBytes: value,
+      createRevision,
+      modRevision,
+      version,
+      lease,
+      remainingMs,
+    } = entry;
+    const record = { key, value, createRevision, modRevision, version, lease };
+    return new Entry(
+      remainingMs === undefined ? record : { ...record, remainingMs },
+      0,
+      this.#view.codec,
+      {},
+    );
   }
 
   get size(): number {
@@ -124,7 +149,7 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
   [Symbol.iterator](): Iterator<Entry<Out>> {
     const held = this.#loadedEntries();
     this.#ordered ??= [...held.values()].toSorted((a, b) => compareKeys(a.keyBytes, b.keyBytes));
-    return this.#ordered[Symbol.iterator]();
+    return this.#ordered.map((entry) => this.#shareOrCopy(entry)).values();
   }
 
   /** The revision up to which the cache has applied changes. */
@@ -275,7 +300,7 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
   /** Returns `entry` if its value can be decoded. Otherwise reports it, and returns the entry that it would replace. */
   #lastGood(entry: Entry<Out>): Entry<Out> | undefined {
     try {
-      void entry.value;
+      if (freezeIfPlain(entry.value)) Object.freeze(entry);
       return entry;
     } catch (error) {
       if (!QuorateError.is(error)) throw error;

@@ -24,7 +24,6 @@ test('bytes from another realm are keys, ends of ranges and values, and an imita
 test.each([
   'new Date(1234)',
   'new Set([new Date(5), 2n])',
-  `new Map([['a', new Set([1])]])`,
   'Uint8Array.of(1, 2, 3).subarray(1)',
   'Float64Array.of(0.5, 2).subarray(1)',
   'Uint8Array.of(1, 2).buffer',

@@ -75,7 +75,7 @@ test('a copy of a job has its payload, and a job with a bad payload can be logge
   const { id } = await db.queue('jobs').push('not JSON');
   await using job = await queue.take();
   expect(copyOf(job)).toMatchObject({ value: 1 });
-  expect(JSON.stringify(await queue.get(id))).toContain('not JSON');
+  expect(JSON.stringify(await queue.get(id))).toContain('VALUE_INVALID');
 });
 
 test('a cache keeps the last good value of a key, and reports each bad one', async () => {

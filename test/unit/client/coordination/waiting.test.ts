@@ -205,7 +205,7 @@ test('console.log shows values, names and states, also inside other objects', as
     const entry = "Entry { key: 'a', value: 'red', createRevision: 2, modRevision: 2, version: 1 }";
     expect(printed({ events: [{ entry: await db.get('a') }] })).toContain(entry);
     const objects = db.withCodec(json());
-    expect(printed(await objects.get('a'))).toBe(entry);
+    expect(printed(await objects.get('a'))).toMatch(/error: .*cannot be decoded/u);
     await objects.put('b', { list: [1] });
     expect(printed(await objects.get('b'))).toContain('value: { list: [ 1 ] }');
     const lock = await db.lock('jobs');
