@@ -14,8 +14,10 @@ const READ = {
 
 const CONDITIONS = {
   ifPresent: flag('only if the key exists'),
-  ifRevision: v.optional(integer('only if the key was last modified at this revision', 0)),
-  ifVersion: v.optional(integer('only if the key has this version', 0)),
+  ifRevision: v.optional(
+    integer('only if the key was last modified at this revision; 0: if it is absent', 0),
+  ),
+  ifVersion: v.optional(integer('only if the key has this version; 0: if it is absent', 0)),
 };
 
 /** Bytes are a string if they are valid UTF-8. */

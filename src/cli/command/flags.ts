@@ -119,9 +119,8 @@ const MAX_TIMEOUT_MS = 600_000;
 export const parseDuration = quantityParser('duration', 1, MAX_TIMEOUT_MS);
 
 export function ifRevisionFlag(): Option {
-  return new Option('--if-revision <N>', 'only if the key was last modified at revision N').argParser(
-    integerParser(1),
-  );
+  const description = 'only if the key was last modified at revision N; 0: only if it is absent';
+  return new Option('--if-revision <N>', description).argParser(integerParser(0));
 }
 
 export function bumpRevisionFlag(): Option {

@@ -31,7 +31,7 @@ export function addPutCommand(parent: Command, run: RunWithClient): Command {
     .option('--if-absent', 'only if the key does not exist (otherwise exit code 4)')
     .option('--if-present', 'only if the key exists')
     .addOption(ifRevisionFlag())
-    .option('--if-version <N>', 'only if the key is at version N (writes since creation)', integerParser(1))
+    .option('--if-version <N>', 'only if the key is at version N; 0: only if it is absent', integerParser(0))
     .option('--ttl <TIME>', 'delete the key after this time, such as 30s, 5m or 1h', parseKeyTtl)
     .option('--keep-ttl', "preserve the key's existing TTL")
     .option('--lease <ID>', 'attach the key to this lease', parseLeaseId)

@@ -2,7 +2,7 @@
 import type { Command } from 'commander';
 import type { RevertOptions } from '../../client/index.ts';
 import type { RunWithClient } from '../command/context.ts';
-import { integerParser, utf8Parser } from '../command/flags.ts';
+import { ifRevisionFlag, integerParser, utf8Parser } from '../command/flags.ts';
 import { fenceFlag } from '../fence/command.ts';
 import type { HistoryFlags } from './versions.ts';
 
@@ -38,11 +38,7 @@ export function addRevertCommand(parent: Command, run: RunWithClient): Command {
     )
     .argument('<KEY>', '', utf8Parser('key'))
     .argument('[REVISION]', 'revision to restore; default: the previous version', integerParser(1))
-    .option(
-      '--if-revision <N>',
-      'only if the key was last modified at revision N; 0: only if it is absent',
-      integerParser(0),
-    )
+    .addOption(ifRevisionFlag())
     .addOption(fenceFlag())
     .addHelpText('after', REVERT_EXAMPLES)
     .action(

@@ -14,6 +14,7 @@ import type {
 import { DEFAULT_TIMEOUT_MS, MAX_TTL_MS } from '../../wire/defaults.ts';
 import { invalidArgumentError } from '../../wire/errors.ts';
 import { parseReadLevel } from '../../wire/messages/read-level.ts';
+import { keyConditions } from '../../wire/operations/key-conditions.ts';
 import { REVISION_BOUNDS, type RevisionFilterFieldName } from '../../wire/operations/revision-bounds.ts';
 import type {
   CallOptions,
@@ -318,16 +319,11 @@ export function toRevisionFilter(bounds: RevisionBounds): RevisionFilter | undef
 }
 
 export function toConditions(options: PutOptions & DeleteOptions): readonly Condition[] {
-  const conditions: Condition[] = [];
-  if (checkBoolean('ifAbsent', options.ifAbsent, false)) conditions.push({ type: 'absent' });
-  if (checkBoolean('ifPresent', options.ifPresent, false)) conditions.push({ type: 'present' });
-  if ('ifRevision' in options) {
-    conditions.push({ type: 'revision', modRevision: checkInteger('ifRevision', options.ifRevision, 0) });
-  }
-  if ('ifVersion' in options) {
-    conditions.push({ type: 'version', version: checkInteger('ifVersion', options.ifVersion, 0) });
-  }
-  return conditions;
+  checkBoolean('ifAbsent', options.ifAbsent, false);
+  checkBoolean('ifPresent', options.ifPresent, false);
+  if ('ifRevision' in options) checkInteger('ifRevision', options.ifRevision, 0);
+  if ('ifVersion' in options) checkInteger('ifVersion', options.ifVersion, 0);
+  return keyConditions(options);
 }
 
 /**

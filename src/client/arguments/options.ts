@@ -59,9 +59,9 @@ export interface ReadOptions extends CallOptions {
 
 /** Conditions for a write, checked when it is applied. If one does not hold, the call rejects with CONFLICT. */
 export interface KeyConditions {
-  /** Requires that the key's `modRevision` equals this value. Passing `undefined` is an error. */
+  /** Requires that the key's `modRevision` equals this value; 0 if it must be absent. Passing `undefined` is an error. */
   readonly ifRevision?: number;
-  /** Requires that the key was put exactly this many times since it was created. Passing `undefined` is an error. */
+  /** Requires that the key has this `version` (puts since creation); 0 if it must be absent. Passing `undefined` is an error. */
   readonly ifVersion?: number;
 }
 

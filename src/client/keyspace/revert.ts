@@ -48,11 +48,7 @@ export async function revert(
     const state = ifRevision === 0 ? 'it does not exist' : `it was last written at revision ${ifRevision}`;
     throw new QuorateError('CONFLICT', `the key has changed: ${state}`, { outcome: 'not-applied' });
   }
-  const terms = {
-    ...limits(),
-    ...('fence' in options && { fence: options.fence }),
-    ...(ifRevision === 0 ? { ifAbsent: true } : { ifRevision }),
-  };
+  const terms = { ...limits(), ...('fence' in options && { fence: options.fence }), ifRevision };
   if (earlier === undefined)
     return { type: 'delete', revision: (ifRevision === 0 ? now : await keys.delete(key, terms)).revision };
   const lifetime = now.entry && (now.entry.lease === 0n ? { keepTtl: true } : { keepLease: true });

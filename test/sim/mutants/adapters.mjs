@@ -21,8 +21,8 @@ export const ADAPTERS = [
   {
     name: 'adapter-http-condition-dropped',
     effect: 'A PUT with ifRevision is unconditional. It overwrites the write of another client.',
-    file: 'src/server/protocols/http/key-options.ts',
-    find: "if (modRevision !== null) conditions.push({ type: 'revision', modRevision });",
+    file: 'src/wire/operations/key-conditions.ts',
+    find: "if (modRevision !== undefined && modRevision > 0) conditions.push({ type: 'revision', modRevision });",
     replace: '',
     detector: { simulator: { protocols: 'all', size: 3, watches: 'never', minutes: 0.2 } },
   },

@@ -54,7 +54,7 @@ describe('usage errors exit with 2, and standard error contains the mistake and 
     ['put k -v', "unknown option '-v'", 'use -- before a value that starts with a dash'],
     ['put k -V', "unknown option '-V'", 'use -- before a value that starts with a dash'],
     ['lease revoke 5 --version', "unknown option '--version'", 'quorate lease revoke --help'],
-    ['put k v --if-revision x', 'it must be an integer of at least 1', 'quorate put --help'],
+    ['put k v --if-revision x', 'it must be an integer of at least 0', 'quorate put --help'],
     ['get k --level eventual', 'it must be one of linearizable, bounded, local', 'quorate get --help'],
     ['get k -o xml', 'invalid --output "xml": it must be one of table, json, raw', 'quorate get --help'],
     ['get k --timeout 3h', 'it must be a duration (ms, s, m, h, d) from 1ms to 10m', 'quorate get --help'],

@@ -1,20 +1,10 @@
 /** Translates the parameters of `/v1/kv` into the fields of operations and queries. */
 import type { ParamsOf } from '../../../admin/routes.ts';
-import type { Condition, RevisionFilter } from '../../../kv/contract/operation-and-query-types.ts';
+import type { RevisionFilter } from '../../../kv/contract/operation-and-query-types.ts';
 import { REVISION_BOUNDS, type RevisionFilterFieldName } from '../../../wire/operations/revision-bounds.ts';
 import { invalidArgumentError } from '../../../wire/errors.ts';
 
 export type RevisionBounds = Pick<ParamsOf<'scan'>, RevisionFilterFieldName>;
-
-export function conditionsFromParams(params: Partial<ParamsOf<'put'>>): Condition[] {
-  const { ifAbsent, ifPresent, ifRevision: modRevision = null, ifVersion: version = null } = params;
-  const conditions: Condition[] = [];
-  if (ifAbsent === true) conditions.push({ type: 'absent' });
-  if (ifPresent === true) conditions.push({ type: 'present' });
-  if (modRevision !== null) conditions.push({ type: 'revision', modRevision });
-  if (version !== null) conditions.push({ type: 'version', version });
-  return conditions;
-}
 
 /** Returns the lease that a put assigns to its key. */
 export function leaseFromParams({ lease: id, keepLease }: ParamsOf<'put'>): {

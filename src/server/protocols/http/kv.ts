@@ -14,12 +14,12 @@ import type {
 } from '../../../kv/contract/operation-and-query-types.ts';
 import { isMetadata } from '../../../ops/queries.ts';
 import { invalidArgumentError, QuorateError } from '../../../wire/errors.ts';
+import { keyConditions } from '../../../wire/operations/key-conditions.ts';
 import { prefixRange } from '../../../wire/keys/ranges.ts';
 import { parseReadLevel } from '../../../wire/messages/read-level.ts';
 import type { HttpExchange } from './exchange.ts';
 import { sendBody, sendError } from './responses.ts';
 import {
-  conditionsFromParams,
   revisionFilterFromParams,
   leaseFromParams,
   ttlFromParams,
@@ -73,7 +73,7 @@ export async function handleKeyRequest(
     case 'PUT': {
       const params = parseQuery(ROUTES.put.params, url.searchParams);
       const lifetime = { ...leaseFromParams(params), ...parsePutTtl(params) };
-      const conditions = conditionsFromParams(params);
+      const conditions = keyConditions(params);
       const value = await body();
       return write(params, client, {
         type: 'put',
@@ -92,7 +92,7 @@ export async function handleKeyRequest(
     case 'DELETE': {
       const params = parseQuery(ROUTES.delete.params, url.searchParams);
       const target = { start: key, end: null };
-      const conditions = conditionsFromParams(params);
+      const conditions = keyConditions(params);
       return write(params, client, { type: 'delete', target, conditions, returnPrevious: false });
     }
     default:
