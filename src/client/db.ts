@@ -1,8 +1,9 @@
 import type { QuorateError } from '../wire/errors.ts';
+import { checkArgumentCount, checkNoOptions } from '../wire/extra-arguments.ts';
 import type { ClientLimits } from '../wire/messages/client-protocol.ts';
 import { RequestSender } from './requests/request-sender.ts';
 import type { ServiceChange } from './requests/service-listeners.ts';
-import { checkFunction, checkOptionNames, checkInteger } from './arguments/checked-options.ts';
+import { checkArguments, checkFunction, checkInteger } from './arguments/checked-options.ts';
 import { IDENTITY_CODEC } from './arguments/codec.ts';
 import { defineCustomInspect } from './arguments/print.ts';
 import { LockKeyMonitor } from './coordination/lock-key-monitor.ts';
@@ -60,7 +61,7 @@ export class Db extends Namespace implements AsyncDisposable {
    * automatically: by default, history older than 10 minutes while the total exceeds 32 MiB.
    */
   async compact(revision: number, options: CallOptions = NO_OPTIONS): Promise<CompactResult> {
-    checkOptionNames('call', options);
+    checkArguments('call', arguments, 2);
     const operation = { type: 'compact', revision: checkInteger('revision', revision, 1) } as const;
     const { compactRevision, revision: present } = unwrapWriteResponse(
       'compact',
@@ -75,12 +76,13 @@ export class Db extends Namespace implements AsyncDisposable {
    * SESSION_EXPIRED or SEQUENCE_ACKNOWLEDGED if the cluster has already discarded the outcome.
    */
   async resolve(operation: QuorateError | string, options: CallOptions = NO_OPTIONS): Promise<ResolvedWrite> {
-    checkOptionNames('call', options);
+    checkArguments('call', arguments, 2);
     return await resolveWrite(this.#calls.driver, parseWriteId(operation), this.#calls.limits(options));
   }
 
   /** Returns what this client knows about the cluster. Sends no request. */
   status(): ClientStatus {
+    checkNoOptions(arguments[0]);
     const { driver } = this.#calls;
     return { available: driver.hasService, limits: driver.limits, ...driver.status() };
   }
@@ -90,17 +92,19 @@ export class Db extends Namespace implements AsyncDisposable {
    * leader responds. If it has none now, the listener is told immediately. The returned function removes the listener.
    */
   onServiceChange(listener: (change: ServiceChange) => void): () => void {
+    checkArgumentCount(arguments, 1);
     checkFunction('the listener', listener);
     return this.#calls.driver.onServiceChange(listener);
   }
 
   /**
-   * Closes the client, and never rejects. A client keeps its Node.js process running until it is closed.
+   * Closes the client, even during an outage. A client keeps its Node.js process running until it is closed.
    *
    * Pending calls and scans reject with CLOSED; a write that was already sent has outcome `unknown`. Loops over
    * watches, leaders and jobs finish. The leases that this client renews are revoked, which releases its locks.
    */
   async close(): Promise<void> {
+    checkNoOptions(arguments[0]);
     await this.leases.revokeAll();
     await this.#calls.driver.close();
   }

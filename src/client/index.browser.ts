@@ -1,6 +1,7 @@
 /** The SDK's entry point for browsers. It uses the browser's built-in WebSocket. */
 /// <reference lib="esnext.disposable" preserve="true" />
 import { invalidArgumentError } from '../wire/errors.ts';
+import { checkArguments } from './arguments/checked-options.ts';
 import { connectWithPlatform } from './connect.ts';
 import type { Db } from './db.ts';
 import type { ConnectOptions } from './arguments/options.ts';
@@ -19,6 +20,7 @@ export * from './exports.ts';
  * trusts the CA of the nodes.
  */
 export async function connect(url: string, options: ConnectOptions = {}): Promise<Db> {
+  checkArguments('connect', arguments, 2);
   if (options.tls !== undefined) {
     throw invalidArgumentError('tls is not supported in browsers');
   }

@@ -10,6 +10,7 @@ import { type ClientOptions, WebSocket } from 'ws';
 
 import { MAX_SERVER_FRAME_BYTES } from '../wire/defaults.ts';
 import type { ErrorCode } from '../wire/errors.ts';
+import { checkArgumentCount } from '../wire/extra-arguments.ts';
 import { isBytes } from '../wire/bytes/is-bytes.ts';
 import { errorFromTlsFailure } from '../wire/tls-failures.ts';
 import { messageOf } from '../wire/thrown.ts';
@@ -38,6 +39,7 @@ export function connect(options: ConnectOptions): Promise<Db>;
  */
 export function connect(url?: string, options?: ConnectOptions): Promise<Db>;
 export async function connect(first?: string | ConnectOptions, second?: ConnectOptions): Promise<Db> {
+  checkArgumentCount(arguments, 2);
   const hasOnlyOptions = second === undefined && isOptions(first);
   const given = hasOnlyOptions ? first : second === undefined ? {} : second;
   const [url, options] =
@@ -45,7 +47,7 @@ export async function connect(first?: string | ConnectOptions, second?: ConnectO
       ? connectionFromEnvironment(process.env, given)
       : [checkUrl(first), given];
   // Read the certificate directory now, so that a wrong path is reported before any connection is attempted.
-  if (typeof options.tls === 'string') readTlsDirectory(options.tls);
+  if (typeof options?.tls === 'string') readTlsDirectory(options.tls);
   return await connectWithPlatform(node, url, options);
 }
 

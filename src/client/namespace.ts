@@ -1,4 +1,5 @@
-import { checkNoOptions } from './arguments/checked-options.ts';
+import { checkArguments } from './arguments/checked-options.ts';
+import { checkArgumentCount } from '../wire/extra-arguments.ts';
 import { checkCodec, type Codec } from './arguments/codec.ts';
 import type { DecodedValue, Value } from './arguments/values.ts';
 import type { Key } from './arguments/keys.ts';
@@ -60,7 +61,7 @@ export class Namespace<In = Value, Out = DecodedValue<In>> extends Keyspace<In, 
    * its keys. Namespaces can be nested, and keep the codec.
    */
   namespace(prefix: Key): Namespace<In, Out> {
-    checkNoOptions('namespace(prefix)', arguments[1]);
+    checkArgumentCount(arguments, 1);
     return new Namespace(this.#context, this.#view.withPrefix(prefix));
   }
 
@@ -69,7 +70,7 @@ export class Namespace<In = Value, Out = DecodedValue<In>> extends Keyspace<In, 
    * `db.withCodec(json<Settings>())`.
    */
   override withCodec<NewIn, NewOut>(codec: Codec<NewIn, NewOut>): Namespace<NewIn, NewOut> {
-    checkNoOptions('withCodec(codec)', arguments[1]);
+    checkArgumentCount(arguments, 1);
     return new Namespace(this.#context, this.#view.withCodec(checkCodec(codec)));
   }
 
@@ -78,6 +79,7 @@ export class Namespace<In = Value, Out = DecodedValue<In>> extends Keyspace<In, 
    * it are deleted.
    */
   async lease(options: GrantOptions): Promise<Lease> {
+    checkArgumentCount(arguments, 1);
     return await this.leases.grantRenewed(options);
   }
 
@@ -89,6 +91,7 @@ export class Namespace<In = Value, Out = DecodedValue<In>> extends Keyspace<In, 
    *   await db.put('jobs/nightly/state', 'done', { fence: lock });
    */
   async lock(name: string, options: LockOptions = NO_OPTIONS): Promise<LockHandle> {
+    checkArguments('hold', arguments, 2);
     return await lock(this.#context, this.#view.fullName('lock', name), options);
   }
 
@@ -97,6 +100,7 @@ export class Namespace<In = Value, Out = DecodedValue<In>> extends Keyspace<In, 
    * `timeoutMs` has the default of the connection.
    */
   async tryLock(name: string, options: LockOptions = NO_OPTIONS): Promise<LockHandle | undefined> {
+    checkArguments('hold', arguments, 2);
     return await tryLock(this.#context, this.#view.fullName('lock', name), options);
   }
 
@@ -109,21 +113,25 @@ export class Namespace<In = Value, Out = DecodedValue<In>> extends Keyspace<In, 
     work: (lock: LockHandle) => Result | Promise<Result>,
     options: LockOptions = NO_OPTIONS,
   ): Promise<Result> {
+    checkArguments('hold', arguments, 3);
     return await withLock(this.#context, this.#view.fullName('lock', name), work, options);
   }
 
   /** Returns the holder of a lock and the applications that wait for it. */
   async lockStatus(name: string, options: CallOptions = NO_OPTIONS): Promise<LockStatus> {
+    checkArguments('call', arguments, 2);
     return await lockStatus(this.#context, this.#view.fullName('lock', name), options);
   }
 
   /** Returns a page of the locks that are held, with their holders and waiters. `kind` selects elections or semaphores. */
   async listLocks(options: ListOptions & LockKindOption = NO_OPTIONS): Promise<ListPage<LockSummary>> {
+    checkArguments('listLocks', arguments, 1);
     return await listLocks(this.#context, this.#view, options);
   }
 
   /** Returns a page of the queues that have jobs or workers, with their counts. */
   async listQueues(options: ListOptions = NO_OPTIONS): Promise<ListPage<QueueSummary>> {
+    checkArguments('list', arguments, 1);
     return await listQueues(this.#context, this.#view, options);
   }
 
@@ -136,28 +144,31 @@ export class Namespace<In = Value, Out = DecodedValue<In>> extends Keyspace<In, 
     token: number,
     options: CallOptions & LockKindOption = NO_OPTIONS,
   ): Promise<boolean> {
+    checkArguments('forceRelease', arguments, 3);
     return await forceRelease(this.#context, this.#view, { name, token }, options);
   }
 
   /** Returns a handle for the leader election with this name. Sends no request. */
   election(name: string): Election<In, Out> {
-    checkNoOptions('election(name)', arguments[1]);
+    checkArgumentCount(arguments, 1);
     return new Election(this.#context, this.#view.fullName('election', name), this.#view.codec);
   }
 
   /** Returns a lock that up to `permits` applications can hold concurrently. All applications must pass the same `permits`. */
   semaphore(name: string, permits: number): Semaphore {
-    checkNoOptions('semaphore(name, permits)', arguments[2]);
+    checkArgumentCount(arguments, 2);
     return new Semaphore(this.#context, this.#view.fullName('semaphore', name), permits);
   }
 
   /** Returns a work queue, whose payloads pass through this view's codec. Sends no request. */
   queue(name: string, options: RetryOptions = {}): Queue<In, Out> {
+    checkArguments('queue', arguments, 2);
     return new Queue(this.#context, this.#view.fullName('queue', name), this.#view, options);
   }
 
   /** Checks whether a fencing token still belongs to the lock's holder. Use it to protect resources outside Quorate. */
   async verify(grant: LockToken, options: CallOptions = NO_OPTIONS): Promise<VerifyResult> {
+    checkArgumentCount(arguments, 2);
     return await this.fences.verify(grant, options);
   }
 }

@@ -13,6 +13,7 @@ import type {
 } from '../../wire/messages/client-protocol.ts';
 import { DEFAULT_TIMEOUT_MS, MAX_TTL_MS } from '../../wire/defaults.ts';
 import { invalidArgumentError } from '../../wire/errors.ts';
+import { checkArgumentCount } from '../../wire/extra-arguments.ts';
 import { parseReadLevel } from '../../wire/messages/read-level.ts';
 import { keyConditions } from '../../wire/operations/key-conditions.ts';
 import { REVISION_BOUNDS, type RevisionFilterFieldName } from '../../wire/operations/revision-bounds.ts';
@@ -65,6 +66,8 @@ const OPTION_NAMES = {
   delete: new Set<string>([...CALL_OPTIONS, ...DELETE_OPTIONS]),
   history: new Set<string>([...CALL_OPTIONS, 'limit', 'maxRevision']),
   list: new Set<string>([...CALL_OPTIONS, 'prefix', 'after', 'limit']),
+  listLocks: new Set<string>([...CALL_OPTIONS, 'prefix', 'after', 'limit', 'kind']),
+  forceRelease: new Set<string>([...CALL_OPTIONS, 'kind']),
   revert: new Set<string>([...CALL_OPTIONS, 'ifRevision', 'fence']),
   hold: new Set<string>([...CALL_OPTIONS, 'ttlMs', 'who']),
   campaign: new Set<string>([...CALL_OPTIONS, 'ttlMs']),
@@ -76,6 +79,7 @@ const OPTION_NAMES = {
   work: new Set<string>(['concurrency', 'signal', 'jobTimeoutMs', 'onError', 'ttlMs', 'who']),
   watch: new Set<string>([...CALL_OPTIONS, 'from', 'filter', 'previous', 'progress']),
   cache: new Set<string>([...CALL_OPTIONS, 'confirmMs', 'onError']),
+  changes: new Set<string>(['signal']),
   transact: new Set<string>([...CALL_OPTIONS, 'maxAttempts', 'fence']),
   connect: new Set<string>([
     ...CALL_OPTIONS,
@@ -93,16 +97,22 @@ const OPTION_NAMES = {
   tls: new Set<string>(['ca', 'cert', 'key']),
 } as const;
 
+const BUILT_INS = 'a signal, date, promise or collection';
 const CLIENT_NAME = 'quorate-js';
 const MAX_NAME_LENGTH = 256;
 const TOKEN_PATTERN = /^[\w-]{1,256}$/u;
 
+/** Checks the `arguments` of a method with `count` parameters, the last of which is an optional options object. */
+export function checkArguments(kind: keyof typeof OPTION_NAMES, args: IArguments, count: number): void {
+  if (args[count - 1] !== undefined) checkOptionNames(kind, args[count - 1]);
+  checkArgumentCount(args, count);
+}
+
 export function checkOptionNames(kind: keyof typeof OPTION_NAMES, options: object): void {
   checkIsObject(options, kind);
-  // These have no fields of their own, so they would pass as empty options.
-  if (isSignal(options) || 'getTime' in options || 'then' in options)
+  if (isBuiltIn(options))
     throw invalidArgumentError(
-      `options must be an object with any of ${[...OPTION_NAMES[kind]].join(', ')}, not a signal, date or promise`,
+      `options must be an object with any of ${[...OPTION_NAMES[kind]].join(', ')}, not ${BUILT_INS}`,
     );
   for (const name of Object.keys(options)) {
     if (!OPTION_NAMES[kind].has(name)) {
@@ -132,6 +142,7 @@ export function checkNoUnknownFields(what: string, given: object, fields: readon
   if (typeof given !== 'object' || given === null || Array.isArray(given)) {
     throw invalidArgumentError(`${what} must be an object, not ${describeValue(given)}`);
   }
+  if (isBuiltIn(given)) throw invalidArgumentError(`${what} must be an object, not ${BUILT_INS}`);
   for (const field of Object.keys(given)) {
     if (!fields.includes(field))
       throw invalidArgumentError(`unknown field "${field}" in ${what}; allowed: ${fields.join(', ')}`);
@@ -150,6 +161,11 @@ export function toTimeoutAndSignal(
   if (timeoutMs === undefined) return { timeoutMs: DEFAULT_TIMEOUT_MS, signal, [IS_DEFAULT_TIMEOUT]: true };
   const limits = { timeoutMs: checkTimeout(timeoutMs), signal };
   return IS_DEFAULT_TIMEOUT in options ? { ...limits, [IS_DEFAULT_TIMEOUT]: true } : limits;
+}
+
+/** Recognizes the objects that have no fields of their own, and so would pass as empty options. */
+function isBuiltIn(value: object): boolean {
+  return isSignal(value) || 'getTime' in value || 'then' in value || Symbol.iterator in value;
 }
 
 /** Recognizes an AbortSignal by its properties and not with `instanceof`, since some applications use a polyfill. */
@@ -396,13 +412,6 @@ export function checkInt64(name: string, value: bigint | undefined): bigint {
 export function checkAmount(by: number | bigint): bigint {
   if (typeof by === 'bigint' ? BigInt.asIntN(64, by) === by : Number.isSafeInteger(by)) return BigInt(by);
   throw invalidArgumentError(`increment must be a safe integer or a 64-bit bigint, not ${describeValue(by)}`);
-}
-
-/** Throws if a method that has no options was given some. `usage` shows its parameters. */
-export function checkNoOptions(usage: string, options: unknown): void {
-  // A number is allowed, because `map` and `forEach` pass an index.
-  if (options !== undefined && typeof options !== 'number')
-    throw invalidArgumentError(`too many arguments for ${usage}`);
 }
 
 export function checkFunction(name: string, value: unknown): void {

@@ -1,6 +1,7 @@
 /** Codecs, which convert an application's values to the bytes that are stored, and back. */
 import { invalidArgumentError } from '../../wire/errors.ts';
 import { checkEncodable } from './plain-data.ts';
+import { checkArgumentCount } from '../../wire/extra-arguments.ts';
 import { type StandardSchema, createValidator } from './schema.ts';
 import { type Value, valueBytes } from './values.ts';
 import { strictDecoder } from '../../wire/bytes/text-coders.ts';
@@ -48,6 +49,7 @@ export function json<T>(): Codec<T>;
 /** Returns a JSON codec that validates what is written and what is read: `db.withCodec(json(z.object({ … })))`. */
 export function json<In, Out = In>(schema: StandardSchema<In, Out>): Codec<In, Out>;
 export function json(schema?: StandardSchema): Codec<unknown> {
+  checkArgumentCount(arguments, 1);
   return withSchema(schema, {
     encode: (value) => {
       checkEncodable(value, { name: 'JSON' });

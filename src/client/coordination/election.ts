@@ -1,8 +1,9 @@
 import { MAX_TIMER_MS } from '../../base/clock.ts';
 import { QuorateError } from '../../wire/errors.ts';
+import { checkNoOptions } from '../../wire/extra-arguments.ts';
 import { parseWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
 import { defineCustomInspect } from '../arguments/print.ts';
-import { checkFunction, checkOptionNames } from '../arguments/checked-options.ts';
+import { checkArguments, checkFunction } from '../arguments/checked-options.ts';
 import type { Codec } from '../arguments/codec.ts';
 import { ROOT_KEYSPACE_VIEW } from '../arguments/keyspace-view.ts';
 import type { Keyspace } from '../keyspace/keyspace.ts';
@@ -57,7 +58,7 @@ export class Election<In = Value, Out = DecodedValue<In>> {
    * in which they called `campaign`.
    */
   async campaign(value: In, options: CampaignOptions = {}): Promise<Leadership<In>> {
-    checkOptionNames('campaign', options);
+    checkArguments('campaign', arguments, 2);
     const waitQueue = this.#waitQueue;
     // Copy the value, because the caller may change it before it is sent.
     const bytes = new Uint8Array(ROOT_KEYSPACE_VIEW.withCodec(this.#codec).value(value));
@@ -86,7 +87,7 @@ export class Election<In = Value, Out = DecodedValue<In>> {
     work: (leadership: Leadership<In>, signal: AbortSignal) => unknown,
     options: CampaignOptions = {},
   ): Promise<void> {
-    checkOptionNames('campaign', options);
+    checkArguments('campaign', arguments, 3);
     checkFunction('the second argument of lead', work);
     const { calls, leases } = this.#context;
     const wasClosed = calls.driver.isClosed;
@@ -154,7 +155,7 @@ export class Election<In = Value, Out = DecodedValue<In>> {
 
   /** Returns the current leader; undefined if there is none. */
   async leader(options: ReadOptions = {}): Promise<Entry<Out> | undefined> {
-    checkOptionNames('read', options);
+    checkArguments('read', arguments, 1);
     return await withErrorContext(this.#waitQueue, this.#firstCandidate(options));
   }
 
@@ -171,6 +172,7 @@ export class Election<In = Value, Out = DecodedValue<In>> {
   async *observe(
     options: Pick<WatchOptions, 'timeoutMs' | 'signal'> = {},
   ): AsyncGenerator<Entry<Out>, void, undefined> {
+    checkArguments('call', arguments, 1);
     // The timeout applies only to the first watch.
     for (let yieldedRevision = 0, limits = options; ; limits = { ...options, timeoutMs: MAX_TIMER_MS }) {
       // The candidates, oldest first, so the first is the leader. Updating a Map entry does not change its position.
@@ -208,6 +210,7 @@ export class Leadership<In = Value> extends LockHandle {
 
   /** Changes the leader's value that observers see. Rejects with FENCED if this client no longer leads. */
   async proclaim(value: In, options: CallOptions = {}): Promise<void> {
+    checkArguments('call', arguments, 2);
     const sequentialKey = sequentialKeyText(this.waitQueue, this.token);
     const written = this.#values.put(sequentialKey, value, { ...options, keepLease: true, fence: this });
     await withErrorContext(this.waitQueue, written);
@@ -215,6 +218,7 @@ export class Leadership<In = Value> extends LockHandle {
 
   /** Gives up the leadership. An alias of `release`. */
   async resign(): Promise<void> {
+    checkNoOptions(arguments[0]);
     await this.release();
   }
 }

@@ -1,8 +1,7 @@
 /** Manages fenced key prefixes. Every write under a fenced prefix must carry the current fencing token of a lock. */
-import type { Operation, FencedPrefixWithCreator } from '../../wire/messages/client-protocol.ts';
+import type { FencedPrefixWithCreator } from '../../wire/messages/client-protocol.ts';
 import type { RequestSender } from '../requests/request-sender.ts';
-import { checkOptionNames } from '../arguments/checked-options.ts';
-import type { ResponseMessage } from '../engine/state/request.ts';
+import { checkArguments } from '../arguments/checked-options.ts';
 import { type Key, keyText } from '../arguments/keys.ts';
 import type { KeyspaceView } from '../arguments/keyspace-view.ts';
 import type { CallOptions, LockToken, LockIdentifier } from '../arguments/options.ts';
@@ -42,23 +41,25 @@ export class Fences {
    * protected prefixes, the longest prefix applies.
    */
   async set(prefix: Key, waitQueue: LockIdentifier, options: CallOptions = NO_OPTIONS): Promise<void> {
+    checkArguments('call', arguments, 3);
     const operation = {
       type: 'fenceSet',
       prefix: this.#view.key(prefix),
       waitQueue: toWaitQueuePrefix(waitQueue, this.#view),
     } as const;
-    unwrapWriteResponse('fenceSet', await this.#write(operation, options));
+    unwrapWriteResponse('fenceSet', await this.#calls.write(options, operation));
   }
 
   /** Removes the fence from a prefix, so that writes no longer need a fencing token. Returns false if it had none. */
   async remove(prefix: Key, options: CallOptions = NO_OPTIONS): Promise<boolean> {
+    checkArguments('call', arguments, 2);
     const operation = { type: 'fenceRemove', prefix: this.#view.key(prefix) } as const;
-    return unwrapWriteResponse('fenceRemove', await this.#write(operation, options)).removed;
+    return unwrapWriteResponse('fenceRemove', await this.#calls.write(options, operation)).removed;
   }
 
   /** Iterates over the namespace's fenced prefixes (those whose writes need a fencing token), in key order. */
   async *list(options: CallOptions = NO_OPTIONS): AsyncGenerator<FencedPrefixInfo, void, undefined> {
-    checkOptionNames('call', options);
+    checkArguments('call', arguments, 1);
     let after: Uint8Array | null = null;
     for (;;) {
       const response = await this.#calls.read(options, () => ({ type: 'fenceList', after }));
@@ -75,17 +76,12 @@ export class Fences {
 
   /** Checks whether the fencing token in `grant` belongs to the lock's current holder. Implements `db.verify`. */
   async verify(grant: LockToken, options: CallOptions = NO_OPTIONS): Promise<VerifyResult> {
-    checkOptionNames('call', options);
+    checkArguments('call', arguments, 2);
     const response = await this.#calls.read(options, () => ({
       type: 'fenceVerify',
       ...toFence(grant, this.#view),
     }));
     const { holds, current } = unwrapReadResponse('fenceVerify', response).result;
     return { holds, current: current ?? undefined };
-  }
-
-  #write(operation: Operation, options: CallOptions): Promise<ResponseMessage> {
-    checkOptionNames('call', options);
-    return this.#calls.write(options, operation);
   }
 }

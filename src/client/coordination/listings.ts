@@ -2,7 +2,7 @@
 import { QuorateError, invalidArgumentError } from '../../wire/errors.ts';
 import { waitQueueNamePrefix, parseWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
 import { withBigintJson } from '../arguments/bigint-json.ts';
-import { checkInteger, checkOptionNames, type TimeoutAndSignal } from '../arguments/checked-options.ts';
+import { checkInteger, type TimeoutAndSignal } from '../arguments/checked-options.ts';
 import { IDENTITY_CODEC } from '../arguments/codec.ts';
 import type { Entry } from '../arguments/entry.ts';
 import type { KeyspaceView } from '../arguments/keyspace-view.ts';
@@ -155,7 +155,6 @@ async function listPage<Item>(
   options: ListOptions,
   describe: (name: string, limits: Limits) => Promise<Item | undefined>,
 ): Promise<ListPage<Item>> {
-  checkOptionNames('list', options);
   const limit = Math.min(checkInteger('limit', options.limit ?? DEFAULT_LIMIT, 1), MAX_LIMIT);
   const limits = context.calls.deadline(options);
   // One name more than the limit shows whether there is another page.

@@ -1,9 +1,9 @@
 /** The handle for anything that a client can acquire: a lock, a leadership or a semaphore permit. */
 import { QuorateError, invalidArgumentError } from '../../wire/errors.ts';
+import { checkNoOptions } from '../../wire/extra-arguments.ts';
 import { parseWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
 import { defineCustomInspect } from '../arguments/print.ts';
 import { CLEANUP_LIMITS, type RequestSender } from '../requests/request-sender.ts';
-import { checkOptionNames } from '../arguments/checked-options.ts';
 import type { Keyspace } from '../keyspace/keyspace.ts';
 import type { Lease } from '../leases/lease.ts';
 import type { Leases } from '../leases/leases.ts';
@@ -109,6 +109,7 @@ export class LockHandle implements AsyncDisposable {
    * released when its lease expires.
    */
   async release(): Promise<void> {
+    checkNoOptions(arguments[0]);
     this.#stopMonitoring();
     // Always revoke the lease: even if this client considers it lost, it may still exist in the cluster. A lost lease
     // is revoked in the background, without waiting.
@@ -143,7 +144,6 @@ export async function acquireWithLease<T>(
   options: LockOptions,
   attempt: (attempt: AcquireAttempt) => Promise<T>,
 ): Promise<T> {
-  checkOptionNames('hold', options);
   const { ttlMs = DEFAULT_LOCK_TTL_MS, who = context.who } = options;
   if (typeof who !== 'string') throw invalidArgumentError('"who" must be a string');
   const deadline = new WaitDeadline(context.calls, waitQueue, options);

@@ -1,5 +1,4 @@
 /** Reads who holds a lock and who waits for it. */
-import { checkOptionNames } from '../arguments/checked-options.ts';
 import type { Entry } from '../arguments/entry.ts';
 import type { CallOptions } from '../arguments/options.ts';
 import { withBigintJson } from '../arguments/bigint-json.ts';
@@ -30,7 +29,6 @@ export async function lockStatus(
   name: string,
   options: CallOptions,
 ): Promise<LockStatus> {
-  checkOptionNames('call', options);
   const prefix = waitQueuePrefixText('lock', name);
   return await withErrorContext(prefix, readStatus(context, prefix, options));
 }

@@ -1,6 +1,6 @@
 /** Implements `lock`, `tryLock` and `withLock`. */
 import { QuorateError } from '../../wire/errors.ts';
-import { checkFunction, checkOptionNames } from '../arguments/checked-options.ts';
+import { checkFunction } from '../arguments/checked-options.ts';
 import { acquireWithLease, type CoordinationContext, LockHandle, type LockOptions } from './lock-handle.ts';
 import { enqueueAndWaitUntilFirst, sequentialKeyText, waitQueuePrefixText } from './wait-queue.ts';
 
@@ -21,7 +21,6 @@ export async function tryLock(
   name: string,
   options: LockOptions,
 ): Promise<LockHandle | undefined> {
-  checkOptionNames('hold', options);
   const waitQueue = waitQueuePrefixText('lock', name);
   const limited = { ...options, ...context.calls.limits(options) };
   return await acquireWithLease(context, waitQueue, limited, async ({ lease, deadline, who }) => {

@@ -1,7 +1,8 @@
 /** The jobs of a queue as applications see them. */
 import { QuorateError } from '../../wire/errors.ts';
+import { checkNoOptions } from '../../wire/extra-arguments.ts';
 import type { JobState, JobStatus } from '../../wire/keys/queue-keys.ts';
-import { checkBoolean, checkOptionNames } from '../arguments/checked-options.ts';
+import { checkArguments, checkBoolean } from '../arguments/checked-options.ts';
 import type { Entry } from '../arguments/entry.ts';
 import { jobIdFromKey } from '../arguments/job-ids.ts';
 import { checkDelay } from '../arguments/job-options.ts';
@@ -125,25 +126,26 @@ export class Job<Out = Uint8Array> extends JobData<Out> implements AsyncDisposab
    * `db.txn({ do: [{ put, value, fence: job }, { delete: job.entry.key, fence: job }] })`.
    */
   async done(options: CallOptions = {}): Promise<void> {
-    checkOptionNames('call', options);
+    checkArguments('call', arguments, 1);
     await this.#end({ outcome: 'done' }, options);
   }
 
   /** Stores `error`. The job is tried again after a delay, or is dead after its last attempt or with `retry: false`. */
   async fail(error: unknown, options: CallOptions & { readonly retry?: boolean } = {}): Promise<void> {
-    checkOptionNames('fail', options);
+    checkArguments('fail', arguments, 2);
     const outcome = checkBoolean('retry', options.retry, true) ? 'failed' : 'dead';
     await this.#end({ outcome, error }, options);
   }
 
   /** Returns the job to its queue without using an attempt. It may start again after `delayMs`, or else immediately. */
   async giveBack(options: CallOptions & { readonly delayMs?: number } = {}): Promise<void> {
-    checkOptionNames('giveBack', options);
+    checkArguments('giveBack', arguments, 1);
     await this.#end({ outcome: 'givenBack', delayMs: checkDelay('delayMs', options.delayMs ?? 0) }, options);
   }
 
   /** Marks the attempt as failed, unless it has finished already. Never rejects. */
   async release(): Promise<void> {
+    checkNoOptions(arguments[0]);
     if (this.#claim.outcome === undefined) await Promise.allSettled([this.fail(RELEASED)]);
   }
 

@@ -1,7 +1,8 @@
 import { encoder } from '../../wire/bytes/text-coders.ts';
 import { QuorateError, invalidArgumentError } from '../../wire/errors.ts';
+import { checkArgumentCount } from '../../wire/extra-arguments.ts';
 import { JOB_STATUSES, type JobStatus } from '../../wire/keys/queue-keys.ts';
-import { checkFunction, checkOptionNames, type TimeoutAndSignal } from '../arguments/checked-options.ts';
+import { checkArguments, checkFunction } from '../arguments/checked-options.ts';
 import { withFenceErrorContext } from '../arguments/fence.ts';
 import { toStoredJobId } from '../arguments/job-ids.ts';
 import {
@@ -49,7 +50,6 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
     view: KeyspaceView<In, Out>,
     options: RetryOptions,
   ) {
-    checkOptionNames('queue', options);
     this.#calls = context.calls;
     this.#store = new QueueStore(context, name, view.codec);
     const wallMs = (): number => context.calls.driver.instant()[1];
@@ -62,7 +62,7 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
 
   /** Adds a job. Resolves when it is stored. In a transaction, use the step `push` or `tx.push` instead. */
   async push(value: In, options: PushOptions = {}): Promise<PushResult> {
-    checkOptionNames('push', options);
+    checkArguments('push', arguments, 2);
     if (options.dedupId === undefined && this.#calls.driver.transactScope?.isInside() === true) {
       const message =
         'queue.push inside transact would duplicate the job on retry; use tx.push(queue, value), or a dedupId';
@@ -81,13 +81,14 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
    * outages, and rejects only with an error that a retry cannot fix, such as PERMISSION_DENIED.
    */
   async work(handler: JobHandler<Out>, options: WorkOptions<Out> = {}): Promise<void> {
+    checkArgumentCount(arguments, 2);
     checkFunction('the job handler', handler);
     await new QueueWorker(this.#store, this.#target.retry, (job) => handler(job), options).run();
   }
 
   /** Claims the oldest job that may start. Waits until there is one, `signal` aborts, or a given `timeoutMs` expires. */
   async take(options: LockOptions = {}): Promise<Job<Out>> {
-    checkOptionNames('hold', options);
+    checkArguments('hold', arguments, 1);
     const { ttlMs, who, signal } = options;
     const deadline = new WaitDeadline(this.#calls, this.#store.prefix, options);
     let job: Job<Out> | undefined;
@@ -124,17 +125,19 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
 
   /** Returns the number of jobs in each state, all at one revision. */
   async counts(options: CallOptions = {}): Promise<QueueCounts> {
-    return await this.#named(this.#store.counts(this.#limits(options)));
+    checkArguments('call', arguments, 1);
+    return await this.#named(this.#store.counts(this.#calls.limits(options)));
   }
 
   /** Returns the job with this id; undefined if it is done, canceled or removed. */
   async get(id: string, options: CallOptions = {}): Promise<JobInfo<Out> | undefined> {
-    return await this.#named(this.#store.get(toStoredJobId(id), this.#limits(options)));
+    checkArguments('call', arguments, 2);
+    return await this.#named(this.#store.get(toStoredJobId(id), this.#calls.limits(options)));
   }
 
   /** Iterates over the jobs of one status, in the order of their pushes. `timeoutMs` is for each request. */
   async *list(options: ListJobsOptions = {}): AsyncGenerator<JobInfo<Out>, void, undefined> {
-    checkOptionNames('listJobs', options);
+    checkArguments('listJobs', arguments, 1);
     const { status = 'waiting', after = '0' } = options;
     if (!JOB_STATUSES.includes(status))
       throw invalidArgumentError(`job status must be one of ${JOB_STATUSES.join(', ')}`);
@@ -146,31 +149,30 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
   }
 
   /** Iterates over the jobs that have no attempts left. */
-  deadLetters(options: CallOptions = {}): AsyncGenerator<JobInfo<Out>, void, undefined> {
-    return this.list({ ...options, status: 'dead' });
+  async *deadLetters(options: CallOptions = {}): AsyncGenerator<JobInfo<Out>, void, undefined> {
+    checkArguments('call', arguments, 1);
+    yield* this.list({ ...options, status: 'dead' });
   }
 
   /** Deletes a waiting or delayed job. Returns false if no such job has this id, for example because it is running. */
   async cancel(id: string, options: CallOptions = {}): Promise<boolean> {
-    const limits = this.#limits(options);
+    checkArguments('call', arguments, 2);
+    const limits = this.#calls.limits(options);
     return await this.#named(this.#store.delete(toStoredJobId(id), ['waiting', 'delayed'], limits));
   }
 
   /** Requeues a dead-letter job and resets its attempt count. Returns false if no dead-letter job has this id. */
   async retry(id: string, options: CallOptions = {}): Promise<boolean> {
+    checkArguments('call', arguments, 2);
     const job = encoder.encode(toStoredJobId(id));
-    const sent = this.#calls.write(this.#limits(options), { type: 'queueRetry', key: this.#target.key, job });
+    const sent = this.#calls.write(options, { type: 'queueRetry', key: this.#target.key, job });
     return await this.#named(sent.then((message) => unwrapWriteResponse('queueRetry', message).wasDead));
   }
 
   /** Deletes a dead-letter job. Returns false if no dead-letter job has this id. */
   async remove(id: string, options: CallOptions = {}): Promise<boolean> {
-    return await this.#named(this.#store.delete(toStoredJobId(id), ['dead'], this.#limits(options)));
-  }
-
-  #limits(options: CallOptions): TimeoutAndSignal {
-    checkOptionNames('call', options);
-    return this.#calls.limits(options);
+    checkArguments('call', arguments, 2);
+    return await this.#named(this.#store.delete(toStoredJobId(id), ['dead'], this.#calls.limits(options)));
   }
 
   #named<T>(work: Promise<T>): Promise<T> {

@@ -1,6 +1,6 @@
 import { parseWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
 import { defineCustomInspect } from '../arguments/print.ts';
-import { checkInteger } from '../arguments/checked-options.ts';
+import { checkArguments, checkInteger } from '../arguments/checked-options.ts';
 import {
   LockHandle,
   acquireWithLease,
@@ -40,6 +40,7 @@ export class Semaphore {
 
   /** Waits for a permit. Clients get permits in the order in which they called `acquire`. */
   async acquire(options: LockOptions = {}): Promise<LockHandle> {
+    checkArguments('hold', arguments, 1);
     return await acquireWithLease(this.#context, this.#waitQueue, options, async (attempt) => {
       const { lease, deadline, who } = attempt;
       const first = await enqueueAndWaitUntilFirst(this.#context, this.#next, who, attempt);

@@ -1,6 +1,6 @@
 /** Lists the versions of a key. A node names the revisions that changed the key, and the client reads the key at each. */
 import { QuorateError } from '../../wire/errors.ts';
-import { checkInteger, checkOptionNames, type TimeoutAndSignal } from '../arguments/checked-options.ts';
+import { checkInteger, type TimeoutAndSignal } from '../arguments/checked-options.ts';
 import type { Entry } from '../arguments/entry.ts';
 import type { Key } from '../arguments/keys.ts';
 import type { KeyspaceView } from '../arguments/keyspace-view.ts';
@@ -52,7 +52,6 @@ export async function readHistory<Out>(
   key: Key,
   options: HistoryOptions,
 ): Promise<KeyHistory<Out>> {
-  checkOptionNames('history', options);
   const limit = checkInteger('limit', options.limit ?? DEFAULT_LIMIT, 1);
   // In the query, 0 stands for the current revision.
   let maxRevision =

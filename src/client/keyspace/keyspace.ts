@@ -1,9 +1,11 @@
 import type { Fence, Operation } from '../../wire/messages/client-protocol.ts';
 import { MAX_KEYS_PER_READ } from '../../wire/defaults.ts';
 import { QuorateError, invalidArgumentError } from '../../wire/errors.ts';
+import { checkArgumentCount } from '../../wire/extra-arguments.ts';
 import { isReadOnly } from '../../wire/operations/txn-check.ts';
 import type { RequestSender } from '../requests/request-sender.ts';
 import {
+  checkArguments,
   type TimeoutAndSignal,
   checkOptionNames,
   toConditions,
@@ -23,6 +25,7 @@ import { checkCodec, type Codec, IDENTITY_CODEC } from '../arguments/codec.ts';
 import type { DecodedValue, Value } from '../arguments/values.ts';
 import { type LockNames, toFenceField, withFenceErrorContext } from '../arguments/fence.ts';
 import type { ResponseMessage } from '../engine/state/request.ts';
+import { alreadyAbortedError } from '../engine/state/request-errors.ts';
 import type { Entry } from '../arguments/entry.ts';
 import type { Key } from '../arguments/keys.ts';
 import type {
@@ -93,6 +96,7 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
 
   /** Returns a view of the same keys whose values pass through a codec: `db.withCodec(json<Settings>())`. */
   withCodec<NewIn, NewOut>(codec: Codec<NewIn, NewOut>): Keyspace<NewIn, NewOut> {
+    checkArgumentCount(arguments, 1);
     return new Keyspace(this.#calls, this.#view.withCodec(checkCodec(codec)));
   }
 
@@ -108,6 +112,7 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
     let fence: Fence | undefined;
     // Build the operation lazily, so that a put is not encoded if the client rejects it because of overload.
     const operation = (): Operation => {
+      checkArgumentCount(arguments, 3);
       const terms = options === NO_OPTIONS ? DEFAULT_PUT_FIELDS : toPutFields(options, this.#view);
       fence = terms.fence;
       return { type: 'put', key: this.#view.key(key), value: this.#view.value(value), ...terms };
@@ -121,6 +126,7 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
    * key does not exist. It counts as a put of the same value, but does not send the value.
    */
   async touch(key: Key, options: TouchOptions): Promise<boolean> {
+    checkArgumentCount(arguments, 2);
     checkOptionNames('touch', options);
     const fields = {
       ...DEFAULT_PUT_FIELDS,
@@ -144,11 +150,16 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
 
   /** Returns the record of a key; undefined if there is none. */
   get(key: Key, options: ReadOptions = NO_OPTIONS): Promise<Entry<Out> | undefined> {
-    return this.#get(() => [this.#view.key(key)], options).then(this.#firstEntry);
+    const keys = (): Uint8Array[] => {
+      checkArguments('read', arguments, 2);
+      return [this.#view.key(key)];
+    };
+    return this.#get(keys, options).then(this.#firstEntry);
   }
 
   /** Like `get`, but also returns the revision, term, consistency level and age of the state that was read. */
   async read(key: Key, options: ReadOptions = NO_OPTIONS): Promise<EntryWithMetadata<Out>> {
+    checkArguments('read', arguments, 2);
     const response = asReadResponse(await this.#get(() => [this.#view.key(key)], options));
     const facts = toReadMetadata(response);
     return { entry: this.#firstEntry(response), ...facts, revision: options.atRevision ?? facts.revision };
@@ -159,13 +170,14 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
     keys: readonly Key[],
     options: ReadOptions = NO_OPTIONS,
   ): Promise<readonly (Entry<Out> | undefined)[]> {
-    checkOptionNames('read', options);
+    checkArguments('read', arguments, 2);
     if (checkArray('keys', keys).length === 0) return [];
     return this.#entriesOfResponse(await this.#get(() => this.#encodeKeys(keys), options));
   }
 
   /** Returns the puts and deletions of a key that the store has not compacted, newest first. */
   async history(key: Key, options: HistoryOptions = NO_OPTIONS): Promise<KeyHistory<Out>> {
+    checkArguments('history', arguments, 2);
     return await readHistory(this.#calls, this.#view, key, options);
   }
 
@@ -175,7 +187,7 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
    * COMPACTED if the store has forgotten that version.
    */
   async revert(key: Key, revision: number, options: RevertOptions = NO_OPTIONS): Promise<RevertResult> {
-    checkOptionNames('revert', options);
+    checkArguments('revert', arguments, 3);
     return await revert(
       this.withCodec(IDENTITY_CODEC),
       { key, revision },
@@ -186,7 +198,7 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
 
   /** Deletes a key, or atomically deletes all keys in a range. */
   async delete(target: Key | Range, options: DeleteOptions = NO_OPTIONS): Promise<DeleteResult<Out>> {
-    checkOptionNames('delete', options);
+    checkArguments('delete', arguments, 2);
     const fenced = toFenceField(options, this.#view);
     const fields = {
       type: 'delete',
@@ -215,7 +227,7 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
     by: number | bigint = 1,
     options: IncrementOptions = NO_OPTIONS,
   ): Promise<IncrementResult> {
-    checkOptionNames('increment', options);
+    checkArguments('increment', arguments, 3);
     const amount = checkAmount(by);
     const fenced = toFenceField(options, this.#view);
     const operation: Operation = {
@@ -239,7 +251,7 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
   scan(range: Range, options: ScanOptions = NO_OPTIONS): AsyncIterable<Entry<Out>> {
     const entries = (): AsyncIterator<Entry<Out>> =>
       iterateScanEntries(() => {
-        checkOptionNames('scan', options);
+        checkArguments('scan', arguments, 2);
         const limits = this.#calls.limits(options);
         return this.#planScan(range, options, checkScanOptions(options), () => limits);
       }, this.#view);
@@ -248,7 +260,7 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
 
   /** Returns the number of keys in a range. */
   async count(range: Range, options: CountOptions = NO_OPTIONS): Promise<number> {
-    checkOptionNames('count', options);
+    checkArguments('count', arguments, 2);
     const limits = this.#calls.deadline(options);
     return await countKeysInRange(this.#planScan(range, options, checkScanOptions(options), limits));
   }
@@ -267,6 +279,7 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
       throw invalidArgumentError(
         'watch does not accept a listener; use for await (const batch of db.watch(…))',
       );
+    checkArgumentCount(arguments, 2);
     return new Watch(this.#calls, this.#view, target, options);
   }
 
@@ -276,6 +289,7 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
    * apply only to the initial load.
    */
   async cache(range: Range, options: CacheOptions = NO_OPTIONS): Promise<NearCache<Out>> {
+    checkArguments('cache', arguments, 2);
     const cache = new NearCache(this.#calls, this.#view, range, options);
     await cache.load(options);
     return cache;
@@ -296,7 +310,7 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
     options?: CallOptions,
   ): Promise<TxnResult<Do, Otherwise, Out>>;
   async txn(txn: AnyTxn<In>, options: CallOptions = NO_OPTIONS): Promise<AnyTxnResult<Out>> {
-    checkOptionNames('call', options);
+    checkArguments('call', arguments, 2);
     const operation = toTxn(txn, this.#view);
     const steps = copySteps(txn);
     const response = isReadOnly(operation)
@@ -314,11 +328,12 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
     body: (tx: Transaction<In, Out>) => Result | Promise<Result>,
     options: TransactOptions = NO_OPTIONS,
   ): Promise<Result> {
-    checkOptionNames('transact', options);
+    checkArguments('transact', arguments, 2);
     if (typeof body !== 'function') throw invalidArgumentError('transact requires a function');
     const maxAttempts = checkInteger('maxAttempts', options.maxAttempts ?? MAX_ATTEMPTS, 1);
     // Validate `fence` before running the function, so that an invalid option fails immediately.
     const checked = toFenceField(options, this.#view);
+    if (options.signal?.aborted === true) throw alreadyAbortedError(options.signal);
     let deadline = this.#calls.deadline(options);
     const limits = (): TimeoutAndSignal => deadline();
     // The default timeout detects a cluster that does not respond, so it starts again while earlier calls commit.
@@ -351,10 +366,9 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
   }
 
   #get(keys: () => readonly Uint8Array[], options: ReadOptions): Promise<ResponseMessage> {
-    return this.#calls.read(options, () => {
-      checkOptionNames('read', options);
-      return queryAtRevision(checkReadOptions(options).atRevision, { type: 'get', keys: keys() });
-    });
+    return this.#calls.read(options, () =>
+      queryAtRevision(checkReadOptions(options).atRevision, { type: 'get', keys: keys() }),
+    );
   }
 
   #encodeKeys(keys: readonly Key[]): readonly Uint8Array[] {

@@ -7,8 +7,8 @@
  *    conflicting calls of this client (transaction-turns.ts), or else for a backoff.
  */
 import { QuorateError, invalidArgumentError } from '../../wire/errors.ts';
+import { checkArgumentCount } from '../../wire/extra-arguments.ts';
 import {
-  checkNoOptions,
   checkNoUnknownFields,
   checkAmount,
   toLifetimeFields,
@@ -143,12 +143,14 @@ export class Transaction<In = Value, Out = DecodedValue<In>> {
 
   /** Returns the same transaction with the namespace and codec of `keys`, which is the client or a view of it. */
   in<NewIn, NewOut>(keys: HasKeyspaceView<NewIn, NewOut>): Transaction<NewIn, NewOut> {
+    checkArgumentCount(arguments, 1);
     return new Transaction(this.#view.switchTo(keys), this.#attempt);
   }
 
   /** Buffers a job, which is added to the queue if and when the transaction commits. */
   push<Payload>(queue: Pushable<Payload>, value: NoInfer<Payload>, options: JobOptions = {}): void {
     this.#attempt.checkOpen();
+    checkArgumentCount(arguments, 3);
     checkNoUnknownFields('a push in a transaction', options, JOB_OPTIONS);
     const push = toPush(pushTargetOf(queue, this.#view), value, options);
     this.#attempt.pushes.push({ ...push, value: new Uint8Array(push.value) });
@@ -156,7 +158,7 @@ export class Transaction<In = Value, Out = DecodedValue<In>> {
 
   /** Returns the record of a key at the transaction's snapshot revision, or the transaction's own write to the key. */
   async get(key: Key): Promise<Entry<Out> | undefined> {
-    checkNoOptions('tx.get(key)', arguments[1]);
+    checkArgumentCount(arguments, 1);
     const [entry] = await this.getMany([key]);
     return entry;
   }
@@ -166,7 +168,7 @@ export class Transaction<In = Value, Out = DecodedValue<In>> {
    */
   async getMany(keys: readonly Key[]): Promise<readonly (Entry<Out> | undefined)[]> {
     this.#attempt.checkOpen();
-    checkNoOptions('tx.getMany(keys)', arguments[1]);
+    checkArgumentCount(arguments, 1);
     const texts = checkArray('keys', keys).map((key) => this.#storedName(key));
     const missing = [...new Set(texts.filter((text) => !this.#attempt.writes.has(text)))];
     const found = new Map<string, Entry<Out> | undefined>();
@@ -185,6 +187,7 @@ export class Transaction<In = Value, Out = DecodedValue<In>> {
 
   /** Buffers a put. Like every put, it leaves the key without a lease or a TTL, unless `options` give one. */
   put(key: Key, value: In, options: LeaseOptions & TtlOptions = {}): void {
+    checkArgumentCount(arguments, 3);
     checkNoUnknownFields('a put in a transaction', options, ['lease', 'keepLease', 'ttlMs', 'keepTtl']);
     toLifetimeFields(options);
     // Copy the value, because the caller may change it before the transaction is committed.
@@ -194,7 +197,7 @@ export class Transaction<In = Value, Out = DecodedValue<In>> {
   }
 
   delete(key: Key): void {
-    checkNoOptions('tx.delete(key)', arguments[1]);
+    checkArgumentCount(arguments, 1);
     // This rejects the key of a job in a namespace.
     this.#view.target(key);
     this.#bufferWrite(key, { type: 'delete' });
@@ -204,6 +207,7 @@ export class Transaction<In = Value, Out = DecodedValue<In>> {
    * Adds to a counter without reading it, so that concurrent increments do not conflict. `ttlMs` applies to a new key.
    */
   increment(key: Key, by: number | bigint = 1, options: CounterTtlOption = {}): void {
+    checkArgumentCount(arguments, 3);
     checkNoUnknownFields('an increment in a transaction', options, ['ttlMs']);
     const { ttlMs } = toTtlField(options);
     const earlier = this.#attempt.writes.get(this.#storedName(key));

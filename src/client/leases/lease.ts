@@ -1,5 +1,6 @@
 import { MAX_TIMER_MS } from '../../base/clock.ts';
 import { QuorateError } from '../../wire/errors.ts';
+import { checkArguments, toTimeoutAndSignal } from '../arguments/checked-options.ts';
 import { RENEWALS_PER_TTL } from '../engine/rules/timeouts-and-limits.ts';
 import type { CallOptions } from '../arguments/options.ts';
 import { defineCustomInspect } from '../arguments/print.ts';
@@ -95,6 +96,9 @@ export class Lease implements AsyncDisposable {
 
   /** Revokes the lease, which deletes its keys. Returns the number of deleted keys. */
   async revoke(options: CallOptions = {}): Promise<number> {
+    checkArguments('call', arguments, 1);
+    // A call with invalid options must leave the lease renewing.
+    toTimeoutAndSignal(options, undefined);
     this.#stopRenewing();
     return await this.#context.revoke(this.id, options);
   }

@@ -1,10 +1,17 @@
 /** Implements `db.leases`, which grants, reads, renews and revokes leases by id, and `db.lease`. */
 import type { LeaseInfo, Operation } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
+import { checkArgumentCount } from '../../wire/extra-arguments.ts';
 import { errorFromFailure } from '../../wire/failure-to-error.ts';
 import { encodeOperation } from '../../wire/operations/operation-codec.ts';
 import { CLEANUP_LIMITS, type RequestSender } from '../requests/request-sender.ts';
-import { checkOptionNames, checkInt64, checkLeaseId, checkInteger } from '../arguments/checked-options.ts';
+import {
+  checkArguments,
+  checkOptionNames,
+  checkInt64,
+  checkLeaseId,
+  checkInteger,
+} from '../arguments/checked-options.ts';
 import { keyText } from '../arguments/keys.ts';
 import { Lease } from './lease.ts';
 import { withBigintJson } from '../arguments/bigint-json.ts';
@@ -177,6 +184,7 @@ export class Leases {
 
   /** Grants a lease that the SDK does not renew. Use `db.lease` for a lease that is renewed automatically. */
   async grant(options: GrantOptions): Promise<GrantedLease> {
+    checkArgumentCount(arguments, 1);
     checkOptionNames('grant', options);
     // In the operation, 0 means that the cluster chooses the id.
     const id = options.id === undefined ? 0n : checkLeaseId('id', options.id);
@@ -190,7 +198,7 @@ export class Leases {
    * expired or was revoked.
    */
   async renew(lease: bigint, options: CallOptions = NO_OPTIONS): Promise<number> {
-    checkOptionNames('call', options);
+    checkArguments('call', arguments, 2);
     const operation: Operation = { type: 'leaseRenew', ids: [checkInt64('a lease', lease)] };
     const work = { kind: 'repeat', operation: encodeOperation(operation) } as const;
     const response = await this.#calls.driver.call(work, this.#calls.limits(options));
@@ -201,7 +209,7 @@ export class Leases {
 
   /** Revokes the lease and deletes its keys in one revision. Returns the number of deleted keys. */
   async revoke(lease: bigint, options: CallOptions = NO_OPTIONS): Promise<number> {
-    checkOptionNames('call', options);
+    checkArguments('call', arguments, 2);
     const response = await this.#calls.write(options, {
       type: 'leaseRevoke',
       id: checkInt64('a lease', lease),
@@ -214,7 +222,7 @@ export class Leases {
    * the keys gets none, and a `keyCount` of 0.
    */
   async get(lease: bigint, options: CallOptions = NO_OPTIONS): Promise<LeaseDetails | undefined> {
-    checkOptionNames('call', options);
+    checkArguments('call', arguments, 2);
     const query = { type: 'leaseInspect', id: checkInt64('a lease', lease), after: null } as const;
     const { result } = unwrapReadResponse('leaseInspect', await this.#calls.read(options, () => query));
     return result.lease === null
@@ -223,7 +231,7 @@ export class Leases {
   }
 
   async limit(options: CallOptions = NO_OPTIONS): Promise<LeaseLimit> {
-    checkOptionNames('call', options);
+    checkArguments('call', arguments, 1);
     const response = await this.#calls.read(options, () => ({ type: 'leaseLimit' }));
     const { maxLeases, leaseCount } = unwrapReadResponse('leaseLimit', response).result;
     return { maxLeases, leaseCount };
@@ -231,7 +239,7 @@ export class Leases {
 
   /** Sets how many leases the cluster may have, from 1 to 1,000,000. A lower limit revokes no lease. */
   async setLimit(maxLeases: number, options: CallOptions = NO_OPTIONS): Promise<void> {
-    checkOptionNames('call', options);
+    checkArguments('call', arguments, 2);
     const operation: Operation = {
       type: 'leaseLimitSet',
       maxLeases: checkInteger('the limit', maxLeases, 1),
@@ -241,7 +249,7 @@ export class Leases {
 
   /** Iterates over all leases in the order of their ids. */
   async *list(options: CallOptions = NO_OPTIONS): AsyncGenerator<LeaseState, void, undefined> {
-    checkOptionNames('call', options);
+    checkArguments('call', arguments, 1);
     let after: bigint | null = null;
     for (;;) {
       const response = await this.#calls.read(options, () => ({ type: 'leaseList', after, limit: 0 }));

@@ -2,7 +2,7 @@
 import type { SessionInfo } from '../../wire/messages/client-protocol.ts';
 import { encodeOperation } from '../../wire/operations/operation-codec.ts';
 import type { RequestSender } from '../requests/request-sender.ts';
-import { checkOptionNames, checkInt64 } from '../arguments/checked-options.ts';
+import { checkArguments, checkInt64 } from '../arguments/checked-options.ts';
 import { withBigintJson } from '../arguments/bigint-json.ts';
 import type { CallOptions } from '../arguments/options.ts';
 import { unwrapReadResponse, unwrapWriteResponse } from '../requests/responses.ts';
@@ -32,7 +32,7 @@ export class Sessions {
 
   /** Iterates over all sessions in the order of their ids. */
   async *list(options: CallOptions = NO_OPTIONS): AsyncGenerator<SessionState, void, undefined> {
-    checkOptionNames('call', options);
+    checkArguments('call', arguments, 1);
     let after: bigint | null = null;
     for (;;) {
       const response = await this.#calls.read(options, () => ({ type: 'sessionList', after, limit: 0 }));
@@ -56,7 +56,7 @@ export class Sessions {
    * writes that were in flight.
    */
   async close(session: bigint, options: CallOptions = NO_OPTIONS): Promise<boolean> {
-    checkOptionNames('call', options);
+    checkArguments('call', arguments, 2);
     const operation = encodeOperation({ type: 'sessionClose', id: checkInt64('a session', session) });
     const response = await this.#calls.driver.call(
       { kind: 'repeat', operation },

@@ -1,6 +1,7 @@
 /** `quorate/msgpack`: a MessagePack codec for values. It is a separate entry point because few applications need it. */
 import { Packr } from 'msgpackr/pack';
 import { Unpackr } from 'msgpackr/unpack-no-eval';
+import { checkArgumentCount } from '../../wire/extra-arguments.ts';
 import { type Codec, withSchema } from '../arguments/codec.ts';
 import { checkEncodable } from '../arguments/plain-data.ts';
 import type { StandardSchema } from '../arguments/schema.ts';
@@ -17,6 +18,7 @@ export function msgpack<T>(): Codec<T>;
 /** Returns a MessagePack codec that validates what is written and what is read, as `json(schema)` does. */
 export function msgpack<In, Out = In>(schema: StandardSchema<In, Out>): Codec<In, Out>;
 export function msgpack(schema?: StandardSchema): Codec<unknown> {
+  checkArgumentCount(arguments, 1);
   const packr = new Packr(OPTIONS);
   const unpackr = new Unpackr(OPTIONS);
   return withSchema(schema, {

@@ -1,14 +1,16 @@
 import type { KeyRange } from '../../wire/messages/client-protocol.ts';
 import { QuorateError, invalidArgumentError } from '../../wire/errors.ts';
+import { checkArgumentCount, checkNoOptions } from '../../wire/extra-arguments.ts';
 import type { RequestSender } from '../requests/request-sender.ts';
 import {
+  checkArguments,
   checkFunction,
-  checkOptionNames,
   checkInteger,
   type TimeoutAndSignal,
 } from '../arguments/checked-options.ts';
 import { Entry } from '../arguments/entry.ts';
 import { freezeIfPlain } from '../arguments/plain-data.ts';
+import { alreadyAbortedError } from '../engine/state/request-errors.ts';
 import type { WatchStatus } from '../engine/watch-tracker.ts';
 import { compareKeys } from '../arguments/keys.ts';
 import type { Key } from '../arguments/keys.ts';
@@ -86,7 +88,6 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
 
   /** Internal: applications call `db.cache` instead. */
   constructor(calls: RequestSender, view: KeyspaceView<never, Out>, range: Range, options: CacheOptions) {
-    checkOptionNames('cache', options);
     this.#calls = calls;
     this.#view = view;
     this.#range = range;
@@ -111,6 +112,7 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
 
   /** Returns the record of a key. Throws if the key is not in the cached range, or the cache is closed. */
   get(key: Key): Entry<Out> | undefined {
+    checkArgumentCount(arguments, 1);
     const bytes = this.#view.key(key);
     const name = this.#view.nameOf(bytes);
     if (!isInAnyRange(bytes, this.#parts)) {
@@ -167,15 +169,17 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
 
   /** Returns the status of the watch that updates this cache, including the node that serves it. */
   status(): WatchStatus {
+    checkNoOptions(arguments[0]);
     return this.#watch?.status() ?? { node: null, attachedMs: 0, revision: this.#revision };
   }
 
   /** Resolves when the cache has reached `revision`. Pass the revision of a write to wait until the cache shows it. */
   async waitFor(revision: number, options: CallOptions = {}): Promise<void> {
-    checkOptionNames('call', options);
+    checkArguments('call', arguments, 2);
     checkInteger('revision', revision, 0);
     // This call sends nothing, so the client's queue does not extend its timeout.
     const { timeoutMs, signal } = this.#calls.limits(options);
+    if (signal?.aborted === true) throw alreadyAbortedError(signal);
     await this.#waitFor(revision, { timeoutMs, signal });
   }
 
@@ -186,8 +190,7 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
     const wake = (): void => this.#changed.notifyAll();
     while (this.#entries === null || this.#revision < revision) {
       if (this.#end !== null) throw this.#end;
-      if (signal?.aborted === true)
-        throw new QuorateError('ABORTED', 'the wait was aborted', { ...NO_EFFECT, cause: signal.reason });
+      if (signal?.aborted === true) throw alreadyAbortedError(signal);
       const waitMs = leftMs();
       if (waitMs <= 0) {
         const message = `the cache did not reach revision ${revision} within ${timeoutMs} ms`;
@@ -200,22 +203,29 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
   }
 
   /**
-   * Yields the cache's revision after each change, until the cache is closed. Changes that arrive while the loop body
-   * runs are reported together.
+   * Yields the cache's revision after each change, until the cache is closed or `signal` aborts. Changes that arrive
+   * while the loop body runs are reported together.
    */
-  async *changes(): AsyncGenerator<number, void, undefined> {
+  async *changes(options: Pick<CallOptions, 'signal'> = {}): AsyncGenerator<number, void, undefined> {
+    checkArguments('changes', arguments, 1);
+    const { signal } = this.#calls.limits(options);
     for (let seen = this.#changedAt; ; ) {
-      while (seen === this.#changedAt) {
-        if (this.#end?.code === 'CLOSED') return;
-        if (this.#end !== null) throw this.#end;
-        await this.#changed.wait();
+      if (signal?.aborted === true) return;
+      if (seen !== this.#changedAt) {
+        seen = this.#changedAt;
+        yield seen;
+        continue;
       }
-      seen = this.#changedAt;
-      yield seen;
+      if (this.#end?.code === 'CLOSED') return;
+      if (this.#end !== null) throw this.#end;
+      const forget = this.#calls.driver.onAbort(signal, () => this.#changed.notifyAll());
+      await this.#changed.wait();
+      forget();
     }
   }
 
   close(): void {
+    checkNoOptions(arguments[0]);
     this.#closeWith(new QuorateError('CLOSED', 'the cache was closed'));
   }
 

@@ -1,6 +1,7 @@
 import { MAX_TIMER_MS } from '../../base/clock.ts';
 import type { KeyRange } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
+import { checkNoOptions } from '../../wire/extra-arguments.ts';
 import type { WireWatchEvent as WireEvent } from '../../wire/messages/watch-events.ts';
 import type { RequestSender } from '../requests/request-sender.ts';
 import { type TimeoutAndSignal, checkReadOptions, checkScanOptions } from '../arguments/checked-options.ts';
@@ -88,16 +89,19 @@ export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, 
    * changes of that revision and of all later revisions. Rejects if the watch could not start.
    */
   async started(): Promise<number> {
+    checkNoOptions(arguments[0]);
     return (await this.#started).from;
   }
 
   /** Returns which node serves the watch, how long it has done so, and the last revision that was fully received. */
   status(): WatchStatus {
+    checkNoOptions(arguments[0]);
     return this.#stream?.status() ?? { node: null, attachedMs: 0, revision: this.#revision };
   }
 
   /** Closes the watch and ends its loop, even if the loop is waiting for a batch. */
   close(): void {
+    checkNoOptions(arguments[0]);
     if (this.#closed.signal.aborted) return;
     this.#closed.abort();
     this.#release();

@@ -1,6 +1,7 @@
 /** Starts a node inside another application, from plain options. */
 import { inspect } from 'node:util';
-import { errorWithHint, QuorateError } from '../../wire/errors.ts';
+import { errorWithHint, invalidArgumentError, QuorateError } from '../../wire/errors.ts';
+import { checkArgumentCount, checkNoOptions } from '../../wire/extra-arguments.ts';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
 import type { InitOptions, InitResult } from '../cluster/bootstrap/init-requests.ts';
 import { FREE_PORT, withBoundPorts } from '../config/bound-ports.ts';
@@ -14,6 +15,8 @@ import { openNode } from '../node/open-node.ts';
 import type { NodeStatus } from '../../admin/status.ts';
 import { checkLogOptions, openStderrLog } from './embedded-log.ts';
 import { bootstrapAndAwaitReady } from './bootstrap.ts';
+
+const INIT_OPTIONS = ['timeoutMs', 'minUptimeMs', 'access', 'signal'];
 
 export interface NodeOptions extends NodeSettingOptions {
   /** The port for clients on 127.0.0.1; 0 takes a free one. Short for `client: '127.0.0.1:PORT'`. @default 7400 */
@@ -50,6 +53,7 @@ export interface EmbeddedNode extends AsyncDisposable {
  * WRONG_NODE, WRONG_CLUSTER, FORMAT_UNSUPPORTED, CORRUPT or RESOURCE_UNAVAILABLE. Nothing is left open then.
  */
 export async function startNode(options: NodeOptions): Promise<EmbeddedNode> {
+  checkArgumentCount(arguments, 1);
   if (typeof options !== 'object' || options === null) {
     const message = `startNode options must be an object, got ${inspect(options)}`;
     const hint = "for example startNode({ id: 'n1', data: './data' })";
@@ -85,6 +89,19 @@ function clientAddressOf(port: number | undefined, client: string | undefined): 
   throw new QuorateError('CONFIG_INVALID', message);
 }
 
+function checkInitOptions(options: InitOptions): InitOptions {
+  if (Object.prototype.toString.call(options) !== '[object Object]')
+    throw invalidArgumentError(`init options must be an object, not ${inspect(options)}`);
+  const unknown = Object.keys(options).find((name) => !INIT_OPTIONS.includes(name));
+  if (unknown !== undefined)
+    throw invalidArgumentError(`unknown option "${unknown}"; allowed: ${INIT_OPTIONS.join(', ')}`);
+  const { access = '', signal } = options;
+  if (typeof access !== 'string') throw invalidArgumentError('access must be the text of a rules file');
+  if (signal !== undefined && typeof signal?.aborted !== 'boolean')
+    throw invalidArgumentError('signal must be an AbortSignal');
+  return options;
+}
+
 function toEmbeddedNode(node: RunningNode, { clientAdvertise, tls }: NodeSettings): EmbeddedNode {
   const address = formatEndpoint(clientAdvertise);
   let stopping: Promise<void> | null = null;
@@ -95,18 +112,25 @@ function toEmbeddedNode(node: RunningNode, { clientAdvertise, tls }: NodeSetting
   );
   // Avoid an unhandled rejection if the application does not await `ready`.
   ready.promise.catch(() => {});
-  const stop = (): Promise<void> => {
+  async function stop(): Promise<void> {
+    checkNoOptions(arguments[0]);
     ready.reject(new QuorateError('SHUTTING_DOWN', `${node.id} was stopped before it was ready`));
-    return (stopping ??= node.stop());
-  };
+    await (stopping ??= node.stop());
+  }
   return {
     id: node.id,
     url: `${tls === null ? 'quorate' : 'quorates'}://${address}`,
     consoleUrl: `${tls === null ? 'http' : 'https'}://${address}/`,
     ready: ready.promise,
     failed: node.failed,
-    init: (options) => node.init(options),
-    status: () => node.status(),
+    async init(options = {}) {
+      checkArgumentCount(arguments, 1);
+      return await node.init(checkInitOptions(options));
+    },
+    status() {
+      checkNoOptions(arguments[0]);
+      return node.status();
+    },
     stop,
     [Symbol.asyncDispose]: stop,
   };

@@ -3,6 +3,7 @@ import { inspect } from 'node:util';
 import { systemClock } from '../../base/system-clock.ts';
 import { pollUntil } from '../../base/wait.ts';
 import { QuorateError, errorWithHint, invalidArgumentError } from '../../wire/errors.ts';
+import { checkArgumentCount, checkNoOptions, isIterationCall } from '../../wire/extra-arguments.ts';
 import type { Backend, Reachability, Member, NodeState } from './backend.ts';
 import type { TestCluster, TestNode } from './contract.ts';
 import { settleAll } from './settle-all.ts';
@@ -14,8 +15,8 @@ export class Cluster<M extends Member> {
   readonly #backend: Backend<M>;
   readonly #members: readonly M[];
   readonly #nodes: ReadonlyMap<M, TestNode>;
-  /** One side of the partition; empty if there is none. */
-  #isolated: readonly M[] = [];
+  /** The isolated groups of the partition. The remaining nodes form one more group. */
+  #groups: readonly (readonly M[])[] = [];
   #cutLinks: readonly { readonly from: string; readonly to: string }[] = [];
   /** Resolves when the latest call has finished. */
   #lastCall: Promise<unknown> = Promise.resolve();
@@ -36,14 +37,34 @@ export class Cluster<M extends Member> {
     return {
       url: `quorate://${members.map(({ clientAddress }) => clientAddress).join(',')}`,
       nodes: members.map((member) => this.#nodeOf(member)),
-      leader: () => this.inTurn(async () => this.#nodeOf(await this.#leader())),
-      killLeader: () => this.inTurn(() => this.#killLeader()),
-      kill: (node) => this.inTurn(() => this.memberOf(node).kill()),
-      restart: (node) => this.inTurn(() => this.#restart([this.memberOf(node)])),
-      partition: (nodes) => this.inTurn(() => this.#partition(nodes)),
-      heal: () => this.inTurn(() => this.#heal()),
-      close: () => this.close(),
+      leader: this.#clusterMethod(() => this.#inTurn(async () => this.#nodeOf(await this.#leader()))),
+      killLeader: this.#clusterMethod(() => this.#inTurn(() => this.#killLeader())),
+      kill: this.nodeMethod((node) => this.memberOf(node).kill()),
+      restart: this.nodeMethod((node) => this.#restart([this.memberOf(node)])),
+      partition: (...args: unknown[]) =>
+        this.#inTurn(() => this.#partition(isIterationCall(args) ? [args[0]] : args)),
+      heal: this.#clusterMethod(() => this.#inTurn(() => this.#heal())),
+      close: this.#clusterMethod(() => this.close()),
       [Symbol.asyncDispose]: () => this.close(),
+    };
+  }
+
+  /** Returns a public method that runs `call` in turn, and rejects more arguments than `call` declares. */
+  nodeMethod(call: (...nodes: unknown[]) => Promise<void>): typeof call {
+    return async (...args) => {
+      checkArgumentCount(args, call.length);
+      await this.#inTurn(() => call(...args));
+    };
+  }
+
+  /** Returns a public method that rejects nodes and options. It declares no parameter, since test runners inspect those. */
+  #clusterMethod<T>(call: () => Promise<T>): typeof call {
+    const nodes = new Set<unknown>([...this.#nodes.values()].flatMap((node) => [node, node.id]));
+    return async function () {
+      checkNoOptions(arguments[0]);
+      if ([arguments[0]].flat().some((node) => nodes.has(node)))
+        throw invalidArgumentError('this method applies to the whole cluster, and does not accept a node');
+      return await call();
     };
   }
 
@@ -60,7 +81,7 @@ export class Cluster<M extends Member> {
   }
 
   /** Runs a call after the earlier ones, so that a node is never started twice, or started during the close. */
-  inTurn<T>(call: () => Promise<T>): Promise<T> {
+  #inTurn<T>(call: () => Promise<T>): Promise<T> {
     const result = this.#lastCall.then(() => {
       this.#throwIfUnusable();
       return call();
@@ -86,10 +107,9 @@ export class Cluster<M extends Member> {
   }
 
   readonly #hears: Reachability = (to, from) => {
-    const isCutOff = (id: string): boolean => this.#isolated.some((member) => member.id === id);
-    return (
-      isCutOff(to) === isCutOff(from) && !this.#cutLinks.some((cut) => cut.from === from && cut.to === to)
-    );
+    const groupOf = (node: string): number =>
+      this.#groups.findIndex((it) => it.some(({ id }) => id === node));
+    return groupOf(to) === groupOf(from) && !this.#cutLinks.some((cut) => cut.from === from && cut.to === to);
   };
 
   /** The nodes that can lead. Each is connected in both directions with a majority of running nodes, itself included. */
@@ -141,7 +161,7 @@ export class Cluster<M extends Member> {
     const faults = Object.entries({
       killed: idsOf(this.#inState('down')),
       paused: idsOf(this.#inState('paused')),
-      isolated: idsOf(this.#isolated),
+      isolated: this.#groups.map(idsOf).join(' | '),
       'blocked links': this.#cutLinks.map(({ from, to }) => `${from} to ${to}`).join(', '),
     }).flatMap(([fault, ids]) => (ids === '' ? [] : [`${fault}: ${ids}`]));
     const message = `the test cluster has no quorum to elect a leader; ${faults.join('; ')}`;
@@ -160,17 +180,21 @@ export class Cluster<M extends Member> {
     if (this.#candidates.length > 0) await this.#leader();
   }
 
-  async #partition(nodes: unknown): Promise<readonly TestNode[]> {
+  async #partition(given: readonly unknown[]): Promise<readonly TestNode[]> {
     this.#requireSeveralNodes('partition');
-    const side = nodes === undefined ? [await this.#leader()] : this.membersOf(nodes);
-    if (side.length === 0 || side.length === this.#members.length) {
-      const message = `a partition requires nodes on both sides, but it was given ${side.length === 0 ? 'none' : 'all'}`;
+    const isDefault = given.length <= 1 && given[0] === undefined;
+    const groups = isDefault ? [[await this.#leader()]] : given.map((nodes) => this.membersOf(nodes));
+    const isolated = groups.flat();
+    const repeated = isolated.find((member, index) => isolated.indexOf(member) !== index);
+    if (repeated !== undefined) throw invalidArgumentError(`${repeated.id} is in more than one group`);
+    if (groups.some(({ length }) => length === 0 || length === this.#members.length)) {
+      const message = 'a group of a partition cannot be empty or contain all nodes';
       const hint = "specify one side: partition('n1'); heal() removes the partition";
       throw invalidArgumentError(message, hint);
     }
-    this.#isolated = side;
+    this.#groups = groups;
     await this.#backend.setLinks(this.#hears);
-    return side.map((member) => this.#nodeOf(member));
+    return isolated.map((member) => this.#nodeOf(member));
   }
 
   /** Only for a back end that can block one direction of a link. */
@@ -184,7 +208,7 @@ export class Cluster<M extends Member> {
   }
 
   async #heal(): Promise<void> {
-    this.#isolated = [];
+    this.#groups = [];
     this.#cutLinks = [];
     await this.#backend.setLinks(this.#hears);
     await this.#backend.heal?.();

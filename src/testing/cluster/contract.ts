@@ -57,6 +57,13 @@ export interface TestCluster extends AsyncDisposable {
    * It replaces an earlier partition.
    */
   partition(nodes?: TestNode | string | readonly (TestNode | string)[]): Promise<readonly TestNode[]>;
+  /**
+   * Isolates each group from all other nodes, and returns the nodes of the groups. The remaining nodes form one more
+   * group. `partition('n1', 'n2')` also separates n1 from n2, and `partition(['n1', 'n2'])` does not.
+   */
+  partition(
+    ...groups: readonly (TestNode | string | readonly (TestNode | string)[])[]
+  ): Promise<readonly TestNode[]>;
   /** Heals the partition, restarts the killed nodes, and waits until all nodes follow one leader. */
   heal(): Promise<void>;
   /** Stops all nodes and removes their data. It may be called more than once. `await using` calls it. */

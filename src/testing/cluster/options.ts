@@ -52,7 +52,7 @@ export function checkOptions(
 }
 
 function requireObject(name: string, value: unknown, hint: string): void {
-  if (typeof value !== 'object' || value === null || Array.isArray(value))
+  if (Object.prototype.toString.call(value) !== '[object Object]')
     throw optionError(`${name} is ${inspect(value)}; allowed: an object`, hint);
 }
 

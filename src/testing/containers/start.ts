@@ -1,6 +1,7 @@
 /** Starts a test cluster whose nodes run in containers. */
 import { resolveSettings } from '../../server/config/resolve.ts';
 import { QuorateError } from '../../wire/errors.ts';
+import { checkArgumentCount } from '../../wire/extra-arguments.ts';
 import { messageOf } from '../../wire/thrown.ts';
 import type { Backend } from '../cluster/backend.ts';
 import { Cluster } from '../cluster/cluster.ts';
@@ -20,6 +21,7 @@ import { unavailableError } from './docker.ts';
 export async function startContainerCluster(
   options: ContainerClusterOptions = {},
 ): Promise<ContainerCluster> {
+  checkArgumentCount(arguments, 1);
   const { ids, image, settings } = checkOptions('startContainerCluster', options);
   // Rejects an invalid setting before any container starts.
   const values = { ...settings, id: 'n1', data: DATA_DIRECTORY };
@@ -47,14 +49,12 @@ async function startNodes(deployment: Deployment, settings: TestSettings): Promi
   });
   return {
     ...started,
-    cutLink: (from, to) =>
-      cluster.inTurn(() => cluster.cutLink(cluster.memberOf(from), cluster.memberOf(to))),
-    isolateClients: (nodes) =>
-      cluster.inTurn(() =>
-        deployment.network.isolateClients(nodes === undefined ? backend.members : cluster.membersOf(nodes)),
-      ),
-    pause: (node) => cluster.inTurn(() => cluster.memberOf(node).pause()),
-    resume: (node) => cluster.inTurn(() => cluster.memberOf(node).resume()),
+    cutLink: cluster.nodeMethod((from, to) => cluster.cutLink(cluster.memberOf(from), cluster.memberOf(to))),
+    isolateClients: cluster.nodeMethod((nodes) =>
+      deployment.network.isolateClients(nodes === undefined ? backend.members : cluster.membersOf(nodes)),
+    ),
+    pause: cluster.nodeMethod((node) => cluster.memberOf(node).pause()),
+    resume: cluster.nodeMethod((node) => cluster.memberOf(node).resume()),
   };
 }
 

@@ -3,6 +3,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { resolveForHost } from '../../server/config/host-memory.ts';
+import { checkArgumentCount } from '../../wire/extra-arguments.ts';
 import type { NodeSettings } from '../../server/config/settings.ts';
 import type { Backend, Reachability } from '../cluster/backend.ts';
 import { Cluster } from '../cluster/cluster.ts';
@@ -16,6 +17,7 @@ import { LocalMember } from './member.ts';
  * Rejects with CONFIG_INVALID for an unknown or invalid option. Close the cluster with `await using` or `close()`.
  */
 export async function startTestCluster(options: TestClusterOptions = {}): Promise<TestCluster> {
+  checkArgumentCount(arguments, 1);
   const checked = checkOptions('startTestCluster', options);
   const backend = new LocalBackend(checked, await mkdtemp(path.join(tmpdir(), 'quorate-test-')));
   try {

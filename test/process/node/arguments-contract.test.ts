@@ -1,0 +1,407 @@
+/** The Arguments contract: an option means the same everywhere, and no argument is silently ignored. */
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { afterAll, describe, expect, test } from 'vitest';
+import { runCli } from '../../../src/cli/program.ts';
+import * as browser from '../../../src/client/index.browser.ts';
+import * as sdk from '../../../src/client/index.ts';
+import * as msgpack from '../../../src/client/msgpack/index.ts';
+import * as server from '../../../src/server/index.ts';
+import * as testing from '../../../src/testing/index.ts';
+import { fakeIo } from '../../unit/cli/fake-io.ts';
+
+const data = await mkdtemp(path.join(tmpdir(), 'quorate-arguments-'));
+const cluster = await testing.startTestCluster({ nodes: 3 });
+const node = await server.startNode({ id: 'n1', data, port: 0, diskReserveBytes: 0, logLevel: 'silent' });
+const db = await sdk.connect(node.url, { timeoutMs: 30_000 });
+
+afterAll(async () => {
+  await db.close();
+  await Promise.all([node.stop(), cluster.close()]);
+  await rm(data, { recursive: true });
+});
+
+const HELD = { ttlMs: 600_000 };
+const RANGE = { prefix: 'k' };
+const REJECTED = /^(?:INVALID_ARGUMENT|CONFIG_INVALID)$/u;
+const noop = (): void => {};
+
+const { revision } = await db.put('k', '1');
+const queue = db.queue('q');
+await queue.push('job');
+const lease = await db.lease(HELD);
+const lock = await db.lock('held', HELD);
+const cache = await db.cache(RANGE);
+// The function never returns, so that the transaction stays open.
+const tx = await new Promise<sdk.Transaction>((resolve, reject) => {
+  db.transact((open) => new Promise(() => resolve(open))).catch(reject);
+});
+
+/** Valid values for all parameters and, if the last one is an options object, the names of its options. */
+type Signature = readonly [args: readonly unknown[], options?: string];
+
+interface Subject {
+  readonly target: object | undefined;
+  readonly methods: Readonly<Record<string, Signature>>;
+  /** The methods that only the SDK calls. */
+  readonly internal?: readonly string[];
+}
+
+const NONE: Signature = [[]];
+const CALL = 'timeoutMs signal';
+const READ = `${CALL} level maxStalenessMs minRevision atRevision`;
+const COUNT = `${READ} minModRevision maxModRevision minCreateRevision maxCreateRevision`;
+const DELETE = `${CALL} ifPresent ifRevision ifVersion returnPrevious fence`;
+const LIFETIME = 'lease keepLease ttlMs keepTtl';
+const HOLD = `${CALL} ttlMs who`;
+const LIST = `${CALL} prefix after limit`;
+const RETRY = 'maxAttempts backoffMs maxBackoffMs';
+const JOB = `${RETRY} type delayMs runAt dedupId dedupMs`;
+const CONNECT = `${CALL} tls accessToken user password lazy discover retry sessions clusterId clientName`;
+
+const API: Readonly<Record<string, Subject>> = {
+  sdk: { target: sdk, methods: { connect: [[node.url, {}], CONNECT], json: [[undefined]] } },
+  browser: { target: browser, methods: { connect: [[node.url, {}], CONNECT], json: [[undefined]] } },
+  msgpack: { target: msgpack, methods: { msgpack: [[undefined]] } },
+  entry: { target: await db.get('k'), methods: { text: NONE, json: [[undefined]] } },
+  tx: {
+    target: tx,
+    methods: {
+      in: [[db]],
+      get: [['k']],
+      getMany: [[['k']]],
+      delete: [['k']],
+      put: [['k', '1', {}], LIFETIME],
+      increment: [['n', 1, {}], 'ttlMs'],
+      push: [[queue, 'job', {}], JOB],
+    },
+  },
+  watch: { target: db.watch('k'), methods: { started: NONE, status: NONE, close: NONE } },
+  cache: {
+    target: cache,
+    internal: ['load'],
+    methods: {
+      get: [['k']],
+      waitFor: [[1, {}], CALL],
+      changes: [[{}], 'signal'],
+      status: NONE,
+      close: NONE,
+    },
+  },
+  lease: {
+    target: lease,
+    internal: ['catchUp', 'end', 'abandon', 'explainLoss'],
+    methods: { revoke: [[{}], CALL] },
+  },
+  leases: {
+    target: db.leases,
+    internal: ['grantRenewed', 'revokeAll'],
+    methods: {
+      grant: [[HELD], `${CALL} ttlMs id`],
+      renew: [[1n, {}], CALL],
+      revoke: [[1n, {}], CALL],
+      get: [[1n, {}], CALL],
+      limit: [[{}], CALL],
+      setLimit: [[1000, {}], CALL],
+      list: [[{}], CALL],
+    },
+  },
+  sessions: { target: db.sessions, methods: { list: [[{}], CALL], close: [[1n, {}], CALL] } },
+  fences: {
+    target: db.fences,
+    methods: {
+      set: [['f/', lock, {}], CALL],
+      remove: [['f/', {}], CALL],
+      list: [[{}], CALL],
+      verify: [[lock, {}], CALL],
+    },
+  },
+  lock: { target: lock, methods: { release: NONE } },
+  semaphore: { target: db.semaphore('s', 100), methods: { acquire: [[{}], HOLD] } },
+  election: {
+    target: db.election('e'),
+    methods: {
+      campaign: [['v', {}], `${CALL} ttlMs`],
+      lead: [['v', noop, {}], `${CALL} ttlMs`],
+      leader: [[{}], READ],
+      observe: [[{}], CALL],
+    },
+  },
+  leadership: {
+    target: await db.election('won').campaign('v', HELD),
+    methods: { proclaim: [['v', {}], CALL], resign: NONE, release: NONE },
+  },
+  queue: {
+    target: queue,
+    methods: {
+      push: [['job', {}], `${CALL} ${JOB} fence`],
+      work: [[noop, {}], 'concurrency signal jobTimeoutMs onError ttlMs who'],
+      take: [[{}], HOLD],
+      counts: [[{}], CALL],
+      get: [['1', {}], CALL],
+      list: [[{}], `${CALL} status after`],
+      deadLetters: [[{}], CALL],
+      cancel: [['1', {}], CALL],
+      retry: [['1', {}], CALL],
+      remove: [['1', {}], CALL],
+    },
+  },
+  job: {
+    target: await queue.take(HELD),
+    methods: {
+      done: [[{}], CALL],
+      fail: [['error', {}], `${CALL} retry`],
+      giveBack: [[{}], `${CALL} delayMs`],
+      release: NONE,
+    },
+  },
+  db: {
+    target: db,
+    methods: {
+      put: [['k', '1', {}], `${DELETE} ${LIFETIME} ifAbsent sequential`],
+      touch: [['k', HELD], `${CALL} fence ttlMs`],
+      get: [['k', {}], READ],
+      read: [['k', {}], READ],
+      getMany: [[['k'], {}], READ],
+      history: [['k', {}], `${CALL} limit maxRevision`],
+      revert: [['k', revision, {}], `${CALL} ifRevision fence`],
+      delete: [['k', {}], DELETE],
+      increment: [['k', 1, {}], `${CALL} fence ttlMs`],
+      scan: [[RANGE, {}], `${COUNT} limit reverse keysOnly`],
+      count: [[RANGE, {}], COUNT],
+      watch: [['k', { from: 'snapshot' }], `${CALL} from filter previous progress`],
+      cache: [[RANGE, {}], `${CALL} confirmMs onError`],
+      txn: [[{ do: [{ get: 'k' }] }, {}], CALL],
+      transact: [[noop, {}], `${CALL} maxAttempts fence`],
+      namespace: [['a/']],
+      withCodec: [[sdk.json()]],
+      lease: [[HELD], `${CALL} ttlMs id`],
+      lock: [['l', {}], HOLD],
+      tryLock: [['l', {}], HOLD],
+      withLock: [['l', noop, {}], HOLD],
+      lockStatus: [['l', {}], CALL],
+      listLocks: [[{}], `${LIST} kind`],
+      listQueues: [[{}], LIST],
+      forceRelease: [['l', 1, {}], `${CALL} kind`],
+      election: [['e']],
+      semaphore: [['s', 1]],
+      queue: [['q', {}], RETRY],
+      verify: [[lock, {}], CALL],
+      compact: [[1, {}], CALL],
+      resolve: [['1/1', {}], CALL],
+      onServiceChange: [[noop]],
+      status: NONE,
+      close: NONE,
+    },
+  },
+  server: { target: server, methods: { startNode: [[{ id: 'n1', data, port: 0 }], 'id data port log tls'] } },
+  node: { target: node, methods: { init: [[{}], `${CALL} minUptimeMs access`], status: NONE, stop: NONE } },
+  testing: {
+    target: testing,
+    methods: {
+      startTestCluster: [[{}], 'nodes settings'],
+      startContainerCluster: [[{}], 'nodes settings image'],
+    },
+  },
+  cluster: {
+    target: cluster,
+    methods: {
+      leader: NONE,
+      killLeader: NONE,
+      kill: [['n1']],
+      restart: [['n1']],
+      partition: [['n1']],
+      heal: NONE,
+      close: NONE,
+    },
+  },
+};
+
+/** The calls that run until they are stopped. An abort finishes them without an error. */
+const STOPPED_BY_SIGNAL = new Set([
+  'db.watch',
+  'cache.changes',
+  'election.observe',
+  'election.lead',
+  'queue.work',
+]);
+
+const ROWS = Object.entries(API).flatMap(([subject, { target, methods }]) =>
+  Object.entries(methods).map(([method, [args, options]]) => {
+    const call = (...given: unknown[]): Promise<string> =>
+      outcomeOf(() => Reflect.apply(Object(target)[method], target, given));
+    const withOptions = (added: object): Promise<string> =>
+      call(...args.slice(0, -1), { ...Object(args.at(-1)), ...added });
+    return { name: `${subject}.${method}`, args, options: options?.split(' ') ?? [], call, withOptions };
+  }),
+);
+const ALL_OPTIONS = [...new Set(ROWS.flatMap(({ options }) => options)), 'misspelled'];
+
+/** Returns the error code of a call, or `ok`. For an iterable, it reads one item, and returns `yielded` if there is one. */
+async function outcomeOf(call: () => unknown): Promise<string> {
+  try {
+    const first = await Object(await call())
+      [Symbol.asyncIterator]?.()
+      .next();
+    return first?.done === false ? 'yielded' : 'ok';
+  } catch (error) {
+    return sdk.QuorateError.is(error) ? error.code : String(error);
+  }
+}
+
+function methodsOf(target: object | null): string[] {
+  if (target === null || target === Object.prototype) return [];
+  // The exports of a module are getters.
+  const isModule = Symbol.toStringTag in target;
+  const own = Object.entries(Object.getOwnPropertyDescriptors(isModule ? { ...target } : target))
+    .filter(
+      ([name, { value }]) =>
+        typeof value === 'function' && !['constructor', 'toJSON', 'QuorateError'].includes(name),
+    )
+    .map(([name]) => name);
+  return [...own, ...methodsOf(Object.getPrototypeOf(target))];
+}
+
+test.each(Object.entries(API))(
+  'the table has every method of %s',
+  (_, { target, methods, internal = [] }) => {
+    expect(new Set([...Object.keys(methods), ...internal])).toEqual(new Set(methodsOf(Object(target))));
+  },
+);
+
+describe.each(['ifRevision', 'ifVersion'])('%s 0 requires an absent key', (option) => {
+  const condition: sdk.KeyConditions = { [option]: 0 };
+  const http = async (method: string, key: string): Promise<string> => {
+    const { status } = await fetch(`${node.consoleUrl}v1/kv/${key}?${option}=0`, { method });
+    return { 200: 'ok', 412: 'CONFLICT' }[status] ?? String(status);
+  };
+  const cli = async (...args: string[]): Promise<string> => {
+    const code = await runCli(args, fakeIo({ env: { QUORATE_ENDPOINTS: node.url, HOME: data } }));
+    return { 0: 'ok', 4: 'CONFLICT' }[code] ?? String(code);
+  };
+  const writes: Record<string, (key: string) => Promise<string>> = {
+    put: (key) => outcomeOf(() => db.put(key, 'v', condition)),
+    delete: (key) => outcomeOf(() => db.delete(key, condition)),
+    'txn-put': (key) => outcomeOf(() => db.txn({ do: [{ put: key, value: 'v', ...condition }] })),
+    'txn-delete': (key) => outcomeOf(() => db.txn({ do: [{ delete: key, ...condition }] })),
+    'http-put': (key) => http('PUT', key),
+    'http-delete': (key) => http('DELETE', key),
+    'cli-put': (key) => cli('put', key, 'v', `--if-${option.slice(2).toLowerCase()}`, '0'),
+  };
+
+  test.each(Object.entries(writes))('in %s', async (name, write) => {
+    const key = `${option}-${name}`;
+    expect(await write(key)).toBe('ok');
+    await db.put(key, 'present');
+    expect(await write(key)).toBe('CONFLICT');
+  });
+});
+
+test('an abort finishes a waiting loop over cache.changes, and leaves the cache open', async () => {
+  const stop = new AbortController();
+  const next = cache.changes({ signal: stop.signal }).next();
+  stop.abort();
+  expect(await next).toMatchObject({ done: true });
+  expect(cache.size).toBe(1);
+});
+
+test('a revoke with invalid options leaves the lease renewing', async () => {
+  expect(await outcomeOf(() => lease.revoke({ timeoutMs: -1 }))).toMatch(REJECTED);
+  expect(lease.remainingMs).toBeGreaterThan(0);
+});
+
+test('partition isolates every group, and rejects a node that is in two', async () => {
+  expect(await cluster.partition('n1', 'n2')).toEqual(cluster.nodes.slice(0, 2));
+  await expect(cluster.leader()).rejects.toMatchObject({ code: 'NO_QUORUM' });
+  await using client = await sdk.connect(cluster.url);
+  await expect(client.put('k', 'v', { timeoutMs: 300 })).rejects.toBeInstanceOf(sdk.QuorateError);
+  await cluster.partition(['n1'], ['n2', 'n3']);
+  expect((await cluster.leader()).id).not.toBe('n1');
+  await expect(cluster.partition(['n1', 'n2'], 'n2')).rejects.toThrow('n2 is in more than one group');
+});
+
+test.each(['heal', 'killLeader', 'leader'] as const)('cluster.%s rejects a node', async (method) => {
+  for (const given of ['n1', cluster.nodes[0], ['n1']])
+    expect(await outcomeOf(() => Reflect.apply(cluster[method], cluster, [given]))).toMatch(REJECTED);
+});
+
+describe.each(ROWS.filter(({ options }) => options.length > 0))(
+  '$name',
+  ({ name, args, options, call, withOptions }) => {
+    test('rejects the options of other methods', async () => {
+      // `undefined` is a valid value of most options, so only the name can cause the error.
+      for (const option of ALL_OPTIONS.filter((each) => !options.includes(each)))
+        expect(await withOptions({ [option]: name === 'server.startNode' ? 1 : undefined }), option).toMatch(
+          REJECTED,
+        );
+    });
+
+    test('rejects an invalid value of each option', async () => {
+      for (const option of options)
+        for (const value of [Number.NaN, -1, [[]]])
+          expect(await withOptions({ [option]: value }), `${option}: ${String(value)}`).toMatch(REJECTED);
+    });
+
+    test('rejects other values in place of the options', async () => {
+      for (const value of [
+        5,
+        'text',
+        true,
+        null,
+        noop,
+        [],
+        new Map(),
+        new Date(),
+        AbortSignal.abort(),
+        Promise.resolve({}),
+      ])
+        expect(await call(...args.slice(0, -1), value), Object.prototype.toString.call(value)).toMatch(
+          REJECTED,
+        );
+    });
+  },
+);
+
+// An attempt has only one outcome, so `job.done` also stands for `fail` and `giveBack`.
+test.each(ROWS.filter(({ name, options }) => options.includes('signal') && !/fail|giveBack/u.test(name)))(
+  '$name honors an aborted signal',
+  async ({ name, withOptions }) => {
+    expect(await withOptions({ signal: AbortSignal.abort() })).toBe(
+      STOPPED_BY_SIGNAL.has(name) ? 'ok' : 'ABORTED',
+    );
+  },
+);
+
+test.each(ROWS)('$name rejects an extra argument', async ({ args, call }) => {
+  const options = [{ timeoutMs: 1000 }, { signal: AbortSignal.abort() }];
+  for (const extra of args.length === 0 ? options : [...options, 'text', 5, noop])
+    expect(await call(...args, extra)).toMatch(REJECTED);
+});
+
+test('a method can be the callback of map or forEach', async () => {
+  expect(await Promise.all(['n1'].map(cluster.partition))).toEqual([[cluster.nodes[0]]]);
+  expect(await Promise.all([HELD].map(db.lease.bind(db)))).toMatchObject([HELD]);
+  for (const { name, args, call } of ROWS.filter((row) => row.args.length === 1 && row.options.length === 0))
+    expect(await Promise.all(args.map(call)), name).toEqual(['ok']);
+  new Set(['k']).forEach(tx.delete.bind(tx));
+  const keys = [1, 2, 3].map((byte) => Uint8Array.of(byte));
+  expect(() => Reflect.apply(tx.delete.bind(tx), null, keys)).toThrow('too many arguments');
+});
+
+// These calls close the shared objects, so they come last.
+test.for(
+  ROWS.filter(({ name }) => /\.(?:close|release|resign|stop|heal)$/u.test(name)).filter(
+    ({ args }) => args.length === 0,
+  ),
+)('$name can be an event listener or a test hook', async ({ call }, context) => {
+  for (const event of [
+    ['SIGTERM', 15],
+    [0],
+    [new Event('abort')],
+    [new Error('failed')],
+    [{ type: 'stop' }],
+    [context],
+  ])
+    expect(await call(...event)).toBe('ok');
+});
