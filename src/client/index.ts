@@ -1,6 +1,5 @@
 /** The SDK's entry point for Node.js. It uses the `ws` package for WebSockets. */
 /// <reference lib="esnext.disposable" preserve="true" />
-import { tracingChannel } from 'node:diagnostics_channel';
 import type { Socket as TcpSocket } from 'node:net';
 import { hostname } from 'node:os';
 import { performance } from 'node:perf_hooks';
@@ -22,6 +21,7 @@ import type { ConnectOptions, TlsOptions } from './arguments/options.ts';
 import { offeredSubprotocols, createBasePlatform } from './requests/platform.ts';
 import type { OpenSocket, Platform, ClientSocket } from './requests/platform.ts';
 import { readTlsDirectory } from './tls-directory.ts';
+import { trace } from './tracing.ts';
 import { transactScope } from './transact-scope.ts';
 
 export * from './exports.ts';
@@ -174,8 +174,6 @@ function describeSocketError(error: Error): string {
     : error.message;
 }
 
-const calls = tracingChannel<unknown, object>('quorate.call');
-
 const node: Platform = {
   ...createBasePlatform({ performance, setTimeout, clearTimeout }),
   // The `Date` of a new context is real even if an application's test has faked the global one before it loads the SDK.
@@ -186,8 +184,5 @@ const node: Platform = {
   transactScope,
   who: () => `${hostname()} pid ${process.pid}`,
   warn: (warning) => process.emitWarning(warning),
-  trace: {
-    isOn: () => calls.hasSubscribers,
-    run: (call, begin) => calls.tracePromise(begin, call),
-  },
+  trace,
 };

@@ -4,6 +4,7 @@ import { checkNoOptions } from '../../wire/extra-arguments.ts';
 import { parseWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
 import { defineCustomInspect } from '../arguments/print.ts';
 import { checkArguments, checkFunction } from '../arguments/checked-options.ts';
+import { untraced } from '../requests/untraced.ts';
 import type { Codec } from '../arguments/codec.ts';
 import { ROOT_KEYSPACE_VIEW } from '../arguments/keyspace-view.ts';
 import type { Keyspace } from '../keyspace/keyspace.ts';
@@ -18,7 +19,7 @@ import {
   type LockOptions,
   type CoordinationContext,
 } from './lock-handle.ts';
-import { addErrorContext, withErrorContext } from './named-errors.ts';
+import { addErrorContext, namedCall } from './named-errors.ts';
 import { WaitDeadline } from './wait-deadline.ts';
 import { waitQueuePrefixText, sequentialKeyText, enqueueAndWaitUntilFirst } from './wait-queue.ts';
 import { isTransient } from '../engine/rules/retry-policy.ts';
@@ -62,7 +63,7 @@ export class Election<In = Value, Out = DecodedValue<In>> {
     const waitQueue = this.#waitQueue;
     // Copy the value, because the caller may change it before it is sent.
     const bytes = new Uint8Array(ROOT_KEYSPACE_VIEW.withCodec(this.#codec).value(value));
-    return await acquireWithLease(this.#context, waitQueue, options, async (attempt) => {
+    return await acquireWithLease(this.#context, 'campaign', waitQueue, options, async (attempt) => {
       const held = await enqueueAndWaitUntilFirst(this.#context, waitQueue, bytes, attempt);
       return new Leadership(this.#context, held, this.#values);
     });
@@ -156,11 +157,11 @@ export class Election<In = Value, Out = DecodedValue<In>> {
   /** Returns the current leader; undefined if there is none. */
   async leader(options: ReadOptions = {}): Promise<Entry<Out> | undefined> {
     checkArguments('read', arguments, 1);
-    return await withErrorContext(this.#waitQueue, this.#firstCandidate(options));
+    return await namedCall(this.#context.calls, 'leader', this.#waitQueue, this.#firstCandidate(options));
   }
 
   async #firstCandidate(options: ReadOptions): Promise<Entry<Out> | undefined> {
-    const first = this.#values.scan({ prefix: this.#waitQueue }, { ...options, limit: 1 });
+    const first = this.#values.scan({ prefix: this.#waitQueue }, { ...untraced(options), limit: 1 });
     for await (const leader of first) return leader;
     return undefined;
   }
@@ -174,7 +175,8 @@ export class Election<In = Value, Out = DecodedValue<In>> {
   ): AsyncGenerator<Entry<Out>, void, undefined> {
     checkArguments('call', arguments, 1);
     // The timeout applies only to the first watch.
-    for (let yieldedRevision = 0, limits = options; ; limits = { ...options, timeoutMs: MAX_TIMER_MS }) {
+    const resumed = untraced({ ...options, timeoutMs: MAX_TIMER_MS });
+    for (let yieldedRevision = 0, limits = options; ; limits = resumed) {
       // The candidates, oldest first, so the first is the leader. Updating a Map entry does not change its position.
       const candidates = new Map<string, Entry<Out>>();
       const watch = this.#values.watch({ prefix: this.#waitQueue }, { ...limits, from: 'snapshot' });
@@ -200,11 +202,13 @@ export class Election<In = Value, Out = DecodedValue<In>> {
 
 /** The handle of the client that has won an election. It is valid until the client resigns or loses its lease. */
 export class Leadership<In = Value> extends LockHandle {
+  readonly #context: CoordinationContext;
   readonly #values: Pick<Keyspace<In, unknown>, 'put'>;
 
   /** Internal: applications call `campaign` instead. */
   constructor(context: CoordinationContext, held: AcquiredLock, values: Pick<Keyspace<In, unknown>, 'put'>) {
     super(context, held);
+    this.#context = context;
     this.#values = values;
   }
 
@@ -212,8 +216,9 @@ export class Leadership<In = Value> extends LockHandle {
   async proclaim(value: In, options: CallOptions = {}): Promise<void> {
     checkArguments('call', arguments, 2);
     const sequentialKey = sequentialKeyText(this.waitQueue, this.token);
-    const written = this.#values.put(sequentialKey, value, { ...options, keepLease: true, fence: this });
-    await withErrorContext(this.waitQueue, written);
+    const terms = { ...untraced(options), keepLease: true, fence: this };
+    const written = this.#values.put(sequentialKey, value, terms);
+    await namedCall(this.#context.calls, 'proclaim', this.waitQueue, written);
   }
 
   /** Gives up the leadership. An alias of `release`. */

@@ -3,13 +3,14 @@ import { QuorateError, invalidArgumentError } from '../../wire/errors.ts';
 import { waitQueueNamePrefix, parseWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
 import { withBigintJson } from '../arguments/bigint-json.ts';
 import { checkInteger, type TimeoutAndSignal } from '../arguments/checked-options.ts';
+import { untraced } from '../requests/untraced.ts';
 import { IDENTITY_CODEC } from '../arguments/codec.ts';
 import type { Entry } from '../arguments/entry.ts';
 import type { KeyspaceView } from '../arguments/keyspace-view.ts';
 import type { CallOptions } from '../arguments/options.ts';
 import type { CoordinationContext } from './lock-handle.ts';
 import { type LockContender, toContender } from './lock-status.ts';
-import { withErrorContext } from './named-errors.ts';
+import { namedCall } from './named-errors.ts';
 import { type QueueCounts, QueueStore } from './queue-store.ts';
 import { sequentialKeyText, waitQueuePrefixText } from './wait-queue.ts';
 
@@ -128,7 +129,7 @@ export async function listQueues(
 
 /** Deletes the holder's key if `token` holds. A waiter's token deletes nothing, because its key is not the first. */
 export async function forceRelease(
-  { store }: CoordinationContext,
+  { store, calls }: CoordinationContext,
   names: Names,
   { name, token }: { readonly name: string; readonly token: number },
   { kind: given, ...options }: CallOptions & LockKindOption,
@@ -141,7 +142,8 @@ export async function forceRelease(
   );
   const fence = { waitQueue: kind === 'semaphore' ? key : prefix, token };
   try {
-    return (await withErrorContext(prefix, store.delete(key, { ...options, fence }))).deleted > 0;
+    const deletion = store.delete(key, { ...untraced(options), fence });
+    return (await namedCall(calls, 'forceRelease', prefix, deletion)).deleted > 0;
   } catch (error) {
     if (QuorateError.is(error) && error.code === 'FENCED') return false;
     throw error;

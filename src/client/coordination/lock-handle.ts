@@ -9,7 +9,7 @@ import type { Lease } from '../leases/lease.ts';
 import type { Leases } from '../leases/leases.ts';
 import type { Value } from '../arguments/values.ts';
 import type { LockKeyMonitor } from './lock-key-monitor.ts';
-import { addErrorContext, withErrorContext } from './named-errors.ts';
+import { addErrorContext, namedCall } from './named-errors.ts';
 import { WaitDeadline, type WaitOptions } from './wait-deadline.ts';
 import { isTransient } from '../engine/rules/retry-policy.ts';
 
@@ -63,6 +63,7 @@ export class LockHandle implements AsyncDisposable {
   readonly waitQueue: string;
   /** The fencing token: a revision that is higher than the tokens of all earlier holders. */
   readonly token: number;
+  readonly #calls: RequestSender;
   readonly #lease: Lease;
   readonly #stopMonitoring: () => void;
   #released: Promise<void> | null = null;
@@ -79,12 +80,13 @@ export class LockHandle implements AsyncDisposable {
    * Internal: applications call `db.lock` or a similar method instead. `sequentialKey` is the key that represents this
    * holder.
    */
-  constructor({ monitor }: CoordinationContext, { waitQueue, token, sequentialKey, lease }: AcquiredLock) {
+  constructor(context: CoordinationContext, { waitQueue, token, sequentialKey, lease }: AcquiredLock) {
     this.waitQueue = waitQueue;
     this.token = token;
+    this.#calls = context.calls;
     this.#lease = lease;
     lease.explainLoss = (reason) => addErrorContext(waitQueue, reason, ' was lost');
-    this.#stopMonitoring = monitor.monitor({ key: sequentialKey, revision: token }, lease);
+    this.#stopMonitoring = context.monitor.monitor({ key: sequentialKey, revision: token }, lease);
   }
 
   /**
@@ -113,7 +115,7 @@ export class LockHandle implements AsyncDisposable {
     this.#stopMonitoring();
     // Always revoke the lease: even if this client considers it lost, it may still exist in the cluster. A lost lease
     // is revoked in the background, without waiting.
-    this.#released ??= this.#lease.end();
+    this.#released ??= this.#calls.driver.trace('release', this.waitQueue, () => this.#lease.end());
     if (!this.lost.aborted) await this.#released;
   }
 
@@ -140,6 +142,7 @@ export interface AcquireAttempt {
  */
 export async function acquireWithLease<T>(
   context: CoordinationContext,
+  operation: string,
   waitQueue: string,
   options: LockOptions,
   attempt: (attempt: AcquireAttempt) => Promise<T>,
@@ -147,10 +150,8 @@ export async function acquireWithLease<T>(
   const { ttlMs = DEFAULT_LOCK_TTL_MS, who = context.who } = options;
   if (typeof who !== 'string') throw invalidArgumentError('"who" must be a string');
   const deadline = new WaitDeadline(context.calls, waitQueue, options);
-  return await withErrorContext(
-    waitQueue,
-    attemptUntilDone(context, ttlMs, deadline, (lease) => attempt({ lease, deadline, who })),
-  );
+  const acquired = attemptUntilDone(context, ttlMs, deadline, (lease) => attempt({ lease, deadline, who }));
+  return await namedCall(context.calls, operation, waitQueue, acquired);
 }
 
 async function attemptUntilDone<T>(

@@ -4,6 +4,7 @@
  */
 import { QuorateError } from '../../wire/errors.ts';
 import { describeWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
+import { untraced } from '../requests/untraced.ts';
 import type { RequestSender } from '../requests/request-sender.ts';
 import { RENEWALS_PER_TTL, WATCH_PROGRESS_INTERVAL_MS } from '../engine/rules/timeouts-and-limits.ts';
 import type { Keyspace } from '../keyspace/keyspace.ts';
@@ -56,7 +57,7 @@ export class LockKeyMonitor {
       void lease.end(undefined, new QuorateError('LEASE_NOT_FOUND', message));
     };
     const poll = async (): Promise<void> => {
-      const seen = await this.#store.read(sequentialKey.key).catch(() => null);
+      const seen = await this.#store.read(sequentialKey.key, untraced({})).catch(() => null);
       if (isOver) return;
       if (seen === null) schedulePoll();
       // Compare the creation revision, because another holder may have re-created the key. For example, every worker

@@ -1,9 +1,10 @@
 /** Reads who holds a lock and who waits for it. */
+import { untraced } from '../requests/untraced.ts';
 import type { Entry } from '../arguments/entry.ts';
 import type { CallOptions } from '../arguments/options.ts';
 import { withBigintJson } from '../arguments/bigint-json.ts';
 import type { CoordinationContext } from './lock-handle.ts';
-import { withErrorContext } from './named-errors.ts';
+import { namedCall } from './named-errors.ts';
 import { waitQueuePrefixText } from './wait-queue.ts';
 
 export interface LockContender {
@@ -30,7 +31,7 @@ export async function lockStatus(
   options: CallOptions,
 ): Promise<LockStatus> {
   const prefix = waitQueuePrefixText('lock', name);
-  return await withErrorContext(prefix, readStatus(context, prefix, options));
+  return await namedCall(context.calls, 'lockStatus', prefix, readStatus(context, prefix, options));
 }
 
 async function readStatus(
@@ -38,7 +39,7 @@ async function readStatus(
   prefix: string,
   options: CallOptions,
 ): Promise<LockStatus> {
-  const limits = calls.deadline(options);
+  const limits = calls.deadline(untraced(options));
   const waitQueue: LockContender[] = [];
   for await (const sequentialKey of store.scan({ prefix }, limits())) {
     // Check the deadline of the whole call: `limits()` throws once it has passed. The scan does not do this, because

@@ -10,7 +10,7 @@ export async function lock(
   options: LockOptions,
 ): Promise<LockHandle> {
   const waitQueue = waitQueuePrefixText('lock', name);
-  return await acquireWithLease(context, waitQueue, options, async (attempt) => {
+  return await acquireWithLease(context, 'lock', waitQueue, options, async (attempt) => {
     return new LockHandle(context, await enqueueAndWaitUntilFirst(context, waitQueue, attempt.who, attempt));
   });
 }
@@ -23,7 +23,7 @@ export async function tryLock(
 ): Promise<LockHandle | undefined> {
   const waitQueue = waitQueuePrefixText('lock', name);
   const limited = { ...options, ...context.calls.limits(options) };
-  return await acquireWithLease(context, waitQueue, limited, async ({ lease, deadline, who }) => {
+  return await acquireWithLease(context, 'tryLock', waitQueue, limited, async ({ lease, deadline, who }) => {
     const take = {
       when: [{ prefix: waitQueue, version: 0 }],
       do: [{ put: waitQueue, value: who, sequential: true, lease }],
@@ -44,14 +44,16 @@ export async function withLock<Result>(
   options: LockOptions,
 ): Promise<Result> {
   checkFunction('the second argument of withLock', work);
-  const held = await lock(context, name, options);
-  try {
-    const result = await work(held);
-    if (!held.lost.aborted) return result;
-    const cause: unknown = held.lost.reason;
-    const why = QuorateError.is(cause) ? cause.message : String(cause);
-    throw new QuorateError('LOCK_LOST', `lock lost before the callback finished: ${why}`, { cause });
-  } finally {
-    await held.release();
-  }
+  return await context.calls.driver.trace('withLock', waitQueuePrefixText('lock', name), async () => {
+    const held = await lock(context, name, options);
+    try {
+      const result = await work(held);
+      if (!held.lost.aborted) return result;
+      const cause: unknown = held.lost.reason;
+      const why = QuorateError.is(cause) ? cause.message : String(cause);
+      throw new QuorateError('LOCK_LOST', `lock lost before the callback finished: ${why}`, { cause });
+    } finally {
+      await held.release();
+    }
+  });
 }

@@ -1,14 +1,22 @@
-/** Adds the name of a lock, election, semaphore or queue to the errors of the requests that implement it. */
+/** Adds the name of a lock, election, semaphore or queue to the errors and traces of its calls. */
 import { QuorateError } from '../../wire/errors.ts';
 import { describeWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
+import type { RequestSender } from '../requests/request-sender.ts';
 
-/** If `work` fails, its error begins with the name, such as `lock "nightly": …`. `waitQueue` is the lock's key prefix. */
-export async function withErrorContext<T>(waitQueue: string, work: Promise<T>): Promise<T> {
-  try {
-    return await work;
-  } catch (error) {
+/**
+ * Traces `work` as one call, whose requests must be `untraced`. If it fails, its error begins with the name, such as
+ * `lock "nightly": …`. `waitQueue` is the lock's key prefix.
+ */
+export function namedCall<T>(
+  calls: RequestSender,
+  operation: string,
+  waitQueue: string,
+  work: Promise<T>,
+): Promise<T> {
+  const named = work.catch((error: unknown) => {
     throw QuorateError.is(error) ? addErrorContext(waitQueue, error) : error;
-  }
+  });
+  return calls.driver.trace(operation, waitQueue, () => named);
 }
 
 /** Returns `error` with the name and `event` before its message, unless the message already has the name. */

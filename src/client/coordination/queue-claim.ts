@@ -31,6 +31,8 @@ export class JobClaim<Out> {
   readonly settled: Promise<QuorateError | null>;
   /** The end that was asked for first. */
   outcome: JobCompletion['outcome'] | undefined;
+  /** The error that was given with that end. */
+  failure: { readonly error: unknown } | undefined;
   readonly #lease: Lease;
   readonly #send: (end: JobCompletion) => void;
   /** Null once the claim has settled. */
@@ -80,6 +82,7 @@ export class JobClaim<Out> {
   end(end: AttemptOutcome): void {
     if (this.outcome !== undefined || this.isSettled) return;
     this.outcome = end.outcome;
+    if ('error' in end) this.failure = end;
     this.#send({
       job: encoder.encode(storedJobIdFromKey(this.job.entry.key)),
       outcome: end.outcome,

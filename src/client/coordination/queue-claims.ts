@@ -11,6 +11,7 @@ import {
 } from '../../wire/keys/queue-keys.ts';
 import type { KvRecord } from '../../wire/messages/client-protocol.ts';
 import { encodeOperation } from '../../wire/operations/operation-codec.ts';
+import { untraced } from '../requests/untraced.ts';
 import { storedJobIdFromKey } from '../arguments/job-ids.ts';
 import { keyOrRangeToWire } from '../arguments/ranges.ts';
 import { RENEWALS_PER_TTL, WATCH_PROGRESS_INTERVAL_MS } from '../engine/rules/timeouts-and-limits.ts';
@@ -139,7 +140,7 @@ export class QueueClaims<Out> {
     if (remainingMs > ttlMs / 2 || this.#driver.now() < this.#forcedRenewalAt + ttlMs / RENEWALS_PER_TTL)
       return;
     this.#forcedRenewalAt = this.#driver.now();
-    void Promise.allSettled([this.#store.context.leases.renew(id)]);
+    void Promise.allSettled([this.#store.context.leases.renew(id, untraced({}))]);
     this.#driver.flush();
   }
 

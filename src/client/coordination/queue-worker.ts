@@ -2,6 +2,7 @@
 import { QuorateError, invalidArgumentError } from '../../wire/errors.ts';
 import { MAX_CLAIMS, MAX_TEXT_LENGTHS } from '../../wire/keys/queue-keys.ts';
 import { checkFunction, checkInteger, checkOptionNames } from '../arguments/checked-options.ts';
+import { untraced } from '../requests/untraced.ts';
 import type { RetryOptions } from '../arguments/job-options.ts';
 import { isTransient } from '../engine/rules/retry-policy.ts';
 import { CLEANUP_LIMITS, type RequestSender } from '../requests/request-sender.ts';
@@ -107,7 +108,8 @@ export class QueueWorker<Out> {
       onChange: () => this.#wake(),
       send: (operation) =>
         this.#repeat(signal, async () => {
-          const response = await calls.driver.call({ kind: 'repeat', operation }, calls.limits({ signal }));
+          const limits = untraced(calls.limits({ signal }));
+          const response = await calls.driver.call({ kind: 'repeat', operation }, limits);
           throwIfRejected(response);
           return response;
         }),
@@ -132,7 +134,7 @@ export class QueueWorker<Out> {
     const forget = driver.onAbort(this.#options.signal, () => this.stop());
     while (!signal.aborted) {
       try {
-        const terms = { ttlMs: this.#ttlMs, signal };
+        const terms = untraced({ ttlMs: this.#ttlMs, signal });
         const lease = await this.#repeat(signal, () => this.#store.context.leases.grantRenewed(terms));
         await this.#useLease(new QueueClaims(this.#store, lease, this.#owner));
       } catch (error) {
@@ -218,7 +220,7 @@ export class QueueWorker<Out> {
     const beganAt = driver.now();
     for (let claim = unstarted.shift(); claim !== undefined; claim = unstarted.shift()) {
       if (this.isStopping || claims.lease.lost.aborted) claim.end({ outcome: 'givenBack', delayMs: 0 });
-      const attempt = this.#attempt(claim).finally(() => this.#attempts.delete(attempt));
+      const attempt = this.#traceAttempt(claim).finally(() => this.#attempts.delete(attempt));
       this.#attempts.add(attempt);
       await driver.endOfTurn();
       const isProbeDue = beganAt >= this.#nextProbe.at && driver.now() - beganAt < BLOCKED_MS;
@@ -257,9 +259,23 @@ export class QueueWorker<Out> {
     cancel?.();
   }
 
-  /** Runs the handler unless the attempt has finished, and reports its errors. Never rejects. */
-  async #attempt(claim: JobClaim<Out>): Promise<void> {
+  /** Traces an attempt until its outcome is recorded, unless its handler will not start. Never rejects. */
+  async #traceAttempt(claim: JobClaim<Out>): Promise<void> {
     const job = new Job(this.#calls, claim);
+    if (claim.outcome !== undefined) return await this.#attempt(job, claim);
+    const run = async (): Promise<void> => {
+      await this.#attempt(job, claim);
+      const loss = await claim.settled;
+      if (claim.failure !== undefined) throw claim.failure.error;
+      if (loss !== null) throw loss;
+    };
+    const { id, type, attempt } = job;
+    // The rejection is only for the trace: `#attempt` has reported the error.
+    await this.#calls.driver.trace('queue.job', job.waitQueue, run, { id, type, attempt }).catch(() => {});
+  }
+
+  /** Runs the handler unless the attempt has finished, and reports its errors. Never rejects. */
+  async #attempt(job: Job<Out>, claim: JobClaim<Out>): Promise<void> {
     const errors = new Set<unknown>();
     this.#handling.add(claim);
     try {

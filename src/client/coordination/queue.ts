@@ -3,6 +3,7 @@ import { QuorateError, invalidArgumentError } from '../../wire/errors.ts';
 import { checkArgumentCount } from '../../wire/extra-arguments.ts';
 import { JOB_STATUSES, type JobStatus } from '../../wire/keys/queue-keys.ts';
 import { checkArguments, checkFunction } from '../arguments/checked-options.ts';
+import { untraced } from '../requests/untraced.ts';
 import { withFenceErrorContext } from '../arguments/fence.ts';
 import { toStoredJobId } from '../arguments/job-ids.ts';
 import {
@@ -20,7 +21,7 @@ import { alreadyAbortedError } from '../engine/state/request-errors.ts';
 import { CLEANUP_LIMITS, type RequestSender } from '../requests/request-sender.ts';
 import { type PushResult, toPushResult, unwrapWriteResponse } from '../requests/responses.ts';
 import type { CoordinationContext, LockOptions } from './lock-handle.ts';
-import { addErrorContext, withErrorContext } from './named-errors.ts';
+import { addErrorContext, namedCall } from './named-errors.ts';
 import type { Job, JobInfo } from './queue-job.ts';
 import { type QueueCounts, QueueStore } from './queue-store.ts';
 import { type JobHandler, QueueWorker, type WorkOptions } from './queue-worker.ts';
@@ -70,9 +71,9 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
     }
     const push = toPush(this.#target, value, options);
     const written = this.#calls
-      .write(options, push)
+      .write(untraced(options), push)
       .then((message) => unwrapWriteResponse('queuePush', message));
-    return toPushResult(await this.#named(withFenceErrorContext(push.fence, written)));
+    return toPushResult(await this.#named('push', withFenceErrorContext(push.fence, written)));
   }
 
   /**
@@ -89,6 +90,10 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
   /** Claims the oldest job that may start. Waits until there is one, `signal` aborts, or a given `timeoutMs` expires. */
   async take(options: LockOptions = {}): Promise<Job<Out>> {
     checkArguments('hold', arguments, 1);
+    return await this.#named('take', this.#take(options));
+  }
+
+  async #take(options: LockOptions): Promise<Job<Out>> {
     const { ttlMs, who, signal } = options;
     const deadline = new WaitDeadline(this.#calls, this.#store.prefix, options);
     let job: Job<Out> | undefined;
@@ -118,21 +123,21 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
     } catch (error) {
       worker.stop();
       await this.#calls.waitAtMost(outcome, CLEANUP_LIMITS);
-      if (!QuorateError.is(error)) throw error;
-      throw addErrorContext(this.#store.prefix, error.code === 'TIMEOUT' ? (worker.outage ?? error) : error);
+      throw QuorateError.is(error) && error.code === 'TIMEOUT' ? (worker.outage ?? error) : error;
     }
   }
 
   /** Returns the number of jobs in each state, all at one revision. */
   async counts(options: CallOptions = {}): Promise<QueueCounts> {
     checkArguments('call', arguments, 1);
-    return await this.#named(this.#store.counts(this.#calls.limits(options)));
+    return await this.#named('counts', this.#store.counts(this.#calls.limits(untraced(options))));
   }
 
   /** Returns the job with this id; undefined if it is done, canceled or removed. */
   async get(id: string, options: CallOptions = {}): Promise<JobInfo<Out> | undefined> {
     checkArguments('call', arguments, 2);
-    return await this.#named(this.#store.get(toStoredJobId(id), this.#calls.limits(options)));
+    const limits = this.#calls.limits(untraced(options));
+    return await this.#named('get', this.#store.get(toStoredJobId(id), limits));
   }
 
   /** Iterates over the jobs of one status, in the order of their pushes. `timeoutMs` is for each request. */
@@ -157,26 +162,28 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
   /** Deletes a waiting or delayed job. Returns false if no such job has this id, for example because it is running. */
   async cancel(id: string, options: CallOptions = {}): Promise<boolean> {
     checkArguments('call', arguments, 2);
-    const limits = this.#calls.limits(options);
-    return await this.#named(this.#store.delete(toStoredJobId(id), ['waiting', 'delayed'], limits));
+    const limits = this.#calls.limits(untraced(options));
+    return await this.#named('cancel', this.#store.delete(toStoredJobId(id), ['waiting', 'delayed'], limits));
   }
 
   /** Requeues a dead-letter job and resets its attempt count. Returns false if no dead-letter job has this id. */
   async retry(id: string, options: CallOptions = {}): Promise<boolean> {
     checkArguments('call', arguments, 2);
     const job = encoder.encode(toStoredJobId(id));
-    const sent = this.#calls.write(options, { type: 'queueRetry', key: this.#target.key, job });
-    return await this.#named(sent.then((message) => unwrapWriteResponse('queueRetry', message).wasDead));
+    const sent = this.#calls.write(untraced(options), { type: 'queueRetry', key: this.#target.key, job });
+    const wasDead = sent.then((message) => unwrapWriteResponse('queueRetry', message).wasDead);
+    return await this.#named('retry', wasDead);
   }
 
   /** Deletes a dead-letter job. Returns false if no dead-letter job has this id. */
   async remove(id: string, options: CallOptions = {}): Promise<boolean> {
     checkArguments('call', arguments, 2);
-    return await this.#named(this.#store.delete(toStoredJobId(id), ['dead'], this.#calls.limits(options)));
+    const limits = this.#calls.limits(untraced(options));
+    return await this.#named('remove', this.#store.delete(toStoredJobId(id), ['dead'], limits));
   }
 
-  #named<T>(work: Promise<T>): Promise<T> {
-    return withErrorContext(this.#store.prefix, work);
+  #named<T>(method: string, work: Promise<T>): Promise<T> {
+    return namedCall(this.#calls, `queue.${method}`, this.#store.prefix, work);
   }
 }
 

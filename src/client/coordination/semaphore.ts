@@ -41,7 +41,7 @@ export class Semaphore {
   /** Waits for a permit. Clients get permits in the order in which they called `acquire`. */
   async acquire(options: LockOptions = {}): Promise<LockHandle> {
     checkArguments('hold', arguments, 1);
-    return await acquireWithLease(this.#context, this.#waitQueue, options, async (attempt) => {
+    return await acquireWithLease(this.#context, 'acquire', this.#waitQueue, options, async (attempt) => {
       const { lease, deadline, who } = attempt;
       const first = await enqueueAndWaitUntilFirst(this.#context, this.#next, who, attempt);
       await this.#waitForPermit(attempt);

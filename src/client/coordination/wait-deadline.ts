@@ -5,6 +5,7 @@ import { describeWaitQueue, parseWaitQueue, type WaitQueueKind } from '../../wir
 import type { Lease } from '../leases/lease.ts';
 import { type RequestSender, CLEANUP_LIMITS } from '../requests/request-sender.ts';
 import type { TimeoutAndSignal } from '../arguments/checked-options.ts';
+import { untraced } from '../requests/untraced.ts';
 import { isTransient, retryDelayMs } from '../engine/rules/retry-policy.ts';
 import { WATCH_PROGRESS_INTERVAL_MS } from '../engine/rules/timeouts-and-limits.ts';
 import { keyText } from '../arguments/keys.ts';
@@ -66,7 +67,7 @@ export class WaitDeadline {
     this.#waitQueue = waitQueue;
     const { timeoutMs = Infinity, signal } = options;
     this.#signal = calls.limits({ signal }).signal;
-    this.#limits = timeoutMs === Infinity ? { timeoutMs, signal } : calls.limits(options);
+    this.#limits = untraced(timeoutMs === Infinity ? { timeoutMs, signal } : calls.limits(options));
     this.#leftMs = calls.driver.countDown(this.#limits);
   }
 

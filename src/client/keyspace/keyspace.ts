@@ -59,7 +59,7 @@ import { mergeDeleteResults, splitStep } from '../requests/split-steps.ts';
 import { type HistoryOptions, type KeyHistory, readHistory } from './history.ts';
 import { revert, type RevertOptions, type RevertResult } from './revert.ts';
 import { TransactionTurn } from './transaction-turns.ts';
-import { transact, type Transaction } from './transact.ts';
+import { transact, type Transaction, type TransactionBody } from './transact.ts';
 import { type AnyTxn, toTxn } from './txn-encode.ts';
 import { copySteps, txnResult } from './txn-results.ts';
 import type { AnyTxnResult, StrictTxn, TxnSuccess, TxnResult, TxnStep } from './txn-types.ts';
@@ -329,6 +329,10 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
     options: TransactOptions = NO_OPTIONS,
   ): Promise<Result> {
     checkArguments('transact', arguments, 2);
+    return await this.#calls.driver.trace('transact', null, () => this.#transact(body, options));
+  }
+
+  async #transact<Result>(body: TransactionBody<In, Out, Result>, options: TransactOptions): Promise<Result> {
     if (typeof body !== 'function') throw invalidArgumentError('transact requires a function');
     const maxAttempts = checkInteger('maxAttempts', options.maxAttempts ?? MAX_ATTEMPTS, 1);
     // Validate `fence` before running the function, so that an invalid option fails immediately.

@@ -1,6 +1,7 @@
 import { MAX_TIMER_MS } from '../../base/clock.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { checkArguments, toTimeoutAndSignal } from '../arguments/checked-options.ts';
+import { untraced } from '../requests/untraced.ts';
 import { RENEWALS_PER_TTL } from '../engine/rules/timeouts-and-limits.ts';
 import type { CallOptions } from '../arguments/options.ts';
 import { defineCustomInspect } from '../arguments/print.ts';
@@ -114,7 +115,7 @@ export class Lease implements AsyncDisposable {
    */
   async end(timeoutMs?: number, reason?: QuorateError): Promise<void> {
     if (reason !== undefined) this.abandon(reason);
-    await this.revoke({ timeoutMs }).catch((error: unknown) => {
+    await this.revoke(untraced({ timeoutMs })).catch((error: unknown) => {
       if (!QuorateError.is(error)) throw error;
     });
   }
@@ -159,7 +160,7 @@ export class Lease implements AsyncDisposable {
     const timeoutMs = Math.min(this.remainingMs, MAX_TIMER_MS);
     if (this.lost.aborted) return;
     try {
-      await this.#context.renew(this.id, { timeoutMs });
+      await this.#context.renew(this.id, untraced({ timeoutMs }));
       this.#sentAt = sentAt;
       this.#failure = null;
       if (!this.#ended) this.#scheduleRenewal(this.#untilRenewalMs);

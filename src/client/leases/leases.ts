@@ -12,6 +12,7 @@ import {
   checkLeaseId,
   checkInteger,
 } from '../arguments/checked-options.ts';
+import { untraced } from '../requests/untraced.ts';
 import { keyText } from '../arguments/keys.ts';
 import { Lease } from './lease.ts';
 import { withBigintJson } from '../arguments/bigint-json.ts';
@@ -152,10 +153,10 @@ export class Leases {
 
   /** Looks up whether a grant that failed with `error` was applied after all, and if so revokes its lease. */
   async #revokeIfGranted(error: unknown): Promise<void> {
-    const limits = this.#calls.limits(NO_OPTIONS);
+    const limits = this.#calls.limits(untraced(NO_OPTIONS));
     const write = await resolveWrite(this.#calls.driver, parseWriteId(error), limits);
     const result = write.outcome === 'applied' ? write.result : undefined;
-    if (result !== undefined && 'lease' in result) await this.revoke(result.lease);
+    if (result !== undefined && 'lease' in result) await this.revoke(result.lease, limits);
   }
 
   /**

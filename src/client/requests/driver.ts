@@ -5,7 +5,9 @@ import { decodeServerFrame, encodeClientMessages } from '../../wire/messages/cli
 import type { ClientLimits } from '../../wire/messages/client-protocol.ts';
 import { MAX_SERVER_FRAME_BYTES } from '../../wire/defaults.ts';
 import { QuorateError } from '../../wire/errors.ts';
+import { parseWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
 import { IS_DEFAULT_TIMEOUT, type TimeoutAndSignal } from '../arguments/checked-options.ts';
+import { IS_UNTRACED } from './untraced.ts';
 import { Engine, type EngineOptions, type EngineResults, type EngineStatus } from '../engine/engine.ts';
 import { alreadyAbortedError, queueFullError } from '../engine/state/request-errors.ts';
 import type { ConnectionId, DialRequest } from '../engine/state/node-connection.ts';
@@ -27,7 +29,7 @@ import {
   type Platform,
   type ClientCredentials,
   type ClientSocket,
-  type TracedCall,
+  type CallDescription,
   type TransactScope,
 } from './platform.ts';
 import { type ServiceChange, ServiceListeners } from './service-listeners.ts';
@@ -199,16 +201,28 @@ export class EngineDriver {
 
   start(work: RequestPayload, limits: TimeoutAndSignal): CancellableCall {
     const { trace } = this.#platform;
-    if (trace?.isOn() !== true) return this.#begin(work, limits, null);
-    const traced: TracedCall = { operation: operationNameOf(work), node: undefined };
+    if (trace?.isOn() !== true || IS_UNTRACED in limits) return this.#begin(work, limits, null);
+    const traced: CallDescription = { operation: operationNameOf(work), node: undefined };
     const call = this.#begin(work, limits, traced);
     // A rejection by the state machine, such as CONFLICT, arrives as a response. The trace must show it as an error.
-    const reported = trace.run(traced, () => call.response.then(throwIfRejected));
+    const reported = trace.run(traced, () => call.response.then(throwIfRejected), work);
     const response = (): Promise<ResponseMessage> => call.response;
     return { ...call, response: reported.then(response, response) };
   }
 
-  #begin(work: RequestPayload, limits: TimeoutAndSignal, traced: TracedCall | null): CancellableCall {
+  /** Reports `work` as one call. `waitQueue` is a key or the key prefix of the lock or queue that it uses, if any. */
+  trace<T>(
+    operation: string,
+    waitQueue: string | null,
+    work: () => Promise<T>,
+    job?: CallDescription['job'],
+  ): Promise<T> {
+    const { trace } = this.#platform;
+    if (trace?.isOn() !== true) return work();
+    return trace.run({ operation, name: parseWaitQueue(waitQueue ?? '')?.name, job }, work);
+  }
+
+  #begin(work: RequestPayload, limits: TimeoutAndSignal, traced: CallDescription | null): CancellableCall {
     const { signal } = limits;
     if (signal?.aborted === true)
       return { response: Promise.reject(alreadyAbortedError(signal)), cancel: () => {} };

@@ -6,6 +6,7 @@ import type { ErrorCode, QuorateError } from '../../wire/errors.ts';
 import { CLIENT_SUBPROTOCOL, TLS_PROBE_TARGET, TOKEN_SUBPROTOCOL } from '../../wire/versions.ts';
 import { messageOf } from '../../wire/thrown.ts';
 import type { TlsOptions } from '../arguments/options.ts';
+import type { RequestPayload } from '../engine/rules/request-payload.ts';
 
 export interface Platform {
   readonly openSocket: OpenSocket;
@@ -44,17 +45,33 @@ export interface CallTrace {
   /** Whether any subscriber is listening. While it returns false, calls are not traced. */
   readonly isOn: () => boolean;
   /** Calls `begin` immediately, and reports the start of the call and its result or error to the subscribers. */
-  readonly run: <T>(call: TracedCall, begin: () => Promise<T>) => Promise<T>;
+  readonly run: <T>(call: CallDescription, begin: () => Promise<T>, request?: RequestPayload) => Promise<T>;
 }
 
-/** The message on the tracing channel `quorate.call`. All events of one request get the same object. */
-export interface TracedCall {
-  /** The name of the operation, such as `put` or `scan`. */
+export interface CallDescription {
+  /** The kind of call, such as `put`, `transact`, `lock` or `queue.push`. A job attempt is `queue.job`. */
   readonly operation: string;
-  /** Set when the request completes: the id of the node to which it was last sent. Undefined if it was never sent. */
-  node: string | undefined;
-  /** Set when the request fails. */
-  readonly error?: QuorateError;
+  /** The name of the lock, election, semaphore or queue, including its namespace. */
+  readonly name?: string | undefined;
+  /** Set for a job attempt. The first `attempt` is 1. */
+  readonly job?:
+    | { readonly id: string; readonly type: string | undefined; readonly attempt: number }
+    | undefined;
+  /** Set when a single request completes: the ID of the node to which it was last sent, if any. */
+  node?: string | undefined;
+}
+
+/** The message on the tracing channel `quorate.call`. All events of one call get the same object. */
+export interface TracedCall extends CallDescription {
+  /** Set when the call fails: a QuorateError, or what the application's callback threw. Its message may contain keys. */
+  readonly error?: unknown;
+  /** Returns the full keys of a single request, and the start of each range. Empty for other calls. */
+  keys(): string[];
+  /**
+   * A `start` subscriber may set this to run the call in an asynchronous context, so that spans in the application's
+   * callback become children of the call's span. It must call `run` once and return its result.
+   */
+  runInContext?: (run: () => Promise<void>) => Promise<void>;
 }
 
 /** How a connection is encrypted, and how it logs in. */

@@ -4,6 +4,7 @@ import { DEFAULT_TIMEOUT_MS } from '../../wire/defaults.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { encodeOperation } from '../../wire/operations/operation-codec.ts';
 import { toTimeoutAndSignal, type TimeoutAndSignal, checkReadOptions } from '../arguments/checked-options.ts';
+import { IS_UNTRACED, untraced } from './untraced.ts';
 import type { CancellableCall, EngineDriver } from './driver.ts';
 import type { ResponseMessage } from '../engine/state/request.ts';
 import { CLEANUP_TIMEOUT_MS } from '../engine/rules/timeouts-and-limits.ts';
@@ -120,7 +121,8 @@ export class RequestSender {
   }
 
   limits(options: CallOptions): TimeoutAndSignal {
-    return toTimeoutAndSignal(options, this.#givenTimeoutMs);
+    const limits = toTimeoutAndSignal(options, this.#givenTimeoutMs);
+    return IS_UNTRACED in options ? untraced(limits) : limits;
   }
 
   /**

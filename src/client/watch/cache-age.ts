@@ -5,6 +5,7 @@
  * 2. Wait until the cache has reached R. It then contains every write that was acknowledged before T.
  * 3. Measure the cache's age from T, and start over after a pause.
  */
+import { untraced } from '../requests/untraced.ts';
 import type { RequestSender } from '../requests/request-sender.ts';
 import type { ClockReading } from '../requests/platform.ts';
 
@@ -61,7 +62,7 @@ export class CacheAgeTracker {
   async #probeCurrentRevision(): Promise<void> {
     const sentAt = this.#calls.driver.instant();
     try {
-      const revision = await this.#calls.readRevision(this.#key, this.#calls.limits({}));
+      const revision = await this.#calls.readRevision(this.#key, this.#calls.limits(untraced({})));
       this.#open = { sentAt, revision };
       this.reached(this.#revision);
     } catch {

@@ -11,6 +11,7 @@ import {
 import { Entry } from '../arguments/entry.ts';
 import { freezeIfPlain } from '../arguments/plain-data.ts';
 import { alreadyAbortedError } from '../engine/state/request-errors.ts';
+import { untraced } from '../requests/untraced.ts';
 import type { WatchStatus } from '../engine/watch-tracker.ts';
 import { compareKeys } from '../arguments/keys.ts';
 import type { Key } from '../arguments/keys.ts';
@@ -256,11 +257,9 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
     while (this.#end === null) {
       this.#loading = new Map();
       this.#requestedAt = this.#calls.driver.instant();
-      this.#watch = new Watch(this.#calls, this.#view, this.#range, {
-        from: 'snapshot',
-        progress: this.#confirmMs,
-        timeoutMs: this.#entries === null ? fillMs : undefined,
-      });
+      const limits = this.#entries === null ? { timeoutMs: fillMs } : untraced({});
+      const options = { from: 'snapshot', progress: this.#confirmMs, ...limits } as const;
+      this.#watch = new Watch(this.#calls, this.#view, this.#range, options);
       try {
         for await (const batch of this.#watch) this.#applyBatch(batch);
         this.#closeWith(new QuorateError('CLOSED', 'the client was closed'));
