@@ -24,6 +24,7 @@ const PAGES = [
   'docs/reference/errors.md',
 ];
 const STORES = ['session', 'rate-limit', 'keyv'].map((name) => `examples/stores/${name}-store.mjs`);
+const EXAMPLES = [...STORES, 'examples/service/tracing.ts'];
 const COMPACT = { minify: true, lineLimit: 160, target: 'es2022' };
 
 const destination = path.resolve(process.argv[2] ?? '.');
@@ -32,7 +33,7 @@ try {
   await writeCode();
   await copyTypes();
   await writePages();
-  for (const store of STORES) await write(store, withOwnName(await read(store)));
+  for (const file of EXAMPLES) await write(file, withOwnName(await read(file)));
   await writeManifest();
   await mkdir(destination, { recursive: true });
   execFileSync('npm', ['pack', '--silent', '--pack-destination', destination], {
@@ -95,7 +96,7 @@ async function writePages() {
     const text = (await read(page)).replaceAll(
       /\[([^\][]+)\]\((?!\w+:|#)([^)#\s]+)[^)\s]*\)/gu,
       (link, label, target) =>
-        [...PAGES, ...STORES].includes(path.posix.join(path.posix.dirname(page), target)) ? link : label,
+        [...PAGES, ...EXAMPLES].includes(path.posix.join(path.posix.dirname(page), target)) ? link : label,
     );
     await write(page, withOwnName(text));
   }

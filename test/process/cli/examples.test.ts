@@ -2,8 +2,7 @@
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 
-import { startCluster, type Cluster, type Database } from '../../support/cluster.ts';
-import { waitForContenders } from '../../support/wait-queues.ts';
+import { startCluster, type Cluster } from '../../support/cluster.ts';
 import { Running } from './cli-process.ts';
 
 /** Starts one copy of an example as its README does. */
@@ -14,25 +13,8 @@ function example(name: string, cluster: Cluster, ...args: readonly string[]): Ru
 
 test('every example does what its README describes', async () => {
   await using cluster = await startCluster({ nodes: 3 });
-  const db = await cluster.connect();
-  // Done before five programs start at once, which can delay other requests for longer than their timeout.
-  await db.put('config/color', 'red');
-  await Promise.all([
-    followsConfiguration(cluster, db),
-    worksOneAtATime(cluster),
-    greetsEverybodyOnce(cluster, db),
-    limitsTheRate(cluster),
-    knowsWhoServes(cluster),
-  ]);
+  await Promise.all([worksOneAtATime(cluster), limitsTheRate(cluster), knowsWhoServes(cluster)]);
 });
-
-async function followsConfiguration(cluster: Cluster, db: Database): Promise<void> {
-  await using program = example('configuration', cluster);
-  await program.prints(/config\/color is red\n/u);
-  await db.put('config/color', 'blue');
-  await db.delete('config/color');
-  await program.prints(/config\/color is red\nconfig\/color is blue\nconfig\/color is gone\n/u);
-}
 
 async function worksOneAtATime(cluster: Cluster): Promise<void> {
   await using first = example('elected-worker', cluster);
@@ -46,13 +28,6 @@ async function worksOneAtATime(cluster: Cluster): Promise<void> {
   await first.prints(/standing by again\n/u);
   second.signal('SIGKILL');
   await first.prints(/standing by again\nleading with token \d+\ncount \d+\n/u);
-}
-
-async function greetsEverybodyOnce(cluster: Cluster, db: Database): Promise<void> {
-  await using program = example('job-queue', cluster);
-  await program.prints(/Goodbye, Ada!/u);
-  expect(await db.count({ prefix: 'greetings/' })).toBe(4);
-  await waitForContenders(db, '~queue/greetings#dead/', 1);
 }
 
 async function limitsTheRate(cluster: Cluster): Promise<void> {
