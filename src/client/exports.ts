@@ -30,6 +30,7 @@ export type { JobStatus } from '../wire/keys/queue-keys.ts';
 export type { JobOptions, PushOptions, RetryOptions } from './arguments/job-options.ts';
 export type { QueueCounts } from './coordination/queue-store.ts';
 export type { JobHandler, WorkOptions } from './coordination/queue-worker.ts';
+export type { RegistrationOptions } from './coordination/registration.ts';
 export type { Semaphore } from './coordination/semaphore.ts';
 export type { FencedPrefixInfo, Fences, VerifyResult } from './coordination/fences.ts';
 export type { Db, ClientStatus } from './db.ts';

@@ -23,6 +23,7 @@ import { lockStatus, type LockStatus } from './coordination/lock-status.ts';
 import { lock, tryLock, withLock } from './coordination/lock.ts';
 import { Queue } from './coordination/queue.ts';
 import type { RetryOptions } from './arguments/job-options.ts';
+import { keepRegistered, type RegistrationOptions } from './coordination/registration.ts';
 import { Semaphore } from './coordination/semaphore.ts';
 import { Keyspace } from './keyspace/keyspace.ts';
 import type { Lease } from './leases/lease.ts';
@@ -76,11 +77,27 @@ export class Namespace<In = Value, Out = DecodedValue<In>> extends Keyspace<In, 
 
   /**
    * Grants a lease that the SDK renews until it is revoked. When the lease expires or is revoked, the keys attached to
-   * it are deleted.
+   * it are deleted. Use `keepRegistered` for a key that must come back after an outage.
    */
   async lease(options: GrantOptions): Promise<Lease> {
     checkArgumentCount(arguments, 1);
-    return await this.leases.grantRenewed(options);
+    const lease = await this.leases.grantRenewed(options);
+    lease.onUnobservedLoss = this.#context.calls.driver.warn;
+    return lease;
+  }
+
+  /**
+   * Keeps a key in the store while this application runs, for service discovery. Writes the key with a lease, and again
+   * whenever it has expired or was deleted. It overwrites an existing key, so it provides no mutual exclusion.
+   *
+   * Runs until `signal` aborts or the client is closed, and then deletes the key and resolves. Rejects only with an error
+   * that a retry cannot fix, such as PERMISSION_DENIED.
+   */
+  async keepRegistered(key: Key, value: In, options: RegistrationOptions = NO_OPTIONS): Promise<void> {
+    checkArgumentCount(arguments, 3);
+    // Copy the bytes, because the caller may change them before they are written again.
+    const copy = { key: new Uint8Array(this.#view.key(key)), value: new Uint8Array(this.#view.value(value)) };
+    await keepRegistered(this.#context, copy, options);
   }
 
   /**

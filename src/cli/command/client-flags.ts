@@ -109,6 +109,8 @@ export async function withClient(
   const { connect } = await import('../../client/index.ts');
   // `lazy` delays connecting until the first request, so that one timeout covers both.
   const db = await connect(connection.endpoints, { ...credentialsOf(connection), timeoutMs, lazy: true });
+  // A listener turns off the SDK's outage warning, which does not have the format of the CLI's messages.
+  db.onServiceChange(() => {});
   const stdin = async (): Promise<Uint8Array> => {
     // Report an unreachable cluster before the user types a value. An empty transaction needs no permission to any key.
     await db.txn({ do: [] });

@@ -127,6 +127,8 @@ async function runShell(
 ): Promise<ExitCode> {
   const { connect } = await import('../../client/index.ts');
   const db = await connect(cluster.url);
+  // A listener turns off the SDK's outage warning, which would interrupt the prompt.
+  db.onServiceChange(() => {});
   try {
     const running = shell.run({ cluster, db, format }, () => process.kill(process.pid, 'SIGINT'));
     const end = await Promise.race([running, stopping.received]);

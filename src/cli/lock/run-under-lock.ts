@@ -52,6 +52,8 @@ export async function runUnderLock(command: Command, io: Io, request: LockReques
   try {
     // `lazy` delays connecting until the first request, so that one timeout covers connecting and waiting for the lock.
     db = await connect(connection.endpoints, { ...credentialsOf(connection), lazy: true });
+    // A listener turns off the SDK's outage warning, which does not have the format of the CLI's messages.
+    db.onServiceChange(() => {});
     await using held = await acquireLock(db, request, flags, signals.interrupt);
     notice[Symbol.dispose]();
     signals.interrupt.throwIfAborted();

@@ -16,7 +16,7 @@ export interface WatchFlags {
 }
 
 export async function watch(
-  { db, out, interrupt, setExitCode }: CommandContext,
+  { db, out, timeoutMs, interrupt, setExitCode }: CommandContext,
   target: string | { readonly prefix: string },
   { from, snapshot = false, filter, previous, limit = Number.POSITIVE_INFINITY }: WatchFlags,
 ): Promise<void> {
@@ -24,7 +24,7 @@ export async function watch(
     throw notInShellError(
       'use watch … --limit 1 to wait for one change; for more, run quorate watch in another terminal',
     );
-  const options = { from: snapshot ? 'snapshot' : from, filter, previous } as const;
+  const options = { from: snapshot ? 'snapshot' : from, filter, previous, timeoutMs } as const;
   const keys = typeof target === 'string' ? target : { ...target, includeInternal: true };
   let revisions = 0;
   for await (const batch of db.watch(keys, { ...options, signal: interrupt ?? undefined })) {

@@ -70,6 +70,7 @@ const OPTION_NAMES = {
   forceRelease: new Set<string>([...CALL_OPTIONS, 'kind']),
   revert: new Set<string>([...CALL_OPTIONS, 'ifRevision', 'fence']),
   hold: new Set<string>([...CALL_OPTIONS, 'ttlMs', 'who']),
+  keepRegistered: new Set<string>(['ttlMs', 'signal', 'onError']),
   campaign: new Set<string>([...CALL_OPTIONS, 'ttlMs']),
   queue: new Set<string>(RETRY_OPTIONS),
   push: new Set<string>([...CALL_OPTIONS, ...JOB_OPTIONS, 'fence']),

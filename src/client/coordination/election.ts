@@ -78,7 +78,7 @@ export class Election<In = Value, Out = DecodedValue<In>> {
    *
    * The signal of `work` aborts when the leadership is lost or `options.signal` aborts. `work` must then return or throw;
    * the next campaign waits for that. If `work` throws the error of an outage or overload, the loop resigns and also
-   * campaigns again.
+   * campaigns again. Both cases emit a warning.
    *
    * The loop resigns and resolves when `work` returns as the leader, `options.signal` aborts, or the client is closed. It
    * resigns and rejects when `work` throws any other error as the leader. `timeoutMs` applies to each campaign.
@@ -128,10 +128,14 @@ export class Election<In = Value, Out = DecodedValue<In>> {
     } catch (error) {
       if (leadership.lost.aborted) return 'lost';
       if (stop?.aborted === true) return 'finished';
-      if (isTransient(error)) return 'failed';
+      if (isTransient(error)) {
+        driver.warn(addErrorContext(this.#waitQueue, error, ' was resigned after an error'));
+        return 'failed';
+      }
       if (await this.#isFencedOut(error, leadership, stop)) return 'lost';
       throw error;
     } finally {
+      if (leadership.lost.aborted && !this.#context.leases.isClosing) driver.warn(leadership.lost.reason);
       over.abort();
       for (const each of undo) each();
       await leadership.release();

@@ -71,7 +71,7 @@ export class LockHandle implements AsyncDisposable {
   static {
     defineCustomInspect(this, (it) => {
       const { kind = 'lock', name = it.waitQueue } = parseWaitQueue(it.waitQueue) ?? {};
-      const state = it.lost.aborted ? 'lost' : it.#released === null ? 'held' : 'released';
+      const state = it.#lease.checkLost() ? 'lost' : it.#released === null ? 'held' : 'released';
       return { [kind]: name, token: it.token, state, remainingMs: Math.round(it.remainingMs) };
     });
   }
@@ -87,13 +87,14 @@ export class LockHandle implements AsyncDisposable {
     this.#lease = lease;
     lease.explainLoss = (reason) => addErrorContext(waitQueue, reason, ' was lost');
     this.#stopMonitoring = context.monitor.monitor({ key: sequentialKey, revision: token }, lease);
+    lease.onUnobservedLoss = context.calls.driver.warn;
   }
 
   /**
    * A signal that aborts, with a QuorateError as its reason, when this client may have lost the lock. That happens
    * when the holder's key is deleted, or when the lease was not renewed within its TTL. The TTL is
    * counted on both clocks of this machine, from when the last successful renewal was sent. The signal does not abort
-   * after `release`.
+   * after `release`. If the application never reads it, a loss is a warning.
    */
   get lost(): AbortSignal {
     return this.#lease.lost;

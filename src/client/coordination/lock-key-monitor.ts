@@ -1,6 +1,7 @@
 /**
  * Detects when a lock holder's sequential key (the key that represents its hold on the lock) is deleted, for example by
  * another client. The holder must be notified, because another client can then acquire the lock.
+ * `keepRegistered` monitors its key in the same way.
  */
 import { QuorateError } from '../../wire/errors.ts';
 import { describeWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
@@ -9,6 +10,7 @@ import type { RequestSender } from '../requests/request-sender.ts';
 import { RENEWALS_PER_TTL, WATCH_PROGRESS_INTERVAL_MS } from '../engine/rules/timeouts-and-limits.ts';
 import type { Keyspace } from '../keyspace/keyspace.ts';
 import type { Lease } from '../leases/lease.ts';
+import { type Key, keyBytes, keyText } from '../arguments/keys.ts';
 import { keyOrRangeToWire } from '../arguments/ranges.ts';
 import type { Value } from '../arguments/values.ts';
 
@@ -23,8 +25,8 @@ const WATCH_AFTER_MS = 10;
 const NO_OP = (): void => {};
 
 export interface LockHolderKey {
-  readonly key: string;
-  /** The revision at which `key` was created. */
+  readonly key: Key;
+  /** The revision at which the holder wrote `key`. */
   readonly revision: number;
 }
 
@@ -53,7 +55,8 @@ export class LockKeyMonitor {
       undo = NO_OP;
     };
     const onDeleted = (): void => {
-      const message = `${describeWaitQueue(sequentialKey.key)} was lost: its key was deleted, or its lease expired or was revoked`;
+      const name = describeWaitQueue(keyText(keyBytes(sequentialKey.key, undefined)));
+      const message = `${name} was lost: its key was deleted, or its lease expired or was revoked`;
       void lease.end(undefined, new QuorateError('LEASE_NOT_FOUND', message));
     };
     const poll = async (): Promise<void> => {
@@ -62,7 +65,7 @@ export class LockKeyMonitor {
       if (seen === null) schedulePoll();
       // Compare the creation revision, because another holder may have re-created the key. For example, every worker
       // that claims the same queue item uses the same key.
-      else if (seen.entry?.createRevision !== sequentialKey.revision) onDeleted();
+      else if ((seen.entry?.createRevision ?? Infinity) > sequentialKey.revision) onDeleted();
       else watch(seen.revision + 1);
     };
     const schedulePoll = (): void => {
@@ -85,7 +88,7 @@ export class LockKeyMonitor {
    * function that closes the watch.
    */
   #watchForDeletion(
-    key: string,
+    key: Key,
     from: number,
     onDeleted: () => void,
     ended: (error: QuorateError) => void,

@@ -1,4 +1,4 @@
-/** Turns what a handler has thrown into the texts that are stored with its job. */
+/** Turns what a handler has thrown into the texts that are stored with its job, or into a warning. */
 import { encoder } from '../../wire/bytes/text-coders.ts';
 import { isError } from '../../wire/thrown.ts';
 import { describeValue } from '../arguments/checked-options.ts';
@@ -24,6 +24,17 @@ export function toJobFailure(thrown: unknown): JobFailure {
     // A getter has thrown, or an object is circular. The failure has the parts that were readable.
   }
   return failure;
+}
+
+/** Returns the warning for an error of a job handler. Node.js prints `detail` below the message. */
+export function toJobWarning(
+  title: string,
+  job: Record<'attempt' | 'maxAttempts', number>,
+  cause: unknown,
+): Error {
+  const { error, stack } = toJobFailure(cause);
+  const message = `${title}: error in attempt ${job.attempt} of ${job.maxAttempts}: ${error}`;
+  return Object.assign(new Error(message, { cause }), { name: 'QuorateWarning', detail: stack });
 }
 
 /** Counts the bytes in JSON, so that a failure fits into a note (ops/spec.ts). */

@@ -12,6 +12,7 @@ import { addErrorContext } from './named-errors.ts';
 import type { JobClaim } from './queue-claim.ts';
 import { type QueueClaimsDeps, CLAIM_RETRY_DELAY_MS, QueueClaims } from './queue-claims.ts';
 import { Job } from './queue-job.ts';
+import { toJobWarning } from './queue-reason.ts';
 import type { QueueStore } from './queue-store.ts';
 import { WaitDeadline } from './wait-deadline.ts';
 
@@ -44,7 +45,7 @@ export interface WorkOptions<Out = Uint8Array> extends Pick<LockOptions, 'ttlMs'
    * Called with each error that the worker survives: that of a handler, or that of a request. `job` is undefined if the
    * worker was looking for jobs. If this function throws, the worker stops and `work` rejects.
    *
-   * @default none, but the loss of a job is a warning of the process
+   * @default a rate-limited warning: `process.on('warning')`, or in a browser on the console
    */
   readonly onError?: ((error: unknown, job: Job<Out> | undefined) => unknown) | undefined;
 }
@@ -289,8 +290,10 @@ export class QueueWorker<Out> {
     this.#handling.delete(claim);
     this.#onStopOrHandlerEnd();
     const loss = (await claim.settled) ?? (claim.outcome === 'failed' ? claim.seenLoss : undefined);
-    if (loss !== undefined && this.#options.onError === undefined) this.#calls.driver.warn(loss);
-    for (const error of loss === undefined ? errors : errors.add(loss)) this.#report(error, job);
+    for (const error of loss === undefined ? errors : errors.add(loss)) {
+      if (this.#options.onError !== undefined) this.#report(error, job);
+      else this.#calls.driver.warn(loss && error === loss ? loss : toJobWarning(claim.title, job, error));
+    }
   }
 
   async #callHandler(job: Job<Out>, claim: JobClaim<Out>): Promise<unknown> {
@@ -325,6 +328,9 @@ export class QueueWorker<Out> {
   /** Does not wait for `onError`, so that a slow one holds up no job. */
   #report(survived: unknown, job?: Job<Out>): void {
     const { onError } = this.#options;
+    const { driver } = this.#calls;
+    // The client itself warns of an outage.
+    if (onError === undefined && driver.hasService && QuorateError.is(survived)) driver.warn(survived);
     (async () => await onError?.(survived, job))().catch((thrown: unknown) => this.#stopWith(thrown));
   }
 

@@ -253,7 +253,7 @@ export class Engine {
       closes,
       settled: this.#requests.take(),
       news: this.watches.take(),
-      warning,
+      warning: warning ?? this.watches.takeWarning(),
       wakeAt: this.#wakeAt,
     };
   }

@@ -30,6 +30,8 @@ import {
   WATCH_REJECTION_BACKOFF_MS,
 } from './rules/timeouts-and-limits.ts';
 
+const REJECTIONS_PER_WARNING = 10;
+
 type WatchMessage = Extract<ServerMessage, { type: 'progress' | 'events' }>;
 type FailedMessage = Extract<ServerMessage, { type: 'failed' }>;
 
@@ -54,6 +56,7 @@ export class WatchTracker {
   /** New watches that no node has accepted yet. A watch can time out only while it is in this set. */
   readonly #unaccepted = new Set<OpenWatch>();
   #updates: WatchUpdate[] = [];
+  #warning: QuorateError | null = null;
   #lastId: WatchId = 0;
   /** When to check next for watches whose node has stopped sending events and progress. */
   #nextCheck: Millis = Infinity;
@@ -150,7 +153,15 @@ export class WatchTracker {
     if (error.code === 'COMPACTED') this.#failWatch(watch, watchCompactedError(watch.next, error));
     else if (!isTransient(error)) this.#failWatch(watch, error);
     else this.#retryLater(watch, error, now);
+    if (error.code === 'OVERLOADED' && watch.failures % REJECTIONS_PER_WARNING === 0) this.#warning = error;
     return true;
+  }
+
+  /** Returns the error of a watch that keeps being rejected, once. Such a watch may have no deadline to fail by. */
+  takeWarning(): QuorateError | null {
+    const warning = this.#warning;
+    this.#warning = null;
+    return warning;
   }
 
   linkLost(link: NodeConnection, failure: QuorateError, now: Millis): void {

@@ -285,8 +285,7 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
 
   /**
    * Loads a range into memory and keeps that copy up to date with a watch. `cache.get(key)` returns synchronously, and
-   * `cache.ageMs` says how stale the copy may be. Resolves when the initial load is complete. `timeoutMs` and `signal`
-   * apply only to the initial load.
+   * `cache.ageMs` says how stale the copy may be. Resolves when the initial load is complete.
    */
   async cache(range: Range, options: CacheOptions = NO_OPTIONS): Promise<NearCache<Out>> {
     checkArguments('cache', arguments, 2);

@@ -49,6 +49,8 @@ export class Lease implements AsyncDisposable {
   #ended = false;
   /** Internal: converts the reason of `lost`, so that it names the lock that this lease keeps. */
   explainLoss: (reason: QuorateError) => QuorateError = (reason) => reason;
+  /** Internal: reports the loss of the lease, unless `lost` has been read since this was set. */
+  onUnobservedLoss: ((reason: QuorateError) => void) | undefined;
 
   static {
     defineCustomInspect(this, ({ id, ttlMs, remainingMs }) => ({
@@ -78,18 +80,25 @@ export class Lease implements AsyncDisposable {
 
   /**
    * A signal that aborts, with a QuorateError as its reason, when the lease may have expired or been revoked by another
-   * client. It does not abort after this handle's own `revoke`.
+   * client. It does not abort after this handle's own `revoke`. If the application never reads it, a loss is a warning.
    */
   get lost(): AbortSignal {
+    this.onUnobservedLoss = undefined;
+    this.checkLost();
+    return this.#lost.signal;
+  }
+
+  /** Internal: returns whether the lease is lost, without counting as a read of `lost`. */
+  checkLost(): boolean {
     // Check for expiry now instead of relying on the timer. After a pause of the process, the application may read this
     // signal before the overdue timer fires.
     if (this.remainingMs === 0) this.abandon(notRenewedError(this.id, this.#failure));
-    return this.#lost.signal;
+    return this.#lost.signal.aborted;
   }
 
   /** Internal: does what the timer has missed while the machine slept, which is to abort `lost` or to renew. */
   catchUp(): void {
-    if (this.lost.aborted || this.#ended || this.#isRenewing || this.#failure !== null) return;
+    if (this.checkLost() || this.#ended || this.#isRenewing || this.#failure !== null) return;
     if (this.#untilRenewalMs > 0) return;
     this.#cancelTimer();
     void this.#renew();
@@ -125,6 +134,7 @@ export class Lease implements AsyncDisposable {
     if (this.#ended) return;
     this.#stopRenewing();
     this.#lost.abort(this.explainLoss(reason));
+    if (reason.code !== 'CLOSED') this.onUnobservedLoss?.(this.#lost.signal.reason);
   }
 
   /** Returns the lease for `JSON.stringify`, with the id as a decimal string because JSON has no bigints. */
@@ -158,7 +168,7 @@ export class Lease implements AsyncDisposable {
     this.#isRenewing = true;
     const sentAt = this.#context.now();
     const timeoutMs = Math.min(this.remainingMs, MAX_TIMER_MS);
-    if (this.lost.aborted) return;
+    if (this.checkLost()) return;
     try {
       await this.#context.renew(this.id, untraced({ timeoutMs }));
       this.#sentAt = sentAt;

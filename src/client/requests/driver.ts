@@ -34,6 +34,7 @@ import {
 } from './platform.ts';
 import { type ServiceChange, ServiceListeners } from './service-listeners.ts';
 import { throwIfRejected } from './responses.ts';
+import { rateLimitedWarnings } from './warnings.ts';
 
 /**
  * So many reads are sent without waiting for the end of the turn, so that the node responds to them while the client makes
@@ -67,6 +68,8 @@ export class EngineDriver {
   readonly #streams = new Map<WatchId, (news: WatchUpdate) => void>();
   readonly #aborts = new AbortListeners();
   readonly #serviceListeners: ServiceListeners;
+  /** Notifies the application of a problem that fails none of its calls, at a limited rate. */
+  readonly warn: (warning: Error) => void;
   /** Called, perhaps several times, after the client has closed itself or has switched to a recovered cluster. */
   onLeasesLost: (reason: QuorateError) => void = () => {};
   #clusterId: string | null = null;
@@ -88,6 +91,7 @@ export class EngineDriver {
     this.#credentials = credentials;
     this.#engine = new Engine(options, platform.random);
     this.#serviceListeners = new ServiceListeners(platform);
+    this.warn = rateLimitedWarnings(platform);
   }
 
   get isClosed(): boolean {
@@ -136,11 +140,6 @@ export class EngineDriver {
       this.#scheduleFlush();
       return leftMs;
     };
-  }
-
-  /** Notifies the application of a problem that fails none of its calls. */
-  warn(warning: QuorateError): void {
-    this.#platform.warn?.(warning);
   }
 
   get transactScope(): TransactScope | undefined {

@@ -2,7 +2,7 @@
  * The platform functions that the SDK needs: sockets, timers, a clock and random numbers. `index.ts` supplies them for
  * Node.js and `index.browser.ts` for browsers. Tests can supply their own.
  */
-import type { ErrorCode, QuorateError } from '../../wire/errors.ts';
+import type { ErrorCode } from '../../wire/errors.ts';
 import { CLIENT_SUBPROTOCOL, TLS_PROBE_TARGET, TOKEN_SUBPROTOCOL } from '../../wire/versions.ts';
 import { messageOf } from '../../wire/thrown.ts';
 import type { TlsOptions } from '../arguments/options.ts';
@@ -23,7 +23,7 @@ export interface Platform {
   /** Returns the default text that identifies this application as the holder of a lock; may be empty. */
   readonly who: () => string;
   /** Notifies the application of a problem that fails none of its calls. */
-  readonly warn?: (warning: QuorateError) => void;
+  readonly warn?: (warning: Error) => void;
   /** Reports SDK calls to tracing subscribers. Not available in browsers. */
   readonly trace?: CallTrace;
   /** Not available in browsers. */

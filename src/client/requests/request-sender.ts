@@ -1,4 +1,5 @@
 /** Sends the requests of all SDK methods, with their deadlines. */
+import { MAX_TIMER_MS } from '../../base/clock.ts';
 import type { AnyQuery, Operation, Query } from '../../wire/messages/client-protocol.ts';
 import { DEFAULT_TIMEOUT_MS } from '../../wire/defaults.ts';
 import { QuorateError } from '../../wire/errors.ts';
@@ -123,6 +124,11 @@ export class RequestSender {
   limits(options: CallOptions): TimeoutAndSignal {
     const limits = toTimeoutAndSignal(options, this.#givenTimeoutMs);
     return IS_UNTRACED in options ? untraced(limits) : limits;
+  }
+
+  /** Returns the limits for the start of a watch or cache, to which the timeout of `connect` does not apply. */
+  startLimits({ timeoutMs = Infinity, ...options }: CallOptions): TimeoutAndSignal {
+    return this.limits({ ...options, timeoutMs: timeoutMs === Infinity ? MAX_TIMER_MS : timeoutMs });
   }
 
   /**

@@ -1,5 +1,5 @@
 /** Notifies an application when its client loses and regains service. */
-import type { QuorateError } from '../../wire/errors.ts';
+import { QuorateError } from '../../wire/errors.ts';
 import type { Engine } from '../engine/engine.ts';
 import type { Platform } from './platform.ts';
 
@@ -15,9 +15,14 @@ interface Subscription {
   lostAt: number | null;
 }
 
+/** Longer than a failover, and than the default timeout, so that a failed `connect` does not also warn. */
+const WARN_AFTER_MS = 6_000;
+
 export class ServiceListeners {
   readonly #platform: Platform;
   readonly #subscriptions = new Set<Subscription>();
+  /** When to warn of the current outage: null without an outage, and Infinity after the warning. */
+  #warnAt: number | null = null;
 
   constructor(platform: Platform) {
     this.#platform = platform;
@@ -30,11 +35,16 @@ export class ServiceListeners {
     return () => void this.#subscriptions.delete(subscription);
   }
 
-  /** Calls the listeners whose last report no longer holds. */
+  /** Calls the listeners whose last report no longer holds. Without listeners, warns once of a long outage. */
   update(engine: Engine): void {
-    if (this.#subscriptions.size === 0) return;
     const now = this.#platform.now();
     const service = engine.service(now);
+    if (service === 'available' || this.#subscriptions.size > 0) this.#warnAt = null;
+    else if (service === 'lost' && now >= (this.#warnAt ??= now + WARN_AFTER_MS)) {
+      this.#warnAt = Infinity;
+      const { code, message } = engine.outageError(now);
+      this.#platform.warn?.(new QuorateError(code, `the cluster is still unavailable: ${message}`));
+    }
     for (const subscription of this.#subscriptions) {
       const { lostAt } = subscription;
       if (service === 'lost' && lostAt === null) {

@@ -25,7 +25,21 @@ import { Watch } from './watch.ts';
 import { isTransient } from '../engine/rules/retry-policy.ts';
 import { isInAnyRange } from '../arguments/internal-keys.ts';
 
-export interface CacheOptions extends CallOptions {
+export interface CacheOptions {
+  /**
+   * Timeout for the initial load, in milliseconds.
+   *
+   * @default Infinity: the call waits for the cluster
+   */
+  readonly timeoutMs?: number | undefined;
+
+  /**
+   * Closes the cache. During the initial load, the call rejects with ABORTED.
+   *
+   * @default none
+   */
+  readonly signal?: AbortSignal | undefined;
+
   /**
    * How often to confirm that the cache is up to date, in milliseconds; at least 100. While the cluster is reachable,
    * `ageMs` stays below about twice this value.
@@ -38,7 +52,7 @@ export interface CacheOptions extends CallOptions {
    * Called with VALUE_INVALID and the entry for each value that the codec cannot decode. The cache keeps the last good
    * entry of that key, or has none. If the function throws, the cache closes.
    *
-   * @default a warning: `process.on('warning')`, or in a browser on the console
+   * @default a rate-limited warning: `process.on('warning')`, or in a browser on the console
    */
   readonly onError?: ((error: QuorateError, entry: Entry<unknown>) => void) | undefined;
 }
@@ -74,6 +88,7 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
   #changedAt = 0;
   #watch: Watch<Out> | null = null;
   #cancelPause: () => void = () => {};
+  #releaseSignal: () => void = () => {};
   /** The error that closed the cache; null while the cache is open. */
   #end: QuorateError | null = null;
 
@@ -104,7 +119,10 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
   async load(options: CallOptions): Promise<void> {
     void this.#runWatchLoop(options.timeoutMs);
     try {
-      await this.#waitFor(1, this.#calls.limits(options));
+      await this.#waitFor(1, this.#calls.startLimits(options));
+      if (options.signal?.aborted === true) this.close();
+      if (this.#end === null)
+        this.#releaseSignal = this.#calls.driver.onAbort(options.signal, () => this.close());
     } catch (error) {
       this.close();
       throw error;
@@ -211,13 +229,12 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
     checkArguments('changes', arguments, 1);
     const { signal } = this.#calls.limits(options);
     for (let seen = this.#changedAt; ; ) {
-      if (signal?.aborted === true) return;
+      if (signal?.aborted === true || this.#end?.code === 'CLOSED') return;
       if (seen !== this.#changedAt) {
         seen = this.#changedAt;
         yield seen;
         continue;
       }
-      if (this.#end?.code === 'CLOSED') return;
       if (this.#end !== null) throw this.#end;
       const forget = this.#calls.driver.onAbort(signal, () => this.#changed.notifyAll());
       await this.#changed.wait();
@@ -246,6 +263,7 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
     this.#watch?.close();
     this.#age.close();
     this.#cancelPause();
+    this.#releaseSignal();
     this.#changed.notifyAll();
   }
 

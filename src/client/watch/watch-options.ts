@@ -9,7 +9,7 @@ export interface WatchOptions {
   /**
    * Timeout for starting the watch, in milliseconds. A running watch has no timeout.
    *
-   * @default the connection's `timeoutMs`
+   * @default Infinity: the watch waits for the cluster
    */
   readonly timeoutMs?: number | undefined;
 

@@ -127,7 +127,7 @@ export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, 
 
   async #startWatch(target: Key | Range, options: WatchOptions): Promise<StartedWatch> {
     const checked = checkWatchOptions(options);
-    const limits = { ...this.#calls.limits(options), signal: this.#closed.signal };
+    const limits = { ...this.#calls.startLimits(options), signal: this.#closed.signal };
     const plan = {
       ...checked,
       range: this.#view.target(target),

@@ -1,5 +1,6 @@
 /** Reads the latest changes below a prefix, by replaying revisions in a watch. */
 import { type Db, QuorateError } from '../../client/exports.ts';
+import { DEFAULT_TIMEOUT_MS } from '../../wire/defaults.ts';
 
 export interface RecentChange {
   readonly key: string;
@@ -71,7 +72,7 @@ async function replay(
   const writes = new Set<number>();
   for await (const { revision, events } of db.watch(
     { prefix, includeInternal: true },
-    { from, progress: PROGRESS_MS, signal },
+    { from, progress: PROGRESS_MS, timeoutMs: DEFAULT_TIMEOUT_MS, signal },
   )) {
     if (revision > last) break;
     if (events.length > 0 && writes.add(revision).size > REPLAYED_WRITES) return null;

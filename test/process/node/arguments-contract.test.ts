@@ -91,7 +91,7 @@ const API: Readonly<Record<string, Subject>> = {
   },
   lease: {
     target: lease,
-    internal: ['catchUp', 'end', 'abandon', 'explainLoss'],
+    internal: ['catchUp', 'checkLost', 'onUnobservedLoss', 'end', 'abandon', 'explainLoss'],
     methods: { revoke: [[{}], CALL] },
   },
   leases: {
@@ -176,6 +176,7 @@ const API: Readonly<Record<string, Subject>> = {
       transact: [[noop, {}], `${CALL} maxAttempts fence`],
       namespace: [['a/']],
       withCodec: [[sdk.json()]],
+      keepRegistered: [['r', 'v', {}], 'ttlMs signal onError'],
       lease: [[HELD], `${CALL} ttlMs id`],
       lock: [['l', {}], HOLD],
       tryLock: [['l', {}], HOLD],
@@ -223,6 +224,7 @@ const STOPPED_BY_SIGNAL = new Set([
   'db.watch',
   'cache.changes',
   'election.observe',
+  'db.keepRegistered',
   'election.lead',
   'queue.work',
 ]);

@@ -94,7 +94,7 @@ test('a watch that has begun its snapshot does not time out if the node is slow 
   await using store = await StoreNode.start();
   await using db = await connect(store.node.url, { timeoutMs: 1_000 });
   await db.put('a', 'old');
-  const watch = db.watch('a', { from: 'snapshot' });
+  const watch = db.watch('a', { from: 'snapshot', timeoutMs: 1_000 });
   await watch.started();
   const { watch: serve } = store.node.script;
   const held: (() => void)[] = [];
@@ -104,7 +104,9 @@ test('a watch that has begun its snapshot does not time out if the node is slow 
   };
   const taken = take(watch, 2);
   // A watch that begins at the same time has only the timeout of its caller.
-  await expect(take(db.watch('a', { from: 1 }), 1)).rejects.toMatchObject({ code: 'TIMEOUT' });
+  await expect(take(db.watch('a', { from: 1, timeoutMs: 1_000 }), 1)).rejects.toMatchObject({
+    code: 'TIMEOUT',
+  });
   for (const each of held) each();
   store.put('a', 'new');
   expect(await taken).toEqual(['snapshot 2: a=old', '3: a=new']);
@@ -117,7 +119,7 @@ test('a watch that has begun its snapshot waits for the later pages beyond its t
   for (const key of ['a', 'b', 'c']) store.put(key, key);
   const held: (() => void)[] = [];
   store.responsesRead = (respond) => (store.asked.length === 1 ? respond() : held.push(respond));
-  const watch = db.watch({ prefix: '' }, { from: 'snapshot' });
+  const watch = db.watch({ prefix: '' }, { from: 'snapshot', timeoutMs: 1_000 });
   await watch.started();
   await expect(db.get('a')).rejects.toMatchObject({ code: 'TIMEOUT' });
   for (const respond of held) respond();

@@ -1,0 +1,21 @@
+/** Limits the rate of a client's warnings. */
+import { errorCodeOf } from '../../wire/thrown.ts';
+import type { Platform } from './platform.ts';
+
+const WINDOW_MS = 60_000;
+const WARNINGS_PER_WINDOW = 10;
+
+/** Returns a function that emits warnings. Each error code has its own limit, so that failing jobs hide no lost lock. */
+export function rateLimitedWarnings(platform: Pick<Platform, 'now' | 'warn'>): (warning: Error) => void {
+  const windows = new Map<string | undefined, { readonly endsAt: number; count: number }>();
+  return (warning) => {
+    const [code, now] = [errorCodeOf(warning), platform.now()];
+    let current = windows.get(code);
+    if (current === undefined || now >= current.endsAt) current = { endsAt: now + WINDOW_MS, count: 0 };
+    windows.set(code, current);
+    current.count += 1;
+    if (current.count <= WARNINGS_PER_WINDOW) platform.warn?.(warning);
+    else if (current.count === WARNINGS_PER_WINDOW + 1)
+      platform.warn?.(new Error(`${warning.message} (similar warnings are suppressed for up to a minute)`));
+  };
+}

@@ -1,0 +1,288 @@
+/** The lifecycle that all long-running calls share (docs/guide/sdk.md#long-running-calls). */
+import { getEventListeners, once } from 'node:events';
+import { describe, expect, onTestFinished, test } from 'vitest';
+
+import { connect, type Db } from '../../../src/client/index.ts';
+import { waitFor } from '../../support/harness/wait-for.mjs';
+import { failed } from './scripted-node.ts';
+import { StoreNode } from './store-node.ts';
+
+const LONG = { tags: ['long'], timeout: 30_000 };
+const TTL_MS = 1_000;
+
+interface LongRunningCall {
+  /** Runs the call until it ends. Calls `act` whenever the application gets something to do. */
+  readonly run: (db: Db, signal: AbortSignal, act: () => void, ttlMs?: number) => Promise<void>;
+  /** Uses another client to give the call something to do. */
+  readonly trigger: (other: Db, act: () => void) => Promise<unknown>;
+  /** Set if the call resolves with an object, and so has to reject if it is stopped before that. */
+  readonly returnsHandle?: true;
+}
+
+async function each(items: AsyncIterable<unknown>, act: () => void): Promise<void> {
+  for await (const _ of items) act();
+}
+
+function watchFrom(from: number | 'snapshot' | undefined): LongRunningCall {
+  return {
+    run: (db, signal, act) => each(db.watch('key', { from, signal }), act),
+    trigger: (other) => other.put('key', ''),
+  };
+}
+
+const CALLS: Readonly<Record<string, LongRunningCall>> = {
+  watch: watchFrom(undefined),
+  'watch from a revision': watchFrom(1),
+  'watch from a snapshot': watchFrom('snapshot'),
+  cache: {
+    run: async (db, signal, act) => await each((await db.cache({ prefix: '' }, { signal })).changes(), act),
+    trigger: (other) => other.put('key', ''),
+    returnsHandle: true,
+  },
+  observe: {
+    run: (db, signal, act) => each(db.election('e').observe({ signal }), act),
+    trigger: async (other) => await (await other.election('e').campaign('')).resign(),
+  },
+  lead: {
+    run: (db, signal, _act, ttlMs) =>
+      db.election('e').lead('', (_, over) => once(over, 'abort'), { signal, ttlMs }),
+    trigger: async (other, act) => (await other.election('e').leader()) && act(),
+  },
+  work: {
+    run: (db, signal, act, ttlMs) => db.queue('q').work(act, { signal, ttlMs }),
+    trigger: async (other) => {
+      const { id } = await other.queue('q').push('');
+      await waitFor(
+        'the job is done',
+        async () => (await other.queue('q').get(id)) === undefined || undefined,
+      );
+    },
+  },
+  keepRegistered: {
+    run: (db, signal, _act, ttlMs) => db.keepRegistered('key', '', { signal, ttlMs }),
+    trigger: async (other, act) => (await other.get('key')) && act(),
+  },
+};
+
+async function setUp(timeoutMs?: number) {
+  const store = await StoreNode.start();
+  const { node } = store;
+  const { script } = node;
+  const db = await connect(node.url, { lazy: true, timeoutMs });
+  const other = await connect(node.url, { lazy: true });
+  const warnings: string[] = [];
+  const onWarning = ({ message }: Error): void => void warnings.push(message);
+  process.on('warning', onWarning);
+  onTestFinished(async () => {
+    process.off('warning', onWarning);
+    await Promise.all([db.close(), other.close()]);
+    await store[Symbol.asyncDispose]();
+  });
+  const stop = new AbortController();
+  const disconnect = (): void => {
+    node.script = { hello: (_, to) => to.cut() };
+    for (const conversation of node.conversations) conversation.cut();
+  };
+  const start = ({ run, trigger }: LongRunningCall, ttlMs?: number) => {
+    let hasActed: true | undefined;
+    const act = (): void => void (hasActed = true);
+    const ended = run(db, stop.signal, act, ttlMs).then(
+      () => 'resolved',
+      (error: { code: string }) => error.code,
+    );
+    const works = async (): Promise<void> => {
+      hasActed = undefined;
+      const acted = waitFor('the call works', () => trigger(other, act).then(() => hasActed));
+      expect(await Promise.race([acted, ended])).toBe(true);
+    };
+    return { ended, works };
+  };
+  /** Lasts longer than the timeout of the client, and expires the leases. */
+  const outage = async (leases: readonly bigint[] = []): Promise<void> => {
+    disconnect();
+    await expect(db.get('key', { timeoutMs: 1.2 * TTL_MS })).rejects.toMatchObject({ retryable: true });
+    for (const id of leases) store.apply({ type: 'leaseRevoke', id });
+    node.script = script;
+  };
+  const warned = (pattern: RegExp) => waitFor(String(pattern), () => warnings.find((it) => pattern.test(it)));
+  return { node, db, other, stop, warnings, warned, start, disconnect, outage };
+}
+
+type Fixture = Awaited<ReturnType<typeof setUp>>;
+
+async function leaseIds(db: Db): Promise<bigint[]> {
+  const ids: bigint[] = [];
+  for await (const { id } of db.leases.list()) ids.push(id);
+  return ids;
+}
+
+const STOPS = [
+  { by: 'its signal', code: 'ABORTED', end: async ({ stop }: Fixture) => stop.abort() },
+  { by: 'close', code: 'CLOSED', end: ({ db }: Fixture) => db.close() },
+];
+
+describe.each(Object.entries(CALLS))('%s', (_name, call) => {
+  test('waits for the first connection, and continues after an outage', LONG, async () => {
+    const { start, outage, other } = await setUp(TTL_MS / 2);
+    const { works } = start(call, TTL_MS);
+    await outage();
+    await works();
+    await outage(await leaseIds(other));
+    await works();
+  });
+
+  test.each(STOPS)('is stopped by $by, and leaves no lease, listener or warning', async ({ end }) => {
+    const fixture = await setUp();
+    const { works, ended } = fixture.start(call);
+    await works();
+    await end(fixture);
+    expect(await ended).toBe('resolved');
+    expect(await leaseIds(fixture.other)).toEqual([]);
+    expect(getEventListeners(fixture.stop.signal, 'abort')).toEqual([]);
+    expect(fixture.warnings).toEqual([]);
+  });
+
+  test.for(STOPS)('is stopped by $by before the first connection', LONG, async ({ end, code }) => {
+    const fixture = await setUp();
+    fixture.disconnect();
+    const { ended } = fixture.start(call);
+    await fixture.node.heard('hello');
+    await end(fixture);
+    expect(await ended).toBe(call.returnsHandle ? code : 'resolved');
+  });
+
+  test.for(STOPS)('is stopped by $by during an outage', LONG, async ({ end }) => {
+    const fixture = await setUp();
+    const { works, ended } = fixture.start(call);
+    await works();
+    await fixture.other.close();
+    fixture.disconnect();
+    await end(fixture);
+    expect(await ended).toBe('resolved');
+  });
+
+  test('does nothing if its signal has already aborted', async () => {
+    const { start, stop, node } = await setUp();
+    stop.abort();
+    expect(await start(call).ended).toBe(call.returnsHandle ? 'ABORTED' : 'resolved');
+    expect(node.writes).toEqual([]);
+  });
+
+  test('rejects if the client is already closed', async () => {
+    const { start, db } = await setUp();
+    await db.close();
+    expect(await start(call).ended).toBe('CLOSED');
+  });
+
+  test('rejects with an error that a retry cannot fix', async () => {
+    const { start, node } = await setUp();
+    const deny = ({ id }: { id: number }): void =>
+      node.conversations.at(-1)?.say(failed(id, 'PERMISSION_DENIED'));
+    node.script = { read: deny, write: deny, watch: deny };
+    expect(await start(call).ended).toBe('PERMISSION_DENIED');
+  });
+});
+
+describe('a failure that the application does not handle is a warning:', () => {
+  const HOLDERS: readonly [string, RegExp, (db: Db) => Promise<unknown>][] = [
+    ['lease', /lease \d+/u, (db) => db.lease({ ttlMs: TTL_MS })],
+    ['lock', /lock "a" was lost/u, (db) => db.lock('a')],
+    ['tryLock', /lock "a" was lost/u, (db) => db.tryLock('a')],
+    ['acquire', /semaphore "a" was lost/u, (db) => db.semaphore('a', 2).acquire()],
+    ['campaign', /election "a" was lost/u, (db) => db.election('a').campaign('')],
+  ];
+
+  test.each(HOLDERS)('the loss of what %s returns, which is not acquired again', async (_, pattern, hold) => {
+    const { db, other, warned } = await setUp();
+    await hold(db);
+    for (const id of await leaseIds(other)) await other.leases.revoke(id);
+    await warned(pattern);
+    expect(await leaseIds(other)).toEqual([]);
+  });
+
+  test('but not the loss of a lock whose signal the application has read', async () => {
+    const { db, other, warnings } = await setUp();
+    const { lost, token } = await db.lock('a');
+    await Promise.all([once(lost, 'abort'), other.forceRelease('a', token)]);
+    await db.get('key');
+    expect(warnings).toEqual([]);
+  });
+
+  test('the error of a job handler, at a limited rate', async () => {
+    const { db, stop, warnings } = await setUp();
+    const queue = db.queue('q', { maxAttempts: 1 });
+    await Promise.all(Array.from({ length: 15 }, () => queue.push('')));
+    const working = queue.work(() => Promise.reject(new Error('no such user')), { signal: stop.signal });
+    await waitFor('the dead letters', async () => (await queue.counts()).dead === 15 || undefined);
+    stop.abort();
+    await working;
+    expect(warnings).toHaveLength(11);
+    expect(warnings[0]).toMatch(/job \S+ of queue "q".*attempt 1 of 1: no such user/u);
+    expect(warnings[10]).toMatch(/suppressed/u);
+  });
+
+  test('the error after which lead campaigns again', async () => {
+    const { db, node, stop, warned } = await setUp();
+    node.script = { ...node.script, read: () => {} };
+    const leading = db.election('e').lead('', () => db.get('key', { timeoutMs: 1 }), { signal: stop.signal });
+    await warned(/election "e" was resigned/u);
+    stop.abort();
+    await leading;
+  });
+
+  test('a watch that the node keeps rejecting', LONG, async () => {
+    const { db, node, warned } = await setUp();
+    node.script = { watch: ({ id }, to) => to.say(failed(id, 'OVERLOADED')) };
+    await using _ = db.watch('key', { from: 1 });
+    await warned(/OVERLOADED/u);
+  });
+
+  test('a long outage, once, unless the application listens for it', LONG, async () => {
+    const { db, other, disconnect, warned, warnings } = await setUp();
+    disconnect();
+    other.onServiceChange(() => {});
+    for (const client of [other, db]) client.watch('key');
+    await warned(/the cluster is still unavailable/u);
+    await expect(db.get('key', { timeoutMs: 1_500 })).rejects.toMatchObject({ retryable: true });
+    expect(warnings).toHaveLength(1);
+  });
+});
+
+describe('keepRegistered', () => {
+  test('reports each loss, and writes the key again', async () => {
+    const { db, other, stop, warnings } = await setUp();
+    const errors: string[] = [];
+    const onError = ({ message }: Error): unknown => errors.push(message);
+    const running = db.namespace('web/').keepRegistered('a', 'up', { signal: stop.signal, onError });
+    const registered = () => waitFor('the key', () => other.get('web/a'));
+    await other.delete((await registered()).key);
+    await other.leases.revoke((await registered()).lease ?? 0n);
+    expect((await registered()).text()).toBe('up');
+    stop.abort();
+    await running;
+    expect(errors).toEqual(Array(2).fill(expect.stringContaining('"web/a" was lost')));
+    expect([await other.get('web/a'), warnings]).toEqual([undefined, []]);
+  });
+
+  test('rejects if onError does', async () => {
+    const { db, other } = await setUp();
+    const running = db.keepRegistered('a', '', { onError: () => Promise.reject(new Error('give up')) });
+    await waitFor('the key', () => other.get('a'));
+    await Promise.all([expect(running).rejects.toThrow('give up'), other.delete('a')]);
+    expect(await other.get('a')).toBeUndefined();
+  });
+
+  test('leaves the key to a process that has registered it later', async () => {
+    const { db, other, stop } = await setUp();
+    const has = (text: string) =>
+      waitFor(text, async () => (await db.get('a'))?.text() === text || undefined);
+    const old = db.keepRegistered('a', 'old', { signal: stop.signal });
+    await has('old');
+    const replacement = other.keepRegistered('a', 'new');
+    await has('new');
+    stop.abort();
+    await old;
+    expect((await db.get('a'))?.version).toBe(2);
+    await Promise.all([other.close(), replacement]);
+  });
+});
