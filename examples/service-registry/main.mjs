@@ -6,17 +6,19 @@ const db = await connect(url);
 
 const web = db.namespace('services/web/');
 
-// The key is deleted when the lease expires, which happens after this process exits.
-const lease = await db.lease({ ttlMs: 2_000 });
-await web.put(address, 'up', { lease });
-
 const services = await web.cache({ prefix: '' });
-process.once('SIGINT', () => services.close());
 
-print();
-for await (const revision of services.changes()) print(revision);
-await db.close();
+// Closing the client deletes the key, and ends both calls below.
+for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => void db.close());
 
-function print(revision = services.revision) {
-  console.log(`${revision}: ${[...services].map(({ key }) => key).join(' ')}`);
+await Promise.all([
+  printChanges(),
+  // The key expires if this process crashes or is disconnected, and is written again when it reconnects.
+  web.keepRegistered(address, 'up', { ttlMs: 2_000, onError: (error) => console.error(error.message) }),
+]);
+
+async function printChanges() {
+  for await (const revision of services.changes()) {
+    console.log(`${revision}: ${[...services].map(({ key }) => key).join(' ')}`);
+  }
 }

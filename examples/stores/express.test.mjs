@@ -65,6 +65,18 @@ test('a session continues on another copy and after the loss of the leader, unti
   expect(await get(`${other}/visits`, visitor)).toBe(1);
 });
 
+test('requests fail during an outage, and all three stores work after it', async () => {
+  const url = await startCopy();
+  const visitor = await firstVisit(url);
+  for (const node of cluster.nodes) await cluster.kill(node);
+  const failed = await Promise.all([fetch(`${url}/visits`, visitor), fetch(`${url}/limited`)]);
+  expect(failed.map(({ status }) => status)).toEqual([500, 500]);
+  await cluster.heal();
+  expect(await get(`${url}/visits`, visitor)).toBe(2);
+  expect(await get(`${url}/limited`)).toBe('passed');
+  expect(await get(`${url}/cached`)).toBe(await get(`${url}/cached`));
+});
+
 test('a session expires with its cookie', async () => {
   const url = await startCopy({ sessionMs: 200 });
   const { revision } = await db.read('any');

@@ -31,3 +31,24 @@ test('the record that CoreDNS reads names the leader, and expires with the last 
   second.signal('SIGKILL');
   await waitFor('no record', async () => ((await record()) === undefined ? true : undefined));
 });
+
+test('the record survives a leader crash, and a restarted candidate publishes it after an outage', async () => {
+  await using cluster = await startCluster({ nodes: 3 });
+  const db = await cluster.connect();
+  const { dir } = cluster.backend;
+  await symlink(MAIN, path.join(dir, 'quorate'));
+  const env = { PATH: `${dir}:${process.env['PATH']}`, QUORATE_ENDPOINTS: cluster.endpoints };
+  const args = ['elect', 'db', '--ttl', '6s', '--', SCRIPT, 'db.test', '192.0.2.1'];
+  const revision = async (): Promise<number> => (await db.get('/skydns/test/db'))?.modRevision ?? 0;
+
+  await using first = new Running(args, env);
+  const published = await waitFor('a record', async () => (await revision()) || undefined);
+  const crashed = await cluster.leader();
+  await cluster.kill9(crashed);
+  expect(await revision()).toBe(published);
+  await cluster.kill9(await cluster.leader());
+  expect((await first.ended).code).toBe(8);
+  await using _restarted = new Running(args, env);
+  await cluster.restart(crashed);
+  await waitFor('a new record', async () => (await revision()) > published || undefined);
+});
