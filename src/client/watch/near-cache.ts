@@ -280,6 +280,8 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
       this.#watch = new Watch(this.#calls, this.#view, this.#range, options);
       try {
         for await (const batch of this.#watch) this.#applyBatch(batch);
+        // Closing a client deletes its leased keys. A loop over `changes` that this has woken can still read the cache.
+        await this.#calls.driver.endOfTurn();
         this.#closeWith(new QuorateError('CLOSED', 'the client was closed'));
       } catch (error) {
         await this.#closeOrWaitBeforeRetry(error);

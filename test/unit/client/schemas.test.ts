@@ -4,7 +4,7 @@ import * as v from 'valibot';
 import { expect, expectTypeOf, test } from 'vitest';
 
 import { connectWithPlatform } from '../../../src/client/connect.ts';
-import { type Codec, connect, json, type QuorateError } from '../../../src/client/index.ts';
+import { type Codec, connect, json } from '../../../src/client/index.ts';
 import { msgpack } from '../../../src/client/msgpack/index.ts';
 import { nodePlatform } from '../../support/scenarios/node-platform.ts';
 import { StoreNode } from './store-node.ts';
@@ -100,8 +100,8 @@ test('a cache keeps the last good value of a key, and reports each bad one', asy
 
 test('a cache without onError warns of a bad value', async () => {
   await using store = await StoreNode.start();
-  const warnings: QuorateError[] = [];
-  const warn = (warning: QuorateError): void => void warnings.push(warning);
+  const warnings: Error[] = [];
+  const warn = (warning: Error): void => void warnings.push(warning);
   await using db = await connectWithPlatform({ ...nodePlatform, warn }, store.node.url, {});
   await db.put('a', '{');
   await db.withCodec(json()).cache({ prefix: '' });
