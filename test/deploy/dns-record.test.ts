@@ -48,7 +48,7 @@ test('the record survives a leader crash, and a restarted candidate publishes it
   expect(await revision()).toBe(published);
   await cluster.kill9(await cluster.leader());
   expect((await first.ended).code).toBe(8);
-  await using _restarted = new Running(args, env);
+  await using _ = new Running(args, env);
   await cluster.restart(crashed);
   await waitFor('a new record', async () => (await revision()) > published || undefined);
 });

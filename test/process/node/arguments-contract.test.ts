@@ -243,9 +243,8 @@ const ALL_OPTIONS = [...new Set(ROWS.flatMap(({ options }) => options)), 'misspe
 /** Returns the error code of a call, or `ok`. For an iterable, it reads one item, and returns `yielded` if there is one. */
 async function outcomeOf(call: () => unknown): Promise<string> {
   try {
-    const first = await Object(await call())
-      [Symbol.asyncIterator]?.()
-      .next();
+    const result = Object(await call());
+    const first = await result[Symbol.asyncIterator]?.().next();
     return first?.done === false ? 'yielded' : 'ok';
   } catch (error) {
     return sdk.QuorateError.is(error) ? error.code : String(error);
@@ -265,6 +264,11 @@ function methodsOf(target: object | null): string[] {
   return [...own, ...methodsOf(Object.getPrototypeOf(target))];
 }
 
+const cli = async (...args: string[]): Promise<string> => {
+  const code = await runCli(args, fakeIo({ env: { QUORATE_ENDPOINTS: node.url, HOME: data } }));
+  return { 0: 'ok', 4: 'CONFLICT' }[code] ?? String(code);
+};
+
 test.each(Object.entries(API))(
   'the table has every method of %s',
   (_, { target, methods, internal = [] }) => {
@@ -277,10 +281,6 @@ describe.each(['ifRevision', 'ifVersion'])('%s 0 requires an absent key', (optio
   const http = async (method: string, key: string): Promise<string> => {
     const { status } = await fetch(`${node.consoleUrl}v1/kv/${key}?${option}=0`, { method });
     return { 200: 'ok', 412: 'CONFLICT' }[status] ?? String(status);
-  };
-  const cli = async (...args: string[]): Promise<string> => {
-    const code = await runCli(args, fakeIo({ env: { QUORATE_ENDPOINTS: node.url, HOME: data } }));
-    return { 0: 'ok', 4: 'CONFLICT' }[code] ?? String(code);
   };
   const writes: Record<string, (key: string) => Promise<string>> = {
     put: (key) => outcomeOf(() => db.put(key, 'v', condition)),
@@ -382,7 +382,7 @@ test.each(ROWS)('$name rejects an extra argument', async ({ args, call }) => {
 });
 
 test('a method can be the callback of map or forEach', async () => {
-  expect(await Promise.all(['n1'].map(cluster.partition))).toEqual([[cluster.nodes[0]]]);
+  expect(await Promise.all(['n1'].map(cluster.partition.bind(cluster)))).toEqual([[cluster.nodes[0]]]);
   expect(await Promise.all([HELD].map(db.lease.bind(db)))).toMatchObject([HELD]);
   for (const { name, args, call } of ROWS.filter((row) => row.args.length === 1 && row.options.length === 0))
     expect(await Promise.all(args.map(call)), name).toEqual(['ok']);

@@ -86,10 +86,11 @@ test('a request that takes a lock and pushes jobs is one trace', async () => {
   ]);
 });
 
+const fail = (): Promise<never> => Promise.reject(new RangeError('from the callback'));
+
 test('coordination calls have their own names and errors, and hide their requests', async () => {
   const held = await db.lock('l');
   const [election, queue] = [db.election('e'), db.queue('q')];
-  const fail = (): Promise<never> => Promise.reject(new RangeError('from the callback'));
   const calls: [() => Promise<unknown>, ...string[]][] = [
     [() => db.lock('l', { timeoutMs: 200 }), 'lock l TIMEOUT'],
     [() => db.tryLock('l'), 'tryLock l'],
@@ -148,10 +149,8 @@ test('renewals, cache checks, an idle worker and closing have no spans', async (
   const { revision } = await client.put('timer', '', { ttlMs: 600 });
   record();
   const working = client.queue('idle').work(() => {}, { ttlMs: 600 });
-  await client
-    .watch('timer', { from: revision + 1 })
-    [Symbol.asyncIterator]()
-    .next();
+  const timer = client.watch('timer', { from: revision + 1 });
+  await timer[Symbol.asyncIterator]().next();
   await client.close();
   await working;
   expect(tree()).toEqual([]);
