@@ -352,12 +352,11 @@ function takePendingLogWrite(core: RaftState, now: Millis): LogWrite | null {
 /**
  * Evicts applied entries, which are also durable, from memory, down to `maxTailBytes`. A node that does not lead keeps
  * only a quarter of that, because it replicates no entries. If it is elected, it reads older entries from disk.
+ * A leader without peers keeps none.
  */
 function evictAppliedEntries({ log, lastApplied, options, role }: RaftState): void {
-  log.evictCachedEntries(
-    lastApplied,
-    role.kind === 'leader' ? options.maxTailBytes : options.maxTailBytes / 4,
-  );
+  if (role.kind !== 'leader') log.evictCachedEntries(lastApplied, options.maxTailBytes / 4);
+  else log.evictCachedEntries(lastApplied, role.peers.size === 0 ? 0 : options.maxTailBytes);
 }
 
 function takeLeadershipChange(core: RaftState): LeadershipStatus | null {

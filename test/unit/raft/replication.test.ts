@@ -187,6 +187,14 @@ test('a follower keeps less of the log in memory than the leader', () => {
   for (const name of ['B', 'C']) expect(cluster.status(name).tailBytes).toBeLessThanOrEqual(250);
 });
 
+test('a leader without peers keeps no applied entries in memory', () => {
+  const cluster = new Cluster('A', { maxTailBytes: 1_000 }).start();
+  cluster.run(300);
+  cluster.propose('A', 'x');
+  cluster.settle();
+  expect(cluster.status('A')).toMatchObject({ tailFirst: 3, tailBytes: 0 });
+});
+
 test('entries that a leader began to read from disk in an earlier term are not sent after it is elected again', () => {
   const cluster = new Cluster('ABC', { maxTailBytes: 0 }).start();
   cluster.run(300);
