@@ -26,7 +26,7 @@ const WITHOUT_EXTRA_CAS = ['cli', 'node', 'etcd', 'console', 'faults'];
 const LESS_GC = ['--max-semi-space-size=64', '--single-threaded-gc'];
 
 /** Matches a file that needs a process of its own: it replaces modules or globals, or measures memory. */
-const ISOLATED = /\bvi\.(?:mock|resetModules|stubGlobal|useFakeTimers)|expose-gc|memoryUsage/u;
+const ISOLATED = /\bvi\.(?:mock|resetModules|stubGlobal|useFakeTimers)|expose-gc|memoryUsage|v8-tuning/u;
 /** Matches a file that has only long tests. `npm test` does not load it, which saves a process. */
 const ONLY_LONG = /@module-tag long\b/u;
 

@@ -16,7 +16,7 @@ import { waitForFlush, type Io } from '../terminal/io.ts';
 import { createLogStream } from './logger.ts';
 import { ParentPipe } from './parent-pipe.ts';
 import { StopSignals } from '../terminal/stop-signals.ts';
-import { tuneV8 } from './v8-tuning.ts';
+import { collectGrpcGarbage, tuneV8 } from './v8-tuning.ts';
 import { withRecoveryHint } from './recovery-hints.ts';
 
 /** How long a start is retried while something that it needs is missing. Then the supervisor takes over. */
@@ -66,6 +66,7 @@ async function runNode(
   const retryForMs = io.stderr.isTTY === true ? 0 : RETRY_FOR_MS;
   const node = await startNodeWithRetries(settings, log, { ...options, stopping, retryForMs });
   if (node === null) return EXIT.ok;
+  collectGrpcGarbage(() => node.etcdCalls);
   parent?.onPartition((peers) => node.isolateFrom(peers));
   log.info({ ...addressesOf(node, settings), waitingFor: node.status().waitingFor }, 'listening');
   const readying = node.ready.then(() => printReadyLine(node, settings, io));

@@ -30,6 +30,8 @@ const MIN_PERCENT = 25;
 const MAX_PERCENT = 700;
 /** Longer than the 100 s without a collection after which V8's memory reducer shrinks a heap that has grown. */
 const COLLECTION_INTERVAL_MS = 120_000;
+/** One collection per 20,000 gRPC calls with a heap of 30 MB. A larger heap takes longer to collect, so it waits longer. */
+const HEAP_BYTES_PER_CALL = 1_500;
 
 /** Sets the V8 options for this process. The heap may grow by `growthBytes` between two full garbage collections. */
 export function tuneV8(growthBytes: number): void {
@@ -48,6 +50,23 @@ export function tuneV8(growthBytes: number): void {
   // Recompute the percentage after each garbage collection. Minor collections are frequent enough to keep it current.
   new PerformanceObserver(letHeapGrow).observe({ entryTypes: ['gc'] });
   setInterval(startIncrementalCollection, COLLECTION_INTERVAL_MS).unref();
+}
+
+/**
+ * Starts full garbage collections in proportion to the number of gRPC calls. For each call, `node:http2` leaves about
+ * 600 bytes of header strings in malloc's heap. V8 does not count them, and frees them only in a full collection. By
+ * then a burst would have grown that heap, which does not shrink again (base/mapped-bytes.ts).
+ */
+export function collectGrpcGarbage(countCalls: () => number): void {
+  let collectedCalls = 0;
+  let minHeapBytes = Infinity;
+  new PerformanceObserver(() => {
+    minHeapBytes = Math.min(minHeapBytes, getHeapStatistics().used_heap_size);
+    if (countCalls() - collectedCalls < minHeapBytes / HEAP_BYTES_PER_CALL) return;
+    collectedCalls = countCalls();
+    minHeapBytes = Infinity;
+    startIncrementalCollection();
+  }).observe({ entryTypes: ['gc'] });
 }
 
 /**

@@ -295,6 +295,11 @@ export class RunningNode {
     this.#host.faults?.isolateFrom(peers);
   }
 
+  /** The number of calls of etcd's API since startup. */
+  get etcdCalls(): number {
+    return [...this.#protocols.etcd.methods.values()].reduce((sum, { begun }) => sum + begun, 0);
+  }
+
   /** Opens a connection for the adapter of any protocol. Throws if the node has lost its data or is still starting. */
   readonly #connect: OpenConnection = (client, adapter) => {
     // The runtime has halted, and would never respond.

@@ -68,7 +68,7 @@ export class EtcdPort implements EtcdAdapterDeps {
   readonly randomBytes: EtcdAdapterDeps['randomBytes'];
   readonly #deps: EtcdPortDeps;
   readonly #waiting: WaitingConnections;
-  readonly #methods = new Map(
+  readonly methods: ReadonlyMap<string, MethodMetrics> = new Map(
     Array.from(METHODS_BY_GRPC_PATH, ([path, method]) => [path, new MethodMetrics(method)]),
   );
   /** null until the first etcd client connects. */
@@ -103,7 +103,7 @@ export class EtcdPort implements EtcdAdapterDeps {
   }
 
   get traffic(): GrpcTraffic {
-    return { methods: this.#methods, ...(this.#adapter?.grpcBytes ?? { sentBytes: 0, receivedBytes: 0 }) };
+    return { methods: this.methods, ...(this.#adapter?.grpcBytes ?? { sentBytes: 0, receivedBytes: 0 }) };
   }
 
   serve(socket: Socket, authenticate: AuthenticateCall, owner: ClientPrincipal | null): void {
@@ -158,7 +158,7 @@ export class EtcdPort implements EtcdAdapterDeps {
       wait,
       remainingUs,
       openAccount: this.#openAccount,
-      counters: this.#methods,
+      counters: this.methods,
     };
     this.#adapter = new EtcdAdapter(this, host);
     return this.#adapter;
