@@ -24,7 +24,7 @@ export type {
 } from './coordination/listings.ts';
 export type { LockContender, LockStatus } from './coordination/lock-status.ts';
 export type { WaitOptions } from './coordination/wait-deadline.ts';
-export type { ListJobsOptions, Queue } from './coordination/queue.ts';
+export type { ListJobsOptions, PurgeOptions, Queue } from './coordination/queue.ts';
 export type { Job, JobInfo } from './coordination/queue-job.ts';
 export type { JobStatus } from '../wire/keys/queue-keys.ts';
 export type { JobOptions, PushOptions, RetryOptions } from './arguments/job-options.ts';

@@ -4,11 +4,14 @@
  *   ~queue/mails#item/JOB        the payload
  *   ~queue/mails#delayed/JOB     state: the job may start at the deadline of this record
  *   ~queue/mails#waiting/JOB     state: the job waits for a worker
+ *   ~queue/mails#suspect/JOB     state: the same for a job that must run alone. Its status is also `waiting`
  *   ~queue/mails#running/JOB     state: the claim of a worker, attached to its lease
  *   ~queue/mails#dead/JOB        state: the job has no attempts left
- *   ~queue/mails#dedup/TEXT      the JOB of the push with this `dedupId`. It expires
+ *   ~queue/mails#dedup/TEXT      the JOB of the push with this `dedupId`. If the job outlasts its TTL, it stays without one
+ *   ~queue/mails#dedupId/JOB     the TEXT, so that the end of the job can release it
  *   ~queue/mails#worker/LEASE    the `WorkerState`, attached to the lease. Its version counts the worker's requests
  *   ~queue/mails#idle/LEASE      the worker waits for the deletion of this key. It is attached to the lease
+ *   ~queue/mails#alone/LEASE     the worker runs a suspect, or finishes its other jobs to do so. It is attached to the lease
  *   ~queue/mails#woken/LEASE     the worker has not yet reacted to that deletion. If this expires, others are woken
  *
  *   push ─► delayed ─► waiting ─► running ─► (done)
@@ -20,7 +23,15 @@
 
 export const JOB_STATUSES = ['waiting', 'delayed', 'running', 'dead'] as const;
 export type JobStatus = (typeof JOB_STATUSES)[number];
-export type QueueDirectory = JobStatus | 'item' | 'dedup' | 'worker' | 'idle' | 'woken';
+/** The directories that hold the state of a job. */
+export const STATE_DIRECTORIES = ['waiting', 'suspect', 'delayed', 'running', 'dead'] as const;
+type StateDirectory = (typeof STATE_DIRECTORIES)[number];
+type WorkerDirectory = 'worker' | 'idle' | 'alone' | 'woken';
+export type QueueDirectory = StateDirectory | WorkerDirectory | 'item' | 'dedup' | 'dedupId';
+
+export function statusOfDirectory(dir: StateDirectory): JobStatus {
+  return dir === 'suspect' ? 'waiting' : dir;
+}
 
 /** The most that a key adds to the prefix of its queue, except in `dedup/`. */
 export const QUEUE_SUFFIX_BYTES = 30;

@@ -46,7 +46,7 @@ export const queuePush = defineWrite({
     /** The first `JobState` as JSON: the job's type and retry settings. */
     settings: 'note',
     delayMs: 'delayMs',
-    /** If not empty, further pushes with this text add no job for at least `dedupMs`, and report the first job. */
+    /** If not empty, further pushes with this text only report the first job, while it exists and for at least `dedupMs`. */
     dedupId: 'note',
     dedupMs: 'delayMs',
   },
@@ -85,6 +85,8 @@ export const queueTake = defineOp({
     maxJobs: 'count',
     /** Whether the worker accepts a job that must run alone. It then gets no other. */
     mayRunAlone: 'bool',
+    /** Whether the worker wants such a job only if no regular job is waiting. */
+    prefersRegular: 'bool',
   },
   response: {
     /** The fencing token of the new claims. */

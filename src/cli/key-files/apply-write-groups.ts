@@ -8,7 +8,7 @@ import { isNotApplied, withOutcome } from '../../admin/failures.ts';
 import type { Db, TxnCompare, TxnStep } from '../../client/index.ts';
 import { computeBackupAge } from '../../server/restore/backups/restored-directories.ts';
 import { errorWithHint, type ErrorCode, QuorateError } from '../../wire/errors.ts';
-import { type JobStatus, parseQueueKey } from '../../wire/keys/queue-keys.ts';
+import { type QueueDirectory, parseQueueKey } from '../../wire/keys/queue-keys.ts';
 import type { CommandContext } from '../command/context.ts';
 import { bytesToPrintableText } from '../terminal/bytes-to-text.ts';
 import { replaceFile } from '../terminal/files.ts';
@@ -160,14 +160,15 @@ function subtractAge(write: GroupWrite, ageMs: number): GroupWrite {
 function stepsOf(db: Db, write: GroupWrite): readonly TxnStep[] {
   if ('push' in write) return [{ ...write, push: db.queue(write.push) }];
   if ('key' in write) return [{ put: write.key, value: write.value, ttlMs: write.remainingMs }];
-  return [write, ...jobKeysOf(write.delete, ['waiting', 'delayed', 'dead']).map((key) => ({ delete: key }))];
+  const jobKeys = jobKeysOf(write.delete, ['waiting', 'suspect', 'delayed', 'dead', 'dedupId']);
+  return [write, ...jobKeys.map((key) => ({ delete: key }))];
 }
 
-/** Returns the keys of the given job states if `key` is the payload of a job. */
-function jobKeysOf(key: Uint8Array, statuses: readonly JobStatus[]): readonly Uint8Array[] {
+/** Returns the job's keys in these directories if `key` is the payload of a job. */
+function jobKeysOf(key: Uint8Array, dirs: readonly QueueDirectory[]): readonly Uint8Array[] {
   const text = Buffer.from(key).toString('latin1');
   return parseQueueKey(text)?.dir === 'item'
-    ? statuses.map((status) => Buffer.from(jobKey(text, status), 'latin1'))
+    ? dirs.map((dir) => Buffer.from(jobKey(text, dir), 'latin1'))
     : [];
 }
 

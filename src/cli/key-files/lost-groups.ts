@@ -9,7 +9,12 @@
 import type { KeyChange } from '../../kv/records/change-log.ts';
 import type { LostState } from '../../server/restore/inspection/lost-state.ts';
 import { MAX_TTL_MS } from '../../wire/defaults.ts';
-import { JOB_STATUSES, type JobStatus, parseJobState, parseQueueKey } from '../../wire/keys/queue-keys.ts';
+import {
+  parseJobState,
+  parseQueueKey,
+  type QueueDirectory,
+  STATE_DIRECTORIES,
+} from '../../wire/keys/queue-keys.ts';
 import { parseWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
 import type { ExpectedKey, WriteGroupLine, GroupWrite } from './key-lines.ts';
 
@@ -47,7 +52,7 @@ export function groupRevisions(
     let previous: KeyNode | null = null;
     for (const [at, change] of changes.entries()) {
       const { text, revision } = change;
-      if (!isReapplied(text)) continue;
+      if (!isReapplied(text) || endsDedupWindow(change)) continue;
       const node = nodes.get(text) ?? {
         text,
         id: `${revision}-${at}`,
@@ -86,8 +91,19 @@ function isServerBatch(changes: readonly KeyChange[], endMs: number): boolean {
     changes.some(({ text, isDeletion }) => !isDeletion && parseQueueKey(text)?.dir === 'worker') ||
     changes.every(
       (each) =>
-        !isReapplied(each.text) || (each.isDeletion && (each.before()?.deadlineMs ?? Infinity) <= endMs),
+        !isReapplied(each.text) ||
+        endsDedupWindow(each) ||
+        (each.isDeletion && (each.before()?.deadlineMs ?? Infinity) <= endMs),
     )
+  );
+}
+
+/** Returns true if the cluster cleared the TTL of a `dedupId` whose job still existed. The recovered cluster does that too. */
+function endsDedupWindow(change: KeyChange): boolean {
+  return (
+    !change.isDeletion &&
+    parseQueueKey(change.text)?.dir === 'dedup' &&
+    change.before()?.deadlineMs !== undefined
   );
 }
 
@@ -130,9 +146,9 @@ function isNewJob({ text, modRevision }: LostKey): boolean {
   return modRevision === 0 && parseQueueKey(text)?.dir === 'item';
 }
 
-/** Converts the key of a job's payload to the key of one of its states. */
-export function jobKey(item: string, status: JobStatus): string {
-  return item.replace('#item/', `#${status}/`);
+/** Converts the key of a job's payload to its key in another directory. */
+export function jobKey(item: string, dir: QueueDirectory): string {
+  return item.replace('#item/', `#${dir}/`);
 }
 
 /** Returns no push for a job that was completed or canceled. */
@@ -140,7 +156,7 @@ function pushOf(state: LostState, item: string, dedupKey: string | undefined): r
   const payload = state.get(item);
   const queue = parseWaitQueue(toUtf8(item));
   if (payload === null || queue === null) return [];
-  const [stored] = JOB_STATUSES.flatMap((status) => state.get(jobKey(item, status)) ?? []);
+  const [stored] = STATE_DIRECTORIES.flatMap((dir) => state.get(jobKey(item, dir)) ?? []);
   const { type, maxAttempts, backoffMs, maxBackoffMs } = parseJobState(
     Buffer.from(stored?.value ?? []).toString(),
   );
@@ -149,7 +165,7 @@ function pushOf(state: LostState, item: string, dedupKey: string | undefined): r
   const dedup =
     dedupKey === undefined
       ? { dedupId: `${MARKER_PREFIX}${state.clusterId}/${parseQueueKey(item)?.id}`, dedupMs: MARKER_TTL_MS }
-      : { dedupId: parseQueueKey(toUtf8(dedupKey))?.id, dedupMs: state.get(dedupKey)?.remainingMs };
+      : { dedupId: parseQueueKey(toUtf8(dedupKey))?.id, dedupMs: state.get(dedupKey)?.remainingMs ?? 0 };
   return [
     { push: queue.name, value: payload.value, type, maxAttempts, backoffMs, maxBackoffMs, delayMs, ...dedup },
   ];

@@ -1,5 +1,6 @@
 /** The actions of `queue …`. */
 import { isNotApplied, withOutcome } from '../../admin/failures.ts';
+import type { PurgeOptions } from '../../client/coordination/queue.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { CommandContext } from '../command/context.ts';
 import { allPages } from '../command/pages.ts';
@@ -32,7 +33,7 @@ export async function printDeadLetterJobs(
 }
 
 export async function updateDeadLetterJobs(
-  { db, out }: CommandContext,
+  { db, out, printNotice }: CommandContext,
   verb: 'retry' | 'remove',
   name: string,
   target: { readonly id: string } | 'all',
@@ -47,7 +48,20 @@ export async function updateDeadLetterJobs(
   }
   if (count === 0 && target !== 'all')
     throw new QuorateError('NOT_FOUND', `queue "${name}" has no dead-letter job ${target.id}`);
-  const done = verb === 'retry' ? 'retried' : 'removed';
+  if (count === 0 && verb === 'remove')
+    printNotice('no dead-letter jobs found; to delete waiting and delayed jobs, use quorate queue purge');
+  await printJobCount(out, verb === 'retry' ? 'retried' : 'removed', count);
+}
+
+export async function purgeQueue(
+  { db, out }: CommandContext,
+  name: string,
+  { status }: PurgeOptions,
+): Promise<void> {
+  await printJobCount(out, 'purged', await db.queue(name).purge({ status }));
+}
+
+async function printJobCount(out: CommandContext['out'], done: string, count: number): Promise<void> {
   await out.printOne({
     json: { [done]: count },
     raw: String(count),

@@ -1,5 +1,6 @@
 /** Defines `queue …`. */
 import type { Command } from 'commander';
+import type { PurgeOptions } from '../../client/coordination/queue.ts';
 import type { RunWithClient } from '../command/context.ts';
 import { utf8Parser } from '../command/flags.ts';
 
@@ -53,11 +54,24 @@ export function addQueueCommands(parent: Command, run: RunWithClient): readonly 
           );
         },
       );
+  const purge = queue
+    .command('purge')
+    .summary('Delete all jobs that are not running')
+    .description(
+      'Delete the waiting, delayed and dead-letter jobs in batches. Running jobs are not affected.',
+    )
+    .argument('<NAME>', '', utf8Parser('name'))
+    .option('--status <STATUS>', 'only jobs with this status: waiting, delayed or dead')
+    .action(async (name: string, options: PurgeOptions) => {
+      const { purgeQueue } = await import('./actions.ts');
+      await run(purge, (session) => purgeQueue(session, name, options));
+    });
   return [
     list,
     dead,
     defineChange('retry', 'Retry a dead-letter job and reset its attempts'),
     defineChange('remove', 'Delete a dead-letter job'),
+    purge,
   ];
 }
 
@@ -66,4 +80,5 @@ Examples:
   quorate queue list
   quorate queue dead mails
   quorate queue retry mails 42
-  quorate queue remove mails --all`;
+  quorate queue remove mails --all
+  quorate queue purge mails`;

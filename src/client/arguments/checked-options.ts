@@ -76,6 +76,7 @@ const OPTION_NAMES = {
   push: new Set<string>([...CALL_OPTIONS, ...JOB_OPTIONS, 'fence']),
   fail: new Set<string>([...CALL_OPTIONS, 'retry']),
   giveBack: new Set<string>([...CALL_OPTIONS, 'delayMs']),
+  purge: new Set<string>([...CALL_OPTIONS, 'status']),
   listJobs: new Set<string>([...CALL_OPTIONS, 'status', 'after']),
   work: new Set<string>(['concurrency', 'signal', 'jobTimeoutMs', 'onError', 'ttlMs', 'who']),
   watch: new Set<string>([...CALL_OPTIONS, 'from', 'filter', 'previous', 'progress']),

@@ -59,15 +59,15 @@ export interface JobOptions extends RetryOptions {
   readonly runAt?: Date | number | undefined;
 
   /**
-   * Makes a repeated push harmless: for `dedupMs`, pushes to this queue with the same text add no job, even if the first
-   * job is done. At most 1,000 characters.
+   * Makes a repeated push harmless: pushes to this queue with the same text add no job while the first job exists, even
+   * as a dead letter, and for at least `dedupMs`. Only `cancel` and `purge` release it early. At most 1,000 characters.
    *
    * @default none
    */
   readonly dedupId?: string | undefined;
 
   /**
-   * How long the queue remembers `dedupId`, in milliseconds from the first push.
+   * How long `dedupId` stays reserved even if its job has completed, in milliseconds from the first push.
    *
    * @default an hour
    */

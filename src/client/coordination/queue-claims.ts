@@ -72,10 +72,10 @@ export class QueueClaims<Out> {
     return this.lease.remainingMs < this.lease.ttlMs * (1 - 1 / RENEWALS_PER_TTL);
   }
 
-  /** Sjob outcomes the queued ends, and returns up to `wanted` new claims. Only one call may run at a time. */
+  /** Sends the queued job outcomes, and returns up to `wanted` new claims. Only one call may run at a time. */
   async exchange(
     wanted: number,
-    { mayRunAlone }: { readonly mayRunAlone: boolean },
+    isolation: { readonly mayRunAlone: boolean; readonly prefersRegular: boolean },
   ): Promise<JobClaim<Out>[]> {
     let room = (this.#driver.limits?.maxRequestBytes ?? 0) / 2;
     const count = this.ends.findIndex(
@@ -91,7 +91,7 @@ export class QueueClaims<Out> {
       worker: encoder.encode(JSON.stringify(worker)),
       ends: sent.map(({ end }) => end),
       maxJobs: wanted,
-      mayRunAlone,
+      ...isolation,
     });
     const response = unwrapWriteResponse('queueTake', await this.#owner.send(operation));
     const { revision, token, items, states, rejected, isIdle } = response;

@@ -1,10 +1,12 @@
 /** Names and reads the records of a queue. ops/queue-records.ts describes them. */
+import { QuorateError } from '../../wire/errors.ts';
 import {
   type JobStatus,
-  JOB_STATUSES,
   parseJobState,
   parseStoredJobId,
   type QueueDirectory,
+  STATE_DIRECTORIES,
+  statusOfDirectory,
 } from '../../wire/keys/queue-keys.ts';
 import { waitQueuePrefix } from '../../wire/keys/wait-queue-keys.ts';
 import type { TimeoutAndSignal } from '../arguments/checked-options.ts';
@@ -20,6 +22,8 @@ export type QueueCounts = Readonly<Record<JobStatus, number>>;
 
 /** The jobs that `list` reads concurrently. */
 const PAGE_JOBS = 32;
+/** The jobs that `purge` deletes concurrently. */
+const PURGE_BATCH_JOBS = 256;
 
 export class QueueStore<Out> {
   readonly context: CoordinationContext;
@@ -43,43 +47,104 @@ export class QueueStore<Out> {
   }
 
   async counts(limits: TimeoutAndSignal): Promise<QueueCounts> {
-    const steps = JOB_STATUSES.map((status) => ({ count: { prefix: this.key(status) } }));
+    const steps = STATE_DIRECTORIES.map((dir) => ({ count: { prefix: this.key(dir) } }));
     const { results } = await this.#keys.txn({ do: steps }, limits);
-    const [waiting = 0, delayed = 0, running = 0, dead = 0] = results;
-    return { waiting, delayed, running, dead };
+    const [waiting = 0, suspect = 0, delayed = 0, running = 0, dead = 0] = results;
+    return { waiting: waiting + suspect, delayed, running, dead };
   }
 
   async get(id: string, limits: TimeoutAndSignal): Promise<JobInfo<Out> | undefined> {
     // The payload has a read of its own, because the largest value is readable only as the single record of a response.
-    const keys = JOB_STATUSES.map((status) => this.key(status, id));
-    const [entry, states] = await Promise.all([
+    const steps = STATE_DIRECTORIES.map((dir) => ({ get: this.key(dir, id) }));
+    const [entry, { results: states }] = await Promise.all([
       this.#keys.get(this.key('item', id), limits),
-      this.#keys.getMany(keys, limits),
+      this.#keys.txn({ do: steps }, limits),
     ]);
     const at = states.findIndex((state) => state !== undefined);
-    const [status, state] = [JOB_STATUSES[at], states[at]];
+    const [status, state] = [STATE_DIRECTORIES.map(statusOfDirectory)[at], states[at]];
     return entry && status && state && new JobInfo(entry, parseJobState(state.text()), status, state);
   }
 
   async *list(status: JobStatus, after: string, limits: TimeoutAndSignal): AsyncGenerator<JobInfo<Out>> {
-    const dir = this.key(status);
-    for (let last: string | undefined = after; last !== undefined; ) {
-      const range = { start: `${dir}${last}\0`, end: `${dir}~` };
-      const ids: string[] = [];
-      for await (const { key } of this.#keys.scan(range, { ...limits, limit: PAGE_JOBS, keysOnly: true }))
-        ids.push(key.slice(dir.length));
-      const reads = ids.filter((id) => parseStoredJobId(id) !== null).map((id) => this.get(id, limits));
-      for (const job of await Promise.all(reads)) if (job?.status === status) yield job;
-      last = ids[PAGE_JOBS - 1];
-    }
+    const range = { after, before: '~', size: PAGE_JOBS };
+    for await (const ids of this.#pages(directoriesOf([status]), range, limits))
+      for (const job of await Promise.all(ids.map((id) => this.get(id, limits))))
+        if (job?.status === status) yield job;
   }
 
-  /** Deletes the job if it has one of these statuses, and returns whether it had. */
-  async delete(id: string, statuses: readonly JobStatus[], limits: TimeoutAndSignal): Promise<boolean> {
-    const others = JOB_STATUSES.filter((status) => !statuses.includes(status));
-    const when = others.map((status) => ({ key: this.key(status, id), version: 0 }));
-    const steps = ['item' as const, ...statuses].map((dir) => ({ delete: this.key(dir, id) }));
-    const { results } = await this.#keys.txn({ when, do: steps }, limits);
-    return results.some(({ deleted }) => deleted > 0);
+  /** Deletes the job if it has one of these statuses, and returns whether it had. `release` applies to its `dedupId`. */
+  async delete(
+    id: string,
+    statuses: readonly JobStatus[],
+    release: 'now' | 'afterDedupMs',
+    limits: TimeoutAndSignal,
+  ): Promise<boolean> {
+    const [dirs, link] = [directoriesOf(statuses), this.key('dedupId', id)];
+    const others = STATE_DIRECTORIES.filter((dir) => !dirs.includes(dir));
+    const when = others.map((dir) => ({ key: this.key(dir, id), version: 0 }));
+    const steps = ['item' as const, ...dirs].map((dir) => ({ delete: this.key(dir, id) }));
+    const { store } = this.context;
+    const withoutDedupId = [...when, { key: link, version: 0 }];
+    const first = await store.txn({ when: withoutDedupId, do: steps, otherwise: [{ get: link }] }, limits);
+    if (first.succeeded) return first.results.some(({ deleted }) => deleted > 0);
+    const [dedupId] = first.results;
+    if (dedupId === undefined) return false;
+    const key = this.key('dedup', keyText(dedupId.value));
+    // The cluster rewrites this key when `dedupMs` has passed. Until then, it has the revision of the push.
+    const modRevision = release === 'now' ? 0 : dedupId.modRevision;
+    const isReleasable = [
+      { key, value: id },
+      { key, operator: '>', modRevision },
+    ] as const;
+    const all = [...steps, { delete: link }, { txn: { when: isReleasable, do: [{ delete: key }] } }];
+    const withDedupId = [...when, { key: link, version: dedupId.version }];
+    return (await store.txn({ when: withDedupId, do: all }, limits)).succeeded;
   }
+
+  /** Deletes the jobs of these statuses, and returns their number. Skips later pushes, so that it always terminates. */
+  async purge(statuses: readonly JobStatus[], limits: TimeoutAndSignal): Promise<number> {
+    const [prefix, range] = [this.key('item'), { after: '', before: '0', size: PURGE_BATCH_JOBS }];
+    const newest = this.#keys.scan({ prefix }, { ...limits, reverse: true, limit: 1, keysOnly: true });
+    for await (const { key } of newest) range.before = `${key.slice(prefix.length)}~`;
+    // Unlike its state, the payload of a job cannot move between two scans.
+    const dirs = statuses.length > 1 ? ['item' as const] : directoriesOf(statuses);
+    let count = 0;
+    try {
+      for await (const ids of this.#pages(dirs, range, limits)) {
+        const deletions = ids.map(async (id) => {
+          if (await this.delete(id, statuses, 'now', limits)) count += 1;
+        });
+        await Promise.allSettled(deletions);
+        await Promise.all(deletions);
+      }
+    } catch (cause) {
+      if (count === 0 || !QuorateError.is(cause)) throw cause;
+      const message = `the purge stopped after ${count} jobs, and can be repeated: ${cause.message}`;
+      throw new QuorateError(cause.code, message, { outcome: 'unknown', details: cause.details, cause });
+    }
+    return count;
+  }
+
+  /** Yields the job IDs in these directories, in order. */
+  async *#pages(
+    dirs: readonly QueueDirectory[],
+    { after, before, size }: { readonly after: string; readonly before: string; readonly size: number },
+    limits: TimeoutAndSignal,
+  ): AsyncGenerator<readonly string[]> {
+    for (let last: string | undefined = after; last !== undefined; ) {
+      const ids: string[] = [];
+      for (const prefix of dirs.map((dir) => this.key(dir))) {
+        const range = { start: `${prefix}${last}\0`, end: prefix + before };
+        for await (const { key } of this.#keys.scan(range, { ...limits, limit: size, keysOnly: true }))
+          ids.push(key.slice(prefix.length));
+      }
+      const page = [...new Set(ids)].toSorted().slice(0, size);
+      yield page.filter((id) => parseStoredJobId(id) !== null);
+      last = page[size - 1];
+    }
+  }
+}
+
+function directoriesOf(statuses: readonly JobStatus[]): readonly QueueDirectory[] {
+  return STATE_DIRECTORIES.filter((dir) => statuses.includes(statusOfDirectory(dir)));
 }

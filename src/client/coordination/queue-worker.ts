@@ -190,18 +190,22 @@ export class QueueWorker<Out> {
   async #serve(claims: QueueClaims<Out>, unstarted: JobClaim<Out>[]): Promise<void> {
     const { driver } = this.#calls;
     // Both waits around a job that runs alone are bounded, or one handler that hangs would stop the whole worker.
-    let [drainUntil, aloneUntil] = [Infinity, 0];
+    let [drainUntil, aloneUntil, regularUntil] = [Infinity, 0, -Infinity];
     for (;;) {
       await this.#startHandlers(claims, unstarted);
       const [now, isLost, isFree] = [driver.now(), claims.lease.lost.aborted, this.#handling.size === 0];
-      if (isFree) aloneUntil = 0;
+      if (aloneUntil > 0 && (isFree || now >= aloneUntil)) {
+        // Regular jobs now have priority for as long as this job ran alone.
+        const aloneSince = aloneUntil - this.#ttlMs;
+        [aloneUntil, regularUntil] = [0, now + (now - aloneSince)];
+      }
       const takesJobs = !isLost && !this.isStopping && unstarted.length === 0;
       const room = takesJobs ? this.#concurrency - this.#handling.size : 0;
       const askAt = room > 0 ? Math.max(claims.restUntil, aloneUntil) : Infinity;
       // Job outcomes are sent even if the lease counts as lost here, because the cluster may still have it.
       if (claims.ends.length > 0 || askAt <= now || (this.isStopping && !isLost && claims.last.isIdle)) {
-        const mayRunAlone = isFree || now >= drainUntil;
-        const taken = await claims.exchange(now < aloneUntil ? 0 : room, { mayRunAlone });
+        const isolation = { mayRunAlone: isFree || now >= drainUntil, prefersRegular: now <= regularUntil };
+        const taken = await claims.exchange(now < aloneUntil ? 0 : room, isolation);
         unstarted.push(...taken);
         drainUntil = claims.last.isBlocked ? Math.min(drainUntil, now + this.#ttlMs) : Infinity;
         if (taken[0]?.job.state.runsAlone) aloneUntil = driver.now() + this.#ttlMs;

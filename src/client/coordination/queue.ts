@@ -34,6 +34,13 @@ export interface ListJobsOptions extends CallOptions {
   readonly after?: string | undefined;
 }
 
+const PURGED_STATUSES = ['waiting', 'delayed', 'dead'] as const;
+
+export interface PurgeOptions extends CallOptions {
+  /** @default all three */
+  readonly status?: 'waiting' | 'delayed' | 'dead' | undefined;
+}
+
 /**
  * A work queue. Each job has one worker at a time, and stays until an attempt succeeds. After a failed attempt it waits
  * for a growing delay, and after the last one it is kept as dead. `In` is the type of the payloads that `push` accepts,
@@ -159,11 +166,14 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
     yield* this.list({ ...options, status: 'dead' });
   }
 
-  /** Deletes a waiting or delayed job. Returns false if no such job has this id, for example because it is running. */
+  /** Deletes a waiting or delayed job, and releases its `dedupId`. Returns false for any other job, such as a running one. */
   async cancel(id: string, options: CallOptions = {}): Promise<boolean> {
     checkArguments('call', arguments, 2);
     const limits = this.#calls.limits(untraced(options));
-    return await this.#named('cancel', this.#store.delete(toStoredJobId(id), ['waiting', 'delayed'], limits));
+    return await this.#named(
+      'cancel',
+      this.#store.delete(toStoredJobId(id), ['waiting', 'delayed'], 'now', limits),
+    );
   }
 
   /** Requeues a dead-letter job and resets its attempt count. Returns false if no dead-letter job has this id. */
@@ -179,7 +189,25 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
   async remove(id: string, options: CallOptions = {}): Promise<boolean> {
     checkArguments('call', arguments, 2);
     const limits = this.#calls.limits(untraced(options));
-    return await this.#named('remove', this.#store.delete(toStoredJobId(id), ['dead'], limits));
+    return await this.#named(
+      'remove',
+      this.#store.delete(toStoredJobId(id), ['dead'], 'afterDedupMs', limits),
+    );
+  }
+
+  /**
+   * Deletes the waiting, delayed and dead-letter jobs, releases their `dedupId`s, and returns their number. Running jobs
+   * and later pushes stay. It works in batches and is not atomic: `timeoutMs` is for each request, and after an error
+   * some jobs may be deleted.
+   */
+  async purge(options: PurgeOptions = {}): Promise<number> {
+    checkArguments('purge', arguments, 1);
+    const statuses = PURGED_STATUSES.filter(
+      (each) => options.status === undefined || each === options.status,
+    );
+    if (statuses.length === 0)
+      throw invalidArgumentError(`job status must be one of ${PURGED_STATUSES.join(', ')}`);
+    return await this.#named('purge', this.#store.purge(statuses, this.#calls.limits(untraced(options))));
   }
 
   #named<T>(method: string, work: Promise<T>): Promise<T> {

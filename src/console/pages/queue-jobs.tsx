@@ -104,8 +104,10 @@ function JobList({
   const { db } = useSession();
   const live = useLiveQuery(
     (signal) => takeFirstItems(db.queue(queue).list({ status, after, signal }), PAGE_JOBS),
-    // The time until a delayed job starts changes without a write.
-    status === 'delayed' ? 'poll' : { watch: { prefix: `${prefixOf(queue)}${status}/` } },
+    // The time until a delayed job starts changes without a write, and waiting jobs are under two prefixes.
+    status === 'delayed' || status === 'waiting'
+      ? 'poll'
+      : { watch: { prefix: `${prefixOf(queue)}${status}/` } },
     [queue, status, after ?? ''],
   );
   return (

@@ -40,7 +40,9 @@ function* push(
 ): Generator<unknown, ResponseOf<'queuePush'>> {
   const queue = new StoredQueue(state, keyToLatin1(key));
   const dedup = keyToLatin1(dedupId);
-  const first = dedup === '' ? null : parseStoredJobId(queue.text('dedup', dedup));
+  const firstId = dedup === '' ? '' : queue.text('dedup', dedup);
+  const isReserved = firstId !== '' && (queue.isInDedupWindow(dedup) || queue.hasJob(firstId));
+  const first = isReserved ? parseStoredJobId(firstId) : null;
   if (first !== null) return { type: 'queuePush', revision: state.revision, ...first, isDuplicate: true };
   const revision = state.allocateRevision();
   const ordinal = state.tables.records.count({
@@ -51,7 +53,10 @@ function* push(
   queue.put('item', id, value, NO_EXPIRY);
   queue.schedule(id, parseJobState(queue.decode(settings)), delayMs);
   const deadlineMs = state.clusterTimeMs + 1 + dedupMs;
-  if (dedup !== '') queue.put('dedup', dedup, latin1ToBytes(id), { lease: NO_LEASE, deadlineMs });
+  if (dedup !== '') {
+    queue.put('dedup', dedup, latin1ToBytes(id), { lease: NO_LEASE, deadlineMs });
+    queue.put('dedupId', id, dedupId, NO_EXPIRY);
+  }
   yield* queue.wakeWorkers();
   return { type: 'queuePush', revision, pushRevision: revision, ordinal, isDuplicate: false };
 }
@@ -96,7 +101,7 @@ export function restrictQueueTake(state: KvState, request: Take, principal: Prin
   const { records } = state.tables;
   const queue = new StoredQueue(state, keyToLatin1(request.key));
   // Idle workers get only half of the reserve, so that they cannot lock out workers that have jobs to drain.
-  const fraction = !records.order.isSorted || queue.hasWaitingJobs ? 1 : 1 / 2;
+  const fraction = !records.order.isSorted || queue.hasClaimableJobs ? 1 : 1 / 2;
   const hasRoom = state.drainReserve?.hasRoom(principal, keyToLatin1(request.key), fraction) ?? true;
   if (!hasRoom && request.number === 1) return null;
   const row = queue.find('worker', workerIdOf(request.lease));
@@ -133,7 +138,20 @@ function* endAndClaim(
   // The claims come first. A job that ends and waits again must not be claimed in the same revision.
   const batch = new JobBatch(state, queue);
   const maxJobs = Math.min(request.maxJobs, maxClaimsPerWorker(request.key) - claimCount + ends.size);
-  const isBlocked = maxJobs <= 0 || (yield* claimJobs(state, queue, batch, { ...request, maxJobs }, ends));
+  // A worker with a single slot loses nothing by running a job alone, so any number of those may do it.
+  const hasOneSlot = request.maxJobs === 1 && request.mayRunAlone;
+  const takesSuspect =
+    maxJobs > 0 &&
+    queue.has('suspect') &&
+    !(request.prefersRegular && queue.has('waiting')) &&
+    (hasOneSlot || queue.find('alone', self) !== undefined || queue.needsWorkerForSuspects);
+  const isBlocked = maxJobs <= 0 || (takesSuspect && !request.mayRunAlone);
+  const source = takesSuspect
+    ? ({ dir: 'suspect', maxJobs: 1 } as const)
+    : ({ dir: 'waiting', maxJobs } as const);
+  if (!isBlocked) yield* claimJobs(state, queue, batch, { ...source, lease }, ends);
+  if (takesSuspect && !hasOneSlot) queue.create('alone', self, NO_VALUE, { lease });
+  else queue.remove('alone', self);
   const claimed = batch.ids.join(' ') || undefined;
   queue.put('worker', self, encodeJson({ ...worker, claimed }), { lease });
   for (const [id, end] of ends) {
@@ -141,7 +159,7 @@ function* endAndClaim(
     endAttempt(queue, id, end, worker);
   }
   const { items, states } = batch;
-  const isIdle = items.length < maxJobs && !batch.isExclusive && !queue.hasWaitingJobs;
+  const isIdle = items.length < maxJobs && !takesSuspect && !queue.hasClaimableJobs;
   if (isIdle) queue.create('idle', self, NO_VALUE, { lease });
   else queue.remove('idle', self);
   // A worker that takes no job passes its wake-up on.
@@ -152,37 +170,31 @@ function* endAndClaim(
   return { type: 'queueTake', revision, token: revision, items, states, rejected, isIdle, isBlocked };
 }
 
-/** Adds the first waiting jobs to `batch`. Returns true if the first one must run alone, and the worker is not ready. */
+/** Adds the first jobs of the directory to `batch`. */
 function* claimJobs(
   { meter }: KvState,
   queue: StoredQueue,
   batch: JobBatch,
-  { lease, maxJobs, mayRunAlone }: Take,
+  { dir, maxJobs, lease }: Pick<Take, 'maxJobs' | 'lease'> & { readonly dir: 'waiting' | 'suspect' },
   ends: ReadonlyMap<string, JobCompletion>,
-): Generator<unknown, boolean> {
-  for (const id of queue.ids('waiting', Math.min(maxJobs, MAX_JOBS_PER_TAKE))) {
+): Generator<unknown, void> {
+  for (const id of queue.ids(dir, Math.min(maxJobs, MAX_JOBS_PER_TAKE))) {
     if (meter.stepUs >= YIELD_THRESHOLD_US) yield;
     if (ends.has(id)) continue;
     const item = queue.find('item', id);
     // A key that fails this test is left over from a change by hand, and is only removed.
     if (item !== undefined && parseStoredJobId(id) !== null && queue.find('running', id) === undefined) {
-      const job = queue.job('waiting', id);
-      const isFirst = batch.items.length === 0;
-      if (job.runsAlone && !(isFirst && mayRunAlone)) return isFirst;
-      const encoded = encodeState(job);
+      const encoded = encodeState(queue.job(dir, id));
       if (!batch.add(id, item, encoded)) break;
-      batch.isExclusive = job.runsAlone === true;
       queue.put('running', id, encoded, { lease });
     }
-    queue.remove('waiting', id);
-    if (batch.isExclusive) break;
+    if (item === undefined) queue.finish(id);
+    queue.remove(dir, id);
   }
-  return false;
 }
 
 function endAttempt(queue: StoredQueue, id: string, end: JobCompletion, worker: WorkerState): void {
-  // A worker can also finish a job by deleting its payload in a transaction.
-  if (end.outcome === 'done' || queue.find('item', id) === undefined) queue.remove('item', id);
+  if (end.outcome === 'done' || !queue.hasJob(id)) queue.finish(id);
   else if (end.outcome === 'givenBack') queue.schedule(id, queue.job('running', id), end.delayMs);
   else queue.fail(id, end.outcome, parseJobState(queue.decode(end.failure)), worker);
   queue.remove('running', id);
@@ -217,8 +229,6 @@ class JobBatch {
   readonly ids: string[] = [];
   readonly items: KvRecord[] = [];
   readonly states: Bytes[] = [];
-  /** Whether it has a job that runs alone. */
-  isExclusive = false;
   readonly #state: KvState;
   readonly #queue: StoredQueue;
   #bytes = 0;

@@ -1,12 +1,16 @@
 /** Deletes keys whose lease or TTL has expired. If they belong to a queue, its jobs move on in the same revision. */
-import { ABANDONED_ERROR, parseQueueKey, parseStoredJobId } from '../../ops/queue-records.ts';
+import { ABANDONED_ERROR, parseQueueKey } from '../../ops/queue-records.ts';
 import { MAX_JOBS_PER_TAKE } from '../../ops/queues.ts';
 import type { StateWithTables } from '../entry/apply-progress.ts';
 import { type QueueTables, StoredQueue } from './stored-queue.ts';
 
 /** Creates the revision, and defers the work. All the keys must exist. */
 export function deleteExpiredKeys(state: StateWithTables<QueueTables>, texts: readonly string[]): void {
-  const removal = state.tables.records.removeKeys(texts, state.allocateRevision());
+  const { records } = state.tables;
+  // `endDedupWindow` handles `dedup/`. The keys of a lease have no TTL, and can be too many to filter in one step.
+  const haveTtl = texts[0] !== undefined && records.deadlineMs(records.rowOf(texts[0])) !== undefined;
+  const removed = haveTtl ? texts.filter((text) => parseQueueKey(text)?.dir !== 'dedup') : texts;
+  const removal = records.removeKeys(removed, state.allocateRevision());
   state.deferWork(moveJobsAndRemove(state, texts, removal));
 }
 
@@ -17,6 +21,7 @@ function* moveJobsAndRemove(
 ): Generator<unknown, void> {
   const { records } = state.tables;
   const queues = new Map<string, StoredQueue>();
+  const finished: { readonly queue: StoredQueue; readonly id: string }[] = [];
   for (const text of texts) {
     const key = text.startsWith('~') ? parseQueueKey(text) : null;
     if (key === null) continue;
@@ -27,8 +32,11 @@ function* moveJobsAndRemove(
     queues.set(key.queue, queue);
     // Workers often die together, so waking only the next one could take as long again for each of them.
     if (dir === 'woken') queue.wakeCount += MAX_JOBS_PER_TAKE;
-    // A worker can finish a job by deleting its payload in a transaction.
-    if (parseStoredJobId(id) === null || queue.find('item', id) === undefined) continue;
+    if (dir === 'dedup' && queue.isInDedupWindow(id)) queue.endDedupWindow(id);
+    if (!queue.hasJob(id)) {
+      if (dir === 'running' || dir === 'delayed') finished.push({ queue, id });
+      continue;
+    }
     if (dir === 'delayed') queue.enqueue(id, queue.job(dir, id));
     if (dir === 'running') {
       const worker = queue.worker(records.lease(records.rowOf(text)));
@@ -36,6 +44,10 @@ function* moveJobsAndRemove(
     }
   }
   yield* removal;
+  for (const { queue, id } of finished) {
+    queue.finish(id);
+    yield;
+  }
   for (const queue of queues.values()) {
     yield* queue.wakeWorkers();
     yield;

@@ -1,5 +1,11 @@
 /** Counts the jobs of all queues for the metrics of a node. It changes nothing, and its work is bounded. */
-import { type JobStatus, MAX_STATE_BYTES, parseJobState, parseQueueKey } from '../../ops/queue-records.ts';
+import {
+  type JobStatus,
+  MAX_STATE_BYTES,
+  parseJobState,
+  parseQueueKey,
+  type QueueDirectory,
+} from '../../ops/queue-records.ts';
 import { COST_US, type WorkMeter } from '../cost/meter.ts';
 import type { RecordTable } from '../records/record-table.ts';
 import { keyAfter, prefixTextRange } from '../tables/key-text.ts';
@@ -38,11 +44,11 @@ export function queueDepths(records: RecordTable, meter: WorkMeter, clusterTimeM
     // `$` follows the `#` that ends a prefix.
     start = prefix === undefined ? keyAfter(key) : `${prefix.slice(0, -1)}$`;
     if (prefix === undefined) continue;
-    const count = (status: JobStatus): number => records.count(prefixTextRange(`${prefix}${status}/`));
+    const count = (dir: QueueDirectory): number => records.count(prefixTextRange(`${prefix}${dir}/`));
     queues.push({
       prefix,
       jobs: {
-        waiting: count('waiting'),
+        waiting: count('waiting') + count('suspect'),
         delayed: count('delayed'),
         running: count('running'),
         dead: count('dead'),
@@ -54,8 +60,8 @@ export function queueDepths(records: RecordTable, meter: WorkMeter, clusterTimeM
 
 /** Returns Infinity if no job waits. Reads only one value, because values may be on the disk. */
 function oldestDueAtMs(records: RecordTable, meter: WorkMeter, prefix: string): number {
-  const [row] = records
-    .keys(prefixTextRange(`${prefix}waiting/`), false, OLDEST_JOB_CANDIDATES)
+  const [row] = ['waiting', 'suspect']
+    .flatMap((dir) => records.keys(prefixTextRange(`${prefix}${dir}/`), false, OLDEST_JOB_CANDIDATES))
     .map((key) => records.rowOf(key))
     .toSorted((a, b) => records.createRevision(a) - records.createRevision(b));
   if (row === undefined || records.valueBytes(row) > MAX_STATE_BYTES) return Infinity;

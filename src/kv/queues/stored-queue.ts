@@ -7,6 +7,7 @@ import {
   MAX_WORKER_STATE_BYTES,
   maxAttemptsOf,
   parseJobState,
+  parseStoredJobId,
   parseWorkerState,
   type QueueDirectory,
   workerIdOf,
@@ -19,7 +20,7 @@ import type { StateWithTables } from '../entry/apply-progress.ts';
 import type { KeyHistory } from '../history/history.ts';
 import type { RecordTable } from '../records/record-table.ts';
 import type { RowNumber } from '../rows/record-rows.ts';
-import { prefixTextRange } from '../tables/key-text.ts';
+import { keyToLatin1, latin1ToBytes, prefixTextRange } from '../tables/key-text.ts';
 
 export type QueueTables = { readonly records: RecordTable; readonly history: KeyHistory };
 
@@ -43,8 +44,23 @@ export class StoredQueue {
     this.#firstEvent = state.tables.history.events.next;
   }
 
-  get hasWaitingJobs(): boolean {
-    return this.ids('waiting', 1).length > 0;
+  get hasClaimableJobs(): boolean {
+    return this.has('waiting') || this.needsWorkerForSuspects;
+  }
+
+  /** At most half of the workers, but at least one, may run suspects. The others keep regular jobs flowing. */
+  get needsWorkerForSuspects(): boolean {
+    const count = (dir: QueueDirectory): number => this.#records.count(prefixTextRange(this.key(dir, '')));
+    return this.has('suspect') && count('alone') < Math.max(1, Math.floor(count('worker') / 2));
+  }
+
+  has(dir: QueueDirectory): boolean {
+    return this.ids(dir, 1).length > 0;
+  }
+
+  /** Tests for the payload, because a worker can finish a job by deleting that in a transaction. */
+  hasJob(id: string): boolean {
+    return parseStoredJobId(id) !== null && this.find('item', id) !== undefined;
   }
 
   key(dir: QueueDirectory, id: string): string {
@@ -117,7 +133,7 @@ export class StoredQueue {
   }
 
   enqueue(id: string, job: JobState): void {
-    this.create('waiting', id, encodeState(job), NO_EXPIRY);
+    this.create(job.runsAlone ? 'suspect' : 'waiting', id, encodeState(job), NO_EXPIRY);
     this.wakeCount += 1;
   }
 
@@ -135,10 +151,36 @@ export class StoredQueue {
     else this.create('dead', id, encodeState(job), NO_EXPIRY);
   }
 
+  /** Whether the `dedupMs` of this ID is still running. */
+  isInDedupWindow(dedupId: string): boolean {
+    const row = this.find('dedup', dedupId);
+    return row !== undefined && this.#records.deadlineMs(row) !== undefined;
+  }
+
+  /** Releases the ID, unless its job still exists. */
+  endDedupWindow(dedupId: string): void {
+    const id = this.text('dedup', dedupId);
+    if (this.hasJob(id) && this.find('dedupId', id) !== undefined)
+      this.put('dedup', dedupId, latin1ToBytes(id), NO_EXPIRY);
+    else this.remove('dedup', dedupId);
+  }
+
+  /** Removes the payload, and releases the `dedupId` if its `dedupMs` has passed. The caller removes the state. */
+  finish(id: string): void {
+    this.remove('item', id);
+    const row = this.find('dedupId', id);
+    if (row === undefined) return;
+    const dedupId =
+      this.#records.valueBytes(row) > MAX_STATE_BYTES ? '' : keyToLatin1(this.#records.value(row));
+    if (!this.isInDedupWindow(dedupId) && this.text('dedup', dedupId) === id) this.remove('dedup', dedupId);
+    this.remove('dedupId', id);
+  }
+
   /** Call it after all other changes. */
   *wakeWorkers(): Generator<unknown, void> {
+    if (this.wakeCount === 0 && this.needsWorkerForSuspects) this.wakeCount = 1;
     const idle = this.wakeCount === 0 ? [] : this.ids('idle', this.wakeCount, 'last');
-    if (idle.length === 0 || !this.hasWaitingJobs) return;
+    if (idle.length === 0 || !this.hasClaimableJobs) return;
     const deadlineMs = this.#state.clusterTimeMs + WAKE_TIMEOUT_MS;
     for (const [at, id] of idle.entries()) {
       if (at > 0) yield;

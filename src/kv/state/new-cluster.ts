@@ -77,14 +77,14 @@ export function resetStateForNewCluster(
   return due;
 }
 
-/** Deletes the keys that are due, and counts the jobs that are. The first leader moves those. */
+/** Deletes the keys that are due, and counts the jobs that are. The first leader moves those, and expires each `dedupId`. */
 function expireUntil(
   { tables: { records } }: KvState,
   clusterTimeMs: number,
   revision: Revision,
 ): ExpiredCounts {
   const due = records.expiring.dueKeys(clusterTimeMs, records.expiring.size);
-  const keys = due.filter((key) => parseQueueKey(key)?.dir !== 'delayed');
+  const keys = due.filter((key) => !['delayed', 'dedup'].includes(parseQueueKey(key)?.dir ?? ''));
   for (const key of keys) records.remove(key, records.rowOf(key), revision);
-  return { keys: keys.length, jobs: due.length - keys.length };
+  return { keys: keys.length, jobs: due.filter((key) => parseQueueKey(key)?.dir === 'delayed').length };
 }

@@ -80,8 +80,37 @@ export class QueueDraft {
     const dueAtMs = this.#state.clusterTimeMs + (delayMs > 0 ? delayMs + 1 : 0);
     const value = jsonBytes({ ...job, dueAtMs });
     if (delayMs > 0) return this.create(`${queue}delayed/${id}`, value, NO_LEASE, dueAtMs);
-    this.create(`${queue}waiting/${id}`, value);
+    this.enqueue(queue, id, { ...job, dueAtMs });
+  }
+
+  enqueue(queue: string, id: string, job: JobState): void {
+    this.create(`${queue}${job.runsAlone ? 'suspect' : 'waiting'}/${id}`, jsonBytes(job));
     this.wake(queue, 1);
+  }
+
+  hasJob(queue: string, id: string): boolean {
+    return parseStoredJobId(id) !== null && this.get(`${queue}item/${id}`) !== undefined;
+  }
+
+  /** Deletes all that a job has besides its state. A reservation with a deadline expires by itself. */
+  deleteJob(queue: string, id: string): void {
+    this.delete(`${queue}item/${id}`);
+    const link = this.get(`${queue}dedupId/${id}`);
+    if (link === undefined) return;
+    const dedup = `${queue}dedup/${bytesToText(link.value)}`;
+    if (this.text(dedup) === id && this.get(dedup)?.deadlineMs === undefined) this.delete(dedup);
+    this.delete(`${queue}dedupId/${id}`);
+  }
+
+  /** Whether a suspect waits, and one more worker may turn to it. */
+  offersSuspect(queue: string): boolean {
+    const alone = this.ids(`${queue}alone/`).length;
+    const hasRoom = alone === 0 || 2 * (alone + 1) <= this.ids(`${queue}worker/`).length;
+    return hasRoom && this.ids(`${queue}suspect/`).length > 0;
+  }
+
+  offersJob(queue: string): boolean {
+    return this.offersSuspect(queue) || this.ids(`${queue}waiting/`).length > 0;
   }
 
   fail(queue: string, id: string, how: 'failed' | 'dead' | 'abandoned', failure: JobFailure): void {
@@ -110,8 +139,9 @@ export class QueueDraft {
 
   /** Wakes workers, and returns the new state. */
   finish(): ModelState {
-    for (const [queue, count] of this.#wakes) {
-      if (this.ids(`${queue}waiting/`).length === 0) continue;
+    for (const [queue, wakes] of this.#wakes) {
+      if (!this.offersJob(queue)) continue;
+      const count = Math.max(wakes, Number(this.offersSuspect(queue)));
       for (const id of this.ids(`${queue}idle/`).toReversed().slice(0, count)) {
         this.delete(`${queue}idle/${id}`);
         const deadlineMs = this.#state.clusterTimeMs + WAKE_TIMEOUT_MS;
@@ -126,16 +156,24 @@ export class QueueDraft {
 export function withoutExpiredRecords(state: ModelState, ended: readonly KvRecord[]): ModelState {
   const draft = new QueueDraft(state);
   const keys = ended.map(({ key }) => bytesToText(key));
+  const handled = new Set<string>();
+  const finished: [queue: string, id: string][] = [];
   for (const { queue, dir, id } of keys.flatMap((key) => parseQueueKey(key) ?? [])) {
     draft.wake(queue, dir === 'woken' ? MAX_JOBS_PER_TAKE : 0);
-    if (parseStoredJobId(id) === null || draft.get(`${queue}item/${id}`) === undefined) continue;
-    if (dir === 'running') draft.fail(queue, id, 'abandoned', { error: ABANDONED_ERROR });
-    if (dir === 'delayed') {
-      draft.create(`${queue}waiting/${id}`, jsonBytes(draft.job(`${queue}delayed/${id}`)));
-      draft.wake(queue, 1);
+    const key = `${queue}${dir}/${id}`;
+    if (dir === 'dedup' && draft.get(key)?.deadlineMs !== undefined) {
+      handled.add(key);
+      const job = draft.text(key);
+      if (draft.hasJob(queue, job) && draft.get(`${queue}dedupId/${job}`)) draft.put(key, textToBytes(job));
+      else draft.delete(key);
     }
+    if (dir !== 'running' && dir !== 'delayed') continue;
+    if (!draft.hasJob(queue, id)) finished.push([queue, id]);
+    else if (dir === 'running') draft.fail(queue, id, 'abandoned', { error: ABANDONED_ERROR });
+    else draft.enqueue(queue, id, draft.job(key));
   }
-  for (const key of keys.toSorted()) draft.delete(key);
+  for (const key of keys.toSorted()) if (!handled.has(key)) draft.delete(key);
+  for (const [queue, id] of finished) draft.deleteJob(queue, id);
   return draft.finish();
 }
 

@@ -22,7 +22,10 @@ export const QUEUE_MODELS: OperationModels<QueueName> = {
     step(before, { type, key, value, settings, delayMs, dedupId, dedupMs }) {
       const [draft, queue] = [new QueueDraft(before), bytesToText(key)];
       const dedup = dedupId.length === 0 ? null : `${queue}dedup/${bytesToText(dedupId)}`;
-      const first = dedup === null ? null : parseStoredJobId(draft.text(dedup));
+      const isReserved =
+        dedup !== null &&
+        (draft.get(dedup)?.deadlineMs !== undefined || draft.hasJob(queue, draft.text(dedup)));
+      const first = isReserved ? parseStoredJobId(draft.text(dedup)) : null;
       if (first !== null)
         return { state: before, response: { type, revision: before.revision, ...first, isDuplicate: true } };
       const revision = nextRevision(before);
@@ -33,6 +36,8 @@ export const QUEUE_MODELS: OperationModels<QueueName> = {
       draft.put(`${queue}item/${id}`, value);
       draft.schedule(queue, id, parseJobState(utf8Text(settings)), delayMs);
       if (dedup !== null) draft.put(dedup, textToBytes(id), NO_LEASE, before.clusterTimeMs + dedupMs + 1);
+      if (dedup !== null) draft.put(`${queue}dedupId/${id}`, dedupId);
+      draft.wake(queue, 0);
       const response = { type, revision, pushRevision: revision, ordinal, isDuplicate: false };
       return { state: draft.finish(), response };
     },
@@ -111,9 +116,16 @@ function endAndClaim(
     draft.ids(`${queue}running/`).filter((id) => draft.get(`${queue}running/${id}`)?.lease === lease);
   const earlier = new Set(claims());
   const maxJobs = Math.min(request.maxJobs, maxClaimsPerWorker(request.key) - earlier.size + endOf.size);
-  const first = draft.ids(`${queue}waiting/`).slice(0, Math.min(maxJobs, MAX_JOBS_PER_TAKE));
-  const candidates = first.filter((id) => !endOf.has(id));
-  const { jobs, isBlocked } = claimJobs(draft, queue, candidates, request);
+  const dir = chooseDirectory(draft, queue, request, maxJobs);
+  const limit = dir === 'suspect' ? Number(request.mayRunAlone) : Math.min(maxJobs, MAX_JOBS_PER_TAKE);
+  const candidates = draft
+    .ids(`${queue}${dir}/`)
+    .slice(0, limit)
+    .filter((id) => !endOf.has(id));
+  const jobs = claimJobs(draft, queue, candidates, { dir, lease });
+  const alone = `${queue}alone/${workerIdOf(lease)}`;
+  if (dir === 'suspect' && !hasOneSlot(request)) draft.create(alone, textToBytes(''), lease);
+  else draft.delete(alone);
   const ids = claims().filter((id) => !earlier.has(id));
   const worker = {
     ...parseWorkerState(utf8Text(request.worker)),
@@ -122,45 +134,58 @@ function endAndClaim(
   };
   draft.put(`${queue}worker/${workerIdOf(lease)}`, jsonBytes(worker), lease);
   for (const [id, { outcome, delayMs, failure }] of endOf) {
-    if (outcome === 'done') draft.delete(`${queue}item/${id}`);
-    else if (draft.get(`${queue}item/${id}`) !== undefined) {
-      if (outcome === 'givenBack') draft.schedule(queue, id, draft.job(`${queue}running/${id}`), delayMs);
-      else draft.fail(queue, id, outcome, parseJobState(utf8Text(failure)));
-    }
+    if (outcome === 'done' || !draft.hasJob(queue, id)) draft.deleteJob(queue, id);
+    else if (outcome === 'givenBack') draft.schedule(queue, id, draft.job(`${queue}running/${id}`), delayMs);
+    else draft.fail(queue, id, outcome, parseJobState(utf8Text(failure)));
     draft.delete(`${queue}running/${id}`);
   }
   const [idle, woken] = [`${queue}idle/${workerIdOf(lease)}`, `${queue}woken/${workerIdOf(lease)}`];
-  const wantsMore = jobs.length < maxJobs && jobs[0]?.runsAlone !== true;
-  if (wantsMore && draft.ids(`${queue}waiting/`).length === 0) draft.create(idle, textToBytes(''), lease);
+  const wantsMore = jobs.length < maxJobs && dir === 'waiting';
+  if (wantsMore && !draft.offersJob(queue)) draft.create(idle, textToBytes(''), lease);
   else draft.delete(idle);
-  if (jobs.length === 0 && draft.get(woken) !== undefined) draft.wake(queue, 1);
+  draft.wake(queue, Number(jobs.length === 0 && draft.get(woken) !== undefined));
   draft.delete(woken);
   return {
     rejected: ends.flatMap((end, at) => (held.includes(end) ? [] : [at])),
-    isBlocked: isBlocked || maxJobs === 0,
+    isBlocked: limit === 0,
   };
+}
+
+function hasOneSlot({ maxJobs, mayRunAlone }: Take): boolean {
+  return maxJobs === 1 && mayRunAlone;
+}
+
+function chooseDirectory(
+  draft: QueueDraft,
+  queue: string,
+  request: Take,
+  room: number,
+): 'waiting' | 'suspect' {
+  if (room === 0 || draft.ids(`${queue}suspect/`).length === 0) return 'waiting';
+  if (request.prefersRegular && draft.ids(`${queue}waiting/`).length > 0) return 'waiting';
+  const isAlone = draft.ids(`${queue}alone/`).includes(workerIdOf(request.lease));
+  return isAlone || hasOneSlot(request) || draft.offersSuspect(queue) ? 'suspect' : 'waiting';
 }
 
 function claimJobs(
   draft: QueueDraft,
   queue: string,
   candidates: readonly string[],
-  { lease, mayRunAlone }: Take,
-): { readonly jobs: readonly JobState[]; readonly isBlocked: boolean } {
+  { dir, lease }: { readonly dir: string; readonly lease: bigint },
+): readonly JobState[] {
   const jobs: JobState[] = [];
   let bytes = 0;
   for (const id of candidates) {
-    if (jobs[0]?.runsAlone) break;
-    const [waiting, running] = [`${queue}waiting/${id}`, `${queue}running/${id}`];
+    const [waiting, running] = [`${queue}${dir}/${id}`, `${queue}running/${id}`];
     const [item, job] = [draft.get(`${queue}item/${id}`), draft.job(waiting)];
     if (item !== undefined && parseStoredJobId(id) !== null && draft.get(running) === undefined) {
       bytes += item.value.length + jsonBytes(job).length;
-      if (jobs.length > 0 && (job.runsAlone || bytes > MAX_BYTES_PER_TAKE)) break;
-      if (job.runsAlone && !mayRunAlone) return { jobs, isBlocked: true };
+      if (jobs.length > 0 && bytes > MAX_BYTES_PER_TAKE) break;
       jobs.push(job);
       draft.put(running, jsonBytes(job), lease);
     }
+    if (item === undefined) draft.deleteJob(queue, id);
     draft.delete(waiting);
   }
-  return { jobs, isBlocked: false };
+  return jobs;
 }

@@ -90,6 +90,12 @@ const CHANGING: Readonly<Record<string, Case>> = {
   unlock: { args: async ({ connect }) => `job ${(await (await connect()).lock('job')).token}` },
   'queue retry': { args: addDeadJob },
   'queue remove': { args: addDeadJob },
+  'queue purge': {
+    args: async ({ connect }) => {
+      await (await connect()).queue('mails').push('a');
+      return 'mails';
+    },
+  },
 };
 
 /** The commands that only read, or that work on this machine's files and processes. */

@@ -142,6 +142,7 @@ const API: Readonly<Record<string, Subject>> = {
       get: [['1', {}], CALL],
       list: [[{}], `${CALL} status after`],
       deadLetters: [[{}], CALL],
+      purge: [[{}], `${CALL} status`],
       cancel: [['1', {}], CALL],
       retry: [['1', {}], CALL],
       remove: [['1', {}], CALL],

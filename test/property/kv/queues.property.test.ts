@@ -2,7 +2,7 @@ import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 
 import { createStateMachine, type Operation, StateRestorer, type TxnStep } from '../../../src/kv/index.ts';
-import { JOB_STATUSES, storedJobId, workerIdOf } from '../../../src/ops/queue-records.ts';
+import { STATE_DIRECTORIES, storedJobId, workerIdOf } from '../../../src/ops/queue-records.ts';
 import { JOB_OUTCOMES } from '../../../src/ops/spec.ts';
 import type { ModelState } from '../../../src/sim/model/state.ts';
 import { runs } from '../../support/runs.ts';
@@ -22,6 +22,8 @@ const anySettings = fc
     '{"backoffMs":0,"maxAttempts":2}',
     '{"backoffMs":9,"wallMs":7}',
     '{"attempts":-1}',
+    '{"runsAlone":true}',
+    'x',
     '{"a',
     'null',
   )
@@ -45,7 +47,12 @@ const anyTake = fc
     anyLease,
     fc.constantFrom(1, 1, 1, 1, 0, 2),
     fc.array(fc.tuple(fc.nat(2), fc.constantFrom(...JOB_OUTCOMES)), { maxLength: 3 }),
-    fc.record({ worker: anySettings, maxJobs: fc.nat(3), mayRunAlone: fc.boolean() }),
+    fc.record({
+      worker: anySettings,
+      maxJobs: fc.nat(3),
+      mayRunAlone: fc.boolean(),
+      prefersRegular: fc.boolean(),
+    }),
   )
   .map(
     ([lease, step, outcomes, fields]): Draw =>
@@ -57,12 +64,12 @@ const anyTake = fc
   );
 
 const anyKey = fc.oneof(
-  fc.tuple(fc.constantFrom('item', ...JOB_STATUSES), fc.nat(2)).map(
+  fc.tuple(fc.constantFrom('item', 'dedupId', ...STATE_DIRECTORIES), fc.nat(2)).map(
     ([dir, at]): Draw<string> =>
       (state) =>
         `${dir}/${idsIn(state, 'item')[at] ?? storedJobId(state.revision + 1, at)}`,
   ),
-  fc.tuple(fc.constantFrom('worker', 'idle', 'woken'), anyLease).map(
+  fc.tuple(fc.constantFrom('worker', 'idle', 'alone', 'woken'), anyLease).map(
     ([dir, lease]) =>
       () =>
         `${dir}/${workerIdOf(lease)}`,
@@ -137,8 +144,15 @@ function compareWithModel(draws: readonly Draw[], check: (state: ModelState) => 
 }
 
 function checkQueue(state: ModelState): void {
-  expect(JOB_STATUSES.flatMap((status) => idsIn(state, status)).toSorted()).toEqual(idsIn(state, 'item'));
-  if (idsIn(state, 'waiting').length > 0 && idsIn(state, 'idle').length > 0)
+  expect(STATE_DIRECTORIES.flatMap((dir) => idsIn(state, dir)).toSorted()).toEqual(idsIn(state, 'item'));
+  const reservation = state.records.get(`${QUEUE}dedup/x`);
+  const owner = reservation === undefined ? [] : [text(reservation.value)];
+  const mayBeDone = reservation?.deadlineMs !== undefined;
+  expect(idsIn(state, 'dedupId')).toEqual(
+    owner.filter((id) => !mayBeDone || idsIn(state, 'item').includes(id)),
+  );
+  const hasUnservedSuspect = idsIn(state, 'suspect').length > 0 && idsIn(state, 'alone').length === 0;
+  if ((idsIn(state, 'waiting').length > 0 || hasUnservedSuspect) && idsIn(state, 'idle').length > 0)
     expect(idsIn(state, 'woken')).not.toEqual([]);
 }
 

@@ -47,6 +47,22 @@ export const QUEUES = [
     detector: violates('a repeated push adds no job'),
   },
   {
+    name: 'queue-dedup-id-expires-before-job',
+    effect: 'A job that waits for longer than `dedupMs` can be pushed twice.',
+    file: 'src/kv/queues/ended-keys.ts',
+    find: 'queue.endDedupWindow(id);',
+    replace: 'queue.remove(dir, id);',
+    detector: violates('a repeated push adds no job'),
+  },
+  {
+    name: 'queue-cancel-keeps-dedup-id',
+    effect: 'A push after a cancellation adds no job.',
+    file: 'src/client/coordination/queue-store.ts',
+    find: "release === 'now' ? 0 :",
+    replace: '',
+    detector: violates('cancel and purge release a dedupId'),
+  },
+  {
     name: 'queue-delay-halved',
     effect: 'A delayed job starts early.',
     file: 'src/kv/queues/stored-queue.ts',
@@ -106,8 +122,8 @@ export const QUEUES = [
   {
     name: 'queue-payload-kept',
     effect: 'The payloads of finished jobs fill the store.',
-    file: 'src/kv/operations/queue-operations.ts',
-    find: "queue.remove('item', id);",
+    file: 'src/kv/queues/stored-queue.ts',
+    find: "this.remove('item', id);",
     replace: ';',
     detector: violates('an empty queue leaves no keys'),
   },

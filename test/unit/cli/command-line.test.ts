@@ -106,6 +106,8 @@ test('a lock is listed and freed, and a dead-letter job is listed and retried', 
   expect((await quorate('queue retry mails --all')).out).toBe('1\n');
   expect((await quorate('queue list')).out).toBe('mails\t1\t0\t0\t0\n');
   expect((await quorate(`queue remove mails ${id}`)).code).toBe(3);
+  expect((await quorate('queue purge mails --status dead')).out).toBe('0\n');
+  expect((await quorate('queue purge mails')).out).toBe('1\n');
 });
 
 test('bench leaves the keys as they were', async () => {

@@ -14,7 +14,7 @@ export function push(fields: Partial<Push> = {}): Push {
 }
 
 export function take(lease: bigint, number: number, fields: Partial<Take> = {}): Take {
-  const plain = { worker: bytes(''), ends: [], maxJobs: 1, mayRunAlone: true };
+  const plain = { worker: bytes(''), ends: [], maxJobs: 1, mayRunAlone: true, prefersRegular: false };
   return { type: 'queueTake', key: bytes(QUEUE), lease, number, ...plain, ...fields };
 }
 

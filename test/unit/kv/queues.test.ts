@@ -63,6 +63,18 @@ test('a job wakes one idle worker, and the others if that one does not react', (
   expect(count(store, 'idle')).toBe(0);
 });
 
+// Guarantees: QUEUE-10
+test('one of two workers runs the suspects, and the other takes new jobs until the first one dies', () => {
+  const store = withLeases(1n, 2n, 3n);
+  const [settings, maxJobs] = [bytes('{"maxAttempts":2,"backoffMs":0}'), 50];
+  store.run(push({ settings }), push({ settings }), take(1n, 1, { maxJobs }), take(3n, 1));
+  store.run({ type: 'leaseRevoke', id: 1n }, take(2n, 1, { maxJobs }), push(), push());
+  expect(store.response(take(3n, 2, { maxJobs }))).toMatchObject({ items: { length: 2 }, isIdle: true });
+  store.run({ type: 'leaseRevoke', id: 2n });
+  expect([count(store, 'dead'), count(store, 'woken')]).toEqual([1, 1]);
+  expect(store.response(take(3n, 3, { maxJobs, mayRunAlone: false }))).toMatchObject({ isBlocked: true });
+});
+
 test('a copy of a take returns the same jobs, and an older one changes nothing', () => {
   const store = withLeases(1n);
   store.run(push(), push(), push(), take(1n, 1));

@@ -130,6 +130,7 @@ export const OPERATIONS: OneOfEach<Operation> = {
     ends: [{ job: text.encode('j'), outcome: 'givenBack', delayMs: 5, failure: text.encode('f') }],
     maxJobs: 4,
     mayRunAlone: true,
+    prefersRegular: false,
   },
   queueRetry: { type: 'queueRetry', key: text.encode('~queue/a#'), job: text.encode('j') },
   loginRenew: { type: 'loginRenew', userId: 5n, expiresAtMs: 9, ttlMs: 256, ids: [7n] },

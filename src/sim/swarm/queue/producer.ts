@@ -7,6 +7,7 @@ import type { RandomStream } from '../../kernel/random.ts';
 import type { JobOrigin, QueueInvariants } from './queue-invariants.ts';
 
 export const QUEUE_NAME = 'jobs';
+export const PARKED_QUEUE_NAME = 'parked';
 /** A transaction that pushes a job also puts the job's name into this namespace. */
 export const RECEIPTS_PREFIX = 'receipts/';
 /** Longer than two pushes can take together. */
@@ -37,6 +38,7 @@ export class Producer {
   readonly #invariants: QueueInvariants;
   readonly #draws: RandomStream;
   #jobs = 0;
+  #parkedRound = 0;
   /** The newest job that was pushed alone, until the producer tries to cancel it. */
   #cancellable: { readonly name: string; readonly id: string } | null = null;
 
@@ -47,6 +49,7 @@ export class Producer {
 
   async step(db: Db): Promise<void> {
     if (this.#draws.chance(40)) await this.#cancel(db);
+    if (this.#draws.chance(30)) await this.#reuseDedupId(db);
     await this.#draws.pick([
       () => this.#push(db),
       () => this.#push(db),
@@ -60,7 +63,9 @@ export class Producer {
     const { name, options } = this.#newJob('alone');
     const isStale = this.#draws.chance(10);
     const fence = isStale ? { fence: { lock: 'never held', token: 1 } } : {};
-    const pushed = await resultOf(db.queue(QUEUE_NAME).push(name, { ...options, ...fence }));
+    // Most of these jobs outlast `dedupMs`, so their end must release the ID.
+    const dedup = this.#draws.chance(50) ? { dedupId: name, dedupMs: 100 } : {};
+    const pushed = await resultOf(db.queue(QUEUE_NAME).push(name, { ...options, ...dedup, ...fence }));
     this.#invariants.onPushOutcome(name, isStale ? 'rejected' : outcomeOf(pushed));
     if (typeof pushed === 'string') return;
     this.#invariants.onId(name, pushed.id);
@@ -78,6 +83,25 @@ export class Producer {
       this.#invariants.onId(name, pushed.id);
       if (pushed.isDuplicate) this.#invariants.count('repeated pushes');
     }
+  }
+
+  /** Reuses one `dedupId` in a queue without workers, before and after its job is canceled or purged. */
+  async #reuseDedupId(db: Db): Promise<void> {
+    const queue = db.queue(PARKED_QUEUE_NAME);
+    const options = {
+      dedupId: `parked ${this.#parkedRound}`,
+      dedupMs: this.#draws.pick([0, 300, DEDUP_WINDOW_MS]),
+    };
+    const pushed = await resultOf(queue.push('', options));
+    if (typeof pushed === 'string') return;
+    this.#invariants.onReservedPush(options.dedupId, pushed.id);
+    if (this.#draws.chance(70)) return;
+    const reply = await resultOf(
+      this.#draws.chance(50) ? queue.cancel(pushed.id) : queue.purge().then(() => true),
+    );
+    // A deletion that has failed may still take effect, so nothing more is known about this ID.
+    if (typeof reply === 'string') this.#parkedRound += 1;
+    else this.#invariants.onRelease(options.dedupId);
   }
 
   /** Pushes two jobs. Some transactions fail at their comparison, and some at the step that follows the pushes. */

@@ -57,6 +57,8 @@ interface TrackedJob {
 export class QueueInvariants {
   readonly counts = new Map<string, number>();
   readonly #jobs = new Map<string, TrackedJob>();
+  /** The last job of each `dedupId` in the queue without workers. */
+  readonly #reservations = new Map<string, { readonly id: string; isReleased: boolean }>();
   readonly #now: () => number;
 
   constructor(now: () => number) {
@@ -93,6 +95,22 @@ export class QueueInvariants {
     const job = this.#job(name);
     job.id ??= id;
     if (job.id !== id) this.violated(EXISTENCE[job.origin], `${name} has the ids ${job.id} and ${id}`);
+  }
+
+  /** Called for a push to the queue without workers, whose jobs exist until they are canceled or purged. */
+  onReservedPush(dedupId: string, id: string): void {
+    const last = this.#reservations.get(dedupId);
+    if (last?.isReleased === false && last.id !== id)
+      this.violated(EXISTENCE.repeated, `${dedupId} has the jobs ${last.id} and ${id}`);
+    if (last?.isReleased === true && last.id === id)
+      // Guarantees: QUEUE-2
+      this.violated('cancel and purge release a dedupId', `${dedupId} still belongs to job ${id}`);
+    this.#reservations.set(dedupId, { id, isReleased: false });
+  }
+
+  onRelease(dedupId: string): void {
+    const last = this.#reservations.get(dedupId);
+    if (last !== undefined) last.isReleased = true;
   }
 
   onCancel(name: string, outcome: TrackedJob['cancel']): void {

@@ -15,7 +15,7 @@ import { NO_HEAVY_LOAD } from '../plan/heavy-load.ts';
 import { OperatorScenario } from '../../workload/operator-scenario.ts';
 import { simulatedDriver } from '../../workload/recording/simulated-client.ts';
 import { IdleWorkers } from './idle-workers.ts';
-import { DEDUP_WINDOW_MS, Producer, QUEUE_NAME, RECEIPTS_PREFIX } from './producer.ts';
+import { DEDUP_WINDOW_MS, PARKED_QUEUE_NAME, Producer, QUEUE_NAME, RECEIPTS_PREFIX } from './producer.ts';
 import { type AttemptOutcome, BACKOFF_MS, MAX_ATTEMPTS, QueueInvariants } from './queue-invariants.ts';
 import { WorkerHost } from './worker-host.ts';
 
@@ -241,6 +241,7 @@ export class QueueRun extends OperatorScenario {
         open = waiting + delayed + running;
       },
     );
+    await db.queue(PARKED_QUEUE_NAME).purge(longTimeout);
     const dead = new Map<string, number>();
     for await (const { id, entry, attempts } of queue.deadLetters(longTimeout)) {
       this.#invariants.onId(entry.text(), id);

@@ -165,21 +165,42 @@ test('the attempt of a worker that dies is counted', async () => {
   });
 });
 
+/** Leaves jobs whose last attempts must run alone. */
+async function pushSuspects(db: Db, store: StoreNode, mails: readonly string[]): Promise<void> {
+  const queue = db.queue('mails', { ...AT_ONCE, maxAttempts: 2 });
+  for (const mail of mails) await queue.push(mail, { dedupId: mail });
+  for (const job of await Promise.all(mails.map(() => queue.take()))) await abandon(db, store, job);
+}
+
 // Guarantees: QUEUE-10
-test('after a worker has died, the last attempts at its jobs run alone', async () => {
+test('a single worker alternates between last attempts, which run alone, and new jobs', async () => {
   await withStore(async (db, store) => {
-    const queue = db.queue('mails', { ...AT_ONCE, maxAttempts: 2 });
-    for (const mail of ['a', 'b', 'c', 'd']) await queue.push(mail);
-    for (const job of [await queue.take(), await queue.take()]) await abandon(db, store, job);
-    const running: number[] = [];
+    const queue = db.queue('mails');
+    await pushSuspects(db, store, ['a', 'b']);
+    for (const mail of ['c', 'd']) await queue.push(mail);
+    const running: string[] = [];
     const stop = new AbortController();
-    const handle = async (): Promise<void> => {
-      if (running.push((await queue.counts()).running) === 4) stop.abort();
-      else if (running.length === 3)
-        await new Promise((resolve) => stop.signal.addEventListener('abort', resolve));
+    const handle = async ({ entry, token }: Job): Promise<void> => {
+      const count = await db.count({ prefix: '~queue/mails#running/' }, { atRevision: token });
+      if (running.push(`${entry.text()} of ${count}`) === 4) stop.abort();
     };
     await queue.work(handle, { concurrency: 4, signal: stop.signal });
-    expect(running).toEqual([1, 1, 2, 2]);
+    expect(running).toEqual(['a of 1', 'c of 2', 'd of 2', 'b of 1']);
+  });
+});
+
+test('a job that must run alone is counted, listed and canceled as a waiting job', async () => {
+  await withStore(async (db, store) => {
+    const queue = db.queue('mails');
+    await queue.push('a', { delayMs: 1 });
+    await pushSuspects(db, store, ['b']);
+    await queue.push('c');
+    advanceTo(store, 2);
+    expect(await queue.counts()).toEqual({ ...EMPTY, waiting: 3 });
+    const canceled = [];
+    for await (const { id, entry } of queue.list()) if (await queue.cancel(id)) canceled.push(entry.text());
+    expect(canceled).toEqual(['a', 'b', 'c']);
+    expect(await leftovers(db)).toEqual([]);
   });
 });
 
@@ -303,7 +324,7 @@ test('a full store rejects only pushes, so workers can drain it', async () => {
       if (mayGrowStore(operation, () => true)) rejected += 1;
     };
     const { id } = await queue.push('a');
-    await queue.push('b', { delayMs: 1e6 });
+    await queue.push('b', { delayMs: 1e6, dedupId: 'b' });
     await (await queue.take()).fail('first');
     await abandon(db, store, await queue.take());
     await (await queue.take()).fail('last');
@@ -316,6 +337,7 @@ test('a full store rejects only pushes, so workers can drain it', async () => {
     };
     await expect(queue.take({ signal: stop.signal })).rejects.toMatchObject({ code: 'ABORTED' });
     await (await queue.take()).done();
+    expect([await queue.purge(), await queue.purge()]).toEqual([1, 0]);
     expect(rejected).toBe(2);
   });
 });
@@ -481,6 +503,64 @@ test('a repeated push adds no job for dedupMs, and a stale fence adds none', asy
     await fence.release();
     await expect(queue.push('a', { fence })).rejects.toMatchObject({ code: 'FENCED' });
     expect(await queue.counts()).toEqual({ ...EMPTY, waiting: 1 });
+  });
+});
+
+const JOB_ENDINGS: Readonly<Record<string, (db: Db, job: Job, store: StoreNode) => Promise<unknown>>> = {
+  completes: (_, job) => job.done(),
+  'completes in a transaction': async (db, job, store) => {
+    await db.delete(job.entry.key, { fence: job });
+    await abandon(db, store, job);
+  },
+  'is removed from the dead-letter queue': async (db, job) => {
+    await job.fail('no', { retry: false });
+    await db.queue('mails').remove(job.id);
+  },
+  'is canceled': async (db, job) => {
+    await job.giveBack();
+    await db.queue('mails').cancel(job.id);
+  },
+  'is purged': async (db, job) => {
+    await job.fail('no', { retry: false });
+    await db.queue('mails').purge();
+  },
+};
+
+for (const [ending, finish] of Object.entries(JOB_ENDINGS)) {
+  test.each([50, 500])(
+    `a dedupId for 100 ms is released on time if its job ${ending} at %i ms`,
+    async (atMs) => {
+      await withStore(async (db, store) => {
+        const push = () => db.queue('mails').push('a', { dedupId: 'é#/1', dedupMs: 100 });
+        const { id } = await push();
+        advanceTo(store, atMs);
+        expect(await push()).toEqual({ id, isDuplicate: true });
+        await finish(db, await db.queue('mails').take(), store);
+        if (atMs < 100 && !['is canceled', 'is purged'].includes(ending)) {
+          expect(await push()).toEqual({ id, isDuplicate: true });
+          advanceTo(store, 101);
+        }
+        expect(await leftovers(db)).toEqual([]);
+        expect(await push()).toMatchObject({ isDuplicate: false });
+      });
+    },
+  );
+}
+
+test('purge deletes all jobs except running ones and those that are pushed meanwhile', async () => {
+  await withStore(async (db, store) => {
+    const queue = db.queue('mails');
+    await Promise.all(Array.from({ length: 300 }, () => queue.push('a')));
+    await queue.push('b', { delayMs: 9 });
+    const running = await queue.take();
+    await (await queue.take()).fail('no', { retry: false });
+    expect(await queue.purge({ status: 'delayed' })).toBe(1);
+    let late: Promise<unknown> | undefined;
+    store.beforeWrite = () => void (late ??= queue.push('late'));
+    expect(await queue.purge()).toBe(299);
+    await late;
+    expect(await queue.counts()).toEqual({ ...EMPTY, waiting: 1, running: 1 });
+    await running.done();
   });
 });
 
