@@ -13,7 +13,7 @@ import { verifyChecksumHeader } from '../contract/checksum-header.ts';
 import { count, hexId, memberSchema, membershipSchema, termRunSchema } from '../contract/schemas.ts';
 
 export const IDENTITY_FILE = 'quorate.identity';
-export const DIRECTORY_VERSION = 7;
+export const DIRECTORY_VERSION = 8;
 const INCARNATION_BYTES = 16;
 
 export interface IdentityRecord {

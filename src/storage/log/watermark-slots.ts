@@ -18,7 +18,7 @@ import {
 } from '../contract/checksum-header.ts';
 
 export const WATERMARK_FILE = 'quorate.watermark';
-export const WATERMARK_VERSION = 3;
+export const WATERMARK_VERSION = 4;
 export const SLOT_BYTES = 4_096;
 
 const END_AT = CHECKSUM_HEADER_BYTES + 16;

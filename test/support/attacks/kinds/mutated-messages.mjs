@@ -8,7 +8,7 @@ import { mutatedFrame, mutatedRequest } from '../mutations.mjs';
 import { Random } from '../../random.mjs';
 
 const RECORDED = new URL('../../../unit/wire/golden-v1.json', import.meta.url);
-const SUBPROTOCOLS = { client: 'quorate.client.v1', peer: 'quorate.peer.v4' };
+const SUBPROTOCOLS = { client: 'quorate.client.v1', peer: 'quorate.peer.v5' };
 const LANES = 8;
 const FRAMES_EACH = 20;
 /** If a node has not closed a connection after this time, it has ignored the message. */
