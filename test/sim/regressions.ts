@@ -313,4 +313,10 @@ export const REGRESSIONS: readonly Regression[] = [
       found,
     }),
   ),
+  {
+    seed: 901_136,
+    minutes: 1,
+    load: 'light',
+    found: 'the simulator counted a forked history as deleted when a recovery had moved it to lost/',
+  },
 ];

@@ -101,10 +101,14 @@ export function simulatedHost(self: SimulatedProcess, env: HostEnvironment): Nod
       });
       const onOpened = identityOf(directory);
       env.onOpened(onOpened.node);
-      env.observe({ type: 'opened', ...onOpened });
+      env.observe({ type: 'opened', ...onOpened, retainedClusters: retainedClustersOf(directory) });
       return observedDirectory(directory, self, env, kernel);
     },
   };
+}
+
+function retainedClustersOf({ retainedDirectories }: NodeDirectory): readonly (string | null)[] {
+  return retainedDirectories.map(({ clusterId }) => clusterId);
 }
 
 function bindPorts(
@@ -161,7 +165,7 @@ function observedDirectory(
     await replace();
     const renewed = identityOf(directory);
     onOpened(renewed.node);
-    observe({ type: 'opened', ...renewed });
+    observe({ type: 'opened', ...renewed, retainedClusters: retainedClustersOf(directory) });
   };
   return {
     get identity() {

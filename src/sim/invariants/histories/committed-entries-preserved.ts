@@ -61,7 +61,13 @@ export class CommittedEntriesPreserved implements Invariant {
     const name = nodeNameOf(observation.node);
     const node = this.#trackedNode(name);
     if (observation.type === 'opened' || observation.type === 'bootstrapped') {
-      if (observation.node !== node.member) this.#checkDirectoryDiscard(node, nowMs);
+      if (observation.node !== node.member) {
+        // After `quorate recover`, the entries move to `lost/`, where last-copy-tracker.ts follows them.
+        const isRetained =
+          observation.type === 'opened' && observation.retainedClusters?.includes(node.cluster) === true;
+        if (isRetained) node.lastCommitted = null;
+        else this.#checkDirectoryDiscard(node, nowMs);
+      }
       node.member = observation.node;
       node.cluster = observation.cluster;
     } else if (observation.type === 'ended') {

@@ -25,6 +25,8 @@ export type Observation =
       readonly node: MemberId;
       readonly directory: string;
       readonly cluster: string | null;
+      /** The clusters whose data the node keeps in `lost/`, and reports to the operator. */
+      readonly retainedClusters?: readonly (string | null)[];
     }
   /** The node's data directory has become part of the cluster with the id `cluster`. */
   | {
