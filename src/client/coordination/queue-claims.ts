@@ -42,7 +42,7 @@ export class QueueClaims<Out> {
   /** The job outcomes that have not been sent. */
   readonly ends: { readonly claim: JobClaim<Out>; readonly end: JobCompletion }[] = [];
   /** The last response, and the time before which another request would bring no job. */
-  last = { revision: 0, isIdle: false, isBlocked: false, restUntil: 0 };
+  last = { revision: 0, isIdle: false, isBlocked: false, wanted: 0, restUntil: 0 };
   readonly #store: QueueStore<Out>;
   readonly #driver: EngineDriver;
   readonly #owner: QueueClaimsDeps;
@@ -101,7 +101,7 @@ export class QueueClaims<Out> {
       claim.settle(rejected.includes(at) ? new QuorateError('FENCED', 'the job claim was deleted') : null);
     }
     const restUntil = isIdle ? Infinity : isBlocked ? this.#driver.now() + CLAIM_RETRY_DELAY_MS : 0;
-    this.last = { revision, isIdle, isBlocked, restUntil };
+    this.last = { revision, isIdle, isBlocked, wanted, restUntil };
     if (isIdle) this.#wakeUps ??= this.#watchWakeUps(revision + 1);
     const key = this.#store.key('worker', workerIdOf(this.lease.id));
     this.#stopMonitoring ??= this.#store.context.monitor.monitor({ key, revision: token }, this.lease);

@@ -50,7 +50,7 @@ export interface WorkOptions<Out = Uint8Array> extends Pick<LockOptions, 'ttlMs'
   readonly onError?: ((error: unknown, job: Job<Out> | undefined) => unknown) | undefined;
 }
 
-type ClaimHandler<Out> = (job: Job<Out>, settled: Promise<unknown>) => unknown;
+type ClaimHandler<Out> = (job: Job<Out>, claim: JobClaim<Out>) => unknown;
 
 const MIN_TTL_MS = 100;
 /** After starting handlers for this long, the worker lets their results and the renewal of its lease out. */
@@ -79,6 +79,7 @@ export class QueueWorker<Out> {
   readonly #handling = new Set<JobClaim<Out>>();
   readonly #attempts = new Set<Promise<void>>();
   #nextProbe = { at: 0, forMs: PROBE_MS };
+  #regularUntil = -Infinity;
   #stoppedAt = Infinity;
   #cancelGiveUp: (() => void) | undefined;
   #failure: { readonly error: unknown } | null = null;
@@ -127,7 +128,9 @@ export class QueueWorker<Out> {
     this.#onStopOrHandlerEnd();
   }
 
-  async run(): Promise<void> {
+  /** With `prefersRegular`, regular jobs have priority until the worker has run a suspect. */
+  async run({ prefersRegular = false } = {}): Promise<void> {
+    if (prefersRegular) this.#regularUntil = Infinity;
     const { driver } = this.#calls;
     const { signal } = this.#stop;
     const wasClosed = driver.isClosed;
@@ -190,21 +193,24 @@ export class QueueWorker<Out> {
   async #serve(claims: QueueClaims<Out>, unstarted: JobClaim<Out>[]): Promise<void> {
     const { driver } = this.#calls;
     // Both waits around a job that runs alone are bounded, or one handler that hangs would stop the whole worker.
-    let [drainUntil, aloneUntil, regularUntil] = [Infinity, 0, -Infinity];
+    let [drainUntil, aloneUntil] = [Infinity, 0];
     for (;;) {
       await this.#startHandlers(claims, unstarted);
       const [now, isLost, isFree] = [driver.now(), claims.lease.lost.aborted, this.#handling.size === 0];
       if (aloneUntil > 0 && (isFree || now >= aloneUntil)) {
         // Regular jobs now have priority for as long as this job ran alone.
         const aloneSince = aloneUntil - this.#ttlMs;
-        [aloneUntil, regularUntil] = [0, now + (now - aloneSince)];
+        [aloneUntil, this.#regularUntil] = [0, now + (now - aloneSince)];
       }
       const takesJobs = !isLost && !this.isStopping && unstarted.length === 0;
       const room = takesJobs ? this.#concurrency - this.#handling.size : 0;
       const askAt = room > 0 ? Math.max(claims.restUntil, aloneUntil) : Infinity;
+      // A stopping worker releases its `idle/` or `alone/` key with a request for no jobs, so that others take over.
+      const mayBeRegistered = claims.last.isIdle || (claims.last.wanted > 0 && this.#concurrency > 1);
       // Job outcomes are sent even if the lease counts as lost here, because the cluster may still have it.
-      if (claims.ends.length > 0 || askAt <= now || (this.isStopping && !isLost && claims.last.isIdle)) {
-        const isolation = { mayRunAlone: isFree || now >= drainUntil, prefersRegular: now <= regularUntil };
+      if (claims.ends.length > 0 || askAt <= now || (this.isStopping && !isLost && mayBeRegistered)) {
+        const prefersRegular = now <= this.#regularUntil;
+        const isolation = { mayRunAlone: isFree || now >= drainUntil, prefersRegular };
         const taken = await claims.exchange(now < aloneUntil ? 0 : room, isolation);
         unstarted.push(...taken);
         drainUntil = claims.last.isBlocked ? Math.min(drainUntil, now + this.#ttlMs) : Infinity;
@@ -302,9 +308,9 @@ export class QueueWorker<Out> {
 
   async #callHandler(job: Job<Out>, claim: JobClaim<Out>): Promise<unknown> {
     const { jobTimeoutMs } = this.#options;
-    if (jobTimeoutMs === undefined) return await this.#handler(job, claim.settled);
+    if (jobTimeoutMs === undefined) return await this.#handler(job, claim);
     let hasReturned = false;
-    const handled = Promise.resolve(this.#handler(job, claim.settled)).then(() => (hasReturned = true));
+    const handled = Promise.resolve(this.#handler(job, claim)).then(() => (hasReturned = true));
     await this.#calls.waitAtMost(handled, { timeoutMs: jobTimeoutMs, signal: undefined });
     if (hasReturned) return undefined;
     const error = new QuorateError('TIMEOUT', `${claim.title} did not finish within ${jobTimeoutMs} ms`);

@@ -22,6 +22,7 @@ import { CLEANUP_LIMITS, type RequestSender } from '../requests/request-sender.t
 import { type PushResult, toPushResult, unwrapWriteResponse } from '../requests/responses.ts';
 import type { CoordinationContext, LockOptions } from './lock-handle.ts';
 import { addErrorContext, namedCall } from './named-errors.ts';
+import type { JobClaim } from './queue-claim.ts';
 import type { Job, JobInfo } from './queue-job.ts';
 import { type QueueCounts, QueueStore } from './queue-store.ts';
 import { type JobHandler, QueueWorker, type WorkOptions } from './queue-worker.ts';
@@ -50,6 +51,7 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
   readonly #calls: RequestSender;
   readonly #store: QueueStore<Out>;
   readonly #target: PushTarget<In>;
+  #lastTakeWasSuspect = false;
 
   /** Internal: applications call `db.queue` instead. */
   constructor(
@@ -107,11 +109,12 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
     let onTaken: () => void;
     const taken = new Promise<void>((resolve) => (onTaken = resolve));
     // This worker stops at its first job, and lives until that has finished.
-    const handle = (first: Job<Out>, settled: Promise<unknown>): Promise<unknown> => {
+    const handle = (first: Job<Out>, claim: JobClaim<Out>): Promise<unknown> => {
       job = first;
+      this.#lastTakeWasSuspect = claim.job.state.runsAlone === true;
       worker.stop();
       onTaken();
-      return settled;
+      return claim.settled;
     };
     const worker: QueueWorker<Out> = new QueueWorker(this.#store, this.#target.retry, handle, {
       ttlMs,
@@ -119,7 +122,7 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
       signal,
       onError: throwLeaseLimit,
     });
-    const running = worker.run();
+    const running = worker.run({ prefersRegular: this.#lastTakeWasSuspect });
     const outcome = Promise.race([taken, Promise.allSettled([running])]);
     try {
       while (!worker.isStopping) await this.#calls.waitAtMost(outcome, deadline.limits());

@@ -189,6 +189,41 @@ test('a single worker alternates between last attempts, which run alone, and new
   });
 });
 
+test('a take loop alternates between suspects and regular jobs', async () => {
+  await withStore(async (db, store) => {
+    const queue = db.queue('mails');
+    await pushSuspects(db, store, ['a', 'b']);
+    for (const mail of ['c', 'd']) await queue.push(mail);
+    for (const mail of ['a', 'c', 'b', 'd']) {
+      const job = await queue.take();
+      expect(job.entry.text()).toBe(mail);
+      await job.done();
+    }
+  });
+});
+
+test.each(['draining', 'running a suspect'])(
+  'a worker that stops while %s hands over the suspects',
+  async (phase) => {
+    await withStore(async (db, store) => {
+      const queue = db.queue('mails', { ...AT_ONCE, maxAttempts: 2 });
+      await queue.push('a');
+      const crashing = await queue.take();
+      await (phase === 'draining' ? queue.push('slow') : pushSuspects(db, store, ['slow']));
+      const [stop, finish] = [new AbortController(), new AbortController()];
+      const first = queue.work(() => once(finish.signal, 'abort'), { concurrency: 2, signal: stop.signal });
+      await waitForContenders(db, '~queue/mails#running/', 2);
+      await abandon(db, store, crashing);
+      await waitForContenders(db, '~queue/mails#alone/', 1);
+      const second = queue.work(() => finish.abort(), { concurrency: 2, signal: finish.signal });
+      await waitForContenders(db, '~queue/mails#idle/', 1);
+      stop.abort();
+      await Promise.all([first, second]);
+      expect(await queue.counts()).toEqual(EMPTY);
+    });
+  },
+);
+
 test('a job that must run alone is counted, listed and canceled as a waiting job', async () => {
   await withStore(async (db, store) => {
     const queue = db.queue('mails');
