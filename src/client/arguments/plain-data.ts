@@ -1,5 +1,6 @@
 /** Classifies an application's values. The checks also work for values from other JavaScript realms. */
 import { invalidArgumentError } from '../../wire/errors.ts';
+import { isError } from '../../wire/thrown.ts';
 
 /** Returns the name of the built-in class, such as `Date`. */
 export function tagOf(value: unknown): string {
@@ -35,6 +36,7 @@ export interface Format {
   readonly name: string;
   /** A property name that the encoding changes. */
   readonly reservedKey?: string;
+  readonly losesLoneSurrogates?: boolean;
   /** Returns the values nested in a type that the encoding adds to JSON; undefined for other types. */
   readonly extensionFields?: (value: unknown) => object | undefined;
 }
@@ -47,17 +49,21 @@ export function checkEncodable(root: unknown, format: Format): void {
     throw invalidArgumentError(`${format.name} cannot represent ${what} at ${['value', ...path].join('.')}`);
   };
   const visit = (given: unknown, isProperty: boolean): void => {
+    if (format.losesLoneSurrogates && typeof given === 'string' && /\p{Surrogate}/u.test(given))
+      reject('a lone surrogate');
     if (isJsonPrimitive(given)) return;
     if (typeof Object(given).then === 'function') reject('a Promise (missing await?)');
     if (tagOf(given) === 'Date' && Number.isNaN(Number(given))) reject('an invalid Date');
     if (ancestors.includes(given)) reject('a circular reference');
     const value = format.extensionFields?.(given) ? given : applyToJson(given, String(path.at(-1) ?? ''));
-    if (isJsonPrimitive(value) || (value === undefined && isProperty)) return;
+    if (isJsonPrimitive(value)) return visit(value, isProperty);
+    if (value === undefined && isProperty) return;
     const fields = format.extensionFields?.(value) ?? (hasFields(value) ? value : reject(describe(value)));
     ancestors.push(given);
     for (const key of Array.isArray(fields) ? fields.keys() : Object.keys(fields)) {
       path.push(key);
       if (key === format.reservedKey) reject('the property name');
+      visit(key, false);
       visit(Reflect.get(fields, key), typeof key === 'string');
       path.pop();
     }
@@ -74,7 +80,15 @@ function isJsonPrimitive(value: unknown): boolean {
 /** Whether the value's content is in enumerable properties, unlike that of a Map or of a class with private fields. */
 function hasFields(value: unknown): value is object {
   if (typeof value !== 'object' || value === null) return false;
-  return isPlain(value) || (tagOf(value) === 'Object' && Object.keys(value).length > 0);
+  return isPlain(value) || (!isBuiltIn(value) && Object.keys(value).length > 0);
+}
+
+/** Includes subclasses. Built-in classes define `Symbol.toStringTag` as a read-only value, not as a getter or a field. */
+function isBuiltIn(value: object): boolean {
+  if (!(Symbol.toStringTag in value)) return tagOf(value) !== 'Object';
+  const tag = Object.getOwnPropertyDescriptor(value, Symbol.toStringTag);
+  if (tag?.writable === false && tag.configurable) return true;
+  return isError(value) || ArrayBuffer.isView(value) || isBuiltIn(Object.getPrototypeOf(value) ?? {});
 }
 
 function describe(value: unknown): string {

@@ -8,6 +8,7 @@ import type { StandardSchema } from '../arguments/schema.ts';
 import { extensionFields, toCurrentRealm } from './own-realm.ts';
 
 const OPTIONS = { useRecords: false, variableMapSize: true, moreTypes: true, copyBuffers: true };
+const FORMAT = { name: 'MessagePack', reservedKey: '__proto__', losesLoneSurrogates: true, extensionFields };
 
 /**
  * Returns a codec that stores values as MessagePack: `db.withCodec(msgpack<Settings>())`. Unlike `json()`, it preserves
@@ -23,7 +24,7 @@ export function msgpack(schema?: StandardSchema): Codec<unknown> {
   const unpackr = new Unpackr(OPTIONS);
   return withSchema(schema, {
     encode: (value) => {
-      checkEncodable(value, { name: 'MessagePack', reservedKey: '__proto__', extensionFields });
+      checkEncodable(value, FORMAT);
       return packr.pack(toCurrentRealm(value));
     },
     decode: (bytes) => unpackr.unpack(bytes),

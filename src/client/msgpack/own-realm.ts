@@ -9,13 +9,15 @@ import { applyToJson, tagOf } from '../arguments/plain-data.ts';
 const OwnDate = Date;
 const TypedArray: new () => object = Object.getPrototypeOf(Uint8Array);
 
-const SCALAR_TAGS = new Set(['Date', 'RegExp', 'ArrayBuffer']);
+const SCALAR_TAGS = new Set(['Date', 'ArrayBuffer']);
+const ERROR_FIELDS = ['name', 'message', 'cause', 'errors'];
 
 /** Returns the values nested in a type that msgpackr preserves and JSON does not; undefined for other types. */
 export function extensionFields(value: unknown): object | undefined {
   if (value === undefined || typeof value === 'number' || typeof value === 'bigint') return [];
   if (isA(value, 'Set')) return [...value];
-  if (isError(value)) return { cause: value.cause, errors: Reflect.get(value, 'errors') };
+  if (isA(value, 'RegExp')) return { source: value.source };
+  if (isError(value)) return Object.fromEntries(ERROR_FIELDS.map((name) => [name, Reflect.get(value, name)]));
   return ArrayBuffer.isView(value) || SCALAR_TAGS.has(tagOf(value)) ? [] : undefined;
 }
 
