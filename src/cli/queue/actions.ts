@@ -39,6 +39,8 @@ export async function updateDeadLetterJobs(
   target: { readonly id: string } | 'all',
 ): Promise<void> {
   const queue = db.queue(name);
+  // Read first, so that a failed read cannot hide a successful removal.
+  const counts = verb === 'remove' && target === 'all' ? await queue.counts() : null;
   let count = 0;
   try {
     for await (const { id } of target === 'all' ? queue.deadLetters() : [target])
@@ -48,8 +50,8 @@ export async function updateDeadLetterJobs(
   }
   if (count === 0 && target !== 'all')
     throw new QuorateError('NOT_FOUND', `queue "${name}" has no dead-letter job ${target.id}`);
-  if (count === 0 && verb === 'remove')
-    printNotice('no dead-letter jobs found; to delete waiting and delayed jobs, use quorate queue purge');
+  if (counts !== null && counts.waiting + counts.delayed > 0)
+    printNotice('waiting or delayed jobs remain; to delete them, use quorate queue purge');
   await printJobCount(out, verb === 'retry' ? 'retried' : 'removed', count);
 }
 

@@ -110,6 +110,23 @@ test('a lock is listed and freed, and a dead-letter job is listed and retried', 
   expect((await quorate('queue purge mails')).out).toBe('1\n');
 });
 
+test.each([0, 60_000])(
+  'queue remove --all suggests purge if a job with delayMs %i remains',
+  async (delayMs) => {
+    const queue = db.queue('mails', { maxAttempts: 1 });
+    await queue.push('dead');
+    await (await queue.take()).fail('bounced');
+    await queue.push('remaining', { delayMs });
+    expect(await quorate('queue remove mails --all')).toEqual({
+      code: 0,
+      out: '1\n',
+      err: expect.stringContaining('queue purge'),
+    });
+    await queue.purge();
+    expect(await quorate('queue remove mails --all')).toEqual({ code: 0, out: '0\n', err: '' });
+  },
+);
+
 test('bench leaves the keys as they were', async () => {
   await db.put('quorate-bench/mine', 'x');
   const before = await contents();
