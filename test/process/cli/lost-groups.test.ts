@@ -153,6 +153,31 @@ test('jobs keep their options, completed jobs stay completed, and an interrupted
   expect(await report()).toContain('dead-letter');
 });
 
+test('a job past its deduplication window is imported only once', async () => {
+  await using cluster = await startCluster();
+  const db = await cluster.connect();
+  const mails = db.queue('mails');
+  const dedupKey = '~queue/mails#dedup/a';
+  const { file, run, exportLost } = await loseWrites(cluster, db, async () => {
+    await mails.push('a', { dedupId: 'a', dedupMs: 0 });
+    await waitFor('the window has expired', async () =>
+      (await db.get(dedupKey))?.remainingMs === undefined ? true : undefined,
+    );
+  });
+  await exportLost();
+  expect(JSON.parse((await run('import', file)).out)).toMatchObject({ applied: 1 });
+  await (await mails.take()).done();
+  await waitFor('the dedupId is released', async () => ((await db.get(dedupKey)) ? undefined : true));
+  expect(JSON.parse((await run('import', file)).out)).toMatchObject({ applied: 0, skipped: 1 });
+
+  // Another node's export can have the job in a different group.
+  await exportLost();
+  await writeFile(file, (await readFile(file, 'utf8')).replace('"group":"', '"group":"other'));
+  expect(JSON.parse((await run('import', file)).out)).toMatchObject({ applied: 0, conflicts: 1 });
+  await db.compact((await db.put('later', '')).revision);
+  expect(JSON.parse((await run('import', file)).out)).toMatchObject({ applied: 0, conflicts: 1 });
+});
+
 test('jobs that complete together and keys that expire together do not merge their groups', async () => {
   await using cluster = await startCluster();
   const db = await cluster.connect();
