@@ -175,7 +175,9 @@ function* operationVariants(key: Uint8Array): Generator<[string, (key: Uint8Arra
   }
 }
 
-export type FieldValues = { readonly [T in keyof FieldTypes]?: FieldTypes[T] | undefined };
+export type FieldValues = { readonly [T in keyof FieldTypes]?: FieldTypes[T] | undefined } & {
+  readonly dedupId?: Uint8Array;
+};
 
 /** One builder for each operation that an unprivileged user may send. It takes the values of some field types. */
 export const USER_OPERATIONS = Object.entries(SPECS)
@@ -183,7 +185,7 @@ export const USER_OPERATIONS = Object.entries(SPECS)
   .map(([type, { request }]) => (given: FieldValues): Operation => {
     const values = Object.entries(request).map(([name, kind]) => [
       name,
-      given[kind] ?? FIELDS[kind](SMALL)[0],
+      (name === 'dedupId' ? given.dedupId : given[kind]) ?? FIELDS[kind](SMALL)[0],
     ]);
     return Object.fromEntries([['type', type], ...values.filter(([, value]) => value !== undefined)]);
   });

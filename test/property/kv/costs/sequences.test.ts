@@ -34,7 +34,9 @@ const PROFILES: Readonly<Record<string, FieldValues>> = {
 /** Returns the field values of the `number`th repetition. Counters count up, as sequence numbers must. */
 function fieldsAt(profile: FieldValues, number: number): FieldValues {
   const plain = { note: bytes(''), valueOrKeep: bytes('1'), ttlMs: TTL_MS, renewedIds: [ID] };
-  return { ...plain, key: bytes(`k/${number}`), count: number, ...profile };
+  // A burst repeats the last push, which has no dedupId so that each copy adds a job.
+  const dedupId = bytes(number < REPEATS ? String(number) : '');
+  return { ...plain, dedupId, key: bytes(`k/${number}`), count: number, ...profile };
 }
 
 function kindOf({ key }: KvRecord): string {
@@ -81,6 +83,11 @@ function* reachableStores(profile: FieldValues): Generator<[name: string, create
 }
 
 for (const [title, profile] of Object.entries(PROFILES)) {
+  test(`with ${title}, the sequences create deduplication records`, () => {
+    const pushes = USER_OPERATIONS.filter((make) => make({}).type === 'queuePush');
+    expect(build(profile, pushes, TRIAL_REPEATS).records.map(kindOf).join(' ')).toContain('#dedup/');
+  });
+
   test(`with ${title}, no burst of requests and no expiry stalls another user`, TIMEOUT, () => {
     for (const [name, create] of reachableStores(profile)) {
       let node = create();
@@ -106,7 +113,13 @@ for (const [title, profile] of Object.entries(PROFILES)) {
       const node = new SharedNode();
       node.reportFullHeap();
       const round = (at: number) =>
-        pair.map((make) => make({ ...fieldsAt(profile, 1), int64: BigInt(at + 1) }));
+        pair.map((make) =>
+          make({
+            ...fieldsAt(profile, 1),
+            dedupId: bytes(at % 2 === 0 ? '' : String(at)),
+            int64: BigInt(at + 1),
+          }),
+        );
       node.send(times(TRIAL_REPEATS, round).flat());
       if (node.machine.keyCount > 0) node.send(times(REPEATS, round).flat());
       const keyBytes = node.records.reduce((sum, { key }) => sum + key.length, 0);
