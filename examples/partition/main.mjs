@@ -44,7 +44,7 @@ async function tell() {
 
   const old = await cluster.leader();
   const holder = await clientOf(old);
-  const { token } = await holder.lock('report', { ttlMs: 3_000 });
+  const { token, lost } = await holder.lock('report', { ttlMs: 3_000 });
   say(`Ann, a client of ${old.id}, takes a lock and gets the token ${token}.`);
   const majority = cluster.nodes.filter((node) => node !== old).slice(1);
   const minority = await cluster.partition(cluster.nodes.filter((node) => !majority.includes(node)));
@@ -59,7 +59,8 @@ async function tell() {
   const db = await clientOf(elected);
   const lock = await db.lock('report', { timeoutMs: 30_000 });
   await db.put('report', 'by Bob', { fence: lock });
-  say(`Ann could not renew the lock. Bob takes it with the token ${lock.token}, and writes a report.`);
+  const ann = lost.aborted ? 'could not renew' : 'still holds';
+  say(`Ann ${ann} the lock. Bob takes it with the token ${lock.token}, and writes a report.`);
   const late = await db.put('report', 'by Ann', { fence: { lock: 'report', token } }).catch((error) => error);
   check(late.code === 'FENCED', `a late write with Ann's token is rejected: ${late.code}`);
   await sleep(phaseMs / 2);
