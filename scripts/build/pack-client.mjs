@@ -25,6 +25,9 @@ const PAGES = [
 ];
 const STORES = ['session', 'rate-limit', 'keyv'].map((name) => `examples/stores/${name}-store.mjs`);
 const EXAMPLES = [...STORES, 'examples/service/tracing.ts'];
+/** Declarations that the public ones import, but that applications never use. Their comments are omitted. */
+const INTERNAL_TYPES =
+  /^dist\/(?:ops\/|client\/(?:engine\/state\/(?!endpoint)|requests\/(?:driver|responses)|arguments\/checked-options))/u;
 const COMPACT = { minify: true, lineLimit: 160, target: 'es2022' };
 
 const destination = path.resolve(process.argv[2] ?? '.');
@@ -79,7 +82,10 @@ async function copyTypes() {
   ]);
   for (const file of files) {
     const text = await read(file);
-    await write(file, withOwnName(text));
+    await write(
+      file,
+      INTERNAL_TYPES.test(file) ? text.replaceAll(/^ *(?:\/\*\*.*?\*\/\n)?/gmsu, '') : withOwnName(text),
+    );
     for (const [, imported] of text.matchAll(/(?:from |import\(?\s*)['"](\.[^'"]+)\.[jt]s['"]/gu))
       files.add(path.posix.join(path.posix.dirname(file), `${imported}.d.ts`));
   }

@@ -4,7 +4,7 @@ import type { RequestId, ServerMessage } from '../../wire/messages/client-protoc
 import { MAX_SERVER_FRAME_BYTES } from '../../wire/defaults.ts';
 import type { QuorateError } from '../../wire/errors.ts';
 import { errorFromFailedMessage } from '../../wire/failure-to-error.ts';
-import type { DecodeResult } from '../../wire/frames/frame.ts';
+import type { DecodeResult } from '../../wire/frames/decoding.ts';
 import { decodeWatchEvents } from '../../wire/messages/watch-events.ts';
 import {
   moreInformativeError,

@@ -6,16 +6,7 @@ import { Packr, RESET_BUFFER_MODE } from 'msgpackr/pack';
 import { allocateUnsafe } from '../bytes/allocate.ts';
 import { SchemaMismatchError, type Shape } from './shape.ts';
 import { InvalidFrameError, WireReader } from './wire-reader.ts';
-
-export type DecodeResult<T> =
-  | { readonly ok: true; readonly value: T }
-  | { readonly ok: false; readonly reason: string };
-
-export interface FrameLimits {
-  readonly maxFrameBytes: number;
-  /** Maximum total number of elements in all lists of a frame. Defaults to the frame's size in bytes. */
-  readonly maxElements?: number;
-}
+import type { DecodeResult, FrameLimits } from './decoding.ts';
 
 const packr = new Packr({ useRecords: false, useToJSON: false });
 

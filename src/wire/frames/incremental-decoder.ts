@@ -2,7 +2,8 @@
  * Decodes a frame a few messages at a time, so that a node can do other work in between. Decoding can take much longer
  * than the frame's size suggests: 2 MiB can contain 130,000 keys, or 1,000 transactions with 128 comparisons each.
  */
-import { readFrameHeader, tryDecode, type FrameLimits, type DecodeResult } from './frame.ts';
+import { readFrameHeader, tryDecode } from './frame.ts';
+import type { FrameLimits, DecodeResult } from './decoding.ts';
 import type { Shape } from './shape.ts';
 import { WireReader } from './wire-reader.ts';
 

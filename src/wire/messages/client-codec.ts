@@ -19,7 +19,8 @@ import { MAX_CLIENT_FRAME_ELEMENTS } from '../defaults.ts';
 import { QuorateError } from '../errors.ts';
 import { peekOperationType } from '../operations/header.ts';
 import { isRenewal } from '../operations/write-priority.ts';
-import { packFrame, unpackFrame, type FrameLimits, type DecodeResult } from '../frames/frame.ts';
+import { packFrame, unpackFrame } from '../frames/frame.ts';
+import type { FrameLimits, DecodeResult } from '../frames/decoding.ts';
 import { IncrementalFrameDecoder } from '../frames/incremental-decoder.ts';
 import {
   bool,

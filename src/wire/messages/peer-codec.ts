@@ -12,7 +12,7 @@ import { decodeEntries, encodeEntries } from '../log/entry-codec.ts';
 import { allocateUnsafe } from '../bytes/allocate.ts';
 import { packFrame, packTransientFrame, readFrameHeader, tryDecode, unpackFrame } from '../frames/frame.ts';
 import type { VersionRange } from '../versions.ts';
-import type { FrameLimits, DecodeResult } from '../frames/frame.ts';
+import type { FrameLimits, DecodeResult } from '../frames/decoding.ts';
 import { ids, adminTask, adminResult, memberId, membership, zoneName } from './membership-shapes.ts';
 import { STORAGE_RESOURCE_KINDS } from './peer-protocol.ts';
 import type {

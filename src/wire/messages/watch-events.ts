@@ -1,6 +1,7 @@
 /** Encodes watch events separately from their message, so that all watchers of a key can share the encoded bytes. */
 import type { Bytes, KvRecord, Revision } from '../../kv/contract/operation-and-query-types.ts';
-import { packFrame, unpackFrame, type FrameLimits, type DecodeResult } from '../frames/frame.ts';
+import { packFrame, unpackFrame } from '../frames/frame.ts';
+import type { FrameLimits, DecodeResult } from '../frames/decoding.ts';
 import { bytes, nullable, unionByTypeShape, type Shape } from '../frames/shape.ts';
 import { count, kvRecord } from './shared-shapes.ts';
 

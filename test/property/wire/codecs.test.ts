@@ -7,7 +7,7 @@ import {
   encodeClientMessages,
   encodeServerMessages,
 } from '../../../src/wire/messages/client-codec.ts';
-import type { DecodeResult } from '../../../src/wire/frames/frame.ts';
+import type { DecodeResult } from '../../../src/wire/frames/decoding.ts';
 import { decodePeerFrame, encodePeerMessages } from '../../../src/wire/messages/peer-codec.ts';
 import { decodeWatchEvents, encodeWatchEvents } from '../../../src/wire/messages/watch-events.ts';
 import { clientMessage, serverMessage, watchEvent } from '../../support/arbitraries/client-messages.ts';

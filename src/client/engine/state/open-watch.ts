@@ -17,7 +17,7 @@ import type {
   WatchFilter,
 } from '../../../wire/messages/client-protocol.ts';
 import type { QuorateError } from '../../../wire/errors.ts';
-import type { DecodeResult } from '../../../wire/frames/frame.ts';
+import type { DecodeResult } from '../../../wire/frames/decoding.ts';
 import type { WireWatchEvent } from '../../../wire/messages/watch-events.ts';
 import {
   WATCH_CREDIT_STEP_BYTES,

@@ -6,7 +6,7 @@
 import type { Principal } from '../../../kv/contract/principal.ts';
 import { createClientFrameDecoder } from '../../../wire/messages/client-codec.ts';
 import type { ReceivedMessage } from '../../../wire/messages/client-protocol.ts';
-import type { FrameLimits } from '../../../wire/frames/frame.ts';
+import type { FrameLimits } from '../../../wire/frames/decoding.ts';
 import type { IncrementalFrameDecoder } from '../../../wire/frames/incremental-decoder.ts';
 import type { IoLane } from '../../scheduling/io-lane.ts';
 import type { Micros, LaneTask } from '../../scheduling/lane.ts';
