@@ -403,9 +403,10 @@ const TABLE = {
     kind: kinds.integer('bytes', 64 * 1_024, 64 * 1_024 * MIB),
     group: 'history',
     about:
-      'Log growth after which a snapshot is taken (more if the last snapshot is large). Higher values slow restarts; ' +
-      'lower values write more to disk. The log since the second-newest snapshot is kept for lagging followers.',
-    fallback: { type: 'value', value: 16 * MIB },
+      'Log growth after which a snapshot is taken: more if the last snapshot is large, and a quarter under light load. ' +
+      'Higher values slow restarts; lower values write more to disk. ' +
+      'The log since the second-newest snapshot is kept for lagging followers.',
+    fallback: { type: 'value', value: 64 * MIB },
   },
 } as const;
 

@@ -38,10 +38,11 @@ const MIN_PAUSE_MS = 4;
  */
 const LOG_TO_STATE_RATIO = 2;
 /**
- * The ratio that applies instead while snapshots average less than `LIGHT_LOAD_BYTES_PER_MS` (128 kB/s). They then cost
- * little, and a shorter log saves disk space and restart time.
+ * Under light load, this share of the usual log growth makes a snapshot due, which saves disk space and restart time.
+ * The load is light if snapshots are `LIGHT_LOAD_INTERVAL_MS` apart and average less than 128 kB/s.
  */
-const LIGHT_LOAD_LOG_TO_STATE_RATIO = 1 / 2;
+const LIGHT_LOAD_LOG_SHARE = 1 / 4;
+const LIGHT_LOAD_INTERVAL_MS = 120_000;
 const LIGHT_LOAD_BYTES_PER_MS = 128;
 /**
  * A snapshot is due when a restart would take this long to replay the log. The goal is that a restarted node serves
@@ -302,13 +303,13 @@ export class SnapshotBuilder {
     const { store, machine, everyLogBytes } = this.#options;
     const stateBytes = store.manifests[0]?.bytes ?? 0;
     const ageMs = machine.clusterTimeMs - (store.manifests[0]?.clusterTimeMs ?? 0);
-    const ratio =
-      stateBytes < LIGHT_LOAD_BYTES_PER_MS * ageMs ? LIGHT_LOAD_LOG_TO_STATE_RATIO : LOG_TO_STATE_RATIO;
+    const isLoadLight = ageMs > Math.max(LIGHT_LOAD_INTERVAL_MS, stateBytes / LIGHT_LOAD_BYTES_PER_MS);
+    const share = isLoadLight ? LIGHT_LOAD_LOG_SHARE : 1;
     const bytes = this.#log.bytes - this.#logBefore.bytes;
     const replayMs = this.#log.replayMs - this.#logBefore.replayMs;
     return (
-      bytes >= Math.max(everyLogBytes, ratio * stateBytes) ||
-      replayMs >= Math.max(MAX_REPLAY_MS, ratio * RESTORE_MS_PER_BYTE * stateBytes)
+      bytes >= share * Math.max(everyLogBytes, LOG_TO_STATE_RATIO * stateBytes) ||
+      replayMs >= Math.max(MAX_REPLAY_MS, share * LOG_TO_STATE_RATIO * RESTORE_MS_PER_BYTE * stateBytes)
     );
   }
 

@@ -25,8 +25,8 @@ test('a snapshot is due each time the log since the last one would take long to 
 });
 
 test.each([
-  { load: 'light', elapsedMs: 60_000, isDue: true },
-  { load: 'heavy', elapsedMs: 0, isDue: false },
+  { load: 'light', elapsedMs: 180_000, isDue: true },
+  { load: 'heavy', elapsedMs: 60_000, isDue: false },
 ])(
   'under $load load, a log as large as the last snapshot makes one due: $isDue',
   async ({ elapsedMs, isDue }) => {
