@@ -19,10 +19,8 @@ const EQUIVALENTS: readonly (readonly [pattern: string, advice: string])[] = [
     'omit it: run quorate init for a new cluster, or quorate member add for an existing one',
   ],
   ['force-new-cluster', 'use quorate recover'],
-  [
-    'listen-metrics-urls|metrics|enable-grpc-gateway',
-    'omit it: the --client port serves metrics, probes and the JSON gateway',
-  ],
+  ['listen-metrics-urls', 'use --metrics HOST:PORT'],
+  ['enable-grpc-gateway', 'omit it: the --client port serves the JSON gateway'],
   ['heartbeat-interval', 'use --heartbeat-ms'],
   ['election-timeout', 'use --min-election-timeout-ms and --max-election-timeout-ms'],
   ['watch-progress-notify-interval', 'use --watch-progress-ms'],

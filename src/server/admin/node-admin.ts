@@ -223,7 +223,8 @@ export class NodeAdmin {
     return this.node.events.consoleOrigins.isConsole(origin, host, isMember);
   }
 
-  metrics(caller: SenderIdentity): string {
+  /** Returns the metrics, with the names of the queues that `viewer` may read; with none if it is null. */
+  metrics(viewer: SenderIdentity | null): string {
     const depths = this.node.hasState() ? this.node.runtime()?.queueDepths() : undefined;
     const rules = this.node.access.state;
     const meters = this.node.runtime()?.meters ?? new NodeMetrics();
@@ -239,7 +240,9 @@ export class NodeAdmin {
         putCount: this.node.runtime()?.putCount ?? 0,
         watchCount: this.node.runtime()?.watchCount ?? 0,
         queues:
-          depths === undefined || rules === null ? null : queueMetrics(depths, rules.permissionsOf(caller)),
+          depths === undefined || rules === null
+            ? null
+            : queueMetrics(depths, viewer === null ? 'none' : rules.permissionsOf(viewer)),
         lastDrillAt: this.drills.lastAt,
         lastBackupAt: this.lastBackup?.atMs ?? 0,
         archivedIndex: this.backupJobs.archivedIndex,

@@ -164,7 +164,7 @@ function resolveLimits(given: UserSettings, defaultClientBytes: number): NodeLim
 }
 
 function checkConsistency(settings: NodeSettings): void {
-  const { clientListen, peerListen, insecure, limits, tls } = settings;
+  const { peerListen, insecure, limits, tls } = settings;
   const { heartbeatMs, minElectionTimeoutMs: minMs, maxElectionTimeoutMs: maxMs } = settings;
   if (insecure && tls !== null) {
     throw configError('insecure and tls are mutually exclusive', 'remove one of them');
@@ -181,15 +181,7 @@ function checkConsistency(settings: NodeSettings): void {
       'omit peer to listen on this node’s address in peers',
     );
   }
-  if (
-    settings.standalone !== true &&
-    clientListen.port !== 0 &&
-    formatEndpoint(clientListen) === formatEndpoint(peerListen)
-  ) {
-    throw configError(
-      `client and peer are both ${formatEndpoint(clientListen)}; they must use different ports`,
-    );
-  }
+  rejectSharedPorts(settings);
   // The election timeout must span at least three heartbeats, so that one lost heartbeat does not cause an election.
   if (minMs < 3 * heartbeatMs) {
     throw configError(
@@ -219,6 +211,22 @@ function checkConsistency(settings: NodeSettings): void {
     throw configError(
       `maxRequestBytes is ${limits.maxRequestBytes}; allowed: ${most} or less, with ${settings.memoryBytes} bytes of memory and clientMemoryBytes ${limits.clientMemoryBytes}`,
     );
+  }
+}
+
+/** Returns the addresses that the node listens on, by setting. */
+export function listenAddressesOf(settings: NodeSettings): Readonly<Record<string, HostPort>> {
+  const { standalone, clientListen: client, peerListen: peer, metrics } = settings;
+  return { client, ...(standalone !== true && { peer }), ...(metrics !== null && { metrics }) };
+}
+
+function rejectSharedPorts(settings: NodeSettings): void {
+  const keys = new Map<string, string>();
+  for (const [key, address] of Object.entries(listenAddressesOf(settings))) {
+    const text = formatEndpoint(address);
+    if (address.port !== 0 && keys.has(text))
+      throw configError(`${keys.get(text)} and ${key} are both ${text}; they must use different ports`);
+    keys.set(text, key);
   }
 }
 

@@ -124,6 +124,15 @@ const TABLE = {
       from: 'the --client address; a wildcard host such as 0.0.0.0 is replaced by this node’s host in --peers',
     },
   },
+  /** Address to listen on for metrics and health checks, without TLS or authentication. @default none */
+  metrics: {
+    kind: kinds.address,
+    group: 'listening',
+    about:
+      'Additional address to listen on for /metrics and health checks only, such as 0.0.0.0:7402. ' +
+      'Uses plain HTTP without authentication, even with --tls.',
+    fallback: { type: 'derived', from: 'none: only the client port serves them' },
+  },
   /** Allows non-loopback addresses without TLS. @default false */
   insecure: {
     kind: kinds.toggle,

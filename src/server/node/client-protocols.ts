@@ -10,7 +10,7 @@ import type { NodeHandlers } from '../runtime/host/listening.ts';
 import type { Logger } from '../runtime/host/logger.ts';
 import type { NodeHost } from '../runtime/host/node-host.ts';
 import type { NodeAdmin } from '../admin/node-admin.ts';
-import { serveHttp } from '../protocols/http/routes.ts';
+import { serveHttp, serveMetricsPort } from '../protocols/http/routes.ts';
 import { changeAccess } from '../admin/access.ts';
 import type { ClientServices } from './client-services.ts';
 import { EtcdPort, isGatewayRequest } from '../protocols/etcd/etcd-port.ts';
@@ -85,6 +85,7 @@ export function createClientProtocols(parts: ClientProtocolParts): ClientProtoco
       if (isGatewayRequest(request)) etcd.handleRequest(request, response, caller);
       else void serveHttp(response, { admin, bodies, caller });
     },
+    onMetricsRequest: (response) => void serveMetricsPort(response, { admin, bodies }),
     isConsole: (origin, name) => admin.isConsole(origin, name),
     onHttp2: (...connection) => etcd.serve(...connection),
     connect,

@@ -1,4 +1,4 @@
-/** The two ports of a node: one for clients and HTTP, one for other nodes. */
+/** The ports of a node: one for clients and HTTP, one for other nodes, and optionally one for metrics. */
 import type { IncomingHttpHeaders } from 'node:http2';
 import type { Socket } from 'node:net';
 import type { Cancel, Clock } from '../../base/clock.ts';
@@ -28,7 +28,7 @@ const EXPIRY_CHECK_MS = 1_000;
 const CLOSE_DELAY_MS = 200;
 
 /**
- * Opens the client port and the peer port. `certificates` is null without TLS; then every process that reaches the peer
+ * Opens the ports of a node. `certificates` is null without TLS; then every process that reaches the peer
  * port can act as a node.
  */
 export async function bindPorts(
@@ -76,7 +76,9 @@ export async function bindPorts(
       handlers.onHttp2?.(socket, authenticate, gate.ownerOf(socket));
     },
   });
+  let metrics: Listener | null = null;
   try {
+    metrics = await bindMetricsPort(settings, handlers, certificates);
     const peer =
       settings.standalone === true
         ? null
@@ -95,13 +97,37 @@ export async function bindPorts(
     const stop = followCredentials({ client, peer, gate, authentication, certificates, clock });
     const close = async (): Promise<void> => {
       stop();
-      await peer?.close();
+      await Promise.all([peer?.close(), metrics?.close()]);
     };
     return { client, peer: { address: peer?.address ?? settings.peerListen, close } };
   } catch (error) {
-    await client.close();
+    await Promise.all([client.close(), metrics?.close()]);
     throw error;
   }
+}
+
+/** Opens the metrics port, if one is configured. Every request is anonymous, so its connection has a deadline. */
+async function bindMetricsPort(
+  settings: NodeSettings,
+  handlers: ListenerHandlers,
+  certificates: NodeCertificates | null,
+): Promise<Listener | null> {
+  if (settings.metrics === null) return null;
+  const message = 'this port serves only metrics and health checks; clients must use the client port';
+  return await listen({
+    ...settings.metrics,
+    subprotocol: CLIENT_SUBPROTOCOL,
+    allowedOrigins: [],
+    allowedHosts: [...allowedHosts(settings), settings.clientAdvertise.host, settings.metrics.host],
+    isOwnHost: (host) => certificates?.isOwnHost(host) ?? false,
+    maxFrameBytes: 0,
+    maxConnections: 0,
+    limits: { maxPendingConnections: MAX_METRICS_CONNECTIONS },
+    isAnonymous: () => true,
+    reject: (_, wants) => (wants === 'response' ? null : { status: 400, code: 'PROTOCOL_MISMATCH', message }),
+    onConnection: (socket) => socket.terminate(),
+    onRequest: (_, response) => handlers.onMetricsRequest?.(response),
+  });
 }
 
 interface GuardedPorts {
@@ -249,3 +275,6 @@ const MAX_TLS_CLIENT_HANDSHAKES = 256;
  * closing.
  */
 const MAX_PEER_CONNECTIONS = 64;
+
+/** The most connections on the metrics port. They use reserved file descriptors (descriptor-monitor.ts). */
+const MAX_METRICS_CONNECTIONS = 32;

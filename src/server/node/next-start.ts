@@ -13,7 +13,7 @@ import { NodeCertificates } from '../access/certificates/node-certificates.ts';
 import { CERTS_HINT } from '../access/certificates/tls-files.ts';
 import { sharedSettings } from '../cluster/members/link-options.ts';
 import { checkSettingsMatchDirectory } from '../cluster/node-directory.ts';
-import type { HostPort } from '../config/setting-kinds.ts';
+import { listenAddressesOf } from '../config/resolve.ts';
 import type { NodeSettings } from '../config/settings.ts';
 import { isDiskLow } from '../maintenance/space/disk-thresholds.ts';
 import type { Logger } from '../runtime/host/logger.ts';
@@ -77,12 +77,8 @@ async function checkTls(
 }
 
 async function checkAddresses(next: NodeSettings, { settings }: RunningNodeInfo): Promise<void> {
-  const ownPorts = listenAddressesOf(settings).map(({ port }) => port);
-  for (const address of listenAddressesOf(next)) await checkListenAddress(address, ownPorts);
-}
-
-function listenAddressesOf({ standalone, clientListen, peerListen }: NodeSettings): readonly HostPort[] {
-  return standalone === true ? [clientListen] : [clientListen, peerListen];
+  const ownPorts = Object.values(listenAddressesOf(settings)).map(({ port }) => port);
+  for (const address of Object.values(listenAddressesOf(next))) await checkListenAddress(address, ownPorts);
 }
 
 /** The running node reports low disk space itself, so only a reserve that was raised matters here. */

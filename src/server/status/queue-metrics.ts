@@ -20,7 +20,7 @@ interface QueueSeries extends Omit<QueueDepth, 'prefix'> {
 /** `permissions` are those of the caller; null if it has all. */
 export function queueMetrics(
   { queues, isTruncated }: QueueDepths,
-  permissions: Permissions | null,
+  permissions: Permissions | 'none' | null,
 ): QueueMetrics {
   const named: QueueSeries[] = [];
   const others = { queue: '', jobs: { waiting: 0, delayed: 0, running: 0, dead: 0 }, oldestAgeMs: 0 };
@@ -35,7 +35,8 @@ export function queueMetrics(
 }
 
 /** The prefix itself is a key without data, so a rule can reveal the name of a queue and none of its jobs. */
-function maySeeName(prefix: string, permissions: Permissions | null): boolean {
+function maySeeName(prefix: string, permissions: Permissions | 'none' | null): boolean {
+  if (permissions === 'none') return false;
   const keys = { start: prefix, end: keyAfter(prefix) };
   return permissions === null || permissions.check([{ permission: 'read', keys }]) === null;
 }

@@ -17,8 +17,11 @@ const ABOUT = `# Metrics
 
 Every node provides metrics on its client port with \`GET /metrics\`, in the Prometheus format. Times are in seconds and sizes in bytes.
 
-[cluster/prometheus](../../cluster/prometheus) has the configuration of Prometheus, alerts and a dashboard for Grafana. Nodes
-with TLS answer only over HTTPS, to a client with a certificate, an access token or a password.
+With \`--metrics HOST:7402\`, a node also serves \`/metrics\` and the [health checks](http.md#health) on a separate port, over plain HTTP and
+without authentication. That port ignores credentials and omits queue names. Restrict access to it with a firewall or a NetworkPolicy.
+
+[cluster/prometheus](../../cluster/prometheus) has the configuration of Prometheus, alerts and a dashboard for Grafana. With TLS,
+the client port requires HTTPS and a certificate, an access token or a password.
 
 Counters begin at 0 when a node starts, and when it continues from a fetched snapshot.
 `;

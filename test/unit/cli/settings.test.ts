@@ -56,6 +56,7 @@ test('a node with only the required settings has the documented defaults', () =>
     tls: null,
     requireClientCertificate: false,
     auditFile: null,
+    metrics: null,
     auditWrites: [],
     auditReads: [],
     heartbeatMs: 50,

@@ -9,8 +9,8 @@ import type { Logger } from '../../runtime/host/logger.ts';
 import { POLL_INTERVAL_MS } from './disk-monitor.ts';
 
 /**
- * The descriptors that clients never get: 128 for the peer port, and the rest for links, files and Node.js itself.
- * LevelDB needs only a few, because it maps its tables into memory and closes them.
+ * The descriptors that clients never get: 128 for the peer port, 32 for the metrics port, and the rest for links, files
+ * and Node.js itself. LevelDB needs only a few, because it maps its tables into memory and closes them.
  */
 const RESERVED_DESCRIPTORS = 256;
 /** The client port keeps this many descriptors, however low the limit is. */

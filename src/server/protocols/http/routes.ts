@@ -3,12 +3,15 @@
  * checked the login and the headers `Origin` and `Host`.
  */
 import type { ServerResponse } from 'node:http';
+import { PROBE_ROUTES } from '../../../admin/probe-routes.ts';
 import { routeGroupOf, ROUTE_GROUPS } from '../../../admin/route.ts';
 import { type RawRouteName, ROUTE_NAMES, ROUTES, type RouteName } from '../../../admin/routes.ts';
 import { ETCD_VERSION } from '../../../etcd/contract/version.ts';
+import type { SenderIdentity } from '../../../kv/contract/principal.ts';
 import { invalidArgumentError, QuorateError } from '../../../wire/errors.ts';
 import { ADMIN_REQUEST_HEADER } from '../../../wire/versions.ts';
 import { isError } from '../../../wire/thrown.ts';
+import { anonymousIdentity } from '../../access/authentication/authenticator.ts';
 import { callRoute, hasHandler, requirePermission } from '../../admin/call-route.ts';
 import type { AdminRequest } from '../../admin/handler.ts';
 import { readBody } from './bodies.ts';
@@ -43,11 +46,7 @@ const RAW_HANDLERS: Readonly<Record<RawRouteName, (exchange: HttpExchange) => vo
   put: serveKey,
   increment: serveKey,
   delete: serveKey,
-  metrics: async ({ response, admin, caller }) => {
-    // Counting the jobs of many queues takes milliseconds.
-    await admin.node.waitForLongStep(caller.principal);
-    sendResponse(response, 200, admin.metrics(caller), CONTENT_TYPE);
-  },
+  metrics: (exchange) => serveMetrics(exchange, exchange.caller),
   access: sendAccess,
   snapshot: serveBackup,
   log: serveLog,
@@ -56,13 +55,41 @@ const RAW_HANDLERS: Readonly<Record<RawRouteName, (exchange: HttpExchange) => vo
 export async function serveHttp(
   response: ServerResponse,
   parts: Omit<HttpExchange, 'response' | 'url'>,
+  route = dispatch,
 ): Promise<void> {
   try {
-    await dispatch({ ...parts, response, url: new HttpTarget(response.req.url ?? '/') });
+    await route({ ...parts, response, url: new HttpTarget(response.req.url ?? '/') });
   } catch (error) {
     sendError(response, QuorateError.is(error) ? error : toInvalidArgument(error));
   }
   parts.bodies.trackUnsent(response, parts.caller.principal);
+}
+
+/** Serves a request on the metrics port. All its clients share one principal, and so one share of the node's time. */
+export function serveMetricsPort(
+  response: ServerResponse,
+  parts: Pick<HttpExchange, 'admin' | 'bodies'>,
+): Promise<void> {
+  return serveHttp(response, { ...parts, caller: anonymousIdentity('0.0.0.0') }, async (exchange) => {
+    const [name] = routesAt(exchange.url.path);
+    if (name === undefined || hasHandler(name) || (name !== 'metrics' && !(name in PROBE_ROUTES)))
+      return sendResponse(
+        response,
+        404,
+        'this port serves only /metrics and health checks such as /readyz\n',
+      );
+    if (!methodsOf(name).includes(response.req.method ?? '')) return sendNotAllowed(response, 'GET, HEAD');
+    await (name === 'metrics' ? serveMetrics(exchange, null) : RAW_HANDLERS[name](exchange));
+  });
+}
+
+async function serveMetrics(
+  { response, admin, caller }: HttpExchange,
+  viewer: SenderIdentity | null,
+): Promise<void> {
+  // Counting the jobs of many queues takes milliseconds.
+  await admin.node.waitForLongStep(caller.principal);
+  if (!response.destroyed) sendResponse(response, 200, admin.metrics(viewer), CONTENT_TYPE);
 }
 
 async function dispatch(exchange: HttpExchange): Promise<void> {

@@ -110,6 +110,8 @@ export interface ListenerHandlers {
    */
   onPeer(socket: FrameSocket, certified?: AuthenticatedPeer): void;
   onHttp(request: IncomingMessage, response: ServerResponse, caller: Caller): void;
+  /** Called for each request on the metrics port. */
+  readonly onMetricsRequest?: (response: ServerResponse) => void;
   /**
    * Called for a connection that speaks HTTP/2, which only etcd's gRPC clients do. `owner` is the principal that the
    * connection itself identifies: by its certificate, or where no login is needed by its address. null if its calls need tokens.
