@@ -100,6 +100,14 @@ groups:
           summary: "{{ $labels.instance }} found corrupt or missing data and started a repair"
           runbook: docs/operate/troubleshoot.md#a-node-was-repaired
 
+      # Lasts for an hour. The peers forget the event when they restart, so Prometheus remembers it.
+      - alert: QuorateNodeWiped
+        expr: min by (job, member) (min_over_time(quorate_member_wipe_age_seconds[45m])) < 900
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.member }} of {{ $labels.job }} restarted with an empty data directory: its volume may not be persistent"
+          runbook: docs/operate/troubleshoot.md#a-node-lost-its-data-directory
+
       - alert: QuorateFrequentLeaderChanges
         expr: max by (job) (increase(quorate_leader_changes_total[15m])) > 5
         labels: { severity: warning }

@@ -3,6 +3,8 @@ import * as v from 'valibot';
 import { fields, oneOf } from './json.ts';
 
 export const INCIDENT_WINDOW_MS = 15 * 60_000;
+/** A `wipe` is reported for longer, because the node looks healthy until it loses its data again. */
+export const WIPE_WINDOW_MS = 24 * 60 * 60_000;
 /** A pause, sync, commit or round trip is an incident from this length on, which is about an election timeout. */
 export const INCIDENT_THRESHOLD_MS = 500;
 
@@ -15,6 +17,7 @@ export const incidentsSchema = fields({
    *   crash             those of its own restarts before which it had not shut down gracefully
    *   reconnect         the new connections to a process that was connected before
    *   repair            how often the node found corrupt or missing data
+   *   wipe              how often a peer that was a member came back with an empty data directory
    *
    *   kind              counts the seconds in which
    *   pause             a pause of the process ended
@@ -32,6 +35,7 @@ export const incidentsSchema = fields({
     'crash',
     'reconnect',
     'repair',
+    'wipe',
     'pause',
     'slow-sync',
     'slow-commit',

@@ -14,7 +14,7 @@ interface CauseInfo {
    * Other findings, such as a slow disk, must not block the restart that may fix them.
    */
   readonly check?: 'fails' | 'fails if the node responds';
-  /** Missing for a finding about the present. One about the past lasts for 15 minutes. */
+  /** Missing for a finding about the present. One about the past lasts for 15 minutes; `node-wiped` for 24 hours. */
   readonly about?: 'past' | 'future';
   readonly meaning: string;
 }
@@ -276,6 +276,11 @@ const TABLE = {
     meaning: 'A member is being removed.',
   },
   'node-not-serving': { level: 'note', check: 'fails', meaning: 'A node is starting or stopping.' },
+  'node-wiped': {
+    level: 'note',
+    about: 'past',
+    meaning: 'A member restarted with an empty data directory: its volume may not be persistent.',
+  },
   'node-repaired': {
     level: 'note',
     about: 'past',

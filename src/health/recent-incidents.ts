@@ -48,6 +48,7 @@ export function checkRecentIncidents(
     ...checkReconnects(unexplainedBy(pauses)),
     ...checkLateMessages(unexplainedBy([...slow, ...pauses, ...syncs])),
     ...checkRejections(select),
+    ...checkWipes(select),
     ...select('repair').flatMap((each) => (serving.includes(each.by) ? repairFinding(each) : [])),
   ];
 }
@@ -134,6 +135,15 @@ function checkRejections(select: Select): readonly Finding[] {
         : `${each.by} reached its client connection limit ${period([each])}: check for connection leaks, or increase maxConnections and the open file limit`,
     command: null,
   }));
+}
+
+function checkWipes(select: Select): readonly Finding[] {
+  const wipes = select('wipe');
+  return distinct(wipes.flatMap(({ peer }) => peer ?? [])).map((id) => {
+    const lastMsAgo = Math.min(...wipes.filter(({ peer }) => peer === id).map((each) => each.lastMsAgo));
+    const what = `${id} restarted with an empty data directory ${formatDuration(lastMsAgo)} ago. Unless you replaced the node, check that its volume is persistent and mounted: the cluster loses quorum if a majority of nodes lose their data`;
+    return { cause: 'node-wiped', nodes: [id], what, command: null };
+  });
 }
 
 function repairFinding({ by, lastMsAgo }: Counted): Finding {

@@ -157,6 +157,32 @@ tests:
           - { labels: '{alertname="QuorateNodeRepaired"}', value: 1 }
       - { expr: *firing, eval_time: 70m, exp_samples: [] }
 
+  - name: a node is wiped; the alert resolves an hour later
+    interval: 1m
+    input_series:
+      - series: 'quorate_member_wipe_age_seconds{job="quorate",instance="n1",member="n3"}'
+        values: "0+60x100"
+      - series: 'quorate_member_wipe_age_seconds{job="quorate",instance="n2",member="n3"}'
+        values: "0+60x100"
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 55m
+        exp_samples:
+          - { labels: '{alertname="QuorateNodeWiped"}', value: 1 }
+      - { expr: *firing, eval_time: 65m, exp_samples: [] }
+
+  - name: a node is wiped, and then its peer restarts
+    interval: 1m
+    input_series:
+      - series: 'quorate_member_wipe_age_seconds{job="quorate",instance="n1",member="n3"}'
+        values: "0 60 stale"
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 40m
+        exp_samples:
+          - { labels: '{alertname="QuorateNodeWiped"}', value: 1 }
+      - { expr: *firing, eval_time: 65m, exp_samples: [] }
+
   - name: eight changes in eight minutes
     interval: 1m
     input_series:

@@ -129,6 +129,7 @@ export class Peers {
       levels,
       disconnectedMs: (id) => this.#clock.now() - (this.#disconnectedAt.get(id) ?? this.#startedAt),
       isCaughtUp: (id) => effects.runtime()?.loop.isCaughtUp(id, host.clock.now()) === true,
+      wiped: (peer) => recentEvents.incidents.record('wipe', host.clock.now(), { peer }),
       failed: (error) => effects.failed(error),
       explain: createDecisionLogger('debug', recentEvents.log),
     });

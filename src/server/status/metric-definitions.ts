@@ -178,6 +178,15 @@ export const NATIVE_METRICS: readonly MetricDefinition[] = [
       status.members.map(({ id, linked }) => ({ value: Number(linked), labels: { member: id } })),
   },
   {
+    name: 'quorate_member_wipe_age_seconds',
+    type: 'gauge',
+    help: 'Time since another member restarted with an empty data directory; absent after 24 hours.',
+    value: ({ status }) =>
+      status.incidents.flatMap(({ kind, peer, lastMsAgo }) =>
+        kind === 'wipe' && peer !== null ? { value: lastMsAgo / 1_000, labels: { member: peer } } : [],
+      ),
+  },
+  {
     name: 'quorate_spare_voters',
     type: 'gauge',
     help: 'Healthy voters that can fail without quorum loss. Only the leader reports it.',

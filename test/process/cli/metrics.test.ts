@@ -43,6 +43,7 @@ test('a node reports its work to Prometheus', async () => {
     ...(process.platform === 'linux' ? [] : ['process_open_fds']),
     'quorate_certificate_expiry_seconds',
     'quorate_log_archived_index',
+    'quorate_member_wipe_age_seconds',
     'quorate_staleness_seconds',
     'quorate_unauthenticated_total',
   ]);

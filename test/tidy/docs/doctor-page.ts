@@ -70,6 +70,8 @@ Repeated crashes, elections, pauses, broken connections and slow commits are rep
 means ${INCIDENT_THRESHOLD_MS} ms or more. These findings never fail \`status --check\`. Crashes, restarts and elections are stored; a node forgets the others
 when it restarts. A drill counts like the fault that it makes.
 
+\`node-wiped\` is reported for 24 hours, or until all peers that saw the node rejoin have restarted.
+
 ## Causes
 `;
 

@@ -272,6 +272,12 @@ describe('the doctor reports each problem, and nothing for a similar healthy clu
     ['a full port', { n2: counted('port-full', 1) }, ['clients-rejected n2'], {}],
     ['a repair', { n2: counted('repair', 1) }, ['node-repaired n2'], {}],
     [
+      'a wipe that two peers saw',
+      { n1: counted('wipe', 1, 'n3'), n2: counted('wipe', 1, 'n3') },
+      ['node-wiped n3'],
+      { n2: counted('wipe', 1, 'removed') },
+    ],
+    [
       'pauses that break connections',
       { n1: counted('reconnect', 3, 'n2'), n2: counted('pause', 3) },
       ['node-pauses n2'],

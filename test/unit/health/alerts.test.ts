@@ -28,6 +28,7 @@ const EXPLAINED_BY: Readonly<Record<string, readonly FindingCause[]>> = {
   ReplicationLag: ['replication-lag', 'node-isolated', 'node-starting', 'node-repairing'],
   StateStale: ['replica-stale'],
   NodeRepaired: ['disk-corrupt', 'node-repairing', 'node-repaired'],
+  NodeWiped: ['node-wiped'],
   FrequentLeaderChanges: ['elections-frequent', 'transfers-frequent'],
   DiskSlow: ['disk-slow', 'disk-pauses'],
   EventLoopLag: ['event-loop-lag', 'capacity-low'],

@@ -72,6 +72,8 @@ export interface MembersEffects {
   readonly isCaughtUp: MembershipContext['isCaughtUp'];
   /** The range of feature levels (format and protocol versions) that this node supports. */
   readonly levels: VersionRange;
+  /** Called once when a member asks to rejoin with an empty data directory. */
+  wiped(name: string): void;
   failed(error: unknown): void;
   readonly explain?: DecisionLogger | undefined;
 }
@@ -401,6 +403,9 @@ export class ClusterMembers {
       return reject('MEMBER_RUNNING', `member ${name} is already running with another data directory`);
     if (memberSince !== null && committed.index > memberSince)
       return reject('MEMBER_REPLACED', `this data directory is no longer a member of cluster "${own}"`);
+    // A node that is repairing itself, or joining a recovered cluster, still knows its cluster or its former directory.
+    const isEmpty = memberSince === null && clusterId === null && request.replaces === null;
+    if (isEmpty && present.some((former) => !this.#withoutData.has(former))) this.#effects.wiped(name);
     if (memberSince === null) for (const former of present) this.#withoutData.add(former);
     // Only the leader can add nodes, so a follower refers members and invited nodes to the leader. Any other node may
     // lack the leader's address, so the follower itself replies with instructions for adding that node.

@@ -1,10 +1,11 @@
-/** Keeps the incidents of the last quarter of an hour. admin/incidents.ts describes their kinds. */
+/** Keeps recent incidents. admin/incidents.ts describes their kinds. */
 import type { Millis } from '../../../base/clock.ts';
 import {
   INCIDENT_WINDOW_MS,
   type IncidentKind,
   type Incidents,
   INCIDENT_THRESHOLD_MS,
+  WIPE_WINDOW_MS,
 } from '../../../admin/incidents.ts';
 
 const SECOND_MS = 1_000;
@@ -47,7 +48,8 @@ export class IncidentLog {
   /** Leaves out times in the future, which come from a wall clock that was wrong. */
   summarize(now: Millis): readonly Incidents[] {
     return [...this.#series.values()].flatMap(({ kind, peer, incidents }) => {
-      const recent = incidents.filter(({ at }) => at <= now && now - at < INCIDENT_WINDOW_MS);
+      const windowMs = kind === 'wipe' ? WIPE_WINDOW_MS : INCIDENT_WINDOW_MS;
+      const recent = incidents.filter(({ at }) => at <= now && now - at < windowMs);
       if (recent.length === 0) return [];
       const longestMs = Math.max(...recent.map(({ lastedMs }) => lastedMs)) || null;
       const lastMsAgo = now - Math.max(...recent.map(({ at }) => at));

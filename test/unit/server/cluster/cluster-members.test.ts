@@ -33,6 +33,7 @@ const EFFECTS = {
 /** The member directory of a node, and the members to which it was last told to connect. */
 class Node {
   readonly members: ClusterMembers;
+  readonly wiped: string[] = [];
   identity: IdentityRecord;
   linked: KnownMembers | null = null;
 
@@ -51,7 +52,10 @@ class Node {
     const given = namesIn(peers).map((each) => `${each}=${each}:7401`);
     const flags = { id, data: '/nowhere', cluster: 'test', peers: given.join(), client: 'localhost:7400' };
     const { settings } = resolveSettings({ flags: { ...flags, peer: 'localhost:7401' } });
-    this.members = new ClusterMembers(settings, this, EFFECTS);
+    this.members = new ClusterMembers(settings, this, {
+      ...EFFECTS,
+      wiped: (name) => void this.wiped.push(name),
+    });
   }
 
   async saveMembership(membership: MembershipAt): Promise<void> {
@@ -201,6 +205,22 @@ const QUESTION: JoinRequest = {
   minLevel: 3,
   maxLevel: 3,
 };
+
+test.each<[string, Partial<JoinRequest>, string[]]>([
+  ['an empty voter', { nodeId: 'n2' }, ['n2']],
+  ['an empty replica', { nodeId: 'n3' }, ['n3']],
+  ['a new member', { nodeId: 'n4' }, []],
+  ['a new member that was just added', { incarnation: incarnationOf('n3') }, []],
+  ['a node that is repairing itself', { replaces: incarnationOf('n3') }, []],
+  ['a node with an outdated directory', { memberSince: 0 }, []],
+])('only a member that lost its directory is reported as wiped, and only once: %s', (_, request, wiped) => {
+  const n1 = new Node('n1', 'n1 n2 n3', 'n1 n2 n3');
+  n1.becomes({ ...membershipOf('n1 n2', 'n3'), invited: ['n4'] }, 40);
+  const empty = { ...QUESTION, memberSince: null, incarnation: 'e'.repeat(32), ...request };
+  n1.members.respondToJoin(empty, null, n1.links);
+  n1.members.respondToJoin(empty, null, n1.links);
+  expect(n1.wiped).toEqual(wiped);
+});
 
 function responseOf(question: Partial<JoinRequest>): PeerMessage {
   const n1 = new Node('n1', 'n1 n2 n3', 'n1 n2 n3');
