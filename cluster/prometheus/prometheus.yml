@@ -6,7 +6,7 @@ global:
 rule_files: [quorate.rules.yml]
 
 scrape_configs:
-  # One job for each cluster. The alerts select the jobs whose name begins with "quorate".
+  # One job for each cluster. The alerts select the jobs whose name contains "quorate".
   - job_name: quorate
     scheme: https
     tls_config:

@@ -11,10 +11,12 @@ groups:
 
   - name: quorate-alerts
     rules:
+      # Service discovery drops the target of a pending pod. The last line fires for an hour after all targets are gone.
       - alert: QuorateNoLeader
         expr: |
           max by (job) (quorate_has_leader) == 0
-          or max by (job) (up{job=~"quorate.*"}) == 0
+          or max by (job) (up{job=~".*quorate.*"}) == 0
+          or (max by (job) (max_over_time(up{job=~".*quorate.*"}[1h])) unless on (job) up)
         for: 30s
         labels: { severity: critical }
         annotations:
@@ -55,8 +57,11 @@ groups:
           summary: "{{ $labels.instance }} reports diverged state or a duplicate node ID"
           runbook: docs/operate/troubleshoot.md#states-differ
 
+      # The second part finds a member that has no target, such as a pending pod.
       - alert: QuorateNodeDown
-        expr: up{job=~"quorate.*"} == 0
+        expr: |
+          up{job=~".*quorate.*"} == 0
+          or (label_join(max by (job, member) (quorate_member_connected) == 0, "instance", "", "member") unless on (job) up == 0)
         for: 2m
         labels: { severity: warning }
         annotations:
@@ -136,7 +141,7 @@ groups:
       # The busy time of all responding nodes, divided among one node fewer. A single node has QuorateQuorumAtRisk instead.
       - alert: QuorateCapacityLow
         expr: |
-          sum by (job) (rate(nodejs_event_loop_busy_seconds_total{job=~"quorate.*"}[5m]))
+          sum by (job) (rate(nodejs_event_loop_busy_seconds_total{job=~".*quorate.*"}[5m]))
           / (count by (job) (nodejs_event_loop_busy_seconds_total) - 1 > 0) > 0.8
         for: 15m
         labels: { severity: warning }

@@ -63,6 +63,50 @@ tests:
           - { labels: '{alertname="QuorateStateDiverged"}', value: 1 }
       - { expr: *firing, eval_time: 20m, exp_samples: [] }
 
+  - name: a pod of a PodMonitor is down, then running
+    interval: 1m
+    input_series:
+      - series: 'up{job="db/my-quorate",instance="10.1.0.1:7402"}'
+        values: "1x40"
+      - series: 'up{job="db/my-quorate",instance="10.1.0.2:7402"}'
+        values: "1x5 0x10 1x20"
+      - series: 'quorate_member_connected{job="db/my-quorate",instance="10.1.0.1:7402",member="n2"}'
+        values: "1x5 0x10 1x20"
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{alertname="QuorateNodeDown"}', value: 1 }
+      - { expr: *firing, eval_time: 20m, exp_samples: [] }
+
+  - name: a pod is pending and has no target, then runs
+    interval: 1m
+    input_series:
+      - series: 'up{job="db/my-quorate",instance="10.1.0.1:7402"}'
+        values: "1x40"
+      - series: 'quorate_member_connected{job="db/my-quorate",instance="10.1.0.1:7402",member="n2"}'
+        values: "1x5 0x10 1x20"
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{alertname="QuorateNodeDown"}', value: 1 }
+      - { expr: *firing, eval_time: 20m, exp_samples: [] }
+
+  - name: all pods are pending, then one runs at a new address
+    interval: 1m
+    input_series:
+      - series: 'up{job="db/my-quorate",instance="10.1.0.1:7402"}'
+        values: "1x5 stale"
+      - series: 'up{job="db/my-quorate",instance="10.1.0.2:7402"}'
+        values: "_x15 1x20"
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{alertname="QuorateNoLeader"}', value: 1 }
+      - { expr: *firing, eval_time: 20m, exp_samples: [] }
+
   - name: a host is powered off and on
     interval: 1m
     input_series:

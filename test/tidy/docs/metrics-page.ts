@@ -42,7 +42,7 @@ During a long transaction the counts include its changes so far, even if it fail
 const ABOUT_ETCD = `## With etcd's names
 
 The same page has the series that etcd's usual alerts and dashboard use: those of \`contrib/mixin\` in etcd's repository, which
-kube-prometheus-stack installs. They select the jobs whose name contains \`etcd\`, and Quorate's alerts those whose name begins with
+kube-prometheus-stack installs. They select the jobs whose name contains \`etcd\`, and Quorate's alerts those whose name contains
 \`quorate\`, so the job \`quorate-etcd\` gets both. A copy of the conditions of those alerts is tested with \`promtool\`. The mixin itself was
 never installed, and its dashboard has never run in Grafana.
 

@@ -14,3 +14,10 @@ test('slow events count once a second, and for a quarter of an hour', () => {
   expect(log.summarize(INCIDENT_WINDOW_MS)).toMatchObject([{ count: 1, longestMs: 500 }]);
   expect(log.summarize(INCIDENT_WINDOW_MS + 2_000)).toEqual([]);
 });
+
+test('a wipe is reported for 24 hours', () => {
+  const log = new IncidentLog();
+  log.record('wipe', 0, { peer: 'n2' });
+  expect(log.summarize(23 * 3_600_000)).toMatchObject([{ kind: 'wipe', peer: 'n2' }]);
+  expect(log.summarize(24 * 3_600_000)).toEqual([]);
+});
