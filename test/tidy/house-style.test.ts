@@ -7,7 +7,7 @@ import { expect, test } from 'vitest';
 import { codeFiles, directoriesIn, paths, ROOT } from './repository.ts';
 
 const KEBAB_CASE = /^[a-z0-9]+(?:[-.][a-z0-9]+)*$/u;
-const BY_CUSTOM = /^(?:\.|README|LICENSE|Dockerfile)/u;
+const BY_CUSTOM = /^(?:\.|README|LICENSE|Dockerfile|Chart\.yaml|NOTES\.txt|_helpers\.tpl)/u;
 const NO_SUBJECT = /^(?:utils?|helpers?|common|misc)\./u;
 
 function isBadName(file: string): boolean {

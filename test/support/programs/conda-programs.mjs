@@ -52,6 +52,9 @@ export const CLIENTS_OF_ETCD = {
   programs: ['vault', 'coredns', 'traefik'],
 };
 
+/** Installs `cluster/helm`. @type {CondaPrograms} */
+export const HELM = { name: 'helm', packages: ['kubernetes-helm=4'], programs: ['helm'] };
+
 /** The programs of `test/etcd/kubernetes`. @type {CondaPrograms} */
 export const KUBERNETES = {
   name: 'kubernetes',

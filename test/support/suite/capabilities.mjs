@@ -29,7 +29,7 @@ import {
   POSTGRES_TOOLS,
 } from '../engine/system-packages.mjs';
 import { MachineRoom } from '../powercuts/disks.mjs';
-import { CLIENTS_OF_ETCD, KUBERNETES, provideFromConda } from '../programs/conda-programs.mjs';
+import { CLIENTS_OF_ETCD, HELM, KUBERNETES, provideFromConda } from '../programs/conda-programs.mjs';
 import { GO } from '../programs/go-programs.mjs';
 import { provideRuntimes } from '../programs/javascript-runtimes.mjs';
 import { etcdToCompareAccess, newestEtcdctl } from '../programs/newest-etcd.mjs';
@@ -157,8 +157,13 @@ const TABLE = {
     probe: async () => await run('unshare', ['--net', 'ip', 'link', 'add', 'bridge0', 'type', 'bridge']),
     onlyFull: true,
   },
+  helm: {
+    offers: 'Helm, from conda-forge into a cache directory',
+    download: async () => await provideFromConda(HELM),
+    onlyFull: true,
+  },
   kubelets: {
-    offers: 'pods, for cluster/kubernetes',
+    offers: 'pods, for cluster/helm',
     requires: 'root',
     programs: CONTAINER_RUNTIME,
     probe: async () => await run('unshare', ['--mount', '--uts', '--pid', '--fork', '--mount-proc', 'true']),

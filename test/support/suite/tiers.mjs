@@ -105,7 +105,7 @@ export const TIERS = [
     timeoutMs: 600 * SECOND,
     group: 6,
     parallel: false,
-    needs: ['kubernetes', 'kubelets'],
+    needs: ['kubernetes', 'kubelets', 'helm', 'prometheus'],
   },
   { name: 'matrix', parent: 'faults', timeoutMs: 120 * SECOND, group: 4, parallel: false, campaign: true },
   { name: 'soak', parent: 'faults', timeoutMs: 120 * SECOND, group: 4, parallel: false, campaign: true },

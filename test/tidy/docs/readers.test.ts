@@ -31,7 +31,7 @@ test('no page for users refers to the internals, to our tests, or to how it is g
 test('the pages use only client certificates that the installation makes', () => {
   const [, clients = ''] = /--clients (\S+)/u.exec(readText('docs/operate/install.md')) ?? [];
   const made = new Set(['root', ...clients.split(',')]);
-  const unknown = findInUserPages(/\bcerts\/[a-z]{3,}\b(?!\.sh)/gu)
+  const unknown = findInUserPages(/\bcerts\/[a-z]{3,}\b(?!\.sh|-\d)/gu)
     // The examples of --help follow `quorate certs` with its defaults.
     .filter((use) => !use.startsWith('docs/reference/commands.md'))
     .filter((use) => !made.has(use.slice(use.lastIndexOf('/') + 1)));

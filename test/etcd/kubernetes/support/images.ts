@@ -1,14 +1,15 @@
 /** Images as archives for `ctr images import`, made from the programs of this machine. No registry is needed. */
 import { createHash } from 'node:crypto';
-import { mkdir, readFile, writeFile } from 'node:fs/promises';
+import { mkdir, readFile, symlink, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 
+import packageJson from '../../../../package.json' with { type: 'json' };
 import { copyFiles, programFiles } from '../../../../src/testing/containers/image-files.ts';
 import { run } from '../../../support/engine/command.mjs';
 import { filesOfImage } from '../../../support/engine/node-image.mjs';
 import { findProgram } from '../../../support/engine/system-packages.mjs';
 
-export const QUORATE_IMAGE = 'docker.io/library/quorate:test';
+export const QUORATE_IMAGE = `registry.example.com/quorate:${packageJson.version}`;
 /** The first process of a pod, which only keeps its namespaces. */
 export const SANDBOX_IMAGE = 'docker.io/library/sandbox:test';
 
@@ -23,6 +24,9 @@ export async function writeImages(dir: string): Promise<void> {
   const quorate = path.join(dir, 'quorate');
   const app = path.join(quorate, 'root/app');
   await copyFiles(await programFiles('node', process.execPath), path.join(quorate, 'root'));
+  // The `quorate` command, as in the Dockerfile, and the interpreter of its first line.
+  await run('install', ['-D', '/usr/bin/env', path.join(quorate, 'root/usr/bin/env')]);
+  await symlink('/app/dist/bin/quorate.js', path.join(quorate, 'root/usr/local/bin/quorate'));
   await mkdir(app);
   await run('cp', ['--parents', '--target-directory', app, ...filesOfImage()], { cwd: ROOT });
   await writeArchive(quorate, QUORATE_IMAGE, await configOfDockerfile());

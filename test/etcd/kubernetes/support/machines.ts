@@ -5,33 +5,22 @@ import path from 'node:path';
 
 import { CNI_PLUGINS } from '../../../support/engine/system-packages.mjs';
 import { waitFor } from '../../../support/harness/wait-for.mjs';
-import { CERTIFICATE_DRIVER, serveCertificates } from './certificate-driver.ts';
 import { CONTEXT, type ControlPlane, PATIENCE_MS, programOf } from './control-plane.ts';
 import { SANDBOX_IMAGE, writeImages } from './images.ts';
 import type { Host, Network } from './network.ts';
 
 const BOOT = path.join(import.meta.dirname, 'boot.sh');
 const OWN_NAMESPACES = ['--mount', '--uts', '--pid', '--fork', '--mount-proc', '--kill-child'];
-const VOLUMES = 8;
+const VOLUMES = 24;
 const CGROUPS = '/sys/fs/cgroup';
 /** containerd puts the containers of a kubelet here, if the kubelet does not manage control groups. */
 const CGROUP = 'k8s.io';
 
-export interface MachineOptions {
-  readonly count: number;
-  /** The directory with the CA that signs the certificates of pods. */
-  readonly authority: string;
-}
-
 /** Resolves when Kubernetes can run pods on all machines. */
-export async function startMachines(
-  network: Network,
-  plane: ControlPlane,
-  { count, authority }: MachineOptions,
-): Promise<void> {
+export async function startMachines(network: Network, plane: ControlPlane, count: number): Promise<void> {
   await writeImages(network.path('images'));
   await startDns(network, plane);
-  await plane.apply(CERTIFICATE_DRIVER, ...(await createVolumes(network)));
+  await plane.apply(...(await createVolumes(network)));
   const hosts: Host[] = [];
   for (let number = 1; number <= count; number += 1) hosts.push(await network.addHost(`m${number}`));
   for (const host of hosts) {
@@ -40,7 +29,6 @@ export async function startMachines(
     await network.hub.ip(`route add ${podsOf(host)} via ${host.address}`);
     const dir = network.path(host.name);
     await configure(dir, host, network.hub);
-    await serveCertificates({ machine: host.name, lib: path.join(dir, 'lib'), authority });
     const args = [host.name, host.address, dir, network.path('images'), plane.kubeconfig];
     network.process(host.name).spawn({
       ...host.command('unshare', [...OWN_NAMESPACES, 'sh', BOOT, ...args]),
@@ -103,6 +91,8 @@ async function configure(dir: string, host: Host, dns: Host): Promise<void> {
     clusterDNS: [dns.address],
     clusterDomain: 'cluster.local',
     resolvConf: '',
+    // Changed Secrets reach the pods at this interval.
+    syncFrequency: '10s',
     // The kubelets share one kernel and one disk, so none of them may manage these.
     cgroupDriver: 'cgroupfs',
     cgroupsPerQOS: false,
@@ -139,7 +129,7 @@ async function createVolumes(network: Network): Promise<object[]> {
     const name = `volume-${index}`;
     await mkdir(network.path(name));
     const spec = {
-      capacity: { storage: '20Gi' },
+      capacity: { storage: '100Gi' },
       accessModes: ['ReadWriteOnce'],
       local: { path: network.path(name) },
       nodeAffinity: { required: { nodeSelectorTerms: [everywhere] } },

@@ -1,0 +1,6 @@
+apiVersion: v2
+name: quorate
+description: A strongly consistent, distributed key-value store built on Raft
+version: 0.3.0
+appVersion: 0.3.0
+kubeVersion: ">=1.27.0-0"

@@ -1,0 +1,18 @@
+{{- /* The name must be valid for a Service, and NAME-drill for a CronJob (52 characters). */}}
+{{- if not (regexMatch "^[a-z][a-z0-9-]{0,45}$" .Release.Name) }}
+{{- fail (printf "release name %q must start with a letter and have at most 46 letters, digits and dashes" .Release.Name) }}
+{{- end }}
+
+{{- if and .Values.metrics.podMonitor (not .Values.metrics.enabled) }}
+{{- fail "metrics.podMonitor requires metrics.enabled=true" }}
+{{- end }}
+
+{{- /* With three of five voters left, the next restart would lose quorum. A removed member is not ready. */}}
+{{- range untilStep (int .Values.replicas) 5 1 }}
+{{- $name := printf "%s-%d" $.Release.Name . }}
+{{- range dig "status" "conditions" list (lookup "v1" "Pod" $.Release.Namespace $name) }}
+{{- if and (eq .type "Ready") (eq .status "True") }}
+{{- fail (printf "%s is still a member: set replicas=5, or first run quorate member remove %s" $name $name) }}
+{{- end }}
+{{- end }}
+{{- end }}

@@ -1,0 +1,56 @@
+# See docs/operate/kubernetes.md.
+image:
+  repository: "" # Required. Build the image from cluster/Dockerfile.
+  tag: "" # Defaults to the chart's appVersion.
+  pullSecrets: [] # For example, [{ name: registry }].
+
+# 3 or 5. Changing it also requires `quorate member add` or `quorate member remove`.
+replicas: 3
+# Stops all pods and keeps their volumes, for a restore.
+stopped: false
+# Node settings, for example { QUORATE_LOG_LEVEL: debug }.
+env: {}
+storage: { size: 20Gi, className: "" }
+# For each node, and for a restore.
+resources:
+  requests: { cpu: "1", memory: 2Gi }
+  limits: { memory: 2Gi }
+nodeSelector: {}
+tolerations: []
+clusterDomain: cluster.local
+
+certManager:
+  # For example, { name: quorate-ca, kind: Issuer }. If empty, create the Secrets with `quorate certs`.
+  issuerRef: {}
+
+backup:
+  enabled: false
+  every: 6h
+  keep: 28
+  # Continuous archiving, for point-in-time recovery.
+  log: true
+  storage: { size: 100Gi, className: "" }
+  # A PersistentVolumeClaim to use instead of creating one.
+  existingClaim: ""
+  resources:
+    requests: { cpu: 100m, memory: 512Mi }
+    limits: { memory: 2Gi }
+
+drill:
+  enabled: false
+  schedule: "0 10 1 * *" # UTC
+
+metrics:
+  # Serves metrics and health checks on port 7402, without TLS or authentication.
+  enabled: false
+  podMonitor: false
+  # Creates a PrometheusRule: --set-file metrics.rules=cluster/prometheus/quorate.rules.yml
+  rules: ""
+  # The labels by which your Prometheus selects these two objects.
+  labels: {}
+
+networkPolicy:
+  enabled: false
+  # Sources (NetworkPolicyPeer) allowed on the client port and the metrics port. The default is this namespace.
+  clients: [{ podSelector: {} }]
+  scrapers: [{ podSelector: {} }]

@@ -1,0 +1,380 @@
+/**
+ * The Helm chart on real kubelets, with the commands of docs/operate/kubernetes.md. An application in another
+ * namespace uses the SDK all the time. The tests run in order, on one cluster.
+ *
+ * @module-tag long
+ * @module-tag kubernetes
+ * @module-tag kubelets
+ * @module-tag helm
+ * @module-tag prometheus
+ */
+import { readdir, readFile, writeFile } from 'node:fs/promises';
+
+import { afterAll, beforeAll, beforeEach, expect, onTestFailed, test } from 'vitest';
+
+import { waitFor } from '../../support/harness/wait-for.mjs';
+import { milliseconds, report } from '../../support/report.ts';
+import type { ApiList, ApiObject } from './support/api.ts';
+import { ControlPlane, PATIENCE_MS } from './support/control-plane.ts';
+import { QUORATE_IMAGE } from './support/images.ts';
+import { removeControlGroups, reserveProcessors, startMachines } from './support/machines.ts';
+import { networkOfFile } from './support/network.ts';
+import { Runbook } from './support/runbook.ts';
+import { Store } from './support/store.ts';
+
+const NODES = 'app.kubernetes.io/component=node';
+const UPGRADE = 'helm upgrade quorate cluster/helm --reset-then-reuse-values';
+const RESTORE = 'sh cluster/helm/restore.sh quorate';
+const PODS = '/api/v1/namespaces/store/pods';
+const TIMEOUT = `--timeout=${PATIENCE_MS}ms`;
+
+interface Pod extends ApiObject {
+  readonly status: {
+    readonly phase: string;
+    readonly podIP: string;
+    readonly containerStatuses?: readonly {
+      readonly started: boolean;
+      readonly ready: boolean;
+      readonly restartCount: number;
+    }[];
+  };
+}
+
+interface Totals {
+  readonly counted: number;
+  readonly watched: number;
+  readonly slowestMs: number;
+  readonly failures: readonly string[];
+}
+
+// These hooks run in reverse order, so the containers have ended by then.
+afterAll(removeControlGroups);
+const network = networkOfFile();
+let plane: ControlPlane;
+let runbook: Runbook;
+/** The keys and values before the volumes were deleted. */
+let original: string;
+
+beforeAll(async () => {
+  plane = await ControlPlane.plan(network());
+  await plane.startApiServer(await Store.start(network(), { kind: 'quorate', nodes: 1 }));
+  await Promise.all([plane.startControllers(), startMachines(network(), plane, 5)]);
+  await kubectl('create', 'namespace', 'apps');
+  await plane.untilUsable('apps');
+  runbook = await Runbook.create(network(), plane);
+});
+
+beforeEach(() => {
+  onTestFailed(async () => {
+    const logs = await kubectl('logs', '--selector=app.kubernetes.io/name', '--prefix', '--tail=40').catch(
+      String,
+    );
+    process.stderr.write(`${await kubectl('get', 'events,pods', '--all-namespaces')}\n${logs}\n`);
+  });
+});
+
+test('three pods wait until quorate init, through a forwarded port, bootstraps the cluster', async () => {
+  await runbook.follow('Install', 1, 1);
+  await kubectl('label', 'namespace/store', 'pod-security.kubernetes.io/enforce=restricted');
+  await runbook.follow('Install', 2, 4);
+  await untilPods(3, ({ status }) => status.phase === 'Running');
+  await reserveProcessors(5);
+
+  await runbook.follow('Install', 5);
+
+  await createClientFiles();
+  await startClient(['load/sdk-load.mjs']);
+  await expectNoFailedCall();
+});
+
+test('status --check reaches every node from another namespace', async () => {
+  expect(await quorate('status', '--check', '--output', 'table')).toMatch(
+    /quorate-0.*quorate-1.*quorate-2/su,
+  );
+});
+
+test('the pod of the leader is deleted, and no call fails', async () => {
+  await kubectl('delete', 'pod', await leader());
+
+  await untilWhole(3);
+  await expectNoFailedCall();
+});
+
+test('the leader loses its volume, and no call fails', async () => {
+  const pod = 'quorate-1';
+  if ((await leader()) !== pod) await quorate('transfer', '--to', pod);
+  const volume = (): Promise<string> =>
+    kubectl('get', 'pvc', `data-${pod}`, '--output=jsonpath={.spec.volumeName}');
+  const before = await volume();
+
+  await runbook.follow('Replace a volume');
+
+  await untilWhole(3);
+  expect(await volume()).not.toBe(before);
+  await expectNoFailedCall();
+});
+
+test('helm upgrade replaces all pods, and no call fails', async () => {
+  const before = await untilPods(3, isReady);
+
+  await runbook.follow('Upgrade or change settings');
+
+  await untilPods(3, (pod) => before.every(({ metadata }) => metadata.uid !== pod.metadata.uid));
+  await untilWhole(3);
+  await expectNoFailedCall();
+});
+
+test('Prometheus scrapes every pod without credentials, and accepts every dashboard query', async () => {
+  const targets = (await untilPods(3, isReady)).map(({ status }) => `${status.podIP}:7402`);
+  const job = { job_name: 'quorate/store/quorate', scrape_interval: '2s', static_configs: [{ targets }] };
+  const file = network().path('prometheus.json');
+  await writeFile(file, JSON.stringify({ scrape_configs: [job] }));
+  const prometheus = network().process('prometheus');
+  const args = [`--config.file=${file}`, `--storage.tsdb.path=${network().path('prometheus')}`];
+  prometheus.spawn(network().hub.command('prometheus', args));
+  const query = (expression: string): Promise<string> =>
+    network().hub.run('promtool', ['query', 'instant', 'http://127.0.0.1:9090', expression]);
+
+  await waitFor(
+    'three scraped nodes',
+    async () => (await query('sum(quorate_has_leader)')).match(/=> 3 /u) ?? undefined,
+    PATIENCE_MS,
+  );
+
+  const dashboard = await readFile(network().path('admin/cluster/prometheus/dashboard.json'), 'utf8');
+  const expressions = dashboard.match(/(?<="expr": )"(?:\\.|[^"\\])*"/gu) ?? [];
+  expect(expressions).not.toEqual([]);
+  for (const expression of expressions)
+    await query(JSON.parse(expression.replaceAll('$job', job.job_name).replaceAll('$__rate_interval', '1m')));
+  await prometheus.stop();
+});
+
+test('the cluster scales to five nodes and back without a restart, and no call fails', async () => {
+  const before = await untilPods(3, isReady);
+  await runbook.follow('Scale to five nodes');
+  await untilWhole(5);
+  // Its removal is hardest while it leads.
+  await quorate('transfer', '--to', 'quorate-3');
+  await expectNoFailedCall();
+
+  await expect(runbook.shell(`${UPGRADE} --set replicas=3`)).rejects.toThrow('quorate-3 is still a member');
+  await runbook.follow('Scale to three nodes');
+
+  await untilPods(3, (pod) => before.some(({ metadata }) => metadata.uid === pod.metadata.uid));
+  await untilWhole(3);
+  await expectNoFailedCall();
+});
+
+test('the nodes serve renewed certificates without a restart, and no call fails', async () => {
+  await runbook.follow('Renew certificates');
+
+  for (const { metadata, status } of await untilPods(3, isReady)) {
+    const served = `openssl s_client -connect ${status.podIP}:7400 | openssl x509`;
+    const compare = `cmp <(${served}) <(openssl x509 -in certs/${metadata.name}/tls.crt)`;
+    await waitFor(`the new certificate of ${metadata.name}`, () => runbook.shell(compare), PATIENCE_MS);
+  }
+  await untilWhole(3);
+  await expectNoFailedCall();
+});
+
+test('the drill succeeds, and no call fails', async () => {
+  await quorate('drill', 'leader-pause', '--dry-run');
+
+  await runbook.follow('Run a drill');
+
+  await kubectl('wait', '--for=jsonpath={.status.conditions[0]}', 'job/first-drill', TIMEOUT);
+  expect(await kubectl('get', 'job/first-drill', '--output=jsonpath={.status.succeeded}')).toBe('1');
+  await expectNoFailedCall();
+});
+
+test('scheduled backups run under access rules, and old ones are deleted', async () => {
+  for (const key of ['app/a', 'app/b']) await quorate('put', key, `value of ${key}`);
+  original = await quorate('scan', 'app/', '--output', 'json');
+  expect(original).toContain('app/b');
+  const before = await listSnapshots();
+  expect(before).not.toEqual([]);
+
+  await runbook.shell(`${UPGRADE} --set backup.every=5s --set backup.keep=2`);
+
+  await waitFor(
+    'two newer snapshots',
+    async () => {
+      const names = await listSnapshots();
+      return names.length === 2 && names.every((name) => !before.includes(name)) ? names : undefined;
+    },
+    PATIENCE_MS,
+  );
+  await runbook.follow('Back up');
+  await expectNoFailedCall();
+});
+
+test('no empty cluster appears after all data volumes are deleted, even after an upgrade', async () => {
+  await plane.kubectl(['--namespace=apps', 'delete', 'pod/client', '--now']);
+  await startClient(['-e', 'setInterval(() => {}, 60_000)']);
+
+  await kubectl('delete', 'pvc,pod', `--selector=${NODES}`);
+  await runbook.shell(UPGRADE);
+
+  await expectNotBootstrapped();
+});
+
+test('a restore is rejected while the release runs, or any data volume exists', async () => {
+  await expect(runbook.shell(`${RESTORE} /backups`)).rejects.toThrow('is not stopped');
+  await runbook.follow('Restore', 1, 2);
+  await kubectl('delete', 'pvc/data-quorate-0');
+
+  await expect(runbook.shell(`${RESTORE} /backups`)).rejects.toThrow(/may contain data.*data-quorate-1/su);
+});
+
+test('a restore brings back the data after a failed attempt, and backups continue', async () => {
+  await runbook.follow('Restore', 3, 3);
+  await expect(runbook.shell(`head -c -9 backup.snapshot | ${RESTORE} -`)).rejects.toThrow('CORRUPT');
+
+  await runbook.follow('Restore', 4);
+
+  await untilWhole(3);
+  expect(await quorate('scan', 'app/', '--output', 'json')).toBe(original);
+  const before = await listSnapshots();
+  await waitFor(
+    'a new snapshot',
+    async () => (await listSnapshots()).find((name) => !before.includes(name)),
+    PATIENCE_MS,
+  );
+});
+
+test('backups survive helm uninstall, and reinstalling with the same values does not repeat the restore', async () => {
+  const [oldest] = await listSnapshots();
+  await runbook.shell('helm get values quorate --output yaml >values.yaml; helm uninstall quorate');
+  await runbook.follow('Restore', 3, 3);
+
+  await runbook.shell('helm install quorate cluster/helm --values values.yaml');
+
+  await expectNotBootstrapped();
+  expect(await listSnapshots()).toContain(oldest);
+});
+
+test('a local file is restored', async () => {
+  await runbook.follow('Restore', 2, 3);
+
+  await runbook.shell(`${RESTORE} - <backup.snapshot`);
+  await runbook.follow('Restore', 5);
+
+  await untilWhole(3);
+  expect(await quorate('scan', 'app/', '--output', 'json')).toBe(original);
+});
+
+/** Returns the names of the snapshots on the backup volume, oldest first. */
+async function listSnapshots(): Promise<string[]> {
+  const claim = await plane.api.get<{ spec: { volumeName: string } }>(
+    '/api/v1/namespaces/store/persistentvolumeclaims/quorate-backup',
+  );
+  const names = await readdir(network().path(claim.spec.volumeName));
+  return names.filter((name) => name.endsWith('.snapshot')).toSorted();
+}
+
+/** Asserts that all nodes are running, but that a write fails and no pod is ready. */
+async function expectNotBootstrapped(): Promise<void> {
+  const pods = await untilPods(3, ({ status }) => status.containerStatuses?.[0]?.started === true);
+  const endpoints = pods.map(({ metadata }) => `${metadata.name}.quorate-peers.store.svc.cluster.local:7400`);
+  const put = `quorate put app/a lost --timeout 10s --endpoints ${endpoints.join()}`;
+  await expect(runbook.shell(`kubectl --namespace=apps exec client -- ${put}`)).rejects.toThrow(
+    'this node has no data',
+  );
+  expect((await untilPods(3, () => true)).filter(isReady)).toEqual([]);
+}
+
+async function kubectl(...args: readonly string[]): Promise<string> {
+  return await plane.kubectl(['--namespace=store', ...args]);
+}
+
+/** Runs the command line in the pod of the client until it succeeds. It gives a node only two seconds to answer. */
+async function quorate(...args: readonly string[]): Promise<string> {
+  const exec = ['--namespace=apps', 'exec', 'client', '--', 'quorate', ...args];
+  return await waitFor(`quorate ${args.join(' ')}`, () => plane.kubectl(exec), PATIENCE_MS);
+}
+
+async function leader(): Promise<string> {
+  const [line = ''] = (await quorate('status', '--check', '--output', 'json')).split('\n');
+  const status: { readonly leader: string } = JSON.parse(line);
+  return status.leader;
+}
+
+function isReady({ status }: Pod): boolean {
+  return status.containerStatuses?.[0]?.ready === true;
+}
+
+async function untilPods(count: number, holds: (pod: Pod) => boolean): Promise<readonly Pod[]> {
+  const probe = async () => {
+    const { items } = await plane.api.get<ApiList<Pod>>(`${PODS}?labelSelector=${encodeURIComponent(NODES)}`);
+    return items.length === count && items.every(holds) ? items : undefined;
+  };
+  return await waitFor(`${count} pods`, probe, PATIENCE_MS);
+}
+
+/** Waits until all nodes are ready and vote, and asserts that no container has crashed. */
+async function untilWhole(count: number): Promise<void> {
+  const pods = await untilPods(count, isReady);
+  await quorate('status', '--check');
+  expect(pods.map(({ status }) => status.containerStatuses?.[0]?.restartCount)).toEqual(pods.map(() => 0));
+}
+
+async function createClientFiles(): Promise<void> {
+  const create = ['--namespace=apps', 'create'];
+  await plane.kubectl([
+    ...create,
+    'secret',
+    'generic',
+    'keys',
+    `--from-file=${network().path('admin/certs/root')}`,
+  ]);
+  await plane.kubectl([
+    ...create,
+    'configmap',
+    'load',
+    `--from-file=${import.meta.dirname}/support/sdk-load.mjs`,
+  ]);
+}
+
+/** Starts the pod `client`, which runs Node.js with these arguments. */
+async function startClient(args: readonly string[]): Promise<void> {
+  const container = {
+    name: 'client',
+    image: QUORATE_IMAGE,
+    command: ['node', ...args],
+    env: [
+      { name: 'QUORATE_ENDPOINTS', value: 'quorates://quorate.store.svc.cluster.local:7400' },
+      { name: 'QUORATE_TLS', value: '/keys' },
+    ],
+    // Without a request the client gets almost no processor time on a busy machine.
+    resources: { requests: { cpu: '1' } },
+    volumeMounts: [
+      { name: 'keys', mountPath: '/keys' },
+      { name: 'load', mountPath: '/app/load' },
+    ],
+  };
+  const volumes = [
+    { name: 'keys', secret: { secretName: 'keys' } },
+    { name: 'load', configMap: { name: 'load' } },
+  ];
+  const spec = { restartPolicy: 'Never', containers: [container], volumes };
+  await plane.api.create('/api/v1/namespaces/apps/pods', { metadata: { name: 'client' }, spec });
+}
+
+async function readTotals(): Promise<Totals> {
+  const lines = await plane.api.text('/api/v1/namespaces/apps/pods/client/log?tailLines=20');
+  if (!lines.endsWith('}\n')) throw new Error(`the client printed: ${lines}`);
+  return JSON.parse(lines.trim().split('\n').at(-1) ?? '');
+}
+
+/** Waits for further calls of the client, and asserts that none has failed since its start, and that its watch is complete. */
+async function expectNoFailedCall(): Promise<void> {
+  const { counted } = await waitFor('the totals of the client', readTotals, PATIENCE_MS);
+  const totals = await waitFor('further calls, and their events', async () => {
+    const now = await readTotals();
+    return now.failures.length > 0 || (now.counted > counted + 10 && now.watched === now.counted)
+      ? now
+      : undefined;
+  });
+  expect(totals.failures).toEqual([]);
+  report(`${totals.counted} rounds of calls so far; the slowest took ${milliseconds(totals.slowestMs)}`);
+}
