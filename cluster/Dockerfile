@@ -25,10 +25,9 @@ VOLUME /data
 ENV QUORATE_DATA=/data QUORATE_CLIENT=0.0.0.0:7400 QUORATE_PEER=0.0.0.0:7401
 EXPOSE 7400 7401
 
-# Alive, not ready: a node without a majority must not be restarted for it. /readyz is for load balancers. A node with
-# TLS answers plain HTTP with 426, and is alive too.
+# Alive, not ready: a node without a majority must not be restarted for it. /readyz is for load balancers.
 HEALTHCHECK --interval=5s --timeout=3s --start-period=10s \
-  CMD ["node", "-e", "fetch('http://127.0.0.1:7400/livez').then((r) => process.exit(r.ok || r.status === 426 ? 0 : 1), () => process.exit(1))"]
+  CMD ["node", "/app/cluster/healthcheck.mjs"]
 
 # The process is the container's first and handles SIGTERM itself: a leader transfers leadership before it stops.
 STOPSIGNAL SIGTERM

@@ -1,0 +1,48 @@
+/** The health check of the image: exits with 0 if the node in this container responds to /livez. */
+import { readdirSync, readFileSync } from 'node:fs';
+import { get } from 'node:http';
+import path from 'node:path';
+import { parseArgs } from 'node:util';
+
+/** Returns no strings if the process has exited or belongs to another user. @param {string} file */
+function readStrings(file) {
+  try {
+    return readFileSync(file, 'utf8').split('\0');
+  } catch {
+    return [];
+  }
+}
+
+/**
+ * Returns the `client` setting of a process from its flags, environment or configuration file, in that order.
+ * `quorate config print` would cost several times the CPU time of this check.
+ * @param {string} proc
+ */
+function clientAddressOf(proc) {
+  const { values } = parseArgs({
+    args: readStrings(`${proc}/cmdline`),
+    options: { client: { type: 'string' }, config: { type: 'string' } },
+    strict: false,
+  });
+  const environment = readStrings(`${proc}/environ`);
+  const [client, config] = ['client', 'config'].map((name) => {
+    const prefix = `QUORATE_${name.toUpperCase()}=`;
+    return String(
+      values[name] ?? environment.find((each) => each.startsWith(prefix))?.slice(prefix.length) ?? '',
+    );
+  });
+  if (client) return client;
+  const file = config ? JSON.parse(readFileSync(path.resolve(`${proc}/cwd`, config), 'utf8').trim()) : {};
+  return String(file.client ?? '127.0.0.1:7400');
+}
+
+// The node is not process 1 under an init process or an entrypoint script.
+const node = readdirSync('/proc')
+  .map((pid) => `/proc/${pid}`)
+  .find((proc) => /^\S*node .*quorate(?:\.js)? start /u.test(readStrings(`${proc}/cmdline`).join(' ')));
+if (node === undefined) throw new Error('quorate start is not running in this container');
+
+// Linux routes a connection to a wildcard address to loopback. A node with TLS responds to plain HTTP with 426.
+get(`http://${clientAddressOf(node)}/livez`, { headers: { host: 'localhost' } }, ({ statusCode }) =>
+  process.exit(statusCode === 200 || statusCode === 426 ? 0 : 1),
+);
