@@ -78,6 +78,43 @@ put_unless_edited() {
   cp "$1" "$etc/.installed/"
 }
 
+# Prints node.json for this host. The node cannot listen on its address in "peers" behind NAT, or if its name
+# resolves to loopback here (Debian maps the host name to 127.0.1.1). It then listens on all interfaces.
+settings_for_host() {
+  node --input-type=module - <<'END'
+import { lookup } from 'node:dns/promises';
+import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
+import { createServer, isIP } from 'node:net';
+
+const text = readFileSync('node.json', 'utf8');
+const settings = JSON.parse(text.trim());
+const [, host = 'localhost', port] = /^(.+):(\d+)$/.exec(settings.peers?.[settings.id]) ?? [];
+const name = host.replace(/^\[|\]$/g, '');
+const wildcard = settings.peer !== undefined || name === 'localhost' ? null : await wildcardIfNeeded();
+if (wildcard === null) process.stdout.write(text);
+else {
+  settings.peer = `${wildcard}:${port}`;
+  if (settings.client?.startsWith(`${host}:`)) settings.client = settings.client.replace(host, wildcard);
+  console.error(`${host} is not an external address of this host, so ${settings.id} listens on ${wildcard}.`,
+    'To use one interface, set "peer", "client" and "advertise" in node.json');
+  console.log(JSON.stringify(settings, null, 2));
+}
+
+async function wildcardIfNeeded() {
+  const { address, family } = await lookup(name).catch(({ code }) => {
+    console.error(`cannot resolve ${name} on this host (${code}): add it to DNS or /etc/hosts`);
+    process.exit(1);
+  });
+  const server = createServer().listen(0, address).unref();
+  const isLocal = await once(server, 'listening').then(() => true, ({ code }) => code !== 'EADDRNOTAVAIL');
+  const isLoopbackName = !isIP(name) && /^127\.|^::1$/.test(address);
+  if (isLocal && !isLoopbackName) return null;
+  return family === 6 ? '[::]' : '0.0.0.0';
+}
+END
+}
+
 start_node() {
   systemctl enable --now quorate
   # A node that cannot start usually exits within this time.
@@ -106,11 +143,14 @@ install_here() {
   [ "$service" != quorate ] || quorate config print --config node.json >/dev/null
   reject_other_node
   reject_other_ca
+  work=$(mktemp -d)
+  trap 'rm -rf "$work"' EXIT
+  if [ "$service" = quorate ]; then settings_for_host; else cat "$settings"; fi >"$work/$settings"
   id "$service" >/dev/null 2>&1 || useradd --system --user-group "$service"
   install --directory --mode=750 "$etc" "$etc/.installed"
   chown "root:$service" "$etc"
   for file in $certificates; do put "$file" "$etc/$file" 640; done
-  put_unless_edited "$settings" "$etc/$settings" 640
+  (cd "$work" && put_unless_edited "$settings" "$etc/$settings" 640)
   for file in $units; do put_unless_edited "$file" "/etc/systemd/system/$file" 644; done
   systemctl daemon-reload
   case $service in

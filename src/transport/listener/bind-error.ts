@@ -19,7 +19,9 @@ export function bindError(address: Endpoint, cause: Error): QuorateError {
       // At boot, the address or the name service may come up after the node.
       return new QuorateError('RESOURCE_UNAVAILABLE', `cannot listen on ${where}: ${cause.message}`, {
         cause,
-        details: { hint: 'use an address assigned to this host' },
+        details: {
+          hint: 'use an address assigned to this host; behind NAT, set --peer and --client to 0.0.0.0:PORT',
+        },
       });
   }
 }
