@@ -67,7 +67,7 @@ export function addAllCommands(program: Command, { io, setExitCode, runWithSessi
   addBenchCommand(program, io, runInterruptible);
   addSimCommand(program, io, setExitCode);
   program.commandsGroup('Backup, restore and inspection:');
-  addSnapshotCommands(program, io, runInterruptible);
+  addSnapshotCommands(program, io, runInterruptible, setExitCode);
   addInspectCommands(program, io);
   const exports = program.command('export').summary('Export keys to a file, or roll back to etcd');
   const imports = program.command('import').summary('Import keys from a file, or migrate from etcd');

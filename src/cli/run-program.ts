@@ -6,6 +6,7 @@ import { EXIT, exitCodeOf } from './terminal/exit-codes.ts';
 import { formatError, hasColor, toQuorateError } from './terminal/format-error.ts';
 import { reportInterruptedChange } from './terminal/interrupted-change.ts';
 import type { Io } from './terminal/io.ts';
+import { isJournal } from './terminal/journal.ts';
 import { stdoutClosed, StopSignals } from './terminal/stop-signals.ts';
 import { configureCommander, rewriteHelpCommand, toUsageError } from './command/commander-setup.ts';
 import { moveOptionsAfterCommand, splitLine } from './command/command-words.ts';
@@ -32,10 +33,11 @@ export async function runProgram(addCommands: AddCommands, argv: readonly string
     code = ended;
   });
   if (argv.includes('--all')) restoreFullHelp(program);
-  const printError = (error: QuorateError): void =>
-    void io.stderr.write(
-      formatError(error, wantsJson(argv, io), hasColor(io.stderr, io.env), findClusterFlags(argv)),
-    );
+  const printError = (error: QuorateError): void => {
+    const text = formatError(error, wantsJson(argv, io), hasColor(io.stderr, io.env), findClusterFlags(argv));
+    // The prefix gives a line the syslog priority "err".
+    io.stderr.write(isJournal(io.stderr, io.env) ? text.replaceAll(/^.+/gmu, '<3>$&') : text);
+  };
   const stopReporting = reportInterruptedChange(printError);
   try {
     await program.parseAsync(rewriteHelpCommand(program, moveOptionsAfterCommand(program, argv)), {

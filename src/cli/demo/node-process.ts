@@ -16,6 +16,11 @@ const [, MAIN_SCRIPT = ''] = process.argv;
  */
 const ONE_V8_THREAD = '--v8-pool-size=1';
 const readySchema = v.pipe(v.string(), v.parseJson(), v.looseObject({ event: v.literal('ready') }));
+const errorSchema = v.pipe(
+  v.string(),
+  v.parseJson(),
+  v.object({ code: v.string(), msg: v.string(), hint: v.optional(v.string()) }),
+);
 
 export interface ExitStatus {
   readonly code: number | null;
@@ -167,6 +172,10 @@ function readLastLoggedError(
   { code, signal }: ExitStatus,
 ): QuorateError {
   const lines = readFileSync(logFile).subarray(from).toString('utf8').trimEnd().split('\n');
+  const logged = lines.map((line) => v.safeParse(errorSchema, line)).findLast((each) => each.success)?.output;
+  if (signal === null && logged !== undefined && isErrorCode(logged.code))
+    return errorWithHint(logged.code, `${id}: ${logged.msg}`, logged.hint ?? `see the log in ${logFile}`);
+  // Invalid settings are reported as text, before the log is opened.
   const at = lines.findLastIndex((line) => line.startsWith('error['));
   const match = /^error\[([A-Z_]+)\]: (.*)$/.exec(lines[at] ?? '');
   const hint = /^hint: (.*)$/.exec(lines[at + 1] ?? '')?.[1] ?? `see the log in ${logFile}`;

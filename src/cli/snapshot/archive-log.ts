@@ -1,4 +1,4 @@
-/** `snapshot save --log`: connects the log archiver to the nodes, the clocks and standard error. */
+/** `snapshot save --log`: connects the log archiver to the nodes, the clocks and the logger. */
 import { buffer } from 'node:stream/consumers';
 import { systemClock } from '../../base/system-clock.ts';
 import { sleepUnlessAborted } from '../../base/wait.ts';
@@ -70,7 +70,7 @@ function report(reporter: FailureReporter, event: ArchiverEvent): void {
   switch (event.type) {
     case 'current':
       reporter.forget();
-      return reporter.note(`the log archive is up to date at revision ${event.revision}`);
+      return reporter.log.info(`the log archive is up to date at revision ${event.revision}`);
     case 'failed':
       return reporter.report(event.error, 'archiving is stalled until this is fixed; the job keeps retrying');
     case 'gap':
@@ -81,6 +81,6 @@ function report(reporter: FailureReporter, event: ArchiverEvent): void {
           'list the restorable ranges with quorate snapshot verify',
       );
     case 'repaired':
-      return reporter.note(`${event.message}; refetching entries from that point`);
+      return reporter.log.warn(`${event.message}; refetching entries from that point`);
   }
 }

@@ -12,7 +12,7 @@ import { manifestFields } from './verify-restore.ts';
 
 /** Saves a snapshot file atomically. `write` must call `writeSnapshotFile` with the temporary path that it is given. */
 export async function saveAtomically(
-  out: Output,
+  out: Output | null,
   name: string,
   write: (tempPath: string) => Promise<SnapshotManifest>,
 ): Promise<SnapshotManifest> {
@@ -23,7 +23,7 @@ export async function saveAtomically(
     const manifest = await write(tempPath);
     await rename(tempPath, file);
     await syncDirectory(path.dirname(file));
-    await printNamedValues(out, { file, ...manifestFields(manifest) });
+    if (out !== null) await printNamedValues(out, { file, ...manifestFields(manifest) });
     return manifest;
   } finally {
     await rm(tempPath, { force: true });

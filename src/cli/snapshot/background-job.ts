@@ -1,37 +1,27 @@
-/** What the loops of `snapshot save --every` share: pauses, and reports on standard error. */
-import type { Writable } from 'node:stream';
+/** What the loops of `snapshot save --every` share: failure reporting. */
+import type { Logger } from 'pino';
 import { QuorateError } from '../../wire/errors.ts';
-import { formatError, toQuorateError, withHint } from '../terminal/format-error.ts';
-import type { OutputFormat } from '../terminal/output.ts';
+import { logError, toQuorateError } from '../terminal/format-error.ts';
 
 /** Reports a failure once for each error code, so that a long outage does not fill the journal. */
 export class FailureReporter {
-  readonly #stderr: Writable;
-  readonly #isJson: boolean;
+  readonly log: Logger;
   readonly #reported = new Set<string>();
 
-  constructor(stderr: Writable, format: OutputFormat) {
-    this.#stderr = stderr;
-    this.#isJson = format === 'json';
+  constructor(log: Logger) {
+    this.log = log;
   }
 
   report(error: unknown, hint: string): void {
     const failure = toJobError(error);
     if (this.#reported.has(failure.code)) return;
     this.#reported.add(failure.code);
-    // The job writes nothing to the cluster, so no outcome is unknown.
-    const { code, message } = failure;
-    const plain = new QuorateError(code, message, { outcome: 'not-applied', details: failure.details });
-    this.#stderr.write(formatError(withHint(plain, hint), this.#isJson));
+    logError(this.log, failure, hint);
   }
 
   /** Ends the outage, so that the next failure is reported again. */
   forget(): void {
     this.#reported.clear();
-  }
-
-  note(message: string): void {
-    this.#stderr.write(`${this.#isJson ? JSON.stringify({ message }) : message}\n`);
   }
 }
 

@@ -20,13 +20,18 @@ import type { RestoreFlags } from './verify-restore.ts';
 /** Calls `run` with a signal that aborts on Ctrl-C or SIGTERM, so that the command can stop gracefully. */
 export type RunInterruptible = (run: (interrupt: AbortSignal) => Promise<void>) => Promise<void>;
 
-export function addSnapshotCommands(parent: Command, io: Io, interruptible: RunInterruptible): void {
+export function addSnapshotCommands(
+  parent: Command,
+  io: Io,
+  interruptible: RunInterruptible,
+  setExitCode: (code: number) => void,
+): void {
   const snapshot = parent
     .command('snapshot')
     .summary('Save, verify and restore backups')
     .description('Back up and restore the cluster. A snapshot contains all keys in one file.')
     .addHelpText('after', EXAMPLES);
-  addSaveCommand(snapshot, io, interruptible);
+  addSaveCommand(snapshot, io, interruptible, setExitCode);
   addVerifyCommand(snapshot, io, interruptible);
   addRestoreCommand(snapshot, io, interruptible);
 }
@@ -56,7 +61,12 @@ function parseTime(text: string): number {
   );
 }
 
-function addSaveCommand(parent: Command, io: Io, interruptible: RunInterruptible): void {
+function addSaveCommand(
+  parent: Command,
+  io: Io,
+  interruptible: RunInterruptible,
+  setExitCode: (code: number) => void,
+): void {
   const save = parent
     .command('save')
     .summary('Save a snapshot of a running cluster or a stopped node')
@@ -111,11 +121,12 @@ function addSaveCommand(parent: Command, io: Io, interruptible: RunInterruptible
       const options = { connection, timeoutMs, interrupt, isLocal: flags.local === true };
       if (every !== undefined) {
         const { savePeriodically } = await import('./save-periodically.ts');
-        return await savePeriodically(out, io.stderr, file, options, {
-          everyMs: every,
-          keep,
-          archivesLog: log,
-        });
+        const { runWithLog } = await import('../start/logger.ts');
+        const schedule = { everyMs: every, keep, archivesLog: log };
+        const code = await runWithLog({ logLevel: 'info' }, io, (logger) =>
+          savePeriodically(out, logger, file, options, schedule),
+        );
+        return setExitCode(code);
       }
       const { SnapshotOutput } = await import('./standard-streams.ts');
       const output = file === '-' ? new SnapshotOutput(io, interrupt) : null;

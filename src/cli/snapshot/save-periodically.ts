@@ -1,6 +1,6 @@
 /** `snapshot save --every`: saves snapshots in a directory at an interval, and with `--log` the log, until interrupted. */
 import path from 'node:path';
-import type { Writable } from 'node:stream';
+import type { Logger } from 'pino';
 import { systemClock } from '../../base/system-clock.ts';
 import { sleepUnlessAborted } from '../../base/wait.ts';
 import { exponentialBackoffMs } from '../../base/backoff.ts';
@@ -14,6 +14,7 @@ import { lineagesOf, readCatalog, type SnapshotInfo } from '../../server/restore
 import { RestorabilityCheck } from '../../server/restore/archive/restorability-check.ts';
 import { deleteOldFiles } from '../../server/restore/archive/retention.ts';
 import type { SnapshotManifest } from '../../server/restore/backups/new-cluster.ts';
+import { PACKAGE_VERSION } from '../../server/runtime/host/package-files.ts';
 import { errorWithHint, QuorateError } from '../../wire/errors.ts';
 import { ClusterReportPoller } from '../cluster/follow-cluster.ts';
 import { withKeepAlive } from '../cluster/connection.ts';
@@ -23,6 +24,7 @@ import { archiveLog, createLogArchiver } from './archive-log.ts';
 import type { DownloadOptions } from './download.ts';
 import { FailureReporter, toJobError } from './background-job.ts';
 import { saveSnapshot } from './save.ts';
+import { manifestFields } from './verify-restore.ts';
 import { CHECK_INTERVAL_MS, watchCluster } from './watch-cluster.ts';
 
 export interface BackupSchedule {
@@ -44,11 +46,12 @@ const RETRY_MS = 30_000;
  */
 export async function savePeriodically(
   out: Output,
-  stderr: Writable,
+  log: Logger,
   directoryPath: string,
   given: DownloadOptions,
   schedule: BackupSchedule,
 ): Promise<void> {
+  log.info({ version: PACKAGE_VERSION, dir: path.resolve(directoryPath), ...schedule }, 'starting');
   const dir = new LocalArchiveDirectory(directoryPath);
   const names = await dir.list().catch(throwUnusableDirectory(directoryPath));
   await rejectOtherFormats(dir);
@@ -57,7 +60,7 @@ export async function savePeriodically(
   const catalog = await readCatalog(dir, { check: 'summaries', names: filterFilesByKind(names, 'snapshot') });
   const follower = new ClusterReportPoller(withKeepAlive(given.connection), lineagesOf(catalog));
   const options = { ...given, follower, archivesLog: schedule.archivesLog };
-  const newReporter = (): FailureReporter => new FailureReporter(stderr, out.format);
+  const newReporter = (): FailureReporter => new FailureReporter(log);
   const newest = catalog.snapshots.findLast(({ last }) => !follower.isReplaced(last.clusterId));
   const snapshots = new ScheduledSnapshots({ out, failures: newReporter(), dir, options, schedule }, newest);
   const job = { dir, maxSnapshotPauseMs: schedule.everyMs, saveSnapshot: () => snapshots.saveNow() };
@@ -188,12 +191,16 @@ class ScheduledSnapshots {
     const { everyMs, keep } = schedule;
     const [begunAt, timeOfDayMs] = [performance.now(), Date.now()];
     const newest = archiveFileName('snapshot', timeOfDayMs);
-    const manifest = await saveSnapshot(out, path.join(dir.path, newest), { ...options, everyMs }).catch(
-      (error: unknown) => {
-        this.#saveFailure = toJobError(error);
-        throw error;
-      },
-    );
+    const file = path.join(dir.path, newest);
+    // Supervisors merge standard output into the log, so only --output json prints a result.
+    const manifest = await saveSnapshot(out.format === 'json' ? out : null, file, {
+      ...options,
+      everyMs,
+    }).catch((error: unknown) => {
+      this.#saveFailure = toJobError(error);
+      throw error;
+    });
+    failures.log.info({ file, ...manifestFields(manifest) }, 'snapshot saved');
     this.#newest = { clusterId: manifest.clusterId, check: new RestorabilityCheck(dir, newest) };
     this.#saveFailure = null;
     this.#loss = null;

@@ -12,7 +12,7 @@ import { writeSnapshotFile } from './snapshot-file.ts';
 import type { SnapshotOutput } from './standard-streams.ts';
 
 export async function saveSnapshot(
-  out: Output,
+  out: Output | null,
   file: string,
   options: DownloadOptions,
   stderr?: OutputStream,

@@ -31,7 +31,7 @@ export function addStartCommand(parent: Command, io: Io, setExitCode: (code: Exi
     .command('start')
     .summary('Start a node')
     .description(
-      'Run one node in the foreground. When it is ready, it prints one JSON line {"event":"ready",…} on standard ' +
+      'Run one node in the foreground. When it is ready, it prints one JSON line with "event":"ready" on standard ' +
         'output; its log goes to standard error. SIGTERM or Ctrl-C stops it gracefully (a leader first transfers ' +
         'leadership). A second signal stops it immediately.',
     );

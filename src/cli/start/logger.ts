@@ -1,12 +1,54 @@
-/** The stream for the log of a node: standard error. A log that cannot be written never stops the node. */
+/** The log of a node or backup job, on standard error. A log that cannot be written never stops the process. */
 import { write, writeSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { Writable } from 'node:stream';
 import { WriteStream as Terminal } from 'node:tty';
+import { inspect } from 'node:util';
+import type { Logger } from 'pino';
+import { createLogger, type LogSettings } from '../../server/runtime/host/json-logger.ts';
 import { makeNonBlocking, bufferedChunksOf } from '../../transport/node-internals/streams.ts';
-import type { Io } from '../terminal/io.ts';
+import { messageOf } from '../../wire/thrown.ts';
+import { EXIT, exitCodeOf, type ExitCode } from '../terminal/exit-codes.ts';
+import { logError, toQuorateError } from '../terminal/format-error.ts';
+import { waitForFlush, type Io } from '../terminal/io.ts';
+import { isJournal } from '../terminal/journal.ts';
 
 const RETRY_MS = 1_000;
+/** How long an exiting process waits for its log to be written. */
+const LOG_FLUSH_MS = 1_000;
+
+/**
+ * Runs a service, and logs its Node.js warnings and its fatal error or crash. On a terminal or with a silent log, the
+ * error is thrown instead, to be printed like that of any command.
+ */
+export async function runWithLog(
+  settings: LogSettings,
+  io: Io,
+  run: (log: Logger) => Promise<void>,
+): Promise<ExitCode> {
+  const stream = createLogStream(io);
+  const log = createLogger(settings, stream, isJournal(io.stderr, io.env));
+  const logsFatalErrors = io.stderr.isTTY !== true && settings.logLevel !== 'silent';
+  process.removeAllListeners('warning');
+  process.on('warning', ({ name, message }) => log.warn({ warning: name }, message));
+  if (logsFatalErrors)
+    process.on('uncaughtException', (thrown) => {
+      log.error({ code: 'INTERNAL', stack: inspect(thrown) }, `crashed: ${messageOf(thrown)}`);
+      process.exit(EXIT.failed);
+    });
+  try {
+    await run(log);
+    return EXIT.ok;
+  } catch (thrown) {
+    if (!logsFatalErrors) throw thrown;
+    const error = toQuorateError(thrown);
+    logError(log, error);
+    return exitCodeOf(error);
+  } finally {
+    // For standard error itself, run-process.ts waits.
+    if (stream !== io.stderr) await waitForFlush(stream, LOG_FLUSH_MS);
+  }
+}
 
 /**
  * Returns the stream for the log, which never blocks the event loop. Node.js itself writes synchronously to terminals

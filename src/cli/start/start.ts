@@ -1,19 +1,22 @@
 /** Runs one node in the foreground, from reading its settings to an orderly stop. */
+import path from 'node:path';
 import { isatty } from 'node:tty';
 import type { Logger } from 'pino';
 import { systemClock } from '../../base/system-clock.ts';
 import { sleep } from '../../base/wait.ts';
 import type { RunningNode } from '../../server/node/node.ts';
 import { createLogger } from '../../server/runtime/host/json-logger.ts';
+import { PACKAGE_VERSION } from '../../server/runtime/host/package-files.ts';
 import { computeMemoryAllocation } from '../../server/config/memory-allocation.ts';
 import type { NodeSettings } from '../../server/config/settings.ts';
 import { resolveForHost } from '../../server/config/host-memory.ts';
 import type { SettingsInput } from '../../server/config/sources.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
-import { EXIT, type ExitCode } from '../terminal/exit-codes.ts';
-import { waitForFlush, type Io } from '../terminal/io.ts';
-import { createLogStream } from './logger.ts';
+import type { ExitCode } from '../terminal/exit-codes.ts';
+import type { Io } from '../terminal/io.ts';
+import { isJournal } from '../terminal/journal.ts';
+import { runWithLog } from './logger.ts';
 import { ParentPipe } from './parent-pipe.ts';
 import { StopSignals } from '../terminal/stop-signals.ts';
 import { collectGrpcGarbage, tuneV8 } from './v8-tuning.ts';
@@ -22,8 +25,6 @@ import { withRecoveryHint } from './recovery-hints.ts';
 /** How long a start is retried while something that it needs is missing. Then the supervisor takes over. */
 const RETRY_FOR_MS = 60_000;
 const RETRY_INTERVAL_MS = 1_000;
-/** How long an exiting node waits for its log to be written. */
-const LOG_FLUSH_MS = 1_000;
 
 export interface StartCommandOptions {
   /** If true, the node exits when its parent process does. File descriptor 3 must be a pipe from the parent. */
@@ -39,15 +40,11 @@ export async function runStart(
   options: StartCommandOptions,
 ): Promise<ExitCode> {
   const settings = resolveForHost(input);
-  const logStream = createLogStream(io);
-  try {
-    return await runNode(settings, io, createLogger(settings, logStream), options);
-  } catch (error) {
-    throw QuorateError.is(error) ? withRecoveryHint(error, settings, options.commandLine) : error;
-  } finally {
-    // The error message must follow the lines of a log file. For other streams, run-process.ts waits.
-    if (logStream !== io.stderr) await waitForFlush(logStream, LOG_FLUSH_MS);
-  }
+  return await runWithLog(settings, io, (log) =>
+    runNode(settings, io, log, options).catch((error: unknown) => {
+      throw QuorateError.is(error) ? withRecoveryHint(error, settings, options.commandLine) : error;
+    }),
+  );
 }
 
 async function runNode(
@@ -55,17 +52,17 @@ async function runNode(
   io: Io,
   log: Logger,
   options: StartCommandOptions,
-): Promise<ExitCode> {
+): Promise<void> {
   const parent = options.exitWithParent ? new ParentPipe() : null;
   tuneV8(computeMemoryAllocation(settings.memoryBytes).garbage);
-  warnAboutSettings(settings, log);
+  logSettings(settings, log);
   ignoreStdoutErrors(io, log);
   ignoreUserSignals(log);
   // Install the signal handlers before the node starts, so that a signal during startup also stops it gracefully.
   using stopping = new StopSignals({ stopsOnSighup: createSighupFilter(log) });
   const retryForMs = io.stderr.isTTY === true ? 0 : RETRY_FOR_MS;
   const node = await startNodeWithRetries(settings, log, { ...options, stopping, retryForMs });
-  if (node === null) return EXIT.ok;
+  if (node === null) return;
   collectGrpcGarbage(() => node.etcdCalls);
   parent?.onPartition((peers) => node.isolateFrom(peers));
   log.info({ ...addressesOf(node, settings), waitingFor: node.status().waitingFor }, 'listening');
@@ -77,7 +74,6 @@ async function runNode(
   log.info({ signal: ending }, 'stopping');
   await Promise.race([node.stop(), node.failed.then((error) => Promise.reject(error))]);
   log.info({}, 'stopped');
-  return EXIT.ok;
 }
 
 interface StartRetryOptions extends StartCommandOptions {
@@ -126,8 +122,11 @@ function ignoreUserSignals(log: Logger): void {
 }
 
 function printReadyLine(node: RunningNode, settings: NodeSettings, io: Io): void {
-  const commandLine = { event: 'ready', id: node.id, pid: process.pid, ...addressesOf(node, settings) };
-  io.stdout.write(`${JSON.stringify(commandLine)}\n`);
+  const out = createLogger({ id: node.id, logLevel: 'info' }, io.stdout, isJournal(io.stdout, io.env));
+  out.info(
+    { event: 'ready', id: node.id, pid: process.pid, ...addressesOf(node, settings) },
+    'serving clients',
+  );
 }
 
 /**
@@ -169,7 +168,11 @@ function addressesOf(
   };
 }
 
-function warnAboutSettings(settings: NodeSettings, log: Logger): void {
+function logSettings(settings: NodeSettings, log: Logger): void {
+  const { clusterName: cluster, requireClientCertificate } = settings;
+  const tls = requireClientCertificate ? 'mutual' : settings.tls === null ? 'off' : 'on';
+  const dataDir = path.resolve(settings.dataDir);
+  log.info({ version: PACKAGE_VERSION, nodejs: process.version, cluster, dataDir, tls }, 'starting');
   if (settings.insecure) {
     const risk =
       settings.standalone === true

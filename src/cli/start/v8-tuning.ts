@@ -74,7 +74,7 @@ export function collectGrpcGarbage(countCalls: () => number): void {
  * `measureMemory`; `gc()` would block the event loop for the whole collection.
  */
 function startIncrementalCollection(): void {
-  // The function's ExperimentalWarning would break the JSON log on standard error.
+  // The function's ExperimentalWarning is of no use to an operator.
   // oxlint-disable-next-line typescript/unbound-method -- only saved and restored
   const emitWarning = process.emitWarning;
   process.emitWarning = () => {};

@@ -1,5 +1,6 @@
 /** Formats errors as readable text or as JSON. */
 import { styleText } from 'node:util';
+import type { Logger } from 'pino';
 import { QuorateError } from '../../wire/errors.ts';
 import { toPrintableJson, escapeKeepingNewlines } from './bytes-to-text.ts';
 import type { OutputStream } from './io.ts';
@@ -10,8 +11,7 @@ import type { OutputStream } from './io.ts';
  */
 export function formatError(error: QuorateError, json: boolean, color = false, clusterFlags = ''): string {
   const { code, outcome, retryable, details } = error;
-  // Many errors repeat an argument, which may be a URL with a password in the wrong place.
-  const message = error.message.replaceAll(/(:\/\/[^\s:]*:)(?!PASSWORD@)\S*@/gu, '$1…@');
+  const message = redactPasswords(error.message);
   if (json) {
     const { hint, ...facts } = details;
     return `${toPrintableJson({ code, message, outcome, retryable, ...facts, hint })}\n`;
@@ -21,6 +21,15 @@ export function formatError(error: QuorateError, json: boolean, color = false, c
   const hint = hintOf(error, clusterFlags);
   if (hint !== undefined) lines.push(`${colorize(color, 'cyan', 'hint:')} ${escapeKeepingNewlines(hint)}`);
   return `${lines.join('\n')}\n`;
+}
+
+export function logError(log: Logger, error: QuorateError, hint = hintOf(error, '')): void {
+  log.error({ code: error.code, hint }, redactPasswords(error.message));
+}
+
+/** Many errors repeat an argument, which may be a URL with a password in the wrong place. */
+function redactPasswords(message: string): string {
+  return message.replaceAll(/(:\/\/[^\s:]*:)(?!PASSWORD@)\S*@/gu, '$1…@');
 }
 
 /**

@@ -249,7 +249,7 @@ test('a second job is rejected, and the directory is free again after a kill', {
   const rejected = {
     code: 1,
     out: '',
-    err: expect.stringContaining('error[DATA_LOCKED]: another backup job'),
+    err: expect.stringMatching(/"code":"DATA_LOCKED".*another backup job/u),
   };
   expect(await quorate(args)).toMatchObject(rejected);
   expect(await quorate(args.filter((word) => word !== '--log'))).toMatchObject(rejected);
@@ -328,7 +328,7 @@ test('the job reports a gap after compaction and after a restore, and a target i
     },
     90_000,
   );
-  expect(await runJob(cluster)).toMatch(/error\[COMPACTED\].*\nhint: the log archive has a gap/u);
+  expect(await runJob(cluster)).toMatch(/"code":"COMPACTED","hint":"the log archive has a gap/u);
 
   const { restore, ...planned } = await planRestored(dir, cluster);
   await using fresh = planned.fresh;
@@ -340,7 +340,7 @@ test('the job reports a gap after compaction and after a restore, and a target i
   await fresh.startAll();
   const next = await fresh.connect();
   await next.put('app/c', 'in the new cluster');
-  expect(await runJob(fresh)).toContain('error[WRONG_CLUSTER]: the cluster ID changed');
+  expect(await runJob(fresh)).toMatch(/"code":"WRONG_CLUSTER".*the cluster ID changed/u);
   expect((await quorate(['snapshot', 'verify', dir])).out.trim().split('\n')).toHaveLength(3);
   expect(await restoredRecords(dir, '--history', next.status().clusterId ?? '')).toEqual(
     await recordsOf(next),
@@ -361,7 +361,7 @@ test('the job follows a recovery, and both clusters can be restored', { tags: ['
     const { code } = await quorate(['recover', '--accept-loss', '--endpoints', cluster.endpoints]);
     return code === 0 || undefined;
   });
-  await job.logs(/error\[WRONG_CLUSTER\]: the cluster ID changed/u);
+  await job.logs(/"code":"WRONG_CLUSTER".*the cluster ID changed/u);
   const recoveredCluster = await cluster.connect({ only: cluster.nodes.slice(0, 1) });
   await archived(dir, (await recoveredCluster.put('app/b', 'after')).revision);
   expect(await restoredRecords(dir, '--revision', String(revision))).toEqual(before);

@@ -40,7 +40,7 @@ test.each([
     await restorable();
     for (const name of await readdir(dir)) await rm(path.join(dir, name));
     await restorable();
-    await job.logs(/error\[CORRUPT\]/u);
+    await job.logs(/"code":"CORRUPT"/u);
 
     await rm(dir, { recursive: true, maxRetries: 3 });
     expect((await doctor(true)).code).not.toBe(0);

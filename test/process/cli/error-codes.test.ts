@@ -149,7 +149,7 @@ test('a node that exits because of a corrupt or failing disk reports that', asyn
     await corruption(copy.dir);
     const args = node.args.map((each) => (each === node.dataDir ? copy.dir : each));
     const { err } = await quorate(['start', ...args]);
-    expect(err).toContain(`error[${code}]`);
+    expect(err).toContain(`"code":"${code}"`);
     HERE.add(code);
   }
 });

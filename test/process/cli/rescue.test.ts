@@ -74,6 +74,7 @@ async function paste(commands: string): Promise<Shell> {
   );
   const advice = output
     .split('\n')
+    .flatMap((line) => (/^\{.*"hint":.*\}$/u.test(line) ? String(JSON.parse(line).hint).split('\n') : line))
     .filter((line) => line.startsWith('  '))
     .join('\n');
   return { code: shell.exitCode, address, output, advice, kill };

@@ -52,7 +52,7 @@ async function countOnce(): Promise<{ readonly count: number; readonly log: stri
 
 async function failedStart(...more: readonly string[]): Promise<Ended> {
   await using node = start(...more);
-  await node.logs(/^error\[/mu);
+  await node.logs(/^error\[|"level":"error".*"code":/u);
   return await node.ended;
 }
 

@@ -47,7 +47,9 @@ test('a node prints one line on standard output when it is ready, logs to standa
       .trimEnd()
       .split('\n')
       .map((line) => JSON.parse(line)),
-  ).toEqual([{ event: 'ready', id: 'n1', pid: node.pid, client: there.client, peer: there.peer }]);
+  ).toMatchObject([
+    { level: 'info', event: 'ready', id: 'n1', pid: node.pid, client: there.client, peer: there.peer },
+  ]);
   node.signal('SIGTERM');
   const { err, ...ended } = await node.ended;
   expect(ended).toMatchObject({ code: 0, signal: null });
@@ -118,7 +120,7 @@ describe('invalid input fails with a code, an error message and a hint, and chan
         server.listen(Number(port), host, resolve);
       });
       const { code, out, err } = await quorate(there.args);
-      expect(err).toMatch(new RegExp(`^error\\[ADDRESS_IN_USE\\]: .*${address.split(':')[1]}`, 'm'));
+      expect(err).toMatch(new RegExp(`"code":"ADDRESS_IN_USE".*${address.split(':')[1]}`, 'm'));
       expect({ code, out }).toEqual({ code: 1, out: '' });
       await new Promise((resolve) => {
         server.close(resolve);
@@ -133,7 +135,7 @@ describe('invalid input fails with a code, an error message and a hint, and chan
     await initWhile(there, node.prints(/"event":"ready"/));
     const [client = '', peer = ''] = await freeAddresses(2);
     const second = await quorate([...there.args, '--client', client, '--peers', `n1=${peer}`]);
-    expect(second.err).toMatch(/^error\[DATA_LOCKED\]: .*\nhint: /m);
+    expect(second.err).toMatch(/"code":"DATA_LOCKED","hint":/);
     expect(second).toMatchObject({ code: 1, out: '' });
   });
 
@@ -143,7 +145,7 @@ describe('invalid input fails with a code, an error message and a hint, and chan
     await mkdir(there.data);
     await writeFile(path.join(there.data, 'letter.txt'), 'mine');
     const { code, out, err } = await quorate(there.args);
-    expect(err).toMatch(/^error\[DATA_DIR_UNUSABLE\]: /m);
+    expect(err).toMatch(/"code":"DATA_DIR_UNUSABLE"/);
     expect({ code, out }).toEqual({ code: 1, out: '' });
     expect(await readdir(there.data)).toEqual(['letter.txt']);
   });
@@ -154,7 +156,7 @@ describe('invalid input fails with a code, an error message and a hint, and chan
     await writeFile(there.data, 'mine');
     for (const data of [there.data, path.join(there.data, 'below')]) {
       const { code, err } = await quorate([...there.args, '--data', data]);
-      expect(err).toMatch(/^error\[DATA_DIR_UNUSABLE\]: /m);
+      expect(err).toMatch(/"code":"DATA_DIR_UNUSABLE"/);
       expect(code).toBe(1);
     }
   });
@@ -167,7 +169,7 @@ describe('invalid input fails with a code, an error message and a hint, and chan
     await node.ended;
     const args = there.args.map((word) => (word === 'n1' ? 'n9' : word.replace(/^n1=/, 'n9=')));
     const { code, err } = await quorate(args);
-    expect(err).toMatch(/^error\[WRONG_NODE\]: /m);
+    expect(err).toMatch(/"code":"WRONG_NODE"/);
     expect(code).toBe(1);
   });
 
@@ -191,7 +193,9 @@ describe('invalid input fails with a code, an error message and a hint, and chan
     initialMember.signal('SIGTERM');
     await initialMember.ended;
     const { code, out, err } = await quorate([...there.args, '--cluster', 'staging']);
-    expect(err).toMatch(/^error\[WRONG_CLUSTER\]: .* belongs to cluster "one", not to "staging"\nhint: /m);
+    expect(err).toMatch(
+      /"code":"WRONG_CLUSTER","hint":.* belongs to cluster \\"one\\", not to \\"staging\\"/,
+    );
     expect({ code, out }).toEqual({ code: 1, out: '' });
   });
 

@@ -38,7 +38,9 @@ test('a node with little memory returns all values; if it loses its scratch file
     await truncate(scratch);
     const unheard = db.get(keyOf(1), { timeoutMs: 1_000 }).catch(() => null);
     expect(await node.exit).toEqual({ code: 7, signal: null });
-    expect(node.tail()).toMatch(/error\[IO_FAILED\]: the scratch file .*\n.*hint: No durable data is lost/u);
+    expect(node.tail()).toMatch(
+      /"code":"IO_FAILED","hint":"No durable data is lost.*"msg":"the scratch file /u,
+    );
     await unheard;
 
     await node.start();

@@ -195,7 +195,7 @@ test('a node stops before its disk is full, waits when it is started again, and 
   await disks.diskOf(node).leave(NEARLY_FULL);
   expect(await node.exit).toEqual({ code: EXIT_UNHEALTHY, signal: null });
   expect(node.tail(5)).toMatch(
-    /error\[IO_FAILED\]: only \d+ MiB of disk space left: stopping this node before the disk fills up/u,
+    /"code":"IO_FAILED".*"msg":"only \d+ MiB of disk space left: stopping this node before the disk fills up/u,
   );
 
   // Restarts the node at once, as a supervisor does.
@@ -260,5 +260,5 @@ async function deletes(db: Database, key: string): Promise<void> {
 async function expectFullDiskToEnd(node: LocalNode): Promise<void> {
   expect(await node.exit).toEqual({ code: EXIT_UNHEALTHY, signal: null });
   // The first failed write can be one of LevelDB ("No space") or one of Node.js ("no space").
-  expect(node.tail(5)).toMatch(/error\[IO_FAILED\]: .*[Nn]o space left on device/u);
+  expect(node.tail(5)).toMatch(/"code":"IO_FAILED".*"msg":".*[Nn]o space left on device/u);
 }

@@ -34,7 +34,7 @@ test.for([
   ['silent', /^error\[IO_FAILED\]: .*\n.*\nhint: .*\nexit code 7\n$/u],
   [
     'error',
-    /^\{"level":"error",.*"code":"IO_FAILED",.*\}\nerror\[IO_FAILED\]: .*\n.*\nhint: .*\nexit code 7\n$/u,
+    /^\{"level":"error",.*"code":"IO_FAILED",.*\}\n\{.*"code":"IO_FAILED","hint":.*\}\nexit code 7\n$/u,
   ],
 ] as const)(
   'after a failed sync the last words reach a reader that is slow, with the log level %s',

@@ -53,13 +53,15 @@ export class TracedNode extends LocalNode implements AsyncDisposable {
 
   /** The client address of the last start. */
   get address(): string {
-    const ready = this.log.findLast((line) => line.startsWith('{"event":"ready"')) ?? '';
+    const ready = this.log.findLast((line) => line.includes('"event":"ready","id"')) ?? '';
     return /"client":"(.+?)"/u.exec(ready)?.[1] ?? '';
   }
 
   /** The code of the error with which the node exited, if any. */
   get errorCode(): string | undefined {
-    return /^error\[(\w+)\]/mu.exec(this.log.join('\n'))?.[1];
+    return this.alive
+      ? undefined
+      : [...this.log.join('\n').matchAll(/"level":"error".*?"code":"(\w+)"/gu)].at(-1)?.[1];
   }
 
   async inject({ operation, error, skip = 0, count = 1 }: FileFault): Promise<void> {

@@ -6,21 +6,36 @@ import type { NodeSettings } from '../../config/settings.ts';
 /** Most bytes of log lines that are buffered while standard error cannot be written. Further lines are dropped. */
 const MAX_UNWRITTEN_BYTES = 4 * 1024 * 1024;
 
+/** The syslog priority of each level, as a line prefix that journald removes (sd-daemon(3)). */
+const PRIORITIES: Readonly<Record<string, string>> = {
+  error: '<3>',
+  warn: '<4>',
+  info: '<6>',
+  debug: '<7>',
+  trace: '<7>',
+};
+
+/** `id` is absent for the backup job. */
+export type LogSettings = Pick<NodeSettings, 'logLevel'> & { readonly id?: string };
+
 /** Creates the logger, which passes each line to `stream` immediately. */
-export function createLogger(
-  { id, logLevel }: Pick<NodeSettings, 'id' | 'logLevel'>,
-  stream: Writable,
-): Logger {
+export function createLogger({ id, logLevel }: LogSettings, stream: Writable, isJournal = false): Logger {
   const options = {
     level: logLevel,
     base: { node: id },
     timestamp: stdTimeFunctions.isoTime,
     formatters: { level: (label: string) => ({ level: label }) },
+    ...(isJournal && { hooks: { streamWrite: withPriority } }),
   };
   const report = (dropped: number): void =>
     log.error({ dropped }, `dropped ${dropped} log lines because the log consumer was too slow`);
   const log: Logger = pino(options, createBoundedDestination(stream, report));
   return log;
+}
+
+function withPriority(line: string): string {
+  const [, level = ''] = /^\{"level":"(\w+)"/u.exec(line) ?? [];
+  return `${PRIORITIES[level] ?? ''}${line}`;
 }
 
 /**
