@@ -8,16 +8,17 @@ import { run } from '../support/engine/command.mjs';
 import { LABEL, nodeImage } from '../support/engine/provided.ts';
 import { waitFor } from '../support/harness/wait-for.mjs';
 
-const START = 'quorate start --standalone --insecure';
-
 test.each([
-  ['the default', `exec ${START}`],
-  ['a variable', `QUORATE_CLIENT=0.0.0.0:2379 ${START}`],
-  ['a flag', `${START} --client 127.0.0.2:2379`],
-  ['a file', `unset QUORATE_CLIENT; cd /certs; echo '{"client":"0.0.0.0:2379"}' >c; ${START} --config=c`],
-])('the health check of the image uses the client address from %s', async (_source, script) => {
-  const options = ['--detach', '--network=none', `--label=${LABEL}=health`, '--health-interval=1s'];
-  const id = (await run('docker', ['run', ...options, '--entrypoint=sh', nodeImage(), '-c', script])).trim();
+  ['the default', [], ['--standalone']],
+  ['a variable', ['--env=QUORATE_CLIENT=0.0.0.0:2379'], ['--standalone']],
+  ['a flag', [], ['--standalone', '--client', '127.0.0.2:2379']],
+  // Without a value, --env removes the image's variable, which would override the file.
+  ['a file', ['--env=QUORATE_CLIENT'], ['--config=cluster/three-node/n2.json']],
+])('the health check of the image uses the client address from %s', async (_source, env, flags) => {
+  const options = ['--detach', '--network=none', `--label=${LABEL}=health`, '--health-start-period=25s'];
+  const id = (
+    await run('docker', ['run', ...options, ...env, nodeImage(), 'start', '--insecure', ...flags])
+  ).trim();
   onTestFinished(async () => void (await run('docker', ['rm', '--force', '--volumes', id])));
   const health = await waitFor('the result of the check', async () => {
     const text = await run('docker', ['inspect', '--format={{json .State.Health}}', id]);

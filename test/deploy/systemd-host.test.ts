@@ -47,7 +47,7 @@ test('the journal has the level of each line as its priority', async () => {
   await waitForLog('--unit quorate-backup PRIORITY=6', '^{.*snapshot saved');
 
   await site.on(HOST, 'systemctl stop quorate; rm /var/lib/quorate/log/*.log; systemctl start quorate');
-  await waitForLog('--unit quorate --priority warning', '^{.*CORRUPT');
+  await waitForLog('--unit quorate --priority warning', '^{.*the log is truncated');
   await waitForLog('--unit quorate-backup --priority err', '^{.*"code"');
 
   await site.on(HOST, 'sed -i s/cluster/clutser/ /etc/quorate/node.json; systemctl restart quorate');

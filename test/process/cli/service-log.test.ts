@@ -56,7 +56,11 @@ test('a node and a backup job log their startup, warnings, fatal errors and cras
   await using node = new Running(startArgs(), ENV);
   const [, client = ''] = await node.prints(/"client":"(.+?)"/u);
   const second = await quorate(startArgs(), { env: ENV });
-  expectLog(second.err, { level: 'error', code: 'DATA_LOCKED', hint: expect.stringContaining('data directory') });
+  expectLog(second.err, {
+    level: 'error',
+    code: 'DATA_LOCKED',
+    hint: expect.stringContaining('data directory'),
+  });
   await using job = new Running(
     ['snapshot', 'save', dir, '--every', '1h', '--log', '--endpoints', client],
     ENV,
