@@ -55,7 +55,7 @@ export const ROUTES = {
     permission: 'observe',
     to: 'node',
     about: 'problems that would prevent this node from restarting',
-    params: { timeoutMs },
+    params: { timeoutMs, node },
     response: fields({ problems: list(startProblemSchema) }),
   }),
   events: route({

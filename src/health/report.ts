@@ -21,6 +21,8 @@ export interface NodeReport {
   readonly isUntrusted?: boolean;
   /** The client address of a second process that has responded as this node. */
   readonly copyAt?: string;
+  /** The client address of the node that relayed the status, if `client` is unreachable. */
+  readonly relayedBy?: string | undefined;
 }
 
 /** The `error` of a node that does not respond before the timeout. */

@@ -3,7 +3,7 @@ import { requestFailureKind } from '../../admin/failures.ts';
 import { SPLIT_BRAIN_HINT, describeSplitBrain } from '../../health/cluster-identity.ts';
 import { buildClusterReport, currentMembers, NO_RESPONSE } from '../../health/report.ts';
 import type { ClusterReport, NodeReport } from '../../health/report.ts';
-import type { MemberStatus } from '../../admin/status.ts';
+import { isConnectedTo, type MemberStatus } from '../../admin/status.ts';
 import { errorWithHint, QuorateError } from '../../wire/errors.ts';
 import { describeFailures, formatEndpoint, parseEndpoints } from '../../wire/names/endpoints.ts';
 import { type Lineage, findRecoveredCluster } from '../../wire/names/lineage.ts';
@@ -22,11 +22,15 @@ export async function fetchNodeStatus(
   connection: ConnectionSettings,
   client: string,
   timeoutMs: number,
-  stop?: AbortSignal,
+  { signal, relayTo }: { readonly signal?: AbortSignal; readonly relayTo?: string } = {},
 ): Promise<StatusResult> {
   const fromMs = Date.now();
   try {
-    const status = await nodeClient(connection).call('status', {}, { node: client, timeoutMs, signal: stop });
+    const status = await nodeClient(connection).call(
+      'status',
+      { node: relayTo },
+      { node: client, timeoutMs, signal },
+    );
     return { client, status, error: null, requestTime: { fromMs, untilMs: Date.now() } };
   } catch (error) {
     if (!QuorateError.is(error)) throw error;
@@ -120,9 +124,38 @@ export async function fetchFullClusterReport(
   connection: ConnectionSettings,
   timeoutMs: number,
 ): Promise<ClusterReport> {
-  const report = buildReport(await fetchAllStatuses(connection, timeoutMs), new Map());
+  const direct = buildReport(await fetchAllStatuses(connection, timeoutMs), new Map());
+  const report = await withRelayedStatuses(connection, direct, timeoutMs);
   const nodes = await Promise.all(report.nodes.map((node) => withNextStart(connection, node, timeoutMs)));
   return { ...report, nodes };
+}
+
+/**
+ * Adds the status of members that are reachable only through another node, as with a port-forward. A member that is one of
+ * the given endpoints, or that rejected the request, stays a failure because applications would get the same error.
+ */
+export async function withRelayedStatuses(
+  connection: ConnectionSettings,
+  report: ClusterReport,
+  timeoutMs: number,
+): Promise<ClusterReport> {
+  const relayFor = (node: NodeReport): string | undefined => {
+    const hasResponded = node.status !== null || node.isRunning === true || node.isUntrusted === true;
+    if (hasResponded || node.otherClusterId !== undefined) return undefined;
+    if (listEndpoints(connection).includes(node.client)) return undefined;
+    return report.nodes.find(({ status }) => status !== null && isConnectedTo(status, node.id))?.client;
+  };
+  if (report.nodes.every((node) => relayFor(node) === undefined)) return report;
+  // Reachable nodes are queried again. Their status may be a full timeout old, which would look like replication lag.
+  const query = async (node: NodeReport): Promise<NodeReport> => {
+    const relayedBy = relayFor(node);
+    if (node.status === null && relayedBy === undefined) return node;
+    const result = await fetchNodeStatus(connection, relayedBy ?? node.client, timeoutMs, {
+      relayTo: node.id,
+    });
+    return result.status === null ? node : { ...node, ...result, client: node.client, relayedBy };
+  };
+  return buildClusterReport(await Promise.all(report.nodes.map(query)));
 }
 
 async function withNextStart(
@@ -132,7 +165,9 @@ async function withNextStart(
 ): Promise<NodeReport> {
   if (node.status?.startProblems === undefined) return node;
   try {
-    const { problems } = await nodeClient(connection).call('nextStart', {}, { node: node.client, timeoutMs });
+    const params = node.relayedBy === undefined ? {} : { node: node.id };
+    const options = { node: node.relayedBy ?? node.client, timeoutMs };
+    const { problems } = await nodeClient(connection).call('nextStart', params, options);
     return { ...node, status: { ...node.status, startProblems: problems } };
   } catch (error) {
     if (!QuorateError.is(error)) throw error;
@@ -177,8 +212,8 @@ export function buildReport(
       unresponsive.map(({ client, error }) => [client, String(error)]),
       ' ',
     );
-    const code = unresponsive.find(({ rejection = null }) => rejection !== null)?.rejection?.code;
-    throw new QuorateError(code ?? 'UNAVAILABLE', `no node responded (tried ${tried})`);
+    const [cause] = unresponsive.flatMap(({ rejection }) => rejection ?? []);
+    throw new QuorateError(cause?.code ?? 'UNAVAILABLE', `no node responded (tried ${tried})`, { cause });
   }
   const absent = buildMissingMemberReports(
     up,

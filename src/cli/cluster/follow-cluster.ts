@@ -82,7 +82,7 @@ export async function eligibleEndpoints(
   const settled = new AbortController();
   let timer: NodeJS.Timeout | undefined;
   const ask = async (client: string): Promise<StatusResult> => {
-    const response = await fetchNodeStatus(connection, client, timeoutMs, settled.signal);
+    const response = await fetchNodeStatus(connection, client, timeoutMs, { signal: settled.signal });
     if (response.status !== null || response.isRunning === true)
       timer ??= setTimeout(() => settled.abort(), SEED_TIMEOUT_MS);
     return response;

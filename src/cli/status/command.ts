@@ -11,7 +11,7 @@ export function addStatusCommand(parent: Command, io: Io, setExitCode: (code: Ex
       'Show the state of every member and the findings of quorate doctor, even if the cluster has no quorum. ' +
         'A leader with an outdated term is shown as stale-leader. ' +
         'Exit code 0 if at least one node responds, 5 if none does, 7 if the nodes belong to different clusters. ' +
-        'One reachable endpoint is enough to discover the others.',
+        'One reachable endpoint is enough to discover the others, and it relays the status of unreachable members that are not in --endpoints.',
     )
     .option(
       '--check',

@@ -11,6 +11,7 @@ import {
 } from '../../health/report.ts';
 import type { ClusterReportPoller } from '../cluster/follow-cluster.ts';
 import type { ConnectionSettings } from '../cluster/connection.ts';
+import { withRelayedStatuses } from '../cluster/fetch-status.ts';
 import { nodeClient } from '../cluster/node-client.ts';
 import { type NodeCounters, parseCounters, type RequestRates, ratesBetween } from './counters.ts';
 
@@ -28,8 +29,10 @@ export async function pollCluster(
   timeoutMs: number,
   nodeIdsByAddress: ReadonlyMap<string, string>,
 ): Promise<ClusterSample> {
-  const report = await follower.report(timeoutMs, nodeIdsByAddress);
-  const up = report.nodes.filter(({ status }) => status !== null);
+  const direct = await follower.report(timeoutMs, nodeIdsByAddress);
+  const report = await withRelayedStatuses(follower.connection, direct, timeoutMs);
+  // Nodes do not relay metrics.
+  const up = direct.nodes.filter(({ status }) => status !== null);
   const counters = await Promise.all(
     up.map(
       async ({ id, client }) => [id, await fetchCounters(follower.connection, client, timeoutMs)] as const,

@@ -102,3 +102,22 @@ test('with only a follower in reach, drill refuses to begin, and member remove c
   const others = cluster.nodes.flatMap(({ id }) => (id === follower.id ? [] : id));
   expect(await run(follower, `member remove ${follower.id}`)).toBe(others.join());
 });
+
+test('status, doctor, top and placement show relay the status of the other members', async () => {
+  await using cluster = await startCluster({ args });
+  const [follower, leader] = [await followerOf(cluster), await cluster.leader()];
+  const table = await run(follower, 'status --check -o table');
+  expect(table).toContain(`${leader.id}: no direct connection; status relayed by ${follower.client}`);
+  const env = { QUORATE_ENDPOINTS: follower.client };
+  expect((await quorate(['doctor', '-o', 'table'], { env })).out).toContain('3 of 3 nodes responding');
+  expect(await run(follower, 'top --limit 1 -o json')).not.toContain('"down"');
+  expect(await quorate(['placement', 'show'], { env })).toMatchObject({ code: 0, err: '' });
+
+  const listed = await quorate(['status', '--check', '--endpoints', `${follower.client},127.0.0.1:9`]);
+  expect(listed.code, 'a member in --endpoints must respond directly').toBe(7);
+  const other = cluster.nodes.find((node) => node !== follower && node !== leader) ?? expect.unreachable();
+  await other.stop();
+  const degraded = await quorate(['status', '--check'], { env });
+  expect(degraded).toMatchObject({ code: 7, out: expect.stringContaining(`${other.id}\tdown`) });
+  expect(degraded.out).toContain(`${leader.id}\tleader`);
+});
