@@ -94,11 +94,13 @@ const openSocket: OpenSocket = (url, subprotocol, events, credentials = null) =>
     else events.malformed('unexpected text frame');
   });
   // Only record the error here. `ws` always emits `close` afterwards, and the `close` handler reports the error.
+  let cause: Error | undefined;
   socket.on('error', (error) => {
     const failure = errorFromTlsFailure(error, tls.ca !== undefined);
+    if (failure !== null) cause = error;
     end.record(failure?.message ?? describeSocketError(error), failure?.code);
   });
-  socket.on('close', () => events.closed(end.reason, end.code));
+  socket.on('close', () => events.closed(end.reason, end.code, cause));
   return new NodeSocket(socket);
 };
 

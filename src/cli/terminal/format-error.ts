@@ -36,16 +36,25 @@ function redactPasswords(message: string): string {
  * Returns the hint for an error. If it is unknown whether a write took effect, the hint suggests `quorate resolve`,
  * which finds that out. This replaces the error's own hint.
  */
-function hintOf(
-  { code, details: { operation, hint } }: QuorateError,
-  clusterFlags: string,
-): string | undefined {
-  if (operation === undefined) return hint ?? HINTS[code];
+function hintOf(error: QuorateError, clusterFlags: string): string | undefined {
+  const { operation, hint } = error.details;
+  if (operation === undefined) return serverCertificateHint(error) ?? hint ?? HINTS[error.code];
   const command = `quorate resolve ${operation}${clusterFlags}`;
   return `within a minute, run ${command} to check whether the write took effect and cancel it otherwise`;
 }
 
-const UNAVAILABLE_HINT =
+/** Returns a hint if this client rejected the server's certificate, which no login can fix. */
+function serverCertificateHint({ code, cause }: QuorateError): string | undefined {
+  if (QuorateError.is(cause)) return serverCertificateHint(cause);
+  if (code !== 'UNAUTHENTICATED' || !(cause instanceof Error) || !('code' in cause)) return undefined;
+  if (cause.code === 'ERR_TLS_CERT_ALTNAME_INVALID')
+    return 'set --endpoints to a name that the TLS certificate lists, or reissue the node certificates with quorate certs --names NAME';
+  if (cause.code === 'CERT_HAS_EXPIRED' || cause.code === 'CERT_NOT_YET_VALID')
+    return "check this host's clock; if it is correct, renew the node's TLS certificate with quorate certs";
+  return "set --tls DIR or QUORATE_TLS to a directory with this cluster's ca.crt, and check that this CA issued the node's certificate for server auth";
+}
+
+export const UNAVAILABLE_HINT =
   'is the cluster running? Set --endpoints or QUORATE_ENDPOINTS to its client addresses, or start a local cluster with quorate demo';
 
 const HINTS: Partial<Record<QuorateError['code'], string>> = {

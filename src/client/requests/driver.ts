@@ -376,9 +376,9 @@ export class EngineDriver {
       onBytes: () => this.#engine.onBytes(connection, this.#platform.now()),
       frame: (bytes) => this.#onFrameReceived(connection, bytes),
       malformed: (reason) => this.#dropMalformedConnection(connection, reason),
-      closed: (reason, code = 'UNAVAILABLE') => {
+      closed: (reason, code = 'UNAVAILABLE', cause) => {
         this.#sockets.delete(connection);
-        this.#engine.lost(connection, new QuorateError(code, reason), this.#platform.now());
+        this.#engine.lost(connection, new QuorateError(code, reason, { cause }), this.#platform.now());
         this.flush();
         if (this.#sockets.size === 0) this.#lastSocketClosed?.();
       },

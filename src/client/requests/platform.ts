@@ -113,7 +113,7 @@ export interface SocketEvents {
    * Called exactly once when the socket has closed or has failed to open. `code` classifies the cause, such as
    * UNAUTHENTICATED, and defaults to UNAVAILABLE.
    */
-  closed(reason: string, code?: ErrorCode): void;
+  closed(reason: string, code?: ErrorCode, cause?: Error): void;
 }
 
 /** Opens a socket. Without TLS, a password is sent only after the node has responded to a probe without TLS. */

@@ -1,4 +1,6 @@
+import { once } from 'node:events';
 import { mkdtemp, readdir, readFile, rm, stat } from 'node:fs/promises';
+import { createServer } from 'node:https';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 
@@ -126,4 +128,21 @@ test('a node does not start with the certificate of another one, or on a network
     code: 2,
     err: expect.stringContaining('enable TLS (quorate certs'),
   });
+});
+
+test('a rejected server certificate gets a TLS hint, not a login hint', { tags: ['long'] }, async () => {
+  await using there = await place();
+  const [own, other] = [path.join(there.dir, 'own'), path.join(there.dir, 'other')];
+  for (const dir of [own, other]) await quorate(['certs', '--dir', dir, '--peers', 'n1=n1.example:7401']);
+  const [cert, key] = await Promise.all(['crt', 'key'].map((type) => readFile(`${own}/n1/tls.${type}`)));
+  await using server = createServer({ cert, key });
+  const [host = '', port] = there.client.split(':');
+  await once(server.listen(Number(port), host), 'listening');
+  const env = { QUORATE_ENDPOINTS: there.client };
+  for (const command of [['get', 'a'], ['status'], ['init'], ['report']]) {
+    const mismatch = await quorate([...command, '--tls', `${own}/client`], { env });
+    expect(mismatch.err).toMatch(/does not match the host name.*\nhint: .*quorate certs --names/u);
+    const untrusted = await quorate([...command, '--tls', `${other}/client`], { env });
+    expect(untrusted.err).toMatch(/\nhint: set --tls DIR or QUORATE_TLS/u);
+  }
 });
