@@ -1,9 +1,16 @@
 /** Runs a command line with a given set of commands: parsing, help, errors and exit codes. */
 import { Command, CommanderError } from 'commander';
 import { QuorateError } from '../wire/errors.ts';
+import { RESTORE_ONCE_HINT } from '../wire/restore-hints.ts';
 import { withClient } from './command/client-flags.ts';
 import { EXIT, exitCodeOf } from './terminal/exit-codes.ts';
-import { formatError, hasColor, toQuorateError } from './terminal/format-error.ts';
+import {
+  formatError,
+  hasColor,
+  toQuorateError,
+  UNAVAILABLE_HINT,
+  withHint,
+} from './terminal/format-error.ts';
 import { reportInterruptedChange } from './terminal/interrupted-change.ts';
 import type { Io } from './terminal/io.ts';
 import { isJournal } from './terminal/journal.ts';
@@ -48,11 +55,22 @@ export async function runProgram(addCommands: AddCommands, argv: readonly string
     if (thrown instanceof CommanderError && thrown.exitCode === 0) return EXIT.ok;
     const error =
       thrown instanceof CommanderError ? usageErrorOf(thrown, program, argv) : toQuorateError(thrown);
-    printError(error);
+    printError(await withLocalNodeHint(error, splitLine(program, argv).command, io));
     return exitCodeOf(error);
   } finally {
     stopReporting();
   }
+}
+
+/** Points to the node on this host if `command` could not connect to the default endpoints. */
+async function withLocalNodeHint(error: QuorateError, command: Command, io: Io): Promise<QuorateError> {
+  const { hint = UNAVAILABLE_HINT } = error.details;
+  const isUnreachable =
+    error.code === 'PROTOCOL_MISMATCH' || (error.code === 'UNAVAILABLE' && hint === UNAVAILABLE_HINT);
+  const flags = command.opts();
+  if (!isUnreachable || !('endpoints' in flags) || flags['endpoints'] !== undefined) return error;
+  const local = await (await import('./cluster/local-node.ts')).localNodeHint(io.env);
+  return local === null ? error : withHint(error, local);
 }
 
 export function createProgram(
@@ -116,6 +134,8 @@ function usageErrorOf(error: CommanderError, program: Command, argv: readonly st
   const { command, path } = splitLine(program, argv[0] === 'help' ? argv.slice(1) : argv);
   const listed = command.commands.length === 0 ? 'options' : 'commands';
   const help = `${[program.name(), ...path].join(' ')} --help lists the ${listed}`;
+  if (command.name() === 'restore' && /^--(name|data-dir|initial-)/mu.test(argumentsAsLines(argv)))
+    return withHint(toUsageError(error, help), RESTORE_ONCE_HINT);
   const takesSettings = path[0] === 'start' || path[0] === 'config';
   return toUsageError(error, help, takesSettings ? hintForEtcdFlag : undefined);
 }

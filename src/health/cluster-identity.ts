@@ -2,10 +2,11 @@
 import type { Finding } from './finding-causes.ts';
 import { type ClusterReport, type NodeReport, statusesOf } from './report.ts';
 import { isConnectedTo, type NodeStatus } from '../admin/status.ts';
+import { REPEATED_RESTORE_HINT } from '../wire/restore-hints.ts';
 
 export const SPLIT_BRAIN_HINT =
   'stop the nodes of the unwanted cluster, or remove them from --endpoints. ' +
-  'After a restore, the restored cluster has the higher revision: start the other nodes from their restored directories';
+  `After a restore, the restored cluster has the higher revision: start the other nodes from their restored directories. ${REPEATED_RESTORE_HINT}`;
 
 /**
  * Returns a sentence that names each cluster with its nodes, as after a restore beside an old node that still runs;

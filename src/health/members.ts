@@ -94,7 +94,7 @@ function absentMemberFinding(facts: HealthCheckInput, node: UnreachableNode): Fi
   );
   const rejection = rejecting?.status.rejectedPeers.find(({ peer }) => peer === id);
   if (rejection?.code === 'WRONG_CLUSTER') {
-    const what = `${id} is running, but belongs to another cluster: ${rejection.message}. To join it to this cluster, restart ${id} with --cluster ${rejecting?.status.cluster} and a data directory of this cluster, or an empty one`;
+    const what = `${id} is running, but belongs to another cluster: ${rejection.message}. To join it to this cluster, restart ${id} with --cluster ${rejecting?.status.cluster} and a data directory of this cluster, or an empty one if this cluster has quorum`;
     return { cause: 'split-brain', nodes, what, command: null };
   }
   if (rejection !== undefined) {

@@ -3,7 +3,7 @@ import { systemClock } from '../../base/system-clock.ts';
 import { sleep } from '../../base/wait.ts';
 import { withOutcome } from '../../admin/failures.ts';
 import { type ResponseOf, ROUTES } from '../../admin/routes.ts';
-import { describePeerMismatch, formatMemberIds } from '../../health/cluster-identity.ts';
+import { describePeerMismatch, formatMemberIds, SPLIT_BRAIN_HINT } from '../../health/cluster-identity.ts';
 import { STATUS_TIMEOUT_MS } from '../../wire/defaults.ts';
 import { errorWithHint, QuorateError } from '../../wire/errors.ts';
 import {
@@ -81,6 +81,7 @@ async function tryInit(
     return new QuorateError(
       'WRONG_CLUSTER',
       `the endpoints belong to different clusters (${[clusterId, ...others].join(', ')})`,
+      { details: { hint: SPLIT_BRAIN_HINT } },
     );
   if (clusterId !== undefined && options.access === undefined) return { clusterId, isNew: false };
   // A member tells whether its cluster was bootstrapped with these rules.

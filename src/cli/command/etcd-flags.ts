@@ -20,19 +20,34 @@ const EQUIVALENTS: readonly (readonly [pattern: string, advice: string])[] = [
   ],
   ['force-new-cluster', 'use quorate recover'],
   ['listen-metrics-urls', 'use --metrics HOST:PORT'],
-  ['enable-grpc-gateway', 'omit it: the --client port serves the JSON gateway'],
   ['heartbeat-interval', 'use --heartbeat-ms'],
   ['election-timeout', 'use --min-election-timeout-ms and --max-election-timeout-ms'],
   ['watch-progress-notify-interval', 'use --watch-progress-ms'],
   ['auto-compaction-(mode|retention)', 'use --history-retention-ms or --history-retention-revisions'],
   ['snapshot-(count|catchup-entries)|max-(snapshots|wals)', 'use --snapshot-log-bytes'],
   ['quota-backend-bytes', 'there is no quota; --disk-reserve-bytes sets the minimum free disk space'],
-  ['client-cert-auth', 'use --require-client-certificate, with --tls'],
+  [
+    'client-cert-auth|trusted-ca-file',
+    'use --tls with --require-client-certificate; a separate CA for clients goes in client-ca.crt',
+  ],
+  [
+    'client-cert-allowed-(cn|hostname)',
+    'use access rules (quorate access apply) that list the allowed common names; without rules, every certificate from a trusted CA has all permissions',
+  ],
+  [
+    'peer-cert-allowed-(cn|hostname)',
+    "a peer's common name must be its node ID; in ca.crt, use a CA that signs only for this cluster",
+  ],
+  [
+    'cipher-suites|tls-min-version',
+    'peers require TLS 1.3, and clients TLS 1.2 or later. To restrict ciphers, set NODE_OPTIONS=--tls-cipher-list=LIST with OpenSSL names; list only TLS 1.3 suites to require TLS 1.3',
+  ],
+  ['enable-grpc-gateway', 'the JSON gateway cannot be disabled; restrict it with quorate access apply'],
   [
     '(peer-)?((client-)?(cert|key)-file|trusted-ca-file|auto-tls|client-cert-auth)|self-signed-cert-validity',
     'use --tls with a certificate directory created by quorate certs',
   ],
-  ['(client|peer)-crl-file', 'use quorate access revoke'],
+  ['(client|peer)-crl-file', 'CRL files are not read; run quorate access revoke for each certificate'],
   ['cors', 'use --allowed-origins'],
   ['host-whitelist', 'use --allowed-hosts'],
   [
@@ -43,8 +58,7 @@ const EQUIVALENTS: readonly (readonly [pattern: string, advice: string])[] = [
 
 const WITHOUT_EQUIVALENT = [
   '(experimental|backend|compaction|grpc-keepalive|raft|socket-reuse|distributed-tracing|warning)-.+',
-  'auth-token|bcrypt-cost|cipher-suites|tls-(min|max)-version',
-  '(client|peer)-cert-allowed-(cn|hostname)|peer-skip-client-san-verification',
+  'auth-token|bcrypt-cost|tls-max-version|peer-skip-client-san-verification',
   '(compact-hash|corrupt|downgrade)-check-time|bootstrap-defrag-threshold-megabytes|memory-mlock|unsafe-no-fsync',
   'pre-vote|initial-election-tick-advance|strict-reconfig-check|max-learners',
   'enable-(v2|pprof|distributed-tracing)|v2-deprecation|feature-gates|proxy(-.+)?',

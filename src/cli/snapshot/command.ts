@@ -178,8 +178,8 @@ function addRestoreCommand(parent: Command, io: Io, interruptible: RunInterrupti
     .summary('Restore a snapshot as a new cluster')
     .description(
       'Create the data directories of a new cluster from a snapshot file, one per member, and print their paths. ' +
-        'Copy each to its host and run quorate start there. A corrupt snapshot is rejected, and existing files ' +
-        'are never overwritten.',
+        'Unlike with etcd, run it once for the whole cluster, because each run creates a new cluster ID. Copy each directory ' +
+        'to its host and run quorate start there. A corrupt snapshot is rejected, and existing files are never overwritten.',
     )
     .argument('[FILE]', SOURCE_HELP)
     .requiredOption('--peers <ID=HOST:PORT,…>', 'all members of the new cluster, as for quorate start')

@@ -10,6 +10,7 @@ import { salvageState } from '../../server/restore/inspection/salvage.ts';
 import { applyNewerStoredRules } from '../../server/restore/inspection/stored-rules.ts';
 import { errorWithHint, invalidArgumentError } from '../../wire/errors.ts';
 import { incarnationOf } from '../../wire/names/member-id.ts';
+import { RESTORE_ONCE_HINT } from '../../wire/restore-hints.ts';
 import { formatSalvageCommand } from '../terminal/format-salvage-command.ts';
 import { describeDataLoss, requireNoDataLoss, toSalvageError } from './salvage-report.ts';
 
@@ -26,7 +27,8 @@ export async function restoreDataDirectory(
   options: InPlaceOptions,
 ): Promise<NewCluster | null> {
   const { output, backup, members, clusterName, interrupt } = options;
-  if (members.length !== 1) throw invalidArgumentError('--data requires exactly one member in --peers');
+  if (members.length !== 1)
+    throw invalidArgumentError('--data requires exactly one member in --peers', RESTORE_ONCE_HINT);
   let notices: readonly string[] = [];
   const result = await restoreInPlace(options, (directory, identity) => async (state) => {
     if (backup !== null) {

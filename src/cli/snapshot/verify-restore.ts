@@ -138,6 +138,8 @@ export async function restoreSnapshot(
   );
   if (ids.length === 1)
     io.stderr.write(`For standalone mode, use --standalone instead of --peers ${members}.\n`);
+  else
+    io.stderr.write('Do not repeat the restore on the other hosts: each run creates a different cluster.\n');
 }
 
 function describeAge({ ageMs, due }: NewCluster, { preserveTtls }: RestoreFlags): string {

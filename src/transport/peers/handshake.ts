@@ -29,6 +29,7 @@
  * The feature level is checked first, because it defines the meaning of all other fields of the hello.
  */
 import type { ErrorCode } from '../../wire/errors.ts';
+import { REPEATED_RESTORE_HINT } from '../../wire/restore-hints.ts';
 import type { Genesis, PeerHello } from '../../wire/messages/peer-protocol.ts';
 import {
   INITIAL_FEATURE_LEVEL,
@@ -192,7 +193,7 @@ function checkSameCluster({ self, genesis }: HandshakeContext, other: PeerHello)
     'WRONG_CLUSTER',
     `two clusters are named "${self.clusterName}": ${self.nodeId} belongs to ${genesis.clusterId}, ` +
       `${other.nodeId} to ${other.clusterId}`,
-    "check that each node uses its own cluster's peer addresses and its own data directory",
+    `check that each node uses its own cluster's peer addresses and its own data directory. ${REPEATED_RESTORE_HINT}`,
   );
 }
 

@@ -2,6 +2,7 @@
  * What a restored cluster does with the revisions, tokens and leases of the clusters before it.
  * @module-tag long
  */
+import { cp, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { expect, test } from 'vitest';
 
@@ -105,4 +106,40 @@ test('no holder from before a restore can use its token or its lease, also after
   expect(await etcd(fresh, 'election/proclaim', Object.assign({ value: base64('v') }, won))).toMatchObject({
     message: 'election: not leader',
   });
+});
+
+test('after a separate restore on each host, the hint leads to one working cluster', async () => {
+  await using old = await startCluster();
+  await (await old.connect()).put('k', 'v');
+  const plan = await planRestored(await saved(old), old);
+  await using fresh = plan.fresh;
+  const install = async (run: string, id: string): Promise<void> => {
+    const data = path.join(old.backend.dir, 'restored', id);
+    await rm(data, { recursive: true, force: true });
+    await cp(path.join(old.backend.dir, `run-${run}`, id), data, { recursive: true });
+  };
+  for (const node of fresh.nodes) {
+    const { err } = await quorate([...plan.restore, '--dir', path.join(old.backend.dir, `run-${node.id}`)]);
+    expect.soft(err).toContain('Do not repeat the restore on the other hosts');
+    await install(node.id, node.id);
+    node.launch();
+  }
+  const advice = 'keep the output of one run';
+  const outputOf = async (command: string, endpoints: string): Promise<string> => {
+    const { out, err } = await quorate([...command.split(' '), '--endpoints', endpoints]);
+    return out + err;
+  };
+  for (const node of fresh.nodes)
+    await expect.poll(() => node.log.join(), { timeout: 20_000 }).toContain(advice);
+  for (const command of ['status', 'member list', 'init'])
+    expect(await outputOf(command, fresh.endpoints), command).toContain(advice);
+  expect(await outputOf('status -o table', fresh.node('n1').client)).toContain(advice);
+
+  for (const node of fresh.nodes.slice(1)) {
+    await node.stop();
+    await install('n1', node.id);
+    node.launch();
+  }
+  await fresh.fullyRecovered();
+  expect(await outputOf('get k', fresh.endpoints)).toBe('v');
 });

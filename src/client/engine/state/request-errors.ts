@@ -234,8 +234,7 @@ export function splitBrainError(endpoints: readonly EndpointState[], clusterId: 
   const met = endpoints.map(({ address, phase, failure }) => {
     return `${address}: ${phase.kind === 'open' ? `cluster ${clusterId}` : (failure?.message ?? 'no response yet')}`;
   });
-  const hint =
-    'after a restore from a backup, stop the old nodes and open a new client; quorate doctor lists both clusters';
+  const hint = 'each restore creates a new cluster; run quorate doctor for the fix, then open a new client';
   const message = `the endpoints belong to two clusters (${met.join('; ')})`;
   return errorWithHint('WRONG_CLUSTER', message, hint);
 }
