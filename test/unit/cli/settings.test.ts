@@ -79,7 +79,7 @@ test('a node with only the required settings has the documented defaults', () =>
     diskReserveBytes: 268_435_456,
     memoryBytes: Infinity,
     memoryBudgetBytes: 1_073_741_824,
-    snapshotLogBytes: 16_777_216,
+    snapshotLogBytes: 67_108_864,
     watchProgressMs: 5_000,
     history: {
       retentionMs: Infinity,
