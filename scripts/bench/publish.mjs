@@ -52,8 +52,9 @@ function page(run) {
 
 ![${CHART_TITLE}](benchmarks/ratios.svg)
 
-Three nodes and the load generator share one machine and talk over loopback, so read ratios, not absolute numbers. Both systems run
-with their default settings. Gets are linearizable, and values have 256 bytes unless the row names a size.
+Three nodes and the load generator share one machine and communicate over loopback, so the ratios say more than the absolute numbers.
+Each ratio is the median over pairs of consecutive runs, and can therefore differ from the ratio of the two medians. Both systems use their
+default settings; shorter timeouts would speed up etcd's failover. Gets are linearizable, and values have 256 bytes unless the row names a size.
 
 The gets and small puts run one after another on a cluster with 100,000 keys, so their first seconds are those of a new load on
 running nodes. Large puts, jobs and the lock begin on new clusters. The rows with a million keys and with 1 GiB are of one node without

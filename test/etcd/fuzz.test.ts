@@ -42,7 +42,7 @@ test('requests of every method with extreme values get the responses of etcd', {
   ]);
 });
 
-test('each rejection that the fuzzer accepts has a row in docs/guide/etcd.md', () => {
-  const page = readFileSync(new URL('../../docs/guide/etcd.md', import.meta.url), 'utf8');
+test('each rejection that the fuzzer accepts has a row in docs/reference/etcd-compatibility.md', () => {
+  const page = readFileSync(new URL('../../docs/reference/etcd-compatibility.md', import.meta.url), 'utf8');
   expect(REJECTIONS.map(({ row }) => row).filter((row) => !page.includes(`\n| ${row} |`))).toEqual([]);
 });

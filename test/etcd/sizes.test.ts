@@ -130,7 +130,7 @@ test('a key may have 32 KiB, and only the size of a request limits values', asyn
   await same(PUT, put('kv', 'v'.repeat(1_570_000)));
   await same(PUT, put('kv', 'v'.repeat(1_573_000)), 'etcdserver: request is too large');
   await same(DELETE, { ...keys('k'.repeat(32 * KIB)), prev_kv: true });
-  // docs/guide/etcd.md lists this difference.
+  // docs/reference/etcd-compatibility.md lists this difference.
   for (const length of [32 * KIB + 1, 1_500_000])
     await expect(servers[1]?.call(PUT, put('k'.repeat(length), ''))).rejects.toThrow('request is too large');
   await same(RANGE, keys('k', 'l'));
@@ -150,7 +150,7 @@ test('the operations of nested transactions are counted as in etcd', async () =>
   await same(TXN, { success: [nestedDeeply(128)] }, tooMany);
   await same(TXN, { success: nestedWidely(64, 64), failure: nestedWidely(64, 64) });
   await same(TXN, { success: nestedWidely(64, 65) }, tooMany);
-  // docs/guide/etcd.md lists this difference.
+  // docs/reference/etcd-compatibility.md lists this difference.
   const reads = ops.nested(...Array<Op>(40).fill(ops.nested(...Array<Op>(40).fill(ops.range('a')))));
   await expect(servers[1]?.call(TXN, { success: Array<Op>(8).fill(reads) })).rejects.toThrow(tooMany);
 });

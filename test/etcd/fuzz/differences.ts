@@ -1,4 +1,4 @@
-/** The responses in which Quorate may differ from etcd. Each has a row in docs/guide/etcd.md, named by its first cell. */
+/** The responses in which Quorate may differ from etcd. Each has a row in docs/reference/etcd-compatibility.md, named by its first cell. */
 import type { Json } from '../../../src/etcd/protobuf/types.ts';
 import * as rpcs from '../../support/etcd/methods.ts';
 import { isRejection } from '../support/comparison.ts';

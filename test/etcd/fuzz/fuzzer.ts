@@ -84,7 +84,7 @@ const EPOCHS_PER_RARE = 50;
 export class Fuzzer {
   /** The number of generated calls that Quorate has answered, by gRPC path. */
   readonly calls = new Map<string, number>();
-  /** The number of calls that only Quorate got, by their row in docs/guide/etcd.md. */
+  /** The number of calls that only Quorate got, by their row in docs/reference/etcd-compatibility.md. */
   readonly listed = new Map<string, number>();
   readonly differences: Difference[] = [];
   readonly #both: Comparison;

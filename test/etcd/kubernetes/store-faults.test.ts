@@ -1,6 +1,6 @@
 /**
  * The leader of the store fails under an API server with load, a controller manager and a scheduler.
- * `QUORATE_KUBERNETES_STORE=etcd` runs the same on etcd, for the table in docs/guide/etcd.md.
+ * `QUORATE_KUBERNETES_STORE=etcd` runs the same on etcd, for the table in docs/reference/etcd-compatibility.md.
  *
  * @module-tag long
  * @module-tag kubernetes

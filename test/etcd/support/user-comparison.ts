@@ -88,7 +88,7 @@ export class UserComparison {
   }
 }
 
-/** Removes what docs/guide/etcd.md lists as different in many responses. */
+/** Removes what docs/reference/etcd-compatibility.md lists as different in many responses. */
 function withoutListed({ path }: { readonly path: string }, response: Json): Json {
   const { authRevision, message, result } = Object(response);
   // "`auth status`"

@@ -14,36 +14,25 @@ const FIGURE = String.raw`\d(?:[\d.,-]*\d)?`;
 
 function quotes(): readonly Quote[] {
   const [killedMs, etcdKilledMs] = benchmark('the leader is killed, and the next one stopped');
-  const [cutFromS, cutToS] = find('docs/operate/sites.md', /([\d.]+) to ([\d.]+) s if it is isolated/u);
-  const [busyS] = find('docs/operate/sites.md', /a partition took up to ([\d.]+) s/u);
-  const [sitesDate, tripMs] = find(
-    'docs/operate/sites.md',
-    /figures are from ([\d-]+),.* round trip of (\d+) ms/u,
-  );
-  const [date, etcd] = [
-    ...find('docs/reference/benchmarks.md', /^([\d-]+), commit /mu),
-    ...find('docs/reference/benchmarks.md', /\*\*etcd\*\*: etcd ([\d.]+)/u),
-  ];
+  const [isolatedFromS, isolatedToS] = find('docs/operate/high-availability.md', /([\d.]+) to ([\d.]+) s if it is isolated/u);
   const [millions, gib] = find(
     'docs/reference/limits.md',
     /\*\*(\d+) million keys\*\* and \*\*(\d+) GiB of values/u,
   );
-  const [, etcdSingle, single] = benchmark('one put at a time');
-  const [, etcdMany, many] = benchmark('64 puts in flight');
-  const [, , manyFromGo] = benchmark('64 puts in flight, from etcd’s Go client');
-  const [, etcdMemory, memory] = benchmark('idle after the load, with 100,000 keys', 'RSS');
-  const [, etcdCatchUp, catchUp] = benchmark('a follower catches up with 100,000 puts');
+  const [single, etcdSingle] = benchmark('one put at a time');
+  const [many, etcdMany] = benchmark('64 puts in flight');
+  const [manyFromGo] = benchmark('64 puts in flight, from etcd’s Go client');
+  const [memory, etcdMemory] = benchmark('idle after the load, with 100,000 keys', 'RSS');
+  const [catchUp, etcdCatchUp] = benchmark('a follower catches up with 100,000 puts');
   return [
     quote`**${killedMs} ms** after the leader's process dies (etcd: ${etcdKilledMs} ms)`,
-    quote`**${cutFromS} to ${cutToS} s** after it becomes unresponsive`,
-    quote`| ${killedMs} ms | ${etcdKilledMs} ms |`,
-    quote`| ${many}× etcd with the SDK, ${manyFromGo}× with etcd's client | ${etcdMany} |`,
-    quote`one at a time | ${single}× etcd | ${etcdSingle} |`,
-    quote`with 100,000 keys | ${memory}× etcd | ${etcdMemory} MiB |`,
-    quote`with 100,000 writes | ${catchUp}× etcd's time | ${etcdCatchUp} ms |`,
-    quote`medians, measured on ${date} against etcd ${etcd}`,
-    quote`on ${sitesDate}, with the leader's whole site isolated and ${tripMs} ms of added delay between the sites`,
-    quote`it took up to ${busyS} s`,
+    quote`**${isolatedFromS} to ${isolatedToS} s** after it becomes unresponsive`,
+    quote`is killed | ${killedMs} ms | ${etcdKilledMs} ms |`,
+    quote`own client | ${many} writes/s | ${etcdMany} writes/s |`,
+    quote`etcd's client | ${manyFromGo} writes/s | ${etcdMany} writes/s |`,
+    quote`One writer | ${single} writes/s | ${etcdSingle} writes/s |`,
+    quote`100,000 keys | ${memory} MiB | ${etcdMemory} MiB |`,
+    quote`100,000 writes | ${catchUp} ms | ${etcdCatchUp} ms |`,
     quote`[${millions} million keys or ${gib} GiB of values]`,
   ];
 }
@@ -60,7 +49,7 @@ export function withPresentFigures(readme: string): string {
 /** Finds times, sizes and ratios that come from no page. */
 export function untiedFigures(readme: string): readonly string[] {
   const rest = quotes().reduce((text, each) => text.replace(patternOf(each), ''), readme);
-  return rest.match(new RegExp(`${FIGURE}(?:×| (?:ms|s|[KMG]iB|million|%))(?!\\w)`, 'gu')) ?? [];
+  return rest.match(new RegExp(`${FIGURE}(?:×| (?:ms|s|writes/s|[KMG]iB|million|%))(?!\\w)`, 'gu')) ?? [];
 }
 
 function quote(words: readonly string[], ...figures: readonly (string | undefined)[]): Quote {
@@ -77,7 +66,7 @@ function find(page: string, pattern: RegExp): readonly string[] {
   return found.slice(1);
 }
 
-/** Returns the medians of Quorate and etcd, and their paired ratio, in a row of the first table of docs/reference/benchmarks.md. */
+/** Returns the medians of Quorate and etcd in a row of the first table of docs/reference/benchmarks.md. */
 function benchmark(workload: string, unit = ''): readonly string[] {
   const rows = readText('docs/reference/benchmarks.md')
     .split('\n')
@@ -85,7 +74,7 @@ function benchmark(workload: string, unit = ''): readonly string[] {
     .map((line) => line.split('|').map((cell) => cell.trim()));
   const row = rows.find(([, name, figure = '']) => name === workload && figure.startsWith(unit));
   const cellOf = (system: string): string => row?.[rows[0]?.indexOf(system) ?? -1] ?? '';
-  const [, median, ratio] = /^(\S+) \(([\d.]+)x\)$/u.exec(cellOf('quorate')) ?? [];
+  const [, median] = /^(\S+) \([\d.]+x\)$/u.exec(cellOf('quorate')) ?? [];
   if (median === undefined) throw new Error(`docs/reference/benchmarks.md lacks a ratio for "${workload}"`);
-  return [median, cellOf('etcd'), Number(ratio).toFixed(2)];
+  return [median, cellOf('etcd')];
 }
