@@ -7,17 +7,21 @@ import { incidentsSchema } from './incidents.ts';
 import { fields, list, namedAddresses, oneOf, strings } from './json.ts';
 
 const memberSchema = fields({
+  /** The node ID. */
   id: v.string(),
   /**
    * The member's role. A `learner` receives the log, and the final membership with its vote is not committed yet. A
-   * `leaving` member is being removed, and the final membership without it is not committed yet. In a cluster with
-   * a placement, a member without a vote is a `replica` instead of a `learner`, and so is one that awaits a promotion.
+   * `leaving` member is being removed, and the final membership without it is not committed yet. In a cluster with a
+   * placement, a member without a vote is a `replica` instead of a `learner`, and so is one that awaits a promotion.
    */
   role: oneOf('voter', 'replica', 'learner', 'leaving'),
-  /** The zone with which the member runs, or ran when it was last connected to the leader; null if it has none. */
+  /** The zone with which the member runs, or ran when it was last connected to the leader; `null` if it has none. */
   zone: v.nullable(v.string()),
+  /** The address for peer traffic. */
   peer: v.string(),
+  /** The address for clients. */
   client: v.string(),
+  /** Whether the reporting node is connected to this member. */
   linked: v.boolean(),
   /** Only for a member that was connected to this process and no longer is: the client address that it had. */
   lastClient: v.exactOptional(v.string()),
@@ -71,9 +75,11 @@ export const startProblemSchema = fields({
 });
 
 export const statusSchema = fields({
+  /** The node ID. */
   id: v.string(),
   /** The setting `zone`; null if the node has none. */
   zone: v.nullable(v.string()),
+  /** The Quorate version. */
   version: v.string(),
   /** The version of Node.js, such as `24.11.0`; null on a simulated host. */
   nodejs: v.nullable(v.string()),
@@ -95,13 +101,19 @@ export const statusSchema = fields({
   waitingFor: v.string(),
   /** True while the node is empty and has heard of no cluster. It may be new, or it may have lost its data. */
   awaitsInit: v.boolean(),
+  /** The cluster name. */
   cluster: v.string(),
+  /** The cluster ID; `null` until the node belongs to a cluster. */
   clusterId: v.nullable(v.string()),
   /** The IDs of the clusters that this one has replaced by recoveries, the newest first. */
   originalClusters: strings,
+  /** Identifies the node's data directory. It changes when the node starts again with empty data. */
   incarnation: v.string(),
+  /** The node's Raft role. */
   role: oneOf('follower', 'preCandidate', 'candidate', 'leader'),
+  /** The node's current Raft term. */
   term: v.number(),
+  /** The node ID of the leader; `null` if none is known. */
   leader: v.nullable(v.string()),
   /** How long the leader has led, as far as this node knows; -1 if there is none. */
   leaderUptimeMs: v.number(),
@@ -123,10 +135,13 @@ export const statusSchema = fields({
   timeoutMultiplier: v.number(),
   /** The log begins after this index. Earlier entries are in snapshots. */
   logBaseIndex: v.number(),
+  /** The index of the last entry in this node's log. */
   lastIndex: v.number(),
+  /** The index of the last entry that is synced to this node's disk. */
   durableIndex: v.number(),
   /** The commit index that the leader last reported. If there is no such report, this node's own commit index. */
   commitIndex: v.number(),
+  /** The index of the last entry that this node has applied. */
   appliedIndex: v.number(),
   /** The last entry in this node's newest snapshot; 0 if there is none. */
   snapshotIndex: v.number(),
@@ -152,8 +167,11 @@ export const statusSchema = fields({
    * it replaces a voter with its name, and once its removal has begun.
    */
   isReplica: v.boolean(),
+  /** The revision of this node's store. */
   revision: v.number(),
+  /** The replicated clock on which TTLs are measured. */
   clusterTimeMs: v.number(),
+  /** The number of keys in this node's store. */
   keyCount: v.number(),
   /** True from the beginning of an import until it has finished or was given up. Clients are rejected meanwhile. */
   isImporting: v.boolean(),
@@ -203,7 +221,9 @@ export const statusSchema = fields({
   values: valuesSchema,
   /** How full the tables of sessions, leases and fenced prefixes are; null while the node has no state machine. */
   tables: v.nullish(tablesSchema, null),
+  /** The number of requests in progress. */
   openRequests: v.number(),
+  /** The number of client connections. */
   connections: v.number(),
   /** The newest membership that this node knows to be committed. `GET /v1/members` first asks the leader. */
   members: list(memberSchema),
@@ -239,6 +259,7 @@ export const statusSchema = fields({
   leaderChanges: list(
     fields({ leader: v.string(), term: v.number(), msAgo: v.number(), leaderlessMs: v.number() }),
   ),
+  /** The recent incidents that this node has recorded, by kind. */
   incidents: v.optional(list(incidentsSchema), []),
   /** The result of `GET /v1/next-start` as of some seconds ago. Missing if the node cannot check its next start. */
   startProblems: v.exactOptional(list(startProblemSchema)),
@@ -273,6 +294,7 @@ export const statusSchema = fields({
   forks: list(
     fields({ peer: v.string(), index: v.number(), stopped: v.nullable(v.string()), message: v.string() }),
   ),
+  /** Whether the node runs with the `insecure` setting. */
   insecure: v.boolean(),
   /**
    * The access rules that this node last applied; null until it has the cluster's state. `isEnabled` says whether users
@@ -292,6 +314,7 @@ export const statusSchema = fields({
    * `certificate`, `token`, `password`.
    */
   unauthenticated: v.record(v.string(), v.number()),
+  /** The time since the node started. */
   uptimeMs: v.number(),
   /** The time since a client last saved a backup from any node; null if none ever has. */
   backupMsAgo: v.nullish(v.number(), null),
@@ -308,7 +331,17 @@ export const statusSchema = fields({
   wallClock: v.nullish(fields({ nowMs: v.number(), adjustedByMs: v.number() }), null),
 });
 
+/**
+ * The status of a node, as returned by `node.status()` and `GET /v1/status`. Durations are in milliseconds.
+ *
+ * @interface
+ */
 export type NodeStatus = v.InferOutput<typeof statusSchema>;
+/**
+ * A cluster member, as seen by the node that reports its status.
+ *
+ * @interface
+ */
 export type MemberStatus = v.InferOutput<typeof memberSchema>;
 export type StartProblem = v.InferOutput<typeof startProblemSchema>;
 export type TablesStatus = v.InferOutput<typeof tablesSchema>;

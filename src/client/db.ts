@@ -20,17 +20,36 @@ import { KeyspaceView } from './arguments/keyspace-view.ts';
 
 /** The cluster as the nodes last described it, and this client's connections to it. */
 export interface ClientStatus extends EngineStatus {
-  /** Whether a node that knows a leader responds to this client. */
+  /** Whether a node that knows a leader responds to this client. Use it for health checks. */
   readonly available: boolean;
-  /** The size limits of the nodes; null until one has responded. */
+  /** The size limits of the nodes; `null` until one has responded. */
   readonly limits: ClientLimits | null;
 }
 
 const NO_OPTIONS = {};
 
 /**
- * A client of a cluster, created by `connect`. Calls may run concurrently, and calls made in the same event-loop turn
- * are batched into one frame. Every failure is reported by rejecting a promise with a QuorateError.
+ * A client of a cluster, returned by `connect`. Calls may run concurrently, so one client can serve a whole
+ * application. Writes and linearizable reads go to the leader. Other reads and watches go to the nearest nodes that are
+ * up to date.
+ *
+ * **Errors.** A failed call rejects with a `QuorateError`. Each method lists its specific error codes, and
+ * {@link CallOptions} lists the codes that any request can fail with.
+ *
+ * **Bursts.** The client sends about 1,000 requests at a time, and queues the others in call order. Lease renewals
+ * bypass the queue. When the queue holds 256 MiB (keys, values, and 1 KiB per call), further calls reject with
+ * `OVERLOADED`.
+ *
+ * **Long-running calls.** `work`, `lead`, `keepRegistered`, `watch`, `observe` and `cache` continue through outages,
+ * restarts and membership changes, so they need no retry loop. They fail only with errors that a retry cannot fix, such
+ * as `UNAUTHENTICATED`, `PERMISSION_DENIED`, `WRONG_CLUSTER` or `HISTORY_FORKED`.
+ *
+ * **Warnings.** A failure that rejects no call is reported through `process.on('warning')`, or on the console in a
+ * browser. A client emits at most ten warnings per error code and minute.
+ *
+ * **Recovery.** After `quorate recover`, the client moves to the recovered cluster and loses its session, leases, locks
+ * and watches. If the cluster reports a lower revision than the client has seen, because its data was replaced by an
+ * older copy, all further calls fail with `HISTORY_FORKED`.
  */
 export class Db extends Namespace implements AsyncDisposable {
   readonly #calls: RequestSender;
@@ -45,7 +64,7 @@ export class Db extends Namespace implements AsyncDisposable {
     });
   }
 
-  /** Internal: applications call `connect` instead. */
+  /** Applications call `connect` instead. @internal */
   constructor(driver: EngineDriver, timeoutMs: number | undefined, who: string) {
     const calls = new RequestSender(driver, timeoutMs);
     const view = new KeyspaceView(() => driver.limits ?? NO_OPTIONS, IDENTITY_CODEC);
@@ -56,9 +75,15 @@ export class Db extends Namespace implements AsyncDisposable {
   }
 
   /**
-   * Discards the history before `revision`, which becomes the oldest readable revision. To discard all history,
-   * including what remains of deleted keys, pass the current revision plus one. Nodes also discard old history
-   * automatically: by default, history older than 10 minutes while the total exceeds 32 MiB.
+   * Discards the history before a revision. Nodes also compact automatically: by default, they discard history that is
+   * older than 10 minutes while the total exceeds 32 MiB.
+   *
+   * @param revision - The oldest revision to keep readable; at least 1. To discard all history, including what remains
+   *   of deleted keys, pass the current revision plus one.
+   * @param options - The timeout and abort signal.
+   * @throws
+   * - `COMPACTED` if the history is already compacted up to or beyond `revision`.
+   * - `FUTURE_REVISION` if `revision` is greater than the current revision plus one.
    */
   async compact(revision: number, options: CallOptions = NO_OPTIONS): Promise<CompactResult> {
     checkArguments('call', arguments, 2);
@@ -71,9 +96,17 @@ export class Db extends Namespace implements AsyncDisposable {
   }
 
   /**
-   * Looks up whether a write that failed with outcome `unknown` was applied. Pass the write's error, or the error's
-   * `details.operation`. If the response is `not-applied`, the write can no longer take effect. Rejects with
-   * SESSION_EXPIRED or SEQUENCE_ACKNOWLEDGED if the cluster has already discarded the outcome.
+   * Determines whether a write that failed with outcome `unknown` was applied. The result is final: a write that is
+   * reported as `not-applied` can no longer take effect.
+   *
+   * Call this method soon after the failure, because the session stores a limited number of responses. If the outcome
+   * is no longer available, the application has to read the key to find out.
+   *
+   * @param operation - The error of the write, or its `details.operation`.
+   * @param options - The timeout and abort signal.
+   * @throws
+   * - `SESSION_EXPIRED` or `SEQUENCE_ACKNOWLEDGED` if the cluster has discarded the outcome.
+   * - `INVALID_ARGUMENT` if the error has no `details.operation`, for example because the write had no session.
    */
   async resolve(operation: QuorateError | string, options: CallOptions = NO_OPTIONS): Promise<ResolvedWrite> {
     checkArguments('call', arguments, 2);
@@ -88,8 +121,12 @@ export class Db extends Namespace implements AsyncDisposable {
   }
 
   /**
-   * Calls `listener` when this client loses service, and when it regains it. It has service while a node that knows a
-   * leader responds. If it has none now, the listener is told immediately. The returned function removes the listener.
+   * Registers a listener that is called when the cluster becomes unavailable to this client, and when it becomes
+   * available again. The cluster is available while a node that knows a leader responds, so a failover can appear as a
+   * short outage. Without a listener, the client emits one warning when an outage has lasted 6 seconds.
+   *
+   * @param listener - Receives each change. If the cluster is unavailable now, the listener is notified immediately.
+   * @returns A function that removes the listener.
    */
   onServiceChange(listener: (change: ServiceChange) => void): () => void {
     checkArgumentCount(arguments, 1);
@@ -100,7 +137,7 @@ export class Db extends Namespace implements AsyncDisposable {
   /**
    * Closes the client, even during an outage. A client keeps its Node.js process running until it is closed.
    *
-   * Pending calls and scans reject with CLOSED; a write that was already sent has outcome `unknown`. Loops over
+   * Pending calls and scans reject with `CLOSED`; a write that was already sent has outcome `unknown`. Loops over
    * watches, leaders and jobs finish. The leases that this client renews are revoked, which releases its locks.
    */
   async close(): Promise<void> {
@@ -109,6 +146,7 @@ export class Db extends Namespace implements AsyncDisposable {
     await this.#calls.driver.close();
   }
 
+  /** Closes the client at the end of an `await using` block. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
   }

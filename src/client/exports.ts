@@ -1,6 +1,6 @@
 /** The package's exports that are the same on all platforms. `index.ts` and `index.browser.ts` add `connect`. */
 export { QuorateError } from '../wire/errors.ts';
-export type { ErrorCode, ErrorDetails, Outcome } from '../wire/errors.ts';
+export type { ErrorCode, ErrorDetails, Outcome, QuorateErrorInit } from '../wire/errors.ts';
 export type {
   ClientLimits,
   ReadLevel,
@@ -27,7 +27,7 @@ export type { WaitOptions } from './coordination/wait-deadline.ts';
 export type { ListJobsOptions, PurgeOptions, Queue } from './coordination/queue.ts';
 export type { Job, JobInfo } from './coordination/queue-job.ts';
 export type { JobStatus } from '../wire/keys/queue-keys.ts';
-export type { JobOptions, PushOptions, RetryOptions } from './arguments/job-options.ts';
+export type { JobOptions, Pushable, PushOptions, RetryOptions } from './arguments/job-options.ts';
 export type { QueueCounts } from './coordination/queue-store.ts';
 export type { JobHandler, WorkOptions } from './coordination/queue-worker.ts';
 export type { RegistrationOptions } from './coordination/registration.ts';
@@ -38,6 +38,7 @@ export type { EndpointStatus } from './engine/state/endpoint.ts';
 export type { SessionStatus } from './engine/sessions/session-manager.ts';
 export type { Entry, EntryJson } from './arguments/entry.ts';
 export type { Key } from './arguments/keys.ts';
+export type { HasKeyspaceView } from './arguments/keyspace-view.ts';
 export type { HistoryOptions, KeyHistory, KeyVersion } from './keyspace/history.ts';
 export type { RevertOptions, RevertResult } from './keyspace/revert.ts';
 export type { ServiceChange } from './requests/service-listeners.ts';
@@ -45,10 +46,11 @@ export type { TracedCall } from './requests/platform.ts';
 export type { Keyspace } from './keyspace/keyspace.ts';
 export type { Namespace } from './namespace.ts';
 export type { Lease } from './leases/lease.ts';
-export type { LeaseDetails, LeaseLimit, Leases, LeaseState } from './leases/leases.ts';
+export type { GrantedLease, LeaseDetails, LeaseLimit, Leases, LeaseState } from './leases/leases.ts';
 export type {
   CallOptions,
   ConnectOptions,
+  CounterTtlOption,
   CountOptions,
   DeleteOptions,
   GrantOptions,
@@ -64,7 +66,7 @@ export type {
   TransactOptions,
   TtlOptions,
 } from './arguments/options.ts';
-export type { Range } from './arguments/ranges.ts';
+export type { Range, RangeBounds } from './arguments/ranges.ts';
 export type {
   CompactResult,
   DeleteResult,
@@ -74,12 +76,23 @@ export type {
   ReadMetadata,
   EntryWithMetadata,
 } from './requests/responses.ts';
-export type { ResolvedWrite } from './requests/resolve-write.ts';
+export type { ResolvedResult, ResolvedWrite } from './requests/resolve-write.ts';
 export type { Sessions, SessionState } from './leases/sessions.ts';
 export type { Transaction } from './keyspace/transact.ts';
 export type {
+  CountStep,
+  DeleteStep,
+  GetManyStep,
+  GetStep,
+  IncrementStep,
+  KeyCompare,
+  KeyStep,
+  NestedStep,
+  PushStep,
+  PutStep,
   ResultsOf,
   ScanPage,
+  ScanStep,
   Txn,
   TxnCompare,
   TxnSuccess,
@@ -88,7 +101,7 @@ export type {
   TxnStep,
   TxnStepResult,
 } from './keyspace/txn-types.ts';
-export type { Value } from './arguments/values.ts';
+export type { DecodedValue, Value } from './arguments/values.ts';
 export type { WatchStatus } from './engine/watch-tracker.ts';
 export type { CacheOptions, NearCache } from './watch/near-cache.ts';
 export type { WatchBatch, WatchEvent, WatchOptions } from './watch/watch-options.ts';

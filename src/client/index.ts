@@ -26,16 +26,38 @@ import { transactScope } from './transact-scope.ts';
 
 export * from './exports.ts';
 
-/** Connects to the nodes of QUORATE_ENDPOINTS. */
+/**
+ * Connects to the cluster that the environment variables describe. An option overrides the corresponding variable.
+ *
+ * - `QUORATE_ENDPOINTS` is the URL. If it is unset or empty, the client uses the three addresses of `quorate demo`.
+ * - `QUORATE_TLS` and `QUORATE_ACCESS_TOKEN` set the options `tls` and `accessToken`.
+ * - `QUORATE_USER` sets `user` and `password`, in the form `NAME:PASSWORD`.
+ *
+ * Otherwise this form behaves like `connect(url, options)`. It is not available in browsers.
+ *
+ * @param options - Credentials, the default timeout, and connection behavior.
+ */
 export function connect(options: ConnectOptions): Promise<Db>;
 /**
- * Connects to a cluster: `await connect('quorate://a:7400,b:7400,c:7400')`. A `quorates://` URL enables TLS. Resolves
- * when all addresses have responded or failed, and at most 250 ms after the first response. Rejects with WRONG_CLUSTER
- * if they lead to two clusters, and with UNAVAILABLE if no node responds within `timeoutMs`. Rejects with
- * UNAUTHENTICATED, WRONG_CLUSTER or PROTOCOL_MISMATCH as soon as all nodes have rejected.
+ * Connects to a cluster and returns a client. The call resolves when every address in the URL has responded or failed,
+ * and at most 250 ms after the first response. The client discovers the other members and reconnects automatically.
  *
- * Without a URL, the addresses come from QUORATE_ENDPOINTS, and the credentials from QUORATE_TLS, QUORATE_ACCESS_TOKEN and
- * QUORATE_USER, as for the command line.
+ * The URL may contain credentials, as in `quorates://ann:secret@a:7400`. Encode them with `encodeURIComponent`. If you
+ * pass a URL, the SDK reads no environment variables, so the credentials of one cluster are never sent to another.
+ *
+ * @param url - `quorate://` followed by comma-separated `HOST:PORT` addresses, or `quorates://` for TLS. The default is
+ *   `QUORATE_ENDPOINTS`. Browsers require a URL.
+ * @param options - Credentials, the default timeout, and connection behavior.
+ * @throws
+ * - `UNAVAILABLE` if no node responds within `timeoutMs`.
+ * - `UNAUTHENTICATED` if all nodes reject the credentials.
+ * - `WRONG_CLUSTER` if the addresses belong to two clusters, or not to the cluster with `clusterId`.
+ * - `PROTOCOL_MISMATCH` if no node supports the protocol version of this SDK.
+ * @example
+ * ```ts
+ * await using db = await connect('quorate://a:7400,b:7400,c:7400');
+ * await db.put('greeting', 'hello');
+ * ```
  */
 export function connect(url?: string, options?: ConnectOptions): Promise<Db>;
 export async function connect(first?: string | ConnectOptions, second?: ConnectOptions): Promise<Db> {

@@ -32,13 +32,16 @@ import type { Leases } from './leases/leases.ts';
 const NO_OPTIONS = {};
 
 /**
- * The keys, locks, elections, semaphores and queues whose names begin with a prefix. A client is the namespace
- * with the empty prefix. `In` is the type of the values that writes accept, and `Out` is the type of `entry.value`.
+ * A view of the keys, locks, elections, semaphores and queues whose names begin with a prefix. `db.namespace` and
+ * `db.withCodec` return one. The client itself is the namespace with the empty prefix.
+ *
+ * @typeParam In - The type of the values that writes accept.
+ * @typeParam Out - The type of the values that reads return.
  */
 export class Namespace<In = Value, Out = DecodedValue<In>> extends Keyspace<In, Out> {
   readonly #context: CoordinationContext;
   readonly #view: KeyspaceView<In, Out>;
-  /** Grants, renews, inspects and revokes leases by id. A lease has no name, so all namespaces share these. */
+  /** Grants, renews, inspects and revokes leases by ID. All namespaces share the same leases. */
   readonly leases: Leases;
   /** Manages fenced key prefixes, under which every write must carry the current fencing token of a lock. */
   readonly fences: Fences;
@@ -47,7 +50,7 @@ export class Namespace<In = Value, Out = DecodedValue<In>> extends Keyspace<In, 
     defineCustomInspect(this, (it) => ({ prefix: it.#view.prefixText }));
   }
 
-  /** Internal: applications call `connect`, `namespace` or `withCodec` instead. */
+  /** Applications call `connect`, `namespace` or `withCodec` instead. @internal */
   constructor(context: CoordinationContext, view: KeyspaceView<In, Out>) {
     super(context.calls, view);
     this.#context = context;
@@ -60,6 +63,10 @@ export class Namespace<In = Value, Out = DecodedValue<In>> extends Keyspace<In, 
    * Returns a view that prepends `prefix` to every key and name: in `db.namespace('app/')`, the key `a` is stored as
    * `app/a`, and the lock `a` is the lock `app/a`. Ranges are limited to the namespace, so `{ prefix: '' }` selects all
    * its keys. Namespaces can be nested, and keep the codec.
+   *
+   * The permission `use app/*` covers the whole namespace `app/`, except that managing fences requires `all`.
+   *
+   * @param prefix - The prefix, including any separator such as `/`. Returned keys do not include it.
    */
   namespace(prefix: Key): Namespace<In, Out> {
     checkArgumentCount(arguments, 1);
@@ -67,8 +74,14 @@ export class Namespace<In = Value, Out = DecodedValue<In>> extends Keyspace<In, 
   }
 
   /**
-   * Returns a view of the same namespace in which the values of keys, queues and elections pass through a codec:
-   * `db.withCodec(json<Settings>())`.
+   * Returns a view of the same namespace that encodes and decodes the values of keys, queues and elections with a
+   * codec.
+   *
+   * @param codec - `json()`, `msgpack()` or a custom codec.
+   * @example
+   * ```ts
+   * const users = db.namespace('users/').withCodec(json<User>());
+   * ```
    */
   override withCodec<NewIn, NewOut>(codec: Codec<NewIn, NewOut>): Namespace<NewIn, NewOut> {
     checkArgumentCount(arguments, 1);
@@ -78,6 +91,11 @@ export class Namespace<In = Value, Out = DecodedValue<In>> extends Keyspace<In, 
   /**
    * Grants a lease that the SDK renews until it is revoked. When the lease expires or is revoked, the keys attached to
    * it are deleted. Use `keepRegistered` for a key that must come back after an outage.
+   *
+   * @param options - The TTL, and optionally the lease ID.
+   * @throws
+   * - `LEASE_EXISTS` if a lease with the requested `id` exists.
+   * - `TOO_MANY_LEASES` if the client's principal has reached its lease quota.
    */
   async lease(options: GrantOptions): Promise<Lease> {
     checkArgumentCount(arguments, 1);
@@ -87,11 +105,18 @@ export class Namespace<In = Value, Out = DecodedValue<In>> extends Keyspace<In, 
   }
 
   /**
-   * Keeps a key in the store while this application runs, for service discovery. Writes the key with a lease, and again
-   * whenever it has expired or was deleted. It overwrites an existing key, so it provides no mutual exclusion.
+   * Keeps a key in the store while this application runs, for service discovery. The SDK writes the key with a lease,
+   * and writes it again whenever it has expired or was deleted. The last writer owns the key, so a restarted process
+   * takes it over immediately. Use a lock if you need mutual exclusion.
    *
-   * Runs until `signal` aborts or the client is closed, and then deletes the key and resolves. Rejects only with an error
-   * that a retry cannot fix, such as PERMISSION_DENIED.
+   * When `signal` aborts or the client is closed, the SDK deletes the key. During an outage, it lets the key expire
+   * instead.
+   *
+   * @param key - The key, relative to the namespace.
+   * @param value - The value to publish, such as the address of this instance.
+   * @param options - The TTL, the signal that stops the registration, and an error handler.
+   * @returns A promise that stays pending until the registration stops. Await it only at shutdown.
+   * @throws `PERMISSION_DENIED`, or another error that a retry cannot fix.
    */
   async keepRegistered(key: Key, value: In, options: RegistrationOptions = NO_OPTIONS): Promise<void> {
     checkArgumentCount(arguments, 3);
@@ -101,11 +126,23 @@ export class Namespace<In = Value, Out = DecodedValue<In>> extends Keyspace<In, 
   }
 
   /**
-   * Waits for a lock and returns its handle. Waiting applications get the lock in the order in which they asked. The lock is
-   * held until `release` is called, or until `ttlMs` after the holder has crashed:
+   * Waits for a distributed lock and returns its handle. Clients acquire the lock in the order in which they requested
+   * it. The lock is held until it is released, or until `ttlMs` after its holder has crashed or become disconnected.
    *
-   *   await using lock = await db.lock('jobs/nightly');
-   *   await db.put('jobs/nightly/state', 'done', { fence: lock });
+   * The call keeps waiting through failovers, outages, overload and a full store. After an outage longer than `ttlMs`,
+   * the client rejoins the wait queue at the end. Locks are not reentrant: a client that requests a lock it holds waits
+   * for itself.
+   *
+   * @param name - The name of the lock, relative to the namespace.
+   * @param options - The TTL, the name of the holder, and how long to wait.
+   * @throws
+   * - `TIMEOUT` if the lock was not acquired within `timeoutMs`.
+   * - `TOO_MANY_LEASES` if the client's principal has reached its lease quota.
+   * @example
+   * ```ts
+   * await using lock = await db.lock('jobs/nightly');
+   * await db.put('jobs/nightly/state', 'done', { fence: lock });
+   * ```
    */
   async lock(name: string, options: LockOptions = NO_OPTIONS): Promise<LockHandle> {
     checkArguments('hold', arguments, 2);
@@ -113,8 +150,12 @@ export class Namespace<In = Value, Out = DecodedValue<In>> extends Keyspace<In, 
   }
 
   /**
-   * Takes a lock if it is free, and returns undefined if it is held. The call waits only for the cluster's response, so
-   * `timeoutMs` has the default of the connection.
+   * Acquires a lock if it is free, without waiting for another holder.
+   *
+   * @param name - The name of the lock, relative to the namespace.
+   * @param options - The options of `lock`, except that `timeoutMs` defaults to the timeout of the client.
+   * @returns The handle, or `undefined` if the lock is already held.
+   * @throws `TOO_MANY_LEASES` if the client's principal has reached its lease quota.
    */
   async tryLock(name: string, options: LockOptions = NO_OPTIONS): Promise<LockHandle | undefined> {
     checkArguments('hold', arguments, 2);
@@ -122,8 +163,16 @@ export class Namespace<In = Value, Out = DecodedValue<In>> extends Keyspace<In, 
   }
 
   /**
-   * Waits for a lock, runs `work`, and releases the lock. Returns what `work` returns, and rejects with what it throws.
-   * Rejects with LOCK_LOST if the lock was lost before `work` returned. `timeoutMs` and `signal` end only the wait.
+   * Waits for a lock, runs a function, and releases the lock, even if the function throws. Losing the lock does not
+   * interrupt the function, so it should observe `lock.lost` or write with the `fence` option.
+   *
+   * @param name - The name of the lock, relative to the namespace.
+   * @param work - The function to run while the lock is held.
+   * @param options - The options of `lock`. `timeoutMs` and `signal` apply only to the wait.
+   * @returns The result of `work`.
+   * @throws
+   * - `LOCK_LOST` if the lock was lost before `work` returned.
+   * - The errors of `lock`, and any error that `work` throws.
    */
   async withLock<Result>(
     name: string,
@@ -134,27 +183,45 @@ export class Namespace<In = Value, Out = DecodedValue<In>> extends Keyspace<In, 
     return await withLock(this.#context, this.#view.fullName('lock', name), work, options);
   }
 
-  /** Returns the holder of a lock and the applications that wait for it. */
+  /**
+   * Returns the holder of a lock and the applications that wait for it.
+   *
+   * @param name - The name of the lock, relative to the namespace.
+   * @param options - The timeout and abort signal.
+   */
   async lockStatus(name: string, options: CallOptions = NO_OPTIONS): Promise<LockStatus> {
     checkArguments('call', arguments, 2);
     return await lockStatus(this.#context, this.#view.fullName('lock', name), options);
   }
 
-  /** Returns a page of the locks that are held, with their holders and waiters. `kind` selects elections or semaphores. */
+  /**
+   * Returns one page of the locks that are held, with their holders and waiting clients.
+   *
+   * @param options - The name prefix and the page. Set `kind` to list elections or semaphores instead.
+   */
   async listLocks(options: ListOptions & LockKindOption = NO_OPTIONS): Promise<ListPage<LockSummary>> {
     checkArguments('listLocks', arguments, 1);
     return await listLocks(this.#context, this.#view, options);
   }
 
-  /** Returns a page of the queues that have jobs or workers, with their counts. */
+  /**
+   * Returns one page of the queues that have jobs, workers or a reserved `dedupId`, with their job counts.
+   *
+   * @param options - The name prefix and the page.
+   */
   async listQueues(options: ListOptions = NO_OPTIONS): Promise<ListPage<QueueSummary>> {
     checkArguments('list', arguments, 1);
     return await listQueues(this.#context, this.#view, options);
   }
 
   /**
-   * Takes a lock, leadership or permit away from the holder that has `token`. Returns false, and changes nothing, if that
-   * token does not hold. The holder's `lost` signal aborts and its fenced writes are rejected, but it may still be running.
+   * Releases a lock, leadership or permit that another client holds. The holder's `lost` signal aborts and its fenced
+   * writes are rejected, but its code may still be running.
+   *
+   * @param name - The name of the lock, relative to the namespace.
+   * @param token - The fencing token of the holder, from `lockStatus` or `listLocks`.
+   * @param options - Set `kind` for an election or a semaphore.
+   * @returns `false` if `token` does not belong to a current holder. Nothing is changed in that case.
    */
   async forceRelease(
     name: string,
@@ -165,25 +232,44 @@ export class Namespace<In = Value, Out = DecodedValue<In>> extends Keyspace<In, 
     return await forceRelease(this.#context, this.#view, { name, token }, options);
   }
 
-  /** Returns a handle for the leader election with this name. Sends no request. */
+  /**
+   * Returns a handle for the leader election with this name. Sends no request.
+   *
+   * @param name - The name of the election, relative to the namespace.
+   */
   election(name: string): Election<In, Out> {
     checkArgumentCount(arguments, 1);
     return new Election(this.#context, this.#view.fullName('election', name), this.#view.codec);
   }
 
-  /** Returns a lock that up to `permits` applications can hold concurrently. All applications must pass the same `permits`. */
+  /**
+   * Returns a handle for a semaphore, which is a lock that several clients can hold at a time. Sends no request.
+   *
+   * @param name - The name of the semaphore, relative to the namespace.
+   * @param permits - The maximum number of holders; an integer of at least 1. All clients must pass the same number.
+   */
   semaphore(name: string, permits: number): Semaphore {
     checkArgumentCount(arguments, 2);
     return new Semaphore(this.#context, this.#view.fullName('semaphore', name), permits);
   }
 
-  /** Returns a work queue, whose payloads pass through this view's codec. Sends no request. */
+  /**
+   * Returns a handle for a work queue. Its payloads use the codec of this namespace. Sends no request.
+   *
+   * @param name - The name of the queue, relative to the namespace; at most 4,096 bytes.
+   * @param options - The default retry policy of the jobs that this handle pushes or processes.
+   */
   queue(name: string, options: RetryOptions = {}): Queue<In, Out> {
     checkArguments('queue', arguments, 2);
     return new Queue(this.#context, this.#view.fullName('queue', name), this.#view, options);
   }
 
-  /** Checks whether a fencing token still belongs to the lock's holder. Use it to protect resources outside Quorate. */
+  /**
+   * Checks whether a fencing token still belongs to the lock's holder. Use it to protect resources outside Quorate.
+   *
+   * @param grant - A lock handle, or `{ lock: name, token }` in another process.
+   * @param options - The timeout and abort signal.
+   */
   async verify(grant: LockToken, options: CallOptions = NO_OPTIONS): Promise<VerifyResult> {
     checkArgumentCount(arguments, 2);
     return await this.fences.verify(grant, options);

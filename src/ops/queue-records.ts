@@ -22,6 +22,16 @@
  */
 
 export const JOB_STATUSES = ['waiting', 'delayed', 'running', 'dead'] as const;
+/**
+ * The status of a job.
+ *
+ * - `waiting`: ready for a worker.
+ * - `delayed`: waiting for its start time or its next attempt.
+ * - `running`: claimed by a worker.
+ * - `dead`: in the dead-letter queue.
+ *
+ * @useDeclaredType
+ */
 export type JobStatus = (typeof JOB_STATUSES)[number];
 /** The directories that hold the state of a job. */
 export const STATE_DIRECTORIES = ['waiting', 'suspect', 'delayed', 'running', 'dead'] as const;

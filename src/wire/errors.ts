@@ -1,12 +1,12 @@
 import { isError, messageOf } from './thrown.ts';
 
-/**
- * Defines the error codes and `QuorateError`. Each code has two properties. `retryable` means that the same call may
- * succeed later or on another node. `outcome` says whether a write that failed with this code took effect; an
- * individual error may override it with `unknown`.
- */
+/** Whether a failed write took effect. `unknown` means that it may have taken effect, or still may. */
 export type Outcome = 'applied' | 'not-applied' | 'unknown';
 
+/**
+ * The properties of an error code. `retryable` means that the same call may succeed later or on another node. `outcome`
+ * is the default for the code, which an individual error may override.
+ */
 interface CodeInfo {
   readonly retryable: boolean;
   readonly outcome: Outcome;
@@ -78,6 +78,11 @@ export const ERROR_CODES = {
   INTERNAL: { retryable: false, outcome: 'unknown' },
 } as const satisfies Record<string, CodeInfo>;
 
+/**
+ * The stable code of a {@link QuorateError}. The error reference describes each code.
+ *
+ * @useDeclaredType
+ */
 export type ErrorCode = keyof typeof ERROR_CODES;
 
 /**
@@ -169,18 +174,21 @@ export function isErrorCode(code: string): code is ErrorCode {
 
 /** Structured details of an error. Each field is set only for the errors to which it applies. */
 export interface ErrorDetails {
+  /** The node ID of the leader, if it is known. */
   readonly leader?: string;
   /**
-   * For ACCESS_CHANGE_REJECTED: the cause, without the name of the user or role. Also a `MemberRejection`, the cause of
-   * IMPORT_REJECTED, or why an `AdminClient` has no response.
+   * The specific cause of a failed administrative request, such as an access change, a membership change or an import.
    */
   readonly reason?: string;
+  /** How long to wait before retrying, in milliseconds. */
   readonly retryAfterMs?: number;
   /** For a failed condition: the key's current `modRevision`, or 0 if the key does not exist. */
   readonly currentRevision?: number;
   /** The fencing token of the lock's current holder; 0 if the lock is free. */
   readonly current?: number;
+  /** The limit that the request exceeded. Size limits are in bytes. */
   readonly limit?: number;
+  /** The size or count that exceeded `limit`. */
   readonly actual?: number;
   /** What the user can do about the error; printed after `hint:`. */
   readonly hint?: string;
@@ -196,18 +204,28 @@ export interface ErrorDetails {
   readonly operation?: string;
 }
 
+/** Options of the {@link QuorateError} constructor. */
 export interface QuorateErrorInit {
+  /**
+   * Whether the write took effect.
+   *
+   * @defaultValue the usual outcome of the error code
+   */
   readonly outcome?: Outcome;
+  /** Structured details of the error. */
   readonly details?: ErrorDetails;
+  /** The underlying error. */
   readonly cause?: unknown;
 }
 
 /** Marks the errors of all copies of this class. It is not part of the type, because each copy would have its own. */
 const MARK = Symbol.for('quorate.error');
 
-/** The only error with which Quorate's public functions reject. Recognize it by `code` or with `QuorateError.is`. */
+/** The error type of all Quorate APIs. Recognize it with `QuorateError.is`, and branch on its `code`. */
 export class QuorateError extends Error {
+  /** The name of the error class. */
   override readonly name = 'QuorateError';
+  /** The stable error code. Use it instead of matching the message. */
   readonly code: ErrorCode;
   /** True if the same call may succeed later or on another node. Check `outcome` before repeating a write. */
   readonly retryable: boolean;
@@ -217,8 +235,16 @@ export class QuorateError extends Error {
    * and cancels the write if it was not applied yet.
    */
   readonly outcome: Outcome;
+  /** Structured details, which depend on the code. */
   readonly details: ErrorDetails;
 
+  /**
+   * Creates an error, for example to simulate a failure in a test.
+   *
+   * @param code - The error code, which determines `retryable`.
+   * @param message - A description of the failure.
+   * @param init - The outcome, details and cause.
+   */
   constructor(code: ErrorCode, message: string, init: QuorateErrorInit = {}) {
     super(message, init.cause === undefined ? undefined : { cause: init.cause });
     this.code = code;
@@ -237,12 +263,20 @@ export class QuorateError extends Error {
     return { code, message, outcome, retryable, details };
   }
 
-  /** Whether `value` is a `QuorateError`, of any copy of `quorate` or `quorate-client` and from any realm. */
+  /**
+   * Returns whether a value is a `QuorateError`, even if it comes from another realm or another copy of the package.
+   *
+   * @param value - Any caught value.
+   */
   static is(value: unknown): value is QuorateError {
     return isError(value) && MARK in value;
   }
 
-  /** Makes `instanceof QuorateError` the same as `QuorateError.is`. A subclass keeps the usual meaning. */
+  /**
+   * Makes `instanceof QuorateError` the same as `QuorateError.is`. A subclass keeps the usual meaning.
+   *
+   * @param value - The left operand of `instanceof`.
+   */
   static override [Symbol.hasInstance](value: unknown): boolean {
     return this === QuorateError ? QuorateError.is(value) : super[Symbol.hasInstance](value);
   }

@@ -9,11 +9,17 @@ import { strictDecoder } from '../../wire/bytes/text-coders.ts';
 /** Converts values to bytes and back. `In` is the type that writes accept, `Out` the type of `entry.value`. */
 export interface Codec<In, Out = In> {
   /**
-   * Encodes a value. If it throws, nothing is written, and the call rejects with INVALID_ARGUMENT and the error as
+   * Encodes a value. If it throws, nothing is written, and the call rejects with `INVALID_ARGUMENT` and the error as
    * `cause`.
+   *
+   * @param value - The value that the application writes.
    */
   encode(value: In): Value;
-  /** Decodes stored bytes. If it throws, reading `entry.value` throws VALUE_INVALID with the error as `cause`. */
+  /**
+   * Decodes stored bytes. If it throws, reading `entry.value` throws `VALUE_INVALID` with the error as `cause`.
+   *
+   * @param bytes - The stored value.
+   */
   decode(bytes: Uint8Array): Out;
 }
 
@@ -41,12 +47,36 @@ export function stripByteOrderMark(text: string): string {
 }
 
 /**
- * Returns a codec that stores values as JSON: `db.withCodec(json<Settings>())`. Decoded values are not validated
- * against `T`. `toJSON` is applied, and `undefined` properties are omitted. A write rejects with INVALID_ARGUMENT if
- * JSON would lose part of the value, such as a Promise, Map, Set, function or NaN.
+ * Returns a codec that stores values as JSON. Decoded values are not validated against `T`.
+ *
+ * The codec applies `toJSON` methods and omits `undefined` properties. A class instance is stored as a plain object
+ * with its public fields. A write rejects with `INVALID_ARGUMENT`, and names the path, if JSON would lose part of the
+ * value:
+ *
+ * - a `Map`, `Set`, `RegExp`, `Error`, `Promise`, typed array, function, symbol or bigint;
+ * - `NaN`, `Infinity`, an invalid date, or `undefined` in an array;
+ * - a circular reference, or a class instance without public fields.
+ *
+ * @example
+ * ```ts
+ * const settings = db.withCodec(json<Settings>());
+ * ```
  */
 export function json<T>(): Codec<T>;
-/** Returns a JSON codec that validates what is written and what is read: `db.withCodec(json(z.object({ … })))`. */
+/**
+ * Returns a JSON codec that validates values with a schema and infers their types from it. Writing an invalid value
+ * rejects with `INVALID_ARGUMENT`. If a stored value is invalid, `entry.value` throws `VALUE_INVALID`.
+ *
+ * Values are stored as given. The schema's defaults and transformations apply on each read, so a value that is read and
+ * written back is transformed twice. JSON stores dates as strings, so validate them with `z.coerce.date()` or its
+ * equivalent.
+ *
+ * @param schema - A synchronous Standard Schema.
+ * @example
+ * ```ts
+ * const servers = db.withCodec(json(z.object({ port: z.number() })));
+ * ```
+ */
 export function json<In, Out = In>(schema: StandardSchema<In, Out>): Codec<In, Out>;
 export function json(schema?: StandardSchema): Codec<unknown> {
   checkArgumentCount(arguments, 1);

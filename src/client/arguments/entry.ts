@@ -11,16 +11,23 @@ import { lenientDecoder, strictDecoder } from '../../wire/bytes/text-coders.ts';
 import { messageOf } from '../../wire/thrown.ts';
 import { type StandardSchema, createValidator } from './schema.ts';
 
+/** The JSON form of an {@link Entry}. */
 export interface EntryJson {
+  /** The key, relative to the namespace. */
   readonly key: string;
   /** The decoded value. Without a codec, the text, or `{ b64: … }` if it is not UTF-8. */
   readonly value?: unknown;
   /** Replaces `value` if the codec cannot decode it. */
   readonly error?: 'VALUE_INVALID';
+  /** The revision that created the key. */
   readonly createRevision: number;
+  /** The revision of the key's last put. */
   readonly modRevision: number;
+  /** The number of puts since the key was created. */
   readonly version: number;
+  /** The lease ID as a decimal string; `'0'` if the key has no lease. */
   readonly lease: string;
+  /** The remaining TTL in milliseconds, if the key has one. */
   readonly remainingMs?: number;
 }
 
@@ -30,8 +37,12 @@ export interface EntrySource {
 }
 
 /**
- * A key with its value and metadata, as returned by a read. An entry copies its bytes, so that it does not keep the
- * whole network frame in memory.
+ * A key with its value and metadata, as returned by a read or a watch.
+ *
+ * `console.log(entry)`, `JSON.stringify(entry)` and `{ ...entry }` contain the decoded value. If decoding fails, the
+ * first two show `error` instead, and spreading throws. `text()`, `json()` and `valueBytes` bypass the codec.
+ *
+ * @typeParam Out - The type of the values that reads return.
  */
 export class Entry<Out = Uint8Array> {
   /**
@@ -41,9 +52,10 @@ export class Entry<Out = Uint8Array> {
    * convert such text back to the original bytes.
    */
   readonly key: string;
+  /** The exact bytes of the key, without the prefix of the namespace. */
   readonly keyBytes: Uint8Array;
   /**
-   * The value, decoded by the codec; the raw bytes if no codec is set. Throws VALUE_INVALID if decoding fails. The
+   * The value, decoded by the codec; the raw bytes if no codec is set. Throws `VALUE_INVALID` if decoding fails. The
    * value is decoded on first access, so that one invalid value does not fail a whole scan or watch.
    */
   declare readonly value: Out;
@@ -55,11 +67,11 @@ export class Entry<Out = Uint8Array> {
   readonly modRevision: number;
   /** Number of puts since the key was created; the first is 1. */
   readonly version: number;
-  /** The id of the lease that the key is attached to; 0n if there is none. */
+  /** The ID of the lease that the key is attached to; `0n` if there is none. */
   readonly lease: bigint;
   /**
-   * The milliseconds that the key had left when the node sent this entry; undefined if it has no TTL. 0 means
-   * that the key is about to be deleted.
+   * The remaining TTL in milliseconds when the node sent this entry; `undefined` if the key has no TTL. The value does
+   * not count down, even in a cache. 0 means that the key is about to be deleted.
    */
   readonly remainingMs: number | undefined;
   readonly #codec: Codec<never, Out>;
@@ -81,6 +93,7 @@ export class Entry<Out = Uint8Array> {
     });
   }
 
+  /** Copies the bytes, so that the entry does not keep the whole network frame in memory. @internal */
   constructor(record: KvRecord, prefixLength: number, codec: Codec<never, Out>, { keysOnly }: EntrySource) {
     this.keyBytes = new Uint8Array(record.key.subarray(prefixLength));
     this.key = keyText(this.keyBytes);
@@ -104,8 +117,12 @@ export class Entry<Out = Uint8Array> {
   }
 
   /**
-   * Parses the value as JSON. Throws a SyntaxError if it is not valid JSON, and VALUE_INVALID if it does not match
-   * `schema`. Without a schema, the type `T` is not checked.
+   * Parses the value as JSON.
+   *
+   * @param schema - Validates the parsed value. Without a schema, the type `T` is not checked.
+   * @throws
+   * - `SyntaxError` if the value is not valid JSON.
+   * - `VALUE_INVALID` if the value does not match `schema`.
    */
   json<T = unknown>(schema?: StandardSchema<unknown, T>): T {
     checkArgumentCount(arguments, 1);
@@ -114,8 +131,8 @@ export class Entry<Out = Uint8Array> {
   }
 
   /**
-   * Returns the object that `JSON.stringify` serializes, with the decoded value. Bigints, including the lease id, become
-   * decimal strings, sets and maps become arrays, and a Uint8Array becomes `{ b64: … }`.
+   * Returns the object that `JSON.stringify` serializes, with the decoded value. Bigints, including the lease ID,
+   * become decimal strings, sets and maps become arrays, and a Uint8Array becomes `{ b64: … }`.
    */
   toJSON(): EntryJson {
     const { key, createRevision, modRevision, version, lease, remainingMs } = this;

@@ -10,70 +10,71 @@ import { MAX_DELAY_MS, MAX_TEXT_LENGTHS } from '../../wire/keys/queue-keys.ts';
 import type { Operation } from '../../wire/messages/client-protocol.ts';
 
 /**
- * How often a job is tried, and how long it waits between attempts. What the producer has set, in `push` or else in
- * `db.queue`, is stored with the job. The worker's `db.queue` supplies the rest.
+ * The retry policy of a job. Options that the producer passes to `push`, or else to `db.queue`, are stored with the
+ * job. The remaining options come from the worker's `db.queue` call.
  */
 export interface RetryOptions {
   /**
-   * The job is dead after this many failed attempts.
+   * The number of failed attempts after which the job moves to the dead-letter queue; at least 1.
    *
-   * @default 5
+   * @defaultValue `5`
    */
   readonly maxAttempts?: number | undefined;
 
   /**
-   * The delay after the first failed attempt, in milliseconds. It doubles with each further one.
+   * The delay after the first failed attempt in milliseconds, from 0 to 2^39. It doubles after each further failure.
    *
-   * @default 1_000
+   * @defaultValue `1000`
    */
   readonly backoffMs?: number | undefined;
 
   /**
-   * The longest delay between two attempts, in milliseconds.
+   * The maximum delay between two attempts in milliseconds, from 0 to 2^39.
    *
-   * @default an hour, or `backoffMs` if that is longer
+   * @defaultValue one hour, or `backoffMs` if that is longer
    */
   readonly maxBackoffMs?: number | undefined;
 }
 
+/** Options of a job, for `queue.push` and for a push in a transaction. */
 export interface JobOptions extends RetryOptions {
   /**
-   * The kind of the job, which the worker reads as `job.type`; at most 100 characters.
-   *
-   * @default none
+   * A label of at most 100 characters, which the worker reads as `job.type`. Every worker receives jobs of all types.
    */
   readonly type?: string | undefined;
 
   /**
-   * The job starts no sooner than this many milliseconds after the call. The delay runs on cluster time.
+   * Delays the job by this many milliseconds, from 0 to 2^39 (17 years). The cluster measures the delay, so client
+   * clocks do not affect it.
    *
-   * @default 0
+   * @defaultValue `0`
    */
   readonly delayMs?: number | undefined;
 
   /**
-   * The earliest start, as a Date or in milliseconds since 1970. `push` turns it into a delay with this machine's clock.
+   * The earliest start time, as a `Date` or in milliseconds since the Unix epoch. The SDK converts it to a delay using
+   * the local clock. Cannot be combined with `delayMs`.
    *
-   * @default now
+   * @defaultValue now
    */
   readonly runAt?: Date | number | undefined;
 
   /**
-   * Makes a repeated push harmless: pushes to this queue with the same text add no job while the first job exists, even
-   * as a dead letter, and for at least `dedupMs`. Only `cancel` and `purge` release it early. At most 1,000 characters.
-   *
-   * @default none
+   * A deduplication ID of 1 to 1,000 characters. Another push with the same ID adds no job while the first job exists,
+   * even in the dead-letter queue, and for at least `dedupMs`. Only `cancel` and `purge` release the ID earlier.
    */
   readonly dedupId?: string | undefined;
 
   /**
-   * How long `dedupId` stays reserved even if its job has completed, in milliseconds from the first push.
+   * How long `dedupId` stays reserved even if its job has completed, in milliseconds from the first push; 0 to 2^39.
+   * Requires `dedupId`.
    *
-   * @default an hour
+   * @defaultValue `3600000` (one hour)
    */
   readonly dedupMs?: number | undefined;
 }
 
+/** Options of `queue.push`. */
 export interface PushOptions extends JobOptions, FenceOptions, CallOptions {}
 
 export type PushOperation = Extract<Operation, { type: 'queuePush' }>;
@@ -89,8 +90,9 @@ export interface PushTarget<In> {
 /** Not a symbol, for the same reason as `VIEW_PROPERTY`. */
 export const PUSH_TARGET = '~pushTarget';
 
-/** A queue, as `db.queue` returns it. */
+/** A queue returned by `db.queue`, as the target of a push in a transaction. */
 export interface Pushable<In> {
+  /** @internal */
   readonly [PUSH_TARGET]: PushTarget<In>;
 }
 

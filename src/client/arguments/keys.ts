@@ -14,7 +14,10 @@ import { REQUEST_BYTES_HARD_LIMIT } from '../../wire/defaults.ts';
 import { QuorateError, invalidArgumentError } from '../../wire/errors.ts';
 import { encoder, strictDecoder } from '../../wire/bytes/text-coders.ts';
 
-/** A key, as text or bytes. Text is stored as UTF-8. */
+/**
+ * A key, as text or bytes. Text is stored as UTF-8. Together with the prefix of its namespace, a key must have between
+ * 1 byte and `maxKeyBytes` (32 KiB by default).
+ */
 export type Key = string | Uint8Array;
 
 /** Keys of up to this many characters are encoded with a simple loop, which is faster than TextEncoder for them. */

@@ -28,8 +28,9 @@ export interface SizeLimits {
 /** Not a symbol, because the types of the packages `quorate` and `quorate-client` must be interchangeable. */
 export const VIEW_PROPERTY = '~view';
 
-/** A client, or what its `namespace` or `withCodec` has returned. */
+/** A client, or a view returned by its `namespace` or `withCodec` method. */
 export interface HasKeyspaceView<In, Out> {
+  /** @internal */
   readonly [VIEW_PROPERTY]: KeyspaceView<In, Out>;
 }
 

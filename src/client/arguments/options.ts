@@ -2,41 +2,49 @@
 import type { ReadLevel } from '../../wire/messages/client-protocol.ts';
 import type { Key } from './keys.ts';
 
-/** Options of every call. */
+/**
+ * Options of every call that sends a request. Any such call can reject with these error codes:
+ *
+ * - `INVALID_ARGUMENT` for an invalid value, an unknown option or an extra argument.
+ * - `KEY_TOO_LARGE`, `VALUE_TOO_LARGE`, `REQUEST_TOO_LARGE` or `RESULT_TOO_LARGE` if a size limit is exceeded.
+ * - `TIMEOUT`, `UNAVAILABLE`, `NO_QUORUM` or `OVERLOADED` if the cluster cannot serve the call in time.
+ * - `NO_SPACE` for a write that adds data to a full store.
+ * - `UNAUTHENTICATED` or `PERMISSION_DENIED` if the client may not make the call.
+ * - `ABORTED` if `signal` aborts, and `CLOSED` if the client is closed.
+ */
 export interface CallOptions {
   /**
-   * Milliseconds that the call may take, end to end, including connecting and all attempts. Above 0, up to 2^31 - 1.
+   * The timeout of the call in milliseconds, including connecting and all retries; greater than 0 and at most 2^31 - 1.
+   * A call that would spend more than about half of this time in the client's queue may reject immediately with
+   * `OVERLOADED`.
    *
-   * @default the connection's `timeoutMs`
+   * @defaultValue the `timeoutMs` of `connect`, or 5000
    */
   readonly timeoutMs?: number | undefined;
 
   /**
-   * Aborts the call, which then rejects with ABORTED and the signal's reason as `cause`. Aborting does not undo a
+   * Aborts the call, which then rejects with `ABORTED` and the signal's reason as `cause`. Aborting does not undo a
    * write. If the write was already sent, the error has outcome `unknown`: the write may still take effect.
-   *
-   * @default none
    */
   readonly signal?: AbortSignal | undefined;
 }
 
+/** Options of `get`, `read`, `getMany` and other reads. */
 export interface ReadOptions extends CallOptions {
   /**
    * The consistency level of the read.
    *
    * - `linearizable`: the read sees every write that was acknowledged before the read began.
-   * - `bounded`: the state is at most `maxStalenessMs` old. Rejects with TOO_STALE if the node cannot prove that.
+   * - `bounded`: the state is at most `maxStalenessMs` old. Rejects with `TOO_STALE` if the node cannot prove that.
    * - `local`: the read sees the state of one node, which may be arbitrarily old. Works without a quorum.
    *
-   * @default 'linearizable'
+   * @defaultValue `'linearizable'`
    */
   readonly level?: ReadLevel | undefined;
 
   /**
-   * For `bounded` reads: the greatest allowed age of the state, in milliseconds. The read sees every write that was
-   * acknowledged longer ago than this.
-   *
-   * @default none: required for `bounded`, and rejected for other levels
+   * The maximum staleness of a `bounded` read, in milliseconds. The read sees every write that was acknowledged longer
+   * ago than this. Required for `bounded`, and not allowed for other levels.
    */
   readonly maxStalenessMs?: number | undefined;
 
@@ -44,24 +52,30 @@ export interface ReadOptions extends CallOptions {
    * Makes the node wait until it has applied this revision before it responds. Pass the `revision` of a write to make
    * sure that a `local` read sees that write.
    *
-   * @default 0
+   * @defaultValue `0`
    */
   readonly minRevision?: number | undefined;
 
   /**
-   * Reads the store as it was at this revision. Rejects with COMPACTED if the revision was compacted, and with
-   * FUTURE_REVISION if it does not exist yet.
+   * Reads the store as it was at this revision. Rejects with `COMPACTED` if the revision was compacted, and with
+   * `FUTURE_REVISION` if it does not exist yet.
    *
-   * @default the current revision
+   * @defaultValue the current revision
    */
   readonly atRevision?: number | undefined;
 }
 
-/** Conditions for a write, checked when it is applied. If one does not hold, the call rejects with CONFLICT. */
+/** Conditions for a write, checked when it is applied. If one does not hold, the call rejects with `CONFLICT`. */
 export interface KeyConditions {
-  /** Requires that the key's `modRevision` equals this value; 0 if it must be absent. Passing `undefined` is an error. */
+  /**
+   * Requires that the key's `modRevision` equals this value (compare-and-swap). 0 requires that the key does not exist.
+   * Passing `undefined` is an error.
+   */
   readonly ifRevision?: number;
-  /** Requires that the key has this `version` (puts since creation); 0 if it must be absent. Passing `undefined` is an error. */
+  /**
+   * Requires that the key's `version` equals this value. 0 requires that the key does not exist. Passing `undefined` is
+   * an error.
+   */
   readonly ifVersion?: number;
 }
 
@@ -69,98 +83,123 @@ export interface KeyConditions {
  * Options that attach the key of a put to a lease. If neither option is set, the put leaves the key without a lease.
  */
 export interface LeaseOptions {
-  /** A lease, or its id. The key is deleted when the lease expires or is revoked. Passing `undefined` is an error. */
+  /** A lease, or its ID. The key is deleted when the lease expires or is revoked. Passing `undefined` is an error. */
   readonly lease?: bigint | { readonly id: bigint };
 
   /**
    * Keeps the key attached to its current lease.
    *
-   * @default false
+   * @defaultValue `false`
    */
   readonly keepLease?: boolean | undefined;
 }
 
-/** Options that make the key of a put expire. If neither option is set, the put leaves a key that does not expire. */
+/**
+ * Options that set the time to live (TTL) of a key. A put without either option clears the TTL.
+ *
+ * The leader normally deletes a key within about 50 ms of its expiry. Until then, the key can still be read, with a
+ * `remainingMs` of 0. Watches report the expiry as a `delete` event.
+ */
 export interface TtlOptions {
   /**
-   * Deletes the key after this many milliseconds, and never earlier. A whole number from 1 to 2^40. Time in which the
-   * cluster has no leader does not count. Cannot be combined with a lease.
+   * Deletes the key after this many milliseconds, and never earlier; an integer from 1 to 2^40. The cluster measures
+   * the time, and does not count periods without a leader. Cannot be combined with a lease or with `keepTtl`.
    *
-   * @default the key does not expire
+   * @defaultValue the key does not expire
    */
   readonly ttlMs?: number | undefined;
 
   /**
-   * Keeps the time at which the key expires, if it has one.
+   * Keeps the key's current expiry time, if it has one.
    *
-   * @default false
+   * @defaultValue `false`
    */
   readonly keepTtl?: boolean | undefined;
 }
 
+/** Options of `touch`. */
 export interface TouchOptions extends CallOptions, FenceOptions {
-  /** The key's new TTL, counted from now. */
+  /** The new TTL in milliseconds, counted from now; an integer from 1 to 2^40. */
   readonly ttlMs: number;
 }
 
+/** Options of `db.lease` and `db.leases.grant`. */
 export interface GrantOptions extends CallOptions {
   /** The lease's TTL in whole milliseconds, at least 100. The lease expires unless it is renewed in time. */
   readonly ttlMs: number;
 
   /**
-   * The id for the new lease. The call rejects with LEASE_EXISTS if a lease with this id already exists.
+   * The ID of the new lease: a signed 64-bit integer other than 0.
    *
-   * @default chosen by the cluster
+   * @defaultValue chosen by the cluster
    */
   readonly id?: bigint | undefined;
 }
 
 /**
- * Identifies a lock or an election, either by its name or by its key prefix, such as `{ waitQueue:
- * '~lock/jobs/nightly#' }`. The holder of the lock and each waiting client have one key under that prefix.
+ * Identifies a lock or an election, either by its name or by its key prefix, such as
+ * `{ waitQueue: '~lock/jobs/nightly#' }`. The holder of the lock and each waiting client have one key under that
+ * prefix.
  */
 export type LockIdentifier =
-  | { readonly lock: string }
-  | { readonly election: string }
-  | { readonly waitQueue: Key };
+  | {
+      /** The name of a lock, relative to the namespace. */
+      readonly lock: string;
+    }
+  | {
+      /** The name of an election, relative to the namespace. */
+      readonly election: string;
+    }
+  | {
+      /** The full key prefix of the lock, as in the `waitQueue` property of its handle. */
+      readonly waitQueue: Key;
+    };
 
 /**
  * Proof that a client holds a lock or leads an election. It identifies the lock or election, and adds a fencing token.
  * The handles that `db.lock` and `campaign` return have this type. To pass the proof to another process, send it the
  * handle's `waitQueue` (the lock's key prefix) and `token`.
  */
-export type LockToken = LockIdentifier & { readonly token: number };
+export type LockToken = LockIdentifier & {
+  /** The fencing token of the holder. */
+  readonly token: number;
+};
 
+/** The option that protects a write with a fencing token. */
 export interface FenceOptions {
   /**
-   * Makes the write conditional on holding a lock: pass the handle that `db.lock` returned. If the handle's fencing
-   * token is stale, the write rejects with FENCED, and `details.current` is the token of the current holder. Passing
-   * `undefined` is an error.
+   * Applies the write only while this lock, leadership, permit or job is held. Otherwise the write rejects with
+   * `FENCED`, and `details.current` is the token of the current holder. Passing `undefined` is an error.
    */
   readonly fence?: LockToken;
 }
 
+/** The option that makes a new counter expire. */
 export interface CounterTtlOption {
   /**
-   * If the increment creates the key, the key is deleted after this many milliseconds. An existing key keeps its time.
+   * The TTL in milliseconds if the increment creates the key; an integer from 1 to 2^40. An existing key keeps its
+   * expiry time.
    *
-   * @default a new key does not expire
+   * @defaultValue a new key does not expire
    */
   readonly ttlMs?: number | undefined;
 }
 
+/** Options of `increment`. */
 export interface IncrementOptions extends CallOptions, FenceOptions, CounterTtlOption {}
 
+/** The option that generates a unique, ordered key. */
 export interface SequentialOption {
   /**
    * Appends the revision of the put to the key, as 16 digits, like a sequential node in ZooKeeper. Keys with the same
    * prefix then sort in the order of their creation. Cannot be combined with conditions such as `ifAbsent`.
    *
-   * @default false
+   * @defaultValue `false`
    */
   readonly sequential?: boolean | undefined;
 }
 
+/** Options of `put`. */
 export interface PutOptions
   extends CallOptions,
     KeyConditions,
@@ -169,23 +208,23 @@ export interface PutOptions
     FenceOptions,
     SequentialOption {
   /**
-   * Rejects with CONFLICT if the key already exists.
+   * Rejects with `CONFLICT` if the key already exists.
    *
-   * @default false
+   * @defaultValue `false`
    */
   readonly ifAbsent?: boolean | undefined;
 
   /**
-   * Rejects with CONFLICT if the key does not exist.
+   * Rejects with `CONFLICT` if the key does not exist.
    *
-   * @default false
+   * @defaultValue `false`
    */
   readonly ifPresent?: boolean | undefined;
 
   /**
-   * Also returns the replaced record.
+   * Also returns the replaced entry.
    *
-   * @default false
+   * @defaultValue `false`
    */
   readonly returnPrevious?: boolean | undefined;
 }
@@ -193,42 +232,47 @@ export interface PutOptions
 /** Options of `delete`. Conditions are allowed only when a single key is deleted, not for a range. */
 export interface DeleteOptions extends CallOptions, KeyConditions, FenceOptions {
   /**
-   * Rejects with CONFLICT if the key does not exist.
+   * Rejects with `CONFLICT` if the key does not exist.
    *
-   * @default false
+   * @defaultValue `false`
    */
   readonly ifPresent?: boolean | undefined;
 
   /**
-   * Also returns the deleted records.
+   * Also returns the deleted entries.
    *
-   * @default false
+   * @defaultValue `false`
    */
   readonly returnPrevious?: boolean | undefined;
 }
 
 /**
- * Options of `transact`. `timeoutMs` covers all attempts together. Without it, the connection's timeout starts again
- * whenever a call that this one waits for commits. `fence` is checked for every write.
+ * Options of `transact`. `timeoutMs` covers all attempts together. If it is not set, the client's timeout restarts
+ * whenever a conflicting call ahead of this one commits. `fence` applies to every write.
  */
 export interface TransactOptions extends CallOptions, FenceOptions {
   /**
    * Maximum number of times that `transact` runs the function. If every run conflicts with other writes, the call
-   * rejects with CONFLICT.
+   * rejects with `CONFLICT`.
    *
-   * @default 16
+   * @defaultValue `16`
    */
   readonly maxAttempts?: number | undefined;
 }
 
-/** Filters records by their `modRevision` and `createRevision`. All bounds are inclusive. */
+/** Filters entries by their revisions. Each bound is inclusive, and must be at least 1. */
 export interface RevisionBounds {
+  /** Selects only keys that were last modified at or after this revision. */
   readonly minModRevision?: number | undefined;
+  /** Selects only keys that were last modified at or before this revision. */
   readonly maxModRevision?: number | undefined;
+  /** Selects only keys that were created at or after this revision. */
   readonly minCreateRevision?: number | undefined;
+  /** Selects only keys that were created at or before this revision. */
   readonly maxCreateRevision?: number | undefined;
 }
 
+/** Options of `count`. */
 export interface CountOptions extends ReadOptions, RevisionBounds {}
 
 /** Options of `scan`. `timeoutMs` applies to each page, not to the whole scan. */
@@ -236,21 +280,21 @@ export interface ScanOptions extends ReadOptions, RevisionBounds {
   /**
    * Maximum number of entries to return; at least 1.
    *
-   * @default no limit
+   * @defaultValue no limit
    */
   readonly limit?: number | undefined;
 
   /**
    * Iterates from the last key to the first.
    *
-   * @default false
+   * @defaultValue `false`
    */
   readonly reverse?: boolean | undefined;
 
   /**
    * Returns the entries without their values.
    *
-   * @default false
+   * @defaultValue `false`
    */
   readonly keysOnly?: boolean | undefined;
 }
@@ -260,20 +304,22 @@ export interface TlsOptions {
   /**
    * The certificate of the CA that signed the nodes' certificates. `quorate certs` writes it to `ca.crt`.
    *
-   * @default the CAs that Node trusts
+   * @defaultValue the CAs that Node.js trusts
    */
   readonly ca?: string | undefined;
-  /** The client certificate of this application. `key` is its private key. */
+  /** The client certificate, for mutual TLS (mTLS). */
   readonly cert?: string | undefined;
+  /** The private key of the client certificate. */
   readonly key?: string | undefined;
 }
 
+/** Options of `connect`. */
 export interface ConnectOptions {
   /**
-   * Enables TLS, as a `quorates://` URL does. The value is either the path of a directory created by `quorate certs`, or
-   * the certificates themselves. Not allowed in browsers, which use their own certificate store.
+   * Enables TLS, as a `quorates://` URL does. The value is either the path of a directory created by `quorate certs`,
+   * or the certificates themselves. Not allowed in browsers, which use their own certificate store.
    *
-   * @default none
+   * The directory is read for each new connection, so you can rotate certificates without restarting the application.
    */
   readonly tls?: string | TlsOptions | undefined;
 
@@ -281,38 +327,41 @@ export interface ConnectOptions {
    * A token that authenticates this application instead of a client certificate. `quorate access token add` creates it.
    * Setting a token enables TLS.
    *
-   * @default none
+   * To use another token, create a new client.
    */
   readonly accessToken?: string | undefined;
 
   /**
-   * The user and password with which this application logs in, instead of a certificate or a token. Without `tls` or a
-   * `quorates://` URL, they are sent unencrypted, and only to nodes that have no TLS.
+   * The user name for password authentication. It requires `password`, must not contain a colon, and cannot be combined
+   * with `accessToken`.
    *
-   * @default those of the URL: `quorate://NAME:PASSWORD@HOST`
+   * @defaultValue the user in the URL: `quorate://NAME:PASSWORD@HOST`
    */
   readonly user?: string | undefined;
+  /**
+   * The password of `user`. Without `tls` or a `quorates://` URL, it is sent unencrypted, and only to nodes that do not
+   * use TLS.
+   *
+   * @defaultValue the password in the URL
+   */
   readonly password?: string | undefined;
 
   /**
    * The timeout of `connect`, and the default timeout of later calls, in milliseconds. It does not apply to calls that
    * wait for other clients, such as `lock`.
    *
-   * @default 5_000, not counting the time for which a call waits behind earlier calls that the cluster is serving
+   * @defaultValue `5000`, excluding the time that a call is queued behind calls that the cluster is serving
    */
   readonly timeoutMs?: number | undefined;
 
-  /**
-   * Aborts the `connect` call. The signal has no effect after `connect` has resolved.
-   *
-   * @default none
-   */
+  /** Aborts the `connect` call. The signal has no effect after `connect` has resolved. */
   readonly signal?: AbortSignal | undefined;
 
   /**
-   * If true, `connect` resolves immediately, and the client connects when its first call is made.
+   * If true, `connect` resolves immediately, and the client connects on its first call. Use it to start an application
+   * before the cluster is available.
    *
-   * @default false
+   * @defaultValue `false`
    */
   readonly lazy?: boolean | undefined;
 
@@ -320,7 +369,7 @@ export interface ConnectOptions {
    * If true, the client also connects to cluster members that are not in the URL, so that it can send requests directly
    * to the leader. If false, the client uses only the nodes in the URL.
    *
-   * @default true
+   * @defaultValue `true`
    */
   readonly discover?: boolean | undefined;
 
@@ -328,7 +377,7 @@ export interface ConnectOptions {
    * If true, the client retries failed requests where that is safe. It retries reads, writes in a session (the cluster
    * deduplicates them), and writes that a node has rejected without applying them.
    *
-   * @default true
+   * @defaultValue `true`
    */
   readonly retry?: boolean | undefined;
 
@@ -337,21 +386,22 @@ export interface ConnectOptions {
    * exactly once, and `db.resolve` can look up its outcome. If false, a write fails with outcome `unknown` when its
    * connection breaks.
    *
-   * @default true
+   * @defaultValue `true`
    */
   readonly sessions?: boolean | undefined;
 
   /**
-   * The expected cluster id. Nodes of any other cluster are rejected with WRONG_CLUSTER.
+   * The expected cluster ID. Nodes of other clusters are rejected with `WRONG_CLUSTER`, except that the client follows
+   * its cluster through `quorate recover`.
    *
-   * @default the cluster to which the addresses of the URL lead; if they lead to two, the client uses neither
+   * @defaultValue the cluster that the addresses in the URL belong to
    */
   readonly clusterId?: string | undefined;
 
   /**
    * The name of this application in the logs of the nodes, up to 256 characters.
    *
-   * @default 'quorate-js'
+   * @defaultValue `'quorate-js'`
    */
   readonly clientName?: string | undefined;
 }

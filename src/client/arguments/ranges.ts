@@ -12,14 +12,30 @@ import type { Key } from './keys.ts';
  */
 export type Range = RangeBounds & {
   /**
-   * Includes the keys of locks, elections, semaphores and queues. A range within the prefix `~` always has them.
+   * Includes the keys under `~lock/`, `~election/`, `~semaphore/` and `~queue/`. They are excluded by default, so that
+   * deleting a range releases no lock and removes no job. A range within the prefix `~` always includes them.
    *
-   * @default false
+   * @defaultValue `false`
    */
   readonly includeInternal?: boolean | undefined;
 };
 
-export type RangeBounds = { readonly prefix: Key } | { readonly start: Key; readonly end?: Key | undefined };
+/** The bounds of a range. Keys are ordered byte by byte. */
+export type RangeBounds =
+  | {
+      /** Selects the keys that begin with this prefix. */
+      readonly prefix: Key;
+    }
+  | {
+      /** The start of the range (inclusive). */
+      readonly start: Key;
+      /**
+       * The end of the range (exclusive).
+       *
+       * @defaultValue the end of the namespace
+       */
+      readonly end?: Key | undefined;
+    };
 
 const RANGE_USAGE = 'range must be { prefix } or { start, end }';
 

@@ -1,8 +1,13 @@
 /** Validates values with a Standard Schema (https://standardschema.dev), as zod, valibot and ArkType make them. */
 import { QuorateError, invalidArgumentError } from '../../wire/errors.ts';
 
-/** The part of version 1 of the standard that the SDK uses. It is copied so that the package needs no dependency. */
+/**
+ * A schema that implements version 1 of [Standard Schema](https://standardschema.dev), such as a Zod, Valibot or
+ * ArkType schema. The SDK declares the part that it uses, to avoid a dependency. Asynchronous validation is not
+ * supported.
+ */
 export interface StandardSchema<In = unknown, Out = In> {
+  /** Implemented by the schema library. @internal */
   readonly '~standard': {
     readonly validate: (value: unknown) => SchemaResult<Out> | Promise<SchemaResult<Out>>;
     readonly types?: { readonly input: In; readonly output: Out } | undefined;

@@ -2,10 +2,17 @@ import { isBytes } from '../../wire/bytes/is-bytes.ts';
 import { QuorateError, invalidArgumentError } from '../../wire/errors.ts';
 import { encoder } from '../../wire/bytes/text-coders.ts';
 
-/** A value, as text or bytes. Text is stored as UTF-8, in which a lone surrogate is replaced with U+FFFD. */
+/**
+ * A value, as text or bytes. Text is stored as UTF-8, in which a lone surrogate is replaced with U+FFFD.
+ *
+ * The node setting `maxValueBytes` limits its size (1.5 MiB by default).
+ */
 export type Value = string | Uint8Array;
 
-/** What is read where `In` is written: bytes without a codec, and the same type with one. So `Queue<Mail>` is a whole type. */
+/**
+ * The default type that reads return when writes accept `In`: bytes without a codec, and otherwise `In` itself. It lets
+ * you write `Queue<Mail>` instead of `Queue<Mail, Mail>`.
+ */
 export type DecodedValue<In> = [In, Value] extends [Value, In] ? Uint8Array : In;
 
 /**

@@ -24,16 +24,20 @@ import { WaitDeadline } from './wait-deadline.ts';
 import { waitQueuePrefixText, sequentialKeyText, enqueueAndWaitUntilFirst } from './wait-queue.ts';
 import { isTransient } from '../engine/rules/retry-policy.ts';
 
+/** Options of `campaign` and `lead`. They are the options of a lock, without `who`. */
 export type CampaignOptions = Omit<LockOptions, 'who'>;
 
 /** The pause before `lead` campaigns again after its work has failed, so that a persistent failure causes little load. */
 const CAMPAIGN_AGAIN_MS = 500;
 
 /**
- * A leader election among clients:
- * `await using leadership = await db.election('primary').campaign('10.0.0.1')`. `leader` and `observe` return the
- * leader as an Entry. The Entry's value is what the leader has published, and its `createRevision` is the leader's
- * fencing token.
+ * A leader election among clients, returned by `db.election`. Most applications only need its `lead` method.
+ *
+ * `leader` and `observe` return the leader as an entry. Its value is what the leader has published, and its
+ * `createRevision` is the leader's fencing token.
+ *
+ * @typeParam In - The type of the values that writes accept.
+ * @typeParam Out - The type of the values that reads return.
  */
 export class Election<In = Value, Out = DecodedValue<In>> {
   readonly #context: CoordinationContext;
@@ -46,7 +50,7 @@ export class Election<In = Value, Out = DecodedValue<In>> {
     defineCustomInspect(this, (it) => ({ name: parseWaitQueue(it.#waitQueue)?.name }));
   }
 
-  /** Internal: applications call `db.election` instead. */
+  /** Applications call `db.election` instead. @internal */
   constructor(context: CoordinationContext, name: string, codec: Codec<In, Out>) {
     this.#context = context;
     this.#waitQueue = waitQueuePrefixText('election', name);
@@ -55,8 +59,14 @@ export class Election<In = Value, Out = DecodedValue<In>> {
   }
 
   /**
-   * Waits until this client is the leader, and publishes `value` to observers. Candidates become leader in the order
-   * in which they called `campaign`.
+   * Waits until this client is the leader, and publishes `value` to observers. Candidates become leader in the order in
+   * which they called `campaign`.
+   *
+   * @param value - The value to publish as the leader, such as the address of this instance.
+   * @param options - The TTL of the leadership, and how long to wait.
+   * @throws
+   * - `TIMEOUT` if this client was not elected within `timeoutMs`.
+   * - `TOO_MANY_LEASES` if the client's principal has reached its lease quota.
    */
   async campaign(value: In, options: CampaignOptions = {}): Promise<Leadership<In>> {
     checkArguments('campaign', arguments, 2);
@@ -70,18 +80,27 @@ export class Election<In = Value, Out = DecodedValue<In>> {
   }
 
   /**
-   * Campaigns, runs `work` as the leader, and campaigns again whenever the leadership was lost:
+   * Campaigns, runs a function as the leader, and campaigns again if the leadership is lost.
    *
-   *   await election.lead('10.0.0.1', async (leadership, signal) => {
-   *     while (!signal.aborted) await doSomething({ fence: leadership });
-   *   });
+   * - If the leadership is lost, `lead` waits for `work` to finish, emits a warning, and campaigns again.
+   * - If `work` throws a transient error, such as `NO_QUORUM` or `TIMEOUT`, `lead` emits a warning, resigns, and
+   *   campaigns again after 500 ms.
+   * - If `work` returns, `options.signal` aborts, or the client is closed, `lead` waits for `work`, resigns and
+   *   resolves.
    *
-   * The signal of `work` aborts when the leadership is lost or `options.signal` aborts. `work` must then return or throw;
-   * the next campaign waits for that. If `work` throws the error of an outage or overload, the loop resigns and also
-   * campaigns again. Both cases emit a warning.
-   *
-   * The loop resigns and resolves when `work` returns as the leader, `options.signal` aborts, or the client is closed. It
-   * resigns and rejects when `work` throws any other error as the leader. `timeoutMs` applies to each campaign.
+   * @param value - The value to publish as the leader, such as the address of this instance.
+   * @param work - Runs for as long as this client should lead. It must finish when its `signal` aborts, which happens
+   *   when the leadership is lost or `options.signal` aborts.
+   * @param options - The options of `campaign`. `timeoutMs` applies to each campaign.
+   * @throws
+   * - Any other error that `work` throws before its signal aborts. `lead` resigns first.
+   * - The errors of `campaign`.
+   * @example
+   * ```ts
+   * await db.election('scheduler').lead('10.0.0.1', async (leadership, signal) => {
+   *   while (!signal.aborted) await runNextTask({ fence: leadership, signal });
+   * });
+   * ```
    */
   async lead(
     value: In,
@@ -158,7 +177,11 @@ export class Election<In = Value, Out = DecodedValue<In>> {
     return (await deadline.repeat((limits) => store.get(key, limits))) === undefined || lost.aborted;
   }
 
-  /** Returns the current leader; undefined if there is none. */
+  /**
+   * Returns the current leader; `undefined` if there is none.
+   *
+   * @param options - The consistency level and the revision to read.
+   */
   async leader(options: ReadOptions = {}): Promise<Entry<Out> | undefined> {
     checkArguments('read', arguments, 1);
     return await namedCall(this.#context.calls, 'leader', this.#waitQueue, this.#firstCandidate(options));
@@ -173,6 +196,8 @@ export class Election<In = Value, Out = DecodedValue<In>> {
   /**
    * Yields the current leader, and then each new leader. Also yields when the leader changes its value with `proclaim`.
    * The loop ends when the client is closed.
+   *
+   * @param options - The timeout for starting to observe, and a signal that ends the loop.
    */
   async *observe(
     options: Pick<WatchOptions, 'timeoutMs' | 'signal'> = {},
@@ -204,19 +229,29 @@ export class Election<In = Value, Out = DecodedValue<In>> {
   }
 }
 
-/** The handle of the client that has won an election. It is valid until the client resigns or loses its lease. */
+/**
+ * The handle of the client that has won an election. It is valid until the client resigns or loses its lease.
+ *
+ * @typeParam In - The type of the values that writes accept.
+ */
 export class Leadership<In = Value> extends LockHandle {
   readonly #context: CoordinationContext;
   readonly #values: Pick<Keyspace<In, unknown>, 'put'>;
 
-  /** Internal: applications call `campaign` instead. */
+  /** Applications call `campaign` instead. @internal */
   constructor(context: CoordinationContext, held: AcquiredLock, values: Pick<Keyspace<In, unknown>, 'put'>) {
     super(context, held);
     this.#context = context;
     this.#values = values;
   }
 
-  /** Changes the leader's value that observers see. Rejects with FENCED if this client no longer leads. */
+  /**
+   * Publishes a new value to observers without giving up the leadership.
+   *
+   * @param value - The new value.
+   * @param options - The timeout and abort signal.
+   * @throws `FENCED` if this client is no longer the leader.
+   */
   async proclaim(value: In, options: CallOptions = {}): Promise<void> {
     checkArguments('call', arguments, 2);
     const sequentialKey = sequentialKeyText(this.waitQueue, this.token);

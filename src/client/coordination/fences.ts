@@ -8,7 +8,9 @@ import type { CallOptions, LockToken, LockIdentifier } from '../arguments/option
 import { unwrapReadResponse, unwrapWriteResponse } from '../requests/responses.ts';
 import { toFence, toWaitQueuePrefix } from '../arguments/fence.ts';
 
+/** A fenced prefix, as returned by `fences.list`. */
 export interface FencedPrefixInfo {
+  /** The protected key prefix, relative to the namespace. */
   readonly prefix: string;
   /** The lock that protects `prefix`. A lock is identified by the prefix of its own keys: `~lock/jobs/nightly#`. */
   readonly waitQueue: string;
@@ -16,29 +18,39 @@ export interface FencedPrefixInfo {
   readonly principal: string;
 }
 
+/** The result of `verify`. */
 export interface VerifyResult {
   /** Whether the fencing token belonged to the lock's current holder when the cluster responded. */
   readonly holds: boolean;
-  /** The fencing token of the lock's holder when the cluster responded; undefined if the lock was free. */
+  /** The fencing token of the lock's holder when the cluster responded; `undefined` if the lock was free. */
   readonly current: number | undefined;
 }
 
 const NO_OPTIONS = {};
 
+/**
+ * Manages fenced prefixes, as `db.fences`. Every write under a fenced prefix must carry the current fencing token of a
+ * lock.
+ */
 export class Fences {
   readonly #calls: RequestSender;
   readonly #view: KeyspaceView<never, unknown>;
 
-  /** Internal: applications use `db.fences` instead. */
+  /** Applications use `db.fences` instead. @internal */
   constructor(calls: RequestSender, view: KeyspaceView<never, unknown>) {
     this.#calls = calls;
     this.#view = view;
   }
 
   /**
-   * Protects all keys under `prefix` with a lock, which `waitQueue` identifies. From then on, a write to such a key by
-   * any client must carry the lock's current fencing token, or it rejects with FENCED. If a key matches several
-   * protected prefixes, the longest prefix applies.
+   * Protects all keys under a prefix with a lock. From then on, any client's write to these keys rejects with `FENCED`
+   * unless it carries the lock's current fencing token. If a key matches several fenced prefixes, the longest one
+   * applies.
+   *
+   * @param prefix - The key prefix; 2 bytes to 4 KiB, including the prefix of the namespace.
+   * @param waitQueue - The lock or election, such as `{ lock: 'nightly' }`.
+   * @param options - The timeout and abort signal.
+   * @throws `TOO_MANY_FENCES` if the client's principal has reached its quota of fenced prefixes.
    */
   async set(prefix: Key, waitQueue: LockIdentifier, options: CallOptions = NO_OPTIONS): Promise<void> {
     checkArguments('call', arguments, 3);
@@ -50,14 +62,24 @@ export class Fences {
     unwrapWriteResponse('fenceSet', await this.#calls.write(options, operation));
   }
 
-  /** Removes the fence from a prefix, so that writes no longer need a fencing token. Returns false if it had none. */
+  /**
+   * Removes the fence from a prefix, so that writes no longer need a fencing token.
+   *
+   * @param prefix - The prefix that was passed to `set`.
+   * @param options - The timeout and abort signal.
+   * @returns `false` if the prefix had no fence.
+   */
   async remove(prefix: Key, options: CallOptions = NO_OPTIONS): Promise<boolean> {
     checkArguments('call', arguments, 2);
     const operation = { type: 'fenceRemove', prefix: this.#view.key(prefix) } as const;
     return unwrapWriteResponse('fenceRemove', await this.#calls.write(options, operation)).removed;
   }
 
-  /** Iterates over the namespace's fenced prefixes (those whose writes need a fencing token), in key order. */
+  /**
+   * Iterates over the namespace's fenced prefixes (those whose writes need a fencing token), in key order.
+   *
+   * @param options - The timeout and abort signal.
+   */
   async *list(options: CallOptions = NO_OPTIONS): AsyncGenerator<FencedPrefixInfo, void, undefined> {
     checkArguments('call', arguments, 1);
     let after: Uint8Array | null = null;
@@ -74,7 +96,11 @@ export class Fences {
     }
   }
 
-  /** Checks whether the fencing token in `grant` belongs to the lock's current holder. Implements `db.verify`. */
+  /**
+   * Checks whether the fencing token in `grant` belongs to the lock's current holder. Implements `db.verify`.
+   *
+   * @internal
+   */
   async verify(grant: LockToken, options: CallOptions = NO_OPTIONS): Promise<VerifyResult> {
     checkArguments('call', arguments, 2);
     const response = await this.#calls.read(options, () => ({

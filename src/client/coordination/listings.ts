@@ -15,61 +15,80 @@ import { type QueueCounts, QueueStore } from './queue-store.ts';
 import { sequentialKeyText, waitQueuePrefixText } from './wait-queue.ts';
 
 const LOCK_KINDS = ['lock', 'election', 'semaphore'] as const;
+/**
+ * The kinds of resources that `listLocks` and `forceRelease` apply to.
+ *
+ * @useDeclaredType
+ */
 export type LockKind = (typeof LOCK_KINDS)[number];
 
+/** Options of `listLocks` and `listQueues`. */
 export interface ListOptions extends CallOptions {
   /**
    * Lists only the names that begin with this text. A principal with the permission `use app/*` must pass `app/`.
    *
-   * @default ''
+   * @defaultValue `''`
    */
   readonly prefix?: string | undefined;
 
   /**
    * Continues a list: pass the `next` of the previous page.
    *
-   * @default the list starts with the first name
+   * @defaultValue the list starts with the first name
    */
   readonly after?: string | undefined;
 
   /**
    * Maximum number of items; at least 1. A page has at most 1000.
    *
-   * @default 100
+   * @defaultValue `100`
    */
   readonly limit?: number | undefined;
 }
 
+/** The `kind` option of `listLocks` and `forceRelease`. */
 export interface LockKindOption {
-  /** @default 'lock' */
+  /**
+   * Selects locks, elections or semaphores.
+   *
+   * @defaultValue `'lock'`
+   */
   readonly kind?: LockKind | undefined;
 }
 
+/** One page of the result of `listLocks` or `listQueues`. */
 export interface ListPage<Item> {
-  /** The items. Each is read at a revision of its own. A page can be short, or empty, although `next` is set. */
+  /** The items, which may have been read at different revisions. A page can be short or empty even if `next` is set. */
   readonly items: readonly Item[];
-  /** The `after` of the next page; undefined on the last page. */
+  /** The value to pass as `after` for the next page; `undefined` on the last page. */
   readonly next: string | undefined;
 }
 
 /** The holder of a lock or permit, or a leader. In an election, `who` is the candidate's value as text. */
 export interface LockHolder extends LockContender {
-  /** Time until the holder's lease expires unless it is renewed; undefined if the lease cannot be read. */
+  /** The time until the holder's lease expires, in milliseconds; `undefined` if the lease cannot be read. */
   readonly remainingMs: number | undefined;
 }
 
+/** An item in the result of `listLocks`. */
 export interface LockSummary {
+  /** Whether this is a lock, an election or a semaphore. */
   readonly kind: LockKind;
+  /** The name, relative to the namespace. */
   readonly name: string;
   /** One holder for a lock or election. For a semaphore, the first 20. */
   readonly holders: readonly LockHolder[];
+  /** The total number of holders. */
   readonly holderCount: number;
   /** The first 20 waiting clients, in order. */
   readonly waiting: readonly LockContender[];
+  /** The total number of waiting clients. */
   readonly waitingCount: number;
 }
 
+/** An item in the result of `listQueues`: a queue and the number of its jobs with each status. */
 export interface QueueSummary extends QueueCounts {
+  /** The name of the queue, relative to the namespace. */
   readonly name: string;
 }
 

@@ -24,20 +24,20 @@ export interface CoordinationContext {
   readonly who: string;
 }
 
+/** Options of `lock`, `tryLock`, `withLock`, `semaphore.acquire` and `queue.take`. */
 export interface LockOptions extends WaitOptions {
   /**
-   * The TTL of the holder's lease, in whole milliseconds; at least 100. If the client crashes or is
-   * disconnected, its lock is released after this time. The SDK renews the lease three times per TTL.
+   * The TTL of the holder's lease, in whole milliseconds; at least 100. If the client crashes or is disconnected, its
+   * lock is released after this time. The SDK renews the lease three times per TTL.
    *
-   * @default 10_000
+   * @defaultValue `10000`
    */
   readonly ttlMs?: number | undefined;
 
   /**
-   * A text that identifies this client while it holds or waits for the lock, such as the URL of a job. Other clients
-   * see the text in `db.lockStatus`.
+   * A label that identifies this client to others, such as the URL of a CI job. `lockStatus` and `listLocks` show it.
    *
-   * @default the host name and process id in Node.js, such as 'db1 pid 4711'; empty in browsers
+   * @defaultValue the host name and process ID, such as `'db1 pid 4711'`; empty in browsers
    */
   readonly who?: string | undefined;
 }
@@ -77,8 +77,9 @@ export class LockHandle implements AsyncDisposable {
   }
 
   /**
-   * Internal: applications call `db.lock` or a similar method instead. `sequentialKey` is the key that represents this
-   * holder.
+   * Applications call `db.lock` or a similar method instead. `sequentialKey` is the key that represents this holder.
+   *
+   * @internal
    */
   constructor(context: CoordinationContext, { waitQueue, token, sequentialKey, lease }: AcquiredLock) {
     this.waitQueue = waitQueue;
@@ -91,10 +92,11 @@ export class LockHandle implements AsyncDisposable {
   }
 
   /**
-   * A signal that aborts, with a QuorateError as its reason, when this client may have lost the lock. That happens
-   * when the holder's key is deleted, or when the lease was not renewed within its TTL. The TTL is
-   * counted on both clocks of this machine, from when the last successful renewal was sent. The signal does not abort
-   * after `release`. If the application never reads it, a loss is a warning.
+   * A signal that aborts when this client may have lost the lock, because its key was deleted or its lease was not
+   * renewed within the TTL. Its reason is a `QuorateError`. The SDK never reacquires a lost lock.
+   *
+   * Calling `release` does not abort the signal. If the application never reads this property, the SDK reports a loss
+   * as a warning.
    */
   get lost(): AbortSignal {
     return this.#lease.lost;
@@ -120,6 +122,7 @@ export class LockHandle implements AsyncDisposable {
     if (!this.lost.aborted) await this.#released;
   }
 
+  /** Calls `release` at the end of an `await using` block. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.release();
   }

@@ -7,19 +7,21 @@ import type { CoordinationContext } from './lock-handle.ts';
 import { namedCall } from './named-errors.ts';
 import { waitQueuePrefixText } from './wait-queue.ts';
 
+/** A client that holds a lock or waits for it. */
 export interface LockContender {
   /** The `who` option that the client passed to `db.lock`; may be empty. */
   readonly who: string;
   /** The client's fencing token: the revision at which it joined the lock's wait queue. */
   readonly token: number;
-  /** The id of the lease that keeps the client in the lock's wait queue; 0n if there is none. */
+  /** The ID of the lease that keeps the client in the lock's wait queue; `0n` if there is none. */
   readonly lease: bigint;
 }
 
+/** The result of `lockStatus`. */
 export interface LockStatus {
-  /** The holder of the lock; undefined if the lock is free. */
+  /** The holder of the lock; `undefined` if the lock is free. */
   readonly holder: LockContender | undefined;
-  /** Time until the holder's lease expires unless it is renewed; undefined if there is no holder or no lease. */
+  /** The time until the holder's lease expires, in milliseconds; `undefined` if there is no holder or no lease. */
   readonly remainingMs: number | undefined;
   /** The waiting clients, in the order in which they will get the lock. */
   readonly waiting: readonly LockContender[];

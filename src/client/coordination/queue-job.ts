@@ -14,13 +14,16 @@ import type { AttemptOutcome, JobClaim } from './queue-claim.ts';
 const RELEASED = 'the job was released without calling done(); to record a reason, call job.fail(error)';
 
 abstract class JobData<Out> {
-  /** Identifies the job in its queue: the revision of its push, such as `42`, or `42-1` for a further push in it. */
+  /**
+   * The job ID, which is unique in its queue. It is the revision of the push, such as `42`, with a suffix for further
+   * jobs of the same transaction, such as `42-1`.
+   */
   readonly id: string;
   /** The `type` that was given to `push`. */
   readonly type: string | undefined;
-  /** The record of the payload, with `text()` and `json()`. */
+  /** The entry that stores the payload. Without a codec, read it with `entry.text()` or `entry.json()`. */
   readonly entry: Entry<Out>;
-  /** The payload, decoded by the queue's codec; bytes without one. Throws VALUE_INVALID if decoding fails. */
+  /** The payload, decoded by the queue's codec; bytes without one. Throws `VALUE_INVALID` if decoding fails. */
   declare readonly value: Out;
 
   constructor(entry: Entry<Out>, state: JobState) {
@@ -31,7 +34,10 @@ abstract class JobData<Out> {
     Object.defineProperty(this, 'value', { get: getPayload, enumerable: true });
   }
 
-  /** Has the payload only in `entry`, so that a job whose payload cannot be decoded can still be logged. */
+  /**
+   * Returns the job for `JSON.stringify`. The payload appears only in `entry`, so that a job can be logged even if its
+   * payload cannot be decoded.
+   */
   toJSON(): object {
     const names = Object.keys(this).filter((name) => name !== 'value');
     return Object.fromEntries(names.map((name) => [name, Reflect.get(this, name)]));
@@ -42,16 +48,23 @@ function getPayload(this: JobData<unknown>): unknown {
   return this.entry.value;
 }
 
-/** A job as `queue.get` or `queue.list` has read it. */
+/**
+ * The state of a job, as returned by `queue.get`, `queue.list` and `queue.deadLetters`.
+ *
+ * @typeParam Out - The type of the values that reads return.
+ */
 export class JobInfo<Out = Uint8Array> extends JobData<Out> {
+  /** The status of the job when it was read. */
   readonly status: JobStatus;
   /** The number of attempts that have failed. */
   readonly attempts: number;
-  /** The time until a delayed job may start. */
+  /** The time until a delayed job may start, in milliseconds. */
   readonly startsInMs: number | undefined;
-  /** The message of the last failure, the messages of its causes, and its stack. Long ones are truncated. */
+  /** The error message of the last failure, truncated to 500 bytes. */
   readonly error: string | undefined;
+  /** The messages of the causes of the last failure, truncated to 500 bytes. */
   readonly cause: string | undefined;
+  /** The stack trace of the last failure, truncated to 2,000 bytes. */
   readonly stack: string | undefined;
   /** The time of the last failure, by the clock of its worker. */
   readonly failedAt: Date | undefined;
@@ -60,6 +73,7 @@ export class JobInfo<Out = Uint8Array> extends JobData<Out> {
     defineCustomInspect(this, (job) => job.toJSON());
   }
 
+  /** @internal */
   constructor(entry: Entry<Out>, state: JobState, status: JobStatus, { remainingMs }: Entry<unknown>) {
     super(entry, state);
     this.status = status;
@@ -73,17 +87,20 @@ export class JobInfo<Out = Uint8Array> extends JobData<Out> {
 }
 
 /**
- * One attempt at a job. Pass it as the `fence` option to make a write conditional on still holding the job.
+ * One attempt at a job, from `queue.work` or `queue.take`. Pass it as the `fence` option to apply a write only while
+ * this worker holds the job.
  *
- * The first call of `done`, `fail` or `giveBack` decides how it ends; their `timeoutMs` and `signal` end only the wait
- * for the cluster's response. They reject with FENCED if this worker no longer holds the job.
+ * The first call to `done`, `fail` or `giveBack` determines the outcome of the attempt. Their `timeoutMs` and `signal`
+ * options limit only the wait for the cluster's confirmation.
+ *
+ * @typeParam Out - The type of the values that reads return.
  */
 export class Job<Out = Uint8Array> extends JobData<Out> implements AsyncDisposable {
   /** The number of this attempt; the first is 1. */
   readonly attempt: number;
-  /** The job is dead if the attempt with this number fails. */
+  /** The number of failed attempts after which the job moves to the dead-letter queue. */
   readonly maxAttempts: number;
-  /** Why the previous attempt failed. */
+  /** The error message of the last failed attempt, if any. */
   readonly lastError: string | undefined;
   /** Identifies the claim. Another process can pass `{ waitQueue, token }` as the `fence` option. */
   readonly waitQueue: string;
@@ -98,7 +115,7 @@ export class Job<Out = Uint8Array> extends JobData<Out> implements AsyncDisposab
     });
   }
 
-  /** Internal: applications call `work` or `take` instead. */
+  /** Applications call `work` or `take` instead. @internal */
   constructor(calls: RequestSender, claim: JobClaim<Out>) {
     const { entry, state, maxAttempts, waitQueue, token } = claim.job;
     super(entry, state);
@@ -111,7 +128,11 @@ export class Job<Out = Uint8Array> extends JobData<Out> implements AsyncDisposab
     this.#claim = claim;
   }
 
-  /** Aborts, with a QuorateError as its reason, when another worker may get the job before this attempt has finished. */
+  /**
+   * A signal that aborts when another worker may receive the job before this attempt has finished. Its reason is a
+   * `QuorateError`. If a handler reads this property and returns after the signal has aborted, the attempt counts as
+   * failed.
+   */
   get lost(): AbortSignal {
     return this.#claim.lost;
   }
@@ -122,22 +143,43 @@ export class Job<Out = Uint8Array> extends JobData<Out> implements AsyncDisposab
   }
 
   /**
-   * Removes the job from the queue. To store a result and finish the job atomically, use a transaction:
-   * `db.txn({ do: [{ put, value, fence: job }, { delete: job.entry.key, fence: job }] })`.
+   * Completes the job and removes it from the queue. `work` does this when the handler returns.
+   *
+   * To store a result exactly once, delete the job in the same transaction, as in the example. In a namespace, add
+   * `in: db` to the delete step. After `take`, you must still call `done`, or the job continues to count as running.
+   *
+   * @param options - The timeout and abort signal.
+   * @throws `FENCED` if this worker no longer holds the job, or the attempt already has a different outcome.
+   * @example
+   * ```ts
+   * await db.txn({ do: [{ put: key, value, fence: job }, { delete: job.entry.key, fence: job }] });
+   * ```
    */
   async done(options: CallOptions = {}): Promise<void> {
     checkArguments('call', arguments, 1);
     await this.#end({ outcome: 'done' }, options);
   }
 
-  /** Stores `error`. The job is tried again after a delay, or is dead after its last attempt or with `retry: false`. */
+  /**
+   * Fails the attempt. The job is retried after its backoff, or moves to the dead-letter queue if this was its last
+   * attempt.
+   *
+   * @param error - The reason. Its message, causes and stack trace are stored with the job.
+   * @param options - Set `retry: false` to move the job to the dead-letter queue immediately.
+   * @throws `FENCED` if this worker no longer holds the job, or the attempt already has a different outcome.
+   */
   async fail(error: unknown, options: CallOptions & { readonly retry?: boolean } = {}): Promise<void> {
     checkArguments('fail', arguments, 2);
     const outcome = checkBoolean('retry', options.retry, true) ? 'failed' : 'dead';
     await this.#end({ outcome, error }, options);
   }
 
-  /** Returns the job to its queue without using an attempt. It may start again after `delayMs`, or else immediately. */
+  /**
+   * Returns the job to the queue without counting the attempt.
+   *
+   * @param options - Set `delayMs` to postpone the job by up to 2^39 milliseconds. The default is 0.
+   * @throws `FENCED` if this worker no longer holds the job, or the attempt already has a different outcome.
+   */
   async giveBack(options: CallOptions & { readonly delayMs?: number } = {}): Promise<void> {
     checkArguments('giveBack', arguments, 1);
     await this.#end({ outcome: 'givenBack', delayMs: checkDelay('delayMs', options.delayMs ?? 0) }, options);
@@ -149,6 +191,7 @@ export class Job<Out = Uint8Array> extends JobData<Out> implements AsyncDisposab
     if (this.#claim.outcome === undefined) await Promise.allSettled([this.fail(RELEASED)]);
   }
 
+  /** Calls `release` at the end of an `await using` block. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.release();
   }

@@ -17,7 +17,7 @@ import type { Keyspace } from '../keyspace/keyspace.ts';
 import type { CoordinationContext } from './lock-handle.ts';
 import { JobInfo } from './queue-job.ts';
 
-/** The number of jobs that wait for a worker, wait for their start or next attempt, run, and have no attempts left. */
+/** The number of jobs with each status: `waiting`, `delayed`, `running` and `dead`. */
 export type QueueCounts = Readonly<Record<JobStatus, number>>;
 
 /** The jobs that `list` reads concurrently. */

@@ -16,36 +16,43 @@ import { toJobWarning } from './queue-reason.ts';
 import type { QueueStore } from './queue-store.ts';
 import { WaitDeadline } from './wait-deadline.ts';
 
+/**
+ * A function that processes a job, and may be asynchronous. Returning completes the job, and throwing fails the
+ * attempt.
+ */
 export type JobHandler<Out = Uint8Array> = (job: Job<Out>) => unknown;
 
+/**
+ * Options of `queue.work`.
+ *
+ * `ttlMs` is how long a crashed worker keeps its jobs. A handler may run for longer, but should block the event loop
+ * for less than half of that time. Use a lower `concurrency` for CPU-intensive handlers.
+ */
 export interface WorkOptions<Out = Uint8Array> extends Pick<LockOptions, 'ttlMs' | 'who'> {
   /**
-   * The number of jobs that run at the same time.
+   * The maximum number of jobs that run at a time; at least 1. Values above 10,000 are reduced to 10,000.
    *
-   * @default 1
+   * @defaultValue `1`
    */
   readonly concurrency?: number | undefined;
 
-  /**
-   * Stops the worker. It claims no further jobs, and `work` resolves when the running ones have finished.
-   *
-   * @default none
-   */
+  /** Stops the worker. It claims no further jobs, and `work` resolves when the running ones have finished. */
   readonly signal?: AbortSignal | undefined;
 
   /**
-   * An attempt fails if its handler takes longer than this many milliseconds. `job.lost` then aborts, and the worker
-   * goes on without waiting for the handler.
+   * Fails an attempt whose handler takes longer than this many milliseconds; an integer of at least 1. `job.lost` then
+   * aborts, and the worker continues without waiting. A handler that ignores `job.lost` can overlap with the next
+   * attempt, and can still be running after `work` has resolved.
    *
-   * @default no limit
+   * @defaultValue no limit
    */
   readonly jobTimeoutMs?: number | undefined;
 
   /**
-   * Called with each error that the worker survives: that of a handler, or that of a request. `job` is undefined if the
-   * worker was looking for jobs. If this function throws, the worker stops and `work` rejects.
+   * Called with each handler or request error that does not stop the worker. `job` is `undefined` if the worker was
+   * fetching jobs. If this function throws, the worker stops and `work` rejects.
    *
-   * @default a rate-limited warning: `process.on('warning')`, or in a browser on the console
+   * @defaultValue a rate-limited process warning, or a console warning in browsers
    */
   readonly onError?: ((error: unknown, job: Job<Out> | undefined) => unknown) | undefined;
 }

@@ -28,24 +28,43 @@ import { type QueueCounts, QueueStore } from './queue-store.ts';
 import { type JobHandler, QueueWorker, type WorkOptions } from './queue-worker.ts';
 import { WaitDeadline } from './wait-deadline.ts';
 
+/** Options of `queue.list`. */
 export interface ListJobsOptions extends CallOptions {
-  /** @default 'waiting' */
+  /**
+   * The status of the jobs to list.
+   *
+   * @defaultValue `'waiting'`
+   */
   readonly status?: JobStatus | undefined;
-  /** @default none: the list begins with the first job, and not after the one with this id */
+  /**
+   * Continues the list after the job with this ID.
+   *
+   * @defaultValue the list starts with the first job
+   */
   readonly after?: string | undefined;
 }
 
 const PURGED_STATUSES = ['waiting', 'delayed', 'dead'] as const;
 
+/** Options of `queue.purge`. */
 export interface PurgeOptions extends CallOptions {
-  /** @default all three */
+  /**
+   * Deletes only the jobs with this status.
+   *
+   * @defaultValue waiting, delayed and dead-letter jobs
+   */
   readonly status?: 'waiting' | 'delayed' | 'dead' | undefined;
 }
 
 /**
- * A work queue. Each job has one worker at a time, and stays until an attempt succeeds. After a failed attempt it waits
- * for a growing delay, and after the last one it is kept as dead. `In` is the type of the payloads that `push` accepts,
- * and `Out` the type of `job.value`.
+ * A work queue, returned by `db.queue`. A job is held by one worker at a time, and stays in the queue until an attempt
+ * succeeds. A failed job is retried with exponential backoff, and moves to the dead-letter queue after its last
+ * attempt.
+ *
+ * Delivery is at least once: if a worker crashes just before it completes a job, the job runs again.
+ *
+ * @typeParam In - The type of the values that writes accept.
+ * @typeParam Out - The type of the values that reads return.
  */
 export class Queue<In = Value, Out = DecodedValue<In>> {
   readonly #calls: RequestSender;
@@ -53,7 +72,7 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
   readonly #target: PushTarget<In>;
   #lastTakeWasSuspect = false;
 
-  /** Internal: applications call `db.queue` instead. */
+  /** Applications call `db.queue` instead. @internal */
   constructor(
     context: CoordinationContext,
     name: string,
@@ -66,11 +85,22 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
     this.#target = { key: this.#store.prefixBytes, view, retry: checkRetryOptions(options), wallMs };
   }
 
+  /** @internal */
   get [PUSH_TARGET](): PushTarget<In> {
     return this.#target;
   }
 
-  /** Adds a job. Resolves when it is stored. In a transaction, use the step `push` or `tx.push` instead. */
+  /**
+   * Adds a job, and resolves when it is committed. To add a job atomically with other writes, use `tx.push` or a `push`
+   * step instead. This method is always a separate write, even inside `transact`.
+   *
+   * @param value - The payload: text or bytes, or a value that the codec accepts.
+   * @param options - The delay, deduplication ID and retry policy of the job.
+   * @throws
+   * - `FENCED` if the `fence` token is stale.
+   * - `INVALID_ARGUMENT` if it is called inside `transact` without a `dedupId`, because each run would add a job.
+   *   Browsers cannot detect this mistake.
+   */
   async push(value: In, options: PushOptions = {}): Promise<PushResult> {
     checkArguments('push', arguments, 2);
     if (options.dedupId === undefined && this.#calls.driver.transactScope?.isInside() === true) {
@@ -86,9 +116,21 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
   }
 
   /**
-   * Calls `handler` for one job after another. The job is done if the handler returns, and the attempt has failed if it
-   * throws. Resolves when `signal` has aborted or the client is closed, and the running handlers have finished. Outlasts
-   * outages, and rejects only with an error that a retry cannot fix, such as PERMISSION_DENIED.
+   * Runs a worker that calls a handler for each job, and that continues through outages. The job is completed when the
+   * handler returns. The attempt fails if the handler throws, or if the worker crashes or is disconnected for `ttlMs`.
+   *
+   * To shut down, abort `signal`, await this call, and then close the client. Closing the client first fails the
+   * running attempts. If the cluster is unavailable, the worker gives up 5 seconds after the abort or 2 seconds after
+   * its last handler, whichever is later. Jobs whose results it could not record may run again.
+   *
+   * @param handler - Processes one job.
+   * @param options - The concurrency, the job timeout, and the signal that stops the worker.
+   * @returns A promise that resolves when the worker has stopped and its handlers have finished.
+   * @throws `PERMISSION_DENIED`, or another error that a retry cannot fix.
+   * @example
+   * ```ts
+   * await mails.work((job) => sendMail(job.value), { concurrency: 8, signal });
+   * ```
    */
   async work(handler: JobHandler<Out>, options: WorkOptions<Out> = {}): Promise<void> {
     checkArgumentCount(arguments, 2);
@@ -96,7 +138,15 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
     await new QueueWorker(this.#store, this.#target.retry, (job) => handler(job), options).run();
   }
 
-  /** Claims the oldest job that may start. Waits until there is one, `signal` aborts, or a given `timeoutMs` expires. */
+  /**
+   * Waits for the oldest job that is ready to run, and claims it. Finish the attempt with `job.done`, `job.fail` or
+   * `job.giveBack`. Most applications use `work` instead.
+   *
+   * @param options - The TTL, the name of the holder, and how long to wait.
+   * @throws
+   * - `TIMEOUT` if no job became available within `timeoutMs`.
+   * - `TOO_MANY_LEASES` if the client's principal has reached its lease quota.
+   */
   async take(options: LockOptions = {}): Promise<Job<Out>> {
     checkArguments('hold', arguments, 1);
     return await this.#named('take', this.#take(options));
@@ -137,20 +187,33 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
     }
   }
 
-  /** Returns the number of jobs in each state, all at one revision. */
+  /**
+   * Returns the number of jobs in each state, all at one revision.
+   *
+   * @param options - The timeout and abort signal.
+   */
   async counts(options: CallOptions = {}): Promise<QueueCounts> {
     checkArguments('call', arguments, 1);
     return await this.#named('counts', this.#store.counts(this.#calls.limits(untraced(options))));
   }
 
-  /** Returns the job with this id; undefined if it is done, canceled or removed. */
+  /**
+   * Returns the job with this ID; `undefined` if it is done, canceled or removed.
+   *
+   * @param id - The job ID that `push` returned.
+   * @param options - The timeout and abort signal.
+   */
   async get(id: string, options: CallOptions = {}): Promise<JobInfo<Out> | undefined> {
     checkArguments('call', arguments, 2);
     const limits = this.#calls.limits(untraced(options));
     return await this.#named('get', this.#store.get(toStoredJobId(id), limits));
   }
 
-  /** Iterates over the jobs of one status, in the order of their pushes. `timeoutMs` is for each request. */
+  /**
+   * Iterates over the jobs with one status, in the order in which they were pushed.
+   *
+   * @param options - The status, and where to start. `timeoutMs` applies to each page.
+   */
   async *list(options: ListJobsOptions = {}): AsyncGenerator<JobInfo<Out>, void, undefined> {
     checkArguments('listJobs', arguments, 1);
     const { status = 'waiting', after = '0' } = options;
@@ -163,13 +226,23 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
     }
   }
 
-  /** Iterates over the jobs that have no attempts left. */
+  /**
+   * Iterates over the dead-letter queue, in the order in which the jobs were pushed.
+   *
+   * @param options - The timeout and abort signal.
+   */
   async *deadLetters(options: CallOptions = {}): AsyncGenerator<JobInfo<Out>, void, undefined> {
     checkArguments('call', arguments, 1);
     yield* this.list({ ...options, status: 'dead' });
   }
 
-  /** Deletes a waiting or delayed job, and releases its `dedupId`. Returns false for any other job, such as a running one. */
+  /**
+   * Deletes a waiting or delayed job, and releases its `dedupId`.
+   *
+   * @param id - The job ID that `push` returned.
+   * @param options - The timeout and abort signal.
+   * @returns `false` if no waiting or delayed job has this ID.
+   */
   async cancel(id: string, options: CallOptions = {}): Promise<boolean> {
     checkArguments('call', arguments, 2);
     const limits = this.#calls.limits(untraced(options));
@@ -179,7 +252,13 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
     );
   }
 
-  /** Requeues a dead-letter job and resets its attempt count. Returns false if no dead-letter job has this id. */
+  /**
+   * Requeues a dead-letter job and resets its attempt count.
+   *
+   * @param id - The job ID that `push` returned.
+   * @param options - The timeout and abort signal.
+   * @returns `false` if no dead-letter job has this ID.
+   */
   async retry(id: string, options: CallOptions = {}): Promise<boolean> {
     checkArguments('call', arguments, 2);
     const job = encoder.encode(toStoredJobId(id));
@@ -188,7 +267,13 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
     return await this.#named('retry', wasDead);
   }
 
-  /** Deletes a dead-letter job. Returns false if no dead-letter job has this id. */
+  /**
+   * Deletes a dead-letter job. Its `dedupId` stays reserved until `dedupMs` after the push.
+   *
+   * @param id - The job ID that `push` returned.
+   * @param options - The timeout and abort signal.
+   * @returns `false` if no dead-letter job has this ID.
+   */
   async remove(id: string, options: CallOptions = {}): Promise<boolean> {
     checkArguments('call', arguments, 2);
     const limits = this.#calls.limits(untraced(options));
@@ -199,9 +284,11 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
   }
 
   /**
-   * Deletes the waiting, delayed and dead-letter jobs, releases their `dedupId`s, and returns their number. Running jobs
-   * and later pushes stay. It works in batches and is not atomic: `timeoutMs` is for each request, and after an error
-   * some jobs may be deleted.
+   * Deletes the waiting, delayed and dead-letter jobs, and releases their deduplication IDs. Running jobs and jobs that
+   * are pushed later are not affected. The call deletes in batches and is not atomic, so repeat it after an error.
+   *
+   * @param options - The status to delete. `timeoutMs` applies to each batch.
+   * @returns The number of deleted jobs.
    */
   async purge(options: PurgeOptions = {}): Promise<number> {
     checkArguments('purge', arguments, 1);

@@ -8,26 +8,25 @@ import { untraced } from '../requests/untraced.ts';
 import { type CoordinationContext, DEFAULT_LOCK_TTL_MS, isLeaseGone } from './lock-handle.ts';
 import { addErrorContext } from './named-errors.ts';
 
+/** Options of `keepRegistered`. */
 export interface RegistrationOptions {
   /**
    * How long the key outlives a crashed or disconnected client, in whole milliseconds; at least 100.
    *
-   * @default 10_000
+   * @defaultValue `10000`
    */
   readonly ttlMs?: number | undefined;
 
-  /**
-   * Deletes the key, and resolves the call.
-   *
-   * @default none
-   */
+  /** Stops the registration. The SDK then deletes the key, and the call resolves. */
   readonly signal?: AbortSignal | undefined;
 
   /**
-   * Called with LEASE_NOT_FOUND each time that the key may have been lost, and with the error of each failed attempt to
-   * write it. The next attempt waits for this function. If it throws, the call rejects.
+   * Called with `LEASE_NOT_FOUND` each time that the key may have been lost, and with the error of each failed attempt
+   * to write it. The next attempt waits for this function. If it throws, the call rejects.
    *
-   * @default a rate-limited warning: `process.on('warning')`, or in a browser on the console
+   * An overwrite by another client is not reported as a loss.
+   *
+   * @defaultValue a rate-limited process warning, or a console warning in browsers
    */
   readonly onError?: ((error: QuorateError) => unknown) | undefined;
 }

@@ -1,3 +1,10 @@
+/**
+ * Implements semaphores. The first waiting client waits for a free permit, and each of the others for its predecessor:
+ *
+ *   ~semaphore/exports#held/0000000000000042   has a permit
+ *   ~semaphore/exports#next/0000000000000057   waits for a permit
+ *   ~semaphore/exports#next/0000000000000061   waits for 57
+ */
 import { parseWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
 import { defineCustomInspect } from '../arguments/print.ts';
 import { checkArguments, checkInteger } from '../arguments/checked-options.ts';
@@ -11,12 +18,12 @@ import {
 import { waitQueuePrefixText, sequentialKeyText, enqueueAndWaitUntilFirst } from './wait-queue.ts';
 
 /**
- * A lock that several clients can hold concurrently: `await using permit = await db.semaphore('exports', 3).acquire()`.
- * Waiting clients form a queue. The first waits for a free permit, and each of the others waits for its predecessor:
+ * A lock that a limited number of clients can hold at a time, returned by `db.semaphore`.
  *
- *   ~semaphore/exports#held/0000000000000042   has a permit
- *   ~semaphore/exports#next/0000000000000057   waits for a permit
- *   ~semaphore/exports#next/0000000000000061   waits for 57
+ * @example
+ * ```ts
+ * await using permit = await db.semaphore('exports', 3).acquire();
+ * ```
  */
 export class Semaphore {
   readonly #context: CoordinationContext;
@@ -29,7 +36,7 @@ export class Semaphore {
     defineCustomInspect(this, (it) => ({ name: parseWaitQueue(it.#waitQueue)?.name, permits: it.#permits }));
   }
 
-  /** Internal: applications call `db.semaphore` instead. */
+  /** Applications call `db.semaphore` instead. @internal */
   constructor(context: CoordinationContext, name: string, permits: number) {
     this.#context = context;
     this.#waitQueue = waitQueuePrefixText('semaphore', name);
@@ -38,7 +45,15 @@ export class Semaphore {
     this.#next = `${this.#waitQueue}next/`;
   }
 
-  /** Waits for a permit. Clients get permits in the order in which they called `acquire`. */
+  /**
+   * Waits for a permit. Clients get permits in the order in which they called `acquire`.
+   *
+   * @param options - The TTL, the name of the holder, and how long to wait.
+   * @returns The permit, which is released and used for fencing like a lock.
+   * @throws
+   * - `TIMEOUT` if no permit became available within `timeoutMs`.
+   * - `TOO_MANY_LEASES` if the client's principal has reached its lease quota.
+   */
   async acquire(options: LockOptions = {}): Promise<LockHandle> {
     checkArguments('hold', arguments, 1);
     return await acquireWithLease(this.#context, 'acquire', this.#waitQueue, options, async (attempt) => {

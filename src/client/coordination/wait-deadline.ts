@@ -12,19 +12,18 @@ import { keyText } from '../arguments/keys.ts';
 import type { CallOptions } from '../arguments/options.ts';
 import { type Range, toKeyRange } from '../arguments/ranges.ts';
 
+/** Options of calls that wait for other clients, such as `lock` and `campaign`. */
 export interface WaitOptions extends CallOptions {
   /**
-   * How long to wait, in milliseconds: above 0 and up to 2^31 - 1, or `Infinity`. The call then rejects with TIMEOUT, or
-   * with the error that says why the cluster is not available. The `timeoutMs` of `connect` does not apply.
+   * How long to wait, in milliseconds: above 0 and up to 2^31 - 1, or `Infinity`. The call then rejects with `TIMEOUT`,
+   * or with the error that says why the cluster is not available. The `timeoutMs` of `connect` does not apply.
    *
-   * @default Infinity: the call also waits through failovers, outages and overload
+   * @defaultValue `Infinity`: the call also waits through failovers, outages and overload
    */
   readonly timeoutMs?: number | undefined;
 
   /**
-   * Aborts the wait. The call then leaves the wait queue and rejects with ABORTED.
-   *
-   * @default none
+   * Cancels the wait, so that the call rejects with `ABORTED`. It does not release a lock that was already acquired.
    */
   readonly signal?: AbortSignal | undefined;
 }

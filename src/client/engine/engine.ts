@@ -56,16 +56,21 @@ export interface EngineOutput extends EngineResults {
 
 /** What this client knows of the cluster. */
 export interface EngineStatus {
+  /** The cluster ID; `null` while it is unknown. */
   readonly clusterId: string | null;
+  /** The latest Raft term that this client has seen. */
   readonly term: number;
+  /** The node ID of the leader; `null` if none is known. */
   readonly leader: string | null;
+  /** The members of the cluster. */
   readonly members: readonly TopologyMember[];
+  /** The connection state of each configured or discovered address. */
   readonly endpoints: readonly EndpointStatus[];
-  /** The session of this client; null with `sessions: false`. */
+  /** The session of this client; `null` with `sessions: false`. */
   readonly session: SessionStatus | null;
   /**
-   * WRONG_CLUSTER while an address leads to a second cluster, unless the option `clusterId` is set. HISTORY_FORKED if
-   * the cluster has lost writes that this client has seen. Otherwise null.
+   * `WRONG_CLUSTER` while an address leads to a second cluster, unless the option `clusterId` is set. `HISTORY_FORKED`
+   * if the cluster has lost writes that this client has seen. Otherwise `null`.
    */
   readonly conflict: QuorateError | null;
 }

@@ -35,8 +35,9 @@ const REJECTIONS_PER_WARNING = 10;
 type WatchMessage = Extract<ServerMessage, { type: 'progress' | 'events' }>;
 type FailedMessage = Extract<ServerMessage, { type: 'failed' }>;
 
+/** The state of a watch, as returned by `watch.status()` and `cache.status()`. */
 export interface WatchStatus {
-  /** The node that serves the watch; null if there is none. */
+  /** The node that serves the watch; `null` if there is none. */
   readonly node: string | null;
   /** How long the current node has served the watch, in milliseconds; 0 if no node serves it. */
   readonly attachedMs: Millis;

@@ -9,35 +9,51 @@ import { queryAtRevision, recordsFromResponse } from '../requests/read-queries-a
 import type { RequestSender } from '../requests/request-sender.ts';
 import { unwrapReadResponse } from '../requests/responses.ts';
 
+/** Options of `history`. */
 export interface HistoryOptions extends CallOptions {
   /**
    * Maximum number of versions to return; at least 1.
    *
-   * @default 100
+   * @defaultValue `100`
    */
   readonly limit?: number | undefined;
 
   /**
    * Leaves out the versions after this revision. To continue a list, pass the revision of its last version minus 1.
    *
-   * @default the current revision
+   * @defaultValue the current revision
    */
   readonly maxRevision?: number | undefined;
 }
 
 /** A put or a deletion of a key. The expiry of a key is a deletion. */
 export type KeyVersion<Out = Uint8Array> =
-  | { readonly type: 'put'; readonly revision: number; readonly entry: Entry<Out> }
-  | { readonly type: 'delete'; readonly revision: number; readonly entry: undefined };
+  | {
+      /** The kind of change. */
+      readonly type: 'put';
+      /** The revision of the change. */
+      readonly revision: number;
+      /** The entry that the put created. */
+      readonly entry: Entry<Out>;
+    }
+  | {
+      /** The kind of change. */
+      readonly type: 'delete';
+      /** The revision of the change. */
+      readonly revision: number;
+      /** A deletion has no entry. */
+      readonly entry: undefined;
+    };
 
+/** The result of `history`. */
 export interface KeyHistory<Out = Uint8Array> {
   /** The versions, newest first. */
   readonly versions: readonly KeyVersion<Out>[];
   /** Whether `limit` has excluded older versions. */
   readonly more: boolean;
   /**
-   * The store has forgotten the changes before this revision, except the put whose value the key still had then. 0 if
-   * the store has forgotten nothing.
+   * Changes before this revision were compacted, except for the version that was current at that revision. 0 if the
+   * store was never compacted.
    */
   readonly compactRevision: number;
 }

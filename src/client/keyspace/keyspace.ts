@@ -73,8 +73,10 @@ const DEFAULT_PUT_FIELDS = toPutFields(NO_OPTIONS, ROOT_KEYSPACE_VIEW);
 const MAX_ATTEMPTS = 16;
 
 /**
- * Reads and writes the keys of the store, or of a namespace in it. `In` is the type of the values that writes accept,
- * and `Out` is the type of `entry.value`.
+ * The methods that read and write keys. Clients and namespaces inherit them.
+ *
+ * @typeParam In - The type of the values that writes accept.
+ * @typeParam Out - The type of the values that reads return.
  */
 export class Keyspace<In = Value, Out = DecodedValue<In>> {
   readonly #calls: RequestSender;
@@ -84,29 +86,46 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
   readonly #firstEntry = (response: ResponseMessage): Entry<Out> | undefined =>
     this.#view.entryOrNone(recordsFromResponse(response)[0]);
 
-  /** Internal: applications call `connect`, `namespace` or `withCodec` instead. */
+  /** Applications call `connect`, `namespace` or `withCodec` instead. @internal */
   constructor(calls: RequestSender, view: KeyspaceView<In, Out>) {
     this.#calls = calls;
     this.#view = view;
   }
 
+  /** @internal */
   get [VIEW_PROPERTY](): KeyspaceView<In, Out> {
     return this.#view;
   }
 
-  /** Returns a view of the same keys whose values pass through a codec: `db.withCodec(json<Settings>())`. */
+  /**
+   * Returns a view of the same keys whose values pass through a codec: `db.withCodec(json<Settings>())`.
+   *
+   * @param codec - `json()`, `msgpack()` or a custom codec.
+   */
   withCodec<NewIn, NewOut>(codec: Codec<NewIn, NewOut>): Keyspace<NewIn, NewOut> {
     checkArgumentCount(arguments, 1);
     return new Keyspace(this.#calls, this.#view.withCodec(checkCodec(codec)));
   }
 
   /**
-   * Writes a value: text or bytes. To write objects, use `db.withCodec(json())`. Rejects with CONFLICT if a condition in
-   * `options` does not hold.
+   * Creates a key or replaces its value. A put clears the key's TTL and lease, unless the options set or keep them.
    *
-   * Writes to the same key take effect in the order of the calls, even if the application does not await each one. To keep
-   * that order, a rejected write is not retried once a later write to its key may have been applied. The rejected write
+   * A client's writes to the same key take effect in call order, even if they are not awaited. To preserve that order,
+   * the SDK does not retry a rejected write once a later write to the key may have been applied. The rejected write
    * then fails with outcome `not-applied`.
+   *
+   * @param key - The key, relative to the namespace.
+   * @param value - Text or bytes, or a value that the codec accepts. To write objects, use `db.withCodec(json())`.
+   * @param options - Conditions, a TTL or lease, and a fencing token.
+   * @throws
+   * - `CONFLICT` if a condition such as `ifRevision` does not hold.
+   * - `FENCED` if the `fence` token is stale, or a fenced prefix requires a token that is missing.
+   * - `LEASE_NOT_FOUND` if `lease` has expired or was revoked.
+   * @example
+   * ```ts
+   * const { revision } = await db.put('config/color', 'red');
+   * await db.put('config/color', 'green', { ifRevision: revision });
+   * ```
    */
   put(key: Key, value: In, options: PutOptions = NO_OPTIONS): Promise<PutResult<Out>> {
     let fence: Fence | undefined;
@@ -122,8 +141,13 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
   }
 
   /**
-   * Gives a key a new TTL, counted from now, in place of its old one or its lease. Resolves to false if the
-   * key does not exist. It counts as a put of the same value, but does not send the value.
+   * Sets a new TTL on a key without sending its value. The TTL replaces the key's previous TTL or lease. Like a put,
+   * the call creates a revision and is reported to watches.
+   *
+   * @param key - The key, relative to the namespace.
+   * @param options - The new TTL, and optionally a fencing token.
+   * @returns `false` if the key does not exist.
+   * @throws `FENCED` if the `fence` token is stale, or a fenced prefix requires a token that is missing.
    */
   async touch(key: Key, options: TouchOptions): Promise<boolean> {
     checkArgumentCount(arguments, 2);
@@ -148,7 +172,16 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
     }
   }
 
-  /** Returns the record of a key; undefined if there is none. */
+  /**
+   * Reads a key. By default the read is linearizable (strongly consistent).
+   *
+   * @param key - The key, relative to the namespace.
+   * @param options - The consistency level and the revision to read.
+   * @returns The entry, or `undefined` if the key does not exist.
+   * @throws
+   * - `TOO_STALE` if a `bounded` read cannot meet `maxStalenessMs`.
+   * - `COMPACTED` or `FUTURE_REVISION` if `atRevision` is not available.
+   */
   get(key: Key, options: ReadOptions = NO_OPTIONS): Promise<Entry<Out> | undefined> {
     const keys = (): Uint8Array[] => {
       checkArguments('read', arguments, 2);
@@ -157,7 +190,15 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
     return this.#get(keys, options).then(this.#firstEntry);
   }
 
-  /** Like `get`, but also returns the revision, term, consistency level and age of the state that was read. */
+  /**
+   * Like `get`, but also returns the revision, term, consistency level and age of the state that was read.
+   *
+   * @param key - The key, relative to the namespace.
+   * @param options - The consistency level and the revision to read.
+   * @throws
+   * - `TOO_STALE` if a `bounded` read cannot meet `maxStalenessMs`.
+   * - `COMPACTED` or `FUTURE_REVISION` if `atRevision` is not available.
+   */
   async read(key: Key, options: ReadOptions = NO_OPTIONS): Promise<EntryWithMetadata<Out>> {
     checkArguments('read', arguments, 2);
     const response = asReadResponse(await this.#get(() => [this.#view.key(key)], options));
@@ -165,7 +206,17 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
     return { entry: this.#firstEntry(response), ...facts, revision: options.atRevision ?? facts.revision };
   }
 
-  /** Returns the records of several keys at one revision, in the order of `keys`; undefined for a missing key. */
+  /**
+   * Reads several keys at the same revision.
+   *
+   * @param keys - The keys, relative to the namespace.
+   * @param options - The consistency level and the revision to read.
+   * @returns One element per key, in the order of `keys`. The element is `undefined` if the key does not exist.
+   * @throws
+   * - `REQUEST_TOO_LARGE` if there are more keys than the node setting `maxPageRecords` allows (1,000 by default).
+   * - `TOO_STALE` if a `bounded` read cannot meet `maxStalenessMs`.
+   * - `COMPACTED` or `FUTURE_REVISION` if `atRevision` is not available.
+   */
   async getMany(
     keys: readonly Key[],
     options: ReadOptions = NO_OPTIONS,
@@ -175,16 +226,28 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
     return this.#entriesOfResponse(await this.#get(() => this.#encodeKeys(keys), options));
   }
 
-  /** Returns the puts and deletions of a key that the store has not compacted, newest first. */
+  /**
+   * Returns the versions of a key, newest first. Compaction removes old versions, but never the current value.
+   *
+   * @param key - The key, relative to the namespace.
+   * @param options - The maximum number of versions, and the revision to start from.
+   */
   async history(key: Key, options: HistoryOptions = NO_OPTIONS): Promise<KeyHistory<Out>> {
     checkArguments('history', arguments, 2);
     return await readHistory(this.#calls, this.#view, key, options);
   }
 
   /**
-   * Gives a key the value that it had at `revision`, as a new version, or deletes it if it did not exist then. The key
-   * keeps its present lease or expiry. Rejects with CONFLICT if the key has changed (see `ifRevision`), and with
-   * COMPACTED if the store has forgotten that version.
+   * Restores an earlier value of a key by writing it as a new version. If the key did not exist at that revision, it is
+   * deleted. The key keeps its current lease or TTL.
+   *
+   * @param key - The key, relative to the namespace.
+   * @param revision - The revision whose value to restore; at least 1.
+   * @param options - The expected current revision of the key, and a fencing token.
+   * @throws
+   * - `CONFLICT` if the key changes during the call, or does not match `ifRevision`.
+   * - `COMPACTED` if that version was compacted, or `FUTURE_REVISION` if `revision` does not exist yet.
+   * - `FENCED` if the `fence` token is stale, or a fenced prefix requires a token that is missing.
    */
   async revert(key: Key, revision: number, options: RevertOptions = NO_OPTIONS): Promise<RevertResult> {
     checkArguments('revert', arguments, 3);
@@ -196,7 +259,16 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
     );
   }
 
-  /** Deletes a key, or atomically deletes all keys in a range. */
+  /**
+   * Deletes a key, or atomically deletes all keys in a range. Deleting a key that does not exist is not an error. A
+   * range excludes the keys of locks and queues by default; see {@link Range}.
+   *
+   * @param target - A single key, or a range.
+   * @param options - Conditions (only for a single key) and a fencing token.
+   * @throws
+   * - `CONFLICT` if a condition such as `ifRevision` does not hold.
+   * - `FENCED` if the `fence` token is stale, or a fenced prefix requires a token that is missing.
+   */
   async delete(target: Key | Range, options: DeleteOptions = NO_OPTIONS): Promise<DeleteResult<Out>> {
     checkArguments('delete', arguments, 2);
     const fenced = toFenceField(options, this.#view);
@@ -218,9 +290,17 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
   }
 
   /**
-   * Adds to a signed 64-bit counter atomically. An absent key counts as 0. Rejects with NOT_A_COUNTER if the value is
-   * not a decimal number, and with COUNTER_OVERFLOW if the sum does not fit. Codecs are not used. `ttlMs`
-   * applies only if the call creates the key, so the counter of a rate limit starts again after that time.
+   * Atomically adds to a signed 64-bit counter. A missing key counts as 0. The counter is stored as decimal text,
+   * regardless of the codec. `ttlMs` applies only if the call creates the key, so one call implements a fixed-window
+   * rate limit.
+   *
+   * @param key - The key, relative to the namespace.
+   * @param by - The amount to add: a safe integer or a 64-bit bigint, which may be negative. The default is 1.
+   * @param options - The TTL of a new counter, and a fencing token.
+   * @throws
+   * - `NOT_A_COUNTER` if the stored value is not a decimal 64-bit integer.
+   * - `COUNTER_OVERFLOW` if the sum does not fit in 64 bits.
+   * - `FENCED` if the `fence` token is stale, or a fenced prefix requires a token that is missing.
    */
   async increment(
     key: Key,
@@ -244,9 +324,18 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
   }
 
   /**
-   * Iterates over the entries of a range in key order. Pages are fetched during the loop, all at the revision of the
-   * first page, so the scan sees a consistent snapshot. Throws COMPACTED if that revision is compacted before the loop
-   * ends.
+   * Iterates over the entries of a range in key order. The SDK fetches pages during the loop, all at the same revision,
+   * so the scan sees a consistent snapshot. Errors are thrown by the loop.
+   *
+   * @param range - A prefix, or a start and an end key.
+   * @param options - The limit, order, filters and consistency level.
+   * @throws
+   * - `COMPACTED` if the revision of the scan is compacted before the loop finishes.
+   * - The errors of `get`.
+   * @example
+   * ```ts
+   * for await (const entry of db.scan({ prefix: 'config/' })) console.log(entry.key, entry.text());
+   * ```
    */
   scan(range: Range, options: ScanOptions = NO_OPTIONS): AsyncIterable<Entry<Out>> {
     const entries = (): AsyncIterator<Entry<Out>> =>
@@ -258,7 +347,15 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
     return { [Symbol.asyncIterator]: entries };
   }
 
-  /** Returns the number of keys in a range. */
+  /**
+   * Returns the number of keys in a range.
+   *
+   * @param range - A prefix, or a start and an end key.
+   * @param options - Revision filters and the consistency level.
+   * @throws
+   * - `TOO_STALE` if a `bounded` read cannot meet `maxStalenessMs`.
+   * - `COMPACTED` or `FUTURE_REVISION` if `atRevision` is not available.
+   */
   async count(range: Range, options: CountOptions = NO_OPTIONS): Promise<number> {
     checkArguments('count', arguments, 2);
     const limits = this.#calls.deadline(options);
@@ -266,12 +363,18 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
   }
 
   /**
-   * Watches a key or a range. Each batch has all changes of one revision:
+   * Watches a key or a range for changes. The watch starts immediately, and yields one batch per revision. If its node
+   * fails, it continues on another node without gaps or duplicates. Errors are thrown by the loop.
    *
-   *   for await (const { revision, events } of db.watch({ prefix: 'config/' })) …
-   *
-   * If the node that serves the watch fails, the watch continues on another node. The loop throws COMPACTED if the next
-   * revision was compacted. In that case, start a new watch with `from: 'snapshot'`.
+   * @param target - A single key, or a range.
+   * @param options - The start revision, and which events to report.
+   * @throws `COMPACTED` if the next revision was compacted. Start a new watch with `from: 'snapshot'` in that case.
+   * @example
+   * ```ts
+   * for await (const { events } of db.watch({ prefix: 'config/' })) {
+   *   for (const event of events) console.log(event.type, event.key);
+   * }
+   * ```
    */
   watch(target: Key | Range, options: WatchOptions = NO_OPTIONS): Watch<Out> {
     // Other errors are thrown in the loop, but an application that passes a listener has no loop.
@@ -286,6 +389,10 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
   /**
    * Loads a range into memory and keeps that copy up to date with a watch. `cache.get(key)` returns synchronously, and
    * `cache.ageMs` says how stale the copy may be. Resolves when the initial load is complete.
+   *
+   * @param range - A prefix, or a start and an end key.
+   * @param options - The timeout of the initial load, the signal that closes the cache, and an error handler.
+   * @throws `ABORTED` or `CLOSED` if `signal` aborts or the client is closed during the initial load.
    */
   async cache(range: Range, options: CacheOptions = NO_OPTIONS): Promise<NearCache<Out>> {
     checkArguments('cache', arguments, 2);
@@ -294,15 +401,41 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
     return cache;
   }
 
-  /** Executes all steps atomically, as one revision, or rejects and executes none. */
+  /**
+   * Executes a list of steps atomically, as one revision. If a step fails, none takes effect.
+   *
+   * @param txn - A {@link Txn} without comparisons.
+   * @param options - The timeout and abort signal.
+   * @throws
+   * - `CONFLICT` if a step's own condition, such as `ifAbsent`, does not hold.
+   * - `DUPLICATE_KEY` if the transaction writes a key more than once.
+   * - `TOO_MANY_OPERATIONS` if a list exceeds `maxTxnOps` (128 by default), or the transaction reads too much data.
+   * - The errors of the individual steps, such as `FENCED`.
+   */
   txn<const Do extends readonly TxnStep<In>[]>(
     txn: StrictTxn<Do, readonly [], In> & { readonly when?: undefined },
     options?: CallOptions,
   ): Promise<TxnSuccess<Do, Out>>;
   /**
-   * Evaluates the comparisons in `when`, and executes the steps in `do` if all hold, or else the steps in `otherwise`.
-   * The whole transaction is atomic and creates at most one revision. Rejects with CONFLICT if a step's own condition,
-   * such as `ifAbsent`, does not hold. A read-only transaction is sent as a read.
+   * Evaluates the comparisons in `when`. If all of them hold, it executes the steps in `do`, and otherwise those in
+   * `otherwise`. The transaction is atomic and creates at most one revision. A read-only transaction is sent as a read.
+   *
+   * @param txn - The comparisons and both branches; see {@link Txn}.
+   * @param options - The timeout and abort signal.
+   * @returns Whether the comparisons held, and one result per executed step.
+   * @throws
+   * - `CONFLICT` if a step's own condition, such as `ifAbsent`, does not hold.
+   * - `DUPLICATE_KEY` if the transaction writes a key more than once.
+   * - `TOO_MANY_OPERATIONS` if a list exceeds `maxTxnOps` (128 by default), or the transaction reads too much data.
+   * - The errors of the individual steps, such as `FENCED`.
+   * @example
+   * ```ts
+   * const { succeeded } = await db.txn({
+   *   when: [{ key: 'owner', version: 0 }],
+   *   do: [{ put: 'owner', value: 'me' }],
+   *   otherwise: [{ get: 'owner' }],
+   * });
+   * ```
    */
   txn<const Do extends readonly TxnStep<In>[], const Otherwise extends readonly TxnStep<In>[] = readonly []>(
     txn: StrictTxn<Do, Otherwise, In>,
@@ -319,9 +452,21 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
   }
 
   /**
-   * Runs `body` as an optimistic transaction and returns its result. The writes of `body` are committed atomically if
-   * no key that it read has changed. Otherwise `body` runs again, so it should have no other side effects. If `body`
-   * throws, nothing is written. Calls of this client that conflict with each other take turns.
+   * Runs a function as an optimistic transaction. Its writes are committed atomically if no key that it read has
+   * changed. Otherwise the function runs again, so it should have no other side effects. If it throws, nothing is
+   * written.
+   *
+   * Conflicting calls from the same client take turns, and a function keeps its turn for at most one second. A
+   * `transact` call inside the function is a separate transaction.
+   *
+   * @param body - The function, which reads and writes through its `tx` argument.
+   * @param options - The maximum number of attempts, and a fencing token.
+   * @returns The result of the run of `body` that committed.
+   * @throws
+   * - `CONFLICT` if all `maxAttempts` runs conflicted with other writes.
+   * - `TOO_MANY_OPERATIONS` if the reads, or the writes and pushes, exceed `maxTxnOps` (128 by default).
+   * - `FENCED` if the `fence` token is stale, or a fenced prefix requires a token that is missing.
+   * - Any error that `body` throws.
    */
   async transact<Result>(
     body: (tx: Transaction<In, Out>) => Result | Promise<Result>,

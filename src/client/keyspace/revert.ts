@@ -6,15 +6,17 @@ import type { Key } from '../arguments/keys.ts';
 import type { CallOptions, FenceOptions, PutOptions, ReadOptions } from '../arguments/options.ts';
 import type { HistoryOptions, KeyHistory } from './history.ts';
 
+/** Options of `revert`. */
 export interface RevertOptions extends CallOptions, FenceOptions {
   /**
    * The `modRevision` that the key must still have; 0 if it must still be absent. Passing `undefined` is an error.
    *
-   * @default the key must not change during the call
+   * @defaultValue the key must not change during the call
    */
   readonly ifRevision?: number;
 }
 
+/** The result of `revert`. */
 export interface RevertResult {
   /** `delete` if the key did not exist at the earlier revision. */
   readonly type: 'put' | 'delete';

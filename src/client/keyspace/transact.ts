@@ -130,24 +130,38 @@ type BufferedWrite =
 /**
  * The argument of the function passed to `transact`, usable only while that function runs. All reads see one revision,
  * and all writes take effect atomically. The commit checks every key that was read, including absent keys.
+ *
+ * @typeParam In - The type of the values that writes accept.
+ * @typeParam Out - The type of the values that reads return.
  */
 export class Transaction<In = Value, Out = DecodedValue<In>> {
   readonly #view: KeyspaceView<In, Out>;
   readonly #attempt: Attempt;
 
-  /** Internal: applications call `transact` instead. */
+  /** Applications call `transact` instead. @internal */
   constructor(view: KeyspaceView<In, Out>, attempt: Attempt) {
     this.#view = view;
     this.#attempt = attempt;
   }
 
-  /** Returns the same transaction with the namespace and codec of `keys`, which is the client or a view of it. */
+  /**
+   * Returns a view of this transaction that uses another namespace and codec.
+   *
+   * @param keys - The client, or one of its namespaces.
+   * @throws `INVALID_ARGUMENT` if `keys` belongs to another client.
+   */
   in<NewIn, NewOut>(keys: HasKeyspaceView<NewIn, NewOut>): Transaction<NewIn, NewOut> {
     checkArgumentCount(arguments, 1);
     return new Transaction(this.#view.switchTo(keys), this.#attempt);
   }
 
-  /** Buffers a job, which is added to the queue if and when the transaction commits. */
+  /**
+   * Adds a job to a queue when the transaction commits. If you need the job ID, use a `push` step in `db.txn` instead.
+   *
+   * @param queue - A queue of the same client.
+   * @param value - The payload, which is encoded with the codec of the queue.
+   * @param options - The delay, deduplication ID and retry policy of the job.
+   */
   push<Payload>(queue: Pushable<Payload>, value: NoInfer<Payload>, options: JobOptions = {}): void {
     this.#attempt.checkOpen();
     checkArgumentCount(arguments, 3);
@@ -156,7 +170,13 @@ export class Transaction<In = Value, Out = DecodedValue<In>> {
     this.#attempt.pushes.push({ ...push, value: new Uint8Array(push.value) });
   }
 
-  /** Returns the record of a key at the transaction's snapshot revision, or the transaction's own write to the key. */
+  /**
+   * Reads a key from the transaction's snapshot. The result reflects the transaction's own puts and deletes.
+   *
+   * @param key - The key, relative to the namespace.
+   * @returns The entry, or `undefined` if the key does not exist. An uncommitted entry has revision 0.
+   * @throws `INVALID_ARGUMENT` if this transaction has incremented the key.
+   */
   async get(key: Key): Promise<Entry<Out> | undefined> {
     checkArgumentCount(arguments, 1);
     const [entry] = await this.getMany([key]);
@@ -164,7 +184,10 @@ export class Transaction<In = Value, Out = DecodedValue<In>> {
   }
 
   /**
-   * Returns the records in the order of `keys`. A record from this transaction's own uncommitted put has revision 0.
+   * Reads several keys as `get` does, with one request.
+   *
+   * @param keys - The keys, relative to the namespace.
+   * @returns An entry or `undefined` for each key, in the order of `keys`.
    */
   async getMany(keys: readonly Key[]): Promise<readonly (Entry<Out> | undefined)[]> {
     this.#attempt.checkOpen();
@@ -185,7 +208,14 @@ export class Transaction<In = Value, Out = DecodedValue<In>> {
     });
   }
 
-  /** Buffers a put. Like every put, it leaves the key without a lease or a TTL, unless `options` give one. */
+  /**
+   * Writes a key when the transaction commits.
+   *
+   * @param key - The key, relative to the namespace.
+   * @param value - Text or bytes, or a value that the codec accepts.
+   * @param options - A TTL or lease. Without them, the put clears the key's TTL and lease.
+   * @throws `INVALID_ARGUMENT` if this transaction has incremented the key.
+   */
   put(key: Key, value: In, options: LeaseOptions & TtlOptions = {}): void {
     checkArgumentCount(arguments, 3);
     checkNoUnknownFields('a put in a transaction', options, ['lease', 'keepLease', 'ttlMs', 'keepTtl']);
@@ -196,6 +226,12 @@ export class Transaction<In = Value, Out = DecodedValue<In>> {
     this.#bufferWrite(key, { type: 'put', value: bytes, options: lifetimeAfter(earlier, options) });
   }
 
+  /**
+   * Deletes a key when the transaction commits.
+   *
+   * @param key - The key, relative to the namespace.
+   * @throws `INVALID_ARGUMENT` if this transaction has incremented the key.
+   */
   delete(key: Key): void {
     checkArgumentCount(arguments, 1);
     // This rejects the key of a job in a namespace.
@@ -204,7 +240,12 @@ export class Transaction<In = Value, Out = DecodedValue<In>> {
   }
 
   /**
-   * Adds to a counter without reading it, so that concurrent increments do not conflict. `ttlMs` applies to a new key.
+   * Adds to a counter when the transaction commits. It does not read the key, so concurrent increments do not conflict.
+   *
+   * @param key - The key, relative to the namespace.
+   * @param by - The amount to add: a safe integer or a 64-bit bigint. The default is 1.
+   * @param options - The TTL of a new counter.
+   * @throws `INVALID_ARGUMENT` if this transaction has put or deleted the key.
    */
   increment(key: Key, by: number | bigint = 1, options: CounterTtlOption = {}): void {
     checkArgumentCount(arguments, 3);

@@ -17,10 +17,12 @@ import type { JobOptions, Pushable } from '../arguments/job-options.ts';
 import type { HasKeyspaceView } from '../arguments/keyspace-view.ts';
 
 /**
- * An atomic transaction. It executes the steps in `do` if all comparisons in `when` hold, and else those in
- * `otherwise`:
+ * An atomic transaction, the argument of `db.txn`.
  *
- *   { when: [{ key: 'a', modRevision: 5 }], do: [{ put: 'a', value: 'x' }], otherwise: [{ get: 'a' }] }
+ * @example
+ * ```ts
+ * await db.txn({ when: [{ key: 'a', modRevision: 5 }], do: [{ put: 'a', value: 'x' }], otherwise: [{ get: 'a' }] });
+ * ```
  */
 export interface Txn<
   Do extends AnySteps = readonly TxnStep[],
@@ -30,11 +32,16 @@ export interface Txn<
   /**
    * Comparisons that must all hold for `do` to be executed.
    *
-   * @default []: `do` is executed
+   * @defaultValue `[]`: `do` is executed
    */
   readonly when?: readonly TxnCompare<In>[] | undefined;
+  /** The steps to execute if all comparisons hold. */
   readonly do: Do;
-  /** @default [] */
+  /**
+   * The steps to execute if a comparison does not hold.
+   *
+   * @defaultValue `[]`
+   */
   readonly otherwise?: Otherwise | undefined;
 }
 
@@ -42,36 +49,78 @@ export interface Txn<
  * Compares the `value`, `version`, `createRevision`, `modRevision` or `lease` of a key, or of every key in a range. For
  * an absent key, all numeric fields count as 0, so `{ key, version: 0 }` tests for absence. A comparison of an absent
  * key's `value` is always false.
+ *
+ * Unlike a step, a comparison of a range includes the keys of locks and queues.
  */
 export type TxnCompare<In = Value> = KeyCompare<In> | (KeyCompare<unknown> & Elsewhere);
 
-export type KeyCompare<In> = ({ readonly key: Key } | RangeBounds) &
+/** A comparison: a key or range, one operand, and an operator. */
+export type KeyCompare<In> = (
+  | {
+      /** The key to compare. */
+      readonly key: Key;
+    }
+  | RangeBounds
+) &
   TxnOperand<In> & {
-    /** @default '=' */
+    /**
+     * The comparison operator. The stored field is on its left, and the operand on its right.
+     *
+     * @defaultValue `'='`
+     */
     readonly operator?: '=' | '!=' | '<' | '>' | undefined;
   };
 
+/** The field that a comparison examines, and the value to compare it with. */
 export type TxnOperand<In = Value> =
-  | { readonly value: In }
-  | { readonly version: number }
-  | { readonly createRevision: number }
-  | { readonly modRevision: number }
-  | { readonly lease: bigint };
+  | {
+      /** Compares the encoded value, byte by byte. */
+      readonly value: In;
+    }
+  | {
+      /** Compares the number of puts since the key was created. */
+      readonly version: number;
+    }
+  | {
+      /** Compares the revision that created the key. */
+      readonly createRevision: number;
+    }
+  | {
+      /** Compares the revision of the key's last put. */
+      readonly modRevision: number;
+    }
+  | {
+      /** Compares the lease ID, which is `0n` for a key without a lease. */
+      readonly lease: bigint;
+    };
 
-/** One step of a transaction. Each step sees the effects of the steps before it. */
+/**
+ * One step of a transaction. Each step sees the effects of the steps before it.
+ *
+ * To apply a step to another namespace or codec of the same client, add the field `in`, as in
+ * `{ in: users, put: 'ada', value }`. Comparisons accept `in` too.
+ */
 export type TxnStep<In = Value> = KeyStep<In> | (KeyStep<unknown> & Elsewhere) | PushStep;
 
+/**
+ * Applies a comparison or step to another namespace.
+ *
+ * @inline
+ */
 interface Elsewhere {
-  /** The namespace and codec of this part of the transaction: the client, or a view of it. */
+  /** The namespace and codec to use for this comparison or step. It must belong to the same client. */
   readonly in: HasKeyspaceView<never, unknown>;
 }
 
-/** Adds a job to the queue, if the transaction commits. The value passes through the codec of the queue. */
+/** Adds a job to a queue if the transaction commits. Its result is a {@link PushResult}. */
 export interface PushStep extends JobOptions, FenceOptions {
+  /** The queue, which must belong to the same client. */
   readonly push: Pushable<never>;
+  /** The payload, which is encoded with the codec of the queue. */
   readonly value: unknown;
 }
 
+/** A transaction step that reads or writes keys. */
 export type KeyStep<In> =
   | PutStep<In>
   | DeleteStep
@@ -82,11 +131,16 @@ export type KeyStep<In> =
   | CountStep
   | NestedStep<In>;
 
+/**
+ * A list of steps with any value type.
+ *
+ * @inline
+ */
 type AnySteps = readonly TxnStep<unknown>[];
 
 /**
- * A put in a transaction. If one of its conditions does not hold, the whole transaction rejects with CONFLICT. To
- * branch instead of failing, use `when`.
+ * Writes a key in a transaction. Its result is a {@link PutResult}. If one of its conditions does not hold, the whole
+ * transaction rejects with `CONFLICT`. To branch instead of failing, use `when`.
  */
 export interface PutStep<In = Value>
   extends KeyConditions,
@@ -94,54 +148,114 @@ export interface PutStep<In = Value>
     TtlOptions,
     FenceOptions,
     SequentialOption {
+  /** The key to write. */
   readonly put: Key;
+  /** The value to write. */
   readonly value: In;
+  /**
+   * Requires that the key does not exist.
+   *
+   * @defaultValue `false`
+   */
   readonly ifAbsent?: boolean | undefined;
+  /**
+   * Requires that the key exists.
+   *
+   * @defaultValue `false`
+   */
   readonly ifPresent?: boolean | undefined;
+  /**
+   * Also returns the replaced entry.
+   *
+   * @defaultValue `false`
+   */
   readonly returnPrevious?: boolean | undefined;
 }
 
+/** Deletes keys in a transaction. Its result is a {@link DeleteResult}. */
 export interface DeleteStep extends KeyConditions, FenceOptions {
+  /** The key or range to delete. Conditions are allowed only for a single key. */
   readonly delete: Key | Range;
+  /**
+   * Requires that the key exists.
+   *
+   * @defaultValue `false`
+   */
   readonly ifPresent?: boolean | undefined;
+  /**
+   * Also returns the deleted entries.
+   *
+   * @defaultValue `false`
+   */
   readonly returnPrevious?: boolean | undefined;
 }
 
+/** Adds to a counter in a transaction. Its result is an {@link IncrementResult}. */
 export interface IncrementStep extends FenceOptions, CounterTtlOption {
+  /** The key of the counter. */
   readonly increment: Key;
-  /** @default 1 */
+  /**
+   * The amount to add: a safe integer or a 64-bit bigint.
+   *
+   * @defaultValue `1`
+   */
   readonly by?: number | bigint | undefined;
 }
 
 interface HistoricalStep {
-  /** @default the state that the transaction works on */
+  /**
+   * Reads the store as it was at this revision.
+   *
+   * @defaultValue the current state, including the effects of earlier steps
+   */
   readonly atRevision?: number | undefined;
 }
 
+/** Reads a key in a transaction. Its result is the entry, or `undefined` if the key does not exist. */
 export interface GetStep extends HistoricalStep {
+  /** The key to read. */
   readonly get: Key;
 }
 
+/** Reads several keys in a transaction. Its result has an entry or `undefined` for each key. */
 export interface GetManyStep extends HistoricalStep {
+  /** The keys to read. */
   readonly getMany: readonly Key[];
 }
 
-/**
- * Reads one page of a range. If the result's `more` is true, the range has further entries, which need another scan.
- */
+/** Reads one page of a range in a transaction. Its result is a {@link ScanPage}. */
 export interface ScanStep extends HistoricalStep, RevisionBounds {
+  /** The range to read. */
   readonly scan: Range;
+  /**
+   * The maximum number of entries; at least 1.
+   *
+   * @defaultValue one page
+   */
   readonly limit?: number | undefined;
+  /**
+   * Reads from the last key to the first.
+   *
+   * @defaultValue `false`
+   */
   readonly reverse?: boolean | undefined;
+  /**
+   * Returns the entries without their values.
+   *
+   * @defaultValue `false`
+   */
   readonly keysOnly?: boolean | undefined;
 }
 
 /** Counts the keys in a range. Unlike `db.count`, this step cannot count at an earlier revision. */
 export interface CountStep {
+  /** The range whose keys to count. */
   readonly count: Range;
 }
 
+/** Executes a nested transaction. Its result is a {@link TxnResult}. */
 export interface NestedStep<In = Value> {
+  /** The nested transaction. */
   readonly txn: Txn<readonly TxnStep<In>[], readonly TxnStep<In>[], In>;
 }
 
@@ -178,27 +292,35 @@ type StepFields<Name> = Name extends StepKind
 
 type StepKind = 'put' | 'delete' | 'increment' | 'get' | 'getMany' | 'scan' | 'count' | 'txn' | 'push';
 
-/**
- * The result of a transaction. `succeeded` is true if the comparisons held and `do` was executed. `revision` is the
- * revision that the transaction created, or the current revision if it changed nothing.
- */
+/** The result of a transaction. Check `succeeded` to narrow the type of `results`. */
 export type TxnResult<
   Do extends AnySteps = readonly TxnStep[],
   Otherwise extends AnySteps = readonly TxnStep[],
   Out = Uint8Array,
 > =
   | TxnSuccess<Do, Out>
-  | { readonly succeeded: false; readonly revision: number; readonly results: ResultsOf<Otherwise, Out> };
+  | {
+      /** A comparison did not hold, so the `otherwise` steps were executed. */
+      readonly succeeded: false;
+      /** The revision that the transaction created, or the current revision if it changed nothing. */
+      readonly revision: number;
+      /** One result per step in `otherwise`. */
+      readonly results: ResultsOf<Otherwise, Out>;
+    };
 
 /**
  * The result of a transaction that executed its `do` steps. A transaction without comparisons always has this result.
  */
 export interface TxnSuccess<Do extends AnySteps = readonly TxnStep[], Out = Uint8Array> {
+  /** All comparisons held. */
   readonly succeeded: true;
+  /** The revision that the transaction created, or the current revision if it changed nothing. */
   readonly revision: number;
+  /** One result per step in `do`. */
   readonly results: ResultsOf<Do, Out>;
 }
 
+/** Maps a list of transaction steps to the types of their results. */
 export type ResultsOf<Steps extends AnySteps, Out = Uint8Array> = {
   readonly [Index in keyof Steps]: ResultOf<Steps[Index], Out>;
 };
@@ -228,8 +350,11 @@ type KeyResultOf<Step, Out> =
                   ? TxnResult<Do, Otherwise, Out>
                   : never;
 
+/** The result of a `scan` step. */
 export interface ScanPage<Out = Uint8Array> {
+  /** The entries, in the order of the scan. */
   readonly entries: readonly Entry<Out>[];
+  /** Whether the range has more entries, which require another scan. */
   readonly more: boolean;
 }
 
@@ -246,4 +371,5 @@ export type TxnStepResult<Out = Uint8Array> =
   | number
   | AnyTxnResult<Out>;
 
+/** The result of a transaction with any steps. */
 export type AnyTxnResult<Out> = TxnResult<AnySteps, AnySteps, Out>;

@@ -29,14 +29,16 @@ export interface LeaseGrantInfo {
 const RETRIES_PER_TTL = 10;
 
 /**
- * A lease that the SDK renews three times per TTL, until the lease is revoked or lost.
+ * A lease that the SDK renews three times per TTL, returned by `db.lease`. Pass it as the `lease` option of a put.
  *
  * The cluster keeps the lease for at least `ttlMs` after the last successful renewal was sent. When that time has
- * passed on either clock of this machine, the `lost` signal aborts, although the cluster may keep the lease a little
- * longer.
+ * passed on the local monotonic clock or wall clock, the `lost` signal aborts. The SDK does not grant a lost lease
+ * again.
  */
 export class Lease implements AsyncDisposable {
+  /** The lease ID. */
   readonly id: bigint;
+  /** The TTL in milliseconds. */
   readonly ttlMs: number;
   readonly #context: LeaseContext;
   readonly #lost = new AbortController();
@@ -47,9 +49,9 @@ export class Lease implements AsyncDisposable {
   #failure: QuorateError | null = null;
   #isRenewing = false;
   #ended = false;
-  /** Internal: converts the reason of `lost`, so that it names the lock that this lease keeps. */
+  /** Converts the reason of `lost`, so that it names the lock that this lease keeps. @internal */
   explainLoss: (reason: QuorateError) => QuorateError = (reason) => reason;
-  /** Internal: reports the loss of the lease, unless `lost` has been read since this was set. */
+  /** Reports the loss of the lease, unless `lost` has been read since this was set. @internal */
   onUnobservedLoss: ((reason: QuorateError) => void) | undefined;
 
   static {
@@ -60,7 +62,7 @@ export class Lease implements AsyncDisposable {
     }));
   }
 
-  /** Internal: applications call `db.lease` instead. */
+  /** Applications call `db.lease` instead. @internal */
   constructor({ id, ttlMs, sentAt }: LeaseGrantInfo, context: LeaseContext) {
     this.id = id;
     this.ttlMs = ttlMs;
@@ -79,8 +81,9 @@ export class Lease implements AsyncDisposable {
   }
 
   /**
-   * A signal that aborts, with a QuorateError as its reason, when the lease may have expired or been revoked by another
-   * client. It does not abort after this handle's own `revoke`. If the application never reads it, a loss is a warning.
+   * A signal that aborts when the lease may have expired or been revoked by another client. Its reason is a
+   * `QuorateError`. Calling `revoke` on this handle does not abort it. If the application never reads this property,
+   * the SDK reports a loss as a warning.
    */
   get lost(): AbortSignal {
     this.onUnobservedLoss = undefined;
@@ -88,7 +91,7 @@ export class Lease implements AsyncDisposable {
     return this.#lost.signal;
   }
 
-  /** Internal: returns whether the lease is lost, without counting as a read of `lost`. */
+  /** Returns whether the lease is lost, without counting as a read of `lost`. @internal */
   checkLost(): boolean {
     // Check for expiry now instead of relying on the timer. After a pause of the process, the application may read this
     // signal before the overdue timer fires.
@@ -96,7 +99,7 @@ export class Lease implements AsyncDisposable {
     return this.#lost.signal.aborted;
   }
 
-  /** Internal: does what the timer has missed while the machine slept, which is to abort `lost` or to renew. */
+  /** Does what the timer has missed while the machine slept, which is to abort `lost` or to renew. @internal */
   catchUp(): void {
     if (this.checkLost() || this.#ended || this.#isRenewing || this.#failure !== null) return;
     if (this.#untilRenewalMs > 0) return;
@@ -104,7 +107,13 @@ export class Lease implements AsyncDisposable {
     void this.#renew();
   }
 
-  /** Revokes the lease, which deletes its keys. Returns the number of deleted keys. */
+  /**
+   * Stops renewing the lease and revokes it, which deletes its keys.
+   *
+   * @param options - The timeout and abort signal.
+   * @returns The number of deleted keys.
+   * @throws `LEASE_NOT_FOUND` if the lease has expired or was revoked.
+   */
   async revoke(options: CallOptions = {}): Promise<number> {
     checkArguments('call', arguments, 1);
     // A call with invalid options must leave the lease renewing.
@@ -113,7 +122,7 @@ export class Lease implements AsyncDisposable {
     return await this.#context.revoke(this.id, options);
   }
 
-  /** Revokes the lease. If that fails, the lease expires after its TTL. */
+  /** Revokes the lease at the end of an `await using` block. If that fails, the lease expires after its TTL. */
   async [Symbol.asyncDispose](): Promise<void> {
     if (!this.#ended) await this.end();
   }
@@ -121,6 +130,8 @@ export class Lease implements AsyncDisposable {
   /**
    * Revokes the lease and ignores any failure. This also works for a lease that the client considers lost, which may
    * still exist in the cluster. If `reason` is given, the `lost` signal aborts with it.
+   *
+   * @internal
    */
   async end(timeoutMs?: number, reason?: QuorateError): Promise<void> {
     if (reason !== undefined) this.abandon(reason);
@@ -129,7 +140,7 @@ export class Lease implements AsyncDisposable {
     });
   }
 
-  /** Stops renewing the lease, without revoking it, and aborts the `lost` signal with `reason`. */
+  /** Stops renewing the lease, without revoking it, and aborts the `lost` signal with `reason`. @internal */
   abandon(reason: QuorateError): void {
     if (this.#ended) return;
     this.#stopRenewing();
@@ -137,7 +148,7 @@ export class Lease implements AsyncDisposable {
     if (reason.code !== 'CLOSED') this.onUnobservedLoss?.(this.#lost.signal.reason);
   }
 
-  /** Returns the lease for `JSON.stringify`, with the id as a decimal string because JSON has no bigints. */
+  /** Returns the lease for `JSON.stringify`, with the ID as a decimal string because JSON has no bigints. */
   toJSON(): { readonly id: string; readonly ttlMs: number } {
     return { id: String(this.id), ttlMs: this.ttlMs };
   }

@@ -22,30 +22,37 @@ import { resolveWrite, parseWriteId } from '../requests/resolve-write.ts';
 
 /** A lease that the SDK does not renew. It can be passed as the `lease` option of a put. */
 export interface GrantedLease {
+  /** The lease ID. */
   readonly id: bigint;
+  /** The TTL in milliseconds. */
   readonly ttlMs: number;
 }
 
 /** The state of a lease when the cluster responded. */
 export interface LeaseState {
+  /** The lease ID. */
   readonly id: bigint;
   /** The identity of the client that the lease was granted to, such as `user:ci`. */
   readonly principal: string;
+  /** The TTL in milliseconds. */
   readonly ttlMs: number;
-  /** Time until the lease expires. 0 means that it is due to expire, unless a renewal arrives first. */
+  /** The time until the lease expires, in milliseconds. At 0 it is due to expire, unless a renewal arrives first. */
   readonly remainingMs: number;
   /** Number of keys that are attached to the lease. */
   readonly keyCount: number;
 }
 
+/** A lease with its keys, as returned by `leases.get`. */
 export interface LeaseDetails extends LeaseState {
   /** The first thousand keys of the lease, in key order; fewer if they are very long. See `keyCount`. */
   readonly keys: readonly string[];
 }
 
-/** How many leases the cluster may have, and how many it has. */
+/** The cluster's lease limit and its current usage. */
 export interface LeaseLimit {
+  /** The maximum number of leases in the cluster. */
   readonly maxLeases: number;
+  /** The current number of leases. */
   readonly leaseCount: number;
 }
 
@@ -55,6 +62,7 @@ const NO_OPTIONS = {};
  */
 const CHECK_INTERVAL_MS = 250;
 
+/** Manages leases by ID, as `db.leases`. Use it to inspect leases, or to renew them yourself. */
 export class Leases {
   readonly #calls: RequestSender;
   readonly #renewing = new Set<Lease>();
@@ -70,7 +78,7 @@ export class Leases {
    */
   readonly #pending = new Set<Promise<unknown>>();
 
-  /** Internal: applications use `db.leases` instead. */
+  /** Applications use `db.leases` instead. @internal */
   constructor(calls: RequestSender) {
     this.#calls = calls;
     calls.driver.onLeasesLost = (failure) => {
@@ -78,12 +86,12 @@ export class Leases {
     };
   }
 
-  /** Internal: whether the client has begun to close. */
+  /** Whether the client has begun to close. @internal */
   get isClosing(): boolean {
     return this.#ended !== null;
   }
 
-  /** Grants a lease and renews it until it is revoked. `db.lease` calls this. */
+  /** Grants a lease and renews it until it is revoked. `db.lease` calls this. @internal */
   async grantRenewed(options: GrantOptions): Promise<Lease> {
     if (this.#ended !== null) throw closedError();
     return await this.#trackPending(this.#grantRetryingIfExpired(options));
@@ -162,6 +170,8 @@ export class Leases {
   /**
    * Revokes all leases that this client renews. Called when the client closes. The leases' `lost` signals abort, and
    * their keys are deleted immediately if the cluster is reachable.
+   *
+   * @internal
    */
   async revokeAll(): Promise<void> {
     // Run `#revokeAll` in a microtask, so that `#ended` is set first. `#revokeAll` aborts the leases' `lost` signals,
@@ -183,7 +193,14 @@ export class Leases {
     while (this.#pending.size > 0) await Promise.allSettled(this.#pending);
   }
 
-  /** Grants a lease that the SDK does not renew. Use `db.lease` for a lease that is renewed automatically. */
+  /**
+   * Grants a lease that the SDK does not renew. Use `db.lease` for a lease that is renewed automatically.
+   *
+   * @param options - The TTL, and optionally the lease ID.
+   * @throws
+   * - `LEASE_EXISTS` if a lease with the requested `id` exists.
+   * - `TOO_MANY_LEASES` if the client's principal has reached its lease quota.
+   */
   async grant(options: GrantOptions): Promise<GrantedLease> {
     checkArgumentCount(arguments, 1);
     checkOptionNames('grant', options);
@@ -195,8 +212,12 @@ export class Leases {
   }
 
   /**
-   * Renews the lease and returns its TTL in milliseconds. Rejects with LEASE_NOT_FOUND if the lease has
-   * expired or was revoked.
+   * Renews a lease for its full TTL.
+   *
+   * @param lease - The lease ID.
+   * @param options - The timeout and abort signal.
+   * @returns The TTL in milliseconds.
+   * @throws `LEASE_NOT_FOUND` if the lease has expired or was revoked.
    */
   async renew(lease: bigint, options: CallOptions = NO_OPTIONS): Promise<number> {
     checkArguments('call', arguments, 2);
@@ -208,7 +229,14 @@ export class Leases {
     return ttlMs;
   }
 
-  /** Revokes the lease and deletes its keys in one revision. Returns the number of deleted keys. */
+  /**
+   * Revokes a lease and deletes its keys in one revision.
+   *
+   * @param lease - The lease ID.
+   * @param options - The timeout and abort signal.
+   * @returns The number of deleted keys.
+   * @throws `LEASE_NOT_FOUND` if the lease has expired or was revoked.
+   */
   async revoke(lease: bigint, options: CallOptions = NO_OPTIONS): Promise<number> {
     checkArguments('call', arguments, 2);
     const response = await this.#calls.write(options, {
@@ -219,8 +247,12 @@ export class Leases {
   }
 
   /**
-   * Returns the state and the keys of a lease; undefined if there is no such lease. A client that may not read all of
-   * the keys gets none, and a `keyCount` of 0.
+   * Reads the state and the keys of a lease. Unless the client has permission to read all of the keys, `keys` is empty
+   * and `keyCount` is 0.
+   *
+   * @param lease - The lease ID.
+   * @param options - The timeout and abort signal.
+   * @returns The lease, or `undefined` if it does not exist.
    */
   async get(lease: bigint, options: CallOptions = NO_OPTIONS): Promise<LeaseDetails | undefined> {
     checkArguments('call', arguments, 2);
@@ -231,6 +263,11 @@ export class Leases {
       : withBigintJson({ ...result.lease, keys: (result.keys ?? []).map(keyText) });
   }
 
+  /**
+   * Returns the cluster's lease limit and the current number of leases.
+   *
+   * @param options - The timeout and abort signal.
+   */
   async limit(options: CallOptions = NO_OPTIONS): Promise<LeaseLimit> {
     checkArguments('call', arguments, 1);
     const response = await this.#calls.read(options, () => ({ type: 'leaseLimit' }));
@@ -238,7 +275,12 @@ export class Leases {
     return { maxLeases, leaseCount };
   }
 
-  /** Sets how many leases the cluster may have, from 1 to 1,000,000. A lower limit revokes no lease. */
+  /**
+   * Sets the cluster's lease limit, which is initially 100,000. Lowering the limit does not revoke existing leases.
+   *
+   * @param maxLeases - The new limit, from 1 to 1,000,000.
+   * @param options - The timeout and abort signal.
+   */
   async setLimit(maxLeases: number, options: CallOptions = NO_OPTIONS): Promise<void> {
     checkArguments('call', arguments, 2);
     const operation: Operation = {
@@ -248,7 +290,11 @@ export class Leases {
     unwrapWriteResponse('leaseLimitSet', await this.#calls.write(options, operation));
   }
 
-  /** Iterates over all leases in the order of their ids. */
+  /**
+   * Iterates over all leases in the order of their IDs.
+   *
+   * @param options - The timeout and abort signal.
+   */
   async *list(options: CallOptions = NO_OPTIONS): AsyncGenerator<LeaseState, void, undefined> {
     checkArguments('call', arguments, 1);
     let after: bigint | null = null;

@@ -9,28 +9,39 @@ import { unwrapReadResponse, unwrapWriteResponse } from '../requests/responses.t
 
 /** The state of a session when the cluster responded. */
 export interface SessionState {
+  /** The session ID. */
   readonly id: bigint;
   /** The identity of the client that opened the session, such as `user:ci`. */
   readonly principal: string;
+  /** The TTL in milliseconds. */
   readonly ttlMs: number;
-  /** Time until the session expires. 0 means that it is due to expire, unless a renewal arrives first. */
+  /** The time until the session expires, in milliseconds. At 0 it is due to expire, unless a renewal arrives first. */
   readonly remainingMs: number;
   /** Number of write responses that the cluster stores for this session, to deduplicate retries. */
   readonly responseCount: number;
+  /** The total size of the stored responses, in bytes. */
   readonly responseBytes: number;
 }
 
 const NO_OPTIONS = {};
 
+/**
+ * Lists and closes client sessions, as `db.sessions`. The cluster uses sessions to deduplicate retried writes. These
+ * methods are meant for operators, because each client manages its own session automatically.
+ */
 export class Sessions {
   readonly #calls: RequestSender;
 
-  /** Internal: applications use `db.sessions` instead. */
+  /** Applications use `db.sessions` instead. @internal */
   constructor(calls: RequestSender) {
     this.#calls = calls;
   }
 
-  /** Iterates over all sessions in the order of their ids. */
+  /**
+   * Iterates over all sessions in the order of their IDs.
+   *
+   * @param options - The timeout and abort signal.
+   */
   async *list(options: CallOptions = NO_OPTIONS): AsyncGenerator<SessionState, void, undefined> {
     checkArguments('call', arguments, 1);
     let after: bigint | null = null;
@@ -47,13 +58,14 @@ export class Sessions {
   }
 
   /**
-   * Closes a session. Returns false if the session does not exist. Rejects with SESSION_NOT_OWNED unless this client
-   * has the same identity (certificate, token or address) as the client that opened the session.
-   *
-   * The request is retried after a lost response, so false can also mean that the first attempt has closed the session.
-   *
-   * The client that used the session opens a new one with its next write. It can no longer look up the outcome of
+   * Closes a session. Its client opens a new session with its next write, and can no longer look up the outcome of
    * writes that were in flight.
+   *
+   * @param session - The session ID.
+   * @param options - The timeout and abort signal.
+   * @returns `false` if the session does not exist. The request is retried after a lost response, so this can also mean
+   *   that the first attempt closed the session.
+   * @throws `SESSION_NOT_OWNED` if another principal opened the session.
    */
   async close(session: bigint, options: CallOptions = NO_OPTIONS): Promise<boolean> {
     checkArguments('call', arguments, 2);

@@ -11,12 +11,26 @@ const OPTIONS = { useRecords: false, variableMapSize: true, moreTypes: true, cop
 const FORMAT = { name: 'MessagePack', reservedKey: '__proto__', losesLoneSurrogates: true, extensionFields };
 
 /**
- * Returns a codec that stores values as MessagePack: `db.withCodec(msgpack<Settings>())`. Unlike `json()`, it preserves
- * bytes, dates, bigints, sets and `undefined` properties. A write that contains a Map, Promise or function rejects
- * with INVALID_ARGUMENT. Decoded values are not validated against `T`.
+ * Returns a codec that stores values as MessagePack. Decoded values are not validated against `T`.
+ *
+ * Unlike `json()`, it preserves bytes, typed arrays, dates, bigints, sets, regular expressions, `NaN`, `Infinity` and
+ * `undefined`. An `Error` keeps its name, message and cause. Sets and typed arrays other than `Buffer` use extensions
+ * of the `msgpackr` package, which other MessagePack libraries may not support.
+ *
+ * A write rejects with `INVALID_ARGUMENT` if the value contains a `Map`, `Promise`, function, symbol, invalid date,
+ * circular reference, lone surrogate, or a property named `__proto__`.
+ *
+ * @example
+ * ```ts
+ * const profiles = db.withCodec(msgpack<Profile>());
+ * ```
  */
 export function msgpack<T>(): Codec<T>;
-/** Returns a MessagePack codec that validates what is written and what is read, as `json(schema)` does. */
+/**
+ * Returns a MessagePack codec that validates values on writes and reads, as `json(schema)` does.
+ *
+ * @param schema - A synchronous Standard Schema.
+ */
 export function msgpack<In, Out = In>(schema: StandardSchema<In, Out>): Codec<In, Out>;
 export function msgpack(schema?: StandardSchema): Codec<unknown> {
   checkArgumentCount(arguments, 1);

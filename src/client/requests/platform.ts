@@ -53,19 +53,42 @@ export interface CallDescription {
   readonly operation: string;
   /** The name of the lock, election, semaphore or queue, including its namespace. */
   readonly name?: string | undefined;
-  /** Set for a job attempt. The first `attempt` is 1. */
+  /** The job, if the call is a job attempt. */
   readonly job?:
-    | { readonly id: string; readonly type: string | undefined; readonly attempt: number }
+    | {
+        /** The job ID. */
+        readonly id: string;
+        /** The `type` that was passed to `push`. */
+        readonly type: string | undefined;
+        /** The attempt number, starting at 1. */
+        readonly attempt: number;
+      }
     | undefined;
   /** Set when a single request completes: the ID of the node to which it was last sent, if any. */
   node?: string | undefined;
 }
 
-/** The message on the tracing channel `quorate.call`. All events of one call get the same object. */
+/**
+ * The message on the `quorate.call` tracing channel of `node:diagnostics_channel`. All events of one call receive the
+ * same object. Background requests, such as lease renewals, are not traced. What a call covers depends on its
+ * `operation`:
+ *
+ * - `put`, `get`, `txn` and other requests cover one request with its retries. A scan reports each page.
+ * - `transact` covers all attempts, whose reads and commits are nested calls.
+ * - `lock`, `tryLock`, `campaign`, `acquire` and `queue.take` cover the wait.
+ * - `withLock` covers the nested `lock`, the callback and the `release`.
+ * - `queue.job` covers one job attempt, until its outcome is recorded.
+ */
 export interface TracedCall extends CallDescription {
-  /** Set when the call fails: a QuorateError, or what the application's callback threw. Its message may contain keys. */
+  /**
+   * Set when the call fails: a `QuorateError`, or what the application's callback threw. Its message may contain keys.
+   */
   readonly error?: unknown;
-  /** Returns the full keys of a single request, and the start of each range. Empty for other calls. */
+  /**
+   * Returns the full keys of a single request, and the start of each range. Empty for other calls.
+   *
+   * Keys can contain personal data, so check them before you export them.
+   */
   keys(): string[];
   /**
    * A `start` subscriber may set this to run the call in an asynchronous context, so that spans in the application's

@@ -19,26 +19,40 @@ import {
 } from './responses.ts';
 import { ROOT_KEYSPACE_VIEW } from '../arguments/keyspace-view.ts';
 
+/** The final outcome of a write, as returned by `db.resolve`. */
 export type ResolvedWrite =
-  /**
-   * The write was applied. For a put, delete, increment or push, `result` is what the call would have returned. For a
-   * transaction, `result` says whether the comparisons held. For a lease grant, it has the lease id.
-   */
   | {
+      /** The write was applied. */
       readonly outcome: 'applied';
+      /** The revision of the write. */
       readonly revision: number;
+      /** The result of the write, for the operations that {@link ResolvedResult} covers. */
       readonly result: ResolvedResult | undefined;
     }
-  /** The write was not applied and never will be. `error` is the reason if the cluster rejected the write. */
-  | { readonly outcome: 'not-applied'; readonly error: QuorateError | undefined };
+  | {
+      /** The write was not applied and never will be. */
+      readonly outcome: 'not-applied';
+      /** The reason, if the cluster rejected the write. */
+      readonly error: QuorateError | undefined;
+    };
 
+/**
+ * The result of a resolved write. For a put, delete, increment or push, it is what the call would have returned without
+ * a namespace or codec. A range deletion that skips internal keys is reported as a transaction.
+ */
 export type ResolvedResult =
   | PutResult
   | DeleteResult
   | IncrementResult
   | PushResult
-  | { readonly succeeded: boolean }
-  | { readonly lease: bigint };
+  | {
+      /** For a transaction: whether its comparisons held. */
+      readonly succeeded: boolean;
+    }
+  | {
+      /** For a lease grant: the lease ID. */
+      readonly lease: bigint;
+    };
 
 /** Extracts the session and sequence number of a write from its error, or from the error's `details.operation`. */
 export function parseWriteId(operation: unknown): WriteId {

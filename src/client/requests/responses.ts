@@ -9,36 +9,43 @@ import type { KeyspaceView } from '../arguments/keyspace-view.ts';
 import { jobIdOf } from '../arguments/job-ids.ts';
 import { hasType } from '../../base/has-type.ts';
 
+/** The result of `put`. */
 export interface PutResult<Out = Uint8Array> {
   /** The revision of this write. */
   readonly revision: number;
-  /** The replaced record; undefined if there was none, or `returnPrevious` was not set. */
+  /** The replaced entry; `undefined` if there was none, or `returnPrevious` was not set. */
   readonly previous: Entry<Out> | undefined;
 }
 
+/** The result of `delete`. */
 export interface DeleteResult<Out = Uint8Array> {
   /** Number of deleted keys. */
   readonly deleted: number;
   /** The revision of the deletion, or the store's current revision if there was nothing to delete. */
   readonly revision: number;
-  /** The deleted records in key order; empty unless `returnPrevious` was set. */
+  /** The deleted entries in key order; empty unless `returnPrevious` was set. */
   readonly previous: readonly Entry<Out>[];
 }
 
+/** The result of `increment`. */
 export interface IncrementResult {
   /** The counter after this increment. */
   readonly value: bigint;
+  /** The revision of this write. */
   readonly revision: number;
-  /** The milliseconds until the counter expires; undefined if it has no TTL. */
+  /** The milliseconds until the counter expires; `undefined` if it has no TTL. */
   readonly remainingMs: number | undefined;
 }
 
+/** The result of pushing a job. */
 export interface PushResult {
+  /** The job ID, such as `42` or `42-1`. */
   readonly id: string;
   /** Whether an earlier push had the same `dedupId`. Then no job was added, and `id` is that of the earlier one. */
   readonly isDuplicate: boolean;
 }
 
+/** The result of `compact`. */
 export interface CompactResult {
   /** The oldest revision that can be read from now on. */
   readonly compactRevision: number;
@@ -54,11 +61,13 @@ export interface ReadMetadata {
   readonly term: number;
   /** The consistency level at which the read was served. */
   readonly level: ReadLevel;
-  /** An upper bound of how stale the result is, in milliseconds; 0 if linearizable, undefined if unknown. */
+  /** An upper bound of how stale the result is, in milliseconds; 0 if linearizable, `undefined` if unknown. */
   readonly ageMs: number | undefined;
 }
 
+/** The result of `read`. */
 export interface EntryWithMetadata<Out = Uint8Array> extends ReadMetadata {
+  /** The entry, or `undefined` if the key does not exist. */
   readonly entry: Entry<Out> | undefined;
 }
 

@@ -3,11 +3,22 @@ import { QuorateError } from '../../wire/errors.ts';
 import type { Engine } from '../engine/engine.ts';
 import type { Platform } from './platform.ts';
 
+/** A change in the availability of the cluster, as reported by `db.onServiceChange`. */
 export type ServiceChange =
-  /** No node responds, or those that respond know no leader. `error` says which. */
-  | { readonly available: false; readonly error: QuorateError }
-  /** `outageMs` is the time since the listener was told of the loss. */
-  | { readonly available: true; readonly error?: undefined; readonly outageMs: number };
+  | {
+      /** No node responds, or the nodes that respond have no leader. */
+      readonly available: false;
+      /** The reason for the outage. */
+      readonly error: QuorateError;
+    }
+  | {
+      /** The cluster is available again. */
+      readonly available: true;
+      /** Not set while the cluster is available. */
+      readonly error?: undefined;
+      /** The time since the listener was notified of the outage, in milliseconds. */
+      readonly outageMs: number;
+    };
 
 interface Subscription {
   readonly listener: (change: ServiceChange) => void;

@@ -25,34 +25,31 @@ import { Watch } from './watch.ts';
 import { isTransient } from '../engine/rules/retry-policy.ts';
 import { isInAnyRange } from '../arguments/internal-keys.ts';
 
+/** Options of `cache`. */
 export interface CacheOptions {
   /**
    * Timeout for the initial load, in milliseconds.
    *
-   * @default Infinity: the call waits for the cluster
+   * @defaultValue `Infinity`: the call waits for the cluster
    */
   readonly timeoutMs?: number | undefined;
 
-  /**
-   * Closes the cache. During the initial load, the call rejects with ABORTED.
-   *
-   * @default none
-   */
+  /** Closes the cache. During the initial load, the call rejects with `ABORTED`. */
   readonly signal?: AbortSignal | undefined;
 
   /**
    * How often to confirm that the cache is up to date, in milliseconds; at least 100. While the cluster is reachable,
    * `ageMs` stays below about twice this value.
    *
-   * @default 1_000
+   * @defaultValue `1000`
    */
   readonly confirmMs?: number | undefined;
 
   /**
-   * Called with VALUE_INVALID and the entry for each value that the codec cannot decode. The cache keeps the last good
-   * entry of that key, or has none. If the function throws, the cache closes.
+   * Called with a `VALUE_INVALID` error for each entry that the codec cannot decode. The cache keeps the last valid
+   * entry of that key, or omits the key if it has seen none. If this function throws, the cache closes.
    *
-   * @default a rate-limited warning: `process.on('warning')`, or in a browser on the console
+   * @defaultValue a rate-limited process warning, or a console warning in browsers
    */
   readonly onError?: ((error: QuorateError, entry: Entry<unknown>) => void) | undefined;
 }
@@ -61,12 +58,17 @@ const CONFIRM_MS = 1_000;
 const MIN_CONFIRM_MS = 100;
 
 /**
- * An in-memory copy of a key range, kept up to date by a watch. Reads send no request, and `ageMs` says how stale the
- * copy may be. The copy always reflects exactly one revision, except that a value which cannot be decoded does not
- * replace the one before. If the watch falls behind compaction, the cache reloads the range,
- * and serves the old copy until the reload is complete.
+ * An in-memory copy of a key range, returned by `db.cache` and kept up to date by a watch. Reads are synchronous, and
+ * `ageMs` reports how stale they may be.
  *
- * Values that consist of plain objects and arrays are deeply frozen. Other values are decoded again for each reader.
+ * The copy always reflects exactly one revision, except that a value that cannot be decoded does not replace the
+ * previous value. If the watch falls behind compaction, the cache reloads the range and serves the old copy in the
+ * meantime.
+ *
+ * Values that consist of plain objects and arrays are decoded once and deeply frozen; use `structuredClone` to get a
+ * mutable copy. Values that contain dates, sets, bytes or class instances are decoded on each read, which is slower.
+ *
+ * @typeParam Out - The type of the values that reads return.
  */
 export class NearCache<Out = Uint8Array> implements AsyncDisposable {
   readonly #calls: RequestSender;
@@ -102,7 +104,7 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
     }));
   }
 
-  /** Internal: applications call `db.cache` instead. */
+  /** Applications call `db.cache` instead. @internal */
   constructor(calls: RequestSender, view: KeyspaceView<never, Out>, range: Range, options: CacheOptions) {
     this.#calls = calls;
     this.#view = view;
@@ -115,7 +117,7 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
     this.#age = new CacheAgeTracker(calls, start, this.#confirmMs);
   }
 
-  /** Starts loading the range, and resolves when the initial load is complete. Called by `db.cache`. */
+  /** Starts loading the range, and resolves when the initial load is complete. Called by `db.cache`. @internal */
   async load(options: CallOptions): Promise<void> {
     void this.#runWatchLoop(options.timeoutMs);
     try {
@@ -129,7 +131,15 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
     }
   }
 
-  /** Returns the record of a key. Throws if the key is not in the cached range, or the cache is closed. */
+  /**
+   * Reads a key from memory.
+   *
+   * @param key - The key, relative to the namespace.
+   * @returns The entry, or `undefined` if the key does not exist.
+   * @throws
+   * - `INVALID_ARGUMENT` if the key is outside the cached range.
+   * - `CLOSED` if the cache was closed, or the error that made it close.
+   */
   get(key: Key): Entry<Out> | undefined {
     checkArgumentCount(arguments, 1);
     const bytes = this.#view.key(key);
@@ -162,6 +172,7 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
     );
   }
 
+  /** The number of cached keys. Throws if the cache is closed. */
   get size(): number {
     return this.#loadedEntries().size;
   }
@@ -192,7 +203,15 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
     return this.#watch?.status() ?? { node: null, attachedMs: 0, revision: this.#revision };
   }
 
-  /** Resolves when the cache has reached `revision`. Pass the revision of a write to wait until the cache shows it. */
+  /**
+   * Waits until the cache has reached a revision. Use it to read your own writes.
+   *
+   * @param revision - The revision to wait for, such as the `revision` that a put returned.
+   * @param options - The timeout and abort signal.
+   * @throws
+   * - `TIMEOUT` if the cache does not reach the revision in time.
+   * - `CLOSED` if the cache is closed first.
+   */
   async waitFor(revision: number, options: CallOptions = {}): Promise<void> {
     checkArguments('call', arguments, 2);
     checkInteger('revision', revision, 0);
@@ -224,6 +243,8 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
   /**
    * Yields the cache's revision after each change, until the cache is closed or `signal` aborts. Changes that arrive
    * while the loop body runs are reported together.
+   *
+   * @param options - A signal that ends the loop without closing the cache.
    */
   async *changes(options: Pick<CallOptions, 'signal'> = {}): AsyncGenerator<number, void, undefined> {
     checkArguments('changes', arguments, 1);
@@ -242,11 +263,13 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
     }
   }
 
+  /** Stops updating the cache. Later reads throw `CLOSED`. */
   close(): void {
     checkNoOptions(arguments[0]);
     this.#closeWith(new QuorateError('CLOSED', 'the cache was closed'));
   }
 
+  /** Closes the cache at the end of an `await using` block. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.close();
   }

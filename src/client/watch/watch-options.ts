@@ -5,33 +5,34 @@ import { checkOptionNames, checkBoolean, describeValue, checkInteger } from '../
 import type { Entry } from '../arguments/entry.ts';
 import { WATCH_PROGRESS_INTERVAL_MS } from '../engine/rules/timeouts-and-limits.ts';
 
+/** Options of `watch`. */
 export interface WatchOptions {
   /**
    * Timeout for starting the watch, in milliseconds. A running watch has no timeout.
    *
-   * @default Infinity: the watch waits for the cluster
+   * @defaultValue `Infinity`: the watch waits for the cluster
    */
   readonly timeoutMs?: number | undefined;
 
   /**
    * Where the watch starts. With a number, it starts with the changes of that revision. With `'snapshot'`, it first
-   * yields the current records in batches of type `snapshot`, and then the later changes.
+   * yields the current entries in batches of type `snapshot`, and then the later changes.
    *
-   * @default now, which includes every write that this client makes after the call
+   * @defaultValue now, which includes every write that this client makes after the call
    */
   readonly from?: number | 'snapshot' | undefined;
 
   /**
    * Restricts the changes to `'puts'` or `'deletes'`. The filter does not apply to snapshot batches.
    *
-   * @default 'all'
+   * @defaultValue `'all'`
    */
   readonly filter?: WatchFilter | undefined;
 
   /**
-   * Includes in each event the key's record from before the change.
+   * Includes in each event the key's entry from before the change.
    *
-   * @default false
+   * @defaultValue `false`
    */
   readonly previous?: boolean | undefined;
 
@@ -39,53 +40,66 @@ export interface WatchOptions {
    * Also yields batches of type `progress`, which report the revision that an idle watch has reached. Pass the interval
    * in milliseconds (at least 100), or `true` for every 5 s. Intervals above one minute are reduced to one minute.
    *
-   * @default false
+   * @defaultValue `false`
    */
   readonly progress?: boolean | number | undefined;
 
-  /**
-   * Closes the watch when the signal aborts. The loop then ends without an error.
-   *
-   * @default none
-   */
+  /** Closes the watch when the signal aborts. The loop then ends without an error. */
   readonly signal?: AbortSignal | undefined;
 }
 
+/** One item that a watch yields: the changes of a revision, a page of the initial snapshot, or a progress report. */
 export type WatchBatch<Out = Uint8Array> =
-  /** All changes that one revision made in the watched range, in the order in which they were applied. */
   | {
+      /** All changes that one revision made in the watched range. */
       readonly type: 'changes';
+      /** The revision of the changes. */
       readonly revision: number;
+      /** The changes, in the order in which they were applied. */
       readonly events: readonly WatchEvent<Out>[];
     }
-  /**
-   * One page of the records at `revision`, in key order. `isLast` marks the final page, after which only changes
-   * follow. There is always a final page, which may be empty.
-   */
   | {
+      /** One page of the existing entries, for a watch with `from: 'snapshot'`. */
       readonly type: 'snapshot';
+      /** The revision of the snapshot. */
       readonly revision: number;
+      /** One `put` event per entry, in key order. */
       readonly events: readonly WatchEvent<Out>[];
+      /** Whether this is the final page. There is always a final page, which may be empty. */
       readonly isLast: boolean;
     }
-  /** A progress report: the watch has delivered all changes up to `revision`. */
-  | { readonly type: 'progress'; readonly revision: number; readonly events: readonly [] };
+  | {
+      /** A progress report, for a watch with the `progress` option. */
+      readonly type: 'progress';
+      /** The watch has delivered all changes up to this revision. */
+      readonly revision: number;
+      /** Always empty. */
+      readonly events: readonly [];
+    };
 
+/** A change to one key. */
 export type WatchEvent<Out = Uint8Array> =
   | {
+      /** The key was created or updated. */
       readonly type: 'put';
+      /** The key, relative to the namespace. */
       readonly key: string;
+      /** The new entry. */
       readonly entry: Entry<Out>;
       /**
-       * The record before this put. Undefined if the key was new, the `previous` option was not set, or the record was
+       * The entry before this put. Undefined if the key was new, the `previous` option was not set, or the entry was
        * compacted.
        */
       readonly previous: Entry<Out> | undefined;
     }
   | {
+      /** The key was deleted or has expired. */
       readonly type: 'delete';
+      /** The key, relative to the namespace. */
       readonly key: string;
+      /** A deletion has no entry. */
       readonly entry: undefined;
+      /** The deleted entry, if the `previous` option is set and the entry was not compacted. */
       readonly previous: Entry<Out> | undefined;
     };
 

@@ -48,8 +48,11 @@ interface QueuedBatch<Out> {
  * `db.watch` is called, not when the loop starts. If its node fails, the watch continues on another node without gaps
  * or duplicates. A slow loop delays only its own watch.
  *
- * Leaving the loop closes the watch. An application that never starts the loop must call `close`. The loop ends without an
- * error when the client is closed or the watch's signal aborts. It throws COMPACTED if the next revision was compacted.
+ * Leaving the loop closes the watch. An application that never starts the loop must call `close`. The loop ends without
+ * an error when the client is closed or the watch's signal aborts. It throws `COMPACTED` if the next revision was
+ * compacted.
+ *
+ * @typeParam Out - The type of the values that reads return.
  */
 export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, AsyncDisposable {
   readonly #calls: RequestSender;
@@ -68,7 +71,7 @@ export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, 
     defineCustomInspect(this, (it) => ({ ...it.status(), closed: it.#closed.signal.aborted }));
   }
 
-  /** Internal: applications call `db.watch` instead. */
+  /** Applications call `db.watch` instead. @internal */
   constructor(
     calls: RequestSender,
     view: KeyspaceView<never, Out>,
@@ -85,8 +88,9 @@ export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, 
   }
 
   /**
-   * Resolves, once the watch has started, with the first revision whose changes it reports. The watch reports the
-   * changes of that revision and of all later revisions. Rejects if the watch could not start.
+   * Waits until the watch has started, and rejects if it could not start.
+   *
+   * @returns The first revision whose changes the watch reports.
    */
   async started(): Promise<number> {
     checkNoOptions(arguments[0]);
@@ -109,10 +113,12 @@ export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, 
     this.#queue.stop();
   }
 
+  /** Closes the watch at the end of an `await using` block. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.close();
   }
 
+  /** Iterates over the batches. Leaving the loop closes the watch. */
   [Symbol.asyncIterator](): AsyncIterator<WatchBatch<Out>, void, undefined> {
     return {
       next: () => this.#batches.next(),

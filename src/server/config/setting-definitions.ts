@@ -47,7 +47,11 @@ const TABLE = {
     about: 'Data directory, created if it does not exist. Relative to the working directory.',
     fallback: { type: 'required' },
   },
-  /** Name of the cluster. Required with `peers`. @default 'standalone' */
+  /**
+   * Name of the cluster. Required with `peers`.
+   *
+   * @defaultValue `'standalone'`
+   */
   cluster: {
     kind: kinds.name,
     group: 'node',
@@ -56,7 +60,8 @@ const TABLE = {
   },
   /**
    * All members with their peer addresses, including this node: `{ n1: '10.0.0.1:7401', … }`.
-   * @default this node alone
+   *
+   * @defaultValue this node alone
    */
   peers: {
     kind: kinds.peers,
@@ -65,7 +70,11 @@ const TABLE = {
       'All members with their peer addresses, including this node. For a new cluster, start them all and run quorate init.',
     fallback: { type: 'required' },
   },
-  /** Runs as the only node, which bootstraps its cluster if `data` is empty. @default true without `peers` */
+  /**
+   * Runs as the only node, which bootstraps its cluster if `data` is empty.
+   *
+   * @defaultValue true without `peers`
+   */
   standalone: {
     kind: kinds.toggle,
     group: 'node',
@@ -82,7 +91,11 @@ const TABLE = {
       'This node’s site, data center or rack. Use quorate placement to set the number of voters per zone.',
     fallback: { type: 'derived', from: 'none' },
   },
-  /** Level of the JSON lines on standard error. @default 'warn'; in a test cluster 'silent' */
+  /**
+   * Level of the JSON lines on standard error.
+   *
+   * @defaultValue `'warn'`, or `'silent'` in a test cluster
+   */
   logLevel: {
     kind: kinds.choice('LEVEL', 'silent', 'error', 'warn', 'info', 'debug', 'trace'),
     group: 'node',
@@ -90,14 +103,23 @@ const TABLE = {
       'Log level: silent, error, warn, info, debug (reasons for decisions) or trace (every message). JSON lines on standard error.',
     fallback: { type: 'value', value: 'info' },
   },
-  /** Allows `quorate drill` to pause this node, and with it the whole process. @default false */
+  /**
+   * Allows `quorate drill` to pause this node, and with it the whole process.
+   *
+   * @defaultValue `false`
+   */
   drills: {
     kind: kinds.toggle,
     group: 'node',
     about: 'Allow quorate drill to pause or isolate this node for a few seconds while it is the leader.',
     fallback: { type: 'value', value: false },
   },
-  /** Address to listen on for clients and HTTP. Port 0 takes a free port. @default '127.0.0.1:7400' */
+  /**
+   * Address to listen on for clients and HTTP, as `HOST:PORT`. Port 0 picks a free port. An address other than loopback
+   * requires `tls` or `insecure`.
+   *
+   * @defaultValue `'127.0.0.1:7400'`
+   */
   client: {
     kind: kinds.listenAddress,
     group: 'listening',
@@ -105,7 +127,11 @@ const TABLE = {
       'Address to listen on for clients and HTTP. Without TLS it must be a loopback address. Port 0 picks a free port.',
     fallback: { type: 'value', value: { host: '127.0.0.1', port: DEFAULT_CLIENT_PORT } },
   },
-  /** Address to listen on for other nodes. @default this node's address in `peers` */
+  /**
+   * Address to listen on for other nodes.
+   *
+   * @defaultValue this node's address in `peers`
+   */
   peer: {
     kind: kinds.listenAddress,
     group: 'listening',
@@ -114,7 +140,11 @@ const TABLE = {
       'in --peers, for example behind NAT.',
     fallback: { type: 'derived', from: 'this node’s address in --peers' },
   },
-  /** Address that clients use to connect to this node. @default the `client` address */
+  /**
+   * Address that clients use to connect to this node.
+   *
+   * @defaultValue the `client` address
+   */
   advertise: {
     kind: kinds.address,
     group: 'listening',
@@ -124,7 +154,7 @@ const TABLE = {
       from: 'the --client address; a wildcard host such as 0.0.0.0 is replaced by this node’s host in --peers',
     },
   },
-  /** Address to listen on for metrics and health checks, without TLS or authentication. @default none */
+  /** Address to listen on for metrics and health checks, without TLS or authentication. */
   metrics: {
     kind: kinds.address,
     group: 'listening',
@@ -133,7 +163,11 @@ const TABLE = {
       'Uses plain HTTP without authentication, even with --tls.',
     fallback: { type: 'derived', from: 'none: only the client port serves them' },
   },
-  /** Allows non-loopback addresses without TLS. @default false */
+  /**
+   * Allows non-loopback addresses without TLS. Anyone who can reach the ports then has full read and write access.
+   *
+   * @defaultValue `false`
+   */
   insecure: {
     kind: kinds.toggle,
     group: 'listening',
@@ -179,7 +213,11 @@ const TABLE = {
       'Changed files are reloaded.',
     fallback: { type: 'derived', from: 'none: no encryption' },
   },
-  /** Rejects every client without a valid certificate. @default false */
+  /**
+   * Rejects every client without a valid certificate.
+   *
+   * @defaultValue `false`
+   */
   requireClientCertificate: {
     kind: kinds.toggle,
     group: 'security',
@@ -188,7 +226,11 @@ const TABLE = {
       'Health checks and browsers then need a certificate too.',
     fallback: { type: 'value', value: false },
   },
-  /** File for the audit log. @default the log */
+  /**
+   * File for the audit log.
+   *
+   * @defaultValue audit events go to the server log
+   */
   auditFile: {
     kind: kinds.file,
     group: 'security',
@@ -214,7 +256,11 @@ const TABLE = {
       'Also audit requests that can reveal these keys: reads, watches, and writes that compare or return them.',
     fallback: { type: 'value', value: [] },
   },
-  /** Maximum interval between a leader's messages to each follower. */
+  /**
+   * Maximum interval between a leader's messages to each follower, in milliseconds (10 ms to 5 s).
+   *
+   * @defaultValue `50`
+   */
   heartbeatMs: {
     kind: kinds.integer('ms', 10, 5_000),
     group: 'timing',
@@ -222,7 +268,11 @@ const TABLE = {
       'Maximum interval between a leader’s messages to each follower. Set it well above the round-trip time.',
     fallback: { type: 'value', value: 50 },
   },
-  /** Lower bound of the random election timeout; at least three heartbeats. */
+  /**
+   * Lower bound of the random election timeout, in milliseconds (50 ms to 1 min). Must be at least three heartbeats.
+   *
+   * @defaultValue `300`
+   */
   minElectionTimeoutMs: {
     kind: kinds.integer('ms', 50, 60_000),
     group: 'timing',
@@ -230,7 +280,11 @@ const TABLE = {
       'Lower bound of the random election timeout. Keep it at six heartbeats or more, so that one slow fsync causes no election.',
     fallback: { type: 'value', value: 300 },
   },
-  /** Upper bound of the random election timeout. */
+  /**
+   * Upper bound of the random election timeout, in milliseconds (100 ms to 2 min).
+   *
+   * @defaultValue `600`
+   */
   maxElectionTimeoutMs: {
     kind: kinds.integer('ms', 100, 120_000),
     group: 'timing',
@@ -240,7 +294,11 @@ const TABLE = {
       'as long.',
     fallback: { type: 'value', value: 600 },
   },
-  /** Interval of the progress notifications to a quiet watch of an etcd client. */
+  /**
+   * Interval between progress notifications on idle etcd watches that request them, in milliseconds (100 ms to 1 day).
+   *
+   * @defaultValue `5000`
+   */
   watchProgressMs: {
     kind: kinds.integer('ms', 100, DAY_MS),
     group: 'timing',
@@ -249,35 +307,55 @@ const TABLE = {
       'below the compaction interval, so that a watch can resume on another node.',
     fallback: { type: 'value', value: 5_000 },
   },
-  /** TTL of an etcd client’s login token, measured from its last use. */
+  /**
+   * TTL of an etcd client's login token, measured from its last use, in milliseconds (3 s to 30 days).
+   *
+   * @defaultValue `3600000`
+   */
   loginTtlMs: {
     kind: kinds.integer('ms', 3_000, 30 * DAY_MS),
     group: 'timing',
     about: 'TTL of an etcd client’s login token, measured from its last use. An open stream counts as use.',
     fallback: { type: 'value', value: 3_600_000 },
   },
-  /** Maximum key size. */
+  /**
+   * Maximum key size, in bytes (16 B to 32 KiB).
+   *
+   * @defaultValue `32768`
+   */
   maxKeyBytes: {
     kind: kinds.integer('bytes', 16, DEFAULT_LIMITS.maxKeyBytes),
     group: 'limits',
     about: 'Maximum key size. All keys stay in memory.',
     fallback: { type: 'value', value: DEFAULT_LIMITS.maxKeyBytes },
   },
-  /** Size limit for a value. */
+  /**
+   * Maximum value size, in bytes (1 B to 16 MiB).
+   *
+   * @defaultValue `maxRequestBytes`
+   */
   maxValueBytes: {
     kind: kinds.integer('bytes', 1, REQUEST_BYTES_HARD_LIMIT),
     group: 'limits',
     about: 'Maximum value size. Large values increase write latency for all clients.',
     fallback: { type: 'derived', from: 'maxRequestBytes' },
   },
-  /** Size limit for a request, with all its keys and values. */
+  /**
+   * Maximum request size, including all keys and values, in bytes (1 KiB to 16 MiB).
+   *
+   * @defaultValue `1572864` (1.5 MiB)
+   */
   maxRequestBytes: {
     kind: kinds.integer('bytes', 1_024, REQUEST_BYTES_HARD_LIMIT),
     group: 'limits',
     about: 'Maximum request size, including all keys and values. Must be the same on all nodes.',
     fallback: { type: 'value', value: DEFAULT_LIMITS.maxRequestBytes },
   },
-  /** Maximum number of comparisons, and of operations per branch, in a transaction. */
+  /**
+   * Maximum number of comparisons, and of operations per branch, in a transaction (128 to 10,000).
+   *
+   * @defaultValue `128`
+   */
   maxTxnOps: {
     kind: kinds.integer('count', DEFAULT_LIMITS.maxTxnOps, 10_000),
     group: 'limits',
@@ -286,7 +364,11 @@ const TABLE = {
       'transaction runs.',
     fallback: { type: 'value', value: DEFAULT_LIMITS.maxTxnOps },
   },
-  /** Maximum number of open calls on one connection of an etcd client. */
+  /**
+   * Maximum number of concurrent streams per etcd client connection (1 to 4,294,967,295).
+   *
+   * @defaultValue `4294967295`
+   */
   maxConcurrentStreams: {
     kind: kinds.integer('count', 1, 2 ** 32 - 1),
     group: 'limits',
@@ -295,28 +377,44 @@ const TABLE = {
       'clientMemoryBytes limits them.',
     fallback: { type: 'value', value: DEFAULT_LIMITS.maxConcurrentStreams },
   },
-  /** Maximum number of records per scan page. */
+  /**
+   * Maximum number of records per scan page (1 to 10,000).
+   *
+   * @defaultValue `1000`
+   */
   maxPageRecords: {
     kind: kinds.integer('count', 1, MAX_KEYS_PER_READ),
     group: 'limits',
     about: 'Maximum number of records per scan page. While a page is read, other requests wait.',
     fallback: { type: 'value', value: DEFAULT_LIMITS.maxPageRecords },
   },
-  /** Size limit for one page of a scan. */
+  /**
+   * Maximum size of a scan page, in bytes (1 KiB to 16 MiB).
+   *
+   * @defaultValue `1048576` (1 MiB)
+   */
   maxPageBytes: {
     kind: kinds.integer('bytes', 1_024, 16 * MIB),
     group: 'limits',
     about: 'Maximum size of a scan page. A page contains at least one record.',
     fallback: { type: 'value', value: DEFAULT_LIMITS.maxPageBytes },
   },
-  /** Maximum number of client connections to this node. */
+  /**
+   * Maximum number of client connections to this node (1 to 100,000).
+   *
+   * @defaultValue `10000`
+   */
   maxConnections: {
     kind: kinds.integer('count', 1, 100_000),
     group: 'limits',
     about: 'Maximum number of client connections to this node. Also capped by the open file limit.',
     fallback: { type: 'value', value: DEFAULT_LIMITS.maxConnections },
   },
-  /** Maximum number of requests in progress on one connection of the SDK. */
+  /**
+   * Maximum number of in-flight requests per SDK connection (1 to 65,536).
+   *
+   * @defaultValue `1024`
+   */
   maxInFlightPerConnection: {
     kind: kinds.integer('count', 1, 65_536),
     group: 'limits',
@@ -324,7 +422,11 @@ const TABLE = {
       'Maximum number of in-flight requests per SDK connection, so that one client cannot monopolize the node.',
     fallback: { type: 'value', value: DEFAULT_LIMITS.maxInFlightPerConnection },
   },
-  /** Maximum number of watches on one connection. */
+  /**
+   * Maximum number of watches per connection (1 to 1,000,000).
+   *
+   * @defaultValue `65536`
+   */
   maxWatchesPerConnection: {
     kind: kinds.integer('count', 1, 1_000_000),
     group: 'limits',
@@ -342,7 +444,11 @@ const TABLE = {
       'applies.',
     fallback: { type: 'value', value: new Map<Principal, number>() },
   },
-  /** Disk space to keep free. 0 disables the check, as in a test cluster. */
+  /**
+   * Disk space to keep free for deletes, leases and LevelDB, in bytes (0 to 1 TiB). 0 disables the check.
+   *
+   * @defaultValue `268435456` (256 MiB)
+   */
   diskReserveBytes: {
     kind: kinds.integer('bytes', 0, 1_024 * GIB),
     group: 'limits',
@@ -351,7 +457,12 @@ const TABLE = {
       'writes that grow the store are rejected. 0 disables the check.',
     fallback: { type: 'value', value: 256 * MIB },
   },
-  /** Memory limit for values; further values move to a scratch file. */
+  /**
+   * Memory limit for current and historical values, in bytes (0 to 1 TiB). Further values spill to a scratch file. 0
+   * keeps all values in memory.
+   *
+   * @defaultValue 64 MiB on a host or container with 1 GiB of memory, 576 MiB with 2 GiB, 1 GiB with 3 GiB or more
+   */
   memoryBudgetBytes: {
     kind: kinds.integer('bytes', 0, 1_024 * GIB),
     group: 'limits',
@@ -363,7 +474,13 @@ const TABLE = {
       from: '64 MiB on a host or container with 1 GiB of memory, 576 MiB with 2 GiB, 1 GiB with 3 GiB or more',
     },
   },
-  /** Memory limit for watches, partly received requests and unread answers. */
+  /**
+   * Memory limit for watches, partially received requests, open etcd calls and buffered responses, in bytes (1 MiB to 1
+   * TiB).
+   *
+   * @defaultValue 204 MiB on a host or container with 1 GiB of memory, 409 MiB with 2 GiB, 768 MiB with 4 GiB or more;
+   *   capped at the Node.js heap limit
+   */
   clientMemoryBytes: {
     kind: kinds.integer('bytes', MIB, 1_024 * GIB),
     group: 'limits',
@@ -375,7 +492,11 @@ const TABLE = {
       from: '204 MiB on a host or container with 1 GiB of memory, 409 MiB with 2 GiB, 768 MiB with 4 GiB or more; capped at the Node.js heap limit',
     },
   },
-  /** How long earlier revisions remain readable. */
+  /**
+   * Age at which old revisions are compacted, even if the history is small, in milliseconds (10 s to 30 days).
+   *
+   * @defaultValue no limit
+   */
   historyRetentionMs: {
     kind: kinds.integer('ms', 10_000, 30 * DAY_MS),
     group: 'history',
@@ -384,7 +505,11 @@ const TABLE = {
       'disks are full. The leader’s setting applies.',
     fallback: { type: 'derived', from: 'no limit' },
   },
-  /** Maximum number of revisions that remain readable. */
+  /**
+   * Maximum number of revisions that remain readable (1 to 1,000,000,000).
+   *
+   * @defaultValue `1000000`
+   */
   historyRetentionRevisions: {
     kind: kinds.integer('count', 1, 1_000_000_000),
     group: 'history',
@@ -393,7 +518,11 @@ const TABLE = {
       'the oldest revisions are compacted. The leader’s setting applies.',
     fallback: { type: 'derived', from: String(DEFAULT_HISTORY.retainedRevisions) },
   },
-  /** Amount of writes after which a revision is discarded. */
+  /**
+   * History size above which the oldest revisions are compacted, in bytes (1 MiB to 1 TiB).
+   *
+   * @defaultValue about a quarter of host or container memory, up to 1 GiB; 32 MiB after 10 minutes
+   */
   historyRetentionBytes: {
     kind: kinds.integer('bytes', MIB, 1_024 * 1_024 * MIB),
     group: 'history',
@@ -407,7 +536,11 @@ const TABLE = {
       from: 'about a quarter of host or container memory, up to 1 GiB; 32 MiB after 10 minutes',
     },
   },
-  /** Log growth after which a snapshot is taken. */
+  /**
+   * Log growth after which a snapshot is taken, in bytes (64 KiB to 64 GiB).
+   *
+   * @defaultValue `67108864` (64 MiB)
+   */
   snapshotLogBytes: {
     kind: kinds.integer('bytes', 64 * 1_024, 64 * 1_024 * MIB),
     group: 'history',

@@ -13,5 +13,5 @@ type OptionType<T> = T extends HostPort
 
 type Options = { readonly [K in keyof SettingTypes]?: OptionType<SettingTypes[K]> | undefined };
 
-/** The settings of `quorate start` as options. `quorate help start --all` lists their defaults. */
+/** The settings of `quorate start` as options. Durations are in milliseconds, and sizes are in bytes. */
 export interface NodeSettingOptions extends Pick<SettingTypes, 'id' | 'data'>, Omit<Options, 'id' | 'data'> {}

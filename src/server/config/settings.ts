@@ -64,6 +64,11 @@ export interface NodeSettings extends Pick<SettingValues, PlainKey> {
   readonly history: HistoryRetention;
 }
 
+/**
+ * The verbosity of a node's log.
+ *
+ * @useDeclaredType
+ */
 export type LogLevel = SettingTypes['logLevel'];
 
 export interface NodeLimits extends Pick<SettingTypes, LimitKey> {

@@ -18,14 +18,26 @@ import { bootstrapAndAwaitReady } from './bootstrap.ts';
 
 const INIT_OPTIONS = ['timeoutMs', 'minUptimeMs', 'access', 'signal'];
 
+/** Options of `startNode`: every node setting, plus `port` and `log`. */
 export interface NodeOptions extends NodeSettingOptions {
-  /** The port for clients on 127.0.0.1; 0 takes a free one. Short for `client: '127.0.0.1:PORT'`. @default 7400 */
+  /**
+   * The client port on 127.0.0.1, from 0 to 65535. With 0, the system chooses a free port, which `node.url` contains.
+   * Cannot be combined with `client`.
+   *
+   * @defaultValue `7400`
+   */
   readonly port?: number | undefined;
-  /** Receives the log in place of standard error: a logger of pino, or `console`. */
+  /**
+   * A logger, such as a pino logger or `console`. Cannot be combined with `logLevel`.
+   *
+   * @defaultValue JSON lines on standard error
+   */
   readonly log?: Logger | undefined;
 }
 
+/** A node that runs in this process, returned by `startNode`. */
 export interface EmbeddedNode extends AsyncDisposable {
+  /** The node ID. */
   readonly id: string;
   /** The URL for `connect`, such as `quorate://127.0.0.1:7400`. */
   readonly url: string;
@@ -33,24 +45,53 @@ export interface EmbeddedNode extends AsyncDisposable {
   readonly consoleUrl: string;
   /** Resolves when the node first has a leader and has caught up. Rejects if the node fails or stops before that. */
   readonly ready: Promise<void>;
-  /** Resolves with the error if the node fails, as after a failed write to its disk. It has stopped by then. */
+  /**
+   * Resolves with the error if the node fails, for example after a failed disk write. The node has already stopped by
+   * then, so the application should exit or start it again.
+   */
   readonly failed: Promise<QuorateError>;
   /**
-   * Bootstraps a new cluster of all nodes in `peers`, as `quorate init` does. Call it once, on any one of them, and never
-   * at every start: nodes that have lost their data would bootstrap a second cluster.
+   * Bootstraps a new cluster from all nodes in `peers`, as `quorate init` does. Call it once, on any one node. **Do not
+   * call it on every start**, because nodes that have lost their data would bootstrap a second cluster.
+   *
+   * @param options - The timeout and the initial access rules.
+   * @throws
+   * - `INIT_REJECTED` if an uninitialized node detects an existing cluster, or the cluster was bootstrapped with other
+   *   access rules.
+   * - `NOT_BOOTSTRAPPED` if a node is still missing or has different settings after `timeoutMs`.
+   * - `TIMEOUT` if the bootstrap did not finish in time. Call `init` again to resume it.
+   * - `SHUTTING_DOWN` if the node is stopping.
    */
   init(options?: InitOptions): Promise<InitResult>;
+  /** Returns the status of this node, in the format of `GET /v1/status`. */
   status(): NodeStatus;
-  /** Transfers leadership, responds to open requests, and closes ports and files. It may be called more than once. */
+  /**
+   * Shuts the node down gracefully: transfers leadership, gives clients up to 3 seconds to disconnect, and closes ports
+   * and files. It may be called more than once. `await using` calls it.
+   */
   stop(): Promise<void>;
 }
 
 /**
- * Starts a node in this process. Without `peers`, the node is a cluster of its own, and the promise resolves when it
- * serves. With `peers`, the promise resolves when the node listens, and `ready` when it serves.
+ * Starts a node in this process. Without `peers`, the node runs in standalone mode, and the call resolves when it is
+ * ready. With `peers`, the call resolves when the node is listening; await `node.ready` before you use it.
  *
- * Rejects with CONFIG_INVALID for an unknown or invalid option, and with ADDRESS_IN_USE, DATA_LOCKED, DATA_DIR_UNUSABLE,
- * WRONG_NODE, WRONG_CLUSTER, FORMAT_UNSUPPORTED, CORRUPT or RESOURCE_UNAVAILABLE. Nothing is left open then.
+ * The node installs no signal handlers and never exits the process, so call `stop` at shutdown and observe `failed`. It
+ * shares the heap and the event loop with your application. Blocking a leader for longer than the election timeout (300
+ * ms by default) can cause a failover. If the start fails, no port or file is left open.
+ *
+ * @param options - The node settings. `QUORATE_` environment variables and configuration files are not read.
+ * @throws
+ * - `CONFIG_INVALID` if an option is unknown, missing or out of range.
+ * - `ADDRESS_IN_USE` or `DATA_LOCKED` if a port or the data directory is already in use.
+ * - `WRONG_NODE` or `WRONG_CLUSTER` if the data directory belongs to another node or cluster.
+ * - `DATA_DIR_UNUSABLE`, `FORMAT_UNSUPPORTED` or `CORRUPT` if the data directory cannot be used.
+ * - `RESOURCE_UNAVAILABLE` if a required address, host name or file is not available.
+ * @example
+ * ```ts
+ * await using node = await startNode({ id: 'n1', data: './data', port: 0 });
+ * await using db = await connect(node.url);
+ * ```
  */
 export async function startNode(options: NodeOptions): Promise<EmbeddedNode> {
   checkArgumentCount(arguments, 1);

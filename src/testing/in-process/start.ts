@@ -13,8 +13,22 @@ import { settleAll } from '../cluster/settle-all.ts';
 import { LocalMember } from './member.ts';
 
 /**
- * Starts real nodes in this process, on free ports and with their data in a temporary directory. Resolves when all serve.
- * Rejects with CONFIG_INVALID for an unknown or invalid option. Close the cluster with `await using` or `close()`.
+ * Starts a cluster of real nodes in this process, and resolves when all are ready. The nodes use free ports and a
+ * temporary directory, so clusters can run in parallel. A cluster keeps the process running until it is closed.
+ *
+ * The nodes and the SDK use real time even if the test uses fake timers. The nodes share the test's event loop, so they
+ * also pause at a breakpoint.
+ *
+ * @param options - The number of nodes and their settings.
+ * @throws
+ * - `CONFIG_INVALID` if an option or setting is unknown or out of range.
+ * - `TIMEOUT` if the nodes do not elect a leader within 30 seconds.
+ * @example
+ * ```ts
+ * await using cluster = await startTestCluster({ nodes: 3 });
+ * await using db = await connect(cluster.url);
+ * await cluster.killLeader();
+ * ```
  */
 export async function startTestCluster(options: TestClusterOptions = {}): Promise<TestCluster> {
   checkArgumentCount(arguments, 1);

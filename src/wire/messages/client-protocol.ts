@@ -48,6 +48,10 @@ export { responseBytes } from '../../ops/response-size.ts';
  */
 export type RequestId = number;
 
+/**
+ * The consistency level of a read: strongly consistent (`linearizable`), with limited staleness (`bounded`), or with
+ * any staleness (`local`).
+ */
 export type ReadLevel = 'linearizable' | 'local' | 'bounded';
 
 /**
@@ -208,15 +212,22 @@ export interface Topology {
   readonly members: readonly TopologyMember[];
 }
 
+/** A member of the cluster, as reported to clients. */
 export interface TopologyMember {
+  /** The node ID. */
   readonly id: string;
   /** The address at which this member accepts clients, as `host:port`; empty while it is unknown. */
   readonly client: string;
 }
 
+/** The request limits that a node reports to its clients. */
 export interface ClientLimits {
+  /** The maximum size of a key, in bytes. */
   readonly maxKeyBytes: number;
+  /** The maximum size of a value, in bytes. */
   readonly maxValueBytes: number;
+  /** The maximum size of a request with all its keys and values, in bytes. */
   readonly maxRequestBytes: number;
+  /** The maximum number of requests in flight on one connection. */
   readonly maxInFlight: number;
 }

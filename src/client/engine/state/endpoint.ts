@@ -110,12 +110,13 @@ export class EndpointState {
 
 /** The state of the connection to one node address, as reported by `db.status()`. */
 export interface EndpointStatus {
-  /** `host:port`. */
+  /** The address, as `host:port`. */
   readonly address: string;
-  /** The id of the node at this address; null if unknown. */
+  /** The ID of the node at this address; `null` if unknown. */
   readonly node: string | null;
+  /** The state of the connection. `leaving` means that the node has announced its shutdown. */
   readonly state: 'connected' | 'connecting' | 'leaving' | 'disconnected';
-  /** Why the last connection or attempt to connect failed; null if none has failed since the last handshake. */
+  /** Why the last connection or attempt to connect failed; `null` if none has failed since the last handshake. */
   readonly failure: QuorateError | null;
 }
 

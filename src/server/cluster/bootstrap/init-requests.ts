@@ -10,30 +10,35 @@ import { errorWithHint, invalidArgumentError, QuorateError } from '../../../wire
 import { Deferred } from '../../runtime/host/deferred.ts';
 import type { BootstrapRunner, InitFailureReason } from './bootstrap-runner.ts';
 
+/** Options of `node.init`. */
 export interface InitOptions {
   /**
-   * How long to wait for nodes that are not connected yet.
-   * @default 30_000
+   * How long to wait for nodes that are not connected yet, in milliseconds; a non-negative integer.
+   *
+   * @defaultValue `30000`
    */
   readonly timeoutMs?: number | undefined;
   /**
-   * How long every node must have run. The members of an existing cluster need about a second to reach an empty node
-   * that has just started, and only then can it object. Lower it only for nodes that are certainly new, as in a test.
-   * @default 3_000
+   * How long every node must have been running, in milliseconds. The delay lets an existing cluster contact an empty
+   * node, which then rejects the bootstrap. Lower it only for nodes that are certainly new, as in a test.
+   *
+   * @defaultValue `3000`
    */
   readonly minUptimeMs?: number | undefined;
   /**
-   * The rules with which the cluster begins, in the format of `quorate access apply`. If a cluster exists that was not
-   * bootstrapped with these rules, the request fails with INIT_REJECTED.
+   * The initial access rules, as the text of a file for `quorate access apply`. If the cluster already exists and was
+   * not bootstrapped with these rules, the call rejects with `INIT_REJECTED`.
    */
   readonly access?: string | undefined;
-  /** Fails the request with ABORTED. */
+  /** Cancels the call, which then rejects with `ABORTED`. */
   readonly signal?: AbortSignal | undefined;
 }
 
+/** The result of `node.init`. */
 export interface InitResult {
+  /** The ID of the cluster. */
   readonly clusterId: string;
-  /** False if the cluster existed before, so that the request has changed nothing. */
+  /** Whether this call bootstrapped the cluster. If the cluster already existed, nothing was changed. */
   readonly isNew: boolean;
 }
 

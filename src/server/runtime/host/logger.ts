@@ -6,10 +6,15 @@ import { nodeNameOf } from '../../../wire/names/member-id.ts';
  * the network are never logged at level `info`.
  */
 export interface Logger {
+  /** Logs a failure. */
   error(data: object, message: string): void;
+  /** Logs a condition that may need attention. */
   warn(data: object, message: string): void;
+  /** Logs a normal event, such as a leader change. */
   info(data: object, message: string): void;
+  /** Logs the reason for a decision. */
   debug(data: object, message: string): void;
+  /** Logs a single protocol message. */
   trace?(data: object, message: string): void;
   /** Returns true if the log level is enabled. A logger that lacks this method gets no `debug` or `trace` messages. */
   isLevelEnabled?(level: string): boolean;
