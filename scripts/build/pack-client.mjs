@@ -13,6 +13,7 @@ import path from 'node:path';
 import { transform } from 'esbuild';
 
 import { bundle, licensesOf, ROOT } from './licensed-bundle.mjs';
+import { publicDeclarations } from './public-declarations.mjs';
 
 const NAME = 'quorate-client';
 /** As paths in `dist/client`, without their extension. */
@@ -25,9 +26,6 @@ const PAGES = [
 ];
 const STORES = ['session', 'rate-limit', 'keyv'].map((name) => `examples/stores/${name}-store.mjs`);
 const EXAMPLES = [...STORES, 'examples/service/tracing.ts'];
-/** Declarations that the public ones import, but that applications never use. Their comments are omitted. */
-const INTERNAL_TYPES =
-  /^dist\/(?:ops\/|client\/(?:engine\/state\/(?!endpoint)|requests\/(?:driver|responses)|arguments\/checked-options))/u;
 const COMPACT = { minify: true, lineLimit: 160, target: 'es2022' };
 
 const destination = path.resolve(process.argv[2] ?? '.');
@@ -73,22 +71,12 @@ async function writeCode() {
   }
 }
 
-/** Copies the declarations of the entry points, and all that they import. */
+/** Copies the declarations of the entry points, and those that they refer to. */
 async function copyTypes() {
-  const files = new Set([
-    ...ENTRIES.map((entry) => `dist/client/${entry}.d.ts`),
-    'dist/client/index.d.cts',
-    'dist/client/msgpack/index.d.cts',
-  ]);
-  for (const file of files) {
-    const text = await read(file);
-    await write(
-      file,
-      INTERNAL_TYPES.test(file) ? text.replaceAll(/^ *(?:\/\*\*.*?\*\/\n)?/gmsu, '') : withOwnName(text),
-    );
-    for (const [, imported] of text.matchAll(/(?:from |import\(?\s*)['"](\.[^'"]+)\.[jt]s['"]/gu))
-      files.add(path.posix.join(path.posix.dirname(file), `${imported}.d.ts`));
-  }
+  const entries = ENTRIES.map((entry) => `dist/client/${entry}.d.ts`);
+  for (const { file, text } of publicDeclarations(ROOT, entries)) await write(file, withOwnName(text));
+  for (const file of ['dist/client/index.d.cts', 'dist/client/msgpack/index.d.cts'])
+    await write(file, await read(file));
 }
 
 /** A link to a page that only the main package has becomes the text of the link. */

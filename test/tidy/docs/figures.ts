@@ -14,7 +14,10 @@ const FIGURE = String.raw`\d(?:[\d.,-]*\d)?`;
 
 function quotes(): readonly Quote[] {
   const [killedMs, etcdKilledMs] = benchmark('the leader is killed, and the next one stopped');
-  const [isolatedFromS, isolatedToS] = find('docs/operate/high-availability.md', /([\d.]+) to ([\d.]+) s if it is isolated/u);
+  const [isolatedFromS, isolatedToS] = find(
+    'docs/operate/high-availability.md',
+    /([\d.]+) to ([\d.]+) s if it is isolated/u,
+  );
   const [millions, gib] = find(
     'docs/reference/limits.md',
     /\*\*(\d+) million keys\*\* and \*\*(\d+) GiB of values/u,
