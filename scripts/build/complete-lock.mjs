@@ -1,7 +1,8 @@
 /**
  * Adds missing builds for other platforms to package-lock.json. `npm ci` rejects a lock file that lacks an optional
  * dependency, even if this platform skips it, and the registry does not always offer all of them. Run this script after
- * each `npm install` that changes the lock file; a tidy test fails otherwise.
+ * each `npm install` that changes the lock file; a tidy test fails otherwise. For the lock file of the documentation
+ * site, pass `docs` as the argument.
  *
  * An added entry has the platform from the package's name (system, processor, C library) and the exact version that its
  * dependant requires, but no integrity hash. So the first install on that platform has to trust its registry.
@@ -17,7 +18,7 @@ const SYSTEMS = ['android', 'darwin', 'freebsd', 'linux', 'openharmony', 'win32'
 const PROCESSORS = ['arm64', 'arm', 'ia32', 'ppc64', 'riscv64', 's390x', 'x64'];
 const EXACT = /^\d+\.\d+\.\d+$/u;
 
-const file = path.resolve(import.meta.dirname, '../..', 'package-lock.json');
+const file = path.resolve(import.meta.dirname, '../..', process.argv[2] ?? '.', 'package-lock.json');
 /** @type {Lock} */
 const lock = JSON.parse(await readFile(file, 'utf8'));
 const missing = missingBuilds(lock);

@@ -25,6 +25,12 @@ test('the lockfile is that of this package.json', () => {
   expect(root['devDependencies']).toEqual(manifest['devDependencies']);
 });
 
+test('the documentation site has exact versions and a portable lockfile too', () => {
+  const siteLock = record(JSON.parse(readText('docs/package-lock.json')));
+  expect(loosePins(record(JSON.parse(readText('docs/package.json'))))).toEqual([]);
+  expect([...boundLockEntries(siteLock), ...missingBuilds(siteLock)]).toEqual([]);
+});
+
 test('the public surface is exactly the entry points that were decided', () => {
   expect(Object.keys(record(manifest['exports']))).toEqual(ENTRY_POINTS);
 });

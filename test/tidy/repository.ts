@@ -9,7 +9,7 @@ export interface SourceFile {
 
 export const ROOT = path.resolve(import.meta.dirname, '../..');
 
-const SKIPPED_DIRECTORIES = new Set(['.git', 'node_modules', 'dist', 'coverage', 'tmp']);
+const SKIPPED_DIRECTORIES = new Set(['.git', 'node_modules', 'dist', 'coverage', 'tmp', '.temp']);
 const TEXT_EXTENSIONS = new Set(
   '.ts .tsx .mjs .js .json .md .yml .yaml .toml .sh .html .css .conf .cfg'.split(' '),
 );

@@ -1,0 +1,58 @@
+/** Generates the API reference from the doc comments of the public entry points. */
+import { appendFileSync } from 'node:fs';
+import path from 'node:path';
+import { Application, Converter, ReflectionFlag } from 'typedoc';
+
+import { API_NAVIGATION, PAGES, ROOT } from './paths.mjs';
+
+/** Maps directories of `src`, after which TypeDoc names its modules, to the names that users import. */
+const ENTRY_POINTS = new Map([
+  ['client', 'quorate'],
+  ['server', 'quorate/server'],
+  ['testing', 'quorate/testing'],
+  ['client/msgpack', 'quorate/msgpack'],
+]);
+
+const OPTIONS = {
+  name: 'API reference',
+  entryPoints: [...ENTRY_POINTS.keys()].map((directory) => path.join(ROOT, 'src', directory, 'index.ts')),
+  tsconfig: path.join(ROOT, 'tsconfig.build.json'),
+  // The repository checks its types with a newer compiler than TypeDoc supports.
+  skipErrorChecking: true,
+  excludeExternals: true,
+  excludeInternal: true,
+  disableSources: true,
+  readme: 'none',
+  sortEntryPoints: false,
+  groupOrder: ['Functions', 'Classes', 'Interfaces', 'Constructors', 'Properties', 'Accessors', '*'],
+  plugin: ['typedoc-plugin-markdown'],
+  out: path.join(PAGES, 'api'),
+  navigationJson: API_NAVIGATION,
+  navigation: { includeGroups: true, includeFolders: false },
+  entryFileName: 'index',
+  hidePageHeader: true,
+  indexFormat: 'table',
+  parametersFormat: 'table',
+  expandObjects: true,
+  sanitizeComments: true,
+};
+
+export async function generateApiReference() {
+  const app = await Application.bootstrapWithPlugins(OPTIONS);
+  app.converter.on(Converter.EVENT_RESOLVE_BEGIN, ({ project }) => {
+    for (const module of project.children) module.name = ENTRY_POINTS.get(module.name) ?? module.name;
+  });
+  // Initializers name private constants such as NO_OPTIONS. The doc comments give the defaults.
+  app.converter.on(Converter.EVENT_RESOLVE, (_context, reflection) => {
+    if (!reflection.isParameter() || reflection.defaultValue === undefined) return;
+    reflection.setFlag(ReflectionFlag.Optional);
+    reflection.defaultValue = undefined;
+  });
+  const project = await app.convert();
+  if (project !== undefined) await app.generateOutputs(project);
+  if (app.logger.hasErrors()) throw new Error('TypeDoc failed; see its errors above');
+
+  // In the repository, the entry page cannot link to pages that exist only on the site.
+  const links = [...ENTRY_POINTS.values()].map((name) => `- [\`${name}\`](/api/${name}/index.md)\n`);
+  appendFileSync(path.join(PAGES, 'docs/reference/api.md'), `\n## Browse the reference\n\n${links.join('')}`);
+}

@@ -1,0 +1,130 @@
+/**
+ * Builds the documentation site, and uses it in Chromium.
+ * @module-tag long
+ * @module-tag chromium
+ */
+import { execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import path from 'node:path';
+import { promisify } from 'node:util';
+import type { Page } from 'playwright-core';
+import { beforeAll, expect, test } from 'vitest';
+
+import { look, openBrowser } from '../process/console/browser.ts';
+import { ENTRY_POINTS } from '../tidy/manifest.ts';
+import { paths, readText, ROOT } from '../tidy/repository.ts';
+
+const DOCS = path.join(ROOT, 'docs');
+const SITE = 'docs/dist/site';
+/** Does the same as `npm run preview`, on a free port. */
+const SERVE = `
+  const { server } = await (await import('vitepress')).serve({ port: 0 });
+  process.on('disconnect', () => process.exit());
+  process.send(server.address().port);`;
+
+let origin: string;
+let page: Page;
+
+beforeAll(async () => {
+  // Vitest sets NODE_ENV to "test", with which VitePress would not make a production build.
+  const options = { cwd: DOCS, env: { ...process.env, NODE_ENV: undefined } };
+  await promisify(execFile)('npm', ['ci', '--ignore-scripts', '--prefer-offline', '--no-audit'], options);
+  await promisify(execFile)('npm', ['run', 'build'], options);
+  const server = spawn(process.execPath, ['--input-type=module', '--eval', SERVE], {
+    ...options,
+    stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
+  });
+  origin = `http://127.0.0.1:${String((await once(server, 'message'))[0])}`;
+  const browser = await openBrowser();
+  page = await browser.newPage({ baseURL: origin, viewport: { width: 1440, height: 900 } });
+  await page.goto('/');
+  // The search button works only after Vue has mounted the page.
+  await page.waitForFunction('document.querySelector("#app").__vue_app__');
+  return async () => {
+    server.kill();
+    await browser.close();
+  };
+}, 900_000);
+
+/** Types a query into the search box, and returns the paths of the results. */
+async function search(query: string): Promise<readonly string[]> {
+  await page.keyboard.press('Escape');
+  // The search box would otherwise show the results of the previous query first.
+  await page.evaluate('sessionStorage.clear()');
+  await page.getByRole('button', { name: 'Search' }).click();
+  await page.locator('#localsearch-input').fill(query);
+  const results = page.locator('a.result');
+  await results.first().waitFor();
+  const links = await Promise.all((await results.all()).map((result) => result.getAttribute('href')));
+  return links.map((link) => new URL(link ?? '', origin).pathname);
+}
+
+test('every link, image and anchor has a target', () => {
+  const files = new Map(
+    paths(SITE).map((file) => [file.slice(SITE.length), file.endsWith('.html') ? readText(file) : '']),
+  );
+  const links = [...files].flatMap(([file, html]) =>
+    Array.from(html.matchAll(/<(?:a|img)\b[^>]*? (?:href|src)="(?!\w+:)([^"]*)"/gu), ([, link = '']) => ({
+      file,
+      link,
+    })),
+  );
+  const broken = links.filter(({ file, link }) => {
+    const { pathname, hash } = new URL(link, origin + file);
+    const target = files.get(decodeURI(pathname).replace(/\/$/u, '/index.html'));
+    return target === undefined || (hash !== '' && !target.includes(` id="${decodeURI(hash.slice(1))}"`));
+  });
+  expect(links.length).toBeGreaterThan(1_000);
+  expect(broken.map(({ file, link }) => `${file}: ${link}`)).toEqual([]);
+});
+
+test('the sidebar lists every page for users', async () => {
+  const sidebar = await page.locator('.VPSidebar').innerHTML();
+  const pages = paths('docs').filter((file) => /^docs\/(?!internals|README).*\.md$/u.test(file));
+  expect(pages.filter((file) => !sidebar.includes(file.replace(/md$/u, 'html')))).toEqual([]);
+});
+
+test('the API reference covers every entry point', () => {
+  for (const entry of ENTRY_POINTS.filter((name) => name !== './package.json')) {
+    expect(paths(`${SITE}/api/quorate/${entry}/functions`)).not.toEqual([]);
+  }
+});
+
+test.each([
+  ['high availability', 'operate/high-availability'],
+  ['split brain', 'concepts'],
+  ['split brain', 'operate/disaster-recovery'],
+  ['strongly consistent', 'concepts'],
+  ['distributed lock', 'guide/locks'],
+  ['compare-and-swap', 'guide/transactions'],
+  ['dead-letter', 'guide/queues'],
+  ['disaster recovery', 'operate/disaster-recovery'],
+  ['point-in-time recovery', 'operate/backup'],
+  ['rolling upgrade', 'operate/upgrades'],
+  ['monitoring', 'operate/monitoring'],
+  ['mTLS', 'operate/security'],
+  ['RBAC', 'operate/security'],
+])('a search for "%s" has %s among the first three results', async (term, expected) => {
+  expect((await search(term)).slice(0, 3)).toContain(`/docs/${expected}.html`);
+});
+
+test('search ranks API pages after the guides, and omits the internals', async () => {
+  const results = await search('startTestCluster');
+  await look(page, 'site-search');
+  expect(results[0]).toMatch(/^\/docs\/guide\//u);
+  expect(results).toContain('/api/quorate/testing/functions/startTestCluster.html');
+  expect((await search('Raft')).join('\n')).not.toContain('/internals/');
+});
+
+test.each([
+  ['home', '/'],
+  ['guide', '/docs/guide/locks.html'],
+  ['api', '/api/quorate/interfaces/Queue.html'],
+])('the %s page fits a phone and a desktop', async (name, url) => {
+  for (const width of [390, 1440]) {
+    await page.setViewportSize({ width, height: 900 });
+    expect((await page.goto(url))?.status()).toBe(200);
+    await look(page, `site-${name}-${width}`);
+  }
+  expect(await page.pageErrors()).toEqual([]);
+});
