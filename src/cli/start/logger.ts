@@ -29,6 +29,7 @@ export async function runWithLog(
   const stream = createLogStream(io);
   const log = createLogger(settings, stream, isJournal(io.stderr, io.env));
   const logsFatalErrors = io.stderr.isTTY !== true && settings.logLevel !== 'silent';
+  ignoreUserSignals(log);
   process.removeAllListeners('warning');
   process.on('warning', ({ name, message }) => log.warn({ warning: name }, message));
   if (logsFatalErrors)
@@ -48,6 +49,15 @@ export async function runWithLog(
     // For standard error itself, run-process.ts waits.
     if (stream !== io.stderr) await waitForFlush(stream, LOG_FLUSH_MS);
   }
+}
+
+/**
+ * Ignores the signals with which log rotation tells other servers to reopen their files. By default, SIGUSR2 terminates the
+ * process, and SIGUSR1 opens the debugger of Node.js to every user of the machine.
+ */
+function ignoreUserSignals(log: Logger): void {
+  for (const signal of ['SIGUSR1', 'SIGUSR2'] as const)
+    process.on(signal, () => log.info({ signal }, `${signal} ignored`));
 }
 
 /**

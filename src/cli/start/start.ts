@@ -12,7 +12,8 @@ import type { NodeSettings } from '../../server/config/settings.ts';
 import { resolveForHost } from '../../server/config/host-memory.ts';
 import type { SettingsInput } from '../../server/config/sources.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { formatEndpoint } from '../../wire/names/endpoints.ts';
+import { type Endpoint, formatEndpoint } from '../../wire/names/endpoints.ts';
+import { isLoopback } from '../../wire/names/networks.ts';
 import type { ExitCode } from '../terminal/exit-codes.ts';
 import type { Io } from '../terminal/io.ts';
 import { isJournal } from '../terminal/journal.ts';
@@ -57,7 +58,6 @@ async function runNode(
   tuneV8(computeMemoryAllocation(settings.memoryBytes).garbage);
   logSettings(settings, log);
   ignoreStdoutErrors(io, log);
-  ignoreUserSignals(log);
   // Install the signal handlers before the node starts, so that a signal during startup also stops it gracefully.
   using stopping = new StopSignals({ stopsOnSighup: createSighupFilter(log) });
   const retryForMs = io.stderr.isTTY === true ? 0 : RETRY_FOR_MS;
@@ -65,8 +65,15 @@ async function runNode(
   if (node === null) return;
   collectGrpcGarbage(() => node.etcdCalls);
   parent?.onPartition((peers) => node.isolateFrom(peers));
-  log.info({ ...addressesOf(node, settings), waitingFor: node.status().waitingFor }, 'listening');
-  const readying = node.ready.then(() => printReadyLine(node, settings, io));
+  const client = formatEndpoint(node.clientAddress);
+  const peer = settings.standalone === true ? null : formatEndpoint(node.peerAddress);
+  warnIfResolvedToLoopback(log, '--client', settings.clientListen.host, node.clientAddress);
+  warnIfResolvedToLoopback(log, '--peer', settings.peerListen.host, node.peerAddress);
+  log.info({ client, peer, waitingFor: node.status().waitingFor }, 'listening');
+  const out = createLogger({ id: node.id, logLevel: 'info' }, io.stdout, isJournal(io.stdout, io.env));
+  const readying = node.ready.then(() =>
+    out.info({ event: 'ready', id: node.id, pid: process.pid, client, peer }, 'serving clients'),
+  );
   // Avoid an unhandled rejection: if the node fails before it is ready, `node.failed` reports the error.
   readying.catch(() => {});
   const ending = await Promise.race([stopping.received, node.failed, readying.then(() => node.failed)]);
@@ -113,23 +120,6 @@ async function startNodeWithRetries(
 }
 
 /**
- * Ignores the signals with which log rotation tells other servers to reopen their files. By default, SIGUSR2 terminates the
- * process, and SIGUSR1 opens the debugger of Node.js to every user of the machine.
- */
-function ignoreUserSignals(log: Logger): void {
-  for (const signal of ['SIGUSR1', 'SIGUSR2'] as const)
-    process.on(signal, () => log.info({ signal }, `${signal} ignored`));
-}
-
-function printReadyLine(node: RunningNode, settings: NodeSettings, io: Io): void {
-  const out = createLogger({ id: node.id, logLevel: 'info' }, io.stdout, isJournal(io.stdout, io.env));
-  out.info(
-    { event: 'ready', id: node.id, pid: process.pid, ...addressesOf(node, settings) },
-    'serving clients',
-  );
-}
-
-/**
  * Returns a function that reports whether SIGHUP should stop the node. It should only if the node was started on a
  * terminal. Without a terminal, SIGHUP usually means something else, such as log rotation.
  *
@@ -155,17 +145,13 @@ function ignoreStdoutErrors({ stdout }: Io, log: Logger): void {
   stdout.on('error', ({ message }) => log.warn({ reason: message }, 'failed to write the ready line'));
 }
 
-function addressesOf(
-  { clientAddress, peerAddress }: RunningNode,
-  { standalone }: NodeSettings,
-): {
-  readonly client: string;
-  readonly peer: string | null;
-} {
-  return {
-    client: formatEndpoint(clientAddress),
-    peer: standalone === true ? null : formatEndpoint(peerAddress),
-  };
+/** Debian maps a host's own name to 127.0.1.1. This is not an error, because all peers and clients may be local. */
+function warnIfResolvedToLoopback(log: Logger, flag: string, host: string, bound: Endpoint): void {
+  if (isLoopback(host) || !isLoopback(bound.host)) return;
+  log.warn(
+    { hint: `map ${host} to an external address in /etc/hosts, or set ${flag} 0.0.0.0:${bound.port}` },
+    `${host} resolves to the loopback address ${bound.host}, so other hosts cannot connect to port ${bound.port}`,
+  );
 }
 
 function logSettings(settings: NodeSettings, log: Logger): void {

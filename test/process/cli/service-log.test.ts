@@ -8,6 +8,7 @@ import path from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 
 import { PACKAGE_VERSION } from '../../../src/server/runtime/host/package-files.ts';
+import { freeAddresses } from '../../support/harness/free-ports.mjs';
 import { MAIN, quorate, Running } from './cli-process.ts';
 
 const FAULTS = `process.on('SIGWINCH', () => {
@@ -67,11 +68,14 @@ test('a node and a backup job log their startup, warnings, fatal errors and cras
   );
   await job.logs(/up to date/u);
   for (const each of [job, node]) {
+    each.signal('SIGUSR1');
+    await each.logs(/SIGUSR1 ignored|[Dd]ebugger|inspector/u);
     each.signal('SIGWINCH');
     expect(await each.ended).toMatchObject({ code: 1 });
     expectLog(each.out + each.err, { version: PACKAGE_VERSION }, WARNING, CRASH);
   }
   expectLog(node.err, { msg: 'starting', dataDir: `${dir}/data`, tls: 'off' });
+  expect(node.err).not.toContain('loopback');
   expectLog(job.err, { msg: 'snapshot saved' });
 });
 
@@ -81,4 +85,19 @@ test('a crash reaches a log file', { tags: ['long'] }, async () => {
   node.signal('SIGWINCH');
   await node.ended;
   expectLog(await readFile(`${dir}/log`, 'utf8'), WARNING, CRASH);
+});
+
+test('a node warns if the host name that it listens on resolves to loopback', async () => {
+  const [client, peer] = (await freeAddresses(2)).map((address) => address.split(':')[1]);
+  // The resolver expands this name to 127.0.1.1, to which Debian maps the host name.
+  const host = '0x7f000101';
+  const flags = `--id n1 --cluster c --insecure --client ${host}:${client} --peers n1=${host}:${peer},n2=192.0.2.2:7401`;
+  await using node = new Running(['start', '--data', dir, ...flags.split(' ')], {});
+  await node.logs(/"listening"/u);
+  for (const flag of [`--client 0.0.0.0:${client}`, `--peer 0.0.0.0:${peer}`])
+    expectLog(node.err, {
+      level: 'warn',
+      msg: expect.stringContaining('loopback address 127.0.1.1'),
+      hint: expect.stringContaining(flag),
+    });
 });
