@@ -11,6 +11,7 @@ import type {
   NewCluster,
   SnapshotManifest,
 } from '../../server/restore/backups/new-cluster.ts';
+import { findOldFiles } from '../../server/restore/backups/in-place.ts';
 import { openBackup } from '../../server/restore/backups/read-backup.ts';
 import { WITHOUT_VALUES } from '../../server/restore/inspection/offline-state.ts';
 import { name, peers } from '../../server/config/setting-kinds.ts';
@@ -126,9 +127,10 @@ export async function restoreSnapshot(
   );
   io.stderr.write(describeAge(made, flags));
   if (data !== undefined) {
-    io.stderr.write(
-      `Any old files are in ${data}/lost*; delete them after checking the data. Start the node, and restart its clients.\n`,
-    );
+    const lost = await findOldFiles(data);
+    if (lost === undefined) io.stderr.write(describeRestoredAccess(made));
+    else io.stderr.write(`The old files are in ${data}/${lost}; delete them after checking the data.\n`);
+    io.stderr.write('Start the node, and restart its clients.\n');
     return;
   }
   io.stderr.write(describeRestoredAccess(made));

@@ -2,7 +2,7 @@
  * What a restored cluster does with the revisions, tokens and leases of the clusters before it.
  * @module-tag long
  */
-import { cp, rm } from 'node:fs/promises';
+import { cp, mkdir, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { expect, test } from 'vitest';
 
@@ -142,4 +142,25 @@ test('after a separate restore on each host, the hint leads to one working clust
   }
   await fresh.fullyRecovered();
   expect(await outputOf('get k', fresh.endpoints)).toBe('v');
+});
+
+test('a restore to an empty volume warns about revoked credentials, and mentions old files only if it moved some', async () => {
+  await using old = await startCluster({ nodes: 1, tls: true });
+  const [file, data] = [path.join(old.backend.dir, 'saved'), path.join(old.backend.dir, 'volume')];
+  await quorate([
+    'snapshot',
+    'save',
+    file,
+    '--endpoints',
+    old.endpoints,
+    '--tls',
+    old.backend.clientKeys ?? '',
+  ]);
+  await mkdir(path.join(data, 'lost+found'), { recursive: true });
+  const restore = ['snapshot', 'restore', file, '--data', data, '--cluster=c', '--peers=n1=127.0.0.1:7401'];
+  const { err } = await quorate(restore);
+  expect.soft(err).toContain('are valid again');
+  expect(err).not.toMatch(/not found|old files/u);
+  await rm(path.join(data, 'log'), { recursive: true });
+  expect((await quorate(restore)).err).toContain(`The old files are in ${data}/lost;`);
 });

@@ -10,7 +10,10 @@
 import { rename, rmdir } from 'node:fs/promises';
 import path from 'node:path';
 import { hasOtherVoters } from '../../../storage/directory/data-loss.ts';
-import { PENDING_RESTORE_DIRECTORY } from '../../../storage/directory/directory-inspection.ts';
+import {
+  filterLostDirectories,
+  PENDING_RESTORE_DIRECTORY,
+} from '../../../storage/directory/directory-inspection.ts';
 import { IDENTITY_FILE } from '../../../storage/directory/identity.ts';
 import { listDirectory } from '../../../storage/disk/local-disk.ts';
 import { type IdentityRecord, isDataLoss, LOCAL_DISK } from '../../../storage/index.ts';
@@ -56,13 +59,19 @@ export async function restoreInPlace(
       if (await isIntact(directory, identity)) return 'intact';
       assertSameNames(identity, options);
     }
-    const restore = { ...options, backup: sourceOf(directory, identity) };
+    // An empty directory has no access rules or identity to compare with the backup.
+    const backup = isEmpty && options.backup !== null ? options.backup : sourceOf(directory, identity);
     result = await withScratchFile(output, (state) =>
-      restoreWithStateOptions(restore, state, [PENDING_RESTORE_DIRECTORY]),
+      restoreWithStateOptions({ ...options, backup }, state, [PENDING_RESTORE_DIRECTORY]),
     );
   }
   await installPendingRestore(output);
   return result;
+}
+
+/** Returns the name of the subdirectory to which a restore moved the old files, if there were any. */
+export async function findOldFiles(dataDir: string): Promise<string | undefined> {
+  return filterLostDirectories((await listDirectory(dataDir)) ?? []).at(-1);
 }
 
 async function isIntact(directory: OfflineDirectory, identity: IdentityRecord): Promise<boolean> {
