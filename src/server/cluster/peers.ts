@@ -540,7 +540,7 @@ function buildJoinRequest(
     address: localPeerAddress(settings),
     zone,
     memberSince: genesis === null ? null : memberSince,
-    replaces: replaces?.incarnation ?? null,
+    replaces: replaces === null ? null : (replaces.incarnation ?? incarnation),
     outline,
     minLevel,
     maxLevel,

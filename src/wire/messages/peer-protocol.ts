@@ -178,7 +178,8 @@ export interface JoinRequest {
   /** A log index at which the node was known to be a member; null if it has never been a member. */
   readonly memberSince: LogIndex | null;
   /**
-   * If the node has lost its previous data directory: the random id (incarnation) of that directory; null if unknown.
+   * The incarnation of the data directory that the node has discarded; null if there was none. If that directory's
+   * identity is unreadable, this is the node's new incarnation, which matches no former member.
    */
   readonly replaces: string | null;
   /** The outline of the node's log; null while it has no open log. */

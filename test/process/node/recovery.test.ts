@@ -41,6 +41,8 @@ test.each(CORRUPTIONS)(
     expect(await differences(own, load)).toEqual([]);
     // Without its identity, the node cannot tell to which cluster the old data belongs.
     expect((await readdir(corrupt.dataDir)).includes('lost')).toBe(name.includes('identity'));
+    const { incidents } = await (await cluster.leader()).status();
+    expect(incidents.some(({ kind }) => kind === 'wipe')).toBe(name.includes('whole directory'));
 
     // The recovered node counts for the quorum again: with another node down, every write needs it.
     const other = (await cluster.followers()).find((node) => node !== corrupt);
