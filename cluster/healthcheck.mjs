@@ -36,11 +36,18 @@ function clientAddressOf(proc) {
   return String(file.client ?? '127.0.0.1:7400');
 }
 
-// The node is not process 1 under an init process or an entrypoint script.
-const node = readdirSync('/proc')
-  .map((pid) => `/proc/${pid}`)
-  .find((proc) => /^\S*node .*quorate(?:\.js)? start /u.test(readStrings(`${proc}/cmdline`).join(' ')));
-if (node === undefined) throw new Error('quorate start is not running in this container');
+/** Finds a quorate command, which is not process 1 under an init process or an entrypoint script. @param {string} command */
+function findProcess(command) {
+  const pattern = new RegExp(`^\\S*node .*quorate(?:\\.js)? (?:-.* )?${command} `, 'u');
+  return readdirSync('/proc')
+    .map((pid) => `/proc/${pid}`)
+    .find((proc) => pattern.test(readStrings(`${proc}/cmdline`).join(' ')));
+}
+
+const node = findProcess('start');
+// Other commands, such as the backup job, have no port to probe. The container stops if they exit.
+if (node === undefined && findProcess('[a-z]+') !== undefined) process.exit(0);
+if (node === undefined) throw new Error('quorate is not running in this container');
 
 // Linux routes a connection to a wildcard address to loopback. A node with TLS responds to plain HTTP with 426.
 get(`http://${clientAddressOf(node)}/livez`, { headers: { host: 'localhost' } }, ({ statusCode }) =>

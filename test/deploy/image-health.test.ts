@@ -15,14 +15,19 @@ test.each([
   // Without a value, --env removes the image's variable, which would override the file.
   ['a file', ['--env=QUORATE_CLIENT'], ['--config=cluster/three-node/n2.json']],
 ])('the health check of the image uses the client address from %s', async (_source, env, flags) => {
+  expect(await healthOf(env, ['start', '--insecure', ...flags])).toContain('"Status":"healthy"');
+});
+
+test('a container that runs the backup job is healthy', async () => {
+  expect(await healthOf([], ['snapshot', 'save', '/data', '--every=1h'])).toContain('"Status":"healthy"');
+});
+
+async function healthOf(env: readonly string[], args: readonly string[]): Promise<string> {
   const options = ['--detach', '--network=none', `--label=${LABEL}=health`, '--health-start-period=25s'];
-  const id = (
-    await run('docker', ['run', ...options, ...env, nodeImage(), 'start', '--insecure', ...flags])
-  ).trim();
+  const id = (await run('docker', ['run', ...options, ...env, nodeImage(), ...args])).trim();
   onTestFinished(async () => void (await run('docker', ['rm', '--force', '--volumes', id])));
-  const health = await waitFor('the result of the check', async () => {
+  return await waitFor('the result of the check', async () => {
     const text = await run('docker', ['inspect', '--format={{json .State.Health}}', id]);
     return text.includes('"Status":"starting"') ? undefined : text;
   });
-  expect(health).toContain('"Status":"healthy"');
-});
+}
