@@ -7,6 +7,10 @@
 {{- fail "metrics.podMonitor requires metrics.enabled=true" }}
 {{- end }}
 
+{{- if and (has (toString (.Values.env).QUORATE_REQUIRE_CLIENT_CERTIFICATE) (list "true" "1" "yes" "on")) (not .Values.metrics.enabled) }}
+{{- fail "env.QUORATE_REQUIRE_CLIENT_CERTIFICATE requires metrics.enabled=true, because the kubelet's probes have no client certificate" }}
+{{- end }}
+
 {{- /* With three of five voters left, the next restart would lose quorum. A removed member is not ready. */}}
 {{- range untilStep (int .Values.replicas) 5 1 }}
 {{- $name := printf "%s-%d" $.Release.Name . }}

@@ -34,14 +34,14 @@ data:
           volumeMounts:
             - { name: data, mountPath: /data }
             - { name: tmp, mountPath: /tmp }
-            {{- if .Values.backup.enabled }}
+            {{- if or .Values.backup.enabled .Values.backup.existingClaim }}
             - { name: backups, mountPath: /backups, readOnly: true }
             {{- end }}
       volumes:
         - name: data
           persistentVolumeClaim: { claimName: data-{{ .Release.Name }}-0 }
         - { name: tmp, emptyDir: {} }
-        {{- if .Values.backup.enabled }}
+        {{- if or .Values.backup.enabled .Values.backup.existingClaim }}
         - name: backups
           persistentVolumeClaim: { claimName: {{ include "quorate.backupClaim" . }} }
         {{- end }}

@@ -58,11 +58,19 @@ test('a large number in a setting is rendered without an exponent', async () => 
   expect(await render('--set-json=env.QUORATE_SNAPSHOT_LOG_BYTES=67108864')).toContain('"67108864"');
 });
 
+test('a restore can read an existing backup volume while scheduled backups are disabled', async () => {
+  const text = await render('--set=backup.existingClaim=old', '--show-only=templates/configmap.yaml');
+
+  expect(text).toContain('mountPath: /backups');
+  expect(text).toContain('claimName: "old"');
+});
+
 test.each([
   ['replicas=2', 'replicas'],
   ['backup.enable=true', 'enable'],
   ['image.repository=', 'image.repository is required'],
   ['env.QUORATE_STANDALONE=true', 'QUORATE_STANDALONE'],
+  ['env.QUORATE_REQUIRE_CLIENT_CERTIFICATE=true', 'requires metrics.enabled'],
   ['metrics.podMonitor=true', 'requires metrics.enabled'],
   ['metrics.rules=quorate.rules.yml', 'use --set-file'],
 ])('%s is rejected', async (value, message) => {
