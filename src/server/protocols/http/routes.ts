@@ -73,11 +73,7 @@ export function serveMetricsPort(
   return serveHttp(response, { ...parts, caller: anonymousIdentity('0.0.0.0') }, async (exchange) => {
     const [name] = routesAt(exchange.url.path);
     if (name === undefined || hasHandler(name) || (name !== 'metrics' && !(name in PROBE_ROUTES)))
-      return sendResponse(
-        response,
-        404,
-        'this port serves only /metrics and health checks such as /readyz\n',
-      );
+      return sendResponse(response, 404, 'this port serves only /metrics and health checks\n');
     if (!methodsOf(name).includes(response.req.method ?? '')) return sendNotAllowed(response, 'GET, HEAD');
     await (name === 'metrics' ? serveMetrics(exchange, null) : RAW_HANDLERS[name](exchange));
   });

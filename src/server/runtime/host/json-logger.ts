@@ -6,14 +6,8 @@ import type { NodeSettings } from '../../config/settings.ts';
 /** Most bytes of log lines that are buffered while standard error cannot be written. Further lines are dropped. */
 const MAX_UNWRITTEN_BYTES = 4 * 1024 * 1024;
 
-/** The syslog priority of each level, as a line prefix that journald removes (sd-daemon(3)). */
-const PRIORITIES: Readonly<Record<string, string>> = {
-  error: '<3>',
-  warn: '<4>',
-  info: '<6>',
-  debug: '<7>',
-  trace: '<7>',
-};
+/** The syslog priority of each level, which journald reads from a line prefix such as `<3>` (sd-daemon(3)). */
+const PRIORITIES: Readonly<Record<string, number>> = { error: 3, warn: 4, info: 6, debug: 7, trace: 7 };
 
 /** `id` is absent for the backup job. */
 export type LogSettings = Pick<NodeSettings, 'logLevel'> & { readonly id?: string };
@@ -35,7 +29,7 @@ export function createLogger({ id, logLevel }: LogSettings, stream: Writable, is
 
 function withPriority(line: string): string {
   const [, level = ''] = /^\{"level":"(\w+)"/u.exec(line) ?? [];
-  return `${PRIORITIES[level] ?? ''}${line}`;
+  return level in PRIORITIES ? `<${PRIORITIES[level]}>${line}` : line;
 }
 
 /**
