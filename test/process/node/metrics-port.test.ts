@@ -63,3 +63,13 @@ test('the metrics port serves only metrics and health checks, ignores credential
   await client.put('a', 'b');
   for (const socket of flood) socket.destroy();
 });
+
+test('the metrics port hides queue names even if anonymous clients of the client port may read them', async () => {
+  await using cluster = await planCluster({ nodes: 1, tls: false });
+  const node = cluster.node('n1');
+  const [address = ''] = await freeAddresses(1);
+  await node.start([...node.args, '--metrics', address]);
+  await (await cluster.connect()).queue('payroll').push('job');
+  expect(await (await fetch(`http://${node.client}/metrics`)).text()).toContain('payroll');
+  expect(await (await fetch(`http://${address}/metrics`)).text()).not.toContain('payroll');
+});
