@@ -23,11 +23,17 @@ $claims"
 
 manifest=$(kubectl get "configmap/$release" --output='jsonpath={.data.restore}')
 printf '%s\n' "$manifest" | kubectl create --filename=-
-trap 'kubectl delete "$pod" "pvc/data-$release-0"; fail "Nothing was restored. Fix the cause and rerun the command."' EXIT
+trap 'kubectl delete "$pod"; fail "Nothing was restored. Inspect pvc/data-$release-0, and delete it before you rerun the command."' EXIT
 trap 'exit 1' HUP INT TERM
 
 peers=$(kubectl get "configmap/$release" --output='jsonpath={.data.peers}')
 kubectl wait --for=condition=Ready "$pod" --timeout=10m
+
+# A new claim can bind to a pre-provisioned volume that has data. The script deletes the claim only if it was empty.
+files=$(kubectl exec "$pod" -- node --print 'fs.readdirSync("/data").filter((name) => name !== "lost+found").join(" ")')
+[ -z "$files" ] || fail "The new volume is not empty: $files"
+trap 'kubectl delete "$pod" "pvc/data-$release-0"; fail "Nothing was restored. Fix the cause and rerun the command."' EXIT
+
 kubectl exec --stdin "$pod" -- quorate snapshot restore "$@" --data /data --cluster "$release" --peers "${peers%%,*}"
 
 trap - EXIT
