@@ -35,7 +35,7 @@ const lock = await db.lock('held', HELD);
 const cache = await db.cache(RANGE);
 // The function never returns, so that the transaction stays open.
 const tx = await new Promise<sdk.Transaction>((resolve, reject) => {
-  db.transact((open) => new Promise(() => resolve(open))).catch(reject);
+  db.transact((open) => new Promise(() => resolve(open)), { timeoutMs: HELD.ttlMs }).catch(reject);
 });
 
 /** Valid values for all parameters and, if the last one is an options object, the names of its options. */
