@@ -22,6 +22,8 @@ const OPTIONS = {
   excludeExternals: true,
   excludeInternal: true,
   disableSources: true,
+  // Defaults are often prose, which must not be rendered as code.
+  jsDocCompatibility: { defaultTag: false },
   readme: 'none',
   sortEntryPoints: false,
   groupOrder: ['Functions', 'Classes', 'Interfaces', 'Constructors', 'Properties', 'Accessors', '*'],
