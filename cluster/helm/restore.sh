@@ -30,7 +30,7 @@ peers=$(kubectl get "configmap/$release" --output='jsonpath={.data.peers}')
 kubectl wait --for=condition=Ready "$pod" --timeout=10m
 
 # A new claim can bind to a pre-provisioned volume that has data. The script deletes the claim only if it was empty.
-files=$(kubectl exec "$pod" -- node --print 'fs.readdirSync("/data").filter((name) => name !== "lost+found").join(" ")')
+files=$(kubectl exec "$pod" -- node --print 'fs.readdirSync("/data").filter((name) => name !== "lost+found" && name[0] !== ".").join(" ")')
 [ -z "$files" ] || fail "The new volume is not empty: $files"
 trap 'kubectl delete "$pod" "pvc/data-$release-0"; fail "Nothing was restored. Fix the cause and rerun the command."' EXIT
 
