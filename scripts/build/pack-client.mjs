@@ -18,12 +18,22 @@ import { publicDeclarations } from './public-declarations.mjs';
 const NAME = 'quorate-client';
 /** As paths in `dist/client`, without their extension. */
 const ENTRIES = ['index', 'index.browser', 'msgpack/index'];
-const PAGES = [
-  'docs/guide/sdk.md',
-  'docs/guide/redis.md',
-  'docs/guide/runtimes.md',
-  'docs/reference/errors.md',
+const GUIDES = [
+  'sdk',
+  'keys',
+  'codecs',
+  'transactions',
+  'watches',
+  'leases',
+  'locks',
+  'leader-election',
+  'queues',
+  'error-handling',
+  'tracing',
+  'redis',
+  'runtimes',
 ];
+const PAGES = [...GUIDES.map((name) => `docs/guide/${name}.md`), 'docs/reference/errors.md'];
 const STORES = ['session', 'rate-limit', 'keyv'].map((name) => `examples/stores/${name}-store.mjs`);
 const EXAMPLES = [...STORES, 'examples/service/tracing.ts'];
 const COMPACT = { minify: true, lineLimit: 160, target: 'es2022' };

@@ -144,25 +144,17 @@ test('the installed command prints its version', async () => {
   expect(await installed.run('node_modules/.bin/quorate', ['--version'])).toBe(`${String(version)}\n`);
 });
 
-for (const page of [
-  'README.md',
-  'docs/guide/getting-started.md',
-  'docs/guide/sdk.md',
-  'docs/guide/redis.md',
-]) {
-  const title = `the examples of ${page} print what their comments say, in JavaScript and in TypeScript`;
-  test(title, { tags: page === 'README.md' ? [] : ['long'] }, async () => {
-    await using demo = await startDemo('node_modules/.bin/quorate', installed.dir);
-    const examples = (await examplesIn(page, demo.endpoints)).join('\n');
-    // Deletes all keys first, so that the second run does not find those of the first one.
-    const program = examples.replace(
-      /^const db = .*$/mu,
-      "$&\nawait db.delete({ prefix: '', includeInternal: true });",
-    );
-    const comments = [...program.matchAll(/(?:^|\s)\/\/ (.+)$/gmu)].map(([, text]) => text);
-    for (const output of await outputsOf(program)) expect(output.trimEnd().split('\n')).toEqual(comments);
-  });
-}
+test('the examples of README.md print what their comments say, in JavaScript and in TypeScript', async () => {
+  await using demo = await startDemo('node_modules/.bin/quorate', installed.dir);
+  const examples = (await examplesIn('README.md', demo.endpoints)).join('\n');
+  // Deletes all keys first, so that the second run does not find those of the first one.
+  const program = examples.replace(
+    /^const db = .*$/mu,
+    "$&\nawait db.delete({ prefix: '', includeInternal: true });",
+  );
+  const comments = [...program.matchAll(/(?:^|\s)\/\/ (.+)$/gmu)].map(([, text]) => text);
+  for (const output of await outputsOf(program)) expect(output.trimEnd().split('\n')).toEqual(comments);
+});
 
 /** Returns the output of a program as JavaScript, and after it was compiled from TypeScript. */
 async function outputsOf(program: string): Promise<readonly string[]> {

@@ -1,0 +1,91 @@
+/**
+ * Type-checks and runs the TypeScript examples of docs/guide with the installed packages.
+ * @module-tag long
+ */
+import { execFile } from 'node:child_process';
+import { symlink } from 'node:fs/promises';
+import path from 'node:path';
+import { promisify } from 'node:util';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+
+import { connect } from '../../src/client/index.ts';
+import { startDemo } from '../support/demo.ts';
+import { installBothPackages, type InstalledPackage } from '../support/installed-package.ts';
+import { ROOT, textFiles } from '../tidy/repository.ts';
+
+const DEPENDENCIES = ['tsx@4.23.18', 'croner@11.2.0'];
+/** An example that starts its own nodes is a complete program. `embedding.test.ts` and test/containers run those. */
+const STARTS_NODES = /from 'quorate\/(?:testing|server)'/u;
+
+const PROGRAMS = textFiles('docs/guide').flatMap((page) => {
+  const name = path.basename(page.path, '.md');
+  const blocks = [...page.text.matchAll(/```ts\n(.*?)```/gsu)].map(([, code = '']) => code);
+  return blocks.every((code) => STARTS_NODES.test(code))
+    ? blocks.map((code, index) => ({ file: `${name}-${index}.mts`, code, needsCluster: false }))
+    : [{ file: `${name}.mts`, code: blocks.join('\n'), needsCluster: true }];
+});
+
+let installed: InstalledPackage;
+
+beforeAll(async () => {
+  installed = await installBothPackages();
+  await installed.run('npm', ['install', '--prefer-offline', '--no-audit', '--no-fund', ...DEPENDENCIES]);
+  await symlink(path.join(ROOT, 'node_modules/vitest'), path.join(installed.dir, 'node_modules/vitest'));
+});
+
+afterAll(async () => {
+  await installed[Symbol.asyncDispose]();
+});
+
+test('the examples have no type errors', async () => {
+  for (const { file, code } of PROGRAMS) await installed.write(file, code);
+  const compilerOptions = {
+    strict: true,
+    exactOptionalPropertyTypes: true,
+    skipLibCheck: true,
+    types: ['node'],
+    target: 'es2022',
+    module: 'nodenext',
+    noEmit: true,
+  };
+  const files = PROGRAMS.map(({ file }) => file);
+  await installed.write('check.json', JSON.stringify({ compilerOptions, files }));
+  expect(await installed.run(path.join(ROOT, 'node_modules/.bin/tsc'), ['-p', 'check.json'])).toBe('');
+});
+
+describe('on an empty store', () => {
+  let url = '';
+
+  beforeAll(async () => {
+    const demo = await startDemo('node_modules/.bin/quorate', installed.dir);
+    url = `quorate://${demo.endpoints.join(',')}`;
+    return () => demo[Symbol.asyncDispose]();
+  });
+
+  test.for(PROGRAMS.filter(({ needsCluster }) => needsCluster))(
+    '$file prints what its comments say',
+    async ({ file, code }, { signal }) => {
+      await using db = await connect(url);
+      await db.delete({ prefix: '', includeInternal: true });
+      await installed.write(file, code.replaceAll(/quorate:\/\/[\d.:,]+/gu, url));
+      const expected = [...code.matchAll(/console\.log\(.*; \/\/ (.+)$/gmu)].map(([, text = '']) => text);
+
+      const running = promisify(execFile)('node', ['--import', 'tsx', file], {
+        cwd: installed.dir,
+        env: { ...process.env, QUORATE_ENDPOINTS: url },
+        signal,
+      });
+      const runsUntilInterrupted = code.includes("'SIGINT'");
+      let lineCount = 0;
+      running.child.stdout?.on('data', (text: string) => {
+        lineCount += text.split('\n').length - 1;
+        if (runsUntilInterrupted && lineCount >= expected.length) running.child.kill('SIGINT');
+      });
+      const lines = (await running).stdout.split('\n').slice(0, -1);
+
+      // Background workers print concurrently with the rest of the program.
+      if (runsUntilInterrupted) expect(lines.toSorted()).toEqual(expected.toSorted());
+      else expect(lines).toEqual(expected);
+    },
+  );
+});
