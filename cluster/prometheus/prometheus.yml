@@ -1,4 +1,4 @@
-# Scrapes the nodes of one cluster over TLS. README.md beside this file says how to install it.
+# Scrapes the nodes of one cluster over TLS. docs/operate/monitoring.md says how to install it.
 global:
   scrape_interval: 15s
   evaluation_interval: 15s

@@ -12,7 +12,7 @@ import { EXIT } from '../../src/cli/terminal/exit-codes.ts';
 import { blocksOf, codeBelow } from '../process/cli/operations/page.ts';
 import { SystemdSite } from './support/systemd-site.ts';
 
-const PAGES = ['docs/operate/maintain.md', 'docs/operate/recovery.md', 'cluster/systemd/README.md'];
+const PAGES = ['docs/operate/security.md', 'docs/operate/recovery.md', 'cluster/systemd/README.md'];
 const NODES = ['10.0.0.1', '10.0.0.2', '10.0.0.3'] as const;
 const [N1, N2, N3] = NODES;
 const JOBS = '10.0.0.9';

@@ -22,9 +22,9 @@ import { IMITATED, NOT_RUN } from './programs.ts';
 import { Site } from './site.ts';
 
 /** Every command that these pages name is in a block. */
-const RUNBOOKS = ['install', 'maintain', 'troubleshoot'].map((name) => `docs/operate/${name}.md`);
+const RUNBOOKS = ['install', 'maintain', 'upgrades', 'troubleshoot'].map((name) => `docs/operate/${name}.md`);
 /** Every block of these pages is run. */
-const PAGES = [...RUNBOOKS, 'docs/operate/recovery.md', 'docs/operate/access.md'];
+const PAGES = [...RUNBOOKS, 'docs/operate/recovery.md', 'docs/operate/security.md'];
 /** The commands for the backup job need systemd. test/deploy/systemd.test.ts runs them. */
 const BACKUP_JOB = /^.*root@10\.0\.0\.9(?! journalctl).*$/gmu;
 const TEN_LINES = 'Try it in ten lines';
@@ -140,12 +140,19 @@ test('the text of the steps names only commands that are in a block', () => {
 
 async function install(operator: Operator): Promise<void> {
   for (const address of ADDRESSES) await operator.site.newMachine(address);
-  await operator.follow('Install', { step: 0 });
+  for (const step of [0, 1]) await operator.follow('Install', { step });
   await operator.site.type(`touch quorate-${PACKAGE_VERSION}.tgz`);
   for (const id of ['n1', 'n2', 'n3']) await operator.addSettings(id, { drills: true });
-  await operator.follow('Install', { step: 1 });
-  expect(await operator.follow('Install', { step: 2 })).toContain('bootstrapped cluster');
-  await waitFor('a healthy cluster', () => operator.follow('Install', { step: 3 }));
+  expect(await operator.follow('Install', { step: 2 })).toContain('node n1 of prod is running');
+  for (const step of [3, 4]) await operator.follow('Install', { step });
+  expect(await operator.follow('Install', { step: 5 })).toContain('bootstrapped cluster');
+  await operator.follow('Install', { step: 6 });
+  await waitFor('a healthy cluster', () => operator.follow('Install', { step: 7 }));
+  // The remaining block needs a host with Prometheus.
+  for (const step of [0, 1])
+    await operator.follow('Set up Prometheus', { pages: ['docs/operate/monitoring.md'], step });
+  const scrape = `curl -fsS --cacert certs/ca.crt --oauth2-bearer "$(cat token)" https://${N1}:7400/metrics`;
+  expect(await waitFor('the token on n1', () => operator.site.type(scrape))).toContain('quorate_has_leader');
 }
 
 /** The audit file needs a restart of each node. Meanwhile a client writes that knows only the DNS name of the cluster. */
@@ -164,7 +171,7 @@ async function secure(operator: Operator): Promise<void> {
   const writer = new SteadyWriter(db);
   try {
     await operator.follow('Restart a node', { node: N1 });
-    await operator.follow('Upgrade', { node: N2 });
+    await operator.follow('Rolling upgrade', { node: N2 });
     await enlargeHeap(operator);
   } finally {
     await writer.stop();
@@ -264,15 +271,13 @@ async function practice(operator: Operator): Promise<void> {
 }
 
 async function addAndRemoveNode(operator: Operator): Promise<void> {
-  const heading = 'Add and remove nodes';
   const address = '10.0.0.5';
   await operator.site.newMachine(address);
-  await operator.follow(heading, { step: 0 });
-  await operator.follow(heading, { step: 1 });
+  await operator.follow('Add and remove nodes');
   await waitFor('the vote of n4', async () =>
     /^n4\s.*voter/mu.test(await operator.site.type('quorate member list')) ? true : undefined,
   );
-  await operator.follow(heading, { step: 2 });
+  await operator.follow('Remove a node');
   expect(await operator.site.type('quorate member list')).not.toContain('n4');
   await operator.kill(address);
 }
