@@ -12,7 +12,7 @@ export interface CommandContext extends RequestContext {
   readonly stdin: () => Promise<Uint8Array>;
   /** Prints a progress or status message on standard error. */
   readonly printNotice: (line: string) => void;
-  /** Aborts when the user interrupts the command. It is null in the `demo` shell, where Ctrl-C stops the whole demo. */
+  /** Aborts when the user interrupts the command. It is null in a script that is piped to the `demo` shell. */
   readonly interrupt: AbortSignal | null;
   /** Sets the command's exit code, without printing an error message. */
   readonly setExitCode: (code: ExitCode) => void;
@@ -29,6 +29,6 @@ export type RunWithClient = (
 
 /** Creates the error of a command that needs `interrupt`, for use where that is null. */
 export function notInShellError(hint: string): QuorateError {
-  const message = 'this command runs until interrupted, which the demo shell does not support';
+  const message = 'this command runs until interrupted, which the demo shell supports only on a terminal';
   return invalidArgumentError(message, hint);
 }

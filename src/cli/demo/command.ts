@@ -64,5 +64,5 @@ Examples:
 
 In the shell: put, get, delete, scan, increment, touch, history, revert, watch, txn, lease, fence, session, compact, resolve,
 drill FAULT, report, status, doctor, placement, transfer [NODE], kill NODE, restart NODE, partition NODE, heal, help, exit.
-NODE is n1, n2, …, leader, or a zone.
+NODE is n1, n2, …, leader, or a zone. Ctrl-C cancels the running command; at an empty prompt, it stops the demo.
 In a script, all commands run even if one fails. The exit code is that of the first failed command.`;

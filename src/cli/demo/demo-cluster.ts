@@ -4,7 +4,7 @@ import { systemClock } from '../../base/system-clock.ts';
 import { pollUntil } from '../../base/wait.ts';
 import { initCluster } from '../cluster/init-cluster.ts';
 import { fetchClusterReport } from '../cluster/fetch-status.ts';
-import { type ClusterReport, statusesOf } from '../../health/report.ts';
+import { buildClusterReport, type ClusterReport, currentVoters, statusesOf } from '../../health/report.ts';
 import { isConnectedTo } from '../../admin/status.ts';
 import { toEnvName } from '../../server/config/flag-and-env-names.ts';
 import { clientMemoryFor, memoryBudgetFor } from '../../server/config/memory-limits.ts';
@@ -24,8 +24,10 @@ export const MULTI_SITE_LAYOUT = {
 
 const STATUS_TIMEOUT_MS = 1_000;
 const INIT_TIMEOUT_MS = 60_000;
-const LINKS_TIMEOUT_MS = 5_000;
-const LINKS_POLL_MS = 50;
+/** How long a command waits for links to change, or for an election. */
+const SETTLE_TIMEOUT_MS = 5_000;
+const RESTART_TIMEOUT_MS = 15_000;
+const POLL_INTERVAL_MS = 50;
 /** A node that has not stopped within this time is killed. The time suffices to transfer leadership and shut down. */
 const STOP_TIMEOUT_MS = 10_000;
 
@@ -63,11 +65,6 @@ export class DemoCluster {
     return this.nodes.some(({ zone }) => zone !== null);
   }
 
-  /** Whether a majority of the node processes is running. Nodes that are still starting count as running. */
-  get hasMajority(): boolean {
-    return 2 * this.nodes.filter(({ alive }) => alive).length > this.nodes.length;
-  }
-
   /** Resolves when all nodes serve. Rejects with the error of the first one that cannot. */
   async start(): Promise<void> {
     await Promise.all(this.nodes.map((node) => node.start(this.#env)));
@@ -93,28 +90,48 @@ export class DemoCluster {
     );
   }
 
-  async restart(node: NodeProcess): Promise<void> {
-    await node.start(this.#env);
+  /** Starts a stopped node. Waits until it serves, or only until it responds if it cannot reach a quorum. */
+  async restart(node: NodeProcess): Promise<'ready' | 'no-quorum' | 'timeout'> {
+    const ready = node.start(this.#env).then(() => 'ready' as const);
+    // A node that is still starting has not loaded the membership, so it does not know the voters.
+    const lacksQuorum = (report: ClusterReport): boolean =>
+      statusesOf(report.nodes).some(({ id, phase }) => id === node.id && phase !== 'starting') &&
+      !this.#canReachQuorum(node, report);
+    const probe = async () => (lacksQuorum(await this.#fetchReportOrEmpty()) ? 'no-quorum' : null);
+    const timing = { intervalMs: POLL_INTERVAL_MS, timeoutMs: RESTART_TIMEOUT_MS };
+    return (await pollUntil(systemClock, timing, () => Promise.race([ready, probe()]), Boolean)) ?? 'timeout';
+  }
+
+  /** Whether a majority of the voters is neither stopped nor partitioned from `node`. */
+  #canReachQuorum(node: NodeProcess, report: ClusterReport): boolean {
+    const unreachable = [...node.isolatedFrom, ...this.nodes.flatMap(({ id, alive }) => (alive ? [] : id))];
+    const voters = currentVoters(report);
+    return 2 * voters.filter(({ id }) => !unreachable.includes(id)).length > voters.length;
   }
 
   /**
    * Drops the links between these nodes and all others, and restores all other links. Resolves when the running nodes
-   * report that, or after `LINKS_TIMEOUT_MS`.
+   * report that, or after `SETTLE_TIMEOUT_MS`.
    */
   async partition(side: readonly NodeProcess[]): Promise<void> {
     const ids = side.map(({ id }) => id);
     const isAcross = (one: string, other: string): boolean => ids.includes(one) !== ids.includes(other);
     for (const node of this.nodes)
       node.isolateFrom(this.nodes.flatMap(({ id }) => (isAcross(node.id, id) ? id : [])));
-    await pollUntil(
-      systemClock,
-      { intervalMs: LINKS_POLL_MS, timeoutMs: LINKS_TIMEOUT_MS },
-      async () => statusesOf((await this.fetchReport()).nodes),
-      (statuses) =>
-        statuses.every((status) =>
-          statuses.every(({ id }) => isConnectedTo(status, id) !== isAcross(status.id, id)),
-        ),
+    await this.#waitForReport(({ nodes }) =>
+      statusesOf(nodes).every((status) =>
+        statusesOf(nodes).every(({ id }) => isConnectedTo(status, id) !== isAcross(status.id, id)),
+      ),
     );
+  }
+
+  async #waitForReport(isSettled: (report: ClusterReport) => boolean): Promise<ClusterReport> {
+    const timing = { intervalMs: POLL_INTERVAL_MS, timeoutMs: SETTLE_TIMEOUT_MS };
+    return await pollUntil(systemClock, timing, () => this.#fetchReportOrEmpty(), isSettled);
+  }
+
+  async #fetchReportOrEmpty(): Promise<ClusterReport> {
+    return await this.fetchReport().catch(() => buildClusterReport([]));
   }
 
   /** The ids of the nodes, and the names of their zones. */
@@ -132,7 +149,11 @@ export class DemoCluster {
   }
 
   async #leader(): Promise<NodeProcess> {
-    const { leader } = await this.fetchReport();
+    // Wait for an election in progress, so that a script does not depend on its timing.
+    const { leader } = await this.#waitForReport((report) => {
+      const electable = this.nodes.filter((node) => this.#canReachQuorum(node, report));
+      return electable.length === 0 || electable.some(({ id }) => id === report.leader);
+    });
     if (leader === null) throw new QuorateError('NO_QUORUM', 'the cluster currently has no leader');
     const found = this.nodes.find((node) => node.id === leader);
     if (found !== undefined) return found;
@@ -145,20 +166,18 @@ export class DemoCluster {
     return await fetchClusterReport({ endpoints: this.url }, STATUS_TIMEOUT_MS, nodeIdsByAddress);
   }
 
-  /** Stops all nodes gracefully, at the same time. Returns the ids of those that had to be killed. */
-  async stop(): Promise<readonly string[]> {
-    const late: string[] = [];
+  /** Stops nodes gracefully, at the same time. Kills and reports those that exceed `STOP_TIMEOUT_MS`. */
+  async stop(nodes: readonly NodeProcess[], printNotice: (line: string) => void): Promise<void> {
     await Promise.all(
-      this.nodes.map(async (node) => {
+      nodes.map(async (node) => {
         const timer = setTimeout(() => {
-          late.push(node.id);
+          printNotice(`killed ${node.id} after the shutdown timeout`);
           node.killNow();
         }, STOP_TIMEOUT_MS);
         await node.stop();
         clearTimeout(timer);
       }),
     );
-    return late;
   }
 
   killNow(): void {

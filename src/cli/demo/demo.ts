@@ -125,26 +125,18 @@ async function runShell(
   shell: Shell,
   { cluster, dir, io, stopping, format }: DemoContext,
 ): Promise<ExitCode> {
-  const { connect } = await import('../../client/index.ts');
-  const db = await connect(cluster.url);
-  // A listener turns off the SDK's outage warning, which would interrupt the prompt.
-  db.onServiceChange(() => {});
-  try {
-    const running = shell.run({ cluster, db, format }, () => process.kill(process.pid, 'SIGINT'));
-    const end = await Promise.race([running, stopping.received]);
-    if (typeof end === 'string') {
-      shell.close();
-      return EXIT.ok;
-    }
-    // If standard input was empty, the demo was probably started in the background. Keep the cluster running.
-    if (end.commands === 0 && io.stdin.isTTY !== true) {
-      io.stderr.write('no commands on standard input: running until SIGTERM\n');
-      return await printReadyAndWaitForStop(cluster, dir, io, stopping);
-    }
-    return end.code;
-  } finally {
-    await db.close();
+  const running = shell.run({ cluster, format }, () => process.kill(process.pid, 'SIGINT'));
+  const end = await Promise.race([running, stopping.received]);
+  if (typeof end === 'string') {
+    shell.close();
+    return EXIT.ok;
   }
+  // If standard input was empty, the demo was probably started in the background. Keep the cluster running.
+  if (end.commands === 0 && io.stdin.isTTY !== true) {
+    io.stderr.write('no commands on standard input: running until SIGTERM\n');
+    return await printReadyAndWaitForStop(cluster, dir, io, stopping);
+  }
+  return end.code;
 }
 
 async function printReadyAndWaitForStop(
@@ -208,8 +200,7 @@ async function stopClusterAndCleanUp(
   printNotice: (line: string) => void,
 ): Promise<void> {
   if (cluster.nodes.some(({ alive }) => alive)) printNotice('Stopping the nodes …');
-  const late = await cluster.stop();
-  if (late.length > 0) printNotice(`killed ${late.join(', ')} after the shutdown timeout`);
+  await cluster.stop(cluster.nodes, printNotice);
   await deleteDirectoryIfTemporary(dir);
   printNotice(dir.temporary ? 'Stopped; data removed.' : `Stopped; data saved in ${dir.path}.`);
 }

@@ -76,6 +76,10 @@ export class NodeProcess {
     return this.#spawned !== null;
   }
 
+  get isolatedFrom(): readonly string[] {
+    return this.#isolatedFrom;
+  }
+
   get pid(): number | null {
     return this.#spawned?.child.pid ?? null;
   }

@@ -29,6 +29,9 @@ export interface ShellContext {
   /** Prints a progress or status message on standard error. */
   readonly printNotice: (line: string) => void;
   readonly exitShell: () => void;
+  /** Aborts when the user cancels the command, or the shell closes. */
+  readonly signal: AbortSignal;
+  readonly isTerminal: boolean;
 }
 
 export const SHELL_COMMANDS: readonly string[] =
@@ -36,11 +39,11 @@ export const SHELL_COMMANDS: readonly string[] =
     ' ',
   );
 
-/**
- * How long `restart` waits for a node to serve clients. It gives up after `maxMs`. It also checks every
- * `withoutMajorityMs` whether a majority of the nodes is running, and stops waiting if not.
- */
-const RESTART_WAIT = { withoutMajorityMs: 5_000, maxMs: 60_000 };
+const RESTART_MESSAGES = {
+  ready: 'is running again',
+  'no-quorum': 'is running and waiting for quorum',
+  timeout: 'is running, but not ready yet; run doctor for details',
+};
 
 const NODE_NAMES = 'n1, n2, …, leader, or a zone';
 
@@ -52,7 +55,6 @@ export function buildShellProgram(context: ShellContext): Command {
   const run: RunWithClient = async (command, use) => {
     const out = createCommandOutput(command, context);
     const stdin = (): Promise<never> => Promise.reject(missingInputError(command.name()));
-    // In the shell, Ctrl-C terminates the whole demo, so single commands get no interrupt signal.
     await use({
       db: context.db,
       connection: { endpoints: context.cluster.url },
@@ -60,7 +62,7 @@ export function buildShellProgram(context: ShellContext): Command {
       out,
       stdin,
       printNotice: context.printNotice,
-      interrupt: null,
+      interrupt: context.isTerminal ? context.signal : null,
       setExitCode: () => {},
     });
   };
@@ -89,10 +91,10 @@ function usageOf(command: Command, program: Command): string {
   return command === program ? 'COMMAND …' : `${command.name()} ${command.usage()}`;
 }
 
-function createCommandOutput(command: Command, { io, format }: ShellContext): Output {
+function createCommandOutput(command: Command, { io, format, signal }: ShellContext): Output {
   const wanted = command.opts<ClientFlags>().output ?? format;
-  const terminal = createOutput(io, wanted);
-  return new Output(io.stdout, { format: terminal.format, color: hasColor(io.stdout, io.env), lines: true });
+  const color = hasColor(io.stdout, io.env);
+  return new Output(io.stdout, { format: createOutput(io, wanted).format, color, lines: true, signal });
 }
 
 function missingInputError(command: string): QuorateError {
@@ -130,6 +132,7 @@ function addTransferCommand(program: Command, context: ShellContext): void {
     .action(async (name: string | undefined, { to = name }: { readonly to?: string }, command: Command) => {
       const connection = { endpoints: context.cluster.url };
       const report = await context.cluster.fetchReport();
+      context.signal.throwIfAborted();
       await transferLeadership(
         createCommandOutput(command, context),
         connection,
@@ -140,7 +143,7 @@ function addTransferCommand(program: Command, context: ShellContext): void {
     });
 }
 
-function addKillCommand(program: Command, { cluster, printNotice }: ShellContext): void {
+function addKillCommand(program: Command, { cluster, printNotice, signal }: ShellContext): void {
   program
     .command('kill')
     .summary('Simulate a node crash with SIGKILL')
@@ -150,6 +153,7 @@ function addKillCommand(program: Command, { cluster, printNotice }: ShellContext
         const role = name === 'leader' ? '; it was the leader' : '';
         const kill = async (node: NodeProcess): Promise<string> => {
           if (!node.alive) return `${node.id} is already stopped`;
+          signal.throwIfAborted();
           await node.kill();
           return `${node.id} killed${role}; run restart ${node.id} to start it`;
         };
@@ -158,18 +162,21 @@ function addKillCommand(program: Command, { cluster, printNotice }: ShellContext
     });
 }
 
-function addRestartCommand(program: Command, { cluster, printNotice }: ShellContext): void {
+function addRestartCommand(program: Command, { cluster, printNotice, signal }: ShellContext): void {
   program
     .command('restart')
     .summary('Restart running or stopped nodes')
     .argument('<NODE...>', NODE_NAMES)
     .action(async (names: readonly string[]) => {
-      const nodes = await selectNodes(cluster, names);
-      await Promise.all(nodes.map(async (node) => printNotice(await restartNode(cluster, node))));
+      const nodes = await selectNodes(cluster, names, signal);
+      await cluster.stop(nodes, printNotice);
+      signal.throwIfAborted();
+      const lines = nodes.map(async (node) => `${node.id} ${RESTART_MESSAGES[await cluster.restart(node)]}`);
+      for (const line of await Promise.all(lines)) printNotice(line);
     });
 }
 
-function addPartitionCommands(program: Command, { cluster, printNotice }: ShellContext): void {
+function addPartitionCommands(program: Command, { cluster, printNotice, signal }: ShellContext): void {
   program
     .command('partition')
     .summary('Partition nodes from the rest of the cluster')
@@ -180,7 +187,7 @@ function addPartitionCommands(program: Command, { cluster, printNotice }: ShellC
     )
     .argument('<NODE...>', NODE_NAMES)
     .action(async (names: readonly string[]) => {
-      const side = await selectNodes(cluster, names);
+      const side = await selectNodes(cluster, names, signal);
       const others = cluster.nodes.filter((node) => !side.includes(node));
       if (others.length === 0)
         throw invalidArgumentError('at least one node must remain outside the partition');
@@ -197,29 +204,8 @@ function addPartitionCommands(program: Command, { cluster, printNotice }: ShellC
     });
 }
 
-async function selectNodes(cluster: DemoCluster, names: readonly string[]): Promise<readonly NodeProcess[]> {
+async function selectNodes(cluster: DemoCluster, names: readonly string[], signal: AbortSignal) {
   const selected = await Promise.all(names.map((name) => cluster.select(name)));
+  signal.throwIfAborted();
   return cluster.nodes.filter((node) => selected.flat().includes(node));
-}
-
-/** Restarts the node, and returns what to print. */
-export async function restartNode<Node extends Pick<NodeProcess, 'id' | 'alive' | 'stop'>>(
-  cluster: Pick<DemoCluster, 'hasMajority'> & { readonly restart: (node: Node) => Promise<void> },
-  node: Node,
-  { withoutMajorityMs, maxMs } = RESTART_WAIT,
-): Promise<string> {
-  if (node.alive) await node.stop();
-  const timers: NodeJS.Timeout[] = [];
-  const timeout = new Promise<string>((resolve) => {
-    const poll = (): void => {
-      if (!cluster.hasMajority) resolve(`${node.id} is running and waiting for quorum`);
-    };
-    const giveUp = (): void => resolve(`${node.id} is running, but not ready yet; run doctor for details`);
-    timers.push(setInterval(poll, withoutMajorityMs), setTimeout(giveUp, maxMs));
-  });
-  try {
-    return await Promise.race([cluster.restart(node).then(() => `${node.id} is running again`), timeout]);
-  } finally {
-    for (const timer of timers) clearTimeout(timer);
-  }
 }

@@ -1,6 +1,8 @@
 /** Reads commands from a terminal or a pipe, and runs one after another. */
+import { once } from 'node:events';
 import { createInterface, type Interface } from 'node:readline';
 import { CommanderError } from 'commander';
+import { connect, type Db } from '../../client/index.ts';
 import { EXIT, exitCodeOf, type ExitCode } from '../terminal/exit-codes.ts';
 import { formatError, hasColor, colorize, toQuorateError, withHint } from '../terminal/format-error.ts';
 import type { Io } from '../terminal/io.ts';
@@ -25,7 +27,8 @@ export class Shell {
   #lines: Interface | null = null;
   #code: ExitCode = EXIT.ok;
   #commands = 0;
-  #busy = false;
+  /** Cancels the running command; null at the prompt. */
+  #running: AbortController | null = null;
   #isClosed = false;
 
   constructor(io: Io) {
@@ -33,29 +36,36 @@ export class Shell {
     this.#terminal = io.stdin.isTTY === true && io.stderr.isTTY === true;
   }
 
-  /**
-   * Runs commands until the input ends or the user exits. If the user presses Ctrl-C on an empty line or during a
-   * command, it calls `interrupt`, which stops the demo.
-   */
+  /** Runs commands until the input ends or the user exits. Ctrl-C at an empty prompt calls `interrupt`. */
   async run(
-    context: Omit<ShellContext, 'printNotice' | 'exitShell' | 'io'>,
+    context: Pick<ShellContext, 'cluster' | 'format'>,
     interrupt: () => void,
   ): Promise<ShellExitStatus> {
     const printNotice = (line: string): void => this.printNotice(line);
     const exitShell = (): void => this.close();
+    const shared = { ...context, io: this.#io, isTerminal: this.#terminal, printNotice, exitShell };
+    let db = await connectTo(context.cluster);
     const lines = this.#openReadline(context.cluster, interrupt);
     this.#prompt();
     // Do not `await` between opening the input and this loop: lines that arrive before the loop starts are lost.
     for await (const line of lines) {
       if (this.#isClosed) break;
-      this.#busy = true;
-      await this.#executeLine(line, { ...context, io: this.#io, printNotice, exitShell });
-      this.#busy = false;
+      this.#running = new AbortController();
+      const { signal } = this.#running;
+      await Promise.race([once(signal, 'abort'), this.#executeLine(line, { ...shared, db, signal })]);
       if (this.#isClosed) break;
+      if (signal.aborted) {
+        printNotice('canceled; a change that was already sent may still take effect');
+        // Closing the client stops the retries of the canceled command.
+        await db.close();
+        db = await connectTo(context.cluster);
+      }
+      this.#running = null;
       this.#prompt();
     }
     if (this.#terminal && !this.#isClosed) this.#io.stderr.write('\n');
     this.#isClosed = true;
+    await db.close();
     return { code: this.#code, commands: this.#commands };
   }
 
@@ -69,13 +79,14 @@ export class Shell {
       prompt: colorize(hasColor(this.#io.stderr, this.#io.env), 'cyan', 'quorate> '),
       completer: (line: string) => completeInput(line, cluster),
     });
-    // Readline reports Ctrl-C as this event. Ctrl-C stops the demo if the input line is empty or a command is running.
-    // Otherwise it clears the input line.
+    // As in psql, Ctrl-C cancels the running command, or clears the input line.
     lines.on('SIGINT', () => {
-      if (lines.line === '' || this.#busy) return interrupt();
+      if (this.#running !== null) return this.#running.abort();
+      if (lines.line === '') return interrupt();
       lines.write(null, { ctrl: true, name: 'e' });
       lines.write(null, { ctrl: true, name: 'u' });
     });
+    lines.on('close', () => (this.#lines = null));
     this.#lines = lines;
     return lines;
   }
@@ -91,13 +102,11 @@ export class Shell {
       await program.parseAsync(rewriteHelpCommand(program, words), { from: 'user' });
     } catch (thrown) {
       if (thrown instanceof CommanderError && thrown.exitCode === 0) return;
-      this.#reportCommandError(thrown);
+      if (!context.signal.aborted) this.#reportCommandError(thrown);
     }
   }
 
   #reportCommandError(thrown: unknown): void {
-    // Ignore errors after the shell has closed. Closing the demo's connection makes a running command fail.
-    if (this.#isClosed) return;
     const error =
       thrown instanceof CommanderError
         ? toUsageError(thrown, 'help lists the commands')
@@ -109,19 +118,27 @@ export class Shell {
 
   /** Prints a message above the line that the user is typing. */
   printNotice(line: string): void {
-    const typing = this.#terminal && this.#lines !== null && !this.#busy && !this.#isClosed;
+    const typing = this.#terminal && this.#lines !== null && this.#running === null;
     this.#io.stderr.write(`${typing ? '\r\u001b[K' : ''}${line}\n`);
     if (typing) this.#lines?.prompt(true);
   }
 
   close(): void {
     this.#isClosed = true;
+    this.#running?.abort();
     this.#lines?.close();
   }
 
   #prompt(): void {
     if (this.#terminal) this.#lines?.prompt();
   }
+}
+
+async function connectTo(cluster: DemoCluster): Promise<Db> {
+  const db = await connect(cluster.url, { lazy: true });
+  // A listener turns off the SDK's outage warning, which would interrupt the prompt.
+  db.onServiceChange(() => {});
+  return db;
 }
 
 /**

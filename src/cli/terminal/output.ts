@@ -20,6 +20,8 @@ export interface OutputOptions {
   readonly color: boolean;
   /** Whether `Output.printOne` ends raw bytes with a newline. If false, a stored value is printed exactly as it is. */
   readonly lines: boolean;
+  /** After this aborts, writes reject and print nothing. */
+  readonly signal?: AbortSignal;
 }
 
 /** How many rows are read before the first one is printed, to find the widths of the columns. */
@@ -35,12 +37,14 @@ export class Output {
   readonly color: boolean;
   readonly #stream: OutputStream;
   readonly #lines: boolean;
+  readonly #signal: AbortSignal | undefined;
 
-  constructor(stream: OutputStream, { format, color, lines }: OutputOptions) {
+  constructor(stream: OutputStream, { format, color, lines, signal }: OutputOptions) {
     this.#stream = stream;
     this.format = format;
     this.color = color;
     this.#lines = lines;
+    this.#signal = signal;
   }
 
   /** The width of the terminal; infinite if the output is not a terminal. */
@@ -51,6 +55,7 @@ export class Output {
   }
 
   async write(text: string | Uint8Array): Promise<void> {
+    this.#signal?.throwIfAborted();
     await writeWithBackpressure(this.#stream, text);
   }
 

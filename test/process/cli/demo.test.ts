@@ -13,6 +13,8 @@ import { findProgram } from '../../support/engine/system-packages.mjs';
 import { readText, ROOT } from '../../tidy/repository.ts';
 import { MAIN, quorate, Running } from './cli-process.ts';
 
+const CTRL_C = '\u0003';
+
 interface Ready {
   readonly event: 'ready';
   readonly endpoints: readonly string[];
@@ -248,6 +250,55 @@ describe('the shell, from a pipe', () => {
     ]);
   });
 
+  test.each([
+    {
+      state: 'a partition',
+      flags: [],
+      script: 'partition n2; restart n2; restart n1; kill n3; restart n1; heal',
+      results: [
+        'n2 is running and waiting for quorum',
+        'n1 is running again',
+        'n1 is running and waiting for quorum',
+      ],
+    },
+    {
+      state: 'all nodes killed',
+      flags: [],
+      script: 'kill leader; kill leader; kill n1 n2 n3; partition n1; heal; restart n1; restart n2',
+      results: ['n1 is running and waiting for quorum', 'n2 is running again'],
+    },
+    {
+      state: 'non-voting replicas',
+      flags: ['--sites'],
+      script: 'placement set --voters b=2,c=1; kill b; restart c; kill a c; restart b',
+      results: ['n5 is running and waiting for quorum', 'n3 is running again', 'n4 is running again'],
+    },
+  ])(
+    'with $state, restart waits only for nodes that can reach a quorum',
+    { tags: ['long'] },
+    async ({ flags, script, results }) => {
+      const input = `${script}; put a 1`.replaceAll(';', '\n');
+      const { code, err } = await quorate(['demo', ...flags, '--port', String(await freeBase(5))], { input });
+      expect(err.match(/^n\d is running.*/gmu)).toEqual(results);
+      expect(code).toBe(0);
+    },
+  );
+
+  test('restart kills a frozen node, and stops waiting for a frozen quorum', { tags: ['long'] }, async () => {
+    await using demo = new Running(['demo', '--nodes', '2', '--port', String(await freeBase(2))]);
+    const pids = (await demo.logs(/pid (\d+)\n.*pid (\d+)\n/u)).slice(1).map(Number);
+    for (const pid of pids) process.kill(pid, 'SIGSTOP');
+    try {
+      demo.end('restart n1\nkill n2');
+      await demo.logs(/killed n1 after the shutdown timeout/u);
+      await demo.logs(/n1 is running, but not ready yet; run doctor/u);
+      expect(await demo.ended).toMatchObject({ code: 0 });
+    } catch (error) {
+      await attempt('kill', ['-CONT', ...pids.map(String)]);
+      throw error;
+    }
+  });
+
   test('exits gracefully when its output is closed', { tags: ['long'] }, async () => {
     await using demo = new Running(['demo', '--nodes', '1', '--port', String(await freeBase(1))]);
     const [, data = ''] = await demo.logs(/data, logs (\S+)/);
@@ -265,6 +316,28 @@ describe('the shell, from a pipe', () => {
     expect(await demo.ended).toMatchObject({ code: 0 });
     await gone(ready);
   });
+});
+
+test('on a terminal, Ctrl-C cancels the running command, and stops the demo only at the prompt', {
+  tags: ['long', 'linux'],
+}, async () => {
+  const args = ['demo', '--nodes', '1', '--port', String(await freeBase(1))];
+  await using demo = new Running(args, {}, path.join(import.meta.dirname, 'terminal.mjs'));
+  const type = async (keys: string, expected: RegExp): Promise<void> => {
+    await demo.feed(Buffer.from(keys));
+    await demo.prints(expected);
+  };
+  await demo.prints(/quorate> /u);
+  await type('increment a 40\rwatch --snapshot --limit 1\r', /is +a +40/u);
+  await type(CTRL_C, /canceled/u);
+  await type('kill n1\r', /n1 killed.*quorate> /su);
+  await type('increment a 100\r', /increment a 100\s/u);
+  await type(CTRL_C, /canceled.*canceled/su);
+  // The canceled increment must not be retried when the node is back.
+  await type('restart n1\rincrement a 2\rwatch --snapshot\r', /is +a +42/u);
+  await type(CTRL_C, /(?:canceled.*){3}quorate> /su);
+  await type(CTRL_C, /data removed/u);
+  expect(await demo.ended).toMatchObject({ code: 0 });
 });
 
 test('keeps the directory given with --data, and can start from it again', { tags: ['long'] }, async () => {

@@ -10,7 +10,7 @@ import {
   readMarkerFile,
 } from '../../../src/cli/demo/data-directory.ts';
 import { assertPortsFree, assignPorts, isPortFree } from '../../../src/cli/demo/ports.ts';
-import { restartNode, SHELL_COMMANDS } from '../../../src/cli/demo/shell-program.ts';
+import { SHELL_COMMANDS } from '../../../src/cli/demo/shell-program.ts';
 import { splitWords } from '../../../src/cli/demo/shell.ts';
 import { runCli } from '../../../src/cli/program.ts';
 import { fakeIo } from './fake-io.ts';
@@ -131,15 +131,3 @@ async function scratch(): Promise<AsyncDisposable & { readonly path: string }> {
   const dir = await mkdtemp(path.join(tmpdir(), 'quorate-demo-test-'));
   return { path: dir, [Symbol.asyncDispose]: () => rm(dir, { recursive: true }) };
 }
-
-const never = (): Promise<void> => new Promise(() => {});
-
-test('restart waits a limited time for the node to be ready, and says why if it is not', async () => {
-  const node = { id: 'n1', alive: false, stop: () => Promise.resolve() };
-  const wait = { withoutMajorityMs: 5, maxMs: 20 };
-  const text = async (hasMajority: boolean, restart: () => Promise<void>): Promise<string> =>
-    await restartNode({ hasMajority, restart }, node, wait);
-  expect(await text(true, () => Promise.resolve())).toBe('n1 is running again');
-  expect(await text(false, never)).toBe('n1 is running and waiting for quorum');
-  expect(await text(true, never)).toBe('n1 is running, but not ready yet; run doctor for details');
-});
