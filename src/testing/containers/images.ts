@@ -10,6 +10,7 @@ import { readFileSync } from 'node:fs';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { text } from 'node:stream/consumers';
+import { systemClock } from '../../base/system-clock.ts';
 import { messageOf } from '../../wire/thrown.ts';
 import { unavailableError } from './docker.ts';
 import type { Engine } from './engine.ts';
@@ -21,6 +22,7 @@ const OFFICIAL_TAG = '24-bookworm-slim';
 /** A cluster needs only nft. The fault matrix also resets connections with ss, and fills disks with fallocate. */
 const TOOLS = { nft: 'nftables', ss: 'iproute2', fallocate: 'util-linux' };
 const HASH_CHARS = 16;
+const PROGRESS_INTERVAL_MS = 5_000;
 /** The node's user owns the files, because their modes depend on the umask of this process. */
 const COPY_FILES = `COPY --chown=${NODE_UID}:${NODE_UID} root /`;
 
@@ -64,12 +66,24 @@ export async function ensureNodeImage(engine: Engine, base: string): Promise<str
 }
 
 /** Pulls an image unless the engine has it. Returns its name, to which testcontainers may have added a registry. */
-export async function pullImage({ client, library }: Engine, image: string): Promise<string> {
-  const name = library.ImageName.fromString(image);
-  await client.image.pull(name).catch((cause: unknown) => {
+export async function pullImage(engine: Engine, image: string): Promise<string> {
+  const name = engine.library.ImageName.fromString(image);
+  if ((await imageId(engine, name.string)) !== null) return name.string;
+  using _progress = showProgress(`pulling image ${name.string}`);
+  await engine.client.image.pull(name).catch((cause: unknown) => {
     throw new Error(`failed to pull image ${image}: ${messageOf(cause).trim()}`, { cause });
   });
   return name.string;
+}
+
+/** Reports a slow step on standard error, and repeats it with the elapsed time until disposal. */
+function showProgress(step: string): Disposable {
+  const startMs = systemClock.now();
+  const print = (suffix: string): void => void process.stderr.write(`quorate: ${step} ${suffix}\n`);
+  print('(cached for later runs)');
+  const printElapsed = (): void => print(`(${Math.round((systemClock.now() - startMs) / 1_000)} s)`);
+  const timer = setInterval(printElapsed, PROGRESS_INTERVAL_MS);
+  return { [Symbol.dispose]: () => clearInterval(timer) };
 }
 
 async function imageId({ docker }: Engine, image: string): Promise<string | null> {
@@ -89,6 +103,7 @@ async function build(
   steps: readonly string[],
   files: ImageFiles,
 ): Promise<string> {
+  using _progress = showProgress(`building image ${image}`);
   const context = await mkdtemp(path.join(engine.dir, 'image-'));
   await copyFiles(files, path.join(context, 'root'));
   await writeFile(path.join(context, 'Dockerfile'), steps.join('\n'));

@@ -19,7 +19,7 @@ console.log(JSON.stringify(result));`;
 /** Returns the name of the base image of `quorate/testing`, which has Node.js. @param {Env} env @returns {Promise<string>} */
 export async function ensureBaseImage(env) {
   const { image, missing } = JSON.parse(
-    await run(process.execPath, ['--input-type=module', '--eval', PROGRAM], { env }),
+    await run(process.execPath, ['--input-type=module', '--eval', PROGRAM], { env, showsStderr: true }),
   );
   if (missing !== undefined) throw new EngineMissing(missing);
   return image;

@@ -5,6 +5,7 @@ import { execFile } from 'node:child_process';
  * @property {Readonly<Record<string, string>>} [env] more variables
  * @property {string} [cwd]
  * @property {string | Uint8Array} [input] for its standard input
+ * @property {boolean} [showsStderr] also copies its standard error to that of this process
  * @property {number} [timeoutMs] the program is killed after this time, and counts as failed
  */
 
@@ -22,7 +23,7 @@ export class CommandFailed extends Error {
  * Runs a program without a shell and returns its standard output. Rejects with its standard error if it fails.
  * @param {string} program @param {readonly string[]} args @param {CommandOptions} [options] @returns {Promise<string>}
  */
-export function run(program, args, { env = {}, cwd, input = '', timeoutMs } = {}) {
+export function run(program, args, { env = {}, cwd, input = '', timeoutMs, showsStderr = false } = {}) {
   const options = {
     cwd,
     env: { ...process.env, ...env },
@@ -36,6 +37,7 @@ export function run(program, args, { env = {}, cwd, input = '', timeoutMs } = {}
       const line = `${program} ${args.slice(0, 4).join(' ')}`;
       reject(new CommandFailed(line, code, code === null ? `${error.message}\n${said}` : said));
     });
+    if (showsStderr) child.stderr?.pipe(process.stderr);
     // A program that does not read its input can end before the input is written. Its exit code tells whether it
     // failed.
     child.stdin?.on('error', () => {}).end(input);

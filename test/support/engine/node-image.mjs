@@ -17,6 +17,7 @@ const DOCKERFILE = 'cluster/Dockerfile';
 /** Types and source maps are most of the files, and a node does not load them. */
 const NOT_LOADED = /\.(?:d\.ts|map)$/u;
 const HASH_CHARS = 16;
+const PROGRESS_INTERVAL_MS = 10_000;
 
 /**
  * @param {Env} env @param {(line: string) => void} print
@@ -27,9 +28,10 @@ export async function provideImage(env, print) {
   const files = filesOfImage();
   const node = `${REPOSITORY}:${digestOf(String(await imageId(base, env)), files)}`;
   if ((await imageId(node, env)) === null) {
+    print(`building ${node} on ${base}`);
     await removeOlder(env);
-    await build(node, base, files, env);
-    print(`built ${node} on ${base}`);
+    const timer = setInterval(() => print(`still building ${node}`), PROGRESS_INTERVAL_MS);
+    await build(node, base, files, env).finally(() => clearInterval(timer));
   }
   return node;
 }

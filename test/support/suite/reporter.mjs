@@ -8,17 +8,44 @@ import { writeFileSync } from 'node:fs';
 import { DefaultReporter } from 'vitest/node';
 
 const SLOW_MS = 2_000;
+const PROGRESS_INTERVAL_MS = 10_000;
 const ERROR_CHARACTERS = 1_000;
 
 export class Reporter extends DefaultReporter {
   #outcomesFile;
   #short;
+  /** @type {Map<import('vitest/node').TestModule, number>} the start time of each running file */
+  #running = new Map();
+  /** Fires only while no file finishes. */
+  #progressTimer = setInterval(() => this.#printProgress(), PROGRESS_INTERVAL_MS).unref();
 
   /** @param {{ outcomesFile: string, short: boolean }} options `short` if the long tests are not selected */
   constructor({ outcomesFile, short }) {
     super({ summary: false });
     this.#outcomesFile = outcomesFile;
     this.#short = short;
+  }
+
+  /** @override @param {import('vitest/node').TestModule} file */
+  onTestModuleCollected(file) {
+    super.onTestModuleCollected(file);
+    this.#running.set(file, performance.now());
+  }
+
+  /** @override @param {import('vitest/node').TestModule} file */
+  onTestModuleEnd(file) {
+    super.onTestModuleEnd(file);
+    this.#running.delete(file);
+    this.#progressTimer.refresh();
+  }
+
+  #printProgress() {
+    for (const [file, startMs] of this.#running) {
+      const total = outcomesOf(file, this.#short).length;
+      const done = total - [...file.children.allTests('pending')].length;
+      const elapsed = seconds(performance.now() - startMs);
+      this.log(`  running ${file.relativeModuleId} (${done} of ${total} tests done, ${elapsed})`);
+    }
   }
 
   /** @override @param {import('vitest/node').TestModule} file */
