@@ -116,9 +116,10 @@ function addDoctorCommand(program: Command, context: ShellContext): void {
   addOutputFlag(program.command('doctor'))
     .summary('Diagnose cluster problems and suggest fixes')
     .action(async (_flags: object, command: Command) => {
+      if (context.isTerminal) context.printNotice('checking; this can take 10 s after a node has started');
       const diagnosis = await pollUntilFindingsStable(
         () => context.cluster.fetchReport(),
-        (ms) => sleep(systemClock, ms),
+        (ms) => sleep(systemClock, ms, context.signal),
       );
       await printDiagnosis(createCommandOutput(command, context), diagnosis);
     });
