@@ -1,25 +1,30 @@
-// Cuts the leader of five nodes off while clients write, and checks what the clients were told.
+// Partitions the leader of a five-node cluster while clients write, and verifies their responses.
 // Usage: node main.mjs [SECONDS], where SECONDS is the length of each of the three phases.
 import { setTimeout as sleep } from 'node:timers/promises';
+import { styleText } from 'node:util';
 import { connect } from 'quorate';
 import { startContainerCluster, startTestCluster } from 'quorate/testing';
 
 const phaseMs = Number(process.argv[2] ?? 12) * 1_000;
 if (!(phaseMs > 0)) throw new Error(`SECONDS is ${process.argv[2]}; allowed: a positive number`);
+const hasColor = process.stdout.isTTY && !process.env['NO_COLOR'] && process.env['TERM'] !== 'dumb';
+/** @type {typeof styleText} */
+const color = (style, text) => (hasColor ? styleText(style, text, { validateStream: false }) : text);
 
-console.log('Starting five nodes in containers. The first run also builds their image.');
+console.log('Starting five nodes in containers.');
 const cluster = await startContainerCluster({ nodes: 5 }).catch((error) => {
   if (error.code !== 'RESOURCE_UNAVAILABLE') throw error;
-  console.log(`No containers, because ${error.message}.\nThe five nodes run in this process instead.`);
+  console.log(`Containers are unavailable: ${error.message}.\nThe five nodes run in this process instead.`);
   return startTestCluster({ nodes: 5 });
 });
+process.removeAllListeners('warning'); // The SDK would warn of the outage that this demo causes.
 const interrupted = new Promise((resolve) => process.on('SIGINT', resolve).on('SIGTERM', resolve));
-console.log(`Watch them in the console: ${cluster.nodes[0]?.consoleUrl}\n`);
+console.log(`Web console: ${cluster.nodes[0]?.consoleUrl}\n`);
 
 /** @typedef {import('quorate/testing').TestNode} Node */
 /** @type {{ node: Node, key: string, sentMs: number, endMs: number, outcome: string, revision: number }[]} */
 const history = [];
-/** @type {{ node: Node, atMs: number }[]} when each node said that it was the leader */
+/** @type {{ node: Node, atMs: number }[]} when each node reported that it was the leader */
 const leaders = [];
 const state = { startMs: performance.now(), isWriting: true, isBroken: false, isClosing: false };
 const now = () => Math.round(performance.now() - state.startMs);
@@ -28,41 +33,39 @@ const names = (/** @type {readonly Node[]} */ nodes) => nodes.map(({ id }) => id
 const clientOf = (/** @type {Node} */ node) => connect(node.url, { discover: false, timeoutMs: 30_000 });
 
 const clients = Promise.allSettled(cluster.nodes.flatMap((node) => [write(node), observe(node)]));
-const story = tell().catch((error) => state.isClosing || check(false, `the story ended early: ${error}`));
-const exitCode = await Promise.race([
-  story.then(() => (state.isBroken ? 1 : 0)),
-  interrupted.then(() => 130),
-]);
-if (exitCode !== 130) console.log(`Verdict: ${state.isBroken ? 'a check FAILED' : 'every guarantee held'}.`);
+const scenario = run().catch((error) => state.isClosing || check(false, `the demo stopped: ${error.stack}`));
+const exitCode = await Promise.race([scenario.then(() => Number(state.isBroken)), interrupted]);
+if (exitCode === 0) console.log(color('green', 'All checks passed.'));
+if (exitCode === 1) console.log(color('red', 'A check FAILED.'));
 state.isClosing = true;
 await cluster.close();
-process.exit(exitCode);
+process.exit(typeof exitCode === 'number' ? exitCode : 130);
 
-async function tell() {
-  say(`${(await cluster.leader()).id} leads. Five clients write, each through one node.`);
+async function run() {
+  say(`${(await cluster.leader()).id} is the leader. Five clients write, each through one node.`);
   await Promise.all([sleep(phaseMs), untilAnswered(cluster.nodes, 'acknowledged')]);
 
   const old = await cluster.leader();
   const holder = await clientOf(old);
   const { token, lost } = await holder.lock('report', { ttlMs: 3_000 });
-  say(`Ann, a client of ${old.id}, takes a lock and gets the token ${token}.`);
+  say(`Client A acquires a lock through ${old.id}, with fencing token ${token}.`);
   const majority = cluster.nodes.filter((node) => node !== old).slice(1);
   const minority = await cluster.partition(cluster.nodes.filter((node) => !majority.includes(node)));
-  const cutMs = now();
-  say(`CUT: ${names(minority)} (with the leader) cannot reach ${names(majority)}.`);
+  const splitMs = now();
+  say(color('yellow', `Network partition: ${names(minority)} cannot reach ${names(majority)}.`));
   const elected = await cluster.leader();
-  say(`The majority has elected ${elected.id}.`);
+  say(`The majority elects ${elected.id} to replace ${old.id} as the leader.`);
   await Promise.all([untilAnswered(majority, 'acknowledged'), untilAnswered(minority), sleep(phaseMs / 2)]);
-  const tried = () => history.filter(({ node, sentMs }) => minority.includes(node) && sentMs > cutMs);
-  say(`The majority serves. The clients of the minority are told: ${tried().at(-1)?.outcome}.`);
+  const tried = () => history.filter(({ node, sentMs }) => minority.includes(node) && sentMs > splitMs);
+  say(`The majority accepts writes. Writes to the minority fail: ${tried().at(-1)?.outcome}.`);
 
   const db = await clientOf(elected);
   const lock = await db.lock('report', { timeoutMs: 30_000 });
-  await db.put('report', 'by Bob', { fence: lock });
-  const ann = lost.aborted ? 'could not renew' : 'still holds';
-  say(`Ann ${ann} the lock. Bob takes it with the token ${lock.token}, and writes a report.`);
-  const late = await db.put('report', 'by Ann', { fence: { lock: 'report', token } }).catch((error) => error);
-  check(late.code === 'FENCED', `a late write with Ann's token is rejected: ${late.code}`);
+  await db.put('report', 'by B', { fence: lock });
+  const fate = lost.aborted ? 'has lost' : 'believes it holds';
+  say(`Client A ${fate} the lock. Client B acquires it with fencing token ${lock.token}.`);
+  const late = await db.put('report', 'by A', { fence: { lock: 'report', token } }).catch((error) => error);
+  check(late.code === 'FENCED', `a write with client A's stale token is rejected: ${late.code}`);
   await sleep(phaseMs / 2);
   const served = tried().filter(({ outcome }) => outcome === 'acknowledged').length;
   check(served === 0, `the minority acknowledged ${served} of ${tried().length} writes`);
@@ -70,10 +73,10 @@ async function tell() {
 
   const healMs = now();
   await cluster.heal();
-  say(`HEALED: all five nodes follow ${(await cluster.leader()).id}.`);
+  say(color('yellow', `Partition healed: all nodes agree on the leader ${(await cluster.leader()).id}.`));
   await Promise.all([sleep(phaseMs), untilAnswered(cluster.nodes, 'acknowledged')]);
   await checkHistory(holder);
-  printTimeline(cutMs, healMs);
+  printTimeline(splitMs, healMs);
 }
 
 /** Writes new keys through one node, and records each response. @param {Node} node */
@@ -125,22 +128,23 @@ async function checkHistory(db) {
 
 /** @param {boolean} holds @param {string} text */
 function check(holds, text) {
-  say(`${holds ? 'ok' : 'FAILED'}: ${text}`);
+  say(`${holds ? color('green', 'ok') : color('red', 'FAILED')}: ${text}`);
   if (!holds) state.isBroken = true;
 }
 
-/** @param {number} cutMs @param {number} healMs */
-function printTimeline(cutMs, healMs, totalMs = history.at(-1)?.endMs ?? 0) {
+/** @param {number} splitMs @param {number} healMs */
+function printTimeline(splitMs, healMs, totalMs = history.at(-1)?.endMs ?? 0) {
   const columns = Math.min(90, Math.floor(totalMs / 250));
   const column = (/** @type {number} */ ms) => Math.min(columns - 1, Math.floor((ms / totalMs) * columns));
-  console.log(`\n    ${`${' '.repeat(column(cutMs))}| cut`.padEnd(column(healMs))}| heal`);
+  console.log(`\n    ${`${' '.repeat(column(splitMs))}| partition `.padEnd(column(healMs))}| healed`);
+  const [leader, available, unavailable] = [color('bgBlue', 'L'), color('bgGreen', '='), color('bgRed', '.')];
   for (const node of cluster.nodes) {
-    const row = Array(columns).fill('.');
+    const row = Array(columns).fill(unavailable);
     for (const each of history)
-      if (each.node === node && each.outcome === 'acknowledged') row[column(each.endMs)] = '=';
-    for (const each of leaders) if (each.node === node) row[column(each.atMs)] = 'L';
+      if (each.node === node && each.outcome === 'acknowledged') row[column(each.endMs)] = available;
+    for (const each of leaders) if (each.node === node) row[column(each.atMs)] = leader;
     console.log(`${node.id}  ${row.join('')}`);
   }
   console.log(`    0 ms${`${totalMs} ms`.padStart(columns - 4)}`);
-  console.log('    L says that it leads    = its client is served    . its client waits or is rejected\n');
+  console.log(`    ${leader} leader    ${available} writes succeed    ${unavailable} writes wait or fail\n`);
 }

@@ -1,4 +1,7 @@
-/** Takes docs/images/partition.png: the output of one run of examples/partition in containers, with colors added. */
+/**
+ * Captures docs/images/partition.png: runs `npm run demo:partition` on a pseudo-terminal, and renders its output with
+ * the ANSI colors that it prints. Needs Docker; `node test/support/engine/run.mjs node THIS_FILE` provides it.
+ */
 import { fileURLToPath } from 'node:url';
 
 import { chromium } from 'playwright-core';
@@ -7,20 +10,28 @@ import { run } from '../../test/support/engine/command.mjs';
 import { findProgram } from '../../test/support/engine/system-packages.mjs';
 
 const ROOT = fileURLToPath(new URL('../../', import.meta.url));
+/** A terminal theme. Each class is named after its ANSI code. */
 const STYLE = `
   pre { display: inline-block; margin: 0; padding: 20px 24px; background: #14181f; color: #d5dae2; font: 15px/1.45 'DejaVu Sans Mono', monospace }
-  b { color: #ffd166 }
-  [data-mark='L'] { background: #2563c9 }
-  [data-mark='='] { background: #1f6f43 }
-  [data-mark='.'] { background: #a52f2f }`;
+  .ansi32 { color: #6fd08c }
+  .ansi33 { color: #ffd166 }
+  .ansi41 { background: #a52f2f }
+  .ansi42 { background: #1f6f43 }
+  .ansi44 { background: #2563c9 }`;
+const COMMAND = 'npm run --silent demo:partition';
+const ESCAPE = '\u001b';
 
-const output = await run(process.execPath, [`${ROOT}examples/partition/main.mjs`]);
-if (output.includes('No containers')) throw new Error(output);
-const html = `$ npm run demo:partition\n${output.trimEnd()}`
-  .replaceAll(/^n\d {2}.*|^ {4}L .*/gmu, (row) =>
-    row.replaceAll(/([L=.])\1*/gu, '<span data-mark="$1">$&</span>'),
-  )
-  .replaceAll(/(?:CUT|HEALED|Verdict):.*/gu, '<b>$&</b>');
+const output = await run('script', ['--quiet', '--return', '--command', COMMAND, '/dev/null'], {
+  cwd: ROOT,
+  env: { TERM: 'xterm', NO_COLOR: '', npm_config_progress: 'false' },
+});
+if (output.includes('Containers are unavailable')) throw new Error(output);
+const html = `$ ${COMMAND}\n${output.trimEnd()}`
+  .replaceAll('&', '&amp;')
+  .replaceAll('<', '&lt;')
+  .replaceAll(new RegExp(`${ESCAPE}\\[[34]9m`, 'gu'), '</span>')
+  .replaceAll(new RegExp(`${ESCAPE}\\[(3[23]|4[124])m`, 'gu'), '<span class="ansi$1">');
+if (html.includes(ESCAPE)) throw new Error(`unsupported escape sequence in ${JSON.stringify(output)}`);
 
 const browser = await chromium.launch({
   executablePath: findProgram('chromium') ?? 'chromium',

@@ -2,10 +2,12 @@
 import { execFile } from 'node:child_process';
 import { cp, writeFile } from 'node:fs/promises';
 import path from 'node:path';
+import { stripVTControlCharacters } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
 
 import { editsOf } from '../sim/mutants/mutant.mjs';
 import { MUTANTS } from '../sim/mutants/mutants.mjs';
+import { run } from '../support/engine/command.mjs';
 import { Build } from '../support/mutation/build.mjs';
 import { report } from '../support/report.ts';
 import { readText, ROOT } from '../tidy/repository.ts';
@@ -39,6 +41,21 @@ test('without Docker, the demo says what to install, and tells the same story in
   expect(code).toBe(0);
 });
 
+test.each([
+  { NO_COLOR: '', hasColor: true },
+  { NO_COLOR: '1', hasColor: false },
+])(
+  'on a terminal with NO_COLOR=$NO_COLOR, the demo prints colors: $hasColor',
+  { tags: ['long'], skip: process.platform !== 'linux' },
+  async ({ NO_COLOR, hasColor }) => {
+    const env = { ...WITHOUT_DOCKER, TERM: 'xterm', NO_COLOR };
+    const args = ['--quiet', '--return', '--command', `node ${EXAMPLE} 1`, '/dev/null'];
+    const out = await run('script', args, { cwd: ROOT, env });
+    expect(out.includes('\u001b[')).toBe(hasColor);
+    expectWholeStory(stripVTControlCharacters(out));
+  },
+);
+
 test('the demo fails if a mutant lets the minority acknowledge writes', { tags: ['long'] }, async () => {
   const { code, out } = await runDemo(await packageWithMutant(), WITHOUT_DOCKER);
   expect(out).toMatch(MINORITY_SERVED);
@@ -59,7 +76,7 @@ test('the demo has at most 150 lines, and imports only public entry points', () 
 });
 
 function expectWholeStory(out: string): void {
-  expect(out).toMatch(/console: http:.*CUT: .*has elected.*FENCED.*HEALED: .*every guarantee held/su);
+  expect(out).toMatch(/console: http:.*Network partition: .*elects.*FENCED.*healed: .*All checks passed/su);
   expect(out.match(/ ok: /gu)).toHaveLength(5);
   expect(out.match(/^n\d {2}[L=.]+$/gmu)).toHaveLength(5);
 }
