@@ -47,7 +47,7 @@ async function run() {
 
   const old = await cluster.leader();
   const holder = await clientOf(old);
-  const { token, lost } = await holder.lock('report', { ttlMs: 3_000 });
+  const { token } = await holder.lock('report', { ttlMs: 3_000 });
   say(`Client A acquires a lock through ${old.id}, with fencing token ${token}.`);
   const majority = cluster.nodes.filter((node) => node !== old).slice(1);
   const minority = await cluster.partition(cluster.nodes.filter((node) => !majority.includes(node)));
@@ -62,8 +62,7 @@ async function run() {
   const db = await clientOf(elected);
   const lock = await db.lock('report', { timeoutMs: 30_000 });
   await db.put('report', 'by B', { fence: lock });
-  const fate = lost.aborted ? 'has lost' : 'believes it holds';
-  say(`Client A ${fate} the lock. Client B acquires it with fencing token ${lock.token}.`);
+  say(`Client B acquires the lock after A's lease expires, with fencing token ${lock.token}.`);
   const late = await db.put('report', 'by A', { fence: { lock: 'report', token } }).catch((error) => error);
   check(late.code === 'FENCED', `a write with client A's stale token is rejected: ${late.code}`);
   await sleep(phaseMs / 2);
@@ -82,13 +81,14 @@ async function run() {
 /** Writes new keys through one node, and records each response. @param {Node} node */
 async function write(node) {
   const db = await clientOf(node);
-  for (let count = 0; state.isWriting; count += 1) {
+  for (let count = 0, timeoutMs = 1_000; state.isWriting; count += 1) {
     const [key, sentMs] = [`writes/${node.id}/${count}`, now()];
-    const answer = await db.put(key, 'x', { timeoutMs: 1_000 }).then(
+    const answer = await db.put(key, 'x', { timeoutMs }).then(
       ({ revision }) => ({ outcome: 'acknowledged', revision }),
       ({ code, outcome }) => ({ outcome: `${code}, ${outcome}`, revision: NaN }),
     );
     history.push({ node, key, sentMs, endMs: now(), ...answer });
+    timeoutMs = answer.outcome === 'acknowledged' ? 1_000 : timeoutMs + 500; // A busy host needs longer.
     await sleep(50);
   }
 }

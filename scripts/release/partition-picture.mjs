@@ -21,6 +21,8 @@ const STYLE = `
 const COMMAND = 'npm run --silent demo:partition';
 const ESCAPE = '\u001b';
 
+// A short run builds the images, so that the picture does not show their progress.
+await run('npm', ['run', 'demo:partition', '1'], { cwd: ROOT, showsStderr: true });
 const output = await run('script', ['--quiet', '--return', '--command', COMMAND, '/dev/null'], {
   cwd: ROOT,
   env: { TERM: 'xterm', NO_COLOR: '', npm_config_progress: 'false' },
