@@ -1,6 +1,18 @@
 /** A node's recent events and connected clients. */
 import * as v from 'valibot';
+import type { ErrorCode } from '../wire/errors.ts';
 import { fields, list, oneOf } from './json.ts';
+
+/** The errors that count toward the error rate: the cluster, not the request, is their cause. */
+export const SERVICE_ERROR_CODES: readonly ErrorCode[] = [
+  'NO_QUORUM',
+  'TIMEOUT',
+  'UNAVAILABLE',
+  'TOO_STALE',
+  'OVERLOADED',
+  'NO_SPACE',
+  'INTERNAL',
+];
 
 const eventSchema = fields({
   /** The time of the event, in milliseconds since the node was started. */
@@ -22,6 +34,8 @@ const loadSchema = fields({
    */
   reads: list(v.number()),
   writes: list(v.number()),
+  /** The number of requests that failed with one of `SERVICE_ERROR_CODES`. */
+  errors: v.optional(v.number(), 0),
 });
 
 /** Times are relative to the start of the node, because the wall clock may be wrong. */

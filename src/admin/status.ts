@@ -209,6 +209,8 @@ export const statusSchema = fields({
   reserveBytes: v.optional(v.number(), 0),
   /** The members that are known to be low on disk space, including this node. */
   lowDiskMembers: strings,
+  /** The resident set size of the process; null if it is unknown. */
+  residentBytes: v.nullish(v.number(), null),
   /** The heap size after the last full garbage collection, and the heap limit; null if the heap is not monitored. */
   heap: v.nullable(fields({ liveBytes: v.number(), limitBytes: v.number() })),
   /** The members that are known to be low on memory for more keys, including this node. */

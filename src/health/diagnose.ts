@@ -25,7 +25,7 @@ import {
 import { checkCommits } from './commits.ts';
 import { checkImport } from './import.ts';
 import { checkLostWrites } from './lost-writes.ts';
-import { checkLinks, suppressPartitionSymptoms } from './links.ts';
+import { checkLinks, partitionHeadline, suppressPartitionSymptoms } from './links.ts';
 import { checkRestartReadiness } from './next-start.ts';
 import { checkRecentIncidents } from './recent-incidents.ts';
 import { checkClockSkew, checkMemory, checkDiskSpace, checkLatencies, checkSnapshots } from './resources.ts';
@@ -53,6 +53,8 @@ export interface ClusterHealth extends Pick<HealthCheckInput, 'leader' | 'size' 
   readonly failureTolerance: number | null;
   /** Empty if no member has a zone, or if the nodes are not exactly one cluster. */
   readonly zones: readonly ZoneHealth[];
+  /** A headline with the sides of a network partition and which has quorum; null if there is no partition. */
+  readonly partition: string | null;
 }
 
 const CHECKS: readonly ((facts: HealthCheckInput) => readonly Finding[])[] = [
@@ -102,8 +104,10 @@ export function diagnose(report: ClusterReport): ClusterHealth {
   const available = availableVoters(facts).length;
   const failureTolerance =
     leader === null || available < needed ? null : Math.max(0, replicatingVoters(facts).length - needed);
-  const zones = findings.some(({ cause }) => NOT_ONE_CLUSTER.has(cause)) ? [] : describeZones(facts);
-  return { findings, failedChecks, leader, size, needed, available, failureTolerance, zones };
+  const isOneCluster = !findings.some(({ cause }) => NOT_ONE_CLUSTER.has(cause));
+  const zones = isOneCluster ? describeZones(facts) : [];
+  const partition = isOneCluster ? partitionHeadline(facts) : null;
+  return { findings, failedChecks, leader, size, needed, available, failureTolerance, zones, partition };
 }
 
 /** The checks assume one cluster. With several or none, they would blame the network for the missing connections. */

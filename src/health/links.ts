@@ -2,17 +2,28 @@
 import { isConnectedTo } from '../admin/status.ts';
 import type { Finding } from './finding-causes.ts';
 import { probePeerCommand } from './suggested-commands.ts';
-import { type HealthCheckInput, findPeerRejection, type RespondingNode } from './health-check-input.ts';
+import {
+  availableVoters,
+  type HealthCheckInput,
+  findPeerRejection,
+  type RespondingNode,
+} from './health-check-input.ts';
 
 const NETWORK_ADVICE = 'check firewall rules, routing and the peer addresses';
+/** A node that was restarted or resumed may run this long without connections, although the network works. */
+export const RECONNECT_GRACE_MS = 2_000;
 
-export function checkLinks(facts: HealthCheckInput): readonly Finding[] {
+function linkableNodes(facts: HealthCheckInput): readonly RespondingNode[] {
   // Skip nodes that are still starting or are empty, because they have not connected to their peers yet. A retired node
   // keeps no connection.
-  const nodes = facts.responding.filter(
+  return facts.responding.filter(
     ({ status: { phase, clusterId, forks } }) =>
       phase !== 'starting' && phase !== 'retired' && clusterId !== null && forks.length === 0,
   );
+}
+
+export function checkLinks(facts: HealthCheckInput): readonly Finding[] {
+  const nodes = linkableNodes(facts);
   const findings: Finding[] = [];
   const missing: (readonly [string, string])[] = [];
   for (const [index, one] of nodes.entries()) {
@@ -22,9 +33,8 @@ export function checkLinks(facts: HealthCheckInput): readonly Finding[] {
       else if (found !== null) findings.push(found);
     }
   }
-  const across = missing.filter(([one, other]) => !groupOf(facts, one).includes(other));
-  const within = missing.filter((pair) => !across.includes(pair));
-  return [...describePartition(facts, across.flat()), ...describeMissingLinks(facts, within), ...findings];
+  const within = missing.filter(([one, other]) => groupOf(facts, one).includes(other));
+  return [...describePartition(facts), ...describeMissingLinks(facts, within), ...findings];
 }
 
 function checkLinkBetween(
@@ -72,25 +82,54 @@ function groupOf(facts: HealthCheckInput, first: string): readonly string[] {
   return [...group].toSorted();
 }
 
-/** The affected nodes are those outside the leader's group, or without a leader outside the largest group. */
-function describePartition(facts: HealthCheckInput, ids: readonly string[]): readonly Finding[] {
-  const groups = new Map(ids.map((id) => groupOf(facts, id)).map((group) => [group.join(), group]));
-  const leads = (group: readonly string[]): number => Number(group.includes(facts.leader ?? ''));
-  const [main, ...others] = [...groups.values()].toSorted(
-    (a, b) => leads(b) - leads(a) || b.length - a.length,
-  );
-  if (main === undefined) return [];
-  const nodes = others.flat();
-  const sides = [main, ...others].map((group) => `(${group.join(', ')})`).join(' and ');
-  const what = `network partition: ${sides} are running but cannot reach each other: ${NETWORK_ADVICE}`;
-  return [
-    {
-      cause: 'network-partition',
-      nodes,
-      what,
-      command: probePeerCommand(facts, nodes[0] ?? '', main[0] ?? ''),
-    },
-  ];
+interface NetworkPartition {
+  /** Two or more groups of running nodes. The first has quorum; failing that, the leader or the most nodes. */
+  readonly sides: readonly (readonly string[])[];
+  /** A clause that says which side has quorum. */
+  readonly quorum: string;
+}
+
+/** Returns null unless nodes on different sides respond, because a silent node may be dead. */
+function findPartition(facts: HealthCheckInput): NetworkPartition | null {
+  const nodes = linkableNodes(facts);
+  const groups = new Map<string, readonly string[]>();
+  for (const one of nodes) {
+    const group = groupOf(facts, one.id);
+    if (nodes.some((other) => !group.includes(other.id) && checkLinkBetween(facts, one, other) === 'missing'))
+      groups.set(group.join(), group);
+  }
+  const hasQuorum = (group: readonly string[]): boolean =>
+    availableVoters(facts).filter(({ id }) => group.includes(id)).length >= facts.needed;
+  const rank = (group: readonly string[]): number =>
+    hasQuorum(group) ? 2 : Number(group.includes(facts.leader ?? ''));
+  const sides = [...groups.values()].toSorted((a, b) => rank(b) - rank(a) || b.length - a.length);
+  const [main] = sides;
+  if (main === undefined) return null;
+  return { sides, quorum: `${hasQuorum(main) ? formatSides([main]) : 'no reachable side'} has quorum` };
+}
+
+function formatSides(sides: NetworkPartition['sides']): string {
+  return sides.map((side) => `(${side.join(', ')})`).join(' and ');
+}
+
+function describePartition(facts: HealthCheckInput): readonly Finding[] {
+  const partition = findPartition(facts);
+  if (partition === null) return [];
+  const { sides, quorum } = partition;
+  const nodes = sides.slice(1).flat();
+  const what = `network partition: ${formatSides(sides)} are running but cannot reach each other, and ${quorum}: ${NETWORK_ADVICE}`;
+  const command = probePeerCommand(facts, nodes[0] ?? '', sides[0]?.[0] ?? '');
+  return [{ cause: 'network-partition', nodes, what, command }];
+}
+
+/** Returns the headline of the console and `quorate top` during a partition; otherwise null. */
+export function partitionHeadline(facts: HealthCheckInput): string | null {
+  const partition = findPartition(facts);
+  const isSettled = (id: string): boolean =>
+    id === facts.leader ||
+    facts.responding.some((node) => node.id === id && node.status.leaderlessMs >= RECONNECT_GRACE_MS);
+  if (partition === null || partition.sides.filter((side) => side.some(isSettled)).length < 2) return null;
+  return `Network partition between ${formatSides(partition.sides)}: ${partition.quorum}`;
 }
 
 function describeMissingLinks(

@@ -13,6 +13,7 @@ import {
   isStableRole,
   NO_RESPONSE,
   type NodeReport,
+  progressOf,
   statusesOf,
   votersLabel,
 } from './report.ts';
@@ -219,12 +220,11 @@ function checkFollowsLeader(facts: HealthCheckInput, { id, status }: RespondingN
 }
 
 function checkReplicationLag(
-  { present, seenByLeader }: HealthCheckInput,
+  { report, seenByLeader }: HealthCheckInput,
   { id, status }: RespondingNode,
 ): readonly Finding[] {
   if (status.phase !== 'serving') return [];
-  const committed = Math.max(...present.map((each) => each.status.commitIndex));
-  const lag = committed - status.appliedIndex;
+  const { lag } = progressOf(report, status);
   const isStalled = lag > 0 && seenByLeader.some((member) => member.id === id && member.isStalled);
   if (!status.isCatchingUp && !isStalled && lag < threshold('replicationLagEntries')) return [];
   const how = status.isCatchingUp

@@ -68,6 +68,24 @@ export function currentMembers(report: ClusterReport): readonly MemberStatus[] {
   return newestStatus(report)?.members ?? [];
 }
 
+type Progress = Pick<NodeStatus, 'commitIndex' | 'appliedIndex' | 'revision' | 'keyCount'> & {
+  /** The number of committed entries that the node has not applied. */
+  readonly lag: number;
+};
+
+/**
+ * Returns a node's progress for display, as of the leader's response. Nodes respond at different times, so a follower
+ * that responded later would otherwise appear to be ahead of its leader.
+ */
+export function progressOf(report: ClusterReport, status: NodeStatus): Progress {
+  const statuses = statusesOf(report.nodes).filter(({ clusterId }) => clusterId === status.clusterId);
+  const leader = statuses.find(({ id }) => id === report.leader);
+  const committed = leader?.commitIndex ?? Math.max(...statuses.map(({ commitIndex }) => commitIndex));
+  const { appliedIndex, revision, keyCount } = status.appliedIndex > committed ? (leader ?? status) : status;
+  const commitIndex = Math.min(status.commitIndex, committed);
+  return { commitIndex, appliedIndex, revision, keyCount, lag: Math.max(0, committed - appliedIndex) };
+}
+
 export interface PendingMember {
   /** The name of the node, or the number of a member that was added by its peer address. */
   readonly id: string;

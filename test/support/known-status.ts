@@ -50,6 +50,7 @@ const HEALTHY: NodeStatus = {
   projectedFreeBytes: null,
   reserveBytes: 0,
   lowDiskMembers: [],
+  residentBytes: null,
   heap: null,
   lowMemoryMembers: [],
   rejectsGrowth: false,

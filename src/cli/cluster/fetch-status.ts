@@ -125,16 +125,17 @@ export async function fetchFullClusterReport(
   timeoutMs: number,
 ): Promise<ClusterReport> {
   const direct = buildReport(await fetchAllStatuses(connection, timeoutMs), new Map());
-  const report = await withRelayedStatuses(connection, direct, timeoutMs);
+  const report = await withIndirectStatuses(connection, direct, timeoutMs);
   const nodes = await Promise.all(report.nodes.map((node) => withNextStart(connection, node, timeoutMs)));
   return { ...report, nodes };
 }
 
 /**
- * Adds the status of members that are reachable only through another node, as with a port-forward. A member that is one of
- * the given endpoints, or that rejected the request, stays a failure because applications would get the same error.
+ * Adds the status of members that are reachable only through another node, as with a port-forward, or at their last known
+ * address, as across a partition. A member that is one of the given endpoints, or that rejected the request, stays a
+ * failure because applications would get the same error.
  */
-export async function withRelayedStatuses(
+export async function withIndirectStatuses(
   connection: ConnectionSettings,
   report: ClusterReport,
   timeoutMs: number,
@@ -145,15 +146,21 @@ export async function withRelayedStatuses(
     if (listEndpoints(connection).includes(node.client)) return undefined;
     return report.nodes.find(({ status }) => status !== null && isConnectedTo(status, node.id))?.client;
   };
-  if (report.nodes.every((node) => relayFor(node) === undefined)) return report;
+  const lastAddressOf = (node: NodeReport): string | undefined => {
+    const address = currentMembers(report).find(({ id }) => id === node.id)?.lastClient;
+    return node.client !== '' || listEndpoints(connection).includes(address ?? '') ? undefined : address;
+  };
+  if (report.nodes.every((node) => (relayFor(node) ?? lastAddressOf(node)) === undefined)) return report;
   // Reachable nodes are queried again. Their status may be a full timeout old, which would look like replication lag.
   const query = async (node: NodeReport): Promise<NodeReport> => {
     const relayedBy = relayFor(node);
-    if (node.status === null && relayedBy === undefined) return node;
-    const result = await fetchNodeStatus(connection, relayedBy ?? node.client, timeoutMs, {
-      relayTo: node.id,
-    });
-    return result.status === null ? node : { ...node, ...result, client: node.client, relayedBy };
+    const client = lastAddressOf(node) ?? node.client;
+    if (node.status === null && relayedBy === undefined && client === node.client) return node;
+    const result = await fetchNodeStatus(connection, relayedBy ?? client, timeoutMs, { relayTo: node.id });
+    if (result.status === null) return node;
+    // A node of another cluster may have taken over the last known address.
+    const isOwn = report.nodes.some(({ status }) => status?.clusterId === result.status?.clusterId);
+    return isOwn || client === node.client ? { ...node, ...result, client, relayedBy } : node;
   };
   return buildClusterReport(await Promise.all(report.nodes.map(query)));
 }

@@ -1,7 +1,13 @@
 /** Prints the nodes of a cluster as a table, then why nodes do not serve, then the zones and the findings. */
 import type { ClusterHealth } from '../../health/diagnose.ts';
 import { formatDuration, formatFreeSpace, formatSize } from '../../health/format.ts';
-import { type ClusterReport, type NodeReport, currentMembers, displayStateOf } from '../../health/report.ts';
+import {
+  type ClusterReport,
+  type NodeReport,
+  currentMembers,
+  displayStateOf,
+  progressOf,
+} from '../../health/report.ts';
 import { isLowOnDisk, type NodeStatus } from '../../admin/status.ts';
 import { formatFindings } from './format-findings.ts';
 import { formatZones } from './format-zones.ts';
@@ -67,6 +73,11 @@ function notServingReason({ status, error }: NodeReport): string | null {
   return status.phase === 'serving' || status.waitingFor === '' ? null : status.waitingFor;
 }
 
+function progressCells(report: ClusterReport, status: NodeStatus): readonly string[] {
+  const { commitIndex, appliedIndex, revision, keyCount } = progressOf(report, status);
+  return [status.term, commitIndex, appliedIndex, revision, keyCount].map(String);
+}
+
 function toNodeRow(report: ClusterReport, node: NodeReport, color: boolean): OutputRow {
   const { id, client, status, error } = node;
   const state = displayStateOf(report, node);
@@ -79,9 +90,7 @@ function toNodeRow(report: ClusterReport, node: NodeReport, color: boolean): Out
       ? [...head, '-', '-', '-', '-', '-', '-', '-', client === '' ? '-' : client]
       : [
           ...head,
-          ...[status.term, status.commitIndex, status.appliedIndex, status.revision, status.keyCount].map(
-            String,
-          ),
+          ...progressCells(report, status),
           formatValueSizes(status),
           isLowOnDisk(status)
             ? colorize(color, 'yellow', `${formatFreeSpace(status)} (low)`)

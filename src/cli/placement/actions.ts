@@ -10,7 +10,7 @@ import { STATUS_TIMEOUT_MS } from '../../wire/defaults.ts';
 import { errorWithHint } from '../../wire/errors.ts';
 import type { Placement } from '../../wire/names/zones.ts';
 import { clusterClient } from '../cluster/cluster-client.ts';
-import { fetchClusterReport, withRelayedStatuses } from '../cluster/fetch-status.ts';
+import { fetchClusterReport, withIndirectStatuses } from '../cluster/fetch-status.ts';
 import type { ConnectionSettings } from '../cluster/connection.ts';
 import type { Output } from '../terminal/output.ts';
 import { printPlacement } from './print-placement.ts';
@@ -36,7 +36,11 @@ const STABLE_MS = 10_000;
 const LEADER_WAIT_MS = 3_000;
 
 export async function showPlacement(context: PlacementContext): Promise<void> {
-  const report = await withRelayedStatuses(context.connection, await fetchReport(context), context.timeoutMs);
+  const report = await withIndirectStatuses(
+    context.connection,
+    await fetchReport(context),
+    context.timeoutMs,
+  );
   const statuses = statusesOf(report.nodes).toSorted((one, other) => other.membersIndex - one.membersIndex);
   const status = leaderStatusOf(report) ?? statuses[0];
   if (status === undefined) throw new Error('report contains no node status');

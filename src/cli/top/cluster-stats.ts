@@ -6,12 +6,13 @@ import {
   type ClusterReport,
   type NodeReport,
   displayStateOf,
+  progressOf,
   statusesOf,
   currentVoters,
 } from '../../health/report.ts';
 import type { ClusterReportPoller } from '../cluster/follow-cluster.ts';
 import type { ConnectionSettings } from '../cluster/connection.ts';
-import { withRelayedStatuses } from '../cluster/fetch-status.ts';
+import { withIndirectStatuses } from '../cluster/fetch-status.ts';
 import { nodeClient } from '../cluster/node-client.ts';
 import { type NodeCounters, parseCounters, type RequestRates, ratesBetween } from './counters.ts';
 
@@ -30,9 +31,9 @@ export async function pollCluster(
   nodeIdsByAddress: ReadonlyMap<string, string>,
 ): Promise<ClusterSample> {
   const direct = await follower.report(timeoutMs, nodeIdsByAddress);
-  const report = await withRelayedStatuses(follower.connection, direct, timeoutMs);
+  const report = await withIndirectStatuses(follower.connection, direct, timeoutMs);
   // Nodes do not relay metrics.
-  const up = direct.nodes.filter(({ status }) => status !== null);
+  const up = report.nodes.filter(({ status, relayedBy }) => status !== null && relayedBy === undefined);
   const counters = await Promise.all(
     up.map(
       async ({ id, client }) => [id, await fetchCounters(follower.connection, client, timeoutMs)] as const,
@@ -88,6 +89,9 @@ export interface ClusterStats {
   readonly keys: number;
   readonly readsPerSecond: number;
   readonly writesPerSecond: number;
+  readonly errorsPerSecond: number;
+  /** See `ClusterHealth.partition`. */
+  readonly partition: string | null;
   readonly nodes: readonly NodeStats[];
   readonly findings: readonly Finding[];
   /** The latest changes of leader, newest first. */
@@ -98,13 +102,12 @@ const MAX_CHANGES = 5;
 
 export function computeClusterStats(now: ClusterSample, before: ClusterSample | null): ClusterStats {
   const { nodes, term } = now.report;
-  const { leader, findings } = diagnose(now.report);
+  const { leader, findings, partition } = diagnose(now.report);
   const statuses = statusesOf(nodes);
-  const committed = Math.max(0, ...statuses.map(({ commitIndex }) => commitIndex));
   const voters = new Set(currentVoters(now.report));
   const stats = nodes.map((node) => {
     const state = displayStateOf(now.report, node);
-    return { ...computeNodeStats(node, committed, now, before), state, hasVote: voters.has(node) };
+    return { ...computeNodeStats(node, now, before), state, hasVote: voters.has(node) };
   });
   const sum = (of: (rates: RequestRates) => number): number =>
     stats.reduce((all, { rates }) => all + (rates === null ? 0 : of(rates)), 0);
@@ -116,6 +119,8 @@ export function computeClusterStats(now: ClusterSample, before: ClusterSample | 
     keys: statuses.find(({ id }) => id === leader)?.keyCount ?? statuses[0]?.keyCount ?? 0,
     readsPerSecond: sum(({ readsPerSecond }) => readsPerSecond),
     writesPerSecond: sum(({ writesPerSecond }) => writesPerSecond),
+    errorsPerSecond: sum(({ errorsPerSecond }) => errorsPerSecond),
+    partition,
     nodes: stats,
     findings,
     leaderChanges: mergeLeaderChanges(nodes),
@@ -124,7 +129,6 @@ export function computeClusterStats(now: ClusterSample, before: ClusterSample | 
 
 function computeNodeStats(
   { id, client, status }: NodeReport,
-  committed: number,
   now: ClusterSample,
   before: ClusterSample | null,
 ): Omit<NodeStats, 'state' | 'hasVote'> {
@@ -135,10 +139,10 @@ function computeNodeStats(
   return {
     id,
     client,
-    lag: Math.max(0, committed - status.appliedIndex),
+    lag: progressOf(now.report, status).lag,
     rates: counters === undefined || earlier === undefined ? null : ratesBetween(earlier, counters),
     syncMs: syncs === undefined || syncs.count === 0 ? null : syncs.medianMs,
-    memoryBytes: counters?.memoryBytes ?? null,
+    memoryBytes: status.residentBytes,
   };
 }
 

@@ -17,8 +17,8 @@ export function addTopCommand(parent: Command, io: Io, setExitCode: (code: ExitC
   return addClientFlags(parent.command('top'))
     .summary('Show live load statistics for all nodes')
     .description(
-      "Show each node's lag in entries, requests per second, median and 99th percentile latency, median log sync " +
-        'time, event loop utilization and memory, followed by the findings of quorate doctor and recent leader ' +
+      "Show each node's lag in entries, requests and errors per second, median and 99th percentile latency, median log sync " +
+        'time, event loop utilization and resident memory, followed by the findings of quorate doctor and recent leader ' +
         'changes. On a terminal, the screen refreshes until q or Ctrl-C. Otherwise each refresh prints one line per node, or one object with -o json.',
     )
     .option('--every <TIME>', 'refresh interval; default 1s', parseDuration)

@@ -1,4 +1,5 @@
 /** Reads a node's counters from `/metrics`, and calculates rates from two readings. */
+import { SERVICE_ERROR_CODES } from '../../admin/activity.ts';
 
 /** A cumulative histogram: maps a bucket's upper bound in milliseconds to the number of requests within that bound. */
 type HistogramBuckets = ReadonlyMap<number, number>;
@@ -8,13 +9,15 @@ export interface NodeCounters {
   readonly atMs: number;
   readonly reads: HistogramBuckets;
   readonly writes: HistogramBuckets;
-  readonly memoryBytes: number;
+  readonly errors: number;
   readonly busyMs: number;
 }
 
 export interface RequestRates {
   readonly readsPerSecond: number;
   readonly writesPerSecond: number;
+  /** Rounded up, so that a single error is visible. */
+  readonly errorsPerSecond: number;
   /** The median duration of requests; null if there were none. */
   readonly p50Ms: number | null;
   readonly p99Ms: number | null;
@@ -28,9 +31,15 @@ export function parseCounters(metrics: string, atMs: number): NodeCounters {
   const reads = new Map<number, number>();
   const writes = new Map<number, number>();
   const plain = new Map<string, number>();
+  let errors = 0;
   for (const { groups } of metrics.matchAll(SAMPLE)) {
     const { name = '', labels = '', value } = groups ?? {};
     if (labels === '') plain.set(name, Number(value));
+    if (
+      name === 'quorate_rejections_total' &&
+      SERVICE_ERROR_CODES.some((code) => labels.includes(`"${code}"`))
+    )
+      errors += Number(value);
     if (name !== 'quorate_request_duration_seconds_bucket') continue;
     const upTo = /le="(?<le>[^"]*)"/u.exec(labels)?.groups?.['le'] ?? '';
     const bucket = upTo === '+Inf' ? Number.POSITIVE_INFINITY : Math.round(Number(upTo) * 1_000);
@@ -40,7 +49,7 @@ export function parseCounters(metrics: string, atMs: number): NodeCounters {
     atMs,
     reads,
     writes,
-    memoryBytes: plain.get('process_resident_memory_bytes') ?? 0,
+    errors,
     busyMs: (plain.get('nodejs_event_loop_busy_seconds_total') ?? 0) * 1_000,
   };
 }
@@ -57,6 +66,9 @@ export function ratesBetween(before: NodeCounters, now: NodeCounters): RequestRa
   return {
     readsPerSecond: Math.round(totalCount(reads) / seconds),
     writesPerSecond: Math.round(totalCount(writes) / seconds),
+    errorsPerSecond: Math.ceil(
+      (now.errors < before.errors ? now.errors : now.errors - before.errors) / seconds,
+    ),
     p50Ms: quantile(both, 0.5),
     p99Ms: quantile(both, 0.99),
     busy: Math.round(Math.min(100, Math.max(0, now.busyMs - before.busyMs) / (10 * seconds))) / 100,

@@ -13,12 +13,13 @@ const COLUMNS: readonly Column[] = [
   { name: 'LAG', rank: 2 },
   { name: 'READS/S', rank: 1 },
   { name: 'WRITES/S', rank: 0 },
-  { name: 'P50 MS', rank: 5 },
-  { name: 'P99 MS', rank: 3 },
-  { name: 'SYNC MS', rank: 4 },
-  { name: 'BUSY', rank: 6 },
-  { name: 'MEMORY', rank: 7 },
-  { name: 'CLIENT', rank: 8 },
+  { name: 'ERRORS/S', rank: 3 },
+  { name: 'P50 MS', rank: 6 },
+  { name: 'P99 MS', rank: 4 },
+  { name: 'SYNC MS', rank: 5 },
+  { name: 'BUSY', rank: 7 },
+  { name: 'MEMORY', rank: 8 },
+  { name: 'CLIENT', rank: 9 },
 ];
 
 export interface FrameStyle {
@@ -39,6 +40,7 @@ export function renderFrame(stats: ClusterStats, { color, width }: FrameStyle): 
   const widths = columnWidths([head, ...lines]);
   return [
     `${colorize(color, 'bold', cluster)}  ${up} of ${voters.length} nodes up, ${leads}, revision ${revision}, ${keys} keys`,
+    ...(stats.partition === null ? [] : [colorize(color, 'red', stats.partition)]),
     '',
     colorize(color, 'bold', formatTableRow(head, widths)),
     ...lines.map((cells) => formatTableRow(cells, widths)),
@@ -59,6 +61,7 @@ function nodeCells(
     formatNumber(lag),
     formatNumber(rates?.readsPerSecond),
     formatNumber(rates?.writesPerSecond),
+    formatNumber(rates?.errorsPerSecond),
     formatUpperBound(rates?.p50Ms),
     formatUpperBound(rates?.p99Ms),
     formatNumber(syncMs),
@@ -68,15 +71,15 @@ function nodeCells(
   ];
 }
 
-function totalCells({ nodes, readsPerSecond, writesPerSecond }: ClusterStats): readonly string[] {
+function totalCells({
+  nodes,
+  readsPerSecond,
+  writesPerSecond,
+  errorsPerSecond,
+}: ClusterStats): readonly string[] {
   const hasRates = nodes.some(({ rates }) => rates !== null);
-  return [
-    'all',
-    '',
-    '',
-    hasRates ? formatNumber(readsPerSecond) : '-',
-    hasRates ? formatNumber(writesPerSecond) : '-',
-  ];
+  const totals = [readsPerSecond, writesPerSecond, errorsPerSecond];
+  return ['all', '', '', ...totals.map((total) => formatNumber(hasRates ? total : null))];
 }
 
 function formatLeaderChange({ leader, term, msAgo, leaderlessMs }: ObservedLeaderChange): string {

@@ -1,7 +1,7 @@
 /** Keeps the latest status of each member, from which `src/health` derives the findings that the page shows. */
 import { buildClusterReport, currentMembers, NO_RESPONSE } from '../../health/report.ts';
 import type { ClusterReport, NodeReport } from '../../health/report.ts';
-import { isConnectedTo, type NodeStatus } from '../../admin/status.ts';
+import { isConnectedTo, type MemberStatus, type NodeStatus } from '../../admin/status.ts';
 import { type Lineage, compareLineage } from '../../wire/names/lineage.ts';
 
 /**
@@ -33,12 +33,6 @@ export interface MemberView {
   readonly condition: 'responding' | 'hidden' | 'down' | 'unknown';
   /** When the member last started or stopped responding to the page, as a `performance.now()` time. */
   readonly since: number;
-  /**
-   * The number of committed entries that the member has not applied. Entries committed within the last
-   * `REPLICATION_GRACE_MS` are not counted. To hide short spikes, this is the smaller of the values from the member's
-   * last two reports.
-   */
-  readonly lag: number;
 }
 
 interface PollState {
@@ -51,18 +45,10 @@ interface PollState {
   failure: PollFailure | null;
   /** The number of requests in a row without a response. */
   misses: number;
-  previousLag: number;
-  lag: number;
   /** When the node last started or stopped responding to the page, as a `performance.now()` time. */
   since: number;
 }
 
-/**
- * Entries that were committed less than this long ago do not count toward a node's lag, because replication takes time
- * and the nodes are not polled at the same instant.
- */
-const REPLICATION_GRACE_MS = 500;
-const COMMITS_KEPT = 16;
 /** How long the page waits for all nodes to report a change of leader. It covers a second round of polls. */
 const LEADER_CHANGE_GRACE_MS = 1_500;
 
@@ -74,7 +60,6 @@ interface ReceivedStatus {
 
 export class ClusterTracker {
   readonly #polls = new Map<string, PollState>();
-  readonly #commits: { readonly at: number; readonly index: number }[] = [];
   /** The ID of the home node, which served the page; null until that node has responded to a status request. */
   #home: string | null = null;
   /** The cluster that the page shows: that of the home node, or a recovered cluster of it. */
@@ -114,7 +99,6 @@ export class ClusterTracker {
   /** Switches to a recovered cluster, and forgets what the nodes of the replaced cluster have reported. */
   #follow(recoveredCluster: Lineage): void {
     this.#followed = recoveredCluster;
-    this.#commits.length = 0;
     this.#held = null;
     for (const contact of this.#polls.values()) contact.report = null;
   }
@@ -123,6 +107,8 @@ export class ClusterTracker {
     if (compareLineage(this.#followed, report) === 'recoveredCluster') this.#follow(report);
     if (this.isOtherCluster(report))
       return this.recordFailure(id, 'rejecting', now, report.clusterId ?? undefined);
+    // Another member may have taken over the address of a stopped one.
+    if (report.id !== id) return this.recordFailure(id, 'unreachable', now);
     const received = { report, now, requestTime };
     this.#held?.statuses.delete(id);
     if (report.term > this.report.term && this.responding.includes(id)) {
@@ -151,7 +137,7 @@ export class ClusterTracker {
   }
 
   #show(id: string, { report, now, requestTime }: ReceivedStatus): void {
-    for (const member of report.members) this.#trackMemberAddress(member.id, member.client, now);
+    for (const member of report.members) this.#trackMemberAddress(member, now);
     const contact = this.#polls.get(id);
     if (contact === undefined) return;
     if (contact.failure !== null || contact.report === null) contact.since = now;
@@ -160,11 +146,6 @@ export class ClusterTracker {
     contact.misses = 0;
     contact.report = report;
     contact.requestTime = requestTime;
-    const lag = Math.max(0, this.#commitIndexAt(now - REPLICATION_GRACE_MS) - report.appliedIndex);
-    contact.lag = Math.min(lag, contact.previousLag);
-    contact.previousLag = lag;
-    this.#commits.push({ at: now, index: report.commitIndex });
-    if (this.#commits.length > COMMITS_KEPT) this.#commits.shift();
   }
 
   /**
@@ -242,31 +223,24 @@ export class ClusterTracker {
     return currentMembers(buildClusterReport(nodes));
   }
 
-  #trackMemberAddress(id: string, client: string, now: number): void {
+  #trackMemberAddress({ id, client, lastClient = client }: MemberStatus, now: number): void {
     const contact = this.#polls.get(id);
+    // A page that is opened during a partition finds the other side only at its last known address.
     if (contact === undefined)
-      this.#polls.set(id, {
-        address: client,
-        report: null,
-        failure: null,
-        misses: 0,
-        previousLag: 0,
-        lag: 0,
-        since: now,
-      });
+      this.#polls.set(id, { address: lastClient, report: null, failure: null, misses: 0, since: now });
     else if (client !== '') contact.address = client;
   }
 
   #buildMemberView(
     { id, role, zone }: Pick<MemberView, 'id' | 'role' | 'zone'>,
-    { address, report, failure, misses, since, lag, otherClusterId }: PollState,
+    { address, report, failure, misses, since, otherClusterId }: PollState,
   ): MemberView {
     const others = [...this.#polls].flatMap(([other, contact]) =>
       other !== id && contact.failure === null ? (contact.report ?? []) : [],
     );
     const isConnected = others.some((status) => isConnectedTo(status, id));
     const isRejected = others.some(({ rejectedPeers }) => rejectedPeers.some(({ peer }) => peer === id));
-    return { id, role, zone, address, report, since, lag, condition: conditionOf() };
+    return { id, role, zone, address, report, since, condition: conditionOf() };
 
     function conditionOf(): MemberView['condition'] {
       // After a single failed poll, treat the node as busy rather than down if other nodes are still connected to it.
@@ -276,10 +250,6 @@ export class ClusterTracker {
       // A node that does not respond, or has no known address, counts as running if another node is in contact with it.
       return isConnected || isRejected || isRejectionByNode(failure) ? 'hidden' : 'down';
     }
-  }
-
-  #commitIndexAt(time: number): number {
-    return this.#commits.reduce((most, { at, index }) => (at <= time ? Math.max(most, index) : most), 0);
   }
 }
 

@@ -1,5 +1,6 @@
 /** Caches the recent events and load samples of all nodes in memory, so that the page fetches only new data. */
 import type { LoadSample, NodeEvent, EventsReport } from './events-report.ts';
+import { PartitionHistory } from './partition-history.ts';
 
 /** How long load samples are kept: slightly more than five minutes, the longest period that the charts show. */
 const RETENTION_MS = 310_000;
@@ -11,6 +12,7 @@ interface NodePollCursor {
 }
 
 export class EventHistory {
+  readonly partitions = new PartitionHistory();
   readonly #sources = new Map<string, NodePollCursor>();
   #events: readonly NodeEvent[] = [];
   #load: readonly LoadSample[] = [];
@@ -31,9 +33,11 @@ export class EventHistory {
     const before = this.#sources.get(node);
     if (before !== undefined && startedWithin[0] > before.startedWithin[1]) {
       this.#sources.delete(node);
+      this.partitions.recordRestart(node, startedWithin[1]);
       return false;
     }
     this.#sources.set(node, { startedWithin, sinceMs: uptimeMs });
+    this.partitions.record(node, events, now);
     this.#bucketsMs = bucketsMs;
     this.#knownSince = Math.min(this.#knownSince, startedWithin[1]);
     if (events.length > 0) {

@@ -26,6 +26,7 @@ export interface LoadSample {
   readonly to: number;
   readonly reads: readonly number[];
   readonly writes: readonly number[];
+  readonly errors: number;
 }
 
 /** When the page sent a request and when it received the response, as `performance.now()` times. */
@@ -43,18 +44,11 @@ export function toEventsReport(
   return {
     startedWithin: [sentAt - uptimeMs, receivedAt - uptimeMs],
     uptimeMs,
-    events: events.map(({ atMs, level, message, about }) => ({
-      node,
-      at: startedAt + atMs,
-      level,
-      message,
-      about,
-    })),
-    load: load.map(({ atMs, forMs, reads, writes }) => ({
+    events: events.map(({ atMs, ...event }) => ({ ...event, node, at: startedAt + atMs })),
+    load: load.map(({ atMs, forMs, ...counts }) => ({
       from: startedAt + atMs - forMs,
       to: startedAt + atMs,
-      reads,
-      writes,
+      ...counts,
     })),
     bucketsMs,
   };

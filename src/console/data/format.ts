@@ -34,6 +34,11 @@ export function formatCount(number: number): string {
   return number.toLocaleString('en');
 }
 
+/** Formats a rate, with one decimal below 10 so that a single request is visible. */
+export function formatRate(perSecond: number): string {
+  return perSecond.toLocaleString('en', { maximumFractionDigits: perSecond < 10 ? 1 : 0 });
+}
+
 /** Formats a size in the largest binary unit, rounded down: `1.9 GiB`, `74 GiB`. */
 export function formatBytes(number: number): string {
   const power = Math.min(UNITS.length - 1, Math.floor(Math.log2(Math.max(1, number)) / 10));

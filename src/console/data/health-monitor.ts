@@ -24,7 +24,7 @@ export class HealthMonitor {
     this.#nodes = nodes;
   }
 
-  /** Calls `changed` after each response, until the returned function is called. */
+  /** Calls `changed` after each round of polls, until the returned function is called. */
   start(changed: () => void): () => void {
     this.#changed = changed;
     const poll = (): void => this.#pollAll();
@@ -76,11 +76,12 @@ export class HealthMonitor {
     // Each request that the login may not make would be recorded in the audit log. The page is still drawn
     // again, so that the times on it go on.
     if (this.cluster.needsToken) return this.#changed();
-    for (const id of [null, ...this.cluster.addresses.keys()]) {
-      if (this.#inFlight.has(id)) continue;
-      this.#inFlight.add(id);
-      void this.#pollNode(id).finally(() => this.#inFlight.delete(id));
-    }
+    const ids = [null, ...this.cluster.addresses.keys()].filter((id) => !this.#inFlight.has(id));
+    for (const id of ids) this.#inFlight.add(id);
+    const polls = ids.map((id) => this.#pollNode(id).finally(() => this.#inFlight.delete(id)));
+    // Draw the responses together: a new status beside one from the previous round would look like replication lag.
+    const drawAnyway = sleep(globalTimers, POLL_INTERVAL_MS / 2);
+    void Promise.race([Promise.all(polls), drawAnyway]).then(() => this.#changed?.());
   }
 
   /** `id` is null for the node that served the page. */
@@ -90,21 +91,16 @@ export class HealthMonitor {
     const response = await this.read(id, 'status', {});
     const period = { fromMs, untilMs: Date.now() };
     const now = performance.now();
-    if ('failure' in response) {
-      cluster.recordFailure(id ?? cluster.homeNodeId, response.failure, now);
-      return this.#changed?.();
-    }
+    if ('failure' in response) return cluster.recordFailure(id ?? cluster.homeNodeId, response.failure, now);
     const { json: report, via } = response;
     const isFirst = cluster.homeNodeId === null;
     if (id === null) cluster.recordHomeStatus(report, now, period);
     else cluster.recordStatus(id, report, now, period);
     // The first response names the other nodes, so poll them immediately.
     if (isFirst) this.#pollAll();
-    this.#changed?.();
-    if (cluster.isOtherCluster(report)) return;
+    if (cluster.isOtherCluster(report) || report.id !== (id ?? report.id)) return;
     this.#via.set(report.id, via);
     await this.#pollEvents(report.id);
-    this.#changed?.();
   }
 
   async #pollEvents(id: string): Promise<void> {

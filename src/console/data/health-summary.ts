@@ -16,6 +16,8 @@ export interface HealthSummary
   readonly tone: StatusTone;
   readonly headline: string;
   readonly term: number;
+  /** How long the leader has led; null if that is unknown. */
+  readonly leaderUptimeMs: number | null;
 }
 
 /** The headlines of a page that has no status to diagnose. */
@@ -36,14 +38,24 @@ export function summarizeHealth({
   const hasNoStatus = nodes.every(({ status }) => status === null);
   // Nodes that reject the page may be healthy, so their missing statuses are no findings.
   if (hasNoStatus && (nodes.length === 0 || nodes.some(({ isRunning }) => isRunning === true))) {
-    const nothing = { findings: [], zones: [], leader: null, failureTolerance: null, term };
+    const nothing = {
+      findings: [],
+      zones: [],
+      leader: null,
+      failureTolerance: null,
+      term,
+      leaderUptimeMs: null,
+    };
     if (failure === null) return { ...nothing, tone: 'warn', headline: 'Loading cluster status…' };
     return { ...nothing, tone: 'bad', headline: WITHOUT_STATUS[failure] };
   }
   const health = diagnose(report);
   const { findings, zones, leader, failureTolerance } = health;
   const headline = hasNoStatus ? 'No nodes are reachable' : headlineOf(health, votersLabel(report));
-  return { findings, zones, leader, failureTolerance, term, tone: toneOf(health), headline };
+  // A node that was partitioned or restarted has learned of the leader late, so the longest time is the true one.
+  const uptimes = nodes.map(({ status }) => (status?.term === term ? status.leaderUptimeMs : -1));
+  const leaderUptimeMs = uptimes.some((ms) => ms >= 0) ? Math.max(...uptimes) : null;
+  return { findings, zones, leader, failureTolerance, term, leaderUptimeMs, tone: toneOf(health), headline };
 }
 
 /** Returns the tone of the worst finding. A cluster that lacks a voter or tolerates no failure is never `good`. */
@@ -60,6 +72,7 @@ function headlineOf(health: ClusterHealth, voters: string): string {
   if (found('peer-mismatch')) return 'Not bootstrapped: the peer lists differ';
   if (waiting !== undefined) return `Not bootstrapped: ${waiting} of ${size} nodes waiting for quorate init`;
   if (found('history-forked')) return 'Node histories have diverged';
+  if (health.partition !== null) return health.partition;
   if (found('no-quorum')) return `No quorum: ${available} of ${size} ${voters} available, ${needed} required`;
   if (failureTolerance === null) return 'Unavailable: leader election in progress';
   if (found('writes-stalled')) return 'Writes stalled: the leader cannot commit';

@@ -6,6 +6,7 @@ export interface LoadSeries {
   /** Reads per second, for time steps of equal length, oldest first. */
   readonly reads: readonly number[];
   readonly writes: readonly number[];
+  readonly errors: readonly number[];
   /**
    * The median latency of each time step, in milliseconds; null for a step without requests. `p99` is the same for the
    * 99th percentile.
@@ -20,7 +21,7 @@ export function toLoadSeries(
   { from, to, steps }: { readonly from: number; readonly to: number; readonly steps: number },
 ): LoadSeries {
   const stepMs = (to - from) / steps;
-  const stepCounts = Array.from({ length: steps }, () => ({ reads: [0], writes: [0] }));
+  const stepCounts = Array.from({ length: steps }, () => ({ reads: [0], writes: [0], errors: 0 }));
   for (const sample of samples) {
     const first = Math.max(0, Math.floor((sample.from - from) / stepMs));
     const last = Math.min(steps - 1, Math.floor((sample.to - from) / stepMs));
@@ -30,6 +31,7 @@ export function toLoadSeries(
       if (entry === undefined || share <= 0) continue;
       addWeightedCounts(entry.reads, sample.reads, share);
       addWeightedCounts(entry.writes, sample.writes, share);
+      entry.errors += sample.errors * share;
     }
   }
   const all = stepCounts.map(({ reads, writes }) => {
@@ -40,6 +42,7 @@ export function toLoadSeries(
   return {
     reads: stepCounts.map(({ reads }) => sum(reads) / (stepMs / 1_000)),
     writes: stepCounts.map(({ writes }) => sum(writes) / (stepMs / 1_000)),
+    errors: stepCounts.map(({ errors }) => errors / (stepMs / 1_000)),
     p50: all.map((counts) => quantile(counts, 0.5, bucketsMs)),
     p99: all.map((counts) => quantile(counts, 0.99, bucketsMs)),
   };

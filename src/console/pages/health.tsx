@@ -3,19 +3,24 @@ import type { VNode } from 'preact';
 import { useLayoutEffect, useReducer, useRef, useState } from 'preact/hooks';
 import { ROUTES } from '../../admin/routes.ts';
 import { type ClusterReport, statusesOf } from '../../health/report.ts';
-import type { MemberView } from '../data/cluster-tracker.ts';
 import { mergeEvents } from '../data/events.ts';
 import { formatBytes, formatDuration } from '../data/format.ts';
-import { type HealthSummary, summarizeHealth } from '../data/health-summary.ts';
+import { summarizeHealth } from '../data/health-summary.ts';
 import { type LeaderPeriod, toLeaderPeriods } from '../data/leader-periods.ts';
 import { useFeedback } from '../parts/feedback.tsx';
 import { useSession } from '../parts/live.ts';
 import { downloadValue } from '../parts/value.tsx';
 import { linkTo } from '../store/address.ts';
-import { Charts } from '../views/charts.ts';
+import { Charts, recentAverage } from '../views/charts.ts';
 import { LinksTable, NodesTable } from '../views/nodes-view.tsx';
 import { FindingList, SummaryView } from '../views/summary-view.tsx';
-import { EventList, LeaderTimeline, timeAxisMinutes, buildTimeline } from '../views/timeline-view.tsx';
+import {
+  EventList,
+  LeaderTimeline,
+  timeAxisMinutes,
+  buildTimeline,
+  type TimelineData,
+} from '../views/timeline-view.tsx';
 import { ZonesTable } from '../views/zones-view.tsx';
 
 const EVENTS_SHOWN = 40;
@@ -28,9 +33,11 @@ export function HealthPage(): VNode {
   const now = performance.now();
   const { members } = cluster;
   const summary = summarizeHealth(cluster);
-  const { leader, term, zones, findings } = summary;
-  const since = leaderSince(members, summary, now);
-  const present = leader === null || since === null ? null : { leader, term, from: since };
+  const { leader, term, zones, findings, leaderUptimeMs } = summary;
+  const present =
+    leader === null || leaderUptimeMs === null ? null : { leader, term, from: now - leaderUptimeMs };
+  const periods = toLeaderPeriods(history.events, present);
+  const timeline = buildTimeline(history, periods, now);
   if (cluster.needsToken)
     return (
       <p class="empty">
@@ -39,7 +46,11 @@ export function HealthPage(): VNode {
     );
   return (
     <>
-      <SummaryView summary={summary} members={members} leaderSince={since} now={now} />
+      <SummaryView
+        summary={summary}
+        members={members}
+        errorsPerSecond={recentAverage(timeline.errorsPerSecond) ?? 0}
+      />
       <FindingList findings={findings} />
       {zones.length > 0 && (
         <section class="wide">
@@ -55,7 +66,7 @@ export function HealthPage(): VNode {
             {permissions.has('snapshot') && <BackupButton />}
             {permissions.has('all') && <TransferButton leader={leader} />}
           </div>
-          <NodesTable members={members} leader={leader} now={now} />
+          <NodesTable members={members} cluster={cluster.report} leader={leader} now={now} />
         </section>
         <section>
           <h2>Connectivity</h2>
@@ -63,7 +74,7 @@ export function HealthPage(): VNode {
         </section>
       </div>
       <div class="beside past">
-        <Timeline periods={toLeaderPeriods(history.events, present)} now={now} />
+        <Timeline timeline={timeline} periods={periods} now={now} />
         <section>
           <h2>Events</h2>
           <EventList events={mergeEvents(history.events).slice(0, EVENTS_SHOWN)} now={now} />
@@ -80,30 +91,14 @@ function describeLastBackup({ nodes }: ClusterReport): string {
   return ages.length === 0 ? 'No backup yet' : `Last backup ${formatDuration(Math.min(...ages))} ago`;
 }
 
-/** Returns when the leader took over, as a `performance.now()` time; null if there is none or the time is unknown. */
-function leaderSince(
-  members: readonly MemberView[],
-  { leader, term }: HealthSummary,
-  now: number,
-): number | null {
-  const knowing = members.find(
-    ({ condition, report }) =>
-      condition === 'responding' &&
-      report?.term === term &&
-      report.leader === leader &&
-      report.leaderUptimeMs >= 0,
-  );
-  return knowing?.report ? now - knowing.report.leaderUptimeMs : null;
-}
-
-function Timeline({
-  periods,
-  now,
-}: {
+interface TimelineProps {
+  readonly timeline: TimelineData;
   readonly periods: readonly LeaderPeriod[];
   readonly now: number;
-}): VNode {
-  const { history } = useSession().health;
+}
+
+function Timeline({ timeline, periods, now }: TimelineProps): VNode {
+  const { cluster, history } = useSession().health;
   const parent = useRef<HTMLDivElement>(null);
   const [charts, setCharts] = useState<Charts | null>(null);
   const [, redraw] = useReducer<number, void>((count) => count + 1, 0);
@@ -112,12 +107,17 @@ function Timeline({
     setCharts(created);
     return () => created?.destroy();
   }, []);
-  const timeline = buildTimeline(history, periods, now);
+  // A forked or retired node closes its connections itself.
+  const linkable = cluster.members.filter(
+    ({ report }) => !['forked', 'retired'].includes(report?.phase ?? ''),
+  );
+  const partitions = history.partitions.periodsAmong(linkable.map(({ id }) => id));
+  const span = charts?.drawTimeline(timeline) ?? timeline.span;
   const minutes = timeAxisMinutes(history.knownSince, now);
   return (
     <section>
       <h2>Last {minutes === 1 ? 'minute' : `${minutes} minutes`}</h2>
-      <LeaderTimeline periods={periods} now={now} span={charts?.drawTimeline(timeline) ?? timeline.span} />
+      <LeaderTimeline periods={periods} now={now} partitions={partitions} span={span} />
       <div ref={parent} />
     </section>
   );

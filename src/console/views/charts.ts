@@ -1,7 +1,7 @@
-/** Charts of request rate and latency. Dragging over a chart zooms in, and a double click resets the zoom. */
+/** Charts of request rate, error rate and latency. Dragging over a chart zooms in, and a double click resets the zoom. */
 import uPlot from 'uplot';
 import type { TimeSpan, TimelineData } from './timeline-view.tsx';
-import { formatCount, formatMilliseconds, roundUpToAxisLimit } from '../data/format.ts';
+import { formatMilliseconds, formatRate, roundUpToAxisLimit } from '../data/format.ts';
 
 const HEIGHT = 130;
 /** The uPlot sync key. Charts with the same key share their cursor. */
@@ -13,7 +13,8 @@ const LATENCY_MS = [1, 10_000] as const;
 
 interface ChartSpec {
   readonly title: string;
-  readonly lines: readonly [string, string];
+  /** Maps the label of each line to its CSS color variable. */
+  readonly lines: Readonly<Record<string, string>>;
   readonly text: (value: number) => string;
   readonly scale: uPlot.Scale;
   /** The values at which the y axis is labeled; uPlot chooses them by default. */
@@ -22,13 +23,14 @@ interface ChartSpec {
 
 const RATES: ChartSpec = {
   title: 'Requests per second',
-  lines: ['reads', 'writes'],
-  text: (value) => formatCount(Math.round(value)),
+  lines: { reads: '--first', writes: '--second' },
+  text: formatRate,
   scale: { range: (_, __, max) => [0, roundUpToAxisLimit(max)] },
 };
+const ERRORS: ChartSpec = { ...RATES, title: 'Errors per second', lines: { errors: '--bad' } };
 const LATENCIES: ChartSpec = {
   title: 'Latency',
-  lines: ['p50', 'p99'],
+  lines: { p50: '--first', p99: '--second' },
   text: formatMilliseconds,
   // `distr: 3` is a logarithmic scale. uPlot declares an enum for it, but does not export it at run time.
   // oxlint-disable-next-line typescript/no-unsafe-enum-assignment
@@ -37,8 +39,7 @@ const LATENCIES: ChartSpec = {
 };
 
 export class Charts {
-  readonly #rates: uPlot;
-  readonly #latencies: uPlot;
+  readonly #allCharts: readonly uPlot[];
   readonly #changed: () => void;
   readonly #resizes: ResizeObserver;
   #changes: readonly number[] = [];
@@ -48,8 +49,7 @@ export class Charts {
   /** `changed` is called when the user zooms in or resets the zoom. */
   constructor(parent: HTMLElement, changed: () => void) {
     this.#changed = changed;
-    this.#rates = this.#createChart(parent, RATES);
-    this.#latencies = this.#createChart(parent, LATENCIES);
+    this.#allCharts = [RATES, ERRORS, LATENCIES].map((spec) => this.#createChart(parent, spec));
     this.#resizes = new ResizeObserver(() => {
       for (const chart of this.#allCharts) chart.setSize({ width: parent.clientWidth, height: HEIGHT });
     });
@@ -62,17 +62,15 @@ export class Charts {
   }
 
   /** Draws the timeline, and returns the part of the time axis that is visible. */
-  drawTimeline({ span, times, rates, latencies, changes }: TimelineData): TimeSpan {
+  drawTimeline({ span, times, rates, errorsPerSecond, latencies, changes }: TimelineData): TimeSpan {
     this.#changes = changes;
     if (this.#zoom !== null && this.#zoom.from < span.from) this.#zoom = null;
     const shown = this.#zoom ?? span;
     const seconds = times.map(toEpochSeconds);
     const most = LATENCY_MS[1];
     const drawn = latencies.map((line) => line.map((ms) => (ms === null ? null : Math.min(ms, most))));
-    for (const [chart, lines] of [
-      [this.#rates, rates],
-      [this.#latencies, drawn],
-    ] as const) {
+    for (const [index, chart] of this.#allCharts.entries()) {
+      const lines = [rates, [errorsPerSecond], drawn][index] ?? [];
       chart.batch(() => {
         chart.setData([seconds, ...lines.map((line) => [...line])], false);
         // Reset the legend. New data shifts the chart under a stationary cursor, so the legend would be stale.
@@ -81,10 +79,6 @@ export class Charts {
       });
     }
     return shown;
-  }
-
-  get #allCharts(): readonly uPlot[] {
-    return [this.#rates, this.#latencies];
   }
 
   #createChart(parent: HTMLElement, { title, lines, text, scale, splits }: ChartSpec): uPlot {
@@ -116,9 +110,9 @@ export class Charts {
         ],
         series: [
           { label: title, value: (_, second) => (second === null ? 'now' : formatClockTime(second)) },
-          ...lines.map((label, line) => ({
+          ...Object.entries(lines).map(([label, color]) => ({
             label,
-            stroke: cssColorGetter(line === 0 ? '--first' : '--second'),
+            stroke: cssColorGetter(color),
             width: 1.75,
             value: (chart: uPlot, value: number | null, series: number, step: number | null) =>
               formatLegendValue(step === null ? recentAverage(chart.data[series] ?? []) : value, text),
@@ -194,7 +188,7 @@ function gutterPixels(): number {
   return Number.parseFloat(root.getPropertyValue('--gutter')) * Number.parseFloat(root.fontSize);
 }
 
-function recentAverage(values: ArrayLike<number | null | undefined>): number | null {
+export function recentAverage(values: ArrayLike<number | null | undefined>): number | null {
   const last = Array.from(values)
     .slice(-NOW_STEPS)
     .filter((value) => typeof value === 'number');

@@ -1,5 +1,5 @@
 import { formatDuration as formatAge } from '../../health/format.ts';
-import { isStableRole } from '../../health/report.ts';
+import { type ClusterReport, isStableRole, progressOf } from '../../health/report.ts';
 import { isConnectedTo, type NodeStatus } from '../../admin/status.ts';
 import type { MemberView } from '../data/cluster-tracker.ts';
 import type { VNode } from 'preact';
@@ -9,7 +9,8 @@ const COLUMNS = [
   'Node',
   'State',
   'Term',
-  'Commit index',
+  'Committed',
+  'Applied',
   'Lag',
   'Keys',
   'Memory',
@@ -20,12 +21,13 @@ const COLUMNS = [
 
 interface NodesProps {
   readonly members: readonly MemberView[];
+  readonly cluster: ClusterReport;
   readonly leader: string | null;
   readonly now: number;
 }
 
 /** The roles are explicit, because browsers drop those of a table that is shown as cards. */
-export function NodesTable({ members, leader, now }: NodesProps): VNode {
+export function NodesTable(props: NodesProps): VNode {
   return (
     <table id="nodes" role="table" aria-label="Nodes">
       <thead role="rowgroup">
@@ -37,25 +39,17 @@ export function NodesTable({ members, leader, now }: NodesProps): VNode {
           ))}
         </tr>
       </thead>
-      <tbody role="rowgroup">{members.map((member) => nodeRow(member, leader, now))}</tbody>
+      <tbody role="rowgroup">{props.members.map((member) => nodeRow(member, props))}</tbody>
     </table>
   );
 }
 
-function nodeRow(member: MemberView, leader: string | null, now: number): VNode {
+function nodeRow(member: MemberView, { cluster, leader, now }: NodesProps): VNode {
   const { id, report, address, condition } = member;
   // A forked or retired node keeps its data, but has not loaded it. Its zeros would make it look empty.
   const isLoaded = report?.phase !== 'forked' && report?.phase !== 'retired';
   const current = condition === 'responding' && isLoaded ? report : null;
-  const cells = [
-    current === null ? '–' : formatCount(current.term),
-    current === null ? '–' : formatCount(current.commitIndex),
-    current === null ? '–' : lagText(member, current),
-    current === null ? '–' : formatCount(current.keyCount),
-    current === null ? '–' : memoryText(current),
-    current === null || current.freeBytes === null ? '–' : formatBytes(current.freeBytes),
-    current === null ? '–' : current.version,
-  ];
+  const cells = current === null ? COLUMNS.slice(2, -1).map(() => '–') : figuresOf(member, current, cluster);
   const state = stateBadgeOf(member, leader);
   return (
     <tr key={id} role="row" class={isStableRole(member.role) ? condition : member.role}>
@@ -77,14 +71,22 @@ function nodeRow(member: MemberView, leader: string | null, now: number): VNode 
   );
 }
 
-function memoryText({ heap }: NodeStatus): string {
-  if (heap === null) return '–';
-  return `${formatBytes(heap.liveBytes)} of ${formatBytes(heap.limitBytes)}`;
-}
-
-/** Returns the age of a replica's state, and for other members the number of entries that they lack. */
-function lagText({ role, lag }: MemberView, { stalenessMs }: NodeStatus): string {
-  return role === 'replica' && stalenessMs !== null ? formatAge(stalenessMs) : formatCount(lag);
+function figuresOf({ role }: MemberView, status: NodeStatus, cluster: ClusterReport): (string | VNode)[] {
+  const { term, stalenessMs, residentBytes, heap, freeBytes, version } = status;
+  const { commitIndex, appliedIndex, lag, keyCount } = progressOf(cluster, status);
+  return [
+    ...[term, commitIndex, appliedIndex].map(formatCount),
+    role === 'replica' && stalenessMs !== null ? formatAge(stalenessMs) : formatCount(lag),
+    formatCount(keyCount),
+    <div>
+      <div>{residentBytes === null ? '–' : `${formatBytes(residentBytes)} resident`}</div>
+      <small>
+        {heap !== null && `heap ${formatBytes(heap.liveBytes)} of ${formatBytes(heap.limitBytes)}`}
+      </small>
+    </div>,
+    freeBytes === null ? '–' : formatBytes(freeBytes),
+    version,
+  ];
 }
 
 /** Returns the text for a node's uptime, or for a failed node's downtime. Returns an empty string in other cases. */

@@ -2,7 +2,7 @@ import { FINDING_CAUSES, type Finding, needsAction, type Severity } from '../../
 import type { MemberView } from '../data/cluster-tracker.ts';
 import type { VNode } from 'preact';
 import type { StatusTone, HealthSummary } from '../data/health-summary.ts';
-import { formatDuration } from '../data/format.ts';
+import { formatDuration, formatRate } from '../data/format.ts';
 
 /** The symbol for each severity, so that severity is not shown by color alone. */
 const SIGNS: Readonly<Record<StatusTone | 'note', string>> = { good: '✓', warn: '!', bad: '✕', note: 'i' };
@@ -15,9 +15,7 @@ const STYLES: Readonly<Record<Severity, StatusTone | 'note'>> = {
 interface SummaryProps {
   readonly summary: HealthSummary;
   readonly members: readonly MemberView[];
-  /** When the leader took over; null if that is unknown. */
-  readonly leaderSince: number | null;
-  readonly now: number;
+  readonly errorsPerSecond: number;
 }
 
 /** The symbol of a tone. Screen readers skip it, because the words beside it say the same. */
@@ -29,11 +27,12 @@ export function StatusIcon({ tone }: { readonly tone: StatusTone | 'note' }): VN
   );
 }
 
-export function SummaryView({ summary, members, leaderSince, now }: SummaryProps): VNode {
-  const { tone, headline, leader, term } = summary;
+export function SummaryView({ summary, members, errorsPerSecond }: SummaryProps): VNode {
+  const { tone, headline, leader, term, leaderUptimeMs } = summary;
   const since =
-    leaderSince === null ? 'is the leader' : `has been leader for ${formatDuration(now - leaderSince)}`;
+    leaderUptimeMs === null ? 'is the leader' : `has been leader for ${formatDuration(leaderUptimeMs)}`;
   const leads = `${leader === null ? 'No leader' : `${leader} ${since}`} · term ${term}`;
+  const errors = `error rate ${formatRate(errorsPerSecond)}/s`;
   return (
     <section id="summary" class={tone} aria-label="Cluster status">
       <StatusIcon tone={tone} />
@@ -41,7 +40,7 @@ export function SummaryView({ summary, members, leaderSince, now }: SummaryProps
         <p class="headline" role="status">
           {headline}
         </p>
-        <p class="leads">{term === 0 ? '' : leads}</p>
+        <p class="leads">{term === 0 ? '' : `${leads} · ${errors}`}</p>
       </div>
       {/* Screen readers skip the badges, because the table of nodes has the same information. */}
       <ul class="badges" aria-hidden="true">

@@ -1,4 +1,7 @@
 /** Prepares the timeline of the last few minutes, which shows the leaders, request rate, latency and events. */
+import { formatPairs } from '../../health/links.ts';
+import { formatDuration } from '../data/format.ts';
+import type { PartitionPeriod } from '../data/partition-history.ts';
 import { toLoadSeries } from '../data/load-series.ts';
 import type { EventHistory } from '../data/event-history.ts';
 import type { ClusterEvent } from '../data/events.ts';
@@ -35,6 +38,7 @@ export interface TimelineData {
   readonly times: readonly number[];
   /** Two series: reads per second and writes per second. */
   readonly rates: readonly SeriesValues[];
+  readonly errorsPerSecond: SeriesValues;
   /** Two series: the median latency and the 99th percentile, in milliseconds. */
   readonly latencies: readonly SeriesValues[];
   /** The times at which a new leader took over. */
@@ -51,7 +55,7 @@ export function buildTimeline(
   const to = Math.floor((now - AXIS_LAG_MS) / stepMs) * stepMs;
   const span = { from: to - length, to };
   const times = Array.from({ length: STEPS }, (_, step) => span.from + (step + 1) * stepMs);
-  const { reads, writes, p50, p99 } = toLoadSeries(history.load, history.bucketsMs, {
+  const { reads, writes, errors, p50, p99 } = toLoadSeries(history.load, history.bucketsMs, {
     ...span,
     steps: STEPS,
   });
@@ -61,6 +65,7 @@ export function buildTimeline(
     span,
     times,
     rates: [known(reads), known(writes)],
+    errorsPerSecond: known(errors),
     latencies: [p50, p99],
     changes: periods.map(({ from }) => from),
   };
@@ -68,11 +73,12 @@ export function buildTimeline(
 
 interface LeadersProps {
   readonly periods: readonly LeaderPeriod[];
+  readonly partitions: readonly PartitionPeriod[];
   readonly now: number;
   readonly span: TimeSpan;
 }
 
-export function LeaderTimeline({ periods, now, span }: LeadersProps): VNode {
+export function LeaderTimeline({ periods, partitions, now, span }: LeadersProps): VNode {
   const blocks = periods.flatMap(({ leader, term, from, to, wasTransferred }, index) => {
     const next = periods[index + 1]?.from ?? now;
     const name = (
@@ -85,12 +91,17 @@ export function LeaderTimeline({ periods, now, span }: LeadersProps): VNode {
       ? [bar]
       : [bar, timelineBar('gap', { from: to, to: next }, span, 'no leader')];
   });
+  const marks = partitions.flatMap(({ pairs, from, to }) => {
+    const label = `Partition ${formatDuration(to - from)}`;
+    return timelineBar('partition', { from, to }, span, `${label}, ${formatPairs(pairs)}`, label) ?? [];
+  });
   return (
     <figure id="leaders">
       <figcaption>
-        <span class="title">Leader</span>
+        <span class="title">{marks.length > 0 ? 'Leader and network partitions' : 'Leader'}</span>
       </figcaption>
       <ol class="plot lane">{blocks}</ol>
+      {marks.length > 0 && <ol class="plot lane">{marks}</ol>}
     </figure>
   );
 }
@@ -101,7 +112,7 @@ function timelineBar(
   { from, to }: TimeSpan,
   drawn: TimeSpan,
   title: string,
-  label?: VNode,
+  label?: VNode | string,
 ): VNode | null {
   const start = Math.max(from, drawn.from);
   const end = Math.min(to, drawn.to);

@@ -122,6 +122,8 @@ export class Peers {
     this.#metrics = new PeerMetrics(recentEvents.incidents);
     this.#effects = effects;
     this.lastClients = new Map(directory.identity.lastClients.map(({ id, address }) => [id, address]));
+    // After a restart during a partition, the consoles of the other side must still be able to read the status.
+    for (const [id, client] of this.lastClients) recentEvents.consoleOrigins.addMember(id, client);
     this.#linkFailures = new Map(settings.peers.map(({ id }) => [id, null]));
     const levels = host.levels ?? FEATURE_LEVELS;
     this.#supportedLevels = new SupportedFeatureLevels(host.clock, levels.max);

@@ -73,7 +73,7 @@ export interface StatusSources {
 
 /** When the node started, by the monotonic clock (`at`) and by the wall clock (`wallAt`). */
 export interface StartTime {
-  readonly machine: Pick<NodeHost, 'clock' | 'wallNow' | 'nodejs' | 'brokenHooks'>;
+  readonly machine: Pick<NodeHost, 'clock' | 'wallNow' | 'nodejs' | 'brokenHooks' | 'residentBytes'>;
   readonly at: Millis;
   readonly wallAt: Millis;
 }
@@ -120,6 +120,7 @@ export function describeNode(sources: StatusSources): NodeStatus {
     projectedFreeBytes: sources.projectedFreeBytes,
     reserveBytes: settings.diskReserveBytes,
     lowDiskMembers: runtime?.loop.space.membersLowOn('disk').map(nodeNameOf) ?? [],
+    residentBytes: started.machine.residentBytes?.() ?? null,
     heap: sources.heap,
     lowMemoryMembers: runtime?.loop.space.membersLowOn('memory').map(nodeNameOf) ?? [],
     rejectsGrowth: (runtime?.loop.space.rejection ?? null) !== null,

@@ -55,6 +55,7 @@ export const systemHost: NodeHost = {
   preciseNow: () => performance.now(),
   wallNow: () => Date.now(),
   nodejs: process.versions.node,
+  residentBytes,
   busyMs: () => performance.eventLoopUtilization().active,
   requests: channel('quorate.node.request'),
   randomBytes: createRandomBytePool(),
@@ -92,4 +93,13 @@ export function createTlsHost(certificates: NodeCertificates): NodeHost {
     caFingerprints: certificates.fingerprints,
     certificateValidMs: certificates.validMs,
   };
+}
+
+function residentBytes(): number | null {
+  try {
+    return process.memoryUsage.rss();
+  } catch {
+    // On Linux this opens a file in /proc. A node without free file descriptors must still report its status.
+    return null;
+  }
 }

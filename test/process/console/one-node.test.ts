@@ -67,7 +67,7 @@ test.for(['its own port', 'a tunnel'])(
     await page.fill('#token', token);
     expect.soft((await cluster.status(home))?.unauthenticated).toEqual({});
     await page.keyboard.press('Enter');
-    await reads(page, /(?:[\d.]+ MiB of [\d.]+ [MG]iB.*){3}/u, '#nodes');
+    await reads(page, /(?:\d+ MiB resident *heap [\d.]+ MiB of [\d.]+ [MG]iB.*){3}/u, '#nodes');
     await reads(page, TOLERATES_ONE, '.headline');
     await reads(page, 'Logged in as ada', 'header');
     await reads(page, (await cluster.status(home))?.version ?? 'no version', '#nodes');
@@ -129,7 +129,14 @@ test('a page whose node is partitioned shows both sides, and acts on the side of
   await page.goto(`http://${home.client}/`);
   await reads(page, TOLERATES_ONE, '.headline');
   await cluster.isolate(home);
-  await reads(page, 'Degraded: 2 of 3 nodes available', '.headline');
+  const majority = cluster.nodes.flatMap(({ id }) => (id === home.id ? [] : id)).join(', ');
+  const headline = `Network partition between (${majority}) and (${home.id}): (${majority}) has quorum`;
+  await reads(page, headline, '.headline');
+  // A new page and a command know only this node, and must still find the other side.
+  await page.reload();
+  await reads(page, headline, '.headline');
+  expect((await quorate(['status', '--endpoints', home.client])).err).toContain(`(${majority}) has quorum`);
+  await reads(page, 'Partition', '.partition');
   await reads(page, `and (${home.id}) are running but cannot reach each other`, '#findings');
   await expect.poll(() => page.locator('#links .broken').count(), { timeout: 30_000 }).toBe(4);
   await look(page, 'partition');
@@ -137,6 +144,8 @@ test('a page whose node is partitioned shows both sides, and acts on the side of
   await Promise.all([page.waitForEvent('download'), click(page, 'Download', 'dialog')]);
   await cluster.heal();
   await reads(page, TOLERATES_ONE, '.headline');
+  await page.reload();
+  await page.getByTitle(`between ${home.id} and ${majority}`).waitFor();
 });
 
 test('a page whose node is paused shows the next leader', async () => {

@@ -33,7 +33,6 @@ function metrics(readsMs: readonly number[], writesMs: readonly number[], busySe
   ];
   return formatMetrics([
     { name: 'quorate_request_duration_seconds', type: 'histogram', help: 'H.', samples },
-    gauge('process_resident_memory_bytes', 90 * MIB),
     gauge('nodejs_event_loop_busy_seconds_total', busySeconds),
   ]);
 }
@@ -48,10 +47,16 @@ describe('the request rates and latencies of a node between two samples', () => 
     expect(ratesBetween(before, now)).toEqual({
       readsPerSecond: 49,
       writesPerSecond: 2,
+      errorsPerSecond: 0,
       p50Ms: 1,
       p99Ms: 5,
       busy: 0.5,
     });
+  });
+
+  test('count the errors of the cluster, but no failed precondition', () => {
+    const text = 'quorate_rejections_total{code="NO_QUORUM"} 6\nquorate_rejections_total{code="CONFLICT"} 50';
+    expect(ratesBetween(parseCounters(NOTHING, 0), parseCounters(text, 2_000)).errorsPerSecond).toBe(3);
   });
 
   test('have no percentiles without requests, and are counted from zero after the node restarts', () => {
@@ -80,8 +85,12 @@ const CHANGES = [
 const FIGURES = computeClusterStats(
   look(
     {
-      n1: { leaderChanges: CHANGES },
-      n2: { appliedIndex: 69_990, leaderChanges: [{ ...CHANGES[0], leaderlessMs: 12 }] },
+      n1: { residentBytes: 90 * MIB, leaderChanges: CHANGES },
+      n2: {
+        residentBytes: 90 * MIB,
+        appliedIndex: 69_990,
+        leaderChanges: [{ ...CHANGES[0], leaderlessMs: 12 }],
+      },
       n3: GONE,
     },
     { n1: metrics([1, 1], [1, 80]), n2: metrics([1], []) },
@@ -95,11 +104,11 @@ describe('a frame', () => {
     expect(renderFrame(FIGURES, { color: false, width: 120 })).toEqual([
       'prod  2 of 3 nodes up, leader n1, term 4, revision 50000, 3 keys',
       '',
-      'NODE  STATE     LAG  READS/S  WRITES/S  P50 MS  P99 MS  SYNC MS  BUSY  MEMORY  CLIENT',
-      'n1    leader    0    2        2         ≤1      ≤100    2        0 %   90 MiB  10.0.0.1:7400',
-      'n2    follower  10   1        0         ≤1      ≤1      2        0 %   90 MiB  10.0.0.2:7400',
-      'n3    down      -    -        -         -       -       -        -     -       10.0.0.3:7400',
-      'all                  3        2',
+      'NODE  STATE     LAG  READS/S  WRITES/S  ERRORS/S  P50 MS  P99 MS  SYNC MS  BUSY  MEMORY  CLIENT',
+      'n1    leader    0    2        2         0         ≤1      ≤100    2        0 %   90 MiB  10.0.0.1:7400',
+      'n2    follower  10   1        0         0         ≤1      ≤1      2        0 %   90 MiB  10.0.0.2:7400',
+      'n3    down      -    -        -         -         -       -       -        -     -       10.0.0.3:7400',
+      'all                  3        2         0',
       '',
       'note      n3 is not reachable from this client at 10.0.0.3:7400 (ECONNREFUSED), but it is running and is connected to n1, n2',
       '          nc -vz 10.0.0.3 7400',

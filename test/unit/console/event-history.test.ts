@@ -167,12 +167,13 @@ test('a slow response is not mistaken for a restart, and the events of a restart
 
 test('request counts of nodes whose sampling intervals are offset are added up without loss or double counting', () => {
   const samples = [
-    { from: 0, to: 1_000, reads: [10], writes: [] },
-    { from: 500, to: 1_500, reads: [], writes: [0, 0, 4] },
+    { from: 0, to: 1_000, reads: [10], writes: [], errors: 0 },
+    { from: 500, to: 1_500, reads: [], writes: [0, 0, 4], errors: 2 },
   ];
   const load = toLoadSeries(samples, [1, 2, 5], { from: 0, to: 2_000, steps: 2 });
   expect(load.reads).toEqual([10, 0]);
   expect(load.writes).toEqual([2, 2]);
+  expect(load.errors).toEqual([1, 1]);
   expect(load.p50).toEqual([1, 5]);
   expect(load.p99).toEqual([5, 5]);
   expect(toLoadSeries([], [1], { from: 0, to: 1_000, steps: 1 }).p50).toEqual([null]);

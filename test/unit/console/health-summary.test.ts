@@ -212,17 +212,10 @@ test('the leader of the newest term is shown, although an isolated former leader
   expect(summarizeHealth(cluster)).toMatchObject({ leader: 'n2', term: 5, tone: 'warn' });
 });
 
-test('a node is shown as lagging only for entries that were already committed at its previous report', () => {
-  const cluster = clusterOf(
-    reportOf('n1', { commitIndex: 50 }),
-    reportOf('n2', { commitIndex: 50, appliedIndex: 40 }),
-  );
-  expect(cluster.members[1]?.lag).toBe(0);
-  cluster.recordStatus('n2', reportOf('n2', { commitIndex: 70, appliedIndex: 43 }), 2_000);
-  // A node that has just started catches up, and the page does not need to report that.
-  expect(cluster.members[1]?.lag).toBe(0);
-  cluster.recordStatus('n2', reportOf('n2', { commitIndex: 70, appliedIndex: 65 }), 3_000);
-  expect(cluster.members[1]?.lag).toBe(5);
+test('a node that has learned of the leader late does not shorten its time as leader', () => {
+  const led = (id: string, leaderUptimeMs: number) => reportOf(id, { leader: 'n2', leaderUptimeMs });
+  const cluster = clusterOf(led('n1', 8_000), led('n2', 20_000), led('n3', 19_990));
+  expect(summarizeHealth(cluster).leaderUptimeMs).toBe(20_000);
 });
 
 test('the address of a node is remembered when no other node is connected with it any more', () => {

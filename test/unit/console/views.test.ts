@@ -18,16 +18,34 @@ function textOf(tree: ComponentChildren): string {
 }
 
 test('a stopped node is shown as such, without its old figures', () => {
-  const { members } = clusterOf(reportOf('n1', {}, ['n3']), reportOf('n2', {}, ['n3']), null);
-  const text = textOf(NodesTable({ members, leader: 'n1', now: 13_000 })).replaceAll(/\s+/gu, ' ');
+  const { members, report: cluster } = clusterOf(
+    reportOf('n1', {}, ['n3']),
+    reportOf('n2', {}, ['n3']),
+    null,
+  );
+  const text = textOf(NodesTable({ members, cluster, leader: 'n1', now: 13_000 })).replaceAll(/\s+/gu, ' ');
   expect(text).toContain('n1 Leader');
-  expect(text).toContain('n3 Down for 12 s – – – – – – – n3.example:7400');
+  expect(text).toContain('n3 Down for 12 s – – – – – – – – n3.example:7400');
+});
+
+test('no follower is shown ahead of its leader, and the lag is the difference of the indexes shown', () => {
+  const at = (id: string, index: number) => reportOf(id, { commitIndex: index, appliedIndex: index });
+  const { members, report: cluster } = clusterOf(at('n1', 465), at('n2', 500), at('n3', 400));
+  const text = textOf(NodesTable({ members, cluster, leader: 'n1', now: 0 }));
+  expect(text).toMatch(/n1 .* 465 465 0 .*n2 .* 465 465 0 .*n3 .* 400 400 65 /u);
 });
 
 test('a new node is shown as a learner, and never as stopped', () => {
-  const { members } = clusterOf(reportOf('n1', {}, ['n3']), reportOf('n2', {}, ['n3']), null);
+  const { members, report: cluster } = clusterOf(
+    reportOf('n1', {}, ['n3']),
+    reportOf('n2', {}, ['n3']),
+    null,
+  );
   const learning = members.map((each) => (each.id === 'n3' ? { ...each, role: 'learner' } : each));
-  const text = textOf(NodesTable({ members: learning, leader: 'n1', now: 13_000 })).replaceAll(/\s+/gu, ' ');
+  const text = textOf(NodesTable({ members: learning, cluster, leader: 'n1', now: 13_000 })).replaceAll(
+    /\s+/gu,
+    ' ',
+  );
   expect(text).toContain('n3 Learner –');
   expect(text).not.toContain('Down');
 });

@@ -1,6 +1,6 @@
 /** Counts the requests of a node and their durations for each second of the last minutes. */
 import type { Millis } from '../../../base/clock.ts';
-import type { LoadSample } from '../../../admin/activity.ts';
+import { type LoadSample, SERVICE_ERROR_CODES } from '../../../admin/activity.ts';
 import type { Histogram } from '../metrics/histogram.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
 
@@ -11,13 +11,13 @@ const SAMPLE_MS = 1_000;
  * requests are not stored.
  */
 const MAX_SAMPLES = 310;
+const NO_REQUESTS: Pick<LoadSample, 'reads' | 'writes' | 'errors'> = { reads: [], writes: [], errors: 0 };
 
 export class RequestLoad {
   readonly #samples: LoadSample[] = [];
   #meters: NodeMetrics | null = null;
   #sampledAt: Millis = 0;
-  #reads: readonly number[] = [];
-  #writes: readonly number[] = [];
+  #totals = NO_REQUESTS;
 
   /**
    * Takes a sample if a second has passed since the last one. Called after every event-loop turn, so it must return
@@ -27,20 +27,21 @@ export class RequestLoad {
     const forMs = uptimeMs - this.#sampledAt;
     if (forMs < SAMPLE_MS) return;
     // A restarted runtime has new meters that count from 0, so reset the previous totals.
-    if (this.#meters !== meters) this.#reads = this.#writes = [];
+    const before = this.#meters === meters ? this.#totals : NO_REQUESTS;
     const reads = cumulativeCounts(meters.reads);
     const writes = cumulativeCounts(meters.writes);
+    const errors = SERVICE_ERROR_CODES.reduce((sum, code) => sum + (meters.rejections.get(code) ?? 0), 0);
     const sample = {
       atMs: uptimeMs,
       forMs,
-      reads: between(this.#reads, reads),
-      writes: between(this.#writes, writes),
+      reads: between(before.reads, reads),
+      writes: between(before.writes, writes),
+      errors: errors - before.errors,
     };
     this.#meters = meters;
     this.#sampledAt = uptimeMs;
-    this.#reads = reads;
-    this.#writes = writes;
-    if (sample.reads.length + sample.writes.length > 0) this.#add(sample);
+    this.#totals = { reads, writes, errors };
+    if (sample.reads.length + sample.writes.length + sample.errors > 0) this.#add(sample);
   }
 
   #add(sample: LoadSample): void {

@@ -36,6 +36,8 @@ export interface NodeHost {
   readonly nodejs?: string;
   /** The purposes of the hooks into private parts of Node.js that failed their check at the start. */
   readonly brokenHooks?: readonly string[];
+  /** Returns the resident set size of the process; null if it cannot be read. */
+  readonly residentBytes?: () => number | null;
   /** Returns random bytes. On a real machine they are cryptographically secure. */
   randomBytes(count: number): Uint8Array;
   /** Returns an id for the hello to peers: 32 hex digits that no other process gets, not even after a restart. */

@@ -48,9 +48,17 @@ test('the request load is stored as one latency histogram per second, and idle s
   meters.recordResponse('read', 3);
   load.sampleIfDue(meters, 4_010);
   expect(load.between(0, 10_000)).toEqual([
-    { atMs: 2_010, forMs: 1_010, reads: [], writes: [2, 1, 0, 0, 0, 1, 0, 0, 0, 0, 0, 0, 0, 1] },
-    { atMs: 4_010, forMs: 1_000, reads: [0, 0, 1], writes: [] },
+    { atMs: 2_010, forMs: 1_010, reads: [], writes: [2, 1, 0, 0, 0, 1, 0, 0, 0, 0, 0, 0, 0, 1], errors: 0 },
+    { atMs: 4_010, forMs: 1_000, reads: [0, 0, 1], writes: [], errors: 0 },
   ]);
+});
+
+test('the request load counts each error of the cluster once, and no failed precondition', () => {
+  const load = new RequestLoad();
+  const meters = new NodeMetrics();
+  for (const code of ['NO_QUORUM', 'OVERLOADED', 'CONFLICT'] as const) meters.recordRejection(code);
+  for (const now of [1_000, 2_000]) load.sampleIfDue(meters, now);
+  expect(load.between(0, 10_000)).toMatchObject([{ errors: 2 }]);
 });
 
 test('the request load stays correct when a restart of the Raft core resets the counters', () => {
