@@ -1,6 +1,6 @@
 /**
  * Measures a large store on real nodes: loading, reads, a restart, a backup, its restore, and a node that catches up.
- * Needs Linux and a build. Each row is printed when it is known; docs/reference/limits.md has the results.
+ * Needs Linux and a build. Each row is printed when it is known; docs/internals/bounds.md has the results.
  *
  *   node scripts/bench/store-size.mjs --keys 5000000                                   # 9 GiB of memory, 12 of disk
  *   node scripts/bench/store-size.mjs --keys 524288 --value-bytes 16384 --nodes 1      # 8 GiB of values; 65 GiB of disk

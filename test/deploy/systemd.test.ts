@@ -12,7 +12,7 @@ import { EXIT } from '../../src/cli/terminal/exit-codes.ts';
 import { blocksOf, codeBelow } from '../process/cli/operations/page.ts';
 import { SystemdSite } from './support/systemd-site.ts';
 
-const PAGES = ['docs/operate/security.md', 'docs/operate/recovery.md', 'cluster/systemd/README.md'];
+const PAGES = ['docs/operate/security.md', 'docs/operate/disaster-recovery.md', 'cluster/systemd/README.md'];
 const NODES = ['10.0.0.1', '10.0.0.2', '10.0.0.3'] as const;
 const [N1, N2, N3] = NODES;
 const JOBS = '10.0.0.9';
@@ -133,7 +133,7 @@ test('a restore stops no node without a valid backup, all hosts, and the name of
 test('a restore brings back the last write after all disks are lost, and the backup job follows', async () => {
   await putAndArchive('app/last', 'yes');
   for (const address of NODES) await site.on(address, 'systemctl stop quorate; rm -r /var/lib/quorate/*');
-  await follow('Restore', 'prod\n');
+  await follow('Restore with systemd', 'prod\n');
   expect(await site.type('quorate get app/last --tls certs/app')).toBe('yes');
   await expect(site.type('quorate put other no --tls certs/app')).rejects.toThrow('PERMISSION_DENIED');
   await putAndArchive('app/restored', 'yes');
@@ -143,7 +143,7 @@ test('a restore of an earlier revision that fails halfway can be repeated, and k
   const revision = await putAndArchive('app/config', 'right');
   await putAndArchive('app/config', 'wrong');
   await waitFor('the write on n1', () => site.on(N1, 'grep -r wrong /var/lib/quorate'));
-  const [fetch = '', restore = ''] = codeBelow(PAGES, 'Restore', 'sh');
+  const [fetch = '', restore = ''] = codeBelow(PAGES, 'Restore with systemd', 'sh');
   await site.type(fetch);
   const earlier = `${restore.trim()} --revision ${revision}`;
   await site.on(N2, 'systemctl stop quorate; mount -o remount,bind,ro /var/lib/quorate');

@@ -19,7 +19,7 @@ const GIB = 1_024 * MIB;
  *   budget                               40 MiB    64 MiB   576 MiB   1 GiB
  *
  * The first 896 MiB are set aside for overhead. In a 1 GiB container, a node that was busy with large values used up to
- * 900 MiB besides the values, mostly memory that V8 and LevelDB had not released yet (docs/reference/limits.md). Values get half
+ * 900 MiB besides the values, mostly memory that V8 and LevelDB had not released yet (docs/internals/bounds.md). Values get half
  * of the rest; the other half is for keys and the page cache.
  */
 export function memoryBudgetFor(memoryBytes: number): number {

@@ -5,7 +5,7 @@ import { codeFiles, readText } from '../repository.ts';
 import { checkGuarantees, evidenceTable, findCitations } from './guarantees.ts';
 
 const BEHAVIOR = readText('docs/operate/node-behavior.md');
-const CLAIMS = `${readText('docs/reference/guarantees.md')}\n${BEHAVIOR.slice(BEHAVIOR.indexOf('## Its environment'))}`;
+const CLAIMS = `${readText('docs/reference/guarantees.md')}\n${BEHAVIOR.slice(BEHAVIOR.indexOf('## Host environment'))}`;
 const CITATIONS = findCitations([...codeFiles('src/sim'), ...codeFiles('test')]);
 
 test('every guarantee has a unique ID that a test or invariant cites', () => {

@@ -24,7 +24,12 @@ import { Site } from './site.ts';
 /** Every command that these pages name is in a block. */
 const RUNBOOKS = ['install', 'maintain', 'upgrades', 'troubleshoot'].map((name) => `docs/operate/${name}.md`);
 /** Every block of these pages is run. */
-const PAGES = [...RUNBOOKS, 'docs/operate/recovery.md', 'docs/operate/security.md'];
+const PAGES = [
+  ...RUNBOOKS,
+  'docs/operate/backup.md',
+  'docs/operate/disaster-recovery.md',
+  'docs/operate/security.md',
+];
 /** The commands for the backup job need systemd. test/deploy/systemd.test.ts runs them. */
 const BACKUP_JOB = /^.*root@10\.0\.0\.9(?! journalctl).*$/gmu;
 const TEN_LINES = 'Try it in ten lines';
@@ -97,6 +102,8 @@ test(
     await investigate(operator);
     await practice(operator);
     await addAndRemoveNode(operator);
+    await recoverFromSurvivor(operator);
+    await restoreByHand(operator);
     await loseMajority(operator);
     await replaceNode(operator);
     expect([...operator.unused], 'commands of the pages that this test does not run').toEqual([]);
@@ -245,12 +252,12 @@ async function changeCertificates(operator: Operator): Promise<void> {
 async function investigate(operator: Operator): Promise<void> {
   await operator.site.newMachine('10.0.0.9');
   // These sections are independent and mostly wait, so they run at the same time.
-  const sections = ['The leader changes often', 'Clock skew', 'The backup job fails', 'Back up'];
+  const sections = ['The leader changes often', 'Clock skew', 'The backup job fails', 'Create a backup'];
   const [findings] = await Promise.all(
-    ['Find out what is wrong', ...sections].map((heading) => operator.follow(heading)),
+    ['Diagnose a problem', ...sections].map((heading) => operator.follow(heading)),
   );
   expect(findings).toMatch(/^n3\t/mu);
-  expect(await operator.follow('The log of a node')).toMatch(/n\d is the leader/u);
+  expect(await operator.follow('Read the logs')).toMatch(/n\d is the leader/u);
   // The leader rejects a transfer while the other nodes are behind, which they can be on a busy machine.
   await waitFor('a transfer', async () => await operator.follow('A disk is slow'));
 }
@@ -282,6 +289,50 @@ async function addAndRemoveNode(operator: Operator): Promise<void> {
   await operator.kill(address);
 }
 
+/** Only n1 survives. Then n2 returns with a write that n1 lacks, and n3 is replaced at its old address. */
+async function recoverFromSurvivor(operator: Operator): Promise<void> {
+  const { site } = operator;
+  await operator.kill(N1);
+  await site.type('quorate put app/lost "without n1"');
+  for (const address of [N2, N3]) await operator.kill(address);
+  await site.newMachine(N3);
+  await site.type(`ssh root@${N1} systemctl start quorate`);
+  await site.type('until quorate recover --dry-run; do sleep 1; done');
+  expect(await operator.follow('Recover from quorum loss')).toMatch(/^n1\tleader/mu);
+  await operator.follow('Re-add an old node');
+  await waitForVote(site, 'n2');
+  await operator.follow('Replace a lost node', {
+    adapt: (code) => startByHand(code.replaceAll('10.0.0.4', N3)),
+  });
+  await waitForVote(site, 'n3');
+  await operator.follow('Import lost writes');
+  expect(await site.type('quorate get app/lost')).toBe('without n1');
+}
+
+/** Makes a `quorate start` block replace the service of n3, with the lock and PID file that the imitated systemctl needs to stop it. */
+function startByHand(code: string): string {
+  if (!code.startsWith('quorate start')) return code;
+  return `ssh root@${N3} 'systemctl stop quorate; exec 9>../lock; flock 9
+    ${code.trim()} >>../journal 2>&1 & echo $! >../pid'`;
+}
+
+async function waitForVote(site: Site, id: string): Promise<void> {
+  await site.type(`until quorate member list | grep '^${id}.*voter'; do sleep 1; done`);
+}
+
+async function restoreByHand(operator: Operator): Promise<void> {
+  const { site } = operator;
+  for (const address of ADDRESSES) {
+    await operator.kill(address);
+    await site.type(`ssh root@${address} 'mkdir old; mv /var/lib/quorate/* old'`);
+  }
+  await operator.follow('Restore without systemd');
+  for (const address of ADDRESSES) await site.type(`ssh root@${address} systemctl start quorate`);
+  await site.type(UNTIL_HEALTHY);
+  expect(await site.type('quorate get app/config')).toBe('new');
+  expect(await site.type('quorate scan app/lost --count'), 'a key newer than the backup').toBe('0\n');
+}
+
 async function loseMajority(operator: Operator): Promise<void> {
   const { site } = operator;
   for (const address of [N2, N3]) await operator.kill(address);
@@ -289,7 +340,7 @@ async function loseMajority(operator: Operator): Promise<void> {
   // While n2 is down, a write needs the disk of n1. No backup has this key.
   await site.type('quorate put app/kept "by n1"');
   await operator.kill(N3);
-  await operator.follow('Quorum loss');
+  await operator.follow('Restart the failed nodes');
 
   for (const address of [N2, N3]) {
     await operator.kill(address);
@@ -297,7 +348,7 @@ async function loseMajority(operator: Operator): Promise<void> {
   }
   await operator.follow('Save the data of a stopped node');
   await site.type(`certs/n2/install.sh root@${N2}; certs/n3/install.sh root@${N3}`);
-  await operator.follow('Restore', {
+  await operator.follow('Restore with systemd', {
     adapt: (code) => code.replace('restore.sh quorate-backup', 'restore.sh rescued-n1.snapshot <<<prod'),
   });
   expect(await site.type('quorate get app/kept')).toBe('by n1');

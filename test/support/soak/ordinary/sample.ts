@@ -9,7 +9,7 @@ import { RETAINED_REVISIONS } from './resources.ts';
 import { MIB, type Results } from './results.ts';
 
 const STATUS_TIMEOUT_MS = 3_000;
-/** From the first table of docs/reference/limits.md, and the default of `snapshotLogBytes`. */
+/** From the memory table of docs/reference/limits.md, and the default of `snapshotLogBytes`. */
 const DOCUMENTED = {
   busyNodeMib: 370,
   keyBytes: 700,
