@@ -189,7 +189,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "the certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
-          runbook: docs/operate/maintain.md#renew-certificates
+          runbook: docs/operate/security.md#renew-certificates
 
       - alert: QuorateCertificateExpiringSoon
         expr: quorate_certificate_expiry_seconds < 7 * 86400
@@ -197,7 +197,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "the certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
-          runbook: docs/operate/maintain.md#renew-certificates
+          runbook: docs/operate/security.md#renew-certificates
 
       # Three intervals of the backup job, or 8 days if the cluster knows of no job.
       - alert: QuorateBackupOverdue
@@ -236,4 +236,4 @@ groups:
         labels: { severity: info }
         annotations:
           summary: "the nodes of {{ $labels.job }} are running {{ $value }} different versions"
-          runbook: docs/operate/maintain.md#upgrade
+          runbook: docs/operate/upgrades.md#rolling-upgrade

@@ -1,4 +1,4 @@
-/** Changes the users, roles, tokens and revocations (docs/operate/access.md), and tells a caller its permissions. */
+/** Changes the users, roles, tokens and revocations (docs/operate/security.md), and tells a caller its permissions. */
 import type { KvClient } from '../../api/local-client.ts';
 import { MAX_ACCESS_BYTES } from '../../kv/access/access-table.ts';
 import { encodeChanges, isChangeList } from '../../kv/access/change-codec.ts';

@@ -95,8 +95,8 @@ curl -X POST 'http://127.0.0.1:7400/v1/kv/visits?increment=1'
 curl http://127.0.0.1:7400/     # lists all routes; a browser gets the console
 \`\`\`
 
-With TLS, a client [logs in](../operate/access.md#log-in) with a certificate (\`--cert\`, \`--key\`), an access token (\`--oauth2-bearer\`) or a password (\`-u\`).
-The column "permission" names what it needs under [access rules](../operate/access.md#write-the-rules).
+With TLS, a client [logs in](../operate/security.md#authentication) with a certificate (\`--cert\`, \`--key\`), an access token (\`--oauth2-bearer\`) or a password (\`-u\`).
+The column "permission" names what it needs under [access rules](../operate/security.md#role-based-access-control).
 
 The column "for" says which node to ask. A request for one \`node\` concerns the node that gets it, and is never passed on. The others work on \`any\` node.
 A follower passes a request for the \`leader\` on, in the name of the caller, and writes its audit record. If it loses the leader before the answer,
@@ -122,10 +122,10 @@ const GROUPS: Readonly<Record<RouteGroup, string>> = {
 - Unlike the SDK, HTTP has no sessions: a write that is sent twice is applied twice. After an error with the outcome \`unknown\`, repeat it
   only with a condition.
 `,
-  Observe: `These change nothing. [metrics.md](metrics.md) lists the metrics.
+  Observe: `These change nothing. [Metrics](metrics.md) lists the metrics.
 `,
   Administer: `These need the header \`${ADMIN_REQUEST_HEADER}: 1\`, and answer 403 without it. A web page can make a browser send a request with an image or a form, but cannot add
-a header to it. [maintain.md](../operate/maintain.md) says when to use them, and [access.md](../operate/access.md#limits-and-http) describes the changes of access.
+a header to it. [Maintenance](../operate/maintain.md) says when to use them, and [Security with mTLS and RBAC](../operate/security.md#access-api-and-limits) describes the changes of access.
 `,
 };
 
@@ -133,12 +133,12 @@ const ABOUT_PARAMS = `## Parameters
 
 A parameter without \`=\` in this table is a switch: \`?ifAbsent\`. The routes of \`/v1\` reject unknown parameters, so that a misspelled condition
 cannot make a write unconditional. The health checks ignore them, as those of etcd do. See also [reads](guarantees.md#reads) for \`level\`, and
-[sites.md](../operate/sites.md) for placements. A parameter whose name ends in \`Ms\` also accepts a unit: \`?ttlMs=7d\`.
+[High availability](../operate/high-availability.md) for placements. A parameter whose name ends in \`Ms\` also accepts a unit: \`?ttlMs=7d\`.
 `;
 
 const ABOUT_ERRORS = `## Errors
 
-An error is a JSON object with \`code\`, \`message\`, \`outcome\`, \`retryable\` and \`details\`, which [errors.md](errors.md) explains. If the node knows
+An error is a JSON object with \`code\`, \`message\`, \`outcome\`, \`retryable\` and \`details\`, which [Error codes](errors.md) explains. If the node knows
 when to try again, it sends \`Retry-After\`. Codes that are not listed have the status 500. An unknown path (404) and a wrong method (405)
 are answered in plain text.
 `;

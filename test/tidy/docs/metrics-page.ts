@@ -20,7 +20,7 @@ Every node provides metrics on its client port with \`GET /metrics\`, in the Pro
 With \`--metrics HOST:7402\`, a node also serves \`/metrics\` and the [health checks](http.md#health) on a separate port, over plain HTTP and
 without authentication. That port ignores credentials and omits queue names. Restrict access to it with a firewall or a NetworkPolicy.
 
-[cluster/prometheus](../../cluster/prometheus) has the configuration of Prometheus, alerts and a dashboard for Grafana. With TLS,
+[Monitoring](../operate/monitoring.md) shows how to set up Prometheus, alerts and a Grafana dashboard. With TLS,
 the client port requires HTTPS and a certificate, an access token or a password.
 
 Counters begin at 0 when a node starts, and when it continues from a fetched snapshot.

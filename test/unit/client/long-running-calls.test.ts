@@ -1,4 +1,4 @@
-/** The lifecycle that all long-running calls share (docs/guide/sdk.md#long-running-calls). */
+/** The lifecycle that all long-running calls share (docs/guide/error-handling.md#long-running-calls). */
 import { getEventListeners, once } from 'node:events';
 import { describe, expect, onTestFinished, test } from 'vitest';
 

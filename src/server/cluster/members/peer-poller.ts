@@ -176,6 +176,6 @@ function describeSplitBrain(...conflicts: readonly PeerStatus[]): string {
   );
   return (
     `split brain after quorate recover: ${sides.join(', and ')}. Both clusters can accept writes and grant ` +
-    'the same lock. Choose one, then back up and stop the other: see docs/operate/recovery.md#resolve-a-split-brain'
+    'the same lock. Choose one, then back up and stop the other: see docs/operate/disaster-recovery.md#resolve-a-split-brain'
   );
 }

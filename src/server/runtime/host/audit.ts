@@ -1,4 +1,4 @@
-/** The records of the audit log. docs/operate/access.md#audit-log describes the fields. */
+/** The records of the audit log. docs/operate/security.md#audit-log describes the fields. */
 import type { Principal } from '../../../kv/contract/principal.ts';
 import type { Revision } from '../../../kv/contract/operation-and-query-types.ts';
 import type { ErrorCode, Outcome } from '../../../wire/errors.ts';
