@@ -69,7 +69,7 @@ export async function ensureNodeImage(engine: Engine, base: string): Promise<str
 export async function pullImage(engine: Engine, image: string): Promise<string> {
   const name = engine.library.ImageName.fromString(image);
   if ((await imageId(engine, name.string)) !== null) return name.string;
-  using _progress = showProgress(`pulling image ${name.string}`);
+  using _ = showProgress(`pulling image ${name.string}`);
   await engine.client.image.pull(name).catch((cause: unknown) => {
     throw new Error(`failed to pull image ${image}: ${messageOf(cause).trim()}`, { cause });
   });
@@ -103,7 +103,7 @@ async function build(
   steps: readonly string[],
   files: ImageFiles,
 ): Promise<string> {
-  using _progress = showProgress(`building image ${image}`);
+  using _ = showProgress(`building image ${image}`);
   const context = await mkdtemp(path.join(engine.dir, 'image-'));
   await copyFiles(files, path.join(context, 'root'));
   await writeFile(path.join(context, 'Dockerfile'), steps.join('\n'));

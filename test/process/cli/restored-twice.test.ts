@@ -108,6 +108,11 @@ test('no holder from before a restore can use its token or its lease, also after
   });
 });
 
+const outputOf = async (command: string, endpoints: string): Promise<string> => {
+  const { out, err } = await quorate([...command.split(' '), '--endpoints', endpoints]);
+  return out + err;
+};
+
 test('after a separate restore on each host, the hint leads to one working cluster', async () => {
   await using old = await startCluster();
   await (await old.connect()).put('k', 'v');
@@ -125,10 +130,6 @@ test('after a separate restore on each host, the hint leads to one working clust
     node.launch();
   }
   const advice = 'keep the output of one run';
-  const outputOf = async (command: string, endpoints: string): Promise<string> => {
-    const { out, err } = await quorate([...command.split(' '), '--endpoints', endpoints]);
-    return out + err;
-  };
   for (const node of fresh.nodes)
     await expect.poll(() => node.log.join(), { timeout: 20_000 }).toContain(advice);
   for (const command of ['status', 'member list', 'init'])

@@ -212,8 +212,9 @@ test('the leader of the newest term is shown, although an isolated former leader
   expect(summarizeHealth(cluster)).toMatchObject({ leader: 'n2', term: 5, tone: 'warn' });
 });
 
+const led = (id: string, leaderUptimeMs: number) => reportOf(id, { leader: 'n2', leaderUptimeMs });
+
 test('a node that has learned of the leader late does not shorten its time as leader', () => {
-  const led = (id: string, leaderUptimeMs: number) => reportOf(id, { leader: 'n2', leaderUptimeMs });
   const cluster = clusterOf(led('n1', 8_000), led('n2', 20_000), led('n3', 19_990));
   expect(summarizeHealth(cluster).leaderUptimeMs).toBe(20_000);
 });

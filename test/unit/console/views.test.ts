@@ -28,8 +28,9 @@ test('a stopped node is shown as such, without its old figures', () => {
   expect(text).toContain('n3 Down for 12 s – – – – – – – – n3.example:7400');
 });
 
+const at = (id: string, index: number) => reportOf(id, { commitIndex: index, appliedIndex: index });
+
 test('no follower is shown ahead of its leader, and the lag is the difference of the indexes shown', () => {
-  const at = (id: string, index: number) => reportOf(id, { commitIndex: index, appliedIndex: index });
   const { members, report: cluster } = clusterOf(at('n1', 465), at('n2', 500), at('n3', 400));
   const text = textOf(NodesTable({ members, cluster, leader: 'n1', now: 0 }));
   expect(text).toMatch(/n1 .* 465 465 0 .*n2 .* 465 465 0 .*n3 .* 400 400 65 /u);
