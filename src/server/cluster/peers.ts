@@ -122,8 +122,6 @@ export class Peers {
     this.#metrics = new PeerMetrics(recentEvents.incidents);
     this.#effects = effects;
     this.lastClients = new Map(directory.identity.lastClients.map(({ id, address }) => [id, address]));
-    // After a restart during a partition, the consoles of the other side must still be able to read the status.
-    for (const [id, client] of this.lastClients) recentEvents.consoleOrigins.addMember(id, client);
     this.#linkFailures = new Map(settings.peers.map(({ id }) => [id, null]));
     const levels = host.levels ?? FEATURE_LEVELS;
     this.#supportedLevels = new SupportedFeatureLevels(host.clock, levels.max);
@@ -135,6 +133,9 @@ export class Peers {
       failed: (error) => effects.failed(error),
       explain: createDecisionLogger('debug', recentEvents.log),
     });
+    // After a restart during a partition, the consoles of the other side must still be able to read the status.
+    for (const [id, client] of this.lastClients)
+      if (this.members.hasName(id)) recentEvents.consoleOrigins.addMember(id, client);
     const randomId = (): string => Buffer.from(host.randomBytes(16)).toString('hex');
     const send = (peer: MemberId, message: PeerMessage): void => {
       this.send(peer, message);
