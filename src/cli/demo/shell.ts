@@ -111,8 +111,7 @@ export class Shell {
       thrown instanceof CommanderError
         ? toUsageError(thrown, 'help lists the commands')
         : withRestartHint(toQuorateError(thrown));
-    const color = hasColor(this.#io.stderr, this.#io.env);
-    this.#io.stderr.write(formatError(error, false, color));
+    this.#io.stderr.write(formatError(error, false, hasColor(this.#io.stderr, this.#io.env)));
     if (this.#code === EXIT.ok) this.#code = exitCodeOf(error);
   }
 
@@ -120,7 +119,7 @@ export class Shell {
   printNotice(line: string): void {
     const typing = this.#terminal && this.#lines !== null && this.#running === null;
     this.#io.stderr.write(`${typing ? '\r\u001b[K' : ''}${line}\n`);
-    if (typing) this.#lines?.prompt(true);
+    if (typing) this.#prompt();
   }
 
   close(): void {
@@ -130,7 +129,7 @@ export class Shell {
   }
 
   #prompt(): void {
-    if (this.#terminal) this.#lines?.prompt();
+    if (this.#terminal) this.#lines?.prompt(true);
   }
 }
 

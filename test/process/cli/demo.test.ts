@@ -329,8 +329,10 @@ test('on a terminal, Ctrl-C cancels the running command, and stops the demo only
   };
   await demo.prints(/quorate> /u);
   await type('increment a 40\rwatch --snapshot --limit 1\r', /is +a +40/u);
-  await type(CTRL_C, /canceled/u);
-  await type('kill n1\r', /n1 killed.*quorate> /su);
+  // The cursor stays after text that was typed during the command, so Ctrl-U erases that text.
+  await type(`typo${CTRL_C}`, /canceled.*quorate> /su);
+  await type('\u0015kill n1\r', /(?:n1 killed|unknown command).*quorate> /su);
+  expect(await demo.prints(/n1 killed|unknown command/u)).toContain('n1 killed');
   await type('increment a 100\r', /increment a 100\s/u);
   await type(CTRL_C, /canceled.*canceled/su);
   // The canceled increment must not be retried when the node is back.
