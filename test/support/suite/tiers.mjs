@@ -32,7 +32,7 @@ export const TIERS = [
     timeoutMs: 90 * SECOND,
     group: 2,
     parallel: true,
-    needs: ['linux', 'cc', 'curl', 'shells'],
+    needs: ['linux', 'cc', 'curl', 'mount', 'shells'],
   },
   {
     name: 'node',
