@@ -123,7 +123,7 @@ export async function restoreSnapshot(
     }),
   );
   io.stderr.write(
-    `Restored the new cluster to revision ${restored.revision} (keys: ${restored.keyCount - made.due.keys}). Later writes are not included.\n`,
+    `Restored the data of revision ${restored.revision} (keys: ${restored.keyCount - made.due.keys}) under a higher revision. Later writes are not included.\n`,
   );
   io.stderr.write(describeAge(made, flags));
   if (data !== undefined) {

@@ -25,7 +25,7 @@ test('a snapshot on standard output can be verified and restored from standard i
   const io = fakeIo({ input });
   expect(await runCli(['snapshot', 'restore', '-', '--dir', output, ...PEERS], io)).toBe(0);
   expect(io.said.err()).toMatch(
-    /new cluster to revision \d{1,4} \(keys: \d+\)\. Later writes are not included/u,
+    /data of revision \d{1,4} \(keys: \d+\) under a higher revision\. Later writes are not included/u,
   );
   expect(await readdir(output)).toEqual(['n1']);
 });

@@ -231,7 +231,7 @@ class Recovery {
     const { survivors, empty, isLossless, completeUntilMs, leaderLostAtMs, outageMs } = assessment;
     const running = survivors.filter(({ state }) => state.kind === 'running');
     if (running.length > 0) {
-      this.#report(`retiring ${namesOf(running)}`);
+      this.#report(`detaching ${namesOf(running)} from the original cluster`);
       const clients = this.#participants.map(({ client }) => client);
       return await this.#askAll(running, () => ({ step: 'retire', clusterId, clients }));
     }

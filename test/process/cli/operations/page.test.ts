@@ -297,8 +297,11 @@ async function recoverFromSurvivor(operator: Operator): Promise<void> {
   for (const address of [N2, N3]) await operator.kill(address);
   await site.newMachine(N3);
   await site.type(`ssh root@${N1} systemctl start quorate`);
-  await site.type('until quorate recover --dry-run; do sleep 1; done');
-  expect(await operator.follow('Recover from quorum loss')).toMatch(/^n1\tleader/mu);
+  // The page says to run the printed command. Its flags depend on whether n1 knows that n4's removal was committed.
+  const preview = await site.type('until quorate recover --dry-run 2>&1; do sleep 1; done');
+  const [printed = 'false'] = /(?<=Run )quorate recover .*--accept-loss/u.exec(preview) ?? [];
+  const adapt = (code: string): string => code.replace('quorate recover --accept-loss', printed);
+  expect(await operator.follow('Recover from quorum loss', { adapt })).toMatch(/^n1\tleader/mu);
   await operator.follow('Re-add an old node');
   await waitForVote(site, 'n2');
   await operator.follow('Replace a lost node', {
