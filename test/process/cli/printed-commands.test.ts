@@ -84,7 +84,7 @@ test('for every problem that prevents a node from joining, the printed command r
   // The command line has another cluster, or the directory of another node.
   await n4.stop();
   n4.launch(argsOf(n4).map((word) => (word === backend.name ? 'other' : word)));
-  const name = await printed(n4, /belongs to cluster "(\w+)", not to "other"/u);
+  const name = await printed(n4, /belongs to cluster \\"(\w+)\\", not to \\"other\\"/u);
   await n4.exit;
   const [n1] = initialMembers;
   if (n1 === undefined) expect.unreachable('there are initial members');
