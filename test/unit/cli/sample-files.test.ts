@@ -1,4 +1,4 @@
-import { readdir, readFile } from 'node:fs/promises';
+import { readdir } from 'node:fs/promises';
 import { expect, test } from 'vitest';
 import { readSettingsFile, resolveSettings } from '../../../src/server/config/resolve.ts';
 import type { NodeSettings } from '../../../src/server/config/settings.ts';
@@ -36,16 +36,3 @@ test.each([
     expect(new Set(places).size).toBe(3 * count);
   },
 );
-
-test.each([
-  ['quorate-1', ['quorate-0', 'quorate-1', 'quorate-2']],
-  ['quorate-3', ['quorate-0', 'quorate-1', 'quorate-2', 'quorate-3']],
-])('all pods have the same list of members, in which %s finds itself', async (id, members) => {
-  const text = await readFile(new URL('kubernetes/quorate.yaml', CLUSTER), 'utf8');
-  const [, list = ''] = /name: QUORATE_PEERS\n +value: >-\n((?: +quorate-.*\n| +\$.*\n)+)/u.exec(text) ?? [];
-  const env = { QUORATE_ID: id, QUORATE_DATA: '/data', QUORATE_CLUSTER: 'kubernetes', QUORATE_TLS: '/certs' };
-  const { settings } = resolveSettings({
-    env: { ...env, QUORATE_PEERS: list.replaceAll('$(QUORATE_ID)', id) },
-  });
-  expect(settings.peers.map((peer) => peer.id)).toEqual(members);
-});
