@@ -54,6 +54,7 @@ export class NodeProcess {
   readonly #onExit: (node: NodeProcess, exitStatus: ExitStatus) => void;
   #spawned: SpawnedProcess | null = null;
   #isolatedFrom: readonly string[] = [];
+  #stopRequests = 0;
 
   constructor({ plan, zone, dir, args, onExit }: NodeProcessOptions) {
     this.id = plan.id;
@@ -78,6 +79,11 @@ export class NodeProcess {
 
   get isolatedFrom(): readonly string[] {
     return this.#isolatedFrom;
+  }
+
+  /** The number of calls to `stop` and `kill`. */
+  get stopRequests(): number {
+    return this.#stopRequests;
   }
 
   get pid(): number | null {
@@ -151,6 +157,7 @@ export class NodeProcess {
   }
 
   async #signalAndWait(signal: NodeJS.Signals): Promise<void> {
+    this.#stopRequests += 1;
     const spawned = this.#spawned;
     if (spawned === null) return;
     spawned.isExitExpected = true;

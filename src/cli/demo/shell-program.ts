@@ -170,9 +170,13 @@ function addRestartCommand(program: Command, { cluster, printNotice, signal }: S
     .argument('<NODE...>', NODE_NAMES)
     .action(async (names: readonly string[]) => {
       const nodes = await selectNodes(cluster, names, signal);
-      await cluster.stop(nodes, printNotice);
-      signal.throwIfAborted();
-      const lines = nodes.map(async (node) => `${node.id} ${RESTART_MESSAGES[await cluster.restart(node)]}`);
+      const stopping = cluster.stop(nodes, printNotice);
+      const stopRequests = nodes.map((node) => node.stopRequests);
+      await stopping;
+      // Ctrl-C must not leave a node stopped, so only a later kill, restart or exit prevents the start.
+      const lines = nodes
+        .filter((node, index) => node.stopRequests === stopRequests[index])
+        .map(async (node) => `${node.id} ${RESTART_MESSAGES[await cluster.restart(node)]}`);
       for (const line of await Promise.all(lines)) printNotice(line);
     });
 }

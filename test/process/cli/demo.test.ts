@@ -333,12 +333,32 @@ test('on a terminal, Ctrl-C cancels the running command, and stops the demo only
   await type(`typo${CTRL_C}`, /canceled.*quorate> /su);
   await type('\u0015kill n1\r', /(?:n1 killed|unknown command).*quorate> /su);
   expect(await demo.prints(/n1 killed|unknown command/u)).toContain('n1 killed');
-  await type('increment a 100\r', /increment a 100\s/u);
+  // Ctrl-C also discards the queued `exit`.
+  await type('increment a 100\rexit\r', /increment a 100\s+exit\s/u);
   await type(CTRL_C, /canceled.*canceled/su);
   // The canceled increment must not be retried when the node is back.
   await type('restart n1\rincrement a 2\rwatch --snapshot\r', /is +a +42/u);
   await type(CTRL_C, /(?:canceled.*){3}quorate> /su);
   await type(CTRL_C, /data removed/u);
+  expect(await demo.ended).toMatchObject({ code: 0 });
+});
+
+test('Ctrl-C during restart does not leave the node stopped', { tags: ['long', 'linux'] }, async () => {
+  const args = ['demo', '--nodes', '1', '--port', String(await freeBase(1))];
+  await using demo = new Running(args, {}, path.join(import.meta.dirname, 'terminal.mjs'));
+  await demo.prints(/quorate> /u);
+  const pid = Number((await demo.prints(/pid (\d+)/u))[1]);
+
+  // A paused node cannot shut down, so Ctrl-C arrives between the two halves of the restart.
+  process.kill(pid, 'SIGSTOP');
+  await demo.feed(Buffer.from('restart n1\r'));
+  await demo.prints(/restart n1\s/u);
+  await demo.feed(Buffer.from(CTRL_C));
+  await demo.prints(/canceled/u);
+  process.kill(pid, 'SIGCONT');
+
+  await demo.prints(/n1 is running again/u);
+  await demo.feed(Buffer.from('exit\r'));
   expect(await demo.ended).toMatchObject({ code: 0 });
 });
 
