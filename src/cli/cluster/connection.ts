@@ -29,6 +29,10 @@ export function isSecure({ endpoints, tls, accessToken }: ConnectionSettings): b
   return tls !== undefined || accessToken !== undefined || hasTlsScheme(endpoints);
 }
 
+export function sendsPlaintextPassword(connection: ConnectionSettings): boolean {
+  return connection.user !== undefined && !isSecure(connection);
+}
+
 export function credentialsOf({
   tls,
   accessToken,

@@ -7,7 +7,7 @@ import { isConnectedTo, type MemberStatus } from '../../admin/status.ts';
 import { errorWithHint, QuorateError } from '../../wire/errors.ts';
 import { describeFailures, formatEndpoint, parseEndpoints } from '../../wire/names/endpoints.ts';
 import { type Lineage, findRecoveredCluster } from '../../wire/names/lineage.ts';
-import type { ConnectionSettings } from './connection.ts';
+import { type ConnectionSettings, sendsPlaintextPassword } from './connection.ts';
 import { nodeClient } from './node-client.ts';
 
 /** The result of a status request to one address. */
@@ -147,6 +147,8 @@ export async function withIndirectStatuses(
     return report.nodes.find(({ status }) => status !== null && isConnectedTo(status, node.id))?.client;
   };
   const lastAddressOf = (node: NodeReport): string | undefined => {
+    // Any process may have taken over the address, and only TLS would detect that.
+    if (sendsPlaintextPassword(connection)) return undefined;
     const address = currentMembers(report).find(({ id }) => id === node.id)?.lastClient;
     return node.client !== '' || listEndpoints(connection).includes(address ?? '') ? undefined : address;
   };

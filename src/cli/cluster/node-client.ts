@@ -9,17 +9,17 @@ import { type Outcome, QuorateError } from '../../wire/errors.ts';
 import { errorFromTlsFailure } from '../../wire/tls-failures.ts';
 import { TLS_PROBE_TARGET } from '../../wire/versions.ts';
 import { markChangeSent } from '../terminal/interrupted-change.ts';
-import { type ConnectionSettings, isSecure } from './connection.ts';
+import { type ConnectionSettings, isSecure, sendsPlaintextPassword } from './connection.ts';
 
 /** Returns a client for calls that name their node. */
 export function nodeClient(connection: ConnectionSettings): AdminClient {
   return new AdminClient({ send: createRequestSender(connection), onChange: markChangeSent });
 }
 
-/** Without TLS, a password is sent only after the node has responded a probe without TLS. */
+/** Without TLS, a password is sent only after the node has responded to a probe without TLS. */
 export function createRequestSender(connection: ConnectionSettings): SendRequest {
   const send = directSenderFor(connection);
-  if (connection.user === undefined || isSecure(connection)) return send;
+  if (!sendsPlaintextPassword(connection)) return send;
   const sendAnonymously = directSenderFor({ endpoints: connection.endpoints });
   return async (request) => {
     const probe = {

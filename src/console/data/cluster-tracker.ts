@@ -67,6 +67,11 @@ export class ClusterTracker {
   #failure: PollFailure | null = null;
   /** The statuses of a new term that are not shown yet, by member. */
   #held: { readonly since: number; readonly statuses: Map<string, ReceivedStatus> } | null = null;
+  readonly #usesLastAddresses: boolean;
+
+  constructor({ usesLastAddresses = true } = {}) {
+    this.#usesLastAddresses = usesLastAddresses;
+  }
 
   get homeNodeId(): string | null {
     return this.#home;
@@ -226,8 +231,9 @@ export class ClusterTracker {
   #trackMemberAddress({ id, client, lastClient = client }: MemberStatus, now: number): void {
     const contact = this.#polls.get(id);
     // A page that is opened during a partition finds the other side only at its last known address.
+    const address = this.#usesLastAddresses ? lastClient : client;
     if (contact === undefined)
-      this.#polls.set(id, { address: lastClient, report: null, failure: null, misses: 0, since: now });
+      this.#polls.set(id, { address, report: null, failure: null, misses: 0, since: now });
     else if (client !== '') contact.address = client;
   }
 

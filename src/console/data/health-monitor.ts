@@ -11,7 +11,7 @@ const POLL_INTERVAL_MS = 1_000;
 const RELAY_WAIT_MS = 300;
 
 export class HealthMonitor {
-  readonly cluster = new ClusterTracker();
+  readonly cluster: ClusterTracker;
   readonly history = new EventHistory();
   readonly #nodes: NodeHttpClient;
   /** The members with a request in flight. A slow node is not polled again before it has responded. */
@@ -22,6 +22,8 @@ export class HealthMonitor {
 
   constructor(nodes: NodeHttpClient) {
     this.#nodes = nodes;
+    // Any process may have taken over a last known address, and only TLS would detect that.
+    this.cluster = new ClusterTracker({ usesLastAddresses: !nodes.sendsPlaintextCredentials });
   }
 
   /** Calls `changed` after each round of polls, until the returned function is called. */

@@ -28,6 +28,7 @@ export type LoginCredentials =
 
 export class NodeHttpClient {
   readonly admin: AdminClient;
+  readonly sendsPlaintextCredentials: boolean;
   readonly #onRejected: () => void;
 
   /**
@@ -36,6 +37,7 @@ export class NodeHttpClient {
    */
   constructor(login: LoginCredentials | null, onRejected: () => void = () => {}) {
     this.admin = new AdminClient({ send: createRequestSender(login) });
+    this.sendsPlaintextCredentials = login !== null && location.protocol !== 'https:';
     this.#onRejected = onRejected;
   }
 

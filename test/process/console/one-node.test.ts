@@ -4,6 +4,7 @@
  * @module-tag long
  */
 import { once } from 'node:events';
+import { createServer as createHttpServer } from 'node:http';
 import { connect, createServer } from 'node:net';
 import { pipeline } from 'node:stream';
 import type { Browser, Page } from 'playwright-core';
@@ -157,4 +158,34 @@ test('a page whose node is paused shows the next leader', async () => {
   await cluster.pause(home);
   await reads(page, `${home.id} is not responding`, '#findings');
   await reads(page, `${(await cluster.leader()).id} has been leader for`, '.leads');
+});
+
+test("without TLS, a password is not sent to a process that took over a stopped member's address", async () => {
+  await using cluster = await startCluster();
+  const home = await cluster.leader();
+  const env = { QUORATE_ENDPOINTS: home.client, QUORATE_TIMEOUT: '30s' };
+  await quorate(['access', 'password', 'root'], { env, input: 'secret-word' });
+  expect(await quorate(['access', 'enable'], { env })).toMatchObject({ code: 0 });
+  const stopped = cluster.nodes.find((node) => node !== home) ?? home;
+  await stopped.kill9();
+  const status = () => quorate(['status', '--user', 'root:secret-word', '--output', 'json'], { env });
+  await expect.poll(async () => (await status()).out, { timeout: 30_000 }).toContain('lastClient');
+
+  const credentials: string[] = [];
+  await using impostor = createHttpServer(({ headers: { authorization } }, response) => {
+    if (authorization !== undefined) credentials.push(authorization);
+    const cors = { 'access-control-allow-origin': '*', 'access-control-allow-headers': 'authorization, *' };
+    response.writeHead(200, { ...cors, connection: 'close' }).end();
+  });
+  await once(impostor.listen(parseEndpoint(stopped.client)), 'listening');
+  await status();
+  expect.soft(credentials.splice(0), 'sent by quorate status').toEqual([]);
+
+  const page = await newPage();
+  await page.goto(`http://${home.client}/`);
+  await page.getByLabel('User').fill('root');
+  await page.getByLabel('Password').fill('secret-word');
+  await page.keyboard.press('Enter');
+  await reads(page, 'Degraded: 2 of 3 nodes available', '.headline');
+  expect(credentials, 'sent by the console').toEqual([]);
 });
