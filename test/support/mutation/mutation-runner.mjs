@@ -114,7 +114,7 @@ export class MutationRunner {
       await runner.close();
       const why = outcome.type === 'broken' ? outcome.message : outcome.why;
       throw new Error(
-        `${JSON.stringify(job)} also fails without the mutant, so the product has a mutant:\n${why}`,
+        `${JSON.stringify(job)} also fails without the mutant, so the product has a bug:\n${why}`,
       );
     }
     this.#idle.push(runner);
