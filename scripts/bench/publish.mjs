@@ -50,20 +50,29 @@ function barOf(run, workload, name) {
 function page(run) {
   return `# Benchmarks
 
+This page compares the throughput, latency, resource usage and recovery times of Quorate and etcd on the same machine.
+
 ![${CHART_TITLE}](benchmarks/ratios.svg)
 
-Three nodes and the load generator share one machine and communicate over loopback, so the ratios say more than the absolute numbers.
-Each ratio is the median over pairs of consecutive runs, and can therefore differ from the ratio of the two medians. Both systems use their
-default settings; shorter timeouts would speed up etcd's failover. Gets are linearizable, and values have 256 bytes unless the row names a size.
+## Method
 
-The gets and small puts run one after another on a cluster with 100,000 keys, so their first seconds are those of a new load on
-running nodes. Large puts, jobs and the lock begin on new clusters. The rows with a million keys and with 1 GiB are of one node without
-other clients. etcd's Go client loads it with scattered keys and random values, by 8 transactions at a time of at most 100 puts or 512 KiB.
+Three nodes and the load generator share one machine and communicate over loopback, so the ratios are more meaningful than the absolute numbers. The
+benchmark alternates between the two systems, and divides Quorate's result by etcd's for each pair of runs. It reports the median of these ratios,
+which can differ from the ratio of the two medians.
+
+Both systems use their default settings; shorter timeouts would speed up etcd's failover. Gets are linearizable, and values are 256 bytes long unless
+the row gives a size. The workloads start from different states:
+
+- **Gets and small puts** run one after another on a cluster with 100,000 keys, unless the row says "new cluster". The figures for their first seconds
+  therefore show how running nodes respond to a new load.
+- **Large puts, jobs and the lock** each start on a new cluster.
+- **The million-key and 1 GiB workloads** use a single node with no other clients. etcd's Go client loads scattered keys with random values, using 8
+  concurrent transactions of up to 100 puts or 512 KiB each.
 
 ## Figures
 
 ${report(run)}
 
-The repository has the raw figures, in \`docs/reference/benchmarks/results.json\`.
+The raw results are in the repository, in \`docs/reference/benchmarks/results.json\`.
 `;
 }

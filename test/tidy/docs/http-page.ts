@@ -9,7 +9,7 @@ export function httpPage(): string {
   const sections = Object.entries(GROUPS).flatMap(([name, text]) => [
     `## ${name}\n\n${text}`,
     table(
-      ['request', 'permission', 'for', 'does', 'parameters'],
+      ['request', 'permission', 'target', 'description', 'parameters'],
       Object.values(ROUTES)
         .filter((route) => routeGroupOf(route) === name)
         .map(routeRow),
@@ -20,7 +20,7 @@ export function httpPage(): string {
     ABOUT,
     ...sections,
     ABOUT_PARAMS,
-    table(['parameter', 'of', 'meaning'], parameterRows()),
+    table(['parameter', 'routes', 'meaning'], parameterRows()),
     ABOUT_ERRORS,
     table(
       ['status', 'codes'],
@@ -85,7 +85,8 @@ function table(head: readonly string[], rows: readonly (readonly string[])[]): s
 
 const ABOUT = `# The HTTP API
 
-Every node answers HTTP on its client port. With the cluster of \`npm start\`:
+Every node serves an HTTP API on its client port for reading and writing keys, health checks and administration. You can try it on the cluster that
+\`npm start\` runs:
 
 \`\`\`sh
 curl -X PUT --data-binary hello http://127.0.0.1:7400/v1/kv/greeting
@@ -95,50 +96,61 @@ curl -X POST 'http://127.0.0.1:7400/v1/kv/visits?increment=1'
 curl http://127.0.0.1:7400/     # lists all routes; a browser gets the console
 \`\`\`
 
-With TLS, a client [logs in](../operate/security.md#authentication) with a certificate (\`--cert\`, \`--key\`), an access token (\`--oauth2-bearer\`) or a password (\`-u\`).
-The column "permission" names what it needs under [access rules](../operate/security.md#role-based-access-control).
+For transactions, watches, leases and locks, use [the SDK](../guide/sdk.md), [its protocol](protocol.md), or the JSON gateway of
+[etcd's API](../guide/etcd.md#connect) at \`/v3/\`. [openapi.json](openapi.json) describes the routes on this page and their responses in OpenAPI 3.1.
 
-The column "for" says which node to ask. A request for one \`node\` concerns the node that gets it, and is never passed on. The others work on \`any\` node.
-A follower passes a request for the \`leader\` on, in the name of the caller, and writes its audit record. If it loses the leader before the answer,
-the outcome is \`unknown\`.
+With TLS, [authenticate](../operate/security.md#authentication) with a certificate (curl's \`--cert\` and \`--key\`), an access token (\`--oauth2-bearer\`)
+or a password (\`-u\`). The "permission" column shows what a route requires under [access control](../operate/security.md#role-based-access-control):
+\`none\` requires no login, and \`any\` accepts every login.
 
-Transactions, watches, leases and locks have no route here. Use [the SDK](../guide/sdk.md), [its protocol](protocol.md), or the JSON gateway of
-[etcd's API](../guide/etcd.md#connect) at \`/v3/\`.
+The "target" column shows which node handles a request:
 
-[openapi.json](openapi.json) describes the routes and their responses in OpenAPI 3.1.
+- \`node\`: The request concerns the node that receives it. Some routes accept \`?node=NAME\` to relay it to another member.
+- \`any\`: You can send the request to any node.
+- \`leader\`: A follower forwards the request to the leader on your behalf, and writes the audit record. If it loses contact with the leader before the
+  response arrives, the outcome is \`unknown\`.
 `;
 
 const GROUPS: Readonly<Record<RouteGroup, string>> = {
-  Health: `These need no login, and answer 503 with the reason if the check fails. Restart a node only for \`/livez\`; \`/readyz\` is for load balancers.
+  Health: `Health checks require no authentication. A failed check returns 503 with the reason. Use \`/readyz\` for load balancers, and restart a node only if
+\`/livez\` fails.
 `,
-  Keys: `KEY is the rest of the path, and may contain slashes. Other special characters are percent-encoded.
+  Keys: `\`KEY\` is the rest of the path, and may contain slashes. Percent-encode other special characters.
 
-- A value is sent and returned as raw bytes. A missing key is 404. The headers \`quorate-mod-revision\`, \`quorate-create-revision\` and
-  \`quorate-version\` describe the key, \`quorate-remaining-ms\` its time to live, and \`quorate-revision\` is the revision of the store.
-- A page has \`revision\`, \`count\`, \`more\` and \`records\`. A key or value that is not UTF-8 is \`{"b64": "…"}\`. While the page has a
-  \`resume\`, pass that as \`after\` to get the next one, and the first page's \`revision\` as \`atRevision\` to read all pages at one revision.
-- A write returns JSON with its \`revision\`; a delete also \`deleted\`, and a counter its \`value\` as a string. Conditions and counters also need the
-  permission \`read\`.
-- Unlike the SDK, HTTP has no sessions: a write that is sent twice is applied twice. After an error with the outcome \`unknown\`, repeat it
-  only with a condition.
+- **Reads** return the value as raw bytes, or 404 if the key does not exist. The headers \`quorate-mod-revision\`, \`quorate-create-revision\`,
+  \`quorate-version\` and \`quorate-remaining-ms\` (the TTL) describe the key, and \`quorate-revision\` is the store's revision.
+- **Scans** return a JSON page with \`revision\`, \`count\`, \`more\` and \`records\`. Keys and values that are not UTF-8 appear as \`{"b64": "…"}\`. If the
+  page has a \`resume\` field, pass it as \`after\` to get the next page. For a consistent snapshot, also pass the first page's \`revision\` as
+  \`atRevision\`.
+- **Writes** return JSON with the \`revision\`. A delete also returns \`deleted\`, and an increment returns the new \`value\` as a string. Conditional
+  writes and increments also require the \`read\` permission.
+
+The HTTP API has no sessions, so a write that you send twice is applied twice. After an error with the outcome \`unknown\`, retry a write only if it has
+a condition such as \`ifRevision\`.
 `,
-  Observe: `These change nothing. [Metrics](metrics.md) lists the metrics.
+  Observe: `These read-only routes report the state of a node or the cluster. See [Metrics](metrics.md) for the contents of \`/metrics\`.
 `,
-  Administer: `These need the header \`${ADMIN_REQUEST_HEADER}: 1\`, and answer 403 without it. A web page can make a browser send a request with an image or a form, but cannot add
-a header to it. [Maintenance](../operate/maintain.md) says when to use them, and [Security with mTLS and RBAC](../operate/security.md#access-api-and-limits) describes the changes of access.
+  Administer: `Administrative routes require the header \`${ADMIN_REQUEST_HEADER}: 1\`, and return 403 without it. This prevents cross-site request forgery (CSRF), because a
+web page cannot add headers to the requests that its images and forms send.
+
+[Maintenance](../operate/maintain.md) explains when to use these routes, and
+[Security with mTLS and RBAC](../operate/security.md#access-api-and-limits) describes the format of access changes.
 `,
 };
 
 const ABOUT_PARAMS = `## Parameters
 
-A parameter without \`=\` in this table is a switch: \`?ifAbsent\`. The routes of \`/v1\` reject unknown parameters, so that a misspelled condition
-cannot make a write unconditional. The health checks ignore them, as those of etcd do. See also [reads](guarantees.md#reads) for \`level\`, and
-[High availability](../operate/high-availability.md) for placements. A parameter whose name ends in \`Ms\` also accepts a unit: \`?ttlMs=7d\`.
+Pass parameters in the query string. Those listed without \`=\` are flags that need no value, as in \`?ifAbsent\`. Those whose names end in \`Ms\` also
+accept a unit, as in \`?ttlMs=7d\`. See [Reads](guarantees.md#reads) for \`level\`, and [High availability](../operate/high-availability.md) for
+placements.
+
+Routes under \`/v1\` reject unknown parameters, so that a misspelled condition cannot make a write unconditional. Health checks ignore them, as in etcd,
+except that \`/readyz\` rejects unknown names containing "lag" to catch a misspelled \`maxLagMs\`.
 `;
 
 const ABOUT_ERRORS = `## Errors
 
-An error is a JSON object with \`code\`, \`message\`, \`outcome\`, \`retryable\` and \`details\`, which [Error codes](errors.md) explains. If the node knows
-when to try again, it sends \`Retry-After\`. Codes that are not listed have the status 500. An unknown path (404) and a wrong method (405)
-are answered in plain text.
+An error response is a JSON object with \`code\`, \`message\`, \`outcome\`, \`retryable\` and \`details\` (see [Error codes](errors.md)). The node adds a
+\`Retry-After\` header if it knows when you should retry. Codes that are not listed below have status 500. Responses to an unknown path (404) or an
+unsupported method (405) are plain text.
 `;
