@@ -5,28 +5,30 @@ import { fields, oneOf } from './json.ts';
 export const INCIDENT_WINDOW_MS = 15 * 60_000;
 /** A `wipe` is reported for longer, because the node looks healthy until it loses its data again. */
 export const WIPE_WINDOW_MS = 24 * 60 * 60_000;
-/** A pause, sync, commit or round trip is an incident from this length on, which is about an election timeout. */
+/** A pause, sync, commit or round trip that takes at least this long (about an election timeout) is an incident. */
 export const INCIDENT_THRESHOLD_MS = 500;
 
 export const incidentsSchema = fields({
   /**
-   *   kind              counts
-   *   failover          the elections after the loss of a leader, by the cluster's event log
-   *   leader-change     all changes of leader, also transfers
-   *   restart           the starts of this node or of a peer, except for the first one
-   *   crash             those of its own restarts before which it had not shut down gracefully
-   *   reconnect         the new connections to a process that was connected before
-   *   repair            how often the node found corrupt or missing data
-   *   wipe              how often a peer that was a member came back with an empty data directory
+   * The type of incident. These kinds count occurrences:
    *
-   *   kind              counts the seconds in which
-   *   pause             a pause of the process ended
-   *   slow-sync         a slow write to the log finished
-   *   slow-commit       the leader had waited long for a majority
-   *   slow-round-trip   a peer responded to the leader late
-   *   late-heartbeats   a follower had the longest election timeouts, because heartbeats were often late
-   *   overload          requests were rejected with OVERLOADED
-   *   port-full         the client port rejected or closed connections
+   * - `failover`: an election after the loss of a leader, according to the cluster's event log.
+   * - `leader-change`: any leader change, including a transfer.
+   * - `restart`: a restart of this node or a peer.
+   * - `crash`: a restart of this node without a graceful shutdown.
+   * - `reconnect`: a new connection to a process that was connected before.
+   * - `repair`: this node found corrupt or missing data.
+   * - `wipe`: another member restarted with an empty data directory.
+   *
+   * These kinds are counted at most once per second:
+   *
+   * - `pause`: the process was paused.
+   * - `slow-sync`: a log write was slow.
+   * - `slow-commit`: the leader waited a long time for a quorum.
+   * - `slow-round-trip`: a peer was slow to respond to the leader.
+   * - `late-heartbeats`: a follower's election timeout was at its maximum, because heartbeats were often late.
+   * - `overload`: requests were rejected with `OVERLOADED`.
+   * - `port-full`: the client port rejected or closed connections.
    */
   kind: oneOf(
     'failover',
@@ -44,11 +46,13 @@ export const incidentsSchema = fields({
     'overload',
     'port-full',
   ),
-  /** The other node that is concerned, or the leader that was lost; null if there is none. */
+  /** The ID of the other node involved, or of the leader that was lost; null if there is none. */
   peer: v.nullable(v.string()),
+  /** The number of incidents, capped at 900. */
   count: v.number(),
-  /** null for the kinds without a duration. */
+  /** The duration of the longest incident; null for kinds without a duration. */
   longestMs: v.nullable(v.number()),
+  /** The time since the latest incident. */
   lastMsAgo: v.number(),
 });
 

@@ -1,9 +1,9 @@
-/** The parts of which the schemas of responses are made. They accept what a newer node may add. */
+/** Building blocks for response schemas. They accept fields and values that a newer node may add. */
 import * as v from 'valibot';
 
 type Fields<Entries extends v.ObjectEntries> = Readonly<v.InferOutput<v.ObjectSchema<Entries, undefined>>>;
 
-/** An object with these fields. Further fields are kept, but are not part of the type. */
+/** An object with these fields. Unknown fields are kept, but are not part of the type. */
 export function fields<Entries extends v.ObjectEntries>(
   entries: Entries,
 ): v.GenericSchema<unknown, Fields<Entries>> & { readonly entries: Entries } {
@@ -21,5 +21,12 @@ export function oneOf<const Name extends string>(...names: Name[]): v.GenericSch
 
 export const strings = list(v.string());
 
-/** Names of nodes, each with one of its addresses as `host:port`. */
-export const namedAddresses = list(fields({ id: v.string(), address: v.string() }));
+/** A list of nodes, each with its peer or client address. */
+export const namedAddresses = list(
+  fields({
+    /** The node ID. */
+    id: v.string(),
+    /** The address, as `host:port`. */
+    address: v.string(),
+  }),
+);

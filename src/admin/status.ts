@@ -1,6 +1,6 @@
 /**
- * The status of a node. The names do not change, because scripts read them. A field that is added after a release needs
- * a default that leads to no finding, because commands also read the status of older nodes.
+ * The status of a node. Field names are stable, because scripts depend on them. A field added after a release needs a
+ * default that triggers no health finding, because commands also read the status of older nodes.
  */
 import * as v from 'valibot';
 import { incidentsSchema } from './incidents.ts';
@@ -10,12 +10,15 @@ const memberSchema = fields({
   /** The node ID. */
   id: v.string(),
   /**
-   * The member's role. A `learner` receives the log, and the final membership with its vote is not committed yet. A
-   * `leaving` member is being removed, and the final membership without it is not committed yet. In a cluster with a
-   * placement, a member without a vote is a `replica` instead of a `learner`, and so is one that awaits a promotion.
+   * The member's role.
+   *
+   * - `voter`: counts toward the quorum.
+   * - `replica`: does not vote, because of the zone placement or because it awaits promotion.
+   * - `learner`: is joining. It receives the log, but its promotion to voter is not committed yet.
+   * - `leaving`: is being removed, but its removal is not committed yet.
    */
   role: oneOf('voter', 'replica', 'learner', 'leaving'),
-  /** The zone with which the member runs, or ran when it was last connected to the leader; `null` if it has none. */
+  /** The member's zone, as of its last connection to the leader; null if it has none. */
   zone: v.nullable(v.string()),
   /** The address for peer traffic. */
   peer: v.string(),
@@ -23,16 +26,20 @@ const memberSchema = fields({
   client: v.string(),
   /** Whether the reporting node is connected to this member. */
   linked: v.boolean(),
-  /** Only for a member that was connected to this process and no longer is: the client address that it had. */
+  /** The last known client address. Present only if the member has disconnected from the reporting process. */
   lastClient: v.exactOptional(v.string()),
-  /** True on the leader, if the member has stored none of the entries that it was sent for some seconds. */
+  /** True if replication to the member has made no progress for several seconds. Only the leader reports it. */
   isStalled: v.boolean(),
 });
 
 const valuesSchema = fields({
+  /** The size of the value blocks in memory, including space that has not been reclaimed yet. */
   memoryBytes: v.number(),
+  /** The size of the value blocks that were moved to disk. */
   coldBytes: v.number(),
+  /** The number of values read from memory. Counted only if `budgetBytes` is not 0. */
   memoryReads: v.number(),
+  /** The number of values read from disk. */
   coldReads: v.number(),
   /**
    * The memory budget for stored values; 0 means that all values stay in memory. Values beyond the budget are moved to
@@ -42,70 +49,101 @@ const valuesSchema = fields({
 });
 
 const occupancySchema = fields({
+  /** The number of entries in the table. */
   count: v.number(),
+  /** The maximum number of entries. */
   max: v.number(),
-  largest: v.nullable(fields({ principal: v.string(), count: v.number() })),
+  /** The principal that owns the most entries; null if the table is empty. */
+  largest: v.nullable(
+    fields({
+      /** The client's identity. */
+      principal: v.string(),
+      /** The number of entries that it owns. */
+      count: v.number(),
+    }),
+  ),
 });
 
 const tablesSchema = fields({
+  /** The client sessions, which deduplicate retried writes. */
   sessions: occupancySchema,
+  /** The active leases. */
   leases: occupancySchema,
+  /** The fenced key prefixes. */
   fences: occupancySchema,
   /**
-   * The last write that was rejected because its fencing token was missing or stale. `prefix` is the fenced key prefix,
-   * and `principal` is the client that set the fence.
+   * The last write to a fenced prefix that was rejected for a missing fencing token; null if there was none. Updated
+   * at most once per second. Writes with a stale token are not recorded.
    */
   lastFencedWrite: v.nullable(
     fields({
+      /** The fenced key prefix, decoded as UTF-8. */
       prefix: v.string(),
+      /** The identity of the client that fenced the prefix. */
       principal: v.string(),
+      /** The time since the write was rejected. */
       msAgo: v.number(),
     }),
   ),
 });
 
-const durationsSchema = fields({ count: v.number(), medianMs: v.number(), slowestMs: v.number() });
+const durationsSchema = fields({
+  /** The number of samples, from 0 to 32. */
+  count: v.number(),
+  /** The median duration; 0 if there are no samples. */
+  medianMs: v.number(),
+  /** The longest duration; 0 if there are no samples. */
+  slowestMs: v.number(),
+});
 const NO_SAMPLES = { count: 0, medianMs: 0, slowestMs: 0 };
 
-/** An error with which the next start of a node would fail, or after which it would lack its data. */
+/** A problem that would prevent the node from restarting, or make it restart without its data. */
 export const startProblemSchema = fields({
+  /** The error code. */
   code: v.string(),
+  /** A description of the problem. */
   message: v.string(),
+  /** How to fix the problem; null if there is no suggestion. */
   hint: v.nullable(v.string()),
 });
 
 export const statusSchema = fields({
   /** The node ID. */
   id: v.string(),
-  /** The setting `zone`; null if the node has none. */
+  /** The `zone` setting; null if it is not set. */
   zone: v.nullable(v.string()),
   /** The Quorate version. */
   version: v.string(),
   /** The version of Node.js, such as `24.11.0`; null on a simulated host. */
   nodejs: v.nullable(v.string()),
-  /** The purposes of the hooks into private parts of Node.js that failed their check at the start. */
+  /** The features that depend on Node.js internals and failed their self-test at startup. */
   brokenHooks: v.optional(strings, []),
   /**
-   * The cluster's feature level: the oldest Quorate version that can run in the cluster (docs/internals/storage.md). null until
-   * this node is a member.
+   * The cluster's feature level, which is the oldest Quorate version that can run in the cluster; null until this
+   * node is a member.
    */
   level: v.nullable(v.string()),
   /**
-   * `starting`: the node has not joined its cluster yet, or is restarting from a received snapshot. `repairing`: the
-   * node is replacing lost data or a corrupted state. `forked`: the node has another history than its cluster, and
-   * waits for an operator. `retired`: `quorate recover` has stopped the node, or has replaced its cluster. `stalled`: the
-   * node's disk does not finish a write. `stopping`: the node is shutting down gracefully.
+   * The node's lifecycle phase.
+   *
+   * - `starting`: has not joined its cluster yet, or is restarting from a received snapshot.
+   * - `repairing`: is replacing lost or corrupt data.
+   * - `forked`: its log has diverged from the cluster's, and an operator must intervene.
+   * - `retired`: `quorate recover` has stopped the node or replaced its cluster.
+   * - `stalled`: a disk write is not completing.
+   * - `serving`: accepts client requests.
+   * - `stopping`: is shutting down gracefully.
    */
   phase: oneOf('starting', 'repairing', 'forked', 'retired', 'stalled', 'serving', 'stopping'),
-  /** Unless the node serves: what the node waits for, and why. */
+  /** What the node is waiting for, and why; an empty string while it is serving. */
   waitingFor: v.string(),
-  /** True while the node is empty and has heard of no cluster. It may be new, or it may have lost its data. */
+  /** True while the node is empty and has not discovered a cluster. It may be new, or may have lost its data. */
   awaitsInit: v.boolean(),
   /** The cluster name. */
   cluster: v.string(),
-  /** The cluster ID; `null` until the node belongs to a cluster. */
+  /** The cluster ID; null until the node belongs to a cluster. */
   clusterId: v.nullable(v.string()),
-  /** The IDs of the clusters that this one has replaced by recoveries, the newest first. */
+  /** The IDs of the clusters from which this cluster was recovered, newest first. */
   originalClusters: strings,
   /** Identifies the node's data directory. It changes when the node starts again with empty data. */
   incarnation: v.string(),
@@ -113,13 +151,13 @@ export const statusSchema = fields({
   role: oneOf('follower', 'preCandidate', 'candidate', 'leader'),
   /** The node's current Raft term. */
   term: v.number(),
-  /** The node ID of the leader; `null` if none is known. */
+  /** The node ID of the leader; null if none is known. */
   leader: v.nullable(v.string()),
-  /** How long the leader has led, as far as this node knows; -1 if there is none. */
+  /** The time since the leader was elected, as observed by this node; -1 if there is no leader. */
   leaderUptimeMs: v.number(),
   /** The time since this node last heard from the leader; 0 on the leader, -1 if there is no leader. */
   leaderContactMsAgo: v.number(),
-  /** How long this node has known no leader, at most since its start; 0 while it knows one. */
+  /** How long this node has been without a leader, at most its uptime; 0 if it has a leader. */
   leaderlessMs: v.number(),
   /** How long the leader has waited for a majority to store an entry or to acknowledge a heartbeat; null on other nodes. */
   commitWaitMs: v.nullable(v.number()),
@@ -128,10 +166,7 @@ export const statusSchema = fields({
    * partitioned. It is null in a cluster without a placement, and until the node has first caught up with a leader.
    */
   stalenessMs: v.nullable(v.number()),
-  /**
-   * The factor, from 1 to 3, by which election timeouts are extended because of packet loss or busy hosts
-   * (src/raft/state/heartbeat-gaps.ts).
-   */
+  /** The factor, from 1 to 3, by which election timeouts are extended because of packet loss or busy hosts. */
   timeoutMultiplier: v.number(),
   /** The log begins after this index. Earlier entries are in snapshots. */
   logBaseIndex: v.number(),
@@ -143,9 +178,9 @@ export const statusSchema = fields({
   commitIndex: v.number(),
   /** The index of the last entry that this node has applied. */
   appliedIndex: v.number(),
-  /** The last entry in this node's newest snapshot; 0 if there is none. */
+  /** The index of the last entry in this node's latest snapshot; 0 if there is no snapshot. */
   snapshotIndex: v.number(),
-  /** Why this node's last snapshot could not be made; null if it was made. */
+  /** The reason why this node's last snapshot failed; null if it did not fail. */
   snapshotFailure: v.nullable(v.string()),
   /**
    * True while the node fetches a snapshot because the leader has compacted entries that it lacks; its data is stale
@@ -153,18 +188,18 @@ export const statusSchema = fields({
    */
   isCatchingUp: v.boolean(),
   /**
-   * True if this node knows that the final membership with its vote is committed. False while it joins, also after it
-   * has lost its data, and once its removal has begun.
+   * True if this node knows that its membership as a voter is committed. False while it joins or rejoins after data
+   * loss, and once its removal has begun.
    */
   hasVote: v.boolean(),
   /**
-   * True if this node counts for every majority of the last membership in its log. Unlike `hasVote`, it is also right
-   * after a restart without a leader, when the node does not know what is committed.
+   * True if this node counts toward every quorum of the latest membership in its log. Unlike `hasVote`, it is also
+   * accurate after a restart without a leader, when the node does not know what is committed.
    */
   isVoter: v.boolean(),
   /**
-   * True if this node is a committed member that lacks a vote by a placement, or until it is promoted. False while it joins, while
-   * it replaces a voter with its name, and once its removal has begun.
+   * True if this node is a committed member that does not vote, because of the zone placement or because it awaits
+   * promotion. False while it joins or replaces a voter with the same ID, and once its removal has begun.
    */
   isReplica: v.boolean(),
   /** The revision of this node's store. */
@@ -173,7 +208,7 @@ export const statusSchema = fields({
   clusterTimeMs: v.number(),
   /** The number of keys in this node's store. */
   keyCount: v.number(),
-  /** True from the beginning of an import until it has finished or was given up. Clients are rejected meanwhile. */
+  /** True from the start of an import until it completes or is aborted. Clients are rejected during that time. */
   isImporting: v.boolean(),
   /**
    * A hash of the state, equal on all nodes at the same applied index. It is an empty string while an operation on many
@@ -195,25 +230,45 @@ export const statusSchema = fields({
     /** Describes each corrupt snapshot or part of the log that the last pass found. */
     corrupt: strings,
   }),
-  /** The directories of old data that may have acknowledged writes that the cluster lacks. Only a person deletes them. */
+  /**
+   * Old data directories that may contain acknowledged writes missing from the cluster. They are never deleted
+   * automatically.
+   */
   retainedDirectories: list(
-    fields({ path: v.string(), clusterId: v.nullable(v.string()), fromIndex: v.nullable(v.number()) }),
+    fields({
+      /** The directory's path on the node's host. */
+      path: v.string(),
+      /** The ID of the cluster that wrote the data; null if it is unknown. */
+      clusterId: v.nullable(v.string()),
+      /** The index of the first log entry that is missing from the cluster; null if it is unknown. */
+      fromIndex: v.nullable(v.number()),
+    }),
   ),
-  /** The nodes of an original cluster that keep such directories and have not joined again, with their client addresses. */
+  /**
+   * The nodes of an original cluster that have retained directories and have not rejoined, with their client
+   * addresses.
+   */
   oldNodesWithLostWrites: namedAddresses,
-  /** The free disk space for the data directory; null if it is unknown or not watched. */
+  /** The free disk space for the data directory; null if it is unknown or not monitored. */
   freeBytes: v.nullable(v.number()),
   /** Free space in 24 hours, extrapolated from the last six; may be negative. null during the first six hours. */
   projectedFreeBytes: v.nullish(v.number(), null),
-  /** The setting `diskReserveBytes`: below this much free space the node reports low disk space. 0 disables the check. */
+  /** The `diskReserveBytes` setting: the threshold for reporting low disk space. 0 disables the check. */
   reserveBytes: v.optional(v.number(), 0),
   /** The members that are known to be low on disk space, including this node. */
   lowDiskMembers: strings,
   /** The resident set size of the process; null if it is unknown. */
   residentBytes: v.nullish(v.number(), null),
-  /** The heap size after the last full garbage collection, and the heap limit; null if the heap is not monitored. */
-  heap: v.nullable(fields({ liveBytes: v.number(), limitBytes: v.number() })),
-  /** The members that are known to be low on memory for more keys, including this node. */
+  /** JavaScript heap usage; null if the heap is not monitored. */
+  heap: v.nullable(
+    fields({
+      /** The heap size after the last full garbage collection. */
+      liveBytes: v.number(),
+      /** The usable heap size, derived from V8's heap limit and the available memory. */
+      limitBytes: v.number(),
+    }),
+  ),
+  /** The members that are known to be under memory pressure, including this node. */
   lowMemoryMembers: strings,
   /** True if writes that increase the amount of data are rejected (NO_SPACE), because no majority has space for them. */
   rejectsGrowth: v.boolean(),
@@ -221,27 +276,46 @@ export const statusSchema = fields({
    * The bytes of stored values (including history) in memory and on disk, and the number of reads from each location.
    */
   values: valuesSchema,
-  /** How full the tables of sessions, leases and fenced prefixes are; null while the node has no state machine. */
+  /** The usage of the session, lease and fence tables; null until the node has loaded its state. */
   tables: v.nullish(tablesSchema, null),
   /** The number of requests in progress. */
   openRequests: v.number(),
   /** The number of client connections. */
   connections: v.number(),
-  /** The newest membership that this node knows to be committed. `GET /v1/members` first asks the leader. */
+  /** The latest membership that this node knows to be committed. `GET /v1/members` first asks the leader. */
   members: list(memberSchema),
-  /** The log index of the newest committed membership; 0 if it is the first one, or if the node has no log yet. */
+  /** The log index of the latest committed membership; 0 if it is the first one, or if the node has no log yet. */
   membersIndex: v.number(),
-  /** The names that `member add` has allowed to join, and that have not joined yet. */
+  /** The IDs of the nodes that were added with `quorate member add` and have not joined yet. */
   invited: strings,
-  /** The members that were added by their peer address or as replicas. One without a name has not joined yet. */
+  /** The members that were added by peer address or as replicas. */
   registrations: list(
-    fields({ number: v.string(), name: v.nullable(v.string()), peerUrls: strings, isReplica: v.boolean() }),
+    fields({
+      /** The member ID in the etcd API: a 64-bit number in hexadecimal, without leading zeros. */
+      number: v.string(),
+      /** The node ID; null until a node joins with one of the addresses in `peerUrls`. */
+      name: v.nullable(v.string()),
+      /** The peer URLs as the operator specified them, such as `http://10.0.0.4:7401`. */
+      peerUrls: strings,
+      /** True if the member remains a replica until an operator or the zone placement promotes it. */
+      isReplica: v.boolean(),
+    }),
   ),
-  /** The placement of the newest committed membership; null if there is none. */
+  /** The zone placement of the latest committed membership; null if none is configured. */
   placement: v.nullable(
     fields({
-      voters: list(fields({ zone: v.string(), count: v.number() })),
+      /** The zones that have voters, sorted by name. */
+      voters: list(
+        fields({
+          /** The zone name. */
+          zone: v.string(),
+          /** The desired number of voters in the zone. */
+          count: v.number(),
+        }),
+      ),
+      /** The preferred zones for the leader, in order of preference. */
       leaderZones: strings,
+      /** How long a voter must be unreachable before a replica in the same zone replaces it. */
       replaceAfterMs: v.number(),
     }),
   ),
@@ -255,23 +329,39 @@ export const statusSchema = fields({
     }),
     { syncs: NO_SAMPLES, timerDelays: NO_SAMPLES },
   ),
-  /** The share of the last five to ten seconds in which the event loop was busy, from 0 to 1; null if unknown. */
+  /** The event loop utilization over the last 5 to 10 seconds, from 0 to 1; null if it is unknown. */
   utilization: v.nullable(v.number()),
-  /** The last five changes of leader, newest first. */
+  /** The last five leader changes, newest first. The first leader after startup counts as a change. */
   leaderChanges: list(
-    fields({ leader: v.string(), term: v.number(), msAgo: v.number(), leaderlessMs: v.number() }),
+    fields({
+      /** The node ID of the new leader. */
+      leader: v.string(),
+      /** The new leader's Raft term. */
+      term: v.number(),
+      /** The time since this node observed the change. */
+      msAgo: v.number(),
+      /** How long this node was without a leader before the change; 0 if there was no gap. */
+      leaderlessMs: v.number(),
+    }),
   ),
-  /** The recent incidents that this node has recorded, by kind. */
+  /** The incidents of the last 15 minutes (24 hours for `wipe`), grouped by kind and peer. */
   incidents: v.optional(list(incidentsSchema), []),
-  /** The result of `GET /v1/next-start` as of some seconds ago. Missing if the node cannot check its next start. */
+  /**
+   * The problems that would affect a restart: a cached result of `GET /v1/next-start`. Absent if the node cannot run
+   * that check.
+   */
   startProblems: v.exactOptional(list(startProblemSchema)),
   /** The certificates and access tokens that clients have used recently and that expire soon; at most 20. */
   expiringCredentials: v.optional(
     list(
       fields({
+        /** The type of credential. */
         kind: oneOf('certificate', 'token'),
+        /** The name of the user that the credential authenticates. */
         user: v.string(),
+        /** The IP address of a client that used the credential. */
         address: v.string(),
+        /** The time until the credential expires; 0 if it has expired. */
         validMs: v.number(),
       }),
     ),
@@ -284,57 +374,81 @@ export const statusSchema = fields({
   /** The settings that differ between this node and another one, by name. */
   settingMismatches: strings,
   /**
-   * The members whose handshake was rejected in the last seconds, for example because they belong to another cluster.
-   * The code is UNAUTHENTICATED if this node rejects the member's certificate.
+   * The members with which a handshake was rejected in the last few seconds, for example because they belong to
+   * another cluster.
    */
-  rejectedPeers: list(fields({ peer: v.string(), code: v.string(), message: v.string() })),
+  rejectedPeers: list(
+    fields({
+      /** The member's node ID. */
+      peer: v.string(),
+      /** The error code, such as `UNAUTHENTICATED` if this node rejects the member's certificate. */
+      code: v.string(),
+      /** The reason for the rejection. */
+      message: v.string(),
+    }),
+  ),
   /** The node IDs that two processes use concurrently. This happens when a process runs on a copy of a data directory. */
   duplicateIds: strings,
-  /** Those of the copies whose peer address is known. */
+  /** The processes that run on a copy of a member's data directory, if their peer addresses are known. */
   copies: namedAddresses,
-  /** The nodes that are known to have another history than this one. Anything in this list needs an operator. */
+  /** The nodes whose logs are known to have diverged from this node's. Each requires operator intervention. */
   forks: list(
-    fields({ peer: v.string(), index: v.number(), stopped: v.nullable(v.string()), message: v.string() }),
+    fields({
+      /** The ID of the other node. */
+      peer: v.string(),
+      /** The first index at which the two logs differ. */
+      index: v.number(),
+      /** The ID of the node that has stopped serving as a result; null if neither has. */
+      stopped: v.nullable(v.string()),
+      /** A description of the divergence and how to resolve it. */
+      message: v.string(),
+    }),
   ),
   /** Whether the node runs with the `insecure` setting. */
   insecure: v.boolean(),
-  /**
-   * The access rules that this node last applied; null until it has the cluster's state. `isEnabled` says whether users
-   * are limited to the permissions of their roles.
-   */
+  /** The access rules that this node last applied; null until it has the cluster's state. */
   access: v.nullable(
     fields({
+      /** The revision of the access rules, which is independent of the store's revision. */
       revision: v.number(),
+      /** Whether users are limited to the permissions of their roles. */
       isEnabled: v.boolean(),
+      /** Whether clients must authenticate with a certificate, token or password. */
       needsLogin: v.boolean(),
     }),
   ),
-  /** How long the certificate of this node and that of its CA are still valid; null without TLS. */
+  /** The time until this node's certificate or its CA certificate expires, whichever is first; null without TLS. */
   certificateValidMs: v.nullable(v.number()),
-  /**
-   * The number of requests rejected for their credentials, by the kind of credential that they presented: `none`,
-   * `certificate`, `token`, `password`.
-   */
+  /** The number of authentication failures by credential type: `none`, `certificate`, `token` or `password`. */
   unauthenticated: v.record(v.string(), v.number()),
   /** The time since the node started. */
   uptimeMs: v.number(),
   /** The time since a client last saved a backup from any node; null if none ever has. */
   backupMsAgo: v.nullish(v.number(), null),
-  /** The interval of the job that makes backups; null if none is known. */
+  /** The interval between scheduled backups; null if no schedule is known. */
   backupIntervalMs: v.nullable(v.number()),
-  /** The error code with which a backup job says that its directory is not usable; null if none does. */
+  /** The error code that a backup job recently reported for an unusable directory; null if there is none. */
   backupFailure: v.nullable(v.string()),
-  /** For at least this long, no log archive has asked this node for entries; null if no archive is known. */
-  archiveMsAgo: v.nullable(v.number()),
   /**
-   * The wall-clock time on the node's host (`nowMs`), and how far that clock has been adjusted since the node started
-   * (`adjustedByMs`); null if the wall-clock time is unknown.
+   * A lower bound on the time since continuous archiving last requested log entries from this node; null if no
+   * archive is known.
    */
-  wallClock: v.nullish(fields({ nowMs: v.number(), adjustedByMs: v.number() }), null),
+  archiveMsAgo: v.nullable(v.number()),
+  /** The system clock of the node's host; null if it is unavailable. */
+  wallClock: v.nullish(
+    fields({
+      /** The current time in milliseconds since the Unix epoch. */
+      nowMs: v.number(),
+      /** The net adjustment of the clock since the node started; negative if the clock was set back. */
+      adjustedByMs: v.number(),
+    }),
+    null,
+  ),
 });
 
 /**
- * The status of a node, as returned by `node.status()` and `GET /v1/status`. Durations are in milliseconds.
+ * The status of a node, as returned by `node.status()` and `GET /v1/status`. Durations are in milliseconds, and sizes
+ * are in bytes.
  *
  * @interface
  */
