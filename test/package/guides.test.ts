@@ -1,5 +1,6 @@
 /**
- * Type-checks and runs the TypeScript examples of docs/guide with the installed packages.
+ * Type-checks and runs the TypeScript examples of docs/guide with the installed packages. The examples in doc comments
+ * are only type-checked.
  * @module-tag long
  */
 import { execFile } from 'node:child_process';
@@ -11,7 +12,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { connect } from '../../src/client/index.ts';
 import { startDemo } from '../support/demo.ts';
 import { installBothPackages, type InstalledPackage } from '../support/installed-package.ts';
-import { ROOT, textFiles } from '../tidy/repository.ts';
+import { codeFiles, ROOT, textFiles } from '../tidy/repository.ts';
 
 const DEPENDENCIES = ['tsx@4.23.18', 'croner@11.2.0'];
 /** An example that starts its own nodes is a complete program. `embedding.test.ts` and test/containers run those. */
@@ -24,6 +25,29 @@ const PROGRAMS = textFiles('docs/guide').flatMap((page) => {
     ? blocks.map((code, index) => ({ file: `${name}-${index}.mts`, code, needsCluster: false }))
     : [{ file: `${name}.mts`, code: blocks.join('\n'), needsCluster: true }];
 });
+
+/** The names that an example in a doc comment may use without declaring them. */
+const COMMENT_CONTEXT = `
+import { connect, json, type Db, type Job, type PutOptions, type Queue } from 'quorate';
+import { msgpack } from 'quorate/msgpack';
+import { startNode } from 'quorate/server';
+import { startTestCluster } from 'quorate/testing';
+import * as v from 'valibot';
+interface Profile { name: string }
+interface Settings { color: string }
+interface User { name: string }
+declare const db: Db, job: Job<string>, mails: Queue<string, string>, key: string, value: string, signal: AbortSignal;
+declare function runNextTask(options: PutOptions): Promise<void>;
+declare function sendMail(text: string): Promise<void>;
+`;
+
+const COMMENT_EXAMPLES = codeFiles('src').flatMap((source) =>
+  [...source.text.matchAll(/\* ```ts\n(.*?)```/gsu)].map(([, code = ''], index) => ({
+    file: `${source.path}-${index}.mts`,
+    // The block lets an example declare its own `db`.
+    code: `${COMMENT_CONTEXT}{\n${code.replaceAll(/^ *\*/gmu, '')}}`,
+  })),
+);
 
 let installed: InstalledPackage;
 
@@ -38,7 +62,9 @@ afterAll(async () => {
 });
 
 test('the examples have no type errors', async () => {
-  for (const { file, code } of PROGRAMS) await installed.write(file, code);
+  expect(COMMENT_EXAMPLES).not.toEqual([]);
+  const examples = [...PROGRAMS, ...COMMENT_EXAMPLES];
+  for (const { file, code } of examples) await installed.write(file, code);
   const compilerOptions = {
     strict: true,
     exactOptionalPropertyTypes: true,
@@ -48,7 +74,7 @@ test('the examples have no type errors', async () => {
     module: 'nodenext',
     noEmit: true,
   };
-  const files = PROGRAMS.map(({ file }) => file);
+  const files = examples.map(({ file }) => file);
   await installed.write('check.json', JSON.stringify({ compilerOptions, files }));
   expect(await installed.run(path.join(ROOT, 'node_modules/.bin/tsc'), ['-p', 'check.json'])).toBe('');
 });

@@ -68,13 +68,13 @@ export function json<T>(): Codec<T>;
  * rejects with `INVALID_ARGUMENT`. If a stored value is invalid, `entry.value` throws `VALUE_INVALID`.
  *
  * Values are stored as given. The schema's defaults and transformations apply on each read, so a value that is read and
- * written back is transformed twice. JSON stores dates as strings, so validate them with `z.coerce.date()` or its
- * equivalent.
+ * written back is transformed twice. JSON stores dates as strings, so validate them with Zod's `z.coerce.date()` or
+ * its equivalent.
  *
  * @param schema - A synchronous Standard Schema.
  * @example
  * ```ts
- * const servers = db.withCodec(json(z.object({ port: z.number() })));
+ * const servers = db.withCodec(json(v.object({ port: v.number() }))); // v is Valibot
  * ```
  */
 export function json<In, Out = In>(schema: StandardSchema<In, Out>): Codec<In, Out>;
