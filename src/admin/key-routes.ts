@@ -84,7 +84,7 @@ export const KEY_ROUTES = {
       ...CONDITIONS,
       lease: v.optional(longInteger('ID of the lease to attach the key to')),
       keepLease: flag('preserves the current lease'),
-      ttlMs: v.optional(duration('TTL of the key', 1)),
+      ttlMs: v.optional(duration('for `PUT`: TTL of the key', 1)),
       keepTtl: flag('preserves the current TTL'),
     },
     response: fields({ revision: v.number() }),
@@ -100,7 +100,7 @@ export const KEY_ROUTES = {
     params: {
       timeoutMs,
       increment: longInteger('the amount, which may be negative'),
-      ttlMs: v.optional(duration('TTL of the counter, if this request creates it', 1)),
+      ttlMs: v.optional(duration('for `POST`: TTL of the counter, if this request creates it', 1)),
     },
     response: fields({ value: v.string(), revision: v.number(), remainingMs: v.optional(v.number()) }),
     isRaw: true,

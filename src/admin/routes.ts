@@ -277,7 +277,7 @@ export const ROUTES = {
     permission: 'snapshot',
     to: 'node',
     about: 'the committed log entries after ?after=INDEX, for continuous archiving',
-    params: { after: integer('a log index', 0), timeoutMs },
+    params: { after: integer('returns the entries after this log index', 0), timeoutMs },
     response: 'application/octet-stream',
     isRaw: true,
   }),

@@ -14,11 +14,11 @@ const memberSchema = fields({
    *
    * - `voter`: counts toward the quorum.
    * - `replica`: does not vote, because of the zone placement or because it awaits promotion.
-   * - `learner`: is joining. It receives the log, but its promotion to voter is not committed yet.
+   * - `learner`: is joining a cluster that has no zone placement. It receives the log, but its promotion to voter is not committed yet.
    * - `leaving`: is being removed, but its removal is not committed yet.
    */
   role: oneOf('voter', 'replica', 'learner', 'leaving'),
-  /** The member's zone, as of its last connection to the leader; null if it has none. */
+  /** The zone that the member last reported, or else its zone in the membership; null if it has none. */
   zone: v.nullable(v.string()),
   /** The address for peer traffic. */
   peer: v.string(),
@@ -37,7 +37,7 @@ const valuesSchema = fields({
   memoryBytes: v.number(),
   /** The size of the value blocks that were moved to disk. */
   coldBytes: v.number(),
-  /** The number of values read from memory. Counted only if `budgetBytes` is not 0. */
+  /** The number of values read from memory. */
   memoryReads: v.number(),
   /** The number of values read from disk. */
   coldReads: v.number(),
@@ -340,7 +340,7 @@ export const statusSchema = fields({
       term: v.number(),
       /** The time since this node observed the change. */
       msAgo: v.number(),
-      /** How long this node was without a leader before the change; 0 if there was no gap. */
+      /** How long this node was without a leader before the change; 0 if there was no gap, or for its first leader. */
       leaderlessMs: v.number(),
     }),
   ),

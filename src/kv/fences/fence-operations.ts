@@ -22,7 +22,7 @@ type FenceState = StateWithTables<{ readonly fences: FenceTable; readonly record
 
 /**
  * Returns a `FENCED` failure if the write's fencing token is stale or missing; null if the write may proceed. Every
- * write passes through this check. Only keys that are deleted together with their lease bypass it.
+ * write passes through this check. TTL expiry, the deletion of a lease's keys, and job state changes bypass it.
  */
 export function checkFence(state: FenceState, operation: WriteOperation): StepFailure | null {
   const { fence } = operation;

@@ -252,7 +252,7 @@ export const NATIVE_METRICS: readonly MetricDefinition[] = [
   {
     name: 'quorate_value_reads_total',
     type: 'counter',
-    help: 'Value reads by source (memory, disk). Counted only if memory for values is limited.',
+    help: 'Value reads by source (memory, disk).',
     value: ({ status: { values } }) => [
       { value: values.memoryReads, labels: { from: 'memory' } },
       { value: values.coldReads, labels: { from: 'disk' } },

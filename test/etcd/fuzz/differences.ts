@@ -123,7 +123,7 @@ const OWN_RESPONSES = isOf(
 export function withoutListed(question: EtcdCall, response: Json): Json {
   const { rpc, request } = question;
   if (isRejection(response)) {
-    // "errors of locks, elections and maintenance"
+    // "status code of lock and election errors"
     if (/^\/v3(?:lock|election)pb/u.test(rpc.path)) return Object(response).message;
     // "a transaction with several errors"
     return rpc === rpcs.TXN && hasFlaws(question) && SEVERAL.test(JSON.stringify(response))

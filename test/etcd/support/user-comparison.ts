@@ -93,7 +93,7 @@ function withoutListed({ path }: { readonly path: string }, response: Json): Jso
   const { authRevision, message, result } = Object(response);
   // "`auth status`"
   if (authRevision !== undefined) return { ...Object(response), authRevision: 'own' };
-  // "errors of locks, elections and maintenance"
+  // "status code of lock and election errors"
   if (isRejection(response) && UNTRANSLATED_ERRORS.test(path))
     return { code: 'own', message: String(message).replace(/^auth: /u, 'etcdserver: ') };
   // "a watch without a valid login"

@@ -140,11 +140,11 @@ web page cannot add headers to the requests that its images and forms send.
 
 const ABOUT_PARAMS = `## Parameters
 
-Pass parameters in the query string. Those listed without \`=\` are flags that need no value, as in \`?ifAbsent\`. Those whose names end in \`Ms\` also
+Pass parameters in the query string. Parameters listed without \`=\` are flags that need no value, as in \`?ifAbsent\`. Parameters whose names end in \`Ms\` also
 accept a unit, as in \`?ttlMs=7d\`. See [Reads](guarantees.md#reads) for \`level\`, and [High availability](../operate/high-availability.md) for
 placements.
 
-Routes under \`/v1\` reject unknown parameters, so that a misspelled condition cannot make a write unconditional. Health checks ignore them, as in etcd,
+Routes under \`/v1\` reject unknown parameters, so that a misspelled condition cannot make a write unconditional. Health checks ignore unknown parameters, as in etcd,
 except that \`/readyz\` rejects unknown names containing "lag" to catch a misspelled \`maxLagMs\`.
 `;
 
