@@ -1,5 +1,4 @@
 /** The public names of this directory. */
-export { InvariantError } from '../base/assert.ts';
 export {
   describeEntry,
   describeLeadership,
@@ -8,18 +7,14 @@ export {
   describeResult,
   describeWrite,
 } from './describe.ts';
-export type { CommandEntry, Entry, MembershipEntry, NoopEntry } from './contract/entry.ts';
+export type { Entry, MembershipEntry } from './contract/entry.ts';
 export type {
-  DecisionContext,
-  DecisionLogger,
   DurableState,
   LogFetch,
   RaftInput,
   LeadershipStatus,
-  EffectiveMembership,
   RaftOutput,
   RaftOptions,
-  ProposalRejectionReason,
   Role,
   RaftResult,
   LogWrite,
@@ -27,18 +22,8 @@ export type {
 export type { MemberRecord, Membership, MembershipAt } from './contract/membership.ts';
 export type {
   AppendEntries,
-  AppendAccepted,
-  AppendRejected,
-  AppendResponse,
   InstallSnapshot,
   Message,
-  PreVote,
-  PreVoteResponse,
-  PullRequest,
-  PullResponse,
-  TimeoutNow,
-  RequestVote,
-  VoteResponse,
 } from './contract/message.ts';
 export { Raft } from './raft.ts';
 export type { PeerStatus, RaftStatus } from './status.ts';
@@ -47,8 +32,6 @@ export type {
   LogIndex,
   MemberId,
   LogPosition,
-  ReadSeq,
-  RequestRef,
   Term,
   TermRun,
   WriteSeq,
