@@ -4,6 +4,7 @@
  * drop it when they next see it.
  */
 import type { Millis } from '../../../base/clock.ts';
+import { sumBy } from '../../../base/sum.ts';
 import { type Principal, type PrincipalWeights, quotaWeightOf } from '../../../kv/contract/principal.ts';
 import type {
   AnyQuery,
@@ -267,8 +268,8 @@ function queryBytes(query: AnyQuery): number {
 function stepBytes(step: ReadStep): number {
   if (step.type === 'historical') return stepBytes(step.read);
   if (step.type === 'scan') return ITEM_BYTES + rangeBytes(step.range);
-  if (step.type === 'get') return sum(step.keys, ({ length }) => ITEM_BYTES + length);
-  return ITEM_BYTES + sum(step.when, compareBytes) + sum([...step.do, ...step.otherwise], stepBytes);
+  if (step.type === 'get') return sumBy(step.keys, ({ length }) => ITEM_BYTES + length);
+  return ITEM_BYTES + sumBy(step.when, compareBytes) + sumBy([...step.do, ...step.otherwise], stepBytes);
 }
 
 function compareBytes({ target, operand }: Compare): number {
@@ -277,10 +278,4 @@ function compareBytes({ target, operand }: Compare): number {
 
 function rangeBytes({ start, end }: KeyRange): number {
   return start.length + (end?.length ?? 0);
-}
-
-function sum<T>(items: readonly T[], bytesOf: (item: T) => number): number {
-  let bytes = 0;
-  for (const item of items) bytes += bytesOf(item);
-  return bytes;
 }
