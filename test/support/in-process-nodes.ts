@@ -52,7 +52,7 @@ export class Nodes implements AsyncDisposable {
     const flags = { id, data, client, peer, cluster: 'test', peers, snapshotLogBytes: '65536' };
     const say = (_facts: object, message: string): void => hears(message);
     const log = { error: say, warn: say, info: say, debug: say };
-    const node = await openNode(resolveSettings({ flags }).settings, { log, host: HOST });
+    const node = await openNode(resolveSettings({ flags }), { log, host: HOST });
     this.#running.set(id, node);
     return node;
   }

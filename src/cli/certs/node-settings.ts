@@ -51,7 +51,7 @@ export async function planNodes(flags: CertsFlags): Promise<readonly PlannedNode
       ...((node === undefined || hasDefaultClient(node)) && { client: defaultClient(address) }),
       ...(given.length > 0 && { peers }),
     };
-    const { settings } = resolveSettings({
+    const settings = resolveSettings({
       file: { path: path.join(flags.dir, id, SETTINGS_FILE), content },
     });
     const endpoint = formatEndpoint(settings.clientAdvertise);
@@ -65,7 +65,7 @@ async function readNodes(output: string): Promise<readonly ExistingNode[]> {
     const filePath = path.join(output, dir, SETTINGS_FILE);
     if (!existsSync(filePath)) continue;
     const file = await readSettingsFile(filePath);
-    const { settings } = resolveSettings({ file });
+    const settings = resolveSettings({ file });
     if (settings.id !== dir) {
       const hint = `correct the ID, or move that directory out of ${output}`;
       throw invalidArgumentError(`${filePath} has node ID ${settings.id}, expected ${dir}`, hint);

@@ -12,7 +12,7 @@ const MIB = 1_024 * 1_024;
 /** Returns the settings of a node that runs on this machine. Throws CONFIG_INVALID. */
 export function resolveForHost(input: SettingsInput): NodeSettings {
   const heapBytes = getHeapStatistics().heap_size_limit;
-  const { settings } = resolveSettings({ ...input, memoryBytes: hostMemoryBytes(), heapBytes });
+  const settings = resolveSettings({ ...input, memoryBytes: hostMemoryBytes(), heapBytes });
   assertEnoughMemory(settings);
   return settings;
 }

@@ -9,7 +9,7 @@ import { messageOf } from '../../wire/thrown.ts';
 import type { HostPort, PeerAddress } from './setting-kinds.ts';
 import { LIMIT_KEYS, type NodeLimits, type NodeSettings, PLAIN_KEYS } from './settings.ts';
 import { UserSettings } from './sources.ts';
-import type { EffectiveSetting, SettingsFile, SettingsInput, SettingSource } from './sources.ts';
+import type { EffectiveSetting, SettingsFile, SettingsInput } from './sources.ts';
 import { computeMemoryAllocation } from './memory-allocation.ts';
 import * as memory from './memory-limits.ts';
 import { SETTINGS } from './setting-definitions.ts';
@@ -17,19 +17,13 @@ import { decodeTextFile } from '../../wire/bytes/text-file.ts';
 import { rejectWrongFileKind } from '../../wire/snapshots/file-kinds.ts';
 import { DEFAULT_HISTORY } from '../../wire/node-defaults.ts';
 
-export interface ResolvedSettings {
-  readonly settings: NodeSettings;
-  /** Where each value comes from, by key. */
-  readonly sources: Readonly<Record<string, SettingSource>>;
-}
-
 const STANDALONE_ID = 'n1';
 const STANDALONE_CLUSTER = 'standalone';
 /** Lists of members and restores need a peer address for every node. A standalone node does not listen on it. */
 const STANDALONE_PEER: HostPort = { host: '127.0.0.1', port: 7401 };
 
 /** Validates the given settings and fills in defaults. Throws CONFIG_INVALID with the key, value and allowed range. */
-export function resolveSettings(input: SettingsInput): ResolvedSettings {
+export function resolveSettings(input: SettingsInput): NodeSettings {
   const given = new UserSettings(input);
   const id = given.require('standalone')
     ? (given.get('id') ?? STANDALONE_ID)
@@ -58,10 +52,7 @@ export function resolveSettings(input: SettingsInput): ResolvedSettings {
     history: resolveHistory(given, memoryBytes),
   };
   checkConsistency(settings);
-  return {
-    settings,
-    sources: Object.fromEntries(SETTINGS.map(({ key }) => [key, given.sourceOf(key)])),
-  };
+  return settings;
 }
 
 /** Returns the setting `standalone`. In programmatic options, its default is true if there are no `peers`. */

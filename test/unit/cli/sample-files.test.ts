@@ -10,7 +10,7 @@ async function settingsIn(dir: string): Promise<readonly NodeSettings[]> {
   const files = await Promise.all(
     names.map((name) => readSettingsFile(new URL(dir + name, CLUSTER).pathname)),
   );
-  return files.map((file) => resolveSettings({ file }).settings);
+  return files.map((file) => resolveSettings({ file }));
 }
 
 test.each([

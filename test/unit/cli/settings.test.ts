@@ -37,7 +37,7 @@ function rejected(flags: Record<string, unknown>): string {
 
 // Guarantees: DATA-4
 test('a node with only the required settings has the documented defaults', () => {
-  const { settings } = resolveSettings({ flags: ENOUGH });
+  const settings = resolveSettings({ flags: ENOUGH });
   expect(settings).toEqual({
     id: 'n1',
     dataDir: './n1',
@@ -103,14 +103,14 @@ test.each([
   [4_096, 1_024, 768],
   [65_536, 1_024, 768],
 ])('a host of %i MiB allows %i MiB for values and %i MiB for clients', (machine, values, clients) => {
-  const { settings } = resolveSettings({ flags: ENOUGH, memoryBytes: machine * 1_048_576 });
+  const settings = resolveSettings({ flags: ENOUGH, memoryBytes: machine * 1_048_576 });
   expect(settings.memoryBudgetBytes).toBe(values * 1_048_576);
   expect(Math.floor(settings.limits.clientMemoryBytes / 1_048_576)).toBe(clients);
 });
 
 test('clients get no more memory than the heap has', () => {
   const heapBytes = 240 * 1_048_576;
-  expect(resolveSettings({ flags: ENOUGH, heapBytes }).settings.limits.clientMemoryBytes).toBe(heapBytes);
+  expect(resolveSettings({ flags: ENOUGH, heapBytes }).limits.clientMemoryBytes).toBe(heapBytes);
 });
 
 describe('the source of a setting', () => {
@@ -119,8 +119,9 @@ describe('the source of a setting', () => {
   test('a flag overrides a variable, which overrides the file, which overrides the default', () => {
     const everywhere = { flags: { heartbeatMs: '40' }, env: { QUORATE_HEARTBEAT_MS: '30' }, file };
     const inTurn = [everywhere, { ...everywhere, flags: {} }, { file }, { flags: ENOUGH }];
-    expect(inTurn.map((input) => resolveSettings(input).settings.heartbeatMs)).toEqual([40, 30, 20, 50]);
-    expect(inTurn.map((input) => resolveSettings(input).sources['heartbeatMs'])).toEqual([
+    expect(inTurn.map((input) => resolveSettings(input).heartbeatMs)).toEqual([40, 30, 20, 50]);
+    const heartbeats = inTurn.flatMap(listEffectiveSettings).filter(({ key }) => key === 'heartbeatMs');
+    expect(heartbeats.map(({ source }) => source)).toEqual([
       { from: 'flag', name: '--heartbeat-ms' },
       { from: 'variable', name: 'QUORATE_HEARTBEAT_MS' },
       { from: 'file', name: 'n1.json' },
@@ -129,7 +130,7 @@ describe('the source of a setting', () => {
   });
 
   test('an empty variable counts as not set', () => {
-    expect(resolveSettings({ env: { QUORATE_LOG_LEVEL: '' }, file }).settings.logLevel).toBe('warn');
+    expect(resolveSettings({ env: { QUORATE_LOG_LEVEL: '' }, file }).logLevel).toBe('warn');
   });
 
   test('in a file, peers can be an object, lists can be lists, and keys that begin with // are comments', () => {
@@ -139,7 +140,7 @@ describe('the source of a setting', () => {
       peers: { n1: '127.0.0.1:7401', n2: '[::1]:7401' },
       allowedHosts: ['a.example'],
     };
-    const { settings } = resolveSettings({ file: { path: 'n1.json', content } });
+    const settings = resolveSettings({ file: { path: 'n1.json', content } });
     expect(settings.peers[1]).toEqual({ id: 'n2', address: { host: '::1', port: 7401 } });
     expect(settings.allowedHosts).toEqual(['a.example']);
   });
@@ -149,7 +150,7 @@ describe('the source of a setting', () => {
     [{ 'user:fleet': 10, 'address:2001:db8:0:0::/64': 4, 'user:a=b': 2 }],
   ])('principals and their weights are given as text or as an object: %j', (principalWeights) => {
     const content = { ...ENOUGH, principalWeights };
-    const { settings } = resolveSettings({ file: { path: 'n1.json', content } });
+    const settings = resolveSettings({ file: { path: 'n1.json', content } });
     expect([...(settings.limits.principalWeights ?? [])]).toEqual([
       ['user:fleet', 10],
       ['address:2001:db8:0:0::/64', 4],
@@ -209,12 +210,12 @@ describe('a misspelled setting', () => {
       QUORATE_PORT_7400_TCP: 'x',
       QUORATE_ENDPOINTS: 'quorate://a',
     };
-    expect(resolveSettings({ flags: ENOUGH, env }).settings.id).toBe('n1');
+    expect(resolveSettings({ flags: ENOUGH, env }).id).toBe('n1');
   });
 
   test('is not reported for the logins of client commands', () => {
     const env = { QUORATE_USER: 'root:pw', QUORATE_FROM_USER: 'root:pw', QUORATE_TO_USER: 'root:pw' };
-    expect(resolveSettings({ flags: ENOUGH, env }).settings.id).toBe('n1');
+    expect(resolveSettings({ flags: ENOUGH, env }).id).toBe('n1');
   });
 
   test.each([
@@ -265,10 +266,7 @@ describe('an invalid value is reported with its key, its source and the allowed 
 
   test('a member may be repeated with the same address', () => {
     const peers = 'n1=127.0.0.1:7401, n2=127.0.0.1:7411, n1=127.0.0.1:7401';
-    expect(resolveSettings({ flags: { ...ENOUGH, peers } }).settings.peers.map(({ id }) => id)).toEqual([
-      'n1',
-      'n2',
-    ]);
+    expect(resolveSettings({ flags: { ...ENOUGH, peers } }).peers.map(({ id }) => id)).toEqual(['n1', 'n2']);
   });
 
   test.each([
@@ -299,13 +297,13 @@ describe('an invalid value is reported with its key, its source and the allowed 
 
   test('the trailing slash that a shell adds to a directory is removed, so that printed paths can be extended', () => {
     const named = ['/', '/data', '/data/', 'a//'].map(
-      (data) => resolveSettings({ flags: { ...ENOUGH, data } }).settings.dataDir,
+      (data) => resolveSettings({ flags: { ...ENOUGH, data } }).dataDir,
     );
     expect(named).toEqual(['/', '/data', '/data', 'a']);
   });
 
   test('values can be text with a unit', () => {
-    const { settings } = resolveSettings({
+    const settings = resolveSettings({
       flags: { ...ENOUGH, maxElectionTimeoutMs: '2s', maxValueBytes: '64KiB', heartbeatMs: '40ms' },
     });
     expect(settings).toMatchObject({ maxElectionTimeoutMs: 2_000, heartbeatMs: 40 });
@@ -343,7 +341,7 @@ describe('inconsistent settings are rejected', () => {
 
 describe('without TLS, only loopback addresses are allowed, unless insecure is set', () => {
   test('listening on 0.0.0.0 is rejected even if an application sets that address after the settings were validated', async () => {
-    const { settings } = resolveSettings({ flags: ENOUGH });
+    const settings = resolveSettings({ flags: ENOUGH });
     const open = { ...settings, clientListen: { host: '0.0.0.0', port: 0 } };
     const nobody = { onClient: () => {}, onPeer: () => {}, onHttp: () => {}, isOriginAllowed: () => false };
     await expect(bindPorts(open, nobody, authenticatorWith(''))).rejects.toMatchObject({
@@ -367,7 +365,7 @@ describe('without TLS, only loopback addresses are allowed, unless insecure is s
   test.each(['127.0.0.1:7400', '127.1.2.3:7400', '[::1]:7400', 'localhost:7400'])(
     '%s is accepted as loopback',
     (client) => {
-      expect(resolveSettings({ flags: { ...ENOUGH, client } }).settings.insecure).toBe(false);
+      expect(resolveSettings({ flags: { ...ENOUGH, client } }).insecure).toBe(false);
     },
   );
 
@@ -379,7 +377,7 @@ describe('without TLS, only loopback addresses are allowed, unless insecure is s
       peer: '0.0.0.0:7401',
       insecure: true,
     };
-    const { settings } = resolveSettings({ flags });
+    const settings = resolveSettings({ flags });
     expect(settings.clientAdvertise).toEqual({ host: 'node1', port: 7400 });
     expect(settings.peerListen).toEqual({ host: '0.0.0.0', port: 7401 });
   });
@@ -411,11 +409,11 @@ test('a configuration file that cannot be read or is not a JSON object is reject
 // Guarantees: DATA-4
 test('a small host keeps less history by default, and its peers do not warn of that', () => {
   const small = { flags: ENOUGH, memoryBytes: 1 << 30 };
-  const { settings } = resolveSettings(small);
+  const settings = resolveSettings(small);
   expect(settings.history.retainedBytes).toBe(232 << 20);
-  expect(sharedSettings(settings)).toEqual(sharedSettings(resolveSettings({ flags: ENOUGH }).settings));
+  expect(sharedSettings(settings)).toEqual(sharedSettings(resolveSettings({ flags: ENOUGH })));
   const flags = { ...ENOUGH, historyRetentionBytes: 1 << 30, historyRetentionMs: 60_000 };
-  expect(resolveSettings({ ...small, flags }).settings.history).toMatchObject({
+  expect(resolveSettings({ ...small, flags }).history).toMatchObject({
     retainedBytes: 1 << 30,
     retentionMs: 60_000,
   });
@@ -424,7 +422,7 @@ test('a small host keeps less history by default, and its peers do not warn of t
 test.each(['historyRetentionMs', 'historyRetentionRevisions', 'historyRetentionBytes'])(
   'an explicit %s disables the default soft limit, which peers notice',
   (setting) => {
-    const { settings } = resolveSettings({ flags: { ...ENOUGH, [setting]: 2_000_000 } });
+    const settings = resolveSettings({ flags: { ...ENOUGH, [setting]: 2_000_000 } });
     expect(settings.history.softLimit).toBeUndefined();
     expect(sharedSettings(settings)['historyRetentionBytes']).not.toBe('unset');
   },

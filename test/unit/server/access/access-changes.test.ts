@@ -53,7 +53,7 @@ async function rejection({ host, port }: Endpoint, subprotocol: string, shown: o
 /** A node with its own TLS files and rules, which the test changes. */
 async function openPorts(name: string, log: Logger = SILENT): Promise<Ports> {
   const tls = await writeKeys(path.join(dir, name), ours.keys('n1'));
-  const { settings } = resolveSettings({
+  const settings = resolveSettings({
     flags: { id: 'n1', data: dir, cluster: 'test', peers: 'n1=127.0.0.1:2', client: '127.0.0.1:1', tls },
   });
   const free = { ...settings.clientListen, port: 0 };

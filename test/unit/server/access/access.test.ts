@@ -49,7 +49,7 @@ let ports: BoundListeners;
 beforeAll(async () => {
   dir = await mkdtemp(path.join(tmpdir(), 'quorate-access-'));
   const tls = await writeKeys(path.join(dir, 'n1'), ours.keys('n1'));
-  const { settings } = resolveSettings({
+  const settings = resolveSettings({
     flags: {
       id: 'n1',
       data: dir,

@@ -80,6 +80,6 @@ test('a named pipe in place of a file is rejected without blocking', async () =>
 // Guarantees: ENV-11
 test('a line break at the end of a variable is not part of its value', () => {
   const env = { QUORATE_ID: 'n1\n', QUORATE_DATA: '/data\r', QUORATE_TLS: '\r\n' };
-  const { settings } = resolveSettings({ env, flags: { cluster: 'one', peers: 'n1=127.0.0.1:7401' } });
+  const settings = resolveSettings({ env, flags: { cluster: 'one', peers: 'n1=127.0.0.1:7401' } });
   expect(settings).toMatchObject({ id: 'n1', dataDir: '/data', tls: null });
 });

@@ -51,7 +51,7 @@ class Node {
     this.identity = { nodeId: id, incarnation: incarnationOf(id), genesis, membership, ...marks };
     const given = namesIn(peers).map((each) => `${each}=${each}:7401`);
     const flags = { id, data: '/nowhere', cluster: 'test', peers: given.join(), client: 'localhost:7400' };
-    const { settings } = resolveSettings({ flags: { ...flags, peer: 'localhost:7401' } });
+    const settings = resolveSettings({ flags: { ...flags, peer: 'localhost:7401' } });
     this.members = new ClusterMembers(settings, this, {
       ...EFFECTS,
       wiped: (name) => void this.wiped.push(name),

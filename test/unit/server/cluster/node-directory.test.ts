@@ -17,7 +17,7 @@ test('an initial node does not open its data directory if --peers omits another 
   // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- the code under test uses nothing else
   const host = { openDirectory: () => Promise.resolve(directory) } as unknown as NodeHost;
   const flags = { id: 'n3', data: '/nowhere', cluster: 'test', peers: 'n2=n2:7401,n3=n3:7401' };
-  const { settings } = resolveSettings({
+  const settings = resolveSettings({
     flags: { ...flags, client: 'localhost:7400', peer: 'localhost:7401' },
   });
   await expect(openNodeDirectory(host, settings)).rejects.toMatchObject({ code: 'CONFIG_INVALID' });

@@ -186,7 +186,7 @@ async function listening(
   peer: string,
   certificates: NodeCertificates | null,
 ): Promise<BoundListeners> {
-  const { settings } = resolveSettings({
+  const settings = resolveSettings({
     flags: { id: 'n1', data: dir, cluster: 'test', peers: `n1=${peer}`, client: clientPort },
   });
   const handlers = {

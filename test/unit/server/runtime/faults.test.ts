@@ -6,7 +6,7 @@ import type { ListenerHandlers } from '../../../../src/server/runtime/host/liste
 import { systemHost } from '../../../../src/server/node/system-host.ts';
 import { authenticatorWith } from '../../../support/authenticator.ts';
 
-const { settings } = resolveSettings({
+const settings = resolveSettings({
   flags: { id: 'n1', data: '/data', cluster: 'test', peers: 'n1=127.0.0.1:7401' },
 });
 const SILENT = { error: () => {}, warn: () => {}, info: () => {}, debug: () => {} };

@@ -59,7 +59,7 @@ export class SingleNode {
   private constructor(directory: DataDirectory, genesis: Genesis, clock: ManualClock) {
     this.clock = clock;
     this.directory = directory;
-    const { settings } = resolveSettings({
+    const settings = resolveSettings({
       flags: {
         id: 'n1',
         data: '/data',
