@@ -22,19 +22,27 @@ test('a lease that is not renewed expires on time while one leader after the oth
   const { id } = await db.leases.grant({ ttlMs: TTL_MS });
   const grantedAt = performance.now();
   let failoversMs = 0;
-  for (let kill = 0; kill < KILLS; kill += 1) {
-    await sleep(QUIET_MS);
-    const leader = await cluster.leader();
-    const killedAt = performance.now();
-    await cluster.kill9(leader);
-    const lease = await db.leases.get(id);
-    failoversMs += performance.now() - killedAt;
-    if (lease === undefined) break;
-    expect(lease.remainingMs).toBeLessThan(TTL_MS - (killedAt - grantedAt) + failoversMs + MAX_LATENESS_MS);
-    await cluster.restart(leader);
-  }
-  while ((await db.leases.get(id)) !== undefined) await sleep(LOOK_EVERY_MS);
-  const endedAt = performance.now();
+  const killLeaders = async (): Promise<void> => {
+    for (let kill = 0; kill < KILLS; kill += 1) {
+      await sleep(QUIET_MS);
+      const leader = await cluster.leader();
+      const killedAt = performance.now();
+      await cluster.kill9(leader);
+      const lease = await db.leases.get(id);
+      failoversMs += performance.now() - killedAt;
+      if (lease === undefined) break;
+      expect(lease.remainingMs).toBeLessThan(TTL_MS - (killedAt - grantedAt) + failoversMs + MAX_LATENESS_MS);
+      await cluster.restart(leader);
+    }
+  };
+  const waitForExpiry = async (): Promise<number> => {
+    // Polling starts late, so that the cluster is idle for most of the TTL.
+    await sleep(TTL_MS - QUIET_MS);
+    while ((await db.leases.get(id)) !== undefined) await sleep(LOOK_EVERY_MS);
+    return performance.now();
+  };
+  // On a slow host, the lease expires while a node is still restarting.
+  const [endedAt] = await Promise.all([waitForExpiry(), killLeaders()]);
   report(
     `${milliseconds(endedAt - grantedAt - TTL_MS)} late, with failovers of ${milliseconds(failoversMs)}`,
   );
