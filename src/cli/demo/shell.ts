@@ -30,9 +30,9 @@ export class Shell {
   /** Cancels the running command; null at the prompt. */
   #running: AbortController | null = null;
   #isClosed = false;
-  /** The number of input lines that were received, and the number that had been received at the last Ctrl-C. */
-  #receivedLines = 0;
-  #discardThroughLine = 0;
+  /** The number of input lines that readline has queued, and how many of the oldest ones Ctrl-C has canceled. */
+  #queuedLines = 0;
+  #canceledLines = 0;
 
   constructor(io: Io) {
     this.#io = io;
@@ -50,12 +50,15 @@ export class Shell {
     let db = await connectTo(context.cluster);
     const lines = this.#openReadline(context.cluster, interrupt);
     this.#prompt();
-    let lineNumber = 0;
     // Do not `await` between opening the input and this loop: lines that arrive before the loop starts are lost.
     for await (const line of lines) {
       if (this.#isClosed) break;
-      lineNumber += 1;
-      if (lineNumber <= this.#discardThroughLine) continue;
+      this.#queuedLines -= 1;
+      if (this.#canceledLines > 0) {
+        this.#canceledLines -= 1;
+        this.#prompt();
+        continue;
+      }
       this.#running = new AbortController();
       const { signal } = this.#running;
       await Promise.race([once(signal, 'abort'), this.#executeLine(line, { ...shared, db, signal })]);
@@ -85,12 +88,13 @@ export class Shell {
       prompt: colorize(hasColor(this.#io.stderr, this.#io.env), 'cyan', 'quorate> '),
       completer: (line: string) => completeInput(line, cluster),
     });
-    lines.on('line', () => (this.#receivedLines += 1));
-    // As in psql, Ctrl-C cancels the running command and those queued behind it, or clears the input line.
+    lines.on('line', () => (this.#queuedLines += 1));
+    // As in psql, Ctrl-C cancels the running command and those queued behind it, and clears the input line.
     lines.on('SIGINT', () => {
-      this.#discardThroughLine = this.#receivedLines;
-      if (this.#running !== null) return this.#running.abort();
-      if (lines.line === '') return interrupt();
+      if (this.#running === null && this.#queuedLines === 0 && lines.line === '') return interrupt();
+      this.#canceledLines = this.#queuedLines;
+      this.#running?.abort();
+      if (lines.line === '') return;
       lines.write(null, { ctrl: true, name: 'e' });
       lines.write(null, { ctrl: true, name: 'u' });
     });

@@ -328,10 +328,13 @@ test('on a terminal, Ctrl-C cancels the running command, and stops the demo only
     await demo.prints(expected);
   };
   await demo.prints(/quorate> /u);
-  await type('increment a 40\rwatch --snapshot --limit 1\r', /is +a +40/u);
+  // Ctrl-C cancels a command that has not started yet.
+  await type(`increment a 1000\r${CTRL_C}`, /1000.*quorate> /su);
+  await type('increment a 40\rtypo', /revision.*quorate> typo/su);
   // The cursor stays after text that was typed during the command, so Ctrl-U erases that text.
+  await type('\u0015watch --snapshot --limit 1\r', /is +a +40/u);
   await type(`typo${CTRL_C}`, /canceled.*quorate> /su);
-  await type('\u0015kill n1\r', /(?:n1 killed|unknown command).*quorate> /su);
+  await type('kill n1\r', /(?:n1 killed|unknown command).*quorate> /su);
   expect(await demo.prints(/n1 killed|unknown command/u)).toContain('n1 killed');
   // Ctrl-C also discards the queued `exit`.
   await type('increment a 100\rexit\r', /increment a 100\s+exit\s/u);
