@@ -8,6 +8,7 @@ import { createHash } from 'node:crypto';
 
 import { afterAll, beforeAll, expect, test } from 'vitest';
 
+import { NO_SPONTANEOUS_ELECTION, startCluster } from '../support/cluster.ts';
 import { Cluster } from '../support/harness/cluster.mjs';
 import { etcdToCompareAccess } from '../support/programs/newest-etcd.mjs';
 import type { PartialMessage } from '../../src/etcd/protobuf/message.ts';
@@ -157,7 +158,8 @@ test('the operations of nested transactions are counted as in etcd', async () =>
 
 test('raised limits apply on every node, and long keys survive a restart', async () => {
   const args = ['--max-txn-ops', '5000', '--max-request-bytes', `${4 * KIB * KIB}`];
-  await using raised = await Cluster.start({ nodes: 3, args });
+  // On a busy host, 5,000 operations can block the leader for longer than the default election timeout.
+  await using raised = await startCluster({ nodes: 3, args: [...args, ...NO_SPONTANEOUS_ELECTION] });
   const leader = await raised.leader();
   const follower = raised.nodes.find((node) => node !== leader) ?? leader;
   const key = 'k'.repeat(32 * KIB);
