@@ -88,8 +88,9 @@ for (const [title, profile] of Object.entries(PROFILES)) {
     expect(build(profile, pushes, TRIAL_REPEATS).records.map(kindOf).join(' ')).toContain('#dedup/');
   });
 
-  test(`with ${title}, no burst of requests and no expiry stalls another user`, TIMEOUT, () => {
-    for (const [name, create] of reachableStores(profile)) {
+  // One test per store, because all of them together can take longer than the timeout.
+  for (const [name, create] of reachableStores(profile)) {
+    test(`with ${title}, no burst or expiry stalls another user after ${name}`, TIMEOUT, () => {
       let node = create();
       for (const make of USER_OPERATIONS) {
         const { leaseCount } = node.machine;
@@ -105,8 +106,8 @@ for (const [title, profile] of Object.entries(PROFILES)) {
       }
       expect.soft(node.wait(2 * TTL_MS), `expiry after ${name}`).toBeLessThan(MAX_WAIT_US);
       expect(node.machine.leaseCount).toBe(0);
-    }
-  });
+    });
+  }
 
   test(`with ${title}, no pair of operations keeps growing a full store`, TIMEOUT, () => {
     for (const pair of PAIRS) {
