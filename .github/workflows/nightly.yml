@@ -15,7 +15,7 @@ permissions:
 jobs:
   full:
     runs-on: ubuntu-latest
-    timeout-minutes: 240
+    timeout-minutes: 360
     # The full command is defined as root on Debian. It mounts disks and starts its own Docker Engine, whose data cannot
     # be on the overlay file system of a container.
     container:
