@@ -158,7 +158,7 @@ test('the operations of nested transactions are counted as in etcd', async () =>
 
 test('raised limits apply on every node, and long keys survive a restart', async () => {
   const args = ['--max-txn-ops', '5000', '--max-request-bytes', `${4 * KIB * KIB}`];
-  // On a busy host, 5,000 operations can block the leader for longer than the default election timeout.
+  // 5,000 operations block a new leader for up to 250 ms, which is close to the default election timeout.
   await using raised = await startCluster({ nodes: 3, args: [...args, ...NO_SPONTANEOUS_ELECTION] });
   const leader = await raised.leader();
   const follower = raised.nodes.find((node) => node !== leader) ?? leader;
