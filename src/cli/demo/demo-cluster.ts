@@ -4,7 +4,7 @@ import { systemClock } from '../../base/system-clock.ts';
 import { pollUntil } from '../../base/wait.ts';
 import { initCluster } from '../cluster/init-cluster.ts';
 import { fetchClusterReport } from '../cluster/fetch-status.ts';
-import { buildClusterReport, type ClusterReport, currentVoters, statusesOf } from '../../health/report.ts';
+import { buildClusterReport, type ClusterReport, statusesOf } from '../../health/report.ts';
 import { isConnectedTo } from '../../admin/status.ts';
 import { toEnvName } from '../../server/config/flag-and-env-names.ts';
 import { clientMemoryFor, memoryBudgetFor } from '../../server/config/memory-limits.ts';
@@ -43,6 +43,11 @@ interface DemoClusterOptions {
 export class DemoCluster {
   readonly nodes: readonly NodeProcess[];
   readonly #env: NodeJS.ProcessEnv;
+  /**
+   * The newest membership that any node has reported. A restarted node may report an older one until a leader is elected,
+   * because it does not know that the end of its log is committed.
+   */
+  #membership: { readonly index: number; readonly voters: readonly string[] };
 
   constructor({ plans, zones, dir, env, onExit }: DemoClusterOptions) {
     const peers = plans.map(({ id, peerPort }) => `${id}=127.0.0.1:${peerPort}`).join(',');
@@ -51,6 +56,7 @@ export class DemoCluster {
       (plan, index) => new NodeProcess({ plan, zone: zones[index] ?? null, dir, args, onExit }),
     );
     this.#env = nodeEnvironment(env, plans.length);
+    this.#membership = { index: 0, voters: plans.map(({ id }) => id) };
   }
 
   get endpoints(): readonly string[] {
@@ -93,20 +99,19 @@ export class DemoCluster {
   /** Starts a stopped node. Waits until it serves, or only until it responds if it cannot reach a quorum. */
   async restart(node: NodeProcess): Promise<'ready' | 'no-quorum' | 'timeout'> {
     const ready = node.start(this.#env).then(() => 'ready' as const);
-    // A node that is still starting has not loaded the membership, so it does not know the voters.
     const lacksQuorum = (report: ClusterReport): boolean =>
       statusesOf(report.nodes).some(({ id, phase }) => id === node.id && phase !== 'starting') &&
-      !this.#canReachQuorum(node, report);
+      !this.#canReachQuorum(node);
     const probe = async () => (lacksQuorum(await this.#fetchReportOrEmpty()) ? 'no-quorum' : null);
     const timing = { intervalMs: POLL_INTERVAL_MS, timeoutMs: RESTART_TIMEOUT_MS };
     return (await pollUntil(systemClock, timing, () => Promise.race([ready, probe()]), Boolean)) ?? 'timeout';
   }
 
   /** Whether a majority of the voters is neither stopped nor partitioned from `node`. */
-  #canReachQuorum(node: NodeProcess, report: ClusterReport): boolean {
+  #canReachQuorum(node: NodeProcess): boolean {
     const unreachable = [...node.isolatedFrom, ...this.nodes.flatMap(({ id, alive }) => (alive ? [] : id))];
-    const voters = currentVoters(report);
-    return 2 * voters.filter(({ id }) => !unreachable.includes(id)).length > voters.length;
+    const { voters } = this.#membership;
+    return 2 * voters.filter((id) => !unreachable.includes(id)).length > voters.length;
   }
 
   /**
@@ -143,7 +148,11 @@ export class DemoCluster {
   async select(name: string): Promise<readonly NodeProcess[]> {
     if (name === 'leader') return [await this.#leader()];
     const found = this.nodes.filter(({ id, zone }) => id === name || zone === name);
-    if (found.length > 0) return found;
+    if (found.length > 0) {
+      // The caller may stop the only nodes that know the newest membership.
+      await this.#fetchReportOrEmpty();
+      return found;
+    }
     const kinds = this.hasZones ? 'nodes and zones' : 'nodes';
     throw invalidArgumentError(`node "${name}" not found`, `available ${kinds}: ${this.names.join(', ')}`);
   }
@@ -151,7 +160,7 @@ export class DemoCluster {
   async #leader(): Promise<NodeProcess> {
     // Wait for an election in progress, so that a script does not depend on its timing.
     const { leader } = await this.#waitForReport((report) => {
-      const electable = this.nodes.filter((node) => this.#canReachQuorum(node, report));
+      const electable = this.nodes.filter((node) => this.#canReachQuorum(node));
       return electable.length === 0 || electable.some(({ id }) => id === report.leader);
     });
     if (leader === null) throw new QuorateError('NO_QUORUM', 'the cluster currently has no leader');
@@ -163,7 +172,12 @@ export class DemoCluster {
 
   async fetchReport(): Promise<ClusterReport> {
     const nodeIdsByAddress = new Map(this.nodes.map(({ client, id }) => [client, id]));
-    return await fetchClusterReport({ endpoints: this.url }, STATUS_TIMEOUT_MS, nodeIdsByAddress);
+    const report = await fetchClusterReport({ endpoints: this.url }, STATUS_TIMEOUT_MS, nodeIdsByAddress);
+    for (const { membersIndex, members } of statusesOf(report.nodes)) {
+      const voters = members.flatMap(({ id, role }) => (role === 'voter' ? id : []));
+      if (membersIndex > this.#membership.index) this.#membership = { index: membersIndex, voters };
+    }
+    return report;
   }
 
   /** Stops nodes gracefully, at the same time. Kills and reports those that exceed `STOP_TIMEOUT_MS`. */
