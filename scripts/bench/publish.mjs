@@ -14,7 +14,7 @@ import { measuredWorkloads, ratiosOf, report } from './report.mjs';
 const DOCS = new URL('../../docs/reference/', import.meta.url);
 export const RESULTS_FILE = fileURLToPath(new URL('benchmarks/results.json', DOCS));
 
-const CHART_TITLE = 'Quorate as a multiple of etcd';
+const CHART_TITLE = 'Quorate relative to etcd';
 
 /** @param {Run} run */
 export async function publish(run) {
@@ -65,11 +65,12 @@ the row gives a size. The workloads start from different states:
 
 - **Gets and small puts** run one after another on a cluster with 100,000 keys, unless the row says "new cluster". The figures for their first seconds
   therefore show how running nodes respond to a new load.
+- **Idle usage** is measured on that cluster immediately after the gets.
 - **Large puts, jobs and the lock** each start on a new cluster.
 - **The million-key and 1 GiB workloads** use a single node with no other clients. etcd's Go client loads scattered keys with random values, using 8
   concurrent transactions of up to 100 puts or 512 KiB each.
 
-## Figures
+## Results
 
 ${report(run)}
 

@@ -90,7 +90,7 @@ function aboutRun({
   const names = Object.entries(contenders).map(([name, about]) => `* **${name}**: ${about}`);
   return `${names.join('\n')}
 
-${date}, commit ${commit}: ${machine}, Node ${node}. ${repeats} alternating repeats${more}. Each load was measured for ${seconds} s, after ${warmUpSeconds} s of the same load; median [min..max].${scaled}`;
+${date}, commit ${commit}: ${machine}, Node ${node}. ${repeats} alternating repeats${more}. Each workload was measured for ${seconds} s after a ${warmUpSeconds} s warm-up. Results are shown as median [min..max].${scaled}`;
 }
 
 /** @param {Run} run @returns {string[]} */
@@ -131,7 +131,7 @@ function warnings(run) {
     ...(busy === 0
       ? []
       : [
-          `**The machine was busy**: in ${busy} of ${others.length} windows others used more than ${MAX_OTHERS_PERCENT} % of the processors (median ${figure(median(others))} %).`,
+          `**The machine was busy**: in ${busy} of ${others.length} measurements, other processes used more than ${MAX_OTHERS_PERCENT} % of the CPU (median ${figure(median(others))} %).`,
         ]),
     ...failures.map((failure) => `**Failed**: ${failure}`),
   ];
@@ -143,7 +143,7 @@ function overview(run) {
   const rows = measuredWorkloads(run).flatMap((workload) =>
     workload.compared.map((name) => [
       workload.about,
-      `${FIGURES[name]}${name in COSTS ? ' (less is better)' : ''}`,
+      `${FIGURES[name]}${name in COSTS ? ' (lower is better)' : ''}`,
       ...contenders.map((contender) => cell(run, workload, contender, name)),
       ...contenders.map((contender) =>
         name === 'opsPerSecond' ? cell(run, workload, contender, 'earlyPerSecond') : '-',
@@ -151,7 +151,7 @@ function overview(run) {
     ]),
   );
   const early = contenders.map((contender) => `${contender}, first ${EARLY_MS / 1_000} s`);
-  return table([['', 'median, and ratio to etcd in the same repeat', ...contenders, ...early], ...rows]);
+  return table([['workload', 'metric: median (ratio to etcd)', ...contenders, ...early], ...rows]);
 }
 
 /** @param {Run} run @param {Workload} workload @param {string} contender @param {FigureName} name */

@@ -60,11 +60,11 @@ export const PHASES = /** @type {const} */ ([
 /** The window of the workloads that measure a new cluster. */
 const FIRST_LOAD = { warmupMs: 0, measureMs: 2_500 };
 
-const W1 = steady('W1', 'one put at a time', { outstanding: 1 });
-const W2 = steady('W2', '64 puts in flight', { outstanding: 64 });
-const W3 = steady('W3', '1,000 puts in flight', { outstanding: 1_000 });
-const R1 = steady('R1', 'one get at a time', { operation: 'get', outstanding: 1 });
-const R2 = steady('R2', '256 gets in flight', { operation: 'get', outstanding: 256 });
+const W1 = steady('W1', 'sequential puts', { outstanding: 1 });
+const W2 = steady('W2', '64 concurrent puts', { outstanding: 64 });
+const W3 = steady('W3', '1,000 concurrent puts', { outstanding: 1_000 });
+const R1 = steady('R1', 'sequential gets', { operation: 'get', outstanding: 1 });
+const R2 = steady('R2', '256 concurrent gets', { operation: 'get', outstanding: 256 });
 
 /** What `npm run bench` measures by default, in the order of the report. @type {readonly Workload[]} */
 export const DEFAULT_WORKLOADS = [
@@ -75,7 +75,7 @@ export const DEFAULT_WORKLOADS = [
   R1,
   R2,
   {
-    ...steady('V1', '64 puts of 16 KiB in flight', { outstanding: 64, valueBytes: 16_384 }),
+    ...steady('V1', '64 concurrent puts, 16 KiB values', { outstanding: 64, valueBytes: 16_384 }),
     cluster: 'V1',
     phase: 'first load',
   },
@@ -83,31 +83,31 @@ export const DEFAULT_WORKLOADS = [
   withGoClient(W2),
   {
     name: 'I1',
-    about: 'idle after the load, with 100,000 keys',
+    about: 'idle cluster, 100,000 keys',
     compared: ['idleCpuMs', 'rssMib'],
     cluster: 'shared',
     phase: 'idle',
     run: idle,
   },
-  onEmptyCluster('S1', 'a follower catches up with 100,000 puts', 'caughtUpMs', catchUp),
+  onEmptyCluster('S1', 'follower catch-up, 100,000 puts', 'caughtUpMs', catchUp),
   {
-    ...onEmptyCluster('F1', 'the leader is killed, and the next one stopped', 'killMs', failover),
+    ...onEmptyCluster('F1', 'leader failover', 'killMs', failover),
     cluster: 'S1',
   },
   {
     name: 'S2',
-    about: '64 puts in flight beside a transfer',
+    about: '64 concurrent puts during catch-up or backup',
     compared: ['duringCatchUpPercent', 'duringBackupPercent'],
     cluster: 'shared',
     phase: 'transfers',
     run: putsDuringTransfers,
     onlyQuorate: true,
   },
-  ofLargeStore('D1', 'a million keys', { keys: 1_000_000, valueBytes: 256 }),
-  ofLargeStore('D2', '1 GiB in values of 16 KiB', { keys: 65_536, valueBytes: 16_384 }),
-  ofQueue('Q2', 'jobs, 64 workers in one client', { clients: 1, concurrency: 64 }),
+  ofLargeStore('D1', '1 million keys', { keys: 1_000_000, valueBytes: 256 }),
+  ofLargeStore('D2', '1 GiB, 16 KiB values', { keys: 65_536, valueBytes: 16_384 }),
+  ofQueue('Q2', 'job queue, 64 workers in one client', { clients: 1, concurrency: 64 }),
   {
-    ...steady('K1', 'one lock, wanted by 16 clients', { operation: 'lock', outstanding: 16, clients: 16 }),
+    ...steady('K1', 'lock contention, 16 clients', { operation: 'lock', outstanding: 16, clients: 16 }),
     cluster: 'K1',
     phase: 'first load',
   },
@@ -131,7 +131,7 @@ export const WORKLOADS = [
   steady('R2c', '64 clients with one get each', { operation: 'get', outstanding: 64, clients: 64 }),
   // Its keys are new ones, and expire while it runs. A cluster of its own keeps their history from the other workloads.
   {
-    ...steady('E1', '64 puts in flight, of keys that expire after 0.5 s', {
+    ...steady('E1', '64 concurrent puts with a 0.5 s TTL', {
       outstanding: 64,
       keys: 'sequential',
       ttlMs: 500,
@@ -149,30 +149,30 @@ export const WORKLOADS = [
     run: idleAfterStart,
   },
   {
-    ...onEmptyCluster('L1', 'only one lease of 20 s is kept alive', 'gibPerDay', idleWithLease),
+    ...onEmptyCluster('L1', 'keep-alive of one 20 s lease', 'gibPerDay', idleWithLease),
     isRunOnce: true,
   },
   {
     name: 'C1',
-    about: 'the command quorate get',
+    about: 'CLI: quorate get',
     compared: ['timesEmpty'],
     cluster: 'shared',
     phase: 'single gets',
     run: commandLine,
     onlyQuorate: true,
   },
-  ofQueue('Q1', 'jobs, one worker', { clients: 1, concurrency: 1 }),
-  ofQueue('Q3', 'jobs, 8 clients with one worker each', { clients: 8, concurrency: 1 }),
-  ofQueue('Q4', 'jobs, 32 clients with one worker each', { clients: 32, concurrency: 1 }),
+  ofQueue('Q1', 'job queue, one worker', { clients: 1, concurrency: 1 }),
+  ofQueue('Q3', 'job queue, 8 clients with one worker each', { clients: 8, concurrency: 1 }),
+  ofQueue('Q4', 'job queue, 32 clients with one worker each', { clients: 32, concurrency: 1 }),
   {
     ...onEmptyCluster('Q5', 'one job at a time for 50 idle workers', 'requestsPerJob', idleWorkers),
     cluster: 'queue',
     onlyQuorate: true,
   },
   W3,
-  steady('R3', '256 local gets in flight, from any node', { operation: 'localGet', outstanding: 256 }),
+  steady('R3', '256 concurrent local gets, from any node', { operation: 'localGet', outstanding: 256 }),
   {
-    ...steady('M1', '256 in flight, 95 % gets and 5 % puts, Zipf keys', {
+    ...steady('M1', '256 concurrent requests, 95 % gets and 5 % puts, Zipf keys', {
       operation: 'get',
       putShare: 0.05,
       keys: 'zipf',
@@ -181,11 +181,11 @@ export const WORKLOADS = [
     phase: 'puts',
   },
   {
-    ...steady('X1', 'one put at a time, and 100 watchers', { outstanding: 1, watchers: 100 }),
+    ...steady('X1', 'sequential puts with 100 watchers', { outstanding: 1, watchers: 100 }),
     compared: ['eventsPerSecond'],
   },
   {
-    ...steady('X1b', '16 puts in flight, and 100 watchers', { outstanding: 16, watchers: 100 }),
+    ...steady('X1b', '16 concurrent puts with 100 watchers', { outstanding: 16, watchers: 100 }),
     compared: ['eventsPerSecond'],
   },
   ...[R1, R2].map(withGoClient),
@@ -193,8 +193,8 @@ export const WORKLOADS = [
     steady(`${name}f`, `${about}, clients on the followers`, { ...order, through: 'followers' }),
   ),
   ...[W1, W2, W3, R1, R2].map(onFiveNodes),
-  onEmptyCluster('B1', 'growth to a million keys, 256 puts in flight', 'lastPerSecond', growth),
-  onEmptyCluster('O1', 'five times its capacity, with a timeout of one second', 'goodputPercent', overload),
+  onEmptyCluster('B1', 'growth to a million keys, 256 concurrent puts', 'lastPerSecond', growth),
+  onEmptyCluster('O1', '5x overload, 1 s timeout', 'goodputPercent', overload),
 ];
 
 /** @param {string} name @param {string} about @param {Parameters<typeof requests>[0]} order @returns {Workload} */
@@ -225,7 +225,7 @@ function withSlowLeader(name, delayMs) {
 /** @param {Workload} workload @returns {Workload} */
 function onNewCluster({ name, about, order }) {
   return {
-    ...steady(`${name}new`, `${about}, in the first seconds of a new cluster`, { ...order, ...FIRST_LOAD }),
+    ...steady(`${name}new`, `${about}, new cluster`, { ...order, ...FIRST_LOAD }),
     phase: 'first load',
   };
 }
@@ -245,7 +245,7 @@ function onFiveNodes(workload) {
 function withGoClient({ name, about, compared, cluster, phase, run }) {
   return {
     name: `${name}go`,
-    about: `${about}, from etcd’s Go client`,
+    about: `${about}, etcd Go client`,
     compared,
     cluster,
     phase,

@@ -13,7 +13,7 @@ interface Quote {
 const FIGURE = String.raw`\d(?:[\d.,-]*\d)?`;
 
 function quotes(): readonly Quote[] {
-  const [killedMs, etcdKilledMs] = benchmark('the leader is killed, and the next one stopped');
+  const [killedMs, etcdKilledMs] = benchmark('leader failover');
   const [isolatedFromS, isolatedToS] = find(
     'docs/operate/high-availability.md',
     /([\d.]+) to ([\d.]+) s if it is isolated/u,
@@ -22,11 +22,11 @@ function quotes(): readonly Quote[] {
     'docs/reference/limits.md',
     /\*\*(\d+) million keys\*\* and \*\*(\d+) GiB of values/u,
   );
-  const [single, etcdSingle] = benchmark('one put at a time');
-  const [many, etcdMany] = benchmark('64 puts in flight');
-  const [manyFromGo] = benchmark('64 puts in flight, from etcd’s Go client');
-  const [memory, etcdMemory] = benchmark('idle after the load, with 100,000 keys', 'RSS');
-  const [catchUp, etcdCatchUp] = benchmark('a follower catches up with 100,000 puts');
+  const [single, etcdSingle] = benchmark('sequential puts');
+  const [many, etcdMany] = benchmark('64 concurrent puts');
+  const [manyFromGo] = benchmark('64 concurrent puts, etcd Go client');
+  const [memory, etcdMemory] = benchmark('idle cluster, 100,000 keys', 'RSS');
+  const [catchUp, etcdCatchUp] = benchmark('follower catch-up, 100,000 puts');
   return [
     quote`**${killedMs} ms** after the leader's process dies (etcd: ${etcdKilledMs} ms)`,
     quote`**${isolatedFromS} to ${isolatedToS} s** after it becomes unresponsive`,
