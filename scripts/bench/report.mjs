@@ -90,7 +90,7 @@ function aboutRun({
   const names = Object.entries(contenders).map(([name, about]) => `* **${name}**: ${about}`);
   return `${names.join('\n')}
 
-${date}, commit ${commit}: ${machine}, Node ${node}. ${repeats} alternating repeats${more}. Each workload was measured for ${seconds} s after a ${warmUpSeconds} s warm-up. Results are shown as median [min..max].${scaled}`;
+${date}, commit ${commit}: ${machine}, Node ${node}. ${repeats} alternating repeats${more}. Steady-state throughput was measured for ${seconds} s after a ${warmUpSeconds} s warm-up; "new cluster" rows have no warm-up. Results are shown as median [min..max].${scaled}`;
 }
 
 /** @param {Run} run @returns {string[]} */
@@ -151,7 +151,7 @@ function overview(run) {
     ]),
   );
   const early = contenders.map((contender) => `${contender}, first ${EARLY_MS / 1_000} s`);
-  return table([['workload', 'metric: median (ratio to etcd)', ...contenders, ...early], ...rows]);
+  return table([['workload', 'metric: median (median of per-run ratios to etcd)', ...contenders, ...early], ...rows]);
 }
 
 /** @param {Run} run @param {Workload} workload @param {string} contender @param {FigureName} name */

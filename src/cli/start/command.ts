@@ -130,7 +130,7 @@ If a listen address, host name, certificate or other required file is unavailabl
 retries for one minute, unless run interactively, then exits with code 1 (RESOURCE_UNAVAILABLE).
 
 A node with an empty data directory waits to be bootstrapped or to join a cluster. For a new
-cluster, start all nodes and run quorate init once. --standalone instead bootstraps a permanent
+cluster, start all nodes and run quorate init once. --standalone instead bootstraps a persistent
 single-node cluster. A node with missing or corrupt data rejoins automatically if the others have
 quorum: start it with its existing configuration, without init. Never start a node on an older
 copy of its data; use an empty directory.

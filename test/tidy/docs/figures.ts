@@ -29,7 +29,7 @@ function quotes(): readonly Quote[] {
   const [catchUp, etcdCatchUp] = benchmark('follower catch-up, 100,000 puts');
   return [
     quote`**${killedMs} ms** after the leader's process dies (etcd: ${etcdKilledMs} ms)`,
-    quote`**${isolatedFromS} to ${isolatedToS} s** after it becomes unresponsive`,
+    quote`**${isolatedFromS} to ${isolatedToS} s** after the leader's site is isolated`,
     quote`is killed | ${killedMs} ms | ${etcdKilledMs} ms |`,
     quote`own client | ${many} writes/s | ${etcdMany} writes/s |`,
     quote`etcd's client | ${manyFromGo} writes/s | ${etcdMany} writes/s |`,
