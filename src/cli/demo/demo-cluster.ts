@@ -139,6 +139,11 @@ export class DemoCluster {
     return await this.fetchReport().catch(() => buildClusterReport([]));
   }
 
+  /** Records the newest membership. Call it before killing nodes, which may not have persisted it yet. */
+  async refreshMembership(): Promise<void> {
+    await this.#fetchReportOrEmpty();
+  }
+
   /** The ids of the nodes, and the names of their zones. */
   get names(): readonly string[] {
     return [...this.nodes.map(({ id }) => id), ...new Set(this.nodes.flatMap(({ zone }) => zone ?? []))];
@@ -148,11 +153,7 @@ export class DemoCluster {
   async select(name: string): Promise<readonly NodeProcess[]> {
     if (name === 'leader') return [await this.#leader()];
     const found = this.nodes.filter(({ id, zone }) => id === name || zone === name);
-    if (found.length > 0) {
-      // The caller may stop the only nodes that know the newest membership.
-      await this.#fetchReportOrEmpty();
-      return found;
-    }
+    if (found.length > 0) return found;
     const kinds = this.hasZones ? 'nodes and zones' : 'nodes';
     throw invalidArgumentError(`node "${name}" not found`, `available ${kinds}: ${this.names.join(', ')}`);
   }

@@ -150,6 +150,7 @@ function addKillCommand(program: Command, { cluster, printNotice, signal }: Shel
     .summary('Simulate a node crash with SIGKILL')
     .argument('<NODE...>', NODE_NAMES)
     .action(async (names: readonly string[]) => {
+      await cluster.refreshMembership();
       for (const name of names) {
         const role = name === 'leader' ? '; it was the leader' : '';
         const kill = async (node: NodeProcess): Promise<string> => {
