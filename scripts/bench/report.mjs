@@ -151,7 +151,10 @@ function overview(run) {
     ]),
   );
   const early = contenders.map((contender) => `${contender}, first ${EARLY_MS / 1_000} s`);
-  return table([['workload', 'metric: median (median of per-run ratios to etcd)', ...contenders, ...early], ...rows]);
+  return table([
+    ['workload', 'metric: median (median of per-run ratios to etcd)', ...contenders, ...early],
+    ...rows,
+  ]);
 }
 
 /** @param {Run} run @param {Workload} workload @param {string} contender @param {FigureName} name */
