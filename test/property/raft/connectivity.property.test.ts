@@ -7,7 +7,7 @@ import { Disk } from './disk.ts';
 import { EventQueue } from './event-queue.ts';
 import { nodeId } from './ids.ts';
 import { Invariants } from './invariants.ts';
-import { optionsOf } from './mood.ts';
+import { optionsOf } from './fault-profile.ts';
 import { Random } from './random.ts';
 import { SimulatedNode, type World } from './simulated-node.ts';
 
@@ -57,7 +57,7 @@ class Planted implements World {
     return this.random.between(0, 5);
   }
 
-  carry(message: Message): void {
+  send(message: Message): void {
     this.time.after(this.random.between(1, 4), () => {
       if (!this.links.has(link(message.from, message.to))) return;
       this.nodes.find(({ id }) => id === message.to)?.step({ type: 'message', message });
@@ -118,17 +118,17 @@ function divergedCluster(seed: number, size: number): Planted {
 }
 
 function expectOneStableLeader(world: Planted, within: number): void {
-  const tell = (): string => world.trace.slice(-150).join('\n');
+  const recentTrace = (): string => world.trace.slice(-150).join('\n');
   world.run(within);
   const { leader } = world;
-  expect(leader, `nobody leads\n${tell()}`).toBeDefined();
+  expect(leader, `nobody leads\n${recentTrace()}`).toBeDefined();
   const term = leader?.leadership.term;
   world.propose(leader, 3);
   world.run(10 * E_MS);
   if (leader?.leading !== true || leader.leadership.term !== term)
-    throw new Error(`it does not last\n${tell()}`);
+    throw new Error(`it does not last\n${recentTrace()}`);
   const { commitIndex, last } = leader.status() ?? {};
-  expect(commitIndex, `nothing commits\n${tell()}`).toBe(last?.index);
+  expect(commitIndex, `nothing commits\n${recentTrace()}`).toBe(last?.index);
   expect(
     world.nodes.filter((node) => node.leading),
     'others lead too',

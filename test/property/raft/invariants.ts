@@ -8,7 +8,7 @@ import type {
 } from '../../../src/raft/index.ts';
 import { isQuorum } from '../../../src/raft/members/quorum.ts';
 import type { Disk } from './disk.ts';
-import { HEARTBEAT_MS } from './mood.ts';
+import { HEARTBEAT_MS } from './fault-profile.ts';
 
 /** The invariants of the whole cluster. Each check throws if its invariant is violated. */
 export class Invariants {

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { report } from '../../support/report.ts';
 import { runs } from '../../support/runs.ts';
-import { type Circumstances, simulate, type Summary } from './simulation.ts';
+import { type SimulationOptions, simulate, type Summary } from './simulation.ts';
 
 const SEEDS = Number(process.env['RAFT_SEEDS'] ?? runs(120));
 const FIRST_SEED = Number(process.env['RAFT_FIRST_SEED'] ?? 1);
@@ -15,8 +15,8 @@ describe.each([3, 5])(
     }, () => {
       const summaries: Summary[] = [];
       for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed += 1)
-        summaries.push(simulateOrTell(seed, size));
-      expectMuch(summaries);
+        summaries.push(simulateWithTraceOnFailure(seed, size));
+      expectCoverage(summaries);
     });
 
     test('satisfy all invariants of Raft while they compact their logs at any time and install snapshots', {
@@ -24,8 +24,8 @@ describe.each([3, 5])(
     }, () => {
       const summaries: Summary[] = [];
       for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed += 1)
-        summaries.push(simulateOrTell(seed, size, { snapshots: true }));
-      expectMuch(summaries);
+        summaries.push(simulateWithTraceOnFailure(seed, size, { snapshots: true }));
+      expectCoverage(summaries);
       const installs = summaries.reduce((sum, summary) => sum + summary.installs, 0);
       report(`${installs} snapshots installed in ${SEEDS} histories of ${size} nodes`);
       expect(installs).toBeGreaterThan(SEEDS / 2);
@@ -39,7 +39,7 @@ describe.each([1, 3, 5])('%i initial voters and membership changes', (size) => {
   }, () => {
     const summaries: Summary[] = [];
     for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed += 1)
-      summaries.push(simulateOrTell(seed, size, { changes: true, snapshots: seed % 2 === 0 }));
+      summaries.push(simulateWithTraceOnFailure(seed, size, { changes: true, snapshots: seed % 2 === 0 }));
     const changes = average(summaries, (summary) => summary.changes);
     report(`${changes.toFixed(1)} memberships committed in a history, on average`);
     expect(changes).toBeGreaterThan(5);
@@ -48,7 +48,7 @@ describe.each([1, 3, 5])('%i initial voters and membership changes', (size) => {
 });
 
 /** Ensures that enough happened in the runs to test anything. */
-function expectMuch(summaries: readonly Summary[]): void {
+function expectCoverage(summaries: readonly Summary[]): void {
   expect(summaries.every((summary) => summary.committed > 9)).toBe(true);
   expect(average(summaries, (summary) => summary.committed)).toBeGreaterThan(50);
   expect(average(summaries, (summary) => summary.reads)).toBeGreaterThan(20);
@@ -57,28 +57,28 @@ function expectMuch(summaries: readonly Summary[]): void {
 }
 
 test('a seed always gives the same history', () => {
-  const stories = [1, 2].map(() => {
+  const traces = [1, 2].map(() => {
     const trace: string[] = [];
     simulate(7, 3, { trace, snapshots: true });
     return trace;
   });
-  expect(stories[0]?.length).toBeGreaterThan(500);
-  expect(stories[0]).toEqual(stories[1]);
+  expect(traces[0]?.length).toBeGreaterThan(500);
+  expect(traces[0]).toEqual(traces[1]);
 });
 
 /** Runs a seed that violates an invariant again, to record its history. */
-function simulateOrTell(seed: number, size: number, circumstances: Circumstances = {}): Summary {
+function simulateWithTraceOnFailure(seed: number, size: number, options: SimulationOptions = {}): Summary {
   try {
-    return simulate(seed, size, circumstances);
+    return simulate(seed, size, options);
   } catch (error) {
     const trace: string[] = [];
     try {
-      simulate(seed, size, { ...circumstances, trace });
+      simulate(seed, size, { ...options, trace });
     } catch {
       // The same error is expected again. Now its history is known.
     }
-    const story = trace.slice(-TRACE_LINES).join('\n');
-    throw new Error(`seed ${seed}, ${size} nodes: ${String(error)}\n${story}`, { cause: error });
+    const lastEvents = trace.slice(-TRACE_LINES).join('\n');
+    throw new Error(`seed ${seed}, ${size} nodes: ${String(error)}\n${lastEvents}`, { cause: error });
   }
 }
 

@@ -27,7 +27,7 @@ export interface World {
   readonly invariants: Invariants;
   /** Draws how long the disk takes for the next write or read of this node. */
   diskDelayMs(id: MemberId): number;
-  carry(message: Message): void;
+  send(message: Message): void;
   settle(node: SimulatedNode, settled: RaftResult): void;
   /** Transfers the newest snapshot of `from` to `to`. Returns null if they are not connected. */
   transfer(from: MemberId, to: MemberId): { readonly snapshot: Snapshot; readonly tookMs: number } | null;
@@ -198,7 +198,7 @@ export class SimulatedNode {
     for (const message of output.messages) {
       invariants.sends(message, this.disk);
       this.#world.observe({ type: 'sent', node: this.id, message });
-      this.#world.carry(message);
+      this.#world.send(message);
     }
     for (const fetch of output.fetches) this.#fetch(fetch);
     for (const peer of output.regressedPeers)

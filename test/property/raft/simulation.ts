@@ -10,7 +10,7 @@ import { Disk, type Snapshot } from './disk.ts';
 import { EventQueue } from './event-queue.ts';
 import { nodeId } from './ids.ts';
 import { check, Invariants } from './invariants.ts';
-import { type Mood, moodOf, optionsOf } from './mood.ts';
+import { type FaultProfile, randomFaultProfile, optionsOf } from './fault-profile.ts';
 import { Random } from './random.ts';
 import { SimulatedNode, type World } from './simulated-node.ts';
 
@@ -37,7 +37,7 @@ export interface Summary {
   readonly changes: number;
 }
 
-export interface Circumstances {
+export interface SimulationOptions {
   /** Receives a description of all events. */
   readonly trace?: string[];
   readonly observer?: Observer;
@@ -52,18 +52,18 @@ const NOBODY: Membership = { voters: [], outgoing: [], learners: [] };
 export type Observer = (observation: Observation, nowMs: number) => void;
 
 /** Throws if an invariant is violated. */
-export function simulate(seed: number, size: number, circumstances: Circumstances = {}): Summary {
-  return new Simulation(seed, size, circumstances).run();
+export function simulate(seed: number, size: number, options: SimulationOptions = {}): Summary {
+  return new Simulation(seed, size, options).run();
 }
 
 class Simulation implements World {
   readonly time = new EventQueue();
   readonly random: Random;
   readonly invariants: Invariants;
-  readonly #mood: Mood;
+  readonly #profile: FaultProfile;
   readonly #nodes = new Map<MemberId, SimulatedNode>();
   readonly #ids: readonly MemberId[];
-  readonly #circumstances: Circumstances;
+  readonly #options: SimulationOptions;
   /** One-way links that lose all messages, as "from>to". */
   readonly #cut = new Set<string>();
   readonly #readsBegun = new Map<number, number>();
@@ -76,25 +76,26 @@ class Simulation implements World {
   #reads = 0;
   #faults = 0;
 
-  constructor(seed: number, size: number, circumstances: Circumstances) {
+  constructor(seed: number, size: number, options: SimulationOptions) {
     this.random = new Random(seed);
-    this.#circumstances = circumstances;
-    this.#mood = moodOf(this.random);
-    const others = circumstances.changes === true ? OTHERS : 0;
+    this.#options = options;
+    this.#profile = randomFaultProfile(this.random);
+    const others = options.changes === true ? OTHERS : 0;
     this.#ids = Array.from({ length: size + others }, (_, i) => nodeId(`n${i + 1}`));
     const membership: Membership = { voters: this.#ids.slice(0, size), outgoing: [], learners: [] };
     const disks = new Map(this.#ids.map((id) => [id, new Disk(membership)]));
     this.invariants = new Invariants(disks);
-    const options = optionsOf(this.random);
-    for (const [id, disk] of disks) this.#nodes.set(id, new SimulatedNode(this, { ...options, id }, disk));
+    const raftOptions = optionsOf(this.random);
+    for (const [id, disk] of disks)
+      this.#nodes.set(id, new SimulatedNode(this, { ...raftOptions, id }, disk));
   }
 
   run(): Summary {
     for (const node of this.#nodes.values()) node.start();
     this.#work();
     this.#scheduleFaults();
-    if (this.#circumstances.snapshots === true) this.#compact();
-    if (this.#circumstances.changes === true) this.#changeMembers();
+    if (this.#options.snapshots === true) this.#compact();
+    if (this.#options.changes === true) this.#changeMembers();
     this.time.runUntil(FAULTS_MS);
     this.#heal();
     this.time.runUntil(FAULTS_MS + HEALING_MS + this.#patienceMs);
@@ -111,28 +112,28 @@ class Simulation implements World {
   }
 
   get #patienceMs(): number {
-    return this.#circumstances.changes === true ? ALONE_MS : 0;
+    return this.#options.changes === true ? ALONE_MS : 0;
   }
 
   note(line: () => string): void {
-    this.#circumstances.trace?.push(`${this.time.now} ${line()}`);
+    this.#options.trace?.push(`${this.time.now} ${line()}`);
   }
 
   observe(observation: Observation): void {
-    this.#circumstances.observer?.(observation, this.time.now);
+    this.#options.observer?.(observation, this.time.now);
   }
 
   diskDelayMs(id: MemberId): number {
     if (this.#healed) return 1;
     return this.#slowDisk === id
       ? this.random.between(200, 2_500)
-      : this.random.between(0, this.#mood.maxDiskMs);
+      : this.random.between(0, this.#profile.maxDiskMs);
   }
 
-  carry(message: Message): void {
+  send(message: Message): void {
     this.note(() => describeMessage(message));
     if (this.#healed) return this.#deliverAfter(this.random.between(1, 3), message);
-    const { lossPercent, repeatPercent, maxDelayMs } = this.#mood;
+    const { lossPercent, repeatPercent, maxDelayMs } = this.#profile;
     if (this.random.chance(lossPercent)) return;
     this.#deliverAfter(this.random.between(0, maxDelayMs), message);
     if (this.random.chance(repeatPercent)) this.#deliverAfter(this.random.between(0, 1_500), message);
@@ -198,7 +199,7 @@ class Simulation implements World {
   }
 
   #work(): void {
-    this.time.after(this.random.between(1, this.#mood.workEveryMs), () => {
+    this.time.after(this.random.between(1, this.#profile.workEveryMs), () => {
       const running = [...this.#nodes.values()].filter((node) => node.running);
       const leading = running.filter((node) => node.leading);
       const choices = leading.length > 0 ? leading : running;
@@ -207,7 +208,7 @@ class Simulation implements World {
           this.#propose(this.random.pick(choices), this.random.between(1, 4));
         }
         if (this.random.chance(60)) this.#read(this.random.pick(choices));
-        if (this.#mood.transfers && this.random.chance(2)) {
+        if (this.#profile.transfers && this.random.chance(2)) {
           const to = this.random.chance(50) ? null : this.random.pick(this.#ids);
           this.random.pick(choices).step({ type: 'transfer', ref: 0, to });
         }
@@ -217,7 +218,7 @@ class Simulation implements World {
   }
 
   #scheduleFaults(): void {
-    this.time.after(this.random.between(1, this.#mood.faultEveryMs), () => {
+    this.time.after(this.random.between(1, this.#profile.faultEveryMs), () => {
       if (this.#healed) return;
       this.#faults += 1;
       this.#injectFault();
@@ -230,11 +231,11 @@ class Simulation implements World {
     const leader = [...this.#nodes.values()].find((node) => node.leading);
     const node = leader !== undefined && random.chance(50) ? leader : this.#node(random.pick(this.#ids));
     const kind = random.between(1, 6);
-    if (kind === 1 && this.#mood.crashes) this.#crash(node);
-    if (kind === 2 && this.#mood.pauses) node.pause(random.between(50, 2_000));
-    if (kind === 3 && this.#mood.cuts) this.#partition();
-    if (kind === 4 && this.#mood.cuts) this.#cut.add(`${node.id}>${random.pick(this.#ids)}`);
-    if (kind === 5 && this.#mood.linkEvents) this.#hint();
+    if (kind === 1 && this.#profile.crashes) this.#crash(node);
+    if (kind === 2 && this.#profile.pauses) node.pause(random.between(50, 2_000));
+    if (kind === 3 && this.#profile.partitions) this.#partition();
+    if (kind === 4 && this.#profile.partitions) this.#cut.add(`${node.id}>${random.pick(this.#ids)}`);
+    if (kind === 5 && this.#profile.linkEvents) this.#reportLinkEvent();
     if (kind === 6) {
       this.#cut.clear();
       this.#slowDisk = random.chance(50) ? node.id : null;
@@ -244,12 +245,12 @@ class Simulation implements World {
   #crash(node: SimulatedNode): void {
     node.crash();
     for (const other of this.#nodes.values()) {
-      if (this.#mood.linkEvents) other.step({ type: 'link', peer: node.id, up: false });
+      if (this.#profile.linkEvents) other.step({ type: 'link', peer: node.id, up: false });
     }
     this.time.after(this.random.between(1, 1_500), () => {
       node.start();
       for (const other of this.#nodes.values()) {
-        if (this.#mood.linkEvents) other.step({ type: 'link', peer: node.id, up: true });
+        if (this.#profile.linkEvents) other.step({ type: 'link', peer: node.id, up: true });
       }
     });
   }
@@ -264,7 +265,7 @@ class Simulation implements World {
   }
 
   /** Gives a node a true or false hint about another node. Safety never depends on hints. */
-  #hint(): void {
+  #reportLinkEvent(): void {
     const peer = this.random.pick(this.#ids);
     const node = this.#node(this.random.pick(this.#ids));
     const kind = this.random.pick(['up', 'down', 'arriving'] as const);
@@ -328,7 +329,7 @@ class Simulation implements World {
       check(status?.malformed === 0, `${node.id} was sent ${status?.malformed} malformed messages`);
     }
     // Only a leader that is no longer a member may still hand over its leadership.
-    const term = this.#circumstances.changes === true ? this.#healedTerm : leader?.leadership.term;
+    const term = this.#options.changes === true ? this.#healedTerm : leader?.leadership.term;
     check(
       this.invariants.committed.slice(-9).every((entry) => entry.term >= (term ?? 0)),
       'new work is lost',

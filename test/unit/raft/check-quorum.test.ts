@@ -6,12 +6,12 @@ import { Cluster } from './cluster.ts';
 test('a leader without a quorum steps down and rejects its reads, and the majority elects another leader', () => {
   const cluster = new Cluster('ABC').start();
   cluster.run(350);
-  cluster.story();
+  cluster.takeTrace();
   cluster.cut('A-B', 'A-C');
   cluster.input('A', { type: 'read', ref: 1 });
   cluster.run(650);
   cluster.propose('A', 'x');
-  expect(cluster.story()).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace()).toMatchInlineSnapshot(`
     "  350 A → B term 1: append after 1@1: no entries, commit 1, read barrier 1 (lost)
       350 A → C term 1: append after 1@1: no entries, commit 1, read barrier 1 (lost)
       750 B starts a pre-vote for term 2
@@ -47,10 +47,10 @@ test('a leader without a quorum steps down and rejects its reads, and the majori
 test('a leader that can send but not receive steps down, and its followers are free to elect another one', () => {
   const cluster = new Cluster('ABC').start();
   cluster.run(350);
-  cluster.story();
+  cluster.takeTrace();
   cluster.cut('B>A', 'C>A');
   cluster.run(1_100);
-  expect(cluster.story()).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace()).toMatchInlineSnapshot(`
     "  400 B → A term 1: log matches up to 1 (lost)
       400 C → A term 1: log matches up to 1 (lost)
       950 A follows no leader in term 1
@@ -88,10 +88,10 @@ test('a leader that can send but not receive steps down, and its followers are f
 test('a follower that can send but not receive keeps requesting pre-votes, and all are rejected', () => {
   const cluster = new Cluster('ABC').start();
   cluster.run(350);
-  cluster.story();
+  cluster.takeTrace();
   cluster.cut('A>C', 'B>C');
   cluster.run(1_200);
-  expect(cluster.story()).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace()).toMatchInlineSnapshot(`
     "  400 A → C term 1: append after 1@1: no entries, commit 1 (lost)
       850 C starts a pre-vote for term 2
       850 C → A term 2: pre-vote request, log ends at 1@1
@@ -108,18 +108,18 @@ test('a follower that can send but not receive keeps requesting pre-votes, and a
 test('a leader that resumes after a long pause steps down before it sends or accepts anything', () => {
   const cluster = new Cluster('ABC').start();
   cluster.run(350);
-  cluster.story();
+  cluster.takeTrace();
   cluster.pause('A');
   cluster.input('A', { type: 'propose', ref: 1, payloads: [new Uint8Array(1)] });
   cluster.input('A', { type: 'read', ref: 2 });
   cluster.run(700);
   cluster.propose('B', 'y');
   cluster.settle();
-  cluster.say('what A finds first in its queue: a proposal and a read, and old news');
+  cluster.annotate('what A finds first in its queue: a proposal and a read, and old news');
   cluster.resume('A');
   cluster.settle();
   cluster.run(50);
-  expect(cluster.story()).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace()).toMatchInlineSnapshot(`
     "  350 A is stopped
       750 B starts a pre-vote for term 2
       750 B → A term 2: pre-vote request, log ends at 1@1
@@ -179,12 +179,12 @@ test('a response that arrives late counts for the quorum check from the time whe
   cluster.hold(({ to }) => to === 'A');
   cluster.run(100);
   const [late] = cluster.intercept(({ to }) => to === 'A');
-  cluster.story();
+  cluster.takeTrace();
   cluster.run(490);
   if (late !== undefined) cluster.deliver(late);
-  cluster.say('the response was given to an append of 400, so it holds until 1000 and no longer');
+  cluster.annotate('the response was given to an append of 400, so it holds until 1000 and no longer');
   cluster.run(60);
-  expect(cluster.story()).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace()).toMatchInlineSnapshot(`
     "— the response was given to an append of 400, so it holds until 1000 and no longer
      1000 A follows no leader in term 1"
   `);
@@ -224,7 +224,7 @@ test('old messages of a leader that arrive late over a slow link do not prevent 
   const link: Message[] = [...cluster.intercept(({ from, to }) => from === 'A' && to === 'C')];
   cluster.pause('A');
   let ms = 0;
-  for (; ms < 30_000 && !cluster.told(/B leads/u); ms += 50) {
+  for (; ms < 30_000 && !cluster.takeTrace(/B leads/u); ms += 50) {
     const next = ms % 500 === 0 ? link.shift() : undefined;
     if (next === undefined) cluster.input('C', { type: 'arriving', peer: cluster.status('A').id });
     else cluster.deliver(next);

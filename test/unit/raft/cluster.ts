@@ -21,17 +21,17 @@ import { type Fixture, FixtureNode } from './fixture-node.ts';
  */
 export class Cluster implements Fixture {
   readonly #nodes = new Map<string, FixtureNode>();
-  readonly #cut = new Set<string>();
-  readonly #said = new Map<string, string>();
-  #flying: Message[] = [];
+  readonly #cutLinks = new Set<string>();
+  readonly #lastRecorded = new Map<string, string>();
+  #inTransit: Message[] = [];
   #held: (message: Message) => boolean = () => false;
-  #lines: string[] = [];
+  #trace: string[] = [];
   now = 0;
 
   constructor(names: Iterable<string>, options: Partial<RaftOptions> = {}, membership?: Membership) {
-    const everybody: Membership = { voters: [...names].map(nodeId), outgoing: [], learners: [] };
+    const allVoters: Membership = { voters: [...names].map(nodeId), outgoing: [], learners: [] };
     for (const name of names) {
-      this.#nodes.set(name, new FixtureNode(this, name, membership ?? everybody, options));
+      this.#nodes.set(name, new FixtureNode(this, name, membership ?? allVoters, options));
     }
   }
 
@@ -54,24 +54,19 @@ export class Cluster implements Fixture {
     }
   }
 
-  /** Returns the events since the last call. */
-  story(): string {
-    return this.told(/^/u);
-  }
-
-  /** Returns the events that match, and removes all events. */
-  told(pattern: RegExp): string {
-    const lines = this.#lines.filter((line) => pattern.test(line));
-    this.#lines = [];
+  /** Returns the events since the last call that match `pattern`, and clears the whole trace. */
+  takeTrace(pattern = /^/u): string {
+    const lines = this.#trace.filter((line) => pattern.test(line));
+    this.#trace = [];
     return lines.join('\n');
   }
 
-  say(line: string): void {
-    this.#lines.push(`— ${line}`);
+  annotate(line: string): void {
+    this.#trace.push(`— ${line}`);
   }
 
-  tell(name: string, line: string): void {
-    this.#lines.push(`${this.#clock()} ${name} ${line}`);
+  record(name: string, line: string): void {
+    this.#trace.push(`${this.#clock()} ${name} ${line}`);
   }
 
   status(name: string): RaftStatus {
@@ -112,18 +107,18 @@ export class Cluster implements Fixture {
   cut(...links: readonly string[]): void {
     for (const link of links) {
       const [from = '', to = ''] = link.split(/[>-]/u);
-      this.#cut.add(`${from}>${to}`);
-      if (link.includes('-')) this.#cut.add(`${to}>${from}`);
+      this.#cutLinks.add(`${from}>${to}`);
+      if (link.includes('-')) this.#cutLinks.add(`${to}>${from}`);
     }
   }
 
   heal(): void {
-    this.#cut.clear();
+    this.#cutLinks.clear();
   }
 
   /** Keeps matching messages in transit until `release`. */
-  hold(like: (message: Message) => boolean): void {
-    this.#held = like;
+  hold(matches: (message: Message) => boolean): void {
+    this.#held = matches;
   }
 
   release(): void {
@@ -134,32 +129,32 @@ export class Cluster implements Fixture {
   /**
    * Removes matching messages that are in transit, so that the test can deliver them in any order and repeatedly.
    */
-  intercept(like: (message: Message) => boolean): readonly Message[] {
-    const taken = this.#flying.filter(like);
-    this.#flying = this.#flying.filter((message) => !like(message));
+  intercept(matches: (message: Message) => boolean): readonly Message[] {
+    const taken = this.#inTransit.filter(matches);
+    this.#inTransit = this.#inTransit.filter((message) => !matches(message));
     return taken;
   }
 
   /** Runs for `forMs` without delivering messages of this type to the node. Returns the first, and drops the others. */
   capture<T extends Message['type']>(type: T, to: string, forMs = 0): Extract<Message, { type: T }> {
-    const like = (message: Message): message is Extract<Message, { type: T }> =>
+    const matches = (message: Message): message is Extract<Message, { type: T }> =>
       message.type === type && message.to === to;
     const held = this.#held;
-    this.hold((message) => like(message) || held(message));
+    this.hold((message) => matches(message) || held(message));
     this.run(forMs);
     this.hold(held);
-    const first = this.intercept(like).find(like);
+    const first = this.intercept(matches).find(matches);
     if (first === undefined) throw new Error(`no ${type} was sent to ${to}`);
     return first;
   }
 
   deliver(message: Message): void {
-    this.#tellMessage(message, '');
+    this.#recordMessage(message, '');
     this.input(message.to, { type: 'message', message });
   }
 
-  carry(messages: readonly Message[]): void {
-    this.#flying.push(...messages);
+  send(messages: readonly Message[]): void {
+    this.#inTransit.push(...messages);
   }
 
   stallDisk(...names: readonly string[]): void {
@@ -188,11 +183,11 @@ export class Cluster implements Fixture {
 
   /** Pauses the process. Its inputs are queued, and the clock continues. */
   pause(name: string): void {
-    this.#node(name).stop();
+    this.#node(name).pause();
   }
 
   resume(name: string): void {
-    this.#node(name).goOn();
+    this.#node(name).resume();
   }
 
   /** Removes everything that is not on disk. */
@@ -202,7 +197,7 @@ export class Cluster implements Fixture {
 
   restart(...names: readonly string[]): void {
     for (const name of names) {
-      this.tell(name, 'starts again');
+      this.record(name, 'starts again');
       this.#node(name).boot();
     }
   }
@@ -215,7 +210,7 @@ export class Cluster implements Fixture {
   install(name: string, snapshot: Snapshot): void {
     this.crash(name);
     this.disk(name).snapshot = snapshot;
-    this.tell(name, `starts again with a snapshot up to ${describePosition(snapshot.last)}`);
+    this.record(name, `starts again with a snapshot up to ${describePosition(snapshot.last)}`);
     this.#node(name).boot();
   }
 
@@ -249,7 +244,7 @@ export class Cluster implements Fixture {
   #nextToWake(): FixtureNode | null {
     let next: FixtureNode | null = null;
     for (const node of this.#nodes.values()) {
-      if (node.up && !node.stopped && node.wakeAt < (next?.wakeAt ?? Infinity)) next = node;
+      if (node.up && !node.paused && node.wakeAt < (next?.wakeAt ?? Infinity)) next = node;
     }
     return next;
   }
@@ -261,22 +256,22 @@ export class Cluster implements Fixture {
   }
 
   #deliverAll(): boolean {
-    const arriving = this.#flying.filter((message) => !this.#held(message));
-    this.#flying = this.#flying.filter((message) => this.#held(message));
+    const arriving = this.#inTransit.filter((message) => !this.#held(message));
+    this.#inTransit = this.#inTransit.filter((message) => this.#held(message));
     for (const message of arriving) {
-      const lost = this.#cut.has(`${message.from}>${message.to}`) || !this.#node(message.to).up;
-      if (lost) this.#tellMessage(message, ' (lost)');
+      const lost = this.#cutLinks.has(`${message.from}>${message.to}`) || !this.#node(message.to).up;
+      if (lost) this.#recordMessage(message, ' (lost)');
       else this.deliver(message);
     }
     return arriving.length > 0;
   }
 
-  #tellMessage(message: Message, suffix: string): void {
-    const way = `${message.from}>${message.to}`;
+  #recordMessage(message: Message, suffix: string): void {
+    const link = `${message.from}>${message.to}`;
     const line = describeMessage(message) + suffix;
-    if (this.#said.get(way) === line) return;
-    this.#said.set(way, line);
-    this.#lines.push(`${this.#clock()} ${line}`);
+    if (this.#lastRecorded.get(link) === line) return;
+    this.#lastRecorded.set(link, line);
+    this.#trace.push(`${this.#clock()} ${line}`);
   }
 
   #clock(): string {

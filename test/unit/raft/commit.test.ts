@@ -9,16 +9,16 @@ import { bytes, Cluster } from './cluster.ts';
 test('entries of an earlier term commit only with the no-op of the leader (Raft §5.4.2)', () => {
   const cluster = new Cluster('ABC').start();
   cluster.run(300);
-  cluster.say('x reaches B, but A crashes before it hears of that');
+  cluster.annotate('x reaches B, but A crashes before it hears of that');
   cluster.hold(({ type }) => type === 'appendResponse');
   cluster.cut('A-C');
   cluster.propose('A', 'x');
   cluster.settle();
   cluster.crash('A');
   cluster.release();
-  cluster.story();
+  cluster.takeTrace();
   cluster.heal();
-  cluster.say('B leads; C gets x, but the no-op that follows is held back');
+  cluster.annotate('B leads; C gets x, but the no-op that follows is held back');
   cluster.hold(({ type }) => type === 'append');
   cluster.run(400);
   for (const message of cluster.intercept(({ type, to }) => type === 'append' && to === 'C')) {
@@ -30,7 +30,7 @@ test('entries of an earlier term commit only with the no-op of the leader (Raft 
     });
   }
   cluster.settle();
-  expect(cluster.story()).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace()).toMatchInlineSnapshot(`
     "— B leads; C gets x, but the no-op that follows is held back
       700 B starts a pre-vote for term 2
       700 B → A term 2: pre-vote request, log ends at 2@1 (lost)
@@ -52,10 +52,10 @@ test('entries of an earlier term commit only with the no-op of the leader (Raft 
       700 C → B term 2: log matches up to 2"
   `);
   expect(cluster.status('B')).toMatchObject({ role: 'leader', commitIndex: 1 });
-  cluster.say('the no-op arrives, and x is committed with it');
+  cluster.annotate('the no-op arrives, and x is committed with it');
   cluster.release();
   cluster.run(50);
-  expect(cluster.story()).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace()).toMatchInlineSnapshot(`
     "— the no-op arrives, and x is committed with it
       700 B → A term 2: append after 2@1: 3@2 noop, commit 1 (lost)
       750 B → A term 2: append after 2@1: no entries, commit 1 (lost)
@@ -76,7 +76,7 @@ test('entries of an earlier term commit only with the no-op of the leader (Raft 
 test('a leader can commit an entry before its own disk has it, but applies the entry only after that', () => {
   const cluster = new Cluster('ABC').start();
   cluster.run(300);
-  cluster.story();
+  cluster.takeTrace();
   cluster.stallDisk('A');
   cluster.propose('A', 'x');
   cluster.settle();
@@ -84,7 +84,7 @@ test('a leader can commit an entry before its own disk has it, but applies the e
   expect(cluster.applied('A')).toEqual(['1@1 noop']);
   cluster.resumeDisk('A');
   expect(cluster.applied('A')).toEqual(['1@1 noop', '2@1 x']);
-  expect(cluster.story()).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace()).toMatchInlineSnapshot(`
     "  300 A proposal 300 appended at 2@1
       300 A → B term 1: append after 1@1: 2@1 command, commit 1
       300 A → C term 1: append after 1@1: 2@1 command, commit 1
@@ -104,16 +104,16 @@ test('a leader can commit an entry before its own disk has it, but applies the e
 test('a new commit index is sent with the next append or after a short delay, but immediately to a waiting follower', () => {
   const cluster = new Cluster('ABC', { commitDelayMs: 3 }).start();
   cluster.run(310);
-  cluster.story();
+  cluster.takeTrace();
   cluster.propose('A', 'x');
   cluster.run(1);
   cluster.propose('A', 'y');
   cluster.run(10);
-  cluster.say('a client of B waits for z');
+  cluster.annotate('a client of B waits for z');
   const awaitedBy = [nodeId('B')];
   cluster.input('A', { type: 'propose', ref: 9, payloads: [bytes('z')], awaitedBy });
   cluster.run(10);
-  expect(cluster.told(/→ [BC]|^—/u)).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace(/→ [BC]|^—/u)).toMatchInlineSnapshot(`
     "  310 A → B term 1: append after 1@1: 2@1 command, commit 1
       310 A → C term 1: append after 1@1: 2@1 command, commit 1
       311 A → B term 1: append after 2@1: 3@1 command, commit 2
@@ -135,9 +135,9 @@ test('a single voter commits an entry when it is on its own disk, not before', (
   cluster.propose('A', 'x');
   cluster.input('A', { type: 'read', ref: 9 });
   expect(cluster.status('A').commitIndex).toBe(1);
-  cluster.say('the disk catches up');
+  cluster.annotate('the disk catches up');
   cluster.resumeDisk('A');
-  expect(cluster.story()).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace()).toMatchInlineSnapshot(`
     "    0 A is a candidate in term 1
         0 A has on disk write #1: term 1, vote for A
         0 A leads term 1
@@ -154,7 +154,7 @@ test('a single voter commits an entry when it is on its own disk, not before', (
 test('proposals beyond the limit of uncommitted bytes are rejected, unless no other proposal is uncommitted', () => {
   const cluster = new Cluster('ABC', { maxUncommittedBytes: 3 }).start();
   cluster.run(300);
-  cluster.story();
+  cluster.takeTrace();
   cluster.cut('A-B', 'A-C');
   cluster.propose('A', 'large');
   cluster.propose('A', 'x');
@@ -163,7 +163,7 @@ test('proposals beyond the limit of uncommitted bytes are rejected, unless no ot
   cluster.run(60);
   cluster.propose('A', 'x', 'y');
   cluster.propose('A', 'zz');
-  expect(cluster.story()).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace()).toMatchInlineSnapshot(`
     "  300 A proposal 300 appended at 2@1
       300 A proposal 300 rejected: overloaded, leader A
       300 A has on disk write #3: append 2@1 command
@@ -208,5 +208,5 @@ test('a follower acknowledges nothing before the term is durable', () => {
   cluster.stallDisk('C');
   cluster.run(400);
   expect(cluster.status('C').leader).toBe('A');
-  expect(cluster.told(/C → A.*log matches/u)).toBe('');
+  expect(cluster.takeTrace(/C → A.*log matches/u)).toBe('');
 });

@@ -13,7 +13,7 @@ function lagging(): Cluster {
   cluster.settle();
   cluster.compact('A', 5);
   cluster.run(100);
-  cluster.story();
+  cluster.takeTrace();
   return cluster;
 }
 
@@ -28,7 +28,7 @@ function readingForC(): Cluster {
   cluster.heal();
   cluster.holdFetches('A');
   cluster.run(50);
-  cluster.story();
+  cluster.takeTrace();
   return cluster;
 }
 
@@ -36,12 +36,12 @@ test('a follower that lacks compacted entries fetches a snapshot, restarts from 
   const cluster = lagging();
   cluster.heal();
   cluster.run(100);
-  cluster.say('C has the snapshot');
+  cluster.annotate('C has the snapshot');
   cluster.install('C', cluster.disk('A').snapshot);
   cluster.run(50);
   cluster.propose('A', 'f');
   cluster.settle();
-  expect(cluster.told(/—| C /u)).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace(/—| C /u)).toMatchInlineSnapshot(`
     "  450 A → C term 1: append after 6@1: no entries, commit 6
       450 C → A term 1: log does not match at 6, try 1@1
       500 A → C term 1: snapshot offer, log begins after 5@1
@@ -71,7 +71,7 @@ test('a follower that needs a snapshot still counts for the quorum check and for
   cluster.propose('A', 'f');
   cluster.input('A', { type: 'read', ref: 7 });
   cluster.settle();
-  expect(cluster.told(/A → C|C → A| A (read|applies)/u)).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace(/A → C|C → A| A (read|applies)/u)).toMatchInlineSnapshot(`
     "  450 A → C term 1: append after 6@1: no entries, commit 6
       450 C → A term 1: log does not match at 6, try 1@1
       500 A → C term 1: snapshot offer, log begins after 5@1
@@ -112,12 +112,12 @@ test('a follower must fetch a second snapshot if the leader has compacted beyond
   cluster.propose('A', 'f', 'g');
   cluster.settle();
   cluster.compact('A', 8);
-  cluster.story();
+  cluster.takeTrace();
   cluster.install('C', snapshot);
   cluster.run(100);
   cluster.install('C', cluster.disk('A').snapshot);
   cluster.run(50);
-  expect(cluster.told(/—| C | C$/u)).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace(/—| C | C$/u)).toMatchInlineSnapshot(`
     "  500 C crashes
       500 C starts again with a snapshot up to 6@1
       550 A → C term 1: snapshot offer, log begins after 8@1
@@ -135,11 +135,11 @@ test('a follower must fetch a second snapshot if the leader has compacted beyond
 
 test('a follower is offered a snapshot if the entries that the leader is reading for it are compacted', () => {
   const cluster = readingForC();
-  cluster.say('A reads 2 and 3 for C, and they go before the disk answers');
+  cluster.annotate('A reads 2 and 3 for C, and they go before the disk answers');
   cluster.compact('A', 3);
   cluster.respondToFetches('A');
   cluster.run(50);
-  expect(cluster.story()).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace()).toMatchInlineSnapshot(`
     "— A reads 2 and 3 for C, and they go before the disk answers
       450 A has compacted its log up to 3@1
       450 A finds 2 gone from disk
@@ -158,7 +158,7 @@ test('a follower that already has the last compacted entry commits up to it inst
   cluster.run(300);
   cluster.compact('A', 3);
   const [from, to] = [cluster.status('A').id, cluster.status('C').id];
-  cluster.story();
+  cluster.takeTrace();
   cluster.deliver({
     type: 'installSnapshot',
     from,
@@ -169,7 +169,7 @@ test('a follower that already has the last compacted entry commits up to it inst
     sentAt: 300,
   });
   cluster.settle();
-  expect(cluster.story()).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace()).toMatchInlineSnapshot(`
     "  300 A → C term 2: snapshot offer, log begins after 3@1
       300 C follows A in term 2
       300 C reads 1 to 3 from disk
@@ -194,11 +194,13 @@ test('a late or repeated snapshot offer has no effect on a follower that has cau
   cluster.install('C', cluster.disk('A').snapshot);
   cluster.run(50);
   const before = cluster.status('C');
-  cluster.story();
+  cluster.takeTrace();
   cluster.deliver(word);
   cluster.deliver(word);
   cluster.settle();
-  expect(cluster.story()).toMatchInlineSnapshot(`"  550 A → C term 1: snapshot offer, log begins after 5@1"`);
+  expect(cluster.takeTrace()).toMatchInlineSnapshot(
+    `"  550 A → C term 1: snapshot offer, log begins after 5@1"`,
+  );
   expect(cluster.status('C')).toEqual(before);
   expect(cluster.status('A').peers[1]).toMatchObject({ state: 'replicate', matchIndex: 6, nextIndex: 7 });
 });
@@ -209,10 +211,10 @@ test('a new leader with a longer log can send entries that the old leader had co
   cluster.heal();
   cluster.run(100);
   expect(cluster.status('A').peers[1]).toMatchObject({ state: 'snapshot', matchIndex: 1 });
-  cluster.story();
+  cluster.takeTrace();
   cluster.input('A', { type: 'transfer', ref: 1, to: cluster.status('B').id });
   cluster.run(50);
-  expect(cluster.told(/B → C.*after| C (has|is)/u)).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace(/B → C.*after| C (has|is)/u)).toMatchInlineSnapshot(`
     "  500 C has on disk write #3: term 2, vote for B
       500 B → C term 2: append after 6@1: 7@2 noop, commit 6
       500 B → C term 2: append after 1@1: 2@1 command … 7@2 noop, commit 6
@@ -224,7 +226,7 @@ test('a new leader with a longer log can send entries that the old leader had co
 
 test('a follower whose log conflicts only after the compacted entries is repaired without a snapshot', () => {
   const cluster = parting([1, 1, 1, 2, 2]);
-  expect(cluster.told(/[AC] → [AC]| C has/u)).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace(/[AC] → [AC]| C has/u)).toMatchInlineSnapshot(`
     "  350 A → C term 4: append after 4@3: no entries, commit 5
       350 C has on disk write #1: term 4, no vote
       350 C → A term 4: log does not match at 4, try 4@2
@@ -243,7 +245,7 @@ test('a follower whose log conflicts within the compacted entries is repaired wi
   const cluster = parting([1, 2, 2, 2]);
   cluster.install('C', cluster.disk('A').snapshot);
   cluster.run(50);
-  expect(cluster.told(/[AC] → [AC]| C (has|is|starts)/u)).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace(/[AC] → [AC]| C (has|is|starts)/u)).toMatchInlineSnapshot(`
     "  350 A → C term 4: append after 4@3: no entries, commit 5
       350 C has on disk write #1: term 4, no vote
       350 C → A term 4: log does not match at 4, try 4@2
@@ -272,7 +274,7 @@ function parting(terms: readonly number[]): Cluster {
   cluster.cut('A-C', 'B-C');
   cluster.run(300);
   cluster.compact('A', 3);
-  cluster.story();
+  cluster.takeTrace();
   cluster.heal();
   cluster.run(100);
   return cluster;
@@ -285,11 +287,11 @@ test('after a reconnection, the leader probes a peer that has never responded at
   cluster.cut('A-C', 'B-C');
   cluster.run(300);
   cluster.compact('A', 2);
-  cluster.story();
+  cluster.takeTrace();
   cluster.heal();
   cluster.linkUp('A', 'C');
   cluster.settle();
-  expect(cluster.told(/[AC] → [AC]/u)).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace(/[AC] → [AC]/u)).toMatchInlineSnapshot(`
     "  300 A → C term 2: append after 2@1: no entries, commit 4
       300 C → A term 2: log matches up to 2
       300 A → C term 2: append after 2@1: 3@1 command, commit 4
@@ -312,9 +314,9 @@ test('a node starts with the state of its snapshot, reads only the entries after
     lastApplied: 6,
     last: { index: 7, term: 1 },
   });
-  cluster.story();
+  cluster.takeTrace();
   cluster.run(400);
-  expect(cluster.told(/ A (reads|applies)/u)).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace(/ A (reads|applies)/u)).toMatchInlineSnapshot(`
     "  700 A reads 7 to 7 from disk
       700 A applies 7@1 f
       700 A applies 8@2 noop"
@@ -366,10 +368,10 @@ test('a leader that finds entries gone from its disk does not read them again, a
   cluster.disk('A').compact(cluster.status('A'), 3);
   cluster.respondToFetches('A');
   cluster.run(200);
-  expect(cluster.told(/ disk$/u)).toMatchInlineSnapshot(`"  450 A finds 2 gone from disk"`);
+  expect(cluster.takeTrace(/ disk$/u)).toMatchInlineSnapshot(`"  450 A finds 2 gone from disk"`);
   cluster.input('A', { type: 'compacted', base: 3 });
   cluster.run(50);
-  expect(cluster.told(/snapshot/u)).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace(/snapshot/u)).toMatchInlineSnapshot(`
     "  700 A → C term 1: snapshot offer, log begins after 3@1
       700 C is to fetch a snapshot from A"
   `);

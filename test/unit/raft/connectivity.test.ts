@@ -39,7 +39,7 @@ function leading(names: string, cluster: Cluster): string | null {
 function expectOneStableLeader(names: string, cluster: Cluster, what: string): void {
   cluster.run(SETTLED_MS);
   const leader = leading(names, cluster);
-  expect(leader, `${what}: nobody leads after 4 E\n${cluster.story().slice(-6_000)}`).not.toBeNull();
+  expect(leader, `${what}: nobody leads after 4 E\n${cluster.takeTrace().slice(-6_000)}`).not.toBeNull();
   if (leader === null) return;
   const { term } = cluster.status(leader);
   cluster.propose(leader, 'new');

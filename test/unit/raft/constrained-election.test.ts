@@ -15,10 +15,10 @@ test('the only node that reaches a quorum fetches the entries that it lacks from
   cluster.cut(...AMONG_OTHERS);
   cluster.run(599);
   expect(cluster.status('A')).toMatchObject({ term: 2, last: { index: 2, term: 1 } });
-  cluster.story();
-  cluster.say('A has heard of term 2; it asks again, and of those who reject C is the furthest');
+  cluster.takeTrace();
+  cluster.annotate('A has heard of term 2; it asks again, and of those who reject C is the furthest');
   cluster.run(1);
-  expect(cluster.told(/—| A (starts a pre-vote|has|is|leads)|A → C|[BCDE] → A/u)).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace(/—| A (starts a pre-vote|has|is|leads)|A → C|[BCDE] → A/u)).toMatchInlineSnapshot(`
     "— A has heard of term 2; it asks again, and of those who reject C is the furthest
       600 A starts a pre-vote for term 3
       600 A → C term 3: pre-vote request, log ends at 2@1
@@ -68,9 +68,9 @@ test('a node replaces its conflicting entries with those fetched from a voter in
   cluster.start();
   cluster.cut(...AMONG_OTHERS);
   cluster.run(599);
-  cluster.story();
+  cluster.takeTrace();
   cluster.run(1);
-  expect(cluster.told(/pull request|pull response|A has on disk/u)).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace(/pull request|pull response|A has on disk/u)).toMatchInlineSnapshot(`
     "  600 A → B term 3: pull request for entries after 4@2
       600 B → A term 3: pull response after 4@1: 5@3 command
       600 A → B term 3: pull request for entries after 2@1
@@ -108,11 +108,11 @@ test('a node that fetched entries from a voter acknowledges to a leader only wha
     clusterTimeMs: 0,
     quorumWriteLatencyMs: 0,
   } as const;
-  cluster.story();
-  cluster.say('E leads term 2 and has another entry at 2');
+  cluster.takeTrace();
+  cluster.annotate('E leads term 2 and has another entry at 2');
   cluster.deliver({ ...head, prevLog: { index: 1, term: 1 }, entries: [] });
   cluster.settle();
-  expect(cluster.told(/—|A → E/u)).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace(/—|A → E/u)).toMatchInlineSnapshot(`
     "— E leads term 2 and has another entry at 2
       600 A → E term 2: log matches up to 1"
   `);
@@ -127,8 +127,8 @@ test('a voter does not send the entries that it read from disk for a candidate i
   cluster.holdFetches('B');
   cluster.run(600);
   const [b, e] = [cluster.status('B').id, cluster.status('E').id];
-  cluster.story();
-  cluster.say('while B reads, a leader of a later term cuts its log');
+  cluster.takeTrace();
+  cluster.annotate('while B reads, a leader of a later term cuts its log');
   cluster.deliver({
     type: 'append',
     from: e,
@@ -143,7 +143,7 @@ test('a voter does not send the entries that it read from disk for a candidate i
     quorumWriteLatencyMs: 0,
   });
   cluster.respondToFetches('B');
-  expect(cluster.told(/—|B reads|B → A/u)).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace(/—|B reads|B → A/u)).toMatchInlineSnapshot(`
     "— while B reads, a leader of a later term cuts its log
       600 B reads 2 to 2 from disk"
   `);
@@ -154,7 +154,7 @@ test('a voter does not send the entries that it read from disk for a candidate i
 test('a candidate asks the next voter for missing entries if the first one has compacted them', () => {
   const cluster = compacted('BC');
   cluster.run(600);
-  expect(cluster.told(/pull request|pull response| A leads/u)).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace(/pull request|pull response| A leads/u)).toMatchInlineSnapshot(`
     "  600 A → B term 2: pull request for entries after 1@1
       600 B → A term 2: pull response after 0@0: no entries
       600 A → C term 2: pull request for entries after 1@1
@@ -168,7 +168,7 @@ test('a candidate asks the next voter for missing entries if the first one has c
 test('if all voters have compacted what the only possible candidate lacks, no leader is elected until links heal', () => {
   const cluster = compacted('BCDE');
   cluster.run(900);
-  expect(cluster.told(/pull request|pull response/u)).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace(/pull request|pull response/u)).toMatchInlineSnapshot(`
     "  600 A → B term 2: pull request for entries after 1@1
       600 B → A term 2: pull response after 0@0: no entries
       600 A → C term 2: pull request for entries after 1@1
@@ -188,10 +188,10 @@ test('if all voters have compacted what the only possible candidate lacks, no le
   `);
   cluster.run(5_000);
   expect(cluster.status('A')).toMatchObject({ role: 'preCandidate', last: { index: 1 } });
-  cluster.story();
+  cluster.takeTrace();
   cluster.heal();
   cluster.run(150);
-  expect(cluster.told(/[B-E] leads|A is to/u)).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace(/[B-E] leads|A is to/u)).toMatchInlineSnapshot(`
     " 6000 B leads term 3
      6050 A is to fetch a snapshot from B"
   `);
@@ -214,11 +214,11 @@ function compacted(names: string): Cluster {
 test('a follower that has a leader ignores the request of a candidate for entries', () => {
   const cluster = new Cluster('ABC').start();
   cluster.run(350);
-  cluster.story();
+  cluster.takeTrace();
   const [b, c] = [cluster.status('B').id, cluster.status('C').id];
   cluster.deliver({ type: 'pull', from: c, to: b, term: 9, after: { index: 0, term: 0 } });
   cluster.settle();
-  expect(cluster.told(/B → C/u)).toBe('');
+  expect(cluster.takeTrace(/B → C/u)).toBe('');
   expect(cluster.status('B').term).toBe(1);
 });
 
@@ -229,7 +229,7 @@ test('a node that cannot reach a quorum fetches no entries from voters, however 
   cluster.start();
   cluster.cut(...AMONG_OTHERS, 'A-C', 'A-D', 'A-E');
   cluster.run(6_000);
-  expect(cluster.told(/pull request/u)).toBe('');
+  expect(cluster.takeTrace(/pull request/u)).toBe('');
   expect(cluster.status('A').last).toEqual({ index: 1, term: 1 });
 });
 
@@ -241,7 +241,7 @@ test('in a normal failover, the node with the newer log wins and no node fetches
   cluster.settle();
   cluster.crash('A');
   cluster.run(3_000);
-  expect(cluster.told(/pull request/u)).toBe('');
+  expect(cluster.takeTrace(/pull request/u)).toBe('');
   expect(cluster.status('C').role).toBe('leader');
 });
 
@@ -290,7 +290,7 @@ test('pulled entries are stored only once they make the log more up to date', ()
 test('a node gives up a pull that would buffer more than the limit of uncommitted bytes', () => {
   const cluster = constrained([1, 2], [1, 1, 1, 1, 3], { maxAppendBytes: 1, maxUncommittedBytes: 1 });
   cluster.run(600);
-  expect(cluster.story()).toContain('pull response');
+  expect(cluster.takeTrace()).toContain('pull response');
   expect(cluster.status('A').last).toEqual({ index: 2, term: 2 });
 });
 

@@ -101,7 +101,7 @@ describe('the election timeout', () => {
     expect(cluster.status('A')).toMatchObject({ role: 'candidate', term: 1 });
     cluster.persistOne('A');
     cluster.run(1_000);
-    expect(cluster.told(/A (?:is|starts a pre-vote|has)|vote request/u)).toMatchInlineSnapshot(`
+    expect(cluster.takeTrace(/A (?:is|starts a pre-vote|has)|vote request/u)).toMatchInlineSnapshot(`
       "  300 A starts a pre-vote for term 1
         300 A → B term 1: pre-vote request, log ends at 0@0
         300 A is a candidate in term 1
@@ -124,7 +124,7 @@ describe('the election timeout', () => {
     expect(cluster.status('B')).toMatchObject({ role: 'follower', term: 1 });
     cluster.persistOne('B');
     cluster.run(1_600);
-    expect(cluster.told(/B (?:is|starts a pre-vote|has)/u)).toMatchInlineSnapshot(`
+    expect(cluster.takeTrace(/B (?:is|starts a pre-vote|has)/u)).toMatchInlineSnapshot(`
       "  800 B has on disk write #1: term 1, vote for A
        2400 B starts a pre-vote for term 2"
     `);
@@ -135,7 +135,9 @@ describe('the election timeout', () => {
     cluster.stallDisk('B', 'C');
     cluster.run(300);
     runWithSlowDisks(cluster, ['B', 'C'], 350, 2);
-    expect(cluster.told(/A (?:is|starts a pre-vote|leads)|[BC] has|: vote granted/u)).toMatchInlineSnapshot(`
+    expect(
+      cluster.takeTrace(/A (?:is|starts a pre-vote|leads)|[BC] has|: vote granted/u),
+    ).toMatchInlineSnapshot(`
       "  300 A starts a pre-vote for term 1
         300 A is a candidate in term 1
         600 A starts a pre-vote for term 2
@@ -156,11 +158,11 @@ describe.each([250, 450, 800])('where every sync takes %i ms', (syncMs) => {
     const names = letters.split('');
     const cluster = new Cluster(letters, { maxWritesInFlight: 1 }).start();
     runWithSlowDisks(cluster, names, syncMs, 12);
-    const terms = cluster.told(/leads term/u);
+    const terms = cluster.takeTrace(/leads term/u);
     expect(terms).toMatch(/ [A-E] leads term \d+$/u);
     const leader = names.find((name) => cluster.status(name).role === 'leader');
     runWithSlowDisks(cluster, names, syncMs, 20);
-    expect(cluster.told(/leads term/u)).toBe('');
+    expect(cluster.takeTrace(/leads term/u)).toBe('');
     expect(cluster.status(leader ?? '').role).toBe('leader');
   });
 });

@@ -5,7 +5,7 @@ import { Cluster } from './cluster.ts';
 test('a first election has a pre-vote, persists its votes and ends with a committed no-op', () => {
   const cluster = new Cluster('ABC').start();
   cluster.run(300);
-  expect(cluster.story()).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace()).toMatchInlineSnapshot(`
     "  300 A starts a pre-vote for term 1
       300 A → B term 1: pre-vote request, log ends at 0@0
       300 A → C term 1: pre-vote request, log ends at 0@0
@@ -42,9 +42,9 @@ test('a first election has a pre-vote, persists its votes and ends with a commit
 test('an idle cluster exchanges only heartbeats and keeps its leader and term', () => {
   const cluster = new Cluster('ABC').start();
   cluster.run(350);
-  cluster.story();
+  cluster.takeTrace();
   cluster.run(10_000);
-  expect(cluster.story()).toBe('');
+  expect(cluster.takeTrace()).toBe('');
   expect(cluster.status('A')).toMatchObject({ role: 'leader', term: 1 });
 });
 
@@ -52,9 +52,9 @@ test('a vote is sent only when it is durable', () => {
   const cluster = new Cluster('ABC').start();
   cluster.stallDisk('B', 'C');
   cluster.run(310);
-  cluster.say('the votes of B and C are not on disk, so A has not heard of them');
+  cluster.annotate('the votes of B and C are not on disk, so A has not heard of them');
   cluster.resumeDisk('B');
-  expect(cluster.story()).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace()).toMatchInlineSnapshot(`
     "  300 A starts a pre-vote for term 1
       300 A → B term 1: pre-vote request, log ends at 0@0
       300 A → C term 1: pre-vote request, log ends at 0@0
@@ -87,16 +87,16 @@ test("a node votes once per term, and repeats that vote only while the candidate
   const cluster = new Cluster('ABC').start();
   cluster.hold(({ type }) => type === 'voteResponse');
   cluster.run(300);
-  cluster.story();
+  cluster.takeTrace();
   const vote = { type: 'vote', term: 1, reason: 'election', lastLog: { index: 0, term: 0 } } as const;
   const [a, b, c] = [cluster.status('A').id, cluster.status('B').id, cluster.status('C').id];
   cluster.deliver({ ...vote, from: c, to: b });
   cluster.deliver({ ...vote, from: a, to: b });
   cluster.release();
-  cluster.say('B has stored entries of A by now; a late copy of the request of A is rejected');
+  cluster.annotate('B has stored entries of A by now; a late copy of the request of A is rejected');
   cluster.deliver({ ...vote, from: a, to: b });
   cluster.settle();
-  expect(cluster.story()).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace()).toMatchInlineSnapshot(`
     "  300 C → B term 1: vote request, log ends at 0@0
       300 B → A term 1: vote granted
       300 A leads term 1
@@ -136,7 +136,7 @@ test('a node that already has the term on disk still persists its vote in that t
     reason: 'election',
   });
   cluster.settle();
-  expect(cluster.story()).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace()).toMatchInlineSnapshot(`
     "    0 A → B term 1: vote rejected
         0 B follows no leader in term 1
         0 B has on disk write #1: term 1, no vote
@@ -161,10 +161,10 @@ test('a candidate counts its own vote when that vote is on disk, not when an old
   });
   cluster.run(300);
   cluster.persistOne('A');
-  cluster.say('the term before is on disk, the own vote is not');
+  cluster.annotate('the term before is on disk, the own vote is not');
   cluster.settle();
   cluster.persistOne('A');
-  expect(cluster.told(/—|disk|leads|candidate/u)).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace(/—|disk|leads|candidate/u)).toMatchInlineSnapshot(`
     "    0 A is a candidate in term 2
       300 A has on disk write #1: term 1, no vote
     — the term before is on disk, the own vote is not
@@ -198,7 +198,7 @@ test('when two candidates split the votes, neither wins, and the next round deci
   cluster.run(300);
   cluster.release();
   cluster.run(300);
-  expect(cluster.story()).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace()).toMatchInlineSnapshot(`
     "  300 A starts a pre-vote for term 1
       300 A → B term 1: pre-vote request, log ends at 0@0
       300 B starts a pre-vote for term 1
@@ -245,12 +245,12 @@ test('a candidate with a shorter log is rejected, and the one with the longer lo
   cluster.crash('A');
   cluster.heal();
   cluster.cut('B>C');
-  cluster.story();
-  cluster.say('B cannot ask C, but it can answer; C asks first');
+  cluster.takeTrace();
+  cluster.annotate('B cannot ask C, but it can answer; C asks first');
   cluster.run(600);
   cluster.heal();
   cluster.run(400);
-  expect(cluster.story()).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace()).toMatchInlineSnapshot(`
     "— B cannot ask C, but it can answer; C asks first
       700 B starts a pre-vote for term 2
       700 B → A term 2: pre-vote request, log ends at 2@1 (lost)
@@ -296,7 +296,7 @@ test('a follower that cannot store an entry starts no pre-vote', () => {
   cluster.run(600);
   cluster.cut('A-B');
   cluster.run(600);
-  expect(cluster.told(/B starts a pre-vote/u)).toBe('');
+  expect(cluster.takeTrace(/B starts a pre-vote/u)).toBe('');
 });
 
 test('granting a vote restarts the election timer', () => {

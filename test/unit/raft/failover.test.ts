@@ -6,12 +6,12 @@ import { Cluster } from './cluster.ts';
 test('after the link to the leader has closed, an election starts within a heartbeat instead of a timeout', () => {
   const cluster = new Cluster('ABC').start();
   cluster.run(350);
-  cluster.story();
+  cluster.takeTrace();
   cluster.crash('A');
   cluster.linkDown('B', 'A');
   cluster.linkDown('C', 'A');
   cluster.run(50);
-  expect(cluster.story()).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace()).toMatchInlineSnapshot(`
     "  350 A crashes
       366 B starts a pre-vote for term 2
       366 B → A term 2: pre-vote request, log ends at 1@1 (lost)
@@ -41,11 +41,11 @@ test('after the link to the leader has closed, an election starts within a heart
 test('one follower that loses its link does not replace the leader, because the others still receive its messages', () => {
   const cluster = new Cluster('ABC').start();
   cluster.run(350);
-  cluster.story();
+  cluster.takeTrace();
   cluster.cut('A-C');
   cluster.linkDown('C', 'A');
   cluster.run(50);
-  expect(cluster.story()).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace()).toMatchInlineSnapshot(`
     "  383 C starts a pre-vote for term 2
       383 C → A term 2: pre-vote request, log ends at 1@1 (lost)
       383 C → B term 2: pre-vote request, log ends at 1@1
@@ -58,24 +58,24 @@ test('one follower that loses its link does not replace the leader, because the 
 test('a link to the leader that closes and reopens immediately causes no election', () => {
   const cluster = new Cluster('ABC').start();
   cluster.run(340);
-  cluster.story();
+  cluster.takeTrace();
   cluster.linkDown('C', 'A');
   cluster.linkUp('C', 'A');
   cluster.run(500);
-  expect(cluster.story()).toBe('');
+  expect(cluster.takeTrace()).toBe('');
 });
 
 test('a follower whose link to the leader is reported closed starts a pre-vote only after two missed heartbeats', () => {
   const cluster = new Cluster('ABC').start();
   cluster.run(340);
-  cluster.story();
+  cluster.takeTrace();
   cluster.linkDown('C', 'A');
   cluster.run(300);
-  expect(cluster.story()).toBe('');
-  cluster.say('now it falls silent; the link of B has not told it yet, so B rejects');
+  expect(cluster.takeTrace()).toBe('');
+  cluster.annotate('now it falls silent; the link of B has not told it yet, so B rejects');
   cluster.crash('A');
   cluster.run(100);
-  expect(cluster.story()).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace()).toMatchInlineSnapshot(`
     "— now it falls silent; the link of B has not told it yet, so B rejects
       640 A crashes
       733 C starts a pre-vote for term 2
@@ -94,7 +94,7 @@ test('a vote that becomes durable after the link to its winner has closed does n
   cluster.linkDown('B', 'A');
   cluster.resumeDisk('B');
   cluster.run(50);
-  expect(cluster.told(/ B starts a pre-vote/u)).toBe('  366 B starts a pre-vote for term 2');
+  expect(cluster.takeTrace(/ B starts a pre-vote/u)).toBe('  366 B starts a pre-vote for term 2');
 });
 
 test('a higher term cancels an early campaign, and the election timeout applies as before', () => {
@@ -121,7 +121,7 @@ test('a starting cluster has a leader soon after its nodes have connected, not a
   cluster.run(50);
   for (const [one, other] of ['AB', 'AC', 'BC']) meet(cluster, one, other);
   cluster.run(100);
-  expect(cluster.told(/leads|candidate/u)).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace(/leads|candidate/u)).toMatchInlineSnapshot(`
     "  150 A is a candidate in term 1
       150 A leads term 1"
   `);
@@ -133,7 +133,7 @@ test('if the first node of a starting cluster is down, the second one starts the
   cluster.run(50);
   meet(cluster, 'B', 'C');
   cluster.run(200);
-  expect(cluster.told(/leads|candidate/u)).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace(/leads|candidate/u)).toMatchInlineSnapshot(`
     "  216 B is a candidate in term 1
       216 B leads term 1"
   `);
@@ -146,7 +146,7 @@ test('a starting node whose early pre-vote requests are lost tries again at its 
   cluster.run(250);
   cluster.heal();
   cluster.run(250);
-  expect(cluster.told(/starts a pre-vote|leads/u)).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace(/starts a pre-vote|leads/u)).toMatchInlineSnapshot(`
     "  100 A starts a pre-vote for term 1
       166 B starts a pre-vote for term 1
       233 C starts a pre-vote for term 1
@@ -159,10 +159,10 @@ test('a restarted node gets the messages of an existing leader, and starts no el
   cluster.run(350);
   cluster.crash('C');
   cluster.restart('C');
-  cluster.story();
+  cluster.takeTrace();
   for (const peer of ['A', 'B']) meet(cluster, peer, 'C');
   cluster.run(250);
-  expect(cluster.told(/starts a pre-vote|candidate/u)).toBe('');
+  expect(cluster.takeTrace(/starts a pre-vote|candidate/u)).toBe('');
 });
 
 test('when a restarted node with a shorter log requests a pre-vote, the other node starts its own election immediately', () => {
@@ -173,9 +173,9 @@ test('when a restarted node with a shorter log requests a pre-vote, the other no
   cluster.run(1_810);
   cluster.restart('B');
   meet(cluster, 'A', 'B');
-  cluster.story();
+  cluster.takeTrace();
   cluster.run(290);
-  expect(cluster.told(/starts a pre-vote|pre-vote request|leads/u)).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace(/starts a pre-vote|pre-vote request|leads/u)).toMatchInlineSnapshot(`
     " 2326 B starts a pre-vote for term 2
      2326 B → A term 2: pre-vote request, log ends at 1@1
      2326 A → B term 2: pre-vote request, log ends at 2@1
@@ -194,13 +194,13 @@ test("replayed heartbeats of a crashed leader do not delay its successor's elect
   cluster.run(1_000);
   expect(old.map(({ to }) => to)).toEqual(['B', 'C']);
   cluster.crash('A');
-  cluster.story();
+  cluster.takeTrace();
   // Each replay arrives well within the shortest election timeout.
   for (let elapsedMs = 0; elapsedMs < 700; elapsedMs += 100) {
     for (const message of old) cluster.deliver(message);
     cluster.run(100);
   }
-  expect(cluster.told(/leads/u)).toMatch(/[BC] leads term 2/u);
+  expect(cluster.takeTrace(/leads/u)).toMatch(/[BC] leads term 2/u);
 });
 
 function meet(cluster: Cluster, one = '', other = ''): void {

@@ -21,8 +21,8 @@ import { nodeId } from '../../property/raft/ids.ts';
 /** The environment of a node: it records events, delivers messages and provides the time. */
 export interface Fixture {
   readonly now: number;
-  tell(name: string, line: string): void;
-  carry(messages: readonly Message[]): void;
+  record(name: string, line: string): void;
+  send(messages: readonly Message[]): void;
 }
 
 /** Election timeouts that never collide: A 300 ms, B 400, C 500, D and E 550. */
@@ -76,7 +76,7 @@ export class FixtureNode {
     return this.#raft !== null;
   }
 
-  get stopped(): boolean {
+  get paused(): boolean {
     return this.#held !== null;
   }
 
@@ -94,7 +94,7 @@ export class FixtureNode {
   }
 
   crash(): void {
-    this.#tell(this.#writes.length > 0 ? 'crashes, and its open writes are lost' : 'crashes');
+    this.#record(this.#writes.length > 0 ? 'crashes, and its open writes are lost' : 'crashes');
     this.#raft = null;
     this.#writes = [];
     this.#held = null;
@@ -102,13 +102,13 @@ export class FixtureNode {
     this.wakeAt = Infinity;
   }
 
-  stop(): void {
-    this.#tell('is stopped');
+  pause(): void {
+    this.#record('is stopped');
     this.#held = [];
   }
 
-  goOn(): void {
-    this.#tell('goes on');
+  resume(): void {
+    this.#record('goes on');
     const held = this.#held ?? [];
     this.#held = null;
     for (const input of held) this.step(input);
@@ -130,7 +130,7 @@ export class FixtureNode {
 
   /** Completes all pending writes, unless the disk is stalled. Returns whether there were any. */
   persist(): boolean {
-    if (this.diskStalled || this.stopped || this.#writes.length === 0) return false;
+    if (this.diskStalled || this.paused || this.#writes.length === 0) return false;
     this.persistFirst(this.#writes.length);
     return true;
   }
@@ -140,7 +140,7 @@ export class FixtureNode {
     const writes = this.#writes.splice(0, count);
     for (const write of writes) {
       this.disk.perform(write);
-      this.#tell(`has on disk ${describeWrite(write)}`);
+      this.#record(`has on disk ${describeWrite(write)}`);
     }
     this.step({ type: 'persisted', through: writes[writes.length - 1]?.seq ?? 0 });
   }
@@ -148,7 +148,7 @@ export class FixtureNode {
   /** Takes a snapshot of everything that is applied. Then the disk trims the log up to `base`. */
   compact(base: number): void {
     this.disk.compact(this.raft.status(), base);
-    this.#tell(`has compacted its log up to ${describePosition(this.disk.base)}`);
+    this.#record(`has compacted its log up to ${describePosition(this.disk.base)}`);
     this.step({ type: 'compacted', base });
   }
 
@@ -159,7 +159,7 @@ export class FixtureNode {
   respondToFetches(): void {
     const fetches = this.#fetches ?? [];
     this.#fetches = null;
-    for (const fetch of fetches) this.#response(fetch);
+    for (const fetch of fetches) this.#respondToFetch(fetch);
   }
 
   #drain(): void {
@@ -167,28 +167,29 @@ export class FixtureNode {
     this.wakeAt = output.wakeAt;
     this.#pauses.expectTurnAt(output.wakeAt);
     this.isTransfer = output.leadership?.isTransfer ?? this.isTransfer;
-    if (output.leadership !== null) this.#tell(describeLeadership(nodeId(this.name), output.leadership));
-    for (const settled of output.results) this.#tell(describeResult(settled));
-    for (const peer of output.regressedPeers) this.#tell(`finds that ${peer} has lost acknowledged entries`);
-    if (output.snapshotFrom !== null) this.#tell(`is to fetch a snapshot from ${output.snapshotFrom}`);
+    if (output.leadership !== null) this.#record(describeLeadership(nodeId(this.name), output.leadership));
+    for (const settled of output.results) this.#record(describeResult(settled));
+    for (const peer of output.regressedPeers)
+      this.#record(`finds that ${peer} has lost acknowledged entries`);
+    if (output.snapshotFrom !== null) this.#record(`is to fetch a snapshot from ${output.snapshotFrom}`);
     if (output.persist !== null) this.#writes.push(output.persist);
-    this.#fixture.carry(output.messages);
+    this.#fixture.send(output.messages);
     this.#apply(output);
     for (const fetch of output.fetches) {
-      if (this.#fetches === null) this.#response(fetch);
+      if (this.#fetches === null) this.#respondToFetch(fetch);
       else this.#fetches.push(fetch);
     }
   }
 
   #apply(output: RaftOutput): void {
-    const lines = output.apply.map(tellEntry);
-    for (const line of lines) this.#tell(`applies ${line}`);
+    const lines = output.apply.map(formatEntry);
+    for (const line of lines) this.#record(`applies ${line}`);
     this.applied = [...this.applied, ...lines];
     const last = output.apply[output.apply.length - 1];
     if (last !== undefined) this.step({ type: 'applied', through: last.index });
   }
 
-  #response({ fetch, from, to, maxBytes }: LogFetch): void {
+  #respondToFetch({ fetch, from, to, maxBytes }: LogFetch): void {
     const entries: Entry[] = [];
     for (let size = 0; from + entries.length <= to && size < maxBytes; ) {
       const [entry] = this.disk.read(from + entries.length, to);
@@ -198,16 +199,16 @@ export class FixtureNode {
     }
     const found =
       entries.length === 0 ? `finds ${from} gone` : `reads ${from} to ${from + entries.length - 1}`;
-    this.#tell(`${found} from disk`);
+    this.#record(`${found} from disk`);
     this.step({ type: 'fetched', fetch, entries });
   }
 
-  #tell(line: string): void {
-    this.#fixture.tell(this.name, line);
+  #record(line: string): void {
+    this.#fixture.record(this.name, line);
   }
 }
 
-function tellEntry(entry: Entry): string {
+function formatEntry(entry: Entry): string {
   if (entry.kind !== 'command') return describeEntry(entry);
   return `${entry.index}@${entry.term} ${String.fromCharCode(...entry.data)}`;
 }

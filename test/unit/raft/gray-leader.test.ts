@@ -5,14 +5,14 @@ import { Cluster } from './cluster.ts';
 test('a leader whose disk hangs transfers leadership after three election timeouts', () => {
   const cluster = new Cluster('ABC').start();
   cluster.run(300);
-  cluster.story();
+  cluster.takeTrace();
   cluster.stallDisk('A');
   cluster.propose('A', 'x');
   cluster.run(1_799);
   expect(cluster.status('A').role).toBe('leader');
-  cluster.story();
+  cluster.takeTrace();
   cluster.run(1);
-  expect(cluster.story()).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace()).toMatchInlineSnapshot(`
     " 2100 A → B term 1: timeout now (leadership transfer), log ends at 2@1
      2100 B is a candidate in term 2
      2100 B has on disk write #4: term 2, vote for B
@@ -40,11 +40,11 @@ test('a leader whose disk hangs transfers leadership after three election timeou
 test('a leader that cannot commit and finds no successor steps down and starts no elections', () => {
   const cluster = new Cluster('ABC').start();
   cluster.run(300);
-  cluster.story();
+  cluster.takeTrace();
   cluster.stallDisk('B', 'C');
   cluster.propose('A', 'x');
   cluster.run(12_400);
-  expect(cluster.told(/ A (follows|starts a pre-vote|is a)/u)).toMatchInlineSnapshot(
+  expect(cluster.takeTrace(/ A (follows|starts a pre-vote|is a)/u)).toMatchInlineSnapshot(
     `"12700 A follows no leader in term 1"`,
   );
   expect(cluster.wakeAt('A')).toBeGreaterThan(cluster.now + 300);
@@ -125,5 +125,5 @@ test('a node whose disk hangs starts no election, because its vote could not bec
   });
   cluster.run(2_000);
   // The first timeout comes before the write counts as stuck. No later one starts a pre-vote.
-  expect(cluster.told(/ A starts a pre-vote/u)).toBe('  300 A starts a pre-vote for term 4');
+  expect(cluster.takeTrace(/ A starts a pre-vote/u)).toBe('  300 A starts a pre-vote for term 4');
 });

@@ -115,9 +115,9 @@ describe('a slow disk', () => {
     expect(healthOf(cluster, 'B')?.isDiskDegraded).toBe(true);
     cluster.run(4_000);
     expect(healthOf(cluster, 'B')?.isDiskDegraded).toBe(false);
-    cluster.story();
+    cluster.takeTrace();
     cluster.run(5_000);
-    expect(cluster.told(/has on disk/u)).toBe('');
+    expect(cluster.takeTrace(/has on disk/u)).toBe('');
   });
 
   test('leaves the leader in place if the transfer fails, without repeating it immediately', () => {

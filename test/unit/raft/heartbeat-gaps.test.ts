@@ -31,9 +31,9 @@ describe('after three short network outages that caused no election', () => {
     const cluster = unsettled('A-B', 'A-C');
     cluster.cut('A-B', 'A-C');
     cluster.run(1_150);
-    expect(cluster.story()).not.toMatch('starts a pre-vote');
+    expect(cluster.takeTrace()).not.toMatch('starts a pre-vote');
     cluster.run(100);
-    expect(cluster.story()).toMatch('B leads term 2');
+    expect(cluster.takeTrace()).toMatch('B leads term 2');
   });
 
   // Guarantees: SAFETY-4, PARTITION-2
@@ -41,16 +41,16 @@ describe('after three short network outages that caused no election', () => {
     const cluster = unsettled('A-B', 'A-C');
     cluster.cut('B>A', 'C>A');
     cluster.run(1_750);
-    expect(cluster.story()).not.toMatch('follows no leader');
+    expect(cluster.takeTrace()).not.toMatch('follows no leader');
     cluster.run(50);
-    expect(cluster.story()).toMatch('A follows no leader in term 1');
+    expect(cluster.takeTrace()).toMatch('A follows no leader in term 1');
   });
 
   test('a leader steps down as early as usual if the outages affected only one follower', () => {
     const cluster = unsettled('A-C');
     cluster.cut('B>A', 'C>A');
     cluster.run(600);
-    expect(cluster.story()).toMatch('A follows no leader in term 1');
+    expect(cluster.takeTrace()).toMatch('A follows no leader in term 1');
   });
 
   test('a leader whose link closes is replaced as early as usual', () => {
@@ -59,7 +59,7 @@ describe('after three short network outages that caused no election', () => {
     cluster.linkDown('B', 'A');
     cluster.linkDown('C', 'A');
     cluster.run(100);
-    expect(cluster.story()).toMatch('leads term 2');
+    expect(cluster.takeTrace()).toMatch('leads term 2');
   });
 });
 
@@ -73,6 +73,6 @@ function unsettled(...links: readonly string[]): Cluster {
     cluster.heal();
     cluster.run(100);
   }
-  cluster.story();
+  cluster.takeTrace();
   return cluster;
 }

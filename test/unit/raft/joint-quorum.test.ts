@@ -56,7 +56,7 @@ test('a pull needs both majorities', () => {
     cluster.start();
     cluster.hold(({ from, to }) => (from === 'A' ? !responders.includes(to) : to !== 'A'));
     cluster.run(600);
-    return cluster.told(/pull request/u) !== '';
+    return cluster.takeTrace(/pull request/u) !== '';
   });
 });
 
@@ -73,7 +73,7 @@ test('a read needs both majorities', () => {
     const cluster = changing(responders);
     cluster.input('A', { type: 'read', ref: 1 });
     cluster.settle();
-    return cluster.told(/can be served/u) !== '';
+    return cluster.takeTrace(/can be served/u) !== '';
   });
 });
 
@@ -93,7 +93,7 @@ test('a leader asks both majorities to confirm a read without a delay', () => {
   cluster.run(50);
   cluster.input('A', { type: 'read', ref: 1 });
   cluster.settle();
-  expect(cluster.story()).toContain('read 1 can be served');
+  expect(cluster.takeTrace()).toContain('read 1 can be served');
 });
 
 test('a leadership transfer goes only to a new voter', () => {

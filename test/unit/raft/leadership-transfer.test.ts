@@ -5,13 +5,13 @@ import { Cluster } from './cluster.ts';
 test('the target of a leadership transfer becomes the leader once it has all entries, without a timeout', () => {
   const cluster = new Cluster('ABC').start();
   cluster.run(300);
-  cluster.story();
+  cluster.takeTrace();
   cluster.hold(({ type }) => type === 'append');
   cluster.propose('A', 'x');
   cluster.input('A', { type: 'transfer', ref: 7, to: nodeId('C') });
   cluster.propose('A', 'y');
   cluster.release();
-  expect(cluster.story()).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace()).toMatchInlineSnapshot(`
     "  300 A proposal 300 appended at 2@1
       300 A proposal 300 rejected: transferring, leader C
       300 A has on disk write #3: append 2@1 command
@@ -73,7 +73,7 @@ test('a leadership transfer without a target chooses the reachable voter with th
 test('a transfer to an unreachable node fails after an election timeout, and proposals are accepted again', () => {
   const cluster = new Cluster('ABC').start();
   cluster.run(300);
-  cluster.story();
+  cluster.takeTrace();
   cluster.cut('A-C');
   cluster.input('A', { type: 'transfer', ref: 7, to: nodeId('C') });
   cluster.run(590);
@@ -81,7 +81,7 @@ test('a transfer to an unreachable node fails after an election timeout, and pro
   cluster.run(20);
   cluster.propose('A', 'y');
   cluster.settle();
-  expect(cluster.told(/ A (transfer|proposal)/u)).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace(/ A (transfer|proposal)/u)).toMatchInlineSnapshot(`
     "  890 A proposal 890 rejected: transferring, leader C
       900 A transfer 7 failed
       910 A proposal 910 appended at 2@1"
@@ -95,7 +95,7 @@ test('a new transfer replaces a pending one; one to a learner or unknown node fa
     { voters: ['A', 'B', 'C'].map(nodeId), outgoing: [], learners: [nodeId('D')] },
   ).start();
   cluster.run(300);
-  cluster.story();
+  cluster.takeTrace();
   cluster.hold(({ type }) => type === 'timeoutNow');
   cluster.input('A', { type: 'transfer', ref: 1, to: nodeId('D') });
   cluster.input('A', { type: 'transfer', ref: 2, to: nodeId('E') });
@@ -106,7 +106,7 @@ test('a new transfer replaces a pending one; one to a learner or unknown node fa
   cluster.input('A', { type: 'transfer', ref: 7, to: nodeId('C') });
   cluster.intercept(({ type, to }) => type === 'timeoutNow' && to === 'B');
   cluster.release();
-  expect(cluster.told(/ transfer \d|leads/u)).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace(/ transfer \d|leads/u)).toMatchInlineSnapshot(`
     "  300 A transfer 1 failed
       300 A transfer 2 failed
       300 A transfer 3 succeeded
@@ -130,10 +130,10 @@ test('a late transfer message is ignored if the log has changed', () => {
   cluster.intercept(({ type }) => type === 'timeoutNow');
   cluster.propose('A', 'x');
   cluster.settle();
-  cluster.story();
+  cluster.takeTrace();
   if (late !== undefined) cluster.deliver(late);
   cluster.settle();
-  expect(cluster.story()).toMatchInlineSnapshot(
+  expect(cluster.takeTrace()).toMatchInlineSnapshot(
     `"  990 A → C term 1: timeout now (leadership transfer), log ends at 1@1"`,
   );
   expect(cluster.status('A').role).toBe('leader');

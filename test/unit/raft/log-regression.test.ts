@@ -7,7 +7,7 @@ test('the leader reports a follower that has lost entries it had acknowledged, a
   cluster.propose('A', 'x', 'y');
   cluster.settle();
   cluster.run(100);
-  cluster.story();
+  cluster.takeTrace();
 
   cluster.crash('B');
   cluster.disk('B').entries.length = 2;
@@ -16,7 +16,7 @@ test('the leader reports a follower that has lost entries it had acknowledged, a
   cluster.restart('B');
   cluster.linkUp('A', 'B');
   cluster.run(100);
-  expect(cluster.told(/lost acknowledged/u)).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace(/lost acknowledged/u)).toMatchInlineSnapshot(`
     "  400 A finds that B has lost acknowledged entries
       450 A finds that B has lost acknowledged entries
       500 A finds that B has lost acknowledged entries"
@@ -41,9 +41,9 @@ test('the leader reports a follower that now has a different entry at an index i
   cluster.linkDown('A', 'B');
   cluster.restart('B');
   cluster.linkUp('A', 'B');
-  cluster.story();
+  cluster.takeTrace();
   cluster.run(100);
-  expect(cluster.told(/does not match|lost acknowledged/u)).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace(/does not match|lost acknowledged/u)).toMatchInlineSnapshot(`
     "  400 B → A term 3: log does not match at 3, try 3@1
       400 A finds that B has lost acknowledged entries
       450 A finds that B has lost acknowledged entries
@@ -68,5 +68,5 @@ test('a delayed rejection that predates an acknowledgement does not make the lea
   cluster.linkUp('A', 'B');
   for (const message of rejections) cluster.deliver(message);
   cluster.run(100);
-  expect(cluster.told(/lost acknowledged/u)).toBe('');
+  expect(cluster.takeTrace(/lost acknowledged/u)).toBe('');
 });

@@ -12,10 +12,10 @@ test('an old leader removes its uncommitted entries and takes those of the new l
   cluster.run(700);
   cluster.propose('B', 'b');
   cluster.settle();
-  cluster.story();
+  cluster.takeTrace();
   cluster.heal();
   cluster.run(100);
-  expect(cluster.story()).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace()).toMatchInlineSnapshot(`
     " 1050 B → A term 2: append after 2@1: no entries, commit 4
      1050 A follows B in term 2
      1050 A has on disk write #5: term 2, no vote
@@ -41,9 +41,9 @@ test('a follower with conflicting entries of two terms is repaired after two rej
   cluster.hold(({ from, to }) => from === 'C' || to === 'C');
   cluster.run(300);
   cluster.intercept(({ type }) => type !== 'append');
-  cluster.story();
+  cluster.takeTrace();
   cluster.release();
-  expect(cluster.story()).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace()).toMatchInlineSnapshot(`
     "  300 A → C term 5: append after 8@4: 9@5 noop, commit 0
       300 C follows A in term 5
       300 C has on disk write #1: term 5, no vote
@@ -83,10 +83,10 @@ test('a delayed copy of an old append does not remove the entries that a newer a
   cluster.deliver(early);
   cluster.propose('A', 'y');
   cluster.settle();
-  cluster.story();
+  cluster.takeTrace();
   cluster.deliver(early);
   cluster.settle();
-  expect(cluster.story()).toMatchInlineSnapshot(
+  expect(cluster.takeTrace()).toMatchInlineSnapshot(
     `"  300 A → B term 1: append after 1@1: 2@1 command, commit 1"`,
   );
   expect(cluster.disk('B').entries).toHaveLength(3);
@@ -97,10 +97,10 @@ test('a follower commits only entries that this leader has matched in its log', 
   cluster.preload('A', 1, 1);
   cluster.preload('B', 1);
   cluster.start();
-  cluster.say('A hears of a commit at 2 with an append that only reaches 1; its own 2 may be another');
+  cluster.annotate('A hears of a commit at 2 with an append that only reaches 1; its own 2 may be another');
   cluster.deliver({ ...fromLeader(cluster), prevLog: { index: 1, term: 1 }, entries: [], leaderCommit: 2 });
   cluster.settle();
-  expect(cluster.story()).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace()).toMatchInlineSnapshot(`
     "— A hears of a commit at 2 with an append that only reaches 1; its own 2 may be another
         0 B → A term 2: append after 1@1: no entries, commit 2
         0 A follows B in term 2
@@ -120,7 +120,7 @@ test('an acknowledgement covers the entries that this leader has sent, not the r
   cluster.start();
   cluster.deliver({ ...fromLeader(cluster), prevLog: { index: 1, term: 1 }, entries: [], leaderCommit: 0 });
   cluster.settle();
-  expect(cluster.story()).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace()).toMatchInlineSnapshot(`
     "    0 B → A term 2: append after 1@1: no entries, commit 0
         0 A follows B in term 2
         0 A has on disk write #1: term 2, no vote

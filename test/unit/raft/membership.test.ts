@@ -37,7 +37,7 @@ test('a learner votes when it is asked, because it may have been promoted withou
     reason: 'election',
   });
   cluster.settle();
-  expect(cluster.story()).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace()).toMatchInlineSnapshot(`
     "    0 A → D term 1: vote request, log ends at 0@0
         0 D follows no leader in term 1
         0 D has on disk write #1: term 1, vote for A
@@ -51,10 +51,10 @@ test('in joint consensus, a node needs both majorities to be elected, and then c
   const cluster = new Cluster('ABCDE', {}, members('ABC', 'CDE')).start();
   cluster.cut('A-D', 'A-E');
   cluster.run(350);
-  cluster.say('A had B and C, a majority of one half only');
+  cluster.annotate('A had B and C, a majority of one half only');
   cluster.heal();
   cluster.run(300);
-  expect(cluster.told(/—|starts a pre-vote|leads/u)).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace(/—|starts a pre-vote|leads/u)).toMatchInlineSnapshot(`
     "  300 A starts a pre-vote for term 1
     — A had B and C, a majority of one half only
       400 B starts a pre-vote for term 1
@@ -112,7 +112,7 @@ test('a membership takes effect when it is appended, and a truncation can undo s
   });
   cluster.settle();
   expect(cluster.status('A').membership).toEqual(members('AB'));
-  cluster.say('a restart finds both in the log, committed or not');
+  cluster.annotate('a restart finds both in the log, committed or not');
   cluster.crash('A');
   cluster.restart('A');
   expect(cluster.status('A').membership).toEqual(members('AB'));
@@ -130,7 +130,7 @@ test('a membership takes effect when it is appended, and a truncation can undo s
 function led(): Cluster {
   const cluster = new Cluster('ABCD', {}, members('ABC')).start();
   cluster.run(500);
-  cluster.story();
+  cluster.takeTrace();
   return cluster;
 }
 
@@ -138,7 +138,7 @@ test('members change in two steps through a joint membership, each in force when
   const cluster = led();
   cluster.input('A', { type: 'reconfigure', membership: members('ABD') });
   cluster.settle();
-  expect(cluster.told(/membership|write/u)).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace(/membership|write/u)).toMatchInlineSnapshot(`
     "  500 A has on disk write #3: append 2@1 membership
       500 A → B term 1: append after 1@1: 2@1 membership, commit 1
       500 A → C term 1: append after 1@1: 2@1 membership, commit 1
@@ -205,7 +205,7 @@ test('a leader that removes itself transfers leadership once the change is commi
   const cluster = led();
   cluster.input('A', { type: 'reconfigure', membership: members('BC') });
   cluster.run(100);
-  expect(cluster.told(/lead|vote/u)).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace(/lead|vote/u)).toMatchInlineSnapshot(`
     "  500 A → B term 1: timeout now (leadership transfer), log ends at 3@1
       500 B has on disk write #5: term 2, vote for B
       500 B → C term 2: vote request (leadership transfer), log ends at 3@1
@@ -219,7 +219,7 @@ test('a leader that removes itself transfers leadership once the change is commi
   `);
   cluster.run(3_000);
   expect(cluster.status('A')).toMatchObject({ role: 'follower', membership: members('BC') });
-  expect(cluster.told(/^ *\d+ A starts a pre-vote/u)).toBe('');
+  expect(cluster.takeTrace(/^ *\d+ A starts a pre-vote/u)).toBe('');
 });
 
 test('a removed leader whose transfer fails steps down, although its successor still responds', () => {
@@ -303,7 +303,7 @@ test('a voter of the newest or of the committed membership can be elected', () =
     cluster.preload('A', 1);
     cluster.disk('A').entries.push(change(2, newest));
     cluster.start().run(300);
-    expect(cluster.story()).toContain('A leads term 2');
+    expect(cluster.takeTrace()).toContain('A leads term 2');
   }
 });
 

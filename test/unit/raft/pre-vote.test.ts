@@ -4,13 +4,13 @@ import { Cluster } from './cluster.ts';
 test('a disconnected node requests pre-votes in vain, keeps its term, and does not disturb the others when it returns', () => {
   const cluster = new Cluster('ABC').start();
   cluster.run(300);
-  cluster.story();
+  cluster.takeTrace();
   cluster.cut('A-C', 'B-C');
   cluster.run(1_000);
-  cluster.say('C is back');
+  cluster.annotate('C is back');
   cluster.heal();
   cluster.run(100);
-  expect(cluster.story()).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace()).toMatchInlineSnapshot(`
     "  350 A → C term 1: append after 1@1: no entries, commit 1 (lost)
       800 C starts a pre-vote for term 2
       800 C → A term 2: pre-vote request, log ends at 1@1 (lost)
@@ -25,11 +25,11 @@ test('a disconnected node requests pre-votes in vain, keeps its term, and does n
 test('followers with a leader reject a pre-vote, and their term does not increase', () => {
   const cluster = new Cluster('ABC').start();
   cluster.run(300);
-  cluster.story();
-  cluster.say('only the link between A and C is cut, so C asks B, who hears A');
+  cluster.takeTrace();
+  cluster.annotate('only the link between A and C is cut, so C asks B, who hears A');
   cluster.cut('A-C');
   cluster.run(550);
-  expect(cluster.story()).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace()).toMatchInlineSnapshot(`
     "— only the link between A and C is cut, so C asks B, who hears A
       350 A → C term 1: append after 1@1: no entries, commit 1 (lost)
       800 C starts a pre-vote for term 2
@@ -38,13 +38,13 @@ test('followers with a leader reject a pre-vote, and their term does not increas
       800 B → C term 1: pre-vote rejected"
   `);
   const vote = { type: 'vote', term: 9, reason: 'election', lastLog: { index: 9, term: 8 } } as const;
-  cluster.say(
+  cluster.annotate(
     'even a real vote request of a higher term is not heard, by the follower or by the leader itself',
   );
   cluster.deliver({ ...vote, from: cluster.status('C').id, to: cluster.status('B').id });
   cluster.deliver({ ...vote, from: cluster.status('C').id, to: cluster.status('A').id });
   cluster.settle();
-  expect(cluster.story()).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace()).toMatchInlineSnapshot(`
     "— even a real vote request of a higher term is not heard, by the follower or by the leader itself
       850 C → B term 9: vote request, log ends at 9@8
       850 C → A term 9: vote request, log ends at 9@8"
@@ -55,12 +55,12 @@ test('followers with a leader reject a pre-vote, and their term does not increas
 test('a follower grants a pre-vote to its own leader immediately, because the request shows that it no longer leads', () => {
   const cluster = new Cluster('ABC').start();
   cluster.run(310);
-  cluster.story();
+  cluster.takeTrace();
   const [a, b, c] = [cluster.status('A').id, cluster.status('B').id, cluster.status('C').id];
   cluster.deliver({ type: 'preVote', from: c, to: b, term: 2, lastLog: { index: 1, term: 1 } });
   cluster.deliver({ type: 'preVote', from: a, to: b, term: 2, lastLog: { index: 1, term: 1 } });
   cluster.settle();
-  expect(cluster.story()).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace()).toMatchInlineSnapshot(`
     "  310 C → B term 2: pre-vote request, log ends at 1@1
       310 A → B term 2: pre-vote request, log ends at 1@1
       310 B → C term 1: pre-vote rejected
@@ -81,11 +81,11 @@ test('a returning node with a higher term makes the leader step down, and rejoin
     reason: 'transfer',
   });
   cluster.settle();
-  cluster.story();
-  cluster.say('C was taken to term 5 and is back');
+  cluster.takeTrace();
+  cluster.annotate('C was taken to term 5 and is back');
   cluster.heal();
   cluster.run(400);
-  expect(cluster.story()).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace()).toMatchInlineSnapshot(`
     "— C was taken to term 5 and is back
       350 C → A term 5: log does not match at 0, try 0@0
       350 A follows no leader in term 5

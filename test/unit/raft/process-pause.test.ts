@@ -6,7 +6,7 @@ import { Cluster } from './cluster.ts';
 function ledByA(): Cluster {
   const cluster = new Cluster('ABC').start();
   cluster.run(350);
-  cluster.story();
+  cluster.takeTrace();
   return cluster;
 }
 
@@ -23,7 +23,7 @@ test("a paused follower processes its leader's messages before it starts an elec
   cluster.run(900);
   cluster.resume('B');
   cluster.run(600);
-  expect(cluster.told(/starts a pre-vote|is a candidate/u)).toBe('');
+  expect(cluster.takeTrace(/starts a pre-vote|is a candidate/u)).toBe('');
   expect(cluster.status('B').leader).toBe('A');
 });
 
@@ -33,7 +33,7 @@ test('after all nodes were paused for longer than an election timeout, the leade
   cluster.run(640);
   for (const name of ['A', 'B', 'C']) cluster.resume(name);
   cluster.run(600);
-  expect(cluster.told(/follows|starts a pre-vote|is a candidate/u)).toBe('');
+  expect(cluster.takeTrace(/follows|starts a pre-vote|is a candidate/u)).toBe('');
   expect(cluster.status('A')).toMatchObject({ role: 'leader', term: 1 });
 });
 
@@ -44,11 +44,11 @@ test('a paused follower whose leader has crashed starts a pre-vote, and a second
   cluster.run(900);
   cluster.resume('B');
   cluster.run(140);
-  expect(cluster.told(/^ *\d+ B starts a pre-vote/u)).toBe('');
+  expect(cluster.takeTrace(/^ *\d+ B starts a pre-vote/u)).toBe('');
   holdUp(cluster, 'B');
   cluster.run(100);
   cluster.resume('B');
-  expect(cluster.told(/^ *\d+ B starts a pre-vote/u)).toMatch(/starts a pre-vote for term/u);
+  expect(cluster.takeTrace(/^ *\d+ B starts a pre-vote/u)).toMatch(/starts a pre-vote for term/u);
 });
 
 test('a voter that was paused rejects a pre-vote until it has read the messages of its leader', () => {
@@ -57,11 +57,11 @@ test('a voter that was paused rejects a pre-vote until it has read the messages 
   cluster.pause('B');
   cluster.hold(({ from }) => from === 'A');
   cluster.run(900);
-  expect(cluster.told(/C starts a pre-vote/u)).not.toBe('');
+  expect(cluster.takeTrace(/C starts a pre-vote/u)).not.toBe('');
   cluster.resume('B');
   cluster.release();
   cluster.run(100);
-  expect(cluster.told(/B → C .*pre-vote granted$/u)).toBe('');
+  expect(cluster.takeTrace(/B → C .*pre-vote granted$/u)).toBe('');
   expect(cluster.status('B').leader).toBe('A');
 });
 
@@ -73,7 +73,7 @@ function heldUpBefore(response: 'preVoteResponse' | 'voteResponse'): Cluster {
   cluster.run(300);
   holdUp(cluster, 'A');
   cluster.release();
-  cluster.story();
+  cluster.takeTrace();
   cluster.cut('A-B');
   cluster.run(60_000);
   cluster.resume('A');
@@ -83,7 +83,7 @@ function heldUpBefore(response: 'preVoteResponse' | 'voteResponse'): Cluster {
 test('a node that was paused for a minute during its pre-vote retries a failed election after the usual timeout', () => {
   const cluster = heldUpBefore('preVoteResponse');
   cluster.run(1_200);
-  expect(cluster.told(/ A (is a|starts a pre-vote)/u)).toMatch(
+  expect(cluster.takeTrace(/ A (is a|starts a pre-vote)/u)).toMatch(
     /A is a candidate in term 1\n.*A starts a pre-vote for term 2/u,
   );
 });

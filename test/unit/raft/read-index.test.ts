@@ -5,10 +5,10 @@ import { bytes, Cluster } from './cluster.ts';
 test('a read is served when a quorum has confirmed the leader after the read began', () => {
   const cluster = new Cluster('ABC').start();
   cluster.run(300);
-  cluster.story();
+  cluster.takeTrace();
   cluster.input('A', { type: 'read', ref: 1 });
   cluster.settle();
-  expect(cluster.story()).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace()).toMatchInlineSnapshot(`
     "  300 A → B term 1: append after 1@1: no entries, commit 1, read barrier 1
       300 A → C term 1: append after 1@1: no entries, commit 1, read barrier 1
       300 B → A term 1: log matches up to 1, read barrier 1
@@ -20,16 +20,16 @@ test('a read is served when a quorum has confirmed the leader after the read beg
 test('a confirmation of leadership for the newest read also releases all earlier reads', () => {
   const cluster = new Cluster('ABC').start();
   cluster.run(300);
-  cluster.story();
+  cluster.takeTrace();
   cluster.hold(({ to }) => to !== 'A');
   cluster.input('A', { type: 'read', ref: 1 });
   cluster.input('A', { type: 'read', ref: 2 });
   const earlier = cluster.intercept(({ type }) => type === 'append');
   cluster.input('A', { type: 'read', ref: 3 });
-  cluster.say(`of ${earlier.length + 2} messages to B and C only the newest to B arrives`);
+  cluster.annotate(`of ${earlier.length + 2} messages to B and C only the newest to B arrives`);
   cluster.intercept(({ to }) => to === 'C');
   cluster.release();
-  expect(cluster.story()).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace()).toMatchInlineSnapshot(`
     "— of 6 messages to B and C only the newest to B arrives
       300 A → B term 1: append after 1@1: no entries, commit 1, read barrier 3
       300 B → A term 1: log matches up to 1, read barrier 3
@@ -47,20 +47,20 @@ test('a confirmation of leadership for the newest read also releases all earlier
 test('a late heartbeat response for the first attempt of a read does not confirm its retry', () => {
   const cluster = new Cluster('ABC').start();
   cluster.run(300);
-  cluster.story();
+  cluster.takeTrace();
   cluster.input('A', { type: 'read', ref: 1 });
   const asked = cluster.intercept(({ type }) => type === 'append');
   cluster.hold(({ type }) => type === 'appendResponse');
   for (const message of asked) cluster.deliver(message);
   const late = cluster.intercept(({ type }) => type === 'appendResponse');
-  cluster.say('A is cut off before it hears the responses, and the client asks for the same read again');
+  cluster.annotate('A is cut off before it hears the responses, and the client asks for the same read again');
   cluster.cut('A-B', 'A-C');
   cluster.input('A', { type: 'read', ref: 1 });
   cluster.release();
-  cluster.say('the late responses confirm the first read, not the second');
+  cluster.annotate('the late responses confirm the first read, not the second');
   for (const message of late) cluster.deliver(message);
   cluster.settle();
-  expect(cluster.story()).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace()).toMatchInlineSnapshot(`
     "  300 A → B term 1: append after 1@1: no entries, commit 1, read barrier 1
       300 A → C term 1: append after 1@1: no entries, commit 1, read barrier 1
     — A is cut off before it hears the responses, and the client asks for the same read again
@@ -82,12 +82,12 @@ test('a read on a new leader waits until the no-op of its term is committed', ()
   cluster.hold(({ type }) => type === 'append');
   cluster.resumeDisk('B');
   cluster.stallDisk('B', 'C');
-  cluster.story();
+  cluster.takeTrace();
   cluster.input('A', { type: 'read', ref: 1 });
   cluster.release();
-  cluster.say('B has confirmed the leader, but the no-op is only on the disk of A');
+  cluster.annotate('B has confirmed the leader, but the no-op is only on the disk of A');
   cluster.resumeDisk('B');
-  expect(cluster.story()).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace()).toMatchInlineSnapshot(`
     "  310 A → B term 1: append after 0@0: 1@1 noop, commit 0
       310 B follows A in term 1
       310 A → C term 1: append after 0@0: 1@1 noop, commit 0
@@ -108,11 +108,11 @@ test('a read on a new leader waits until the no-op of its term is committed', ()
 test('a read does not wait for the disks of the followers', () => {
   const cluster = new Cluster('ABC').start();
   cluster.run(300);
-  cluster.story();
+  cluster.takeTrace();
   cluster.stallDisk('B', 'C');
   cluster.input('A', { type: 'propose', ref: 1, payloads: [bytes('x')] }, { type: 'read', ref: 2 });
   cluster.settle();
-  expect(cluster.story()).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace()).toMatchInlineSnapshot(`
     "  300 A proposal 1 appended at 2@1
       300 A has on disk write #3: append 2@1 command
       300 A → B term 1: append after 1@1: 2@1 command, commit 1, read barrier 1
@@ -126,13 +126,13 @@ test('a read does not wait for the disks of the followers', () => {
 test('a follower refers readers to the leader, and a single voter responds immediately', () => {
   const cluster = new Cluster('ABC').start();
   cluster.run(300);
-  cluster.story();
+  cluster.takeTrace();
   cluster.input('B', { type: 'read', ref: 1 });
   const alone = new Cluster('A').start();
   alone.run(300);
-  alone.story();
+  alone.takeTrace();
   alone.input('A', { type: 'read', ref: 2 });
-  expect(`${cluster.story()}\n${alone.story()}`).toMatchInlineSnapshot(`
+  expect(`${cluster.takeTrace()}\n${alone.takeTrace()}`).toMatchInlineSnapshot(`
     "  300 B read 1 must be retried at A
       300 A read 2 can be served at index 1"
   `);
@@ -152,12 +152,12 @@ test('a response to an append of an earlier term does not confirm a read in the 
   cluster.settle();
   cluster.input('B', { type: 'transfer', ref: 3, to: nodeId('A') });
   cluster.settle();
-  cluster.story();
+  cluster.takeTrace();
   cluster.hold(({ type }) => type === 'append');
   cluster.input('A', { type: 'read', ref: 4 });
   for (const message of old) cluster.deliver(message);
   cluster.settle();
-  expect(cluster.story()).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace()).toMatchInlineSnapshot(`
     "  300 A → B term 1: append after 1@1: no entries, commit 1, read barrier 1
       300 B → A term 3: log does not match at 0, try 0@0"
   `);
@@ -168,17 +168,17 @@ test('for a read, the leader asks only a quorum of recently responsive nodes, an
   const cluster = new Cluster('ABCDE', { readHedgeMs: 5 }).start();
   cluster.run(300);
   cluster.linkDown('A', 'B');
-  cluster.story();
+  cluster.takeTrace();
   cluster.input('A', { type: 'read', ref: 1 });
   cluster.settle();
-  cluster.say('C is paused, and another read comes before anybody can know it');
+  cluster.annotate('C is paused, and another read comes before anybody can know it');
   cluster.pause('C');
   cluster.input('A', { type: 'read', ref: 2 });
   cluster.run(10);
-  cluster.say('C is asked no more');
+  cluster.annotate('C is asked no more');
   cluster.input('A', { type: 'read', ref: 3 });
   cluster.settle();
-  expect(cluster.story()).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace()).toMatchInlineSnapshot(`
     "  300 A → C term 1: append after 1@1: no entries, commit 1, read barrier 1
       300 A → D term 1: append after 1@1: no entries, commit 1, read barrier 1
       300 C → A term 1: log matches up to 1, read barrier 1
@@ -210,7 +210,7 @@ test('reads that share a barrier are served at the commit index of the latest on
   const message = cluster.capture('appendResponse', 'A');
   cluster.input('A', { type: 'read', ref: 1 }, { type: 'message', message }, { type: 'read', ref: 2 });
   cluster.settle();
-  expect(cluster.story()).toContain('read 2 can be served at index 2');
+  expect(cluster.takeTrace()).toContain('read 2 can be served at index 2');
 });
 
 test("a read that waits for the no-op is served when the leader's own write commits it", () => {
@@ -222,5 +222,5 @@ test("a read that waits for the no-op is served when the leader's own write comm
   cluster.settle();
   expect(cluster.status('A').readsPending).toBe(1);
   cluster.persistOne('A');
-  expect(cluster.story()).toContain('read 1 can be served at index 1');
+  expect(cluster.takeTrace()).toContain('read 1 can be served at index 1');
 });

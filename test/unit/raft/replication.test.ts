@@ -12,13 +12,13 @@ const propose = (ref: number, value: string): RaftInput => ({
 test('proposals that arrive together are sent in one append, and the appends in flight per follower are limited', () => {
   const cluster = new Cluster('ABC', { windowMessages: 2 }).start();
   cluster.run(300);
-  cluster.story();
+  cluster.takeTrace();
   cluster.hold(({ to }) => to === 'C');
   cluster.input('A', ...['a', 'b', 'c'].map((value, ref) => propose(ref, value)));
   cluster.input('A', propose(3, 'd'));
   cluster.input('A', propose(4, 'e'));
   cluster.settle();
-  expect(cluster.story()).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace()).toMatchInlineSnapshot(`
     "  300 A proposal 0 appended at 2@1
       300 A proposal 1 appended at 3@1
       300 A proposal 2 appended at 4@1
@@ -53,9 +53,9 @@ test('proposals that arrive together are sent in one append, and the appends in 
     { id: 'B', nextIndex: 7, inFlight: 0 },
     { id: 'C', nextIndex: 6, inFlight: 2 },
   ]);
-  cluster.say('C may be reached again');
+  cluster.annotate('C may be reached again');
   cluster.release();
-  expect(cluster.story()).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace()).toMatchInlineSnapshot(`
     "— C may be reached again
       300 A → C term 1: append after 1@1: 2@1 command … 4@1 command, commit 1
       300 A → C term 1: append after 4@1: 5@1 command, commit 1
@@ -78,7 +78,7 @@ test('proposals that arrive together are sent in one append, and the appends in 
 test('an append is limited in bytes, but an entry above the limit is still sent on its own', () => {
   const cluster = new Cluster('AB', { maxAppendBytes: 80, windowBytes: 70 }).start();
   cluster.run(300);
-  cluster.story();
+  cluster.takeTrace();
   cluster.hold(({ to }) => to === 'B');
   cluster.propose(
     'A',
@@ -89,7 +89,7 @@ test('an append is limited in bytes, but an entry above the limit is still sent 
     'a very long value, which is larger than all of the limit together',
   );
   cluster.release();
-  expect(cluster.story()).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace()).toMatchInlineSnapshot(`
     "  300 A proposal 300 appended at 2@1
       300 A has on disk write #3: append 2@1 command … 6@1 command
       300 A → B term 1: append after 1@1: 2@1 command … 3@1 command, commit 1
@@ -117,13 +117,13 @@ test('an append is limited in bytes, but an entry above the limit is still sent 
 test('if all appends in flight are lost, the next heartbeat detects it and the entries are sent again', () => {
   const cluster = new Cluster('AB', { windowMessages: 2 }).start();
   cluster.run(300);
-  cluster.story();
+  cluster.takeTrace();
   cluster.cut('A-B');
   for (const value of ['a', 'b', 'c']) cluster.propose('A', value);
   cluster.settle();
   cluster.heal();
   cluster.run(50);
-  expect(cluster.story()).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace()).toMatchInlineSnapshot(`
     "  300 A proposal 300 appended at 2@1
       300 A proposal 300 appended at 3@1
       300 A proposal 300 appended at 4@1
@@ -155,10 +155,10 @@ test('a follower that lags far behind catches up with entries that the leader re
   cluster.settle();
   expect(cluster.status('A')).toMatchObject({ tailFirst: 6, tailBytes: 0 });
   cluster.run(300);
-  cluster.story();
+  cluster.takeTrace();
   cluster.heal();
   cluster.run(50);
-  expect(cluster.story()).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace()).toMatchInlineSnapshot(`
     "  650 A → C term 1: append after 5@1: no entries, commit 5
       650 C → A term 1: log does not match at 5, try 1@1
       650 A → C term 1: append after 1@1: no entries, commit 5
@@ -205,15 +205,15 @@ test('entries that a leader began to read from disk in an earlier term are not s
   cluster.holdFetches('A');
   cluster.heal();
   cluster.run(50);
-  cluster.say('A has ordered 2 from its disk for C; before it arrives, leadership goes to B and back');
+  cluster.annotate('A has ordered 2 from its disk for C; before it arrives, leadership goes to B and back');
   cluster.input('A', { type: 'transfer', ref: 1, to: cluster.status('B').id });
   cluster.settle();
   cluster.input('B', { type: 'transfer', ref: 2, to: cluster.status('A').id });
   cluster.settle();
-  cluster.story();
+  cluster.takeTrace();
   expect(cluster.status('A')).toMatchObject({ role: 'leader', term: 3 });
   cluster.respondToFetches('A');
-  expect(cluster.story()).toMatchInlineSnapshot(`"  450 A reads 2 to 2 from disk"`);
+  expect(cluster.takeTrace()).toMatchInlineSnapshot(`"  450 A reads 2 to 2 from disk"`);
 });
 
 test('entries that were read from disk are not sent if the peer no longer needs them', () => {
@@ -223,14 +223,14 @@ test('entries that were read from disk are not sent if the peer no longer needs 
   cluster.start();
   cluster.holdFetches('A');
   cluster.run(300);
-  cluster.say(
+  cluster.annotate(
     'A has ordered 2 to 3 for B, and then the link to B comes back: where B stands must be asked again',
   );
   cluster.hold(({ to }) => to === 'B');
   cluster.linkUp('A', 'B');
-  cluster.story();
+  cluster.takeTrace();
   cluster.respondToFetches('A');
-  expect(cluster.story()).toMatchInlineSnapshot(`"  300 A reads 2 to 3 from disk"`);
+  expect(cluster.takeTrace()).toMatchInlineSnapshot(`"  300 A reads 2 to 3 from disk"`);
   cluster.release();
   expect(cluster.disk('B').entries).toEqual(cluster.disk('A').entries);
 });
@@ -241,18 +241,18 @@ test('a follower can still catch up after an earlier disk read for it became unn
   cluster.stallDisk('C');
   cluster.propose('A', 'a', 'b', 'c', 'd');
   cluster.settle();
-  cluster.say('A new connection: A reads for C what C does not have on disk yet');
+  cluster.annotate('A new connection: A reads for C what C does not have on disk yet');
   cluster.holdFetches('A');
   cluster.linkUp('A', 'C');
   cluster.settle();
   cluster.run(60);
-  cluster.say('C has it after all, and A lets go of it before it is read');
+  cluster.annotate('C has it after all, and A lets go of it before it is read');
   cluster.resumeDisk('C');
   cluster.compact('A', 4);
   cluster.respondToFetches('A');
   cluster.run(100);
   expect(cluster.status('C').last.index).toBe(5);
-  cluster.say('C falls behind once more');
+  cluster.annotate('C falls behind once more');
   cluster.stallDisk('C');
   for (const each of 'efghijkl') {
     cluster.propose('A', each);
@@ -266,14 +266,14 @@ test('a follower can still catch up after an earlier disk read for it became unn
 test('when a link is restored, the leader probes immediately from the last matched index', () => {
   const cluster = new Cluster('AB').start();
   cluster.run(300);
-  cluster.story();
+  cluster.takeTrace();
   cluster.cut('A-B');
   cluster.propose('A', 'x');
   cluster.settle();
   cluster.heal();
   cluster.linkUp('A', 'B');
   cluster.settle();
-  expect(cluster.story()).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace()).toMatchInlineSnapshot(`
     "  300 A proposal 300 appended at 2@1
       300 A has on disk write #3: append 2@1 command
       300 A → B term 1: append after 1@1: 2@1 command, commit 1 (lost)
@@ -289,7 +289,7 @@ test('when a link is restored, the leader probes immediately from the last match
 test('invalid messages are counted and ignored, and cause no exception', () => {
   const cluster = new Cluster('AB').start();
   cluster.run(300);
-  cluster.story();
+  cluster.takeTrace();
   const [a, b] = [cluster.status('A').id, cluster.status('B').id];
   const response = {
     type: 'appendResponse',

@@ -6,7 +6,7 @@ test('a restarted node applies entries up to its stored commit index immediately
   cluster.preload('A', 1, 1, 1, 1, 1, 1);
   cluster.disk('A').commitHint = 5;
   cluster.start();
-  expect(cluster.story()).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace()).toMatchInlineSnapshot(`
     "    0 A reads 1 to 4 from disk
         0 A applies 1@1 e1
         0 A applies 2@1 e2
@@ -26,10 +26,10 @@ test('after a restart of all nodes, a tail that was not known to be committed is
   cluster.settle();
   cluster.crash('A', 'B', 'C');
   cluster.release();
-  cluster.story();
+  cluster.takeTrace();
   cluster.restart('A', 'B', 'C');
   cluster.run(300);
-  expect(cluster.story()).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace()).toMatchInlineSnapshot(`
     "  300 A starts again
       300 A reads 1 to 1 from disk
       300 A applies 1@1 noop
@@ -87,13 +87,13 @@ test('a vote survives a crash, so the node cannot vote again in the same term', 
   cluster.run(300);
   cluster.crash('B');
   cluster.restart('B');
-  cluster.story();
+  cluster.takeTrace();
   const [a, b, c] = [cluster.status('A').id, cluster.status('B').id, cluster.status('C').id];
   const vote = { type: 'vote', term: 1, reason: 'election', lastLog: { index: 0, term: 0 } } as const;
   cluster.deliver({ ...vote, from: c, to: b });
   cluster.deliver({ ...vote, from: a, to: b });
   cluster.release();
-  expect(cluster.told(/B →/u)).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace(/B →/u)).toMatchInlineSnapshot(`
     "  300 B → A term 1: vote granted
       300 B → C term 1: vote rejected
       300 B → A term 1: log matches up to 1"
@@ -111,7 +111,7 @@ test('disk reads for a peer and for the state machine are not confused, also aft
   cluster.cut('A-B', 'A-C');
   cluster.run(700);
   cluster.respondToFetches('A');
-  expect(cluster.told(/A reads/u)).toMatch(/reads 2 to 3.*reads 1 to 3/su);
+  expect(cluster.takeTrace(/A reads/u)).toMatch(/reads 2 to 3.*reads 1 to 3/su);
   expect(cluster.applied('A')).toEqual(['1@1 e1', '2@1 e2', '3@1 e3', '4@2 noop']);
 });
 

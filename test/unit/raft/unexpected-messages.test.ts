@@ -14,7 +14,7 @@ function led(): Cluster {
   const cluster = new Cluster('ABCD', {}, members('ABC', '', 'D'));
   for (const name of 'ABCD') cluster.preload(name, 1);
   cluster.start().run(300);
-  cluster.story();
+  cluster.takeTrace();
   return cluster;
 }
 

@@ -13,8 +13,8 @@ import { Cluster } from './cluster.ts';
 test('a candidate requests votes only when its own vote is durable, so it never leads one term twice', () => {
   const cluster = new Cluster('ABCDE').start();
   cluster.run(310);
-  cluster.story();
-  cluster.say('A hands over to B, whose disk stalls; nobody else hears A, and A hears nobody');
+  cluster.takeTrace();
+  cluster.annotate('A hands over to B, whose disk stalls; nobody else hears A, and A hears nobody');
   cluster.stallDisk('B');
   cluster.cut('A-C', 'A-D', 'A-E', 'B>A');
   cluster.hold(({ type, to }) => type === 'append' && (to === 'D' || to === 'E'));
@@ -24,7 +24,7 @@ test('a candidate requests votes only when its own vote is durable, so it never 
   cluster.settle();
   cluster.crash('B');
   cluster.intercept(() => true);
-  cluster.say('B has forgotten term 2; A asks it again, and C is out of reach now');
+  cluster.annotate('B has forgotten term 2; A asks it again, and C is out of reach now');
   cluster.restart('B');
   cluster.resumeDisk('B');
   cluster.cut('B-C');
@@ -32,12 +32,12 @@ test('a candidate requests votes only when its own vote is durable, so it never 
   cluster.run(100);
   cluster.propose('B', 'y');
   cluster.settle();
-  cluster.say('all links work');
+  cluster.annotate('all links work');
   cluster.heal();
   cluster.run(150);
   expect(cluster.applied('B')).toEqual(['1@1 noop', '2@2 noop', '3@2 y']);
   for (const name of 'ACDE') expect(cluster.applied(name)).toEqual(cluster.applied('B'));
-  expect(cluster.story()).toMatchInlineSnapshot(`
+  expect(cluster.takeTrace()).toMatchInlineSnapshot(`
     "— A hands over to B, whose disk stalls; nobody else hears A, and A hears nobody
       310 A → B term 1: timeout now (leadership transfer), log ends at 1@1
       310 B is a candidate in term 2

@@ -4,7 +4,7 @@ import type { Random } from './random.ts';
 export const HEARTBEAT_MS = 50;
 
 /** The fault probabilities of one seed. Different combinations find more bugs than the same average ones. */
-export interface Mood {
+export interface FaultProfile {
   readonly lossPercent: number;
   readonly repeatPercent: number;
   readonly maxDelayMs: number;
@@ -13,23 +13,23 @@ export interface Mood {
   readonly workEveryMs: number;
   readonly pauses: boolean;
   readonly crashes: boolean;
-  readonly cuts: boolean;
+  readonly partitions: boolean;
   readonly linkEvents: boolean;
   readonly transfers: boolean;
 }
 
-export function moodOf(random: Random): Mood {
-  const calm = random.chance(10);
+export function randomFaultProfile(random: Random): FaultProfile {
+  const isMild = random.chance(10);
   return {
-    lossPercent: calm ? 0 : random.pick([0, 0, 2, 10, 30]),
-    repeatPercent: calm ? 0 : random.pick([0, 2, 10, 40]),
-    maxDelayMs: calm ? 3 : random.pick([3, 10, 40, 150]),
+    lossPercent: isMild ? 0 : random.pick([0, 0, 2, 10, 30]),
+    repeatPercent: isMild ? 0 : random.pick([0, 2, 10, 40]),
+    maxDelayMs: isMild ? 3 : random.pick([3, 10, 40, 150]),
     maxDiskMs: random.pick([1, 5, 20, 100]),
-    faultEveryMs: calm ? 5_000 : random.pick([150, 400, 1_500]),
+    faultEveryMs: isMild ? 5_000 : random.pick([150, 400, 1_500]),
     workEveryMs: random.pick([10, 40, 150]),
     pauses: random.chance(50),
     crashes: random.chance(80),
-    cuts: random.chance(60),
+    partitions: random.chance(60),
     linkEvents: random.chance(60),
     transfers: random.chance(50),
   };
