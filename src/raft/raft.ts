@@ -157,13 +157,17 @@ export class Raft {
     if (core.role.kind === 'leader') recordClusterTime(core, core.currentTerm, ms);
   }
 
-  /** The newest membership in the log. This getter and the next four are fields of `status()`, without its copying. */
+  /** The newest membership in the log. This getter and the next five are fields of `status()`, without its copying. */
   get membership(): Membership {
     return this.#core.log.membership;
   }
 
   get commitIndex(): LogIndex {
     return this.#core.commitIndex;
+  }
+
+  get lastIndex(): LogIndex {
+    return this.#core.log.lastIndex;
   }
 
   get durableTerm(): Term {

@@ -110,12 +110,10 @@ export class NodeLoop {
     this.#tap = options.tap;
     this.#view = new LeaderView(options.identity.self, now);
     this.#clock = new ClusterClock(options.clusterTimeMs, raft.status().last.index);
-    this.#outages = new OutageTracker({
-      raft,
-      clock: this.#clock,
-      maxElectionTimeoutMs: options.maxElectionTimeoutMs,
+    this.#outages = new OutageTracker(
+      { raft, machine, clock: this.#clock, maxElectionTimeoutMs: options.maxElectionTimeoutMs },
       now,
-    });
+    );
     const responses: WriteResponses = {
       respond: (request, term, response) => this.clients.respondToWrite(request, term, response),
       failed: (...failure) => this.clients.fail(...failure),
@@ -375,7 +373,7 @@ export class NodeLoop {
     const longReads = this.#reads.long;
     const pausedMs = this.#pausedMs;
     this.#pausedMs = 0;
-    this.#outages.excludeQuorumLoss(now);
+    this.#outages.excludeStall(now);
     if (this.#view.isLeader) this.#raft.advanceClusterTime(this.#clock.stamp(now));
     this.clients.beginTurn(now);
     scheduler.beginTurn(now, pausedMs);

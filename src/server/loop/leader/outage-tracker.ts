@@ -1,56 +1,74 @@
 /**
- * Pauses cluster time while the leader cannot commit. Clients cannot renew their leases then, so leases must not
- * expire. There are two cases:
+ * Pauses cluster time while the leader cannot complete writes. Clients cannot renew their leases then, so leases must
+ * not expire. There are three cases:
  *
  * - The leader's process was paused (loop/pause-detector.ts).
  * - The leader has not heard from a majority for more than an election timeout. It may stay leader that long if the
  *   network loses packets (raft/state/heartbeat-gaps.ts).
+ * - Entries are waiting in the leader's log, and none has been applied for more than an election timeout. Nodes with
+ *   hung disks still answer heartbeats, so only this case detects them. It includes the leader's own disk, because the
+ *   leader applies an entry, and responds to its client, only once the entry is durable locally.
+ *
+ * An idle leader waits for nothing, so its cluster time runs at full speed. On steadily slow disks, each applied batch
+ * lets the time run for another election timeout, so the lease of a dead client still expires:
+ *
+ *   time between batches    speed of cluster time    a lease of 10 s expires after
+ *   up to 600 ms            1                        10 s
+ *   1.2 s                   1/2                      20 s
+ *   2.4 s                   1/4                      40 s
  */
 import type { Millis } from '../../../base/clock.ts';
+import type { StateMachine } from '../../../kv/state-machine.ts';
+import type { LogIndex } from '../../../raft/contract/types.ts';
 import type { Raft } from '../../../raft/raft.ts';
 import type { ClusterClock } from './cluster-clock.ts';
 
 interface OutageTrackerParts {
-  readonly raft: Pick<Raft, 'quorumContactAt'>;
+  readonly raft: Pick<Raft, 'quorumContactAt' | 'lastIndex'>;
+  readonly machine: Pick<StateMachine, 'appliedIndex'>;
   readonly clock: ClusterClock;
   readonly maxElectionTimeoutMs: Millis;
-  readonly now: Millis;
 }
 
 export class OutageTracker {
-  readonly #raft: Pick<Raft, 'quorumContactAt'>;
-  readonly #clock: ClusterClock;
-  readonly #maxElectionTimeoutMs: Millis;
+  readonly #parts: OutageTrackerParts;
   /** Up to this time, all periods in which the leader could not commit have been subtracted from cluster time. */
   #accountedUntil: Millis;
   /** When the leader last heard from a quorum. Cached, and refreshed only once it is older than an election timeout. */
   #quorumContactAt: Millis;
+  /** When this node last applied an entry, or had none to wait for. */
+  #progressAt: Millis;
+  #appliedIndex: LogIndex = 0;
 
-  constructor({ raft, clock, maxElectionTimeoutMs, now }: OutageTrackerParts) {
-    this.#raft = raft;
-    this.#clock = clock;
-    this.#maxElectionTimeoutMs = maxElectionTimeoutMs;
+  constructor(parts: OutageTrackerParts, now: Millis) {
+    this.#parts = parts;
     this.#accountedUntil = now;
     this.#quorumContactAt = now;
+    this.#progressAt = now;
   }
 
   /** Subtracts a pause of the process from cluster time, if it lasted at least an election timeout. */
   excludeProcessPause(forMs: Millis, now: Millis): void {
-    if (forMs < this.#maxElectionTimeoutMs) return;
-    this.#clock.excludeOutage(forMs);
+    if (forMs < this.#parts.maxElectionTimeoutMs) return;
+    this.#parts.clock.excludeOutage(forMs);
     this.#accountedUntil = now;
   }
 
   /**
-   * Pauses cluster time while the leader has not heard from a quorum for more than an election timeout. Called once per
-   * event-loop turn, before any new entry gets its timestamp.
+   * Subtracts the time since the last turn in which the leader had already waited an election timeout, for a quorum or
+   * for an entry. Called at the start of each event-loop turn, before any new entry gets its timestamp.
    */
-  excludeQuorumLoss(now: Millis): void {
+  excludeStall(now: Millis): void {
+    const { raft, machine, clock, maxElectionTimeoutMs } = this.#parts;
     const since = this.#accountedUntil;
     this.#accountedUntil = now;
-    if (now - this.#quorumContactAt <= this.#maxElectionTimeoutMs) return;
-    this.#quorumContactAt = this.#raft.quorumContactAt(now);
-    const countsUntil = this.#quorumContactAt + this.#maxElectionTimeoutMs;
-    if (countsUntil < now) this.#clock.excludeOutage(now - Math.max(since, countsUntil));
+    // Entries are proposed and applied during a turn, so both indexes have had these values since the last turn.
+    const { appliedIndex } = machine;
+    if (appliedIndex === raft.lastIndex) this.#progressAt = now;
+    else if (appliedIndex !== this.#appliedIndex) this.#progressAt = since;
+    this.#appliedIndex = appliedIndex;
+    if (now - this.#quorumContactAt > maxElectionTimeoutMs) this.#quorumContactAt = raft.quorumContactAt(now);
+    const countsUntil = Math.min(this.#quorumContactAt, this.#progressAt) + maxElectionTimeoutMs;
+    if (countsUntil < now) clock.excludeOutage(now - Math.max(since, countsUntil));
   }
 }
