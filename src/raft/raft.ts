@@ -5,7 +5,12 @@ import { invariant, unreachable } from '../base/assert.ts';
 import { startElectionTimer } from './elections/campaign-timer.ts';
 import type { RaftState } from './state/raft-state.ts';
 import { dispatchMessage } from './dispatch.ts';
-import { onElectionTimer, onVoteDurable, sendElectionMessages } from './elections/election.ts';
+import {
+  hasVoteRoundFailed,
+  onElectionTimer,
+  onVoteDurable,
+  sendElectionMessages,
+} from './elections/election.ts';
 import { fingerprintOf } from './state/fingerprint.ts';
 import { acknowledgeAppends, takeSnapshotOffer } from './replication/follower.ts';
 import {
@@ -28,7 +33,7 @@ import { onPartialMessage, onLinkChange } from './elections/link-events.ts';
 import { RaftLog } from './log/log.ts';
 import { onProcessPaused } from './elections/process-pause.ts';
 import { ApplyProgress } from './state/apply-progress.ts';
-import { hasCaughtUp, quorumWriteLatencyMs } from './elections/health.ts';
+import { hasCaughtUp, refreshQuorumLatency } from './elections/health.ts';
 import { DiskLatencyEstimator } from './state/disk-latency.ts';
 import { reconfigure, takeMembershipChange } from './members/reconfigure.ts';
 import { onEntriesFetchedForPeer, replicate, cancelCompactedFetches } from './replication/replication.ts';
@@ -117,7 +122,7 @@ export class Raft {
     const persist = takePendingLogWrite(core, now);
     if (role.kind === 'leader') {
       core.applyProgress.observeCommit(core.commitIndex, now);
-      core.diskLatency.quorumLatencyMs = quorumWriteLatencyMs(core, role, now);
+      refreshQuorumLatency(core, role, now);
       replicate(core, role, now);
       sendTimeoutNow(core, role, now);
     } else {
@@ -302,8 +307,10 @@ function onPersisted(core: RaftState, through: WriteSeq, now: Millis): void {
   if (core.role.kind === 'leader') advanceCommit(core, core.role, now);
 }
 
-function recordWriteLatency({ diskLatency, options }: RaftState, issuedAt: Millis, now: Millis): void {
+function recordWriteLatency(core: RaftState, issuedAt: Millis, now: Millis): void {
+  const { diskLatency, options } = core;
   const wasDegraded = diskLatency.isDegraded;
+  diskLatency.recordPeak(now - issuedAt, hasVoteRoundFailed(core) ? 'retry' : 'first', now);
   diskLatency.recordWrite(issuedAt, now);
   if (diskLatency.isDegraded === wasDegraded) return;
   const state = wasDegraded
@@ -401,6 +408,7 @@ export function createRaftState(
     clusterTime: null,
     campaign: { reason: 'timeout', at: Infinity },
     graceUntil: -Infinity,
+    overdueCandidacy: null,
     leaderlessRounds: 0,
     yieldedInTerm: null,
     linksDown: new Set(),

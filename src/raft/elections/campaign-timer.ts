@@ -16,7 +16,7 @@
 import type { Millis } from '../../base/clock.ts';
 import type { Campaign, RaftState, EarlyCampaign, ElectionTimeout } from '../state/raft-state.ts';
 import { isQuorum, votersOf } from '../members/quorum.ts';
-import { isReadyToLead, ownHealth } from './health.ts';
+import { hasCaughtUp } from './health.ts';
 import type { MemberId } from '../contract/types.ts';
 
 /**
@@ -41,11 +41,12 @@ export function startElectionTimer(core: RaftState, now: Millis): void {
 export function campaignDueAt(core: RaftState, now: Millis): Millis {
   const { campaign, log, id } = core;
   const isOnTime =
-    isReadyToLead(ownHealth(core, now)) ||
+    (hasCaughtUp(core) && !core.diskLatency.isDegraded) ||
     core.leaderlessRounds > 0 ||
     isQuorum(log.membership, (voter) => voter === id);
+  if (isOnTime) return campaign.at;
   const [, maxTimeoutMs] = followerTimeoutRange(core, now);
-  return campaign.at + (isOnTime ? 0 : maxTimeoutMs);
+  return campaign.at + maxTimeoutMs;
 }
 
 /** Replaces the next campaign with a new election timeout, which is extended by `extraMs`. */

@@ -129,6 +129,8 @@ export function storePulledEntries(core: RaftState, entries: readonly Entry[], n
     becomeFollower(core, core.currentTerm + 1, null, now);
     becomePreCandidate(core, now).hasSentRequests = true;
   }
+  // Late votes were cast for the old log, whose membership may differ.
+  core.overdueCandidacy = null;
   storeEntries(core, entries);
   invariant(
     core.log.isAtLeastAsNewAs(last),

@@ -30,7 +30,6 @@ const LATE_ELECTION_TIMEOUTS = 3;
 /** Starts a pre-vote if a campaign is due (campaign-timer.ts). Called on each `wake` unless this node leads. */
 export function onElectionTimer(core: RaftState, now: Millis): void {
   if (now < campaignDueAt(core, now)) return;
-  if (core.role.kind === 'candidate') extendTimeoutIfVotersSilent(core, core.role, now);
   const reason = rescheduleDueCampaign(core, now);
   const { explain } = core.options;
   const { currentTerm, leader: peer } = core;
@@ -87,6 +86,9 @@ function mayBeVoter({ log, commitIndex, id }: RaftState): boolean {
 /**
  * Returns a reason to postpone an election while this node's latest vote is still being written to disk; otherwise
  * null. The vote may be for this node or for another candidate. The election timer restarts once the vote is durable.
+ *
+ * Meanwhile this node also rejects pre-votes. A new term would discard the vote and need another write, so a quorum that
+ * depends on a slow disk would never finish an election. Quorums without this node are not affected.
  */
 function reasonToAwaitVoteWrite(core: RaftState): string | null {
   const isUnderWay = core.leader === null && core.votedFor !== null && !isVoteDurable(core, core.votedFor);
@@ -94,12 +96,11 @@ function reasonToAwaitVoteWrite(core: RaftState): string | null {
 }
 
 /**
- * Lengthens future election timeouts if peers that granted the pre-vote did not respond to the vote request in time. Their
- * disks are presumably slower than this node's disk (disk-latency.ts).
+ * Whether a whole term has passed without a leader, as far as this node knows. Pre-votes do not raise the term, so a
+ * partitioned node never gets here.
  */
-function extendTimeoutIfVotersSilent(core: RaftState, role: Candidate, now: Millis): void {
-  const silent = role.hasSentRequests && role.preVoters.some((id) => !role.votes.has(id));
-  if (silent) core.diskLatency.observe(now - role.voteDurableAt, now);
+export function hasVoteRoundFailed({ currentTerm, leaderContactTerm, log }: RaftState): boolean {
+  return currentTerm > Math.max(leaderContactTerm, log.lastTerm) + 1;
 }
 
 /**
@@ -130,10 +131,12 @@ export function voteRejectionReason(core: RaftState, candidate: MemberId, now: M
  */
 export function onPreVote(core: RaftState, message: PreVote, now: Millis): void {
   const { term, from: peer } = message;
-  const leaderReason =
-    term > core.currentTerm ? voteRejectionReason(core, peer, now) : `already in term ${core.currentTerm}`;
-  const mayHelp = leaderReason === null;
-  const rejection = leaderReason ?? reasonCandidateLogIsStale(core, message.lastLog);
+  const obstacle =
+    term > core.currentTerm
+      ? (voteRejectionReason(core, peer, now) ?? reasonToAwaitVoteWrite(core))
+      : `already in term ${core.currentTerm}`;
+  const mayHelp = obstacle === null;
+  const rejection = obstacle ?? reasonCandidateLogIsStale(core, message.lastLog);
   const granted = rejection === null;
   core.options.explain?.(
     { about: 'election', term, peer },
@@ -236,12 +239,17 @@ function rejectVote(core: RaftState, to: MemberId): void {
   });
 }
 
+/**
+ * Counts a vote of the current term, even if it arrives after the election timeout. A vote is valid for its whole term
+ * (Raft §5.2), so an election succeeds however long the voters need to sync.
+ */
 export function onVoteResponse(core: RaftState, message: VoteResponse, now: Millis): void {
-  if (core.role.kind !== 'candidate' || !core.role.hasSentRequests) return;
+  const candidacy = core.role.kind === 'candidate' ? core.role : core.overdueCandidacy;
+  if (candidacy === null || !candidacy.hasSentRequests) return;
   logVoteResponse(core, message, 'vote');
   if (message.clusterTime !== null) recordClusterTime(core, message.clusterTime.term, message.clusterTime.ms);
-  core.role.votes.set(message.from, message.granted);
-  advanceOnVoteTally(core, core.role, now);
+  candidacy.votes.set(message.from, message.granted);
+  advanceOnVoteTally(core, candidacy, now);
 }
 
 function logVoteResponse(
@@ -263,7 +271,7 @@ export function onTimeoutNow(core: RaftState, message: TimeoutNow, now: Millis):
   const { index, term } = message.lastLog;
   if (core.leader !== message.from || index !== core.log.lastIndex || term !== core.log.lastTerm) return;
   const obstacle = reasonNotToCampaign(core, now);
-  if (obstacle === null) return void becomeCandidate(core, 'transfer', [], now);
+  if (obstacle === null) return void becomeCandidate(core, 'transfer', now);
   core.options.explain?.(
     { about: 'election', term: core.currentTerm, peer: message.from },
     `leadership transfer ignored: ${obstacle}`,
@@ -298,7 +306,7 @@ function advanceOnPreVoteTally(core: RaftState, now: Millis): void {
   if (core.role.kind !== 'preCandidate') return;
   const { votes } = core.role;
   const result = tallyVotes(core.log.membership, votes);
-  if (result === 'won') becomeCandidate(core, 'election', grantingPeers(core, votes), now);
+  if (result === 'won') becomeCandidate(core, 'election', now);
   else if (tryPullMissingEntries(core, core.role)) return;
   else if (result === 'lost') {
     core.options.explain?.(
@@ -309,10 +317,6 @@ function advanceOnPreVoteTally(core: RaftState, now: Millis): void {
   }
 }
 
-function grantingPeers(core: RaftState, votes: ReadonlyMap<MemberId, boolean>): readonly MemberId[] {
-  return [...votes].filter(([id, granted]) => granted && id !== core.id).map(([id]) => id);
-}
-
 function advanceOnVoteTally(core: RaftState, role: Candidate, now: Millis): void {
   const result = tallyVotes(core.log.membership, role.votes);
   if (result === 'pending') return;
@@ -320,8 +324,8 @@ function advanceOnVoteTally(core: RaftState, role: Candidate, now: Millis): void
     { about: 'election', term: core.currentTerm },
     result === 'won' ? 'election won' : 'election lost: too many rejections',
   );
-  if (result === 'won') becomeLeader(core, now);
-  else becomeFollower(core, core.currentTerm, null, now);
+  if (result === 'won') becomeLeader(core, role, now);
+  else if (role === core.role) becomeFollower(core, core.currentTerm, null, now);
 }
 
 /**

@@ -26,6 +26,13 @@ export function isResponsive({ linksDown, options }: RaftState, peer: Progress, 
   return !linksDown.has(peer.id) && now - peer.contactAt < options.minElectionTimeoutMs;
 }
 
+/** Updates the latency with which every node compares its disk. It changes slowly, so once per heartbeat is enough. */
+export function refreshQuorumLatency(core: RaftState, leader: Leader, now: Millis): void {
+  if (now < leader.quorumLatencyAt + core.options.heartbeatMs) return;
+  leader.quorumLatencyAt = now;
+  core.diskLatency.quorumLatencyMs = quorumWriteLatencyMs(core, leader, now);
+}
+
 /**
  * Returns how long the fastest quorum needs to receive and store an entry. No other leader could commit much sooner.
  * Voters that have not responded count as `unresponsiveMs`, by default as equal to the leader.
@@ -41,7 +48,7 @@ export function quorumWriteLatencyMs(
   now: Millis,
   unresponsiveMs?: Millis,
 ): Millis {
-  const ownMs = ownHealth(core, now).writeLatencyMs;
+  const ownMs = core.diskLatency.writeLatencyMs(core.writes.oldestIssuedAt, now);
   const latencyMsOf = (peer: Progress | undefined): Millis => {
     if (peer === undefined) return ownMs;
     if (peer.roundTripMs === Infinity || !isResponsive(core, peer, now)) return unresponsiveMs ?? ownMs;

@@ -22,6 +22,7 @@ export function recordLeaderContact(core: RaftState, leader: MemberId, now: Mill
   else core.leaderSentAt = -Infinity;
   core.leaderContactAt = now;
   core.leaderContactTerm = core.currentTerm;
+  core.overdueCandidacy = null;
   core.leaderlessRounds = 0;
   restartElectionTimer(core, now);
   // If the connection to the leader is closed, schedule an early election after only a few missed heartbeats. Otherwise

@@ -16,6 +16,8 @@ import type { MemberId, Term } from '../contract/types.ts';
  *   follower ───────────▶ pre-candidate ─────▶ candidate ─────▶ leader
  *      ▲         timeoutNow (transfer) ────────────▲              │
  *      └── higher term, a leader's message, a lost election, no quorum
+ *
+ * A candidate that times out becomes a pre-candidate again. Until its term ends, late votes can still make it the leader.
  */
 export function newFollower(now: Millis): Follower {
   return {
@@ -45,7 +47,10 @@ export function becomeFollower(core: RaftState, term: Term, leader: MemberId | n
   const hasSentTimeoutNow = (core.transfer?.timeoutNowSentAt ?? -Infinity) > -Infinity;
   if (core.role.kind === 'leader' && hasSentTimeoutNow && term === core.currentTerm + 1)
     core.transferTerm = term;
-  if (term > core.currentTerm) core.votedFor = null;
+  if (term > core.currentTerm) {
+    core.votedFor = null;
+    core.overdueCandidacy = null;
+  }
   core.currentTerm = term;
   core.leader = leader;
   cancelEarlyCampaign(core);
@@ -67,6 +72,7 @@ export function castVote(core: RaftState, candidate: MemberId): void {
  */
 export function becomePreCandidate(core: RaftState, now: Millis): PreCandidate {
   invariant(core.role.kind !== 'leader', 'a leader must not start an election');
+  if (core.role.kind === 'candidate') core.overdueCandidacy = core.role;
   core.leader = null;
   const role: PreCandidate = {
     kind: 'preCandidate',
@@ -80,12 +86,7 @@ export function becomePreCandidate(core: RaftState, now: Millis): PreCandidate {
   return role;
 }
 
-export function becomeCandidate(
-  core: RaftState,
-  reason: Candidate['reason'],
-  preVoters: readonly MemberId[],
-  now: Millis,
-): Candidate {
+export function becomeCandidate(core: RaftState, reason: Candidate['reason'], now: Millis): Candidate {
   invariant(core.role.kind !== 'leader', 'a leader must not start an election');
   const preVoteMs = core.role.kind === 'preCandidate' ? cappedRoundTripMs(core, core.role.since, now) : 0;
   core.currentTerm += 1;
@@ -95,6 +96,7 @@ export function becomeCandidate(
   );
   if (reason === 'transfer') core.transferTerm = core.currentTerm;
   core.votedFor = core.id;
+  core.overdueCandidacy = null;
   core.leader = null;
   restartElectionTimer(core, now);
   const role: Candidate = {
@@ -104,7 +106,6 @@ export function becomeCandidate(
     hasSentRequests: false,
     voteDurableAt: now,
     preVoteMs,
-    preVoters,
   };
   core.role = role;
   return role;
@@ -114,12 +115,15 @@ export function becomeCandidate(
  * Makes this node the leader and appends a no-op entry. Committing the no-op tells the new leader which earlier entries
  * are committed (thesis §6.4).
  */
-export function becomeLeader(core: RaftState, now: Millis): Leader {
+export function becomeLeader(core: RaftState, candidacy: Candidate, now: Millis): Leader {
   const { durable } = core.writes;
-  invariant(core.role.kind === 'candidate', 'a node must be a candidate to become leader');
+  invariant(
+    candidacy === core.role || candidacy === core.overdueCandidacy,
+    'a node must be a candidate of the current term to become leader',
+  );
   // Extend the first CheckQuorum deadline by the time that the election took: distant or slow peers need as long to
   // respond to an append as they needed to vote.
-  const voteMs = cappedRoundTripMs(core, core.role.voteDurableAt, now);
+  const voteMs = cappedRoundTripMs(core, candidacy.voteDurableAt, now);
   invariant(
     durable.term === core.currentTerm && durable.votedFor === core.id,
     'a leader must have persisted its own vote',
@@ -143,9 +147,11 @@ export function becomeLeader(core: RaftState, now: Millis): Leader {
     quorumDeadline: now + voteMs + core.options.maxElectionTimeoutMs,
     quorumMatch: 0,
     progressAt: now,
+    quorumLatencyAt: -Infinity,
     isSteppingDown: false,
   };
   role.uncommitted.add(noopIndex, 0, now);
+  core.overdueCandidacy = null;
   core.leaderlessRounds = 0;
   core.leader = core.id;
   core.role = role;

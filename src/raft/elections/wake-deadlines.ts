@@ -1,6 +1,7 @@
 import type { Millis } from '../../base/clock.ts';
 import type { RaftState, Leader, LeadershipTransfer } from '../state/raft-state.ts';
 import type { Progress } from '../state/progress.ts';
+import { MAX_WRITE_LATENCY_MS } from '../state/disk-latency.ts';
 import { quorumWriteLatencyMs } from './health.ts';
 import { campaignDueAt } from './campaign-timer.ts';
 
@@ -49,16 +50,18 @@ export function readIndexBroadcastDeadline({ options }: RaftState, leader: Leade
 }
 
 /**
- * Returns when this leader counts as stalled, because a disk write is unfinished or its uncommitted entries make no
- * progress. The deadline is later if every reachable quorum has a slow disk, because another leader would do no better.
+ * Returns the earliest time at which this leader may count as stalled, because a disk write is unfinished or its
+ * uncommitted entries make no progress. The deadline is later if every reachable quorum has a slow disk, because another
+ * leader would do no better. That extension is limited, because another leader may reach voters that this one cannot.
  * Returns Infinity for a leader without peers.
  */
 export function leaderStallDeadline(core: RaftState, leader: Leader, now: Millis): Millis {
   if (leader.peers.size === 0) return Infinity;
   const write = core.writes.oldestIssuedAt ?? Infinity;
   const entry = Math.max(leader.uncommitted.oldestSince ?? Infinity, leader.progressAt);
-  const timeoutMs = (unresponsiveMs: Millis): Millis =>
-    core.diskLatency.stallTimeoutMs(quorumWriteLatencyMs(core, leader, now, unresponsiveMs));
-  // If this node's own disk hangs, assume the best of voters that it cannot reach: another leader may reach them.
-  return Math.min(write + timeoutMs(0), entry + timeoutMs(Infinity));
+  const earliest = Math.min(write, entry) + core.diskLatency.stallTimeoutMs;
+  // A healthy leader never reaches the earliest deadline, so it need not look at the other disks.
+  if (now < earliest) return earliest;
+  // A write may first have to wait for the write before it.
+  return earliest + 2 * Math.min(quorumWriteLatencyMs(core, leader, now, Infinity), MAX_WRITE_LATENCY_MS);
 }

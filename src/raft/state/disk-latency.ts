@@ -18,37 +18,41 @@ const SLOW_FACTOR = 3;
 const SLOW_HEARTBEATS = 2;
 /** A disk becomes degraded, or recovers, after this much evidence. One write contributes at most a quarter. */
 const SUSTAINED_MS = 5_000;
-const MIN_RUN_WRITES = 3;
+/**
+ * How fast writes that agree with the disk's current state cancel the evidence against it, per unit of time. A disk
+ * becomes degraded if it is slow for more than 3/7 of the time, and recovers if it is slow for less than 1/3.
+ */
+const CANCEL_WHILE_HEALTHY = 0.75;
+const CANCEL_WHILE_DEGRADED = 2;
 /** The time constant of the average write latency. */
 const AVERAGE_WINDOW_MS = 2_000;
 /** Caps the write latency, so that a leader steps down eventually even if every disk hangs. */
-const MAX_WRITE_LATENCY_MS = 5_000;
+export const MAX_WRITE_LATENCY_MS = 5_000;
 const PROBE_INTERVAL_MS = 1_000;
 
 /**
  * Measures the latency of this node's log writes, for two purposes.
  *
  * **Leadership.** The disk is degraded after one stalled write, or while its writes are persistently much slower than
- * those of a quorum (health.ts). Runs of writes that contradict the current state add their time to the evidence, and
- * other writes subtract twice their time. So stalls add up only if they fill two thirds of the time, and isolated
- * ones never do. Time in which the process was paused or busy does not count: that load would follow
+ * those of a quorum (health.ts). The evidence is measured in time, not in writes, because one stalled write delays as
+ * many requests as hundreds of fast writes serve. So frequent stalls add up, and occasional ones do not. Time in which the process was paused or busy does not count: that load would follow
  * leadership to the next node.
  *
- * **Election timeouts** are extended on slow disks, by a slowly decaying maximum of two durations:
+ * **Election timeouts** are extended on slow disks, by a slowly decaying maximum of the time from issuing a write until
+ * its completion is reported, including event-loop lag.
  *
- * - the time from issuing a write until its completion is reported, including event-loop lag;
- * - the time that this node, as a candidate, waited for voters that granted the pre-vote but then did not respond.
- *
- * An election needs one sync on the candidate and then one on the voters. If these syncs take too long, another node
- * times out before the candidate has won, and the election repeats forever. So the timeout range [min, max) becomes
+ * An election needs one sync on the candidate and then one on the voters. If these syncs take too long, a rival
+ * times out before the candidate has won, and the election may repeat forever. So the timeout range [min, max) becomes
  * [min + 2 P, max + 4 P), where P is the measured time minus one heartbeat interval:
  *
  *   sync time               P                  timeout with default settings
  *   up to one heartbeat     0                  300 to 600 ms
  *   450 ms                  400 ms             1,100 to 2,200 ms
  *   very long               capped at max      1,500 to 3,000 ms
+ *   5 s, in a second term   4,950 ms           10,200 to 20,400 ms
  *
- * Without the cap, a disk that was stuck for a minute would keep its node out of elections for minutes.
+ * Without the cap, a disk that was stuck once would keep its node out of elections long after it has recovered. The cap
+ * rises to 5 s only for writes that complete after a vote round has failed, and the first write under a leader resets it.
  *
  * The longer timeouts apply only while no leader is known, so they do not delay the detection of a failed leader.
  */
@@ -57,21 +61,21 @@ export class DiskLatencyEstimator {
   readonly #maxPeakMs: Millis;
   #peakMs: Millis = 0;
   #observedAt: Millis = 0;
-  readonly #stallMs: Millis;
+  /** After how long a write or commit is stalled, if a quorum has fast disks. */
+  readonly stallTimeoutMs: Millis;
   #averageMs: Millis = 0;
   #lastWriteAt: Millis = -Infinity;
   /** How long the process was paused during the oldest pending write. */
   #pausedMs: Millis = 0;
   #isDegraded = false;
-  /** The evidence against `#isDegraded` from earlier runs of writes, and the current run. */
+  /** The evidence against `#isDegraded`. */
   #evidenceMs: Millis = 0;
-  #runWrites = 0;
-  #runMs: Millis = 0;
+  #wasLastWriteSlow = false;
   /** The write latency of a quorum, as last computed by a leader; Infinity until then. */
   quorumLatencyMs: Millis = Infinity;
 
   constructor({ heartbeatMs, maxElectionTimeoutMs }: RaftOptions) {
-    this.#stallMs = STALL_ELECTION_TIMEOUTS * maxElectionTimeoutMs;
+    this.stallTimeoutMs = STALL_ELECTION_TIMEOUTS * maxElectionTimeoutMs;
     this.#toleratedMs = heartbeatMs;
     this.#maxPeakMs = heartbeatMs + maxElectionTimeoutMs;
   }
@@ -82,7 +86,7 @@ export class DiskLatencyEstimator {
 
   /** Whether the disk is degraded, and neither its latest writes nor a slower quorum suggest that this is ending. */
   get remainsDegraded(): boolean {
-    return this.#isDegraded && this.#runWrites === 0 && this.#isSlow(this.#averageMs);
+    return this.#isDegraded && this.#evidenceMs < SUSTAINED_MS / 4 && this.#isSlow(this.#averageMs);
   }
 
   /** Returns the time-weighted average latency, or the age of the pending write if that is higher. */
@@ -96,14 +100,9 @@ export class DiskLatencyEstimator {
     return latencyMs > Math.max(SLOW_FACTOR * this.quorumLatencyMs, SLOW_HEARTBEATS * this.#toleratedMs);
   }
 
-  /** Returns after how long a write or commit is stalled. It may first have to wait for the write before it. */
-  stallTimeoutMs(quorumLatencyMs: Millis): Millis {
-    return this.#stallMs + 2 * Math.min(quorumLatencyMs, MAX_WRITE_LATENCY_MS);
-  }
-
   /** Whether an idle node should write anyway, to find out if its disk is still slow. */
   needsProbe(now: Millis): boolean {
-    return (this.#isDegraded || this.#runWrites > 0) && now - this.#lastWriteAt >= PROBE_INTERVAL_MS;
+    return (this.#isDegraded || this.#wasLastWriteSlow) && now - this.#lastWriteAt >= PROBE_INTERVAL_MS;
   }
 
   /** Excludes a pause of the process from the pending write. */
@@ -113,7 +112,6 @@ export class DiskLatencyEstimator {
 
   /** Records a write that has just completed. */
   recordWrite(issuedAt: Millis, now: Millis): void {
-    this.observe(now - issuedAt, now);
     const elapsedMs = now - this.#lastWriteAt;
     const weight = Math.min(0.5, elapsedMs / AVERAGE_WINDOW_MS);
     this.#averageMs += weight * (Math.min(now - issuedAt, MAX_WRITE_LATENCY_MS) - this.#averageMs);
@@ -121,24 +119,16 @@ export class DiskLatencyEstimator {
     const diskMs = now - issuedAt - this.#pausedMs;
     this.#pausedMs = 0;
     const isSlow = this.#isSlow(diskMs);
+    this.#wasLastWriteSlow = isSlow;
     if (isSlow === this.#isDegraded) {
-      return this.#endRun(Math.max(0, this.#totalEvidenceMs - 2 * elapsedMs));
+      const rate = isSlow ? CANCEL_WHILE_DEGRADED : CANCEL_WHILE_HEALTHY;
+      this.#evidenceMs = Math.max(0, this.#evidenceMs - rate * elapsedMs);
+      return;
     }
-    this.#runWrites += 1;
-    this.#runMs += Math.min(elapsedMs, SUSTAINED_MS / 4);
-    if (this.#totalEvidenceMs < SUSTAINED_MS && !(isSlow && diskMs >= this.#stallMs)) return;
+    this.#evidenceMs += Math.min(elapsedMs, SUSTAINED_MS / 4);
+    if (this.#evidenceMs < SUSTAINED_MS && !(isSlow && diskMs >= this.stallTimeoutMs)) return;
     this.#isDegraded = isSlow;
-    this.#endRun(0);
-  }
-
-  get #totalEvidenceMs(): Millis {
-    return this.#evidenceMs + (this.#runWrites >= MIN_RUN_WRITES ? this.#runMs : 0);
-  }
-
-  #endRun(evidenceMs: Millis): void {
-    this.#evidenceMs = evidenceMs;
-    this.#runWrites = 0;
-    this.#runMs = 0;
+    this.#evidenceMs = 0;
   }
 
   /**
@@ -148,9 +138,10 @@ export class DiskLatencyEstimator {
     return Math.max(0, Math.floor(this.#decayedPeakMs(now) - this.#toleratedMs));
   }
 
-  observe(tookMs: Millis, now: Millis): void {
-    if (tookMs < this.#decayedPeakMs(now)) return;
-    this.#peakMs = Math.min(tookMs, this.#maxPeakMs);
+  /** Records a write's duration for the election timeouts. `round` is `retry` if a vote round has failed since the last leader. */
+  recordPeak(tookMs: Millis, round: 'first' | 'retry', now: Millis): void {
+    const capMs = Math.max(this.#maxPeakMs, round === 'retry' ? MAX_WRITE_LATENCY_MS : 0);
+    this.#peakMs = Math.min(Math.max(tookMs, this.#decayedPeakMs(now)), capMs);
     this.#observedAt = now;
   }
 

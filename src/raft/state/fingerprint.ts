@@ -1,6 +1,6 @@
 import type { Millis } from '../../base/clock.ts';
 import { unreachable } from '../../base/assert.ts';
-import type { Campaign, Candidate, RaftState, Leader, RoleState } from './raft-state.ts';
+import type { Campaign, RaftState, Leader, RoleState } from './raft-state.ts';
 
 /**
  * Returns a node's Raft state as text, so that the model checker (src/sim/explore) can recognize states that it has
@@ -36,6 +36,7 @@ export function fingerprintOf(core: RaftState, now: Millis): string {
       core.heartbeatGaps.fingerprint(now),
     ],
     roleFingerprint(core.role, age),
+    core.overdueCandidacy && roleFingerprint(core.overdueCandidacy, age),
   ]);
 }
 
@@ -80,7 +81,6 @@ function roleFingerprint(role: RoleState, age: CappedAgeOfTimestamp): unknown {
         role.hasSentRequests,
         age(role.voteDurableAt),
         role.preVoteMs,
-        unansweredPreVoters(role),
       ];
     case 'leader':
       return leaderFingerprint(role, age);
@@ -107,9 +107,4 @@ function leaderFingerprint(role: Leader, age: CappedAgeOfTimestamp): unknown {
 
 function sortedEntries(map: ReadonlyMap<string, unknown>): unknown {
   return [...map].toSorted(([left], [right]) => (left < right ? -1 : 1));
-}
-
-/** Returns the peers that granted the pre-vote and have not responded to the vote request yet, sorted. */
-function unansweredPreVoters({ preVoters, votes }: Candidate): unknown {
-  return preVoters.filter((id) => !votes.has(id)).toSorted();
 }

@@ -64,6 +64,11 @@ export interface RaftState {
   campaign: Campaign;
   /** Election and quorum timeouts are ignored until this time, because this process was paused (process-pause.ts). */
   graceUntil: Millis;
+  /**
+   * This node's vote round in the current term, if it has timed out undecided; otherwise null. Votes that arrive late
+   * still count (election.ts). It is not stored on disk, because a restarted node may already have led the term.
+   */
+  overdueCandidacy: Candidate | null;
   /** Pre-vote rounds that this node has started since it last heard a leader. */
   leaderlessRounds: number;
   /** The last term in which this node abandoned its pre-vote in favor of another node (election.ts). */
@@ -193,8 +198,6 @@ export interface Candidate {
    * time, because the votes will take about as long.
    */
   readonly preVoteMs: Millis;
-  /** Peers that granted the pre-vote; empty after a leadership transfer. */
-  readonly preVoters: readonly MemberId[];
 }
 
 export interface Leader {
@@ -213,6 +216,8 @@ export interface Leader {
    */
   quorumMatch: LogIndex;
   progressAt: Millis;
+  /** When the write latency of a quorum was last computed (elections/health.ts). */
+  quorumLatencyAt: Millis;
   /**
    * True once this leader has started a leadership transfer because it is stuck or was removed from the cluster. If the
    * transfer fails, the leader steps down.

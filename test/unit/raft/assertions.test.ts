@@ -33,9 +33,9 @@ function follower(): RaftState {
 /** Returns that follower as the leader of term 3. */
 function leader(): RaftState {
   const core = follower();
-  becomeCandidate(core, 'election', [], 0);
+  const candidacy = becomeCandidate(core, 'election', 0);
   core.writes.acknowledge(core.writes.recordIssuedWrite({ term: 3, votedFor: core.id }, 3, 0));
-  becomeLeader(core, 0);
+  becomeLeader(core, candidacy, 0);
   return core;
 }
 

@@ -4,6 +4,7 @@
  */
 import { describe, expect, test } from 'vitest';
 import type { RaftOptions } from '../../../src/raft/index.ts';
+import type { VoteResponse } from '../../../src/raft/contract/message.ts';
 import { DiskLatencyEstimator } from '../../../src/raft/state/disk-latency.ts';
 import { nodeId } from '../../property/raft/ids.ts';
 import { Cluster } from './cluster.ts';
@@ -35,26 +36,34 @@ function runWithSlowDisks(cluster: Cluster, names: readonly string[], syncMs: nu
 describe('the extra election time for slow disks', () => {
   test('is zero while syncing a vote takes no longer than a heartbeat', () => {
     const pace = new DiskLatencyEstimator(OPTIONS);
-    for (const tookMs of [1, 10, 50]) pace.observe(tookMs, 0);
+    for (const tookMs of [1, 10, 50]) pace.recordPeak(tookMs, 'first', 0);
     expect(pace.excessLatencyMs(0)).toBe(0);
   });
 
   test('follows the slowest recent sync, and decreases by 100 ms per second', () => {
     const pace = new DiskLatencyEstimator(OPTIONS);
-    pace.observe(450, 1_000);
-    pace.observe(2, 1_000);
+    pace.recordPeak(450, 'first', 1_000);
+    pace.recordPeak(2, 'first', 1_000);
     expect(pace.excessLatencyMs(1_000)).toBe(400);
     expect(pace.excessLatencyMs(3_000)).toBe(200);
-    pace.observe(300, 3_000);
+    pace.recordPeak(300, 'first', 3_000);
     expect(pace.excessLatencyMs(3_000)).toBe(250);
-    pace.observe(100, 3_000);
+    pace.recordPeak(100, 'first', 3_000);
     expect(pace.excessLatencyMs(3_000)).toBe(250);
     expect(pace.excessLatencyMs(60_000)).toBe(0);
   });
 
   test('is at most one election timeout, however long a disk was stuck', () => {
     const pace = new DiskLatencyEstimator(OPTIONS);
-    pace.observe(3_600_000, 0);
+    pace.recordPeak(3_600_000, 'first', 0);
+    expect(pace.excessLatencyMs(0)).toBe(600);
+  });
+
+  test('rises to five seconds after a failed vote round, until the first write under a leader', () => {
+    const pace = new DiskLatencyEstimator(OPTIONS);
+    pace.recordPeak(3_600_000, 'retry', 0);
+    expect(pace.excessLatencyMs(0)).toBe(4_950);
+    pace.recordPeak(5_000, 'first', 0);
     expect(pace.excessLatencyMs(0)).toBe(600);
   });
 });
@@ -129,31 +138,55 @@ describe('the election timeout', () => {
        2400 B starts a pre-vote for term 2"
     `);
   });
+});
 
-  test('of a candidate grows if nodes grant its pre-vote but are slow to persist their votes, so it still wins', () => {
+describe('a vote that arrives after the election timeout', () => {
+  /** Returns a cluster in which C is down, and A's vote round has timed out while B still writes its vote. */
+  function awaitSlowVoter(): Cluster {
     const cluster = new Cluster('ABC').start();
-    cluster.stallDisk('B', 'C');
-    cluster.run(300);
-    runWithSlowDisks(cluster, ['B', 'C'], 350, 2);
-    expect(
-      cluster.takeTrace(/A (?:is|starts a pre-vote|leads)|[BC] has|: vote granted/u),
-    ).toMatchInlineSnapshot(`
-      "  300 A starts a pre-vote for term 1
-        300 A is a candidate in term 1
-        600 A starts a pre-vote for term 2
-        600 A is a candidate in term 2
-        650 B has on disk write #1: term 1, vote for A
-        650 C has on disk write #1: term 1, vote for A
-       1000 B has on disk write #2: term 2, vote for A
-       1000 C has on disk write #2: term 2, vote for A
-       1000 B → A term 2: vote granted
-       1000 A leads term 2
-       1000 C → A term 2: vote granted"
-    `);
+    cluster.crash('C');
+    cluster.stallDisk('B');
+    cluster.run(10_000);
+    expect(cluster.status('A')).toMatchObject({ role: 'preCandidate', term: 1 });
+    return cluster;
+  }
+
+  const grant = (term: number): VoteResponse => ({
+    type: 'voteResponse',
+    from: nodeId('B'),
+    to: nodeId('A'),
+    term,
+    granted: true,
+    clusterTime: null,
+  });
+
+  test('still elects the candidate, because the voter rejects pre-votes until its vote is durable', () => {
+    const cluster = awaitSlowVoter();
+    cluster.resumeDisk('B');
+    cluster.settle();
+    expect(cluster.status('A')).toMatchObject({ role: 'leader', term: 1 });
+  });
+
+  test('does not count in a later term', () => {
+    const cluster = awaitSlowVoter();
+    cluster.deliver({ ...grant(2), granted: false });
+    cluster.deliver(grant(1));
+    cluster.deliver(grant(2));
+    expect(cluster.status('A')).toMatchObject({ role: 'follower', term: 2 });
+  });
+
+  test('does not let a node lead the same term again after it has stepped down', () => {
+    const cluster = awaitSlowVoter();
+    cluster.resumeDisk('B');
+    cluster.settle();
+    cluster.crash('B');
+    cluster.run(2_000);
+    cluster.deliver(grant(1));
+    expect(cluster.status('A')).toMatchObject({ role: 'preCandidate', term: 1 });
   });
 });
 
-describe.each([250, 450, 800])('where every sync takes %i ms', (syncMs) => {
+describe.each([250, 450, 800, 2_500, 5_000])('where every sync takes %i ms', (syncMs) => {
   test.each(['ABC', 'ABCDE'])('the nodes %s elect a leader, and that leader stays', (letters) => {
     const names = letters.split('');
     const cluster = new Cluster(letters, { maxWritesInFlight: 1 }).start();

@@ -50,25 +50,38 @@ describe('a slow disk', () => {
     expect(cluster.status('A')).toMatchObject({ role: 'leader', term: 1 });
   });
 
-  test.each([{ A: 200 }, { A: 1_500 }, { B: 2_500 }])(
+  test.each([{ A: 200 }, { A: 1_500 }, { A: 2_500 }, { A: 5_000 }, { B: 2_500 }, { B: 5_000 }])(
     'causes no transfer while a follower is down: %o',
     (latenciesMs) => {
       const cluster = startCluster();
       cluster.crash('C');
-      runLoad(cluster, 10_000, latenciesMs);
+      runLoad(cluster, 20_000, latenciesMs);
       expect(cluster.status('A')).toMatchObject({ role: 'leader', term: 1 });
     },
   );
 
-  test('is not inferred from repeated short stalls', () => {
+  test('is not inferred from stalls that fill a third of the time', () => {
     const cluster = startCluster();
     for (let round = 0; round < 6; round += 1) {
       runLoad(cluster, 1_500, { A: 1_500 });
       runLoad(cluster, 100);
-      runLoad(cluster, 1_200, { A: 200 });
-      runLoad(cluster, 600);
+      runLoad(cluster, 600, { A: 200 });
+      runLoad(cluster, 4_100);
     }
     expect(cluster.status('A')).toMatchObject({ role: 'leader', term: 1 });
+  });
+
+  test.each([
+    [1_500, 2_000],
+    [700, 1_000],
+    [300, 400],
+  ])('is inferred from stalls of %i ms in every %i ms', (stallMs, periodMs) => {
+    const cluster = startCluster();
+    for (let ms = 0; ms < 14_000; ms += periodMs) {
+      runLoad(cluster, stallMs, { A: stallMs });
+      runLoad(cluster, periodMs - stallMs);
+    }
+    expect(cluster.status('B')).toMatchObject({ role: 'leader', term: 2 });
   });
 
   test('is detected although it is fast for a tenth of the time', () => {
@@ -79,10 +92,10 @@ describe('a slow disk', () => {
     expect(cluster.status('B').role).toBe('leader');
   });
 
-  test('that hangs ends leadership promptly even if the leader reaches only one follower', () => {
+  test('that hangs ends leadership within 12 s even if the leader reaches only one follower', () => {
     const cluster = startCluster();
     cluster.cut('A-C');
-    runLoad(cluster, 2_000, { A: 60_000 });
+    runLoad(cluster, 12_000, { A: 60_000 });
     expect(cluster.status('B').role).toBe('leader');
   });
 
