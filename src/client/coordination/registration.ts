@@ -45,48 +45,71 @@ export async function keepRegistered(
   options: RegistrationOptions,
 ): Promise<void> {
   checkOptionNames('keepRegistered', options);
-  const { calls, leases } = context;
-  const { signal, onError = (error) => calls.driver.warn(error) } = options;
+  const { onError = (error) => context.calls.driver.warn(error) } = options;
   checkFunction('onError', onError);
-  const wasClosed = calls.driver.isClosed;
-  for (;;) {
-    try {
-      return await registerOnce(context, registration, options);
-    } catch (error) {
-      if (!QuorateError.is(error)) throw error;
-      if (signal?.aborted === true || (leases.isClosing && !wasClosed)) return;
-      const named = addErrorContext(keyText(registration.key), error, ' could not be registered');
-      if (error.code !== 'TOO_MANY_LEASES' && !isLeaseGone(error) && !isTransient(error)) throw named;
-      await onError(named);
-      await calls.pause(RETRY_DELAY_MS, { timeoutMs: RETRY_DELAY_MS, signal });
-    }
-  }
+  for await (const error of registerUntilStopped(context, registration, options)) await onError(error);
 }
 
-/** Holds the key on one lease. Returns when the signal aborts, and throws when the key is lost. */
-async function registerOnce(
+/** Writes the key again after each loss, and yields the errors that the application must be told of. */
+async function* registerUntilStopped(
+  context: CoordinationContext,
+  registration: Registration,
+  options: RegistrationOptions,
+): AsyncGenerator<QuorateError, void, undefined> {
+  const { calls, leases } = context;
+  const { signal } = options;
+  const wasClosed = calls.driver.isClosed;
+  const isStopped = (): boolean => signal?.aborted === true || (leases.isClosing && !wasClosed);
+  do {
+    try {
+      for await (const loss of registerOnce(context, registration, options)) {
+        if (!isStopped()) yield loss;
+      }
+    } catch (error) {
+      if (!QuorateError.is(error)) throw error;
+      if (isStopped()) return;
+      const named = addErrorContext(keyText(registration.key), error, ' could not be registered');
+      if (error.code !== 'TOO_MANY_LEASES' && !isLeaseGone(error) && !isTransient(error)) throw named;
+      yield named;
+    }
+    if (!isStopped()) await calls.pause(RETRY_DELAY_MS, { timeoutMs: RETRY_DELAY_MS, signal });
+  } while (!isStopped());
+}
+
+/**
+ * Holds the key on one lease, until the signal aborts or the key is known to be gone. Yields an error for each possible
+ * loss. A lease that was not renewed in time is kept, because it usually outlives an outage. A new lease would need
+ * two more writes from every client, just when the cluster is slow.
+ */
+async function* registerOnce(
   { calls, leases, store, monitor }: CoordinationContext,
   { key, value }: Registration,
   { ttlMs = DEFAULT_LOCK_TTL_MS, signal }: RegistrationOptions,
-): Promise<void> {
+): AsyncGenerator<QuorateError, void, undefined> {
+  const lossError = (reason: QuorateError, event: string): QuorateError => {
+    const cause = addErrorContext(keyText(key), reason, event);
+    return new QuorateError('LEASE_NOT_FOUND', cause.message, { cause });
+  };
   const lease = await leases.grantRenewed(untraced({ ttlMs, signal }));
   const undo: (() => void)[] = [];
   try {
     const { revision } = await store.put(key, value, untraced({ lease, signal }));
     undo.push(monitor.monitor({ key, revision }, lease));
-    await new Promise((resolve) => {
-      for (const end of [signal, lease.lost]) {
-        if (end?.aborted === true) resolve(end.reason);
-        else undo.push(calls.driver.onAbort(end, resolve));
-      }
-    });
-    if (!lease.lost.aborted) return;
-    const cause = addErrorContext(keyText(key), lease.lost.reason, ' was lost');
-    throw new QuorateError('LEASE_NOT_FOUND', cause.message, { cause });
+    let wake: (overdue: QuorateError | null) => void = () => {};
+    for (const end of [signal, lease.lost]) {
+      if (end?.aborted !== true) undo.push(calls.driver.onAbort(end, () => wake(null)));
+    }
+    while (signal?.aborted !== true && !lease.lost.aborted) {
+      const overdue = await new Promise<QuorateError | null>((resolve) => {
+        wake = resolve;
+        lease.onOverdue = resolve;
+      });
+      if (overdue !== null) yield lossError(overdue, ' may have been lost');
+    }
+    if (lease.lost.aborted && !lease.isOverdue) yield lossError(lease.lost.reason, ' was lost');
   } finally {
     for (const each of undo) each();
-    // A lease that was not renewed in time may still exist. It is left to expire, so that the next put takes its key
-    // over without a deletion.
+    // A lost lease may still exist. It is left to expire, so that the next put takes its key over without a deletion.
     if (!lease.lost.aborted) await calls.waitAtMost(lease.end(), CLEANUP_LIMITS);
   }
 }

@@ -1,4 +1,5 @@
 import { MAX_TIMER_MS } from '../../base/clock.ts';
+import { DEFAULT_TIMEOUT_MS } from '../../wire/defaults.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { checkArguments, toTimeoutAndSignal } from '../arguments/checked-options.ts';
 import { untraced } from '../requests/untraced.ts';
@@ -27,6 +28,8 @@ export interface LeaseGrantInfo {
 
 /** A failed renewal is retried after the TTL divided by this number. */
 const RETRIES_PER_TTL = 10;
+/** The delay between renewals of an overdue lease. It is short, because the lease may be about to expire. */
+const OVERDUE_RENEWAL_DELAY_MS = 250;
 
 /**
  * A lease that the SDK renews three times per TTL, returned by `db.lease`. Pass it as the `lease` option of a put.
@@ -49,10 +52,18 @@ export class Lease implements AsyncDisposable {
   #failure: QuorateError | null = null;
   #isRenewing = false;
   #ended = false;
+  #isOverdue = false;
   /** Converts the reason of `lost`, so that it names the lock that this lease keeps. @internal */
   explainLoss: (reason: QuorateError) => QuorateError = (reason) => reason;
   /** Reports the loss of the lease, unless `lost` has been read since this was set. @internal */
   onUnobservedLoss: ((reason: QuorateError) => void) | undefined;
+  /**
+   * If set, this is called when the TTL has passed without a renewal. `lost` then does not abort, and renewals continue:
+   * the lease may still exist, because cluster time pauses during an outage. Never set it for a lock.
+   *
+   * @internal
+   */
+  onOverdue: ((reason: QuorateError) => void) | undefined;
 
   static {
     defineCustomInspect(this, ({ id, ttlMs, remainingMs }) => ({
@@ -95,8 +106,20 @@ export class Lease implements AsyncDisposable {
   checkLost(): boolean {
     // Check for expiry now instead of relying on the timer. After a pause of the process, the application may read this
     // signal before the overdue timer fires.
-    if (this.remainingMs === 0) this.abandon(notRenewedError(this.id, this.#failure));
+    if (this.remainingMs === 0 && !this.#ended && !this.#isOverdue) {
+      const reason = notRenewedError(this.id, this.#failure);
+      if (this.onOverdue === undefined) this.abandon(reason);
+      else {
+        this.#isOverdue = true;
+        this.onOverdue(reason);
+      }
+    }
     return this.#lost.signal.aborted;
+  }
+
+  /** Whether `onOverdue` was called, and no renewal has succeeded in time since. @internal */
+  get isOverdue(): boolean {
+    return this.#isOverdue;
   }
 
   /** Does what the timer has missed while the machine slept, which is to abort `lost` or to renew. @internal */
@@ -170,7 +193,7 @@ export class Lease implements AsyncDisposable {
   #scheduleRenewal(delayMs: number): void {
     this.#isRenewing = false;
     this.#cancelTimer = this.#context.schedule(
-      Math.max(1, Math.min(delayMs, this.remainingMs)),
+      this.#isOverdue ? OVERDUE_RENEWAL_DELAY_MS : Math.max(1, Math.min(delayMs, this.remainingMs)),
       () => void this.#renew(),
     );
   }
@@ -178,12 +201,14 @@ export class Lease implements AsyncDisposable {
   async #renew(): Promise<void> {
     this.#isRenewing = true;
     const sentAt = this.#context.now();
-    const timeoutMs = Math.min(this.remainingMs, MAX_TIMER_MS);
+    const remainingMs = Math.min(this.remainingMs, MAX_TIMER_MS);
     if (this.checkLost()) return;
+    const timeoutMs = this.#isOverdue ? DEFAULT_TIMEOUT_MS : remainingMs;
     try {
       await this.#context.renew(this.id, untraced({ timeoutMs }));
       this.#sentAt = sentAt;
       this.#failure = null;
+      this.#isOverdue &&= this.remainingMs === 0;
       if (!this.#ended) this.#scheduleRenewal(this.#untilRenewalMs);
     } catch (error) {
       this.#onRenewalFailed(error);
@@ -196,11 +221,9 @@ export class Lease implements AsyncDisposable {
       ? error
       : new QuorateError('INTERNAL', String(error), { cause: error });
     if (failure.code === 'LEASE_NOT_FOUND') return this.abandon(failure);
-    if (!isTransient(failure) || this.remainingMs === 0) {
-      return this.abandon(notRenewedError(this.id, failure));
-    }
+    if (!isTransient(failure)) return this.abandon(notRenewedError(this.id, failure));
     this.#failure = failure;
-    this.#scheduleRenewal(this.ttlMs / RETRIES_PER_TTL);
+    if (!this.checkLost()) this.#scheduleRenewal(this.ttlMs / RETRIES_PER_TTL);
   }
 }
 

@@ -76,6 +76,8 @@ export class SessionManager {
   readonly #random: RandomFunction;
   #state: SessionPhase = { kind: 'none' };
   #renewAt: Millis = Infinity;
+  /** Doubles after each failed attempt, so that a session can be opened even if every commit takes seconds. */
+  #openTimeoutMs: Millis = SESSION_REQUEST_TIMEOUT_MS;
 
   constructor(
     requests: SessionRequestSender,
@@ -177,12 +179,15 @@ export class SessionManager {
     });
     const request = this.#requests.submit(
       { kind: 'repeat', operation },
-      SESSION_REQUEST_TIMEOUT_MS,
+      this.#openTimeoutMs,
       now,
       (settlement) => {
         const response = operationResponseOf(settlement);
         const rejected = sessionRejectionOf(settlement);
         this.#state = { kind: 'none' };
+        this.#openTimeoutMs = settlement.ok
+          ? SESSION_REQUEST_TIMEOUT_MS
+          : Math.min(2 * this.#openTimeoutMs, SESSION_TTL_MS / RENEWALS_PER_TTL);
         if (response?.type === 'sessionOpen') {
           this.#state = { kind: 'open', sequences: new SequenceWindow(response.session) };
           this.#renewAt = now + this.#renewalIntervalMs;
