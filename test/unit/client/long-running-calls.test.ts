@@ -264,6 +264,30 @@ describe('keepRegistered', () => {
     expect([await other.get('web/a'), warnings]).toEqual([undefined, []]);
   });
 
+  test('reports a possible loss by its own clock, and then keeps the lease if it still exists', async () => {
+    const { db, other, stop, node } = await setUp();
+    const errors: string[] = [];
+    const onError = ({ message }: Error): unknown => errors.push(message);
+    const running = db.keepRegistered('a', '', { signal: stop.signal, ttlMs: TTL_MS, onError });
+    const { lease, modRevision } = await waitFor('the key', () => other.get('a'));
+    const { script } = node;
+    node.script = { ...script, write: ({ id }, to) => to.say(failed(id, 'NO_QUORUM')) };
+    await waitFor('a report', () => errors[0]);
+    let writes = 0;
+    node.script = {
+      ...script,
+      write: (...request) => {
+        writes += 1;
+        script.write?.(...request);
+      },
+    };
+    await waitFor('three renewals', () => writes >= 3 || undefined);
+    expect(await other.get('a')).toMatchObject({ lease, modRevision });
+    stop.abort();
+    await running;
+    expect(errors).toEqual([expect.stringContaining('"a" may have been lost')]);
+  });
+
   test('rejects if onError does', async () => {
     const { db, other } = await setUp();
     const running = db.keepRegistered('a', '', { onError: () => Promise.reject(new Error('give up')) });

@@ -73,10 +73,10 @@ export class ObservedCluster extends LinkedCluster {
   }
 
   /** Sends puts at a fixed rate, and returns the median latency of those that complete. A failed put fails the run. */
-  async runWithPuts(forMs: number): Promise<number> {
+  async runWithPuts(forMs: number, timeoutMs = PUT_TIMEOUT_MS): Promise<number> {
     const latenciesMs: number[] = [];
     for (let elapsedMs = 0; elapsedMs < forMs; elapsedMs += PUT_INTERVAL_MS) {
-      this.timePut({ key: 'load', value: Buffer.from('x') }, PUT_TIMEOUT_MS, (ms) => latenciesMs.push(ms));
+      this.timePut({ key: 'load', value: Buffer.from('x') }, timeoutMs, (ms) => latenciesMs.push(ms));
       await this.run(PUT_INTERVAL_MS);
     }
     return median(latenciesMs);

@@ -103,6 +103,65 @@ forEachSeed((seed, size) => {
     });
   });
 
+  describe.each([2_500, 5_000])('with %i ms added to fsync while a minority is down', (delayMs) => {
+    const minority = (size - 1) / 2;
+
+    test('a slow leader stays and serves', async () => {
+      const cluster = await ObservedCluster.start(seed, size);
+      for (const node of cluster.followers.slice(0, minority)) node.crash('kill');
+      setFsyncDelay(cluster.leader, delayMs);
+      await cluster.runWithPuts(15_000, 2 * delayMs + 1_000);
+      expect(changesOf(cluster)).toEqual(UNCHANGED);
+    });
+
+    test.for(['one', 'every'])('an election needs at most two terms if %s voter is slow', async (slow) => {
+      const cluster = await ObservedCluster.start(seed, size);
+      const { leader, followers } = cluster;
+      const { term } = leader;
+      for (const node of slow === 'one' ? followers.slice(-1) : followers) setFsyncDelay(node, delayMs);
+      for (const node of [leader, ...followers.slice(0, minority - 1)]) node.crash('kill');
+      await cluster.run(6 * delayMs);
+      await cluster.runWithPuts(4 * delayMs, 3 * delayMs);
+      expect(cluster.newLeaders).toHaveLength(1);
+      expect(cluster.leader.term).toBeLessThanOrEqual(term + 2);
+    });
+  });
+
+  test('a hung leader that is partitioned from some followers is replaced within 15 s', async () => {
+    const cluster = await ObservedCluster.start(seed, size);
+    const { leader, followers } = cluster;
+    const blocked = followers.slice((size - 1) / 2).flatMap(({ id }) => [
+      { from: leader.id, to: id },
+      { from: id, to: leader.id },
+    ]);
+    cluster.network.conditions.setBlocked(blocked);
+    cluster.stickDisk(leader.id);
+    await cluster.runWithPuts(15_000, 20_000);
+    expect(cluster.newLeaders).toHaveLength(1);
+    expect(await cluster.runWithPuts(2_000)).toBeLessThan(100);
+  });
+
+  test('a leader whose disk stalls for 1.5 s of every 2 s is replaced once', async () => {
+    const cluster = await ObservedCluster.start(seed, size);
+    const { disk } = cluster.leader;
+    for (let round = 0; round < 8; round += 1) {
+      disk.setFaults({ stuck: true });
+      await cluster.runWithPuts(1_500);
+      disk.setFaults({ stuck: false });
+      await cluster.runWithPuts(500);
+    }
+    expect(cluster.newLeaders).toHaveLength(1);
+  });
+
+  test('the leader stays if every disk stalls for 1.5 s of every 2 s, at different times', LONG, async () => {
+    const cluster = await ObservedCluster.start(seed, size);
+    for (let step = 0; step < 120; step += 1) {
+      for (const [at, { disk }] of cluster.nodes.entries()) disk.setFaults({ stuck: (step + at) % 4 !== 0 });
+      await cluster.runWithPuts(500);
+    }
+    expect(changesOf(cluster)).toEqual(UNCHANGED);
+  });
+
   test('the leader stays during random short stalls', LONG, async () => {
     const cluster = await ObservedCluster.start(seed, size);
     await runWithRandomStalls(cluster, 60_000);

@@ -1,6 +1,7 @@
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
+import type { LogWrite } from '../../../../../src/raft/contract/io.ts';
 import { decodeEnvelope } from '../../../../../src/wire/log/envelope.ts';
-import { Fixture, HEARTBEAT_MS, increment } from '../loop-fixture.ts';
+import { DEFAULT_STEPS_PER_TURN, Fixture, HEARTBEAT_MS, increment, write } from '../loop-fixture.ts';
 
 /** Returns the stamp of the newest entry that was sent to the others. */
 function lastStamp(fixture: Fixture): number {
@@ -30,4 +31,63 @@ test('while a leader hears from no quorum, cluster time advances by at most one 
   fixture.settle(2_930);
   expect(lastStamp(fixture) - before).toBeLessThanOrEqual(600 + 30);
   expect(lastStamp(fixture) - before).toBeGreaterThanOrEqual(600 + 20);
+});
+
+describe.each([
+  ['a standalone node', ['n1']],
+  ['a leader whose follower stays fast', ['n1', 'n2', 'n3']],
+])('on %s, a lease of 10 s that is not renewed', (_, voters) => {
+  const START_MS = 600;
+
+  /** Returns when the lease expires. Writes complete when `isSyncDue` is true, and a busy client writes all the time. */
+  function expiresAfterMs(isSyncDue: (elapsedMs: number) => boolean, load: 'busy' | 'idle'): number {
+    const fixture = new Fixture(voters, { stepsPerTurn: DEFAULT_STEPS_PER_TURN });
+    const acknowledge = (now: number): void => {
+      if (voters.length > 1) fixture.acknowledge(fixture.lastSent, now);
+    };
+    if (voters.length > 1) fixture.lead(START_MS);
+    fixture.settle(START_MS);
+    fixture.say(write(1, { type: 'leaseGrant', id: 1n, ttlMs: 10_000 }), START_MS);
+    fixture.settle(START_MS);
+    acknowledge(START_MS);
+    fixture.settle(START_MS);
+    const pending: LogWrite[] = [];
+    for (let elapsedMs = HEARTBEAT_MS; elapsedMs < 100_000; elapsedMs += HEARTBEAT_MS) {
+      const now = START_MS + elapsedMs;
+      if (load === 'busy') fixture.say(increment(elapsedMs, 60_000), now);
+      const done = isSyncDue(elapsedMs) ? pending.shift() : undefined;
+      if (done !== undefined) fixture.loop.step({ type: 'persisted', through: done.seq }, now);
+      fixture.loop.turn(now);
+      pending.push(...fixture.writes.splice(0));
+      acknowledge(now);
+      if (fixture.machine.leaseCount === 0) return elapsedMs;
+    }
+    return Infinity;
+  }
+
+  // Guarantees: LEASE-3
+  test.each([
+    [50, 10_000],
+    [600, 10_000],
+    [1_200, 20_000],
+    [2_400, 40_000],
+  ])(
+    'expires under sustained load with syncs of %i ms after %i ms, plus the expiry commit',
+    (syncMs, dueMs) => {
+      const afterMs = expiresAfterMs((elapsedMs) => elapsedMs % syncMs === 0, 'busy');
+      expect(afterMs).toBeGreaterThanOrEqual(dueMs - syncMs);
+      expect(afterMs).toBeLessThanOrEqual(dueMs + 2 * syncMs);
+    },
+  );
+
+  test('expires on time on an idle cluster, however slow the disk is', () => {
+    expect(expiresAfterMs((elapsedMs) => elapsedMs % 2_400 === 0, 'idle')).toBe(12_000);
+  });
+
+  // Guarantees: LEASE-2
+  test('loses only one election timeout to a sync that hangs for 11 s', () => {
+    const afterMs = expiresAfterMs((elapsedMs) => elapsedMs <= 1_000 || elapsedMs >= 12_000, 'busy');
+    expect(afterMs).toBeGreaterThanOrEqual(10_000 + 11_000 - 600);
+    expect(afterMs).toBeLessThanOrEqual(10_000 + 11_000 - 600 + 3 * HEARTBEAT_MS);
+  });
 });
