@@ -22,7 +22,8 @@ export interface RegistrationOptions {
 
   /**
    * Called with `LEASE_NOT_FOUND` each time that the key may have been lost, and with the error of each failed attempt
-   * to write it. The next attempt waits for this function. If it throws, the call rejects.
+   * to write it. The next attempt waits for this function. If it throws, the call rejects. A key counts as possibly
+   * lost once `ttlMs` has passed without a successful renewal, even if it then survives the outage.
    *
    * An overwrite by another client is not reported as a loss.
    *
