@@ -260,6 +260,11 @@ export class NodeRuntime implements ActiveRuntime {
     return this.#isStalled ? this.#clock.now() - (this.#writeBegunAt ?? this.#clock.now()) : null;
   }
 
+  /** Whether `stalledMs` is set. */
+  get isStalled(): boolean {
+    return this.#isStalled;
+  }
+
   /** Called after each turn. A follower has one for each heartbeat, so this needs no timer. */
   #checkWriteStall(): void {
     let isStalled = this.#writeBegunAt !== null && this.#clock.now() - this.#writeBegunAt >= this.#stallMs;

@@ -305,7 +305,7 @@ export class RunningNode {
     // The runtime has halted, and would never respond.
     if (this.#state.type === 'closing') throw interruptionError('stopping');
     const { runtime } = this;
-    if (runtime !== null && this.#followAccess()) return this.#clients.port.open(client, adapter);
+    if (runtime !== null && this.#followAccess(runtime)) return this.#clients.port.open(client, adapter);
     const condition = this.#condition;
     const { code, message } =
       rejectionForPhase(condition) ??
@@ -315,11 +315,11 @@ export class RunningNode {
   };
 
   /** Passes the access rules of the runtime to the ports. Returns false if this node must serve no data. */
-  #followAccess(): boolean {
-    const { runtime } = this;
-    const state = runtime?.loop.access ?? null;
-    if (runtime === null || state === null || this.#directory === null) return false;
+  #followAccess(runtime: NonNullable<RuntimeLifecycle['runtime']>): boolean {
+    const state = runtime.loop.access;
+    if (state === null) return false;
     if (state !== this.#access.state) {
+      if (this.#directory === null) return false;
       const applied = { state, logId: logIdOf(this.#directory.identity), term: runtime.loop.applied.term };
       if (this.#state.type === 'closing' || !this.#storedAccess.adopt(applied)) return false;
     }
@@ -488,16 +488,19 @@ export class RunningNode {
   }
 
   #endOfTurn(): void {
-    this.#peers?.flush();
+    const peers = this.#peers;
+    peers?.flush();
     this.#clients.scheduler.io.onFlushed();
-    this.#followAccess();
+    const { runtime } = this;
+    if (runtime !== null) this.#followAccess(runtime);
     this.#clients.port.flush();
     this.#protocols.etcd.followNode();
-    this.#peers?.leaderRequests.poll();
-    const { runtime } = this;
-    if (runtime !== null) this.#recentEvents.turn(runtime);
-    if (runtime !== null) this.#failovers?.turn(runtime);
-    if (this.#directory?.hasRedundantData === true && isRuntimeReady(runtime))
+    peers?.leaderRequests.poll();
+    if (runtime !== null) {
+      this.#recentEvents.turn(runtime);
+      this.#failovers?.turn(runtime);
+    }
+    if (this.#directory?.hasRedundantData === true && isRuntimeReady(this.runtime))
       this.#directory.deleteLostData().catch((error: unknown) => this.#fail(error));
     if (!this.#isReady && isRuntimeReady(this.runtime)) {
       this.#isReady = true;

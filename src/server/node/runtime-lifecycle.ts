@@ -100,7 +100,7 @@ export class RuntimeLifecycle {
    * known to differ from the majority's, and while its disk is stalled.
    */
   get runtime(): NodeRuntime | null {
-    return this.#guard.isQuarantined || this.stallReason !== null ? null : this.#runtime;
+    return this.#guard.isQuarantined || this.#runtime?.isStalled === true ? null : this.#runtime;
   }
 
   /** While this node's disk does not finish a write: a sentence that says so. Otherwise null. */
