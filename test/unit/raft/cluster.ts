@@ -11,6 +11,7 @@ import {
 import type { Disk, Snapshot } from '../../property/raft/disk.ts';
 import { nodeId } from '../../property/raft/ids.ts';
 import { type Fixture, FixtureNode } from './fixture-node.ts';
+import { SafetyChecker } from './safety-checker.ts';
 
 /**
  * A few nodes with manual time. Disks and messages only make progress on command, and every event is recorded as text.
@@ -18,6 +19,8 @@ import { type Fixture, FixtureNode } from './fixture-node.ts';
  *
  * `settle` lets disks and the network work until nothing changes, without advancing the time. `run` advances the time
  * and settles at each wake-up.
+ *
+ * Any method that steps a node throws `InvariantViolation` if the step violates a safety property (safety-checker.ts).
  */
 export class Cluster implements Fixture {
   readonly #nodes = new Map<string, FixtureNode>();
@@ -26,6 +29,7 @@ export class Cluster implements Fixture {
   #inTransit: Message[] = [];
   #held: (message: Message) => boolean = () => false;
   #trace: string[] = [];
+  readonly safety = new SafetyChecker();
   now = 0;
 
   constructor(names: Iterable<string>, options: Partial<RaftOptions> = {}, membership?: Membership) {

@@ -205,8 +205,9 @@ function compacted(names: string): Cluster {
   const cluster = new Cluster('ABCDE');
   cluster.preload('A', 1);
   for (const name of OTHERS) cluster.preload(name, 1, 2, 2);
-  for (const name of names) cluster.disk(name).compact({ term: 2, lastApplied: 2 }, 2);
+  for (const name of names) cluster.disk(name).commitHint = 2;
   cluster.start();
+  for (const name of names) cluster.compact(name, 2);
   cluster.cut(...AMONG_OTHERS);
   return cluster;
 }
@@ -303,12 +304,17 @@ test('a voter adopts the higher term of a pull, and sends no entries if it has n
 
 test("a node discards the entries that it has buffered if the voter's log changes during a pull", () => {
   const cluster = constrained([1, 2, 2, 4], [1, 3, 3, 5], { maxAppendBytes: 1 });
+  cluster.crash('B');
+  cluster.disk('B').hardState = { term: 6, votedFor: null };
+  cluster.restart('B');
   cluster.deliver(cluster.capture('pullResponse', 'A', 600));
   cluster.deliver(cluster.capture('pullResponse', 'A'));
   cluster.deliver(cluster.capture('pullResponse', 'A'));
   const response = cluster.capture('pullResponse', 'A');
   expect(response.after).toMatchObject({ index: 3, term: 3 });
-  cluster.deliver({ ...response, prevLog: { index: 3, term: 2 } });
+  // The leader of term 6 has replaced B's log with 1@1 2@2 3@2 4@6.
+  const entries = [{ kind: 'noop', index: 4, term: 6, termId: 0 }] as const;
+  cluster.deliver({ ...response, prevLog: { index: 3, term: 2 }, entries });
   cluster.persistOne('A');
-  expect(cluster.disk('A').entries.map(({ term }) => term)).toEqual([1, 2, 2, 5]);
+  expect(cluster.disk('A').entries.map(({ term }) => term)).toEqual([1, 2, 2, 6]);
 });

@@ -7,6 +7,7 @@ import {
   type Entry,
   type LogFetch,
   type RaftInput,
+  type MemberId,
   type Membership,
   type Message,
   type RaftOutput,
@@ -15,12 +16,15 @@ import {
   type LogWrite,
 } from '../../../src/raft/index.ts';
 import { PauseDetector } from '../../../src/server/loop/pause-detector.ts';
+import type { Observation } from '../../../src/sim/invariants/model/invariant.ts';
 import { Disk } from '../../property/raft/disk.ts';
 import { nodeId } from '../../property/raft/ids.ts';
+import type { SafetyChecker } from './safety-checker.ts';
 
-/** The environment of a node: it records events, delivers messages and provides the time. */
+/** The environment of a node: it records and checks events, delivers messages and provides the time. */
 export interface Fixture {
   readonly now: number;
+  readonly safety: SafetyChecker;
   record(name: string, line: string): void;
   send(messages: readonly Message[]): void;
 }
@@ -52,6 +56,7 @@ export class FixtureNode {
   readonly disk: Disk;
   /** Whether the last change of leadership was announced as part of a transfer. */
   isTransfer = false;
+  readonly #id: MemberId;
   readonly #fixture: Fixture;
   readonly #options: Partial<RaftOptions>;
   #raft: Raft | null = null;
@@ -67,6 +72,7 @@ export class FixtureNode {
 
   constructor(fixture: Fixture, name: string, genesis: Membership, options: Partial<RaftOptions>) {
     this.name = name;
+    this.#id = nodeId(name);
     this.disk = new Disk(genesis);
     this.#fixture = fixture;
     this.#options = options;
@@ -89,12 +95,15 @@ export class FixtureNode {
     const options = { ...fixtureOptions(this.name), ...this.#options };
     this.applied = [];
     const restoredThrough = this.disk.snapshot.last.index;
-    this.#raft = Raft.restore(options, this.disk.recover(), this.#fixture.now, restoredThrough);
+    const recovered = this.disk.recover();
+    this.#fixture.safety.observeStart(this.#id, recovered, this.disk.entries, this.#fixture.now);
+    this.#raft = Raft.restore(options, recovered, this.#fixture.now, restoredThrough);
     this.#drain();
   }
 
   crash(): void {
     this.#record(this.#writes.length > 0 ? 'crashes, and its open writes are lost' : 'crashes');
+    this.#observe({ type: 'ended', node: this.#id });
     this.#raft = null;
     this.#writes = [];
     this.#held = null;
@@ -142,7 +151,9 @@ export class FixtureNode {
       this.disk.perform(write);
       this.#record(`has on disk ${describeWrite(write)}`);
     }
-    this.step({ type: 'persisted', through: writes[writes.length - 1]?.seq ?? 0 });
+    const through = writes[writes.length - 1]?.seq ?? 0;
+    this.#observe({ type: 'durable', node: this.#id, through });
+    this.step({ type: 'persisted', through });
   }
 
   /** Takes a snapshot of everything that is applied. Then the disk trims the log up to `base`. */
@@ -164,10 +175,11 @@ export class FixtureNode {
 
   #drain(): void {
     const output = this.raft.drain(this.#fixture.now);
+    this.#checkSafety(output);
     this.wakeAt = output.wakeAt;
     this.#pauses.expectTurnAt(output.wakeAt);
     this.isTransfer = output.leadership?.isTransfer ?? this.isTransfer;
-    if (output.leadership !== null) this.#record(describeLeadership(nodeId(this.name), output.leadership));
+    if (output.leadership !== null) this.#record(describeLeadership(this.#id, output.leadership));
     for (const settled of output.results) this.#record(describeResult(settled));
     for (const peer of output.regressedPeers)
       this.#record(`finds that ${peer} has lost acknowledged entries`);
@@ -179,6 +191,18 @@ export class FixtureNode {
       if (this.#fetches === null) this.#respondToFetch(fetch);
       else this.#fetches.push(fetch);
     }
+  }
+
+  #checkSafety({ persist, messages, apply }: RaftOutput): void {
+    const node = this.#id;
+    if (persist !== null) this.#observe({ type: 'persist', node, write: persist });
+    for (const message of messages) this.#observe({ type: 'sent', node, message });
+    for (const entry of apply) this.#observe({ type: 'applied', node, entry, digest: null });
+    this.#observe({ type: 'turned', node, status: this.raft.status() });
+  }
+
+  #observe(observation: Observation): void {
+    this.#fixture.safety.observe(observation, this.#fixture.now);
   }
 
   #apply(output: RaftOutput): void {
