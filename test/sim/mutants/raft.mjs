@@ -611,6 +611,81 @@ export const RAFT = [
     detector: { test: 'test/unit/raft/leadership-transfer.test.ts' },
   },
   {
+    name: 'raft-transfer-vote-without-log-check',
+    effect:
+      'The vote request of a leadership transfer skips the log check. If it arrives after the transfer has timed out, it elects a leader that lacks a committed write.',
+    file: 'src/raft/elections/election.ts',
+    find: 'reasonVoteIsUnavailable(core, peer) ?? reasonCandidateLogIsStale(core, message.lastLog)',
+    replace:
+      "reasonVoteIsUnavailable(core, peer) ?? (message.reason === 'transfer' ? null : reasonCandidateLogIsStale(core, message.lastLog))",
+    detector: { test: 'test/unit/raft/leadership-transfer.test.ts' },
+  },
+  {
+    name: 'raft-transfer-second-vote',
+    effect:
+      'The vote request of a leadership transfer overrides an earlier vote. The targets of two transfers can both lead one term.',
+    file: 'src/raft/elections/election.ts',
+    find: "if (message.reason === 'transfer') core.transferTerm = term;",
+    replace:
+      "if (message.reason === 'transfer') Object.assign(core, { transferTerm: term, votedFor: null });",
+    detector: { test: 'test/unit/raft/leadership-transfer.test.ts' },
+  },
+  {
+    name: 'raft-vote-durable-in-older-term',
+    effect:
+      'A vote counts as durable because the node voted for the same candidate in an older term. After a crash the node can vote again, and the term has two leaders.',
+    file: 'src/raft/elections/election.ts',
+    find: 'return durable.term === core.currentTerm && durable.votedFor === candidate;',
+    replace: 'return durable.votedFor === candidate;',
+    detector: { test: 'test/unit/raft/term-change.test.ts' },
+  },
+  {
+    name: 'raft-accepted-kept-across-terms',
+    effect:
+      'A follower keeps the index that the previous leader matched. It acknowledges and applies entries that the new leader does not have.',
+    file: 'src/raft/elections/role-transitions.ts',
+    find: 'const follower = newFollower(now);',
+    replace:
+      "const follower = { ...newFollower(now), accepted: core.role.kind === 'follower' ? core.role.accepted : 0 };",
+    detector: { test: 'test/unit/raft/term-change.test.ts' },
+  },
+  {
+    name: 'raft-read-barrier-kept-across-terms',
+    effect:
+      'A follower echoes a read barrier of the previous leader. A delayed response confirms a later read of the new leader, which may be stale.',
+    file: 'src/raft/elections/role-transitions.ts',
+    find: 'const follower = newFollower(now);',
+    replace:
+      "const follower = { ...newFollower(now), readSeq: core.role.kind === 'follower' ? core.role.readSeq : 0 };",
+    detector: { test: 'test/unit/raft/term-change.test.ts' },
+  },
+  {
+    name: 'raft-stale-term-ack-counted',
+    effect:
+      'A leader counts an acknowledgement of an earlier term, which was for other entries. A write without a majority is acknowledged.',
+    file: 'src/raft/dispatch.ts',
+    find: 'if (message.term < core.currentTerm) return',
+    replace: "if (message.term < core.currentTerm && message.type !== 'appendResponse') return",
+    detector: { test: 'test/unit/raft/term-change.test.ts' },
+  },
+  {
+    name: 'raft-deposed-leader-serves-reads',
+    effect: 'A leader that steps down serves its unconfirmed reads. They miss the writes of the new leader.',
+    file: 'src/raft/elections/role-transitions.ts',
+    find: "{ type: 'unreadable', ref, leader: core.leader }",
+    replace: "{ type: 'readable', ref, index: core.commitIndex }",
+    detector: { test: 'test/unit/raft/term-change.test.ts' },
+  },
+  {
+    name: 'raft-pull-fetch-without-fence',
+    effect:
+      'A voter sends entries from disk although its log was replaced during the read. The receiver appends them after an entry of another log.',
+    file: 'src/raft/elections/serve-pull.ts',
+    find: 'if (isInLog(prevLog) && entries.every(isInLog))',
+    replace: '',
+    detector: { test: 'test/unit/raft/constrained-election.test.ts' },
+  },
+  {
     name: 'raft-rejection-hint-ignored',
     effect: 'The leader ignores the hint of a rejection. Log repair takes one round trip per entry.',
     file: 'src/raft/replication/leader.ts',

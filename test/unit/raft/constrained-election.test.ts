@@ -318,3 +318,31 @@ test("a node discards the entries that it has buffered if the voter's log change
   cluster.persistOne('A');
   expect(cluster.disk('A').entries.map(({ term }) => term)).toEqual([1, 2, 2, 6]);
 });
+
+test('a voter sends no entries if its log is replaced while it reads them from disk', () => {
+  const cluster = constrained([1, 2], [1, 2, 2]);
+  const pull = cluster.capture('pull', 'B', 600);
+  cluster.holdFetches('B');
+  cluster.deliver(pull);
+  cluster.deliver({
+    type: 'append',
+    from: cluster.status('C').id,
+    to: pull.to,
+    term: 4,
+    prevLog: { index: 1, term: 1 },
+    entries: [
+      { kind: 'noop', index: 2, term: 3, termId: 0 },
+      { kind: 'noop', index: 3, term: 4, termId: 0 },
+    ],
+    leaderCommit: 0,
+    readSeq: 0,
+    sentAt: 0,
+    clusterTimeMs: 0,
+    quorumWriteLatencyMs: 0,
+  });
+  cluster.settle();
+  cluster.respondToFetches('B');
+  const trace = cluster.takeTrace();
+  expect(trace).toContain('B reads 3 to 3 from disk');
+  expect(trace).not.toContain('pull response');
+});

@@ -148,3 +148,57 @@ test('a leader that learns of the term of its successor from a response still an
   expect(cluster.status('A')).toMatchObject({ term: 2, leader: null });
   expect(cluster.isTransfer('A')).toBe(true);
 });
+
+test('a vote request of a timed-out transfer is rejected if the target lacks a later write', () => {
+  const cluster = new Cluster('ABC').start();
+  cluster.run(300);
+  // C becomes a candidate, but its stalled disk delays the vote requests until A has resumed writes.
+  cluster.stallDisk('C');
+  cluster.input('A', { type: 'transfer', ref: 7, to: nodeId('C') });
+  cluster.settle();
+  cluster.cut('A-C');
+  cluster.run(600);
+  cluster.propose('A', 'x');
+  cluster.settle();
+  expect(cluster.status('A')).toMatchObject({ role: 'leader', transferTarget: null, commitIndex: 2 });
+  expect(cluster.status('C')).toMatchObject({ role: 'candidate', term: 2, last: { index: 1 } });
+
+  cluster.heal();
+  cluster.hold(({ type }) => type === 'voteResponse');
+  cluster.resumeDisk('C');
+  const responses = cluster.intercept(({ type }) => type === 'voteResponse');
+  for (const response of responses) cluster.deliver(response);
+  expect(responses).toMatchObject([
+    { from: 'A', term: 2, granted: false },
+    { from: 'B', term: 2, granted: false },
+  ]);
+
+  cluster.release();
+  cluster.run(1_000);
+  for (const name of 'ABC') expect(cluster.applied(name)).toContain('2@1 x');
+});
+
+test('a vote request of a transfer is rejected by a node that has already voted in that term', () => {
+  const cluster = new Cluster('ABC').start();
+  cluster.run(300);
+  // The second transfer replaces the first, but both targets become candidates in term 2.
+  cluster.input('A', { type: 'transfer', ref: 1, to: nodeId('B') });
+  cluster.input('A', { type: 'transfer', ref: 2, to: nodeId('C') });
+  cluster.hold(({ type }) => type === 'voteResponse');
+  cluster.settle();
+  expect(cluster.intercept(({ type, from }) => type === 'voteResponse' && from === 'A')).toMatchObject([
+    { to: 'C', term: 2, granted: false },
+    { to: 'B', term: 2, granted: true },
+  ]);
+});
+
+test('a transfer rejects proposals, and sends timeoutNow only once the target has acknowledged the whole log', () => {
+  const cluster = new Cluster('ABC').start();
+  cluster.run(300);
+  cluster.propose('A', 'x');
+  cluster.input('A', { type: 'transfer', ref: 7, to: nodeId('C') });
+  cluster.propose('A', 'y');
+  expect(cluster.status('A').last.index).toBe(2);
+  expect(cluster.intercept(({ type }) => type === 'timeoutNow')).toEqual([]);
+  expect(cluster.capture('timeoutNow', 'C').lastLog).toEqual({ index: 2, term: 1 });
+});

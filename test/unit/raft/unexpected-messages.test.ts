@@ -31,6 +31,7 @@ test('a request of an older term is rejected with the current term', () => {
   const append = cluster.capture('append', 'B', 50);
   for (const [request, response] of [
     [{ ...append, ...head, prevLog: at(1, 1) }, { result: { accepted: false } }],
+    [{ ...append, ...head, type: 'installSnapshot', base: at(1, 1) }, { result: { accepted: false } }],
     [{ type: 'preVote', ...head, lastLog: at(9, 1) }, { granted: false }],
     [{ type: 'vote', ...head, lastLog: at(9, 1), reason: 'election' }, { granted: false }],
     [{ type: 'pull', ...head, after: at(1, 1) }, { entries: [] }],
