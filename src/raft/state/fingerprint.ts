@@ -1,6 +1,6 @@
 import type { Millis } from '../../base/clock.ts';
 import { unreachable } from '../../base/assert.ts';
-import type { Campaign, RaftState, Leader, RoleState } from './raft-state.ts';
+import type { Campaign, RaftState, Leader, LeadershipTransfer, RoleState } from './raft-state.ts';
 
 /**
  * Returns a node's Raft state as text, so that the model checker (src/sim/explore) can recognize states that it has
@@ -27,7 +27,7 @@ export function fingerprintOf(core: RaftState, now: Millis): string {
       core.yieldedInTerm === core.currentTerm,
       [...core.linksDown].toSorted(),
       core.pendingPull,
-      core.transfer,
+      transferFingerprint(core.transfer, age),
     ],
     [core.log.base, core.log.last, core.log.tailFirst, core.log.hasUnwritten(), core.writes.fingerprint()],
     [
@@ -52,6 +52,10 @@ function campaignFingerprint(campaign: Campaign, now: Millis): unknown {
   if ('timeout' in campaign) return [campaign.reason, inMs, campaignFingerprint(campaign.timeout, now)];
   // The reasons `timeout` and `yielded` differ only in their explanation.
   return campaign.reason === 'firstTimeout' ? [inMs, [...campaign.connected].toSorted()] : inMs;
+}
+
+function transferFingerprint(transfer: LeadershipTransfer | null, age: CappedAgeOfTimestamp): unknown {
+  return transfer === null ? null : [transfer.to, age(transfer.deadline), age(transfer.timeoutNowSentAt)];
 }
 
 function roleFingerprint(role: RoleState, age: CappedAgeOfTimestamp): unknown {
