@@ -25,6 +25,7 @@ const BOUNDS = [
   'catchUps',
   'reconfigurations',
   'reads',
+  'transfers',
 ];
 
 const {

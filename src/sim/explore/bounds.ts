@@ -10,8 +10,9 @@ export function memberIdsOf(letters: NodeLetters): readonly MemberId[] {
 
 /** One step toward a prepared state. Steps run on the real Raft core, so a prepared state is always reachable. */
 export type SetupStep =
-  | readonly [action: 'campaign' | 'propose' | 'persist', node: NodeLetters]
+  | readonly [action: 'campaign' | 'heartbeat' | 'propose' | 'persist', node: NodeLetters]
   | readonly [action: 'reconfigure', node: NodeLetters, voters: NodeLetters]
+  | readonly [action: 'transfer', node: NodeLetters, to: NodeLetters]
   /** Delivers the messages that are in flight from one node to another. */
   | readonly [action: 'deliver', from: NodeLetters, to: NodeLetters]
   /** Completes the writes of these nodes and delivers the messages between them, until none is left. */
@@ -38,6 +39,8 @@ export interface ExplorationBounds {
   readonly reconfigurations: number;
   /** The maximum number of linearizable reads (ReadIndex). */
   readonly reads: number;
+  /** The maximum number of requested leadership transfers. One times out at the third heartbeat after its start. */
+  readonly transfers: number;
   /** The highest Raft term to explore. States with a higher term are skipped. */
   readonly maxTerm: number;
   /** The maximum number of entries that clients propose. The no-op entry of a new leader does not count. */
@@ -71,4 +74,5 @@ export const EVENT_BUDGETS = [
   'catchUps',
   'reconfigurations',
   'reads',
+  'transfers',
 ] as const;

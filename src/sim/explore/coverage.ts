@@ -1,3 +1,4 @@
+import type { RequestVote } from '../../raft/contract/message.ts';
 import type { ExploredNodeEvent, NodeState, NodeTransition } from './states.ts';
 
 interface Step extends NodeTransition {
@@ -29,6 +30,12 @@ const GOALS = {
   pullAppendedJoint: (step) => isPullResponse(step) && !isJoint(step.from) && isJoint(step.to),
   pullTruncatedJoint: (step) =>
     isPullResponse(step) && truncates(step) && isJoint(step.from) && !isJoint(step.to),
+  transferTimedOut: ({ from, to }) => from.isTransferring && to.leads && !to.isTransferring,
+  transferVoteInTime: (step) => transferVoteOf(step) !== null && step.from.leads && step.from.isTransferring,
+  transferVoteAfterTimeout: (step) =>
+    transferVoteOf(step) !== null && step.from.leads && !step.from.isTransferring,
+  transferVoteLacksCommitted: (step) =>
+    (transferVoteOf(step)?.lastLog.index ?? Infinity) < step.from.commitIndex,
 } satisfies Record<string, (step: Step) => boolean>;
 
 export type CoverageGoal = keyof typeof GOALS;
@@ -75,6 +82,12 @@ function truncates({ from, to }: Step): boolean {
 
 function readsAboveCommitIndex({ what, from }: Step): boolean {
   return what.type === 'read' && what.minIndex > from.commitIndex;
+}
+
+/** Returns the vote request that the step delivers, if it belongs to a transfer and has a newer term; otherwise null. */
+function transferVoteOf({ what, from }: Step): RequestVote | null {
+  if (what.type !== 'message' || what.message.type !== 'vote') return null;
+  return what.message.reason === 'transfer' && what.message.term > from.term ? what.message : null;
 }
 
 function isPullResponse({ what }: Step): boolean {

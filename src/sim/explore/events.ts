@@ -17,6 +17,7 @@ const PROPOSE = -10;
 const CRASH = -100;
 const RECONFIGURE = -200;
 const READ = -300;
+const TRANSFER = -400;
 const REJECTED = -1_000;
 
 /** Returns all events that can happen next. Message loss needs no event: a lost message is simply never delivered. */
@@ -61,6 +62,8 @@ function addLocalEvents(
     add(READ - minIndex, { type: 'read', minIndex }, 'reads');
     for (const [position, voters] of topology.targets.entries())
       add(RECONFIGURE - position, { type: 'reconfigure', voters }, 'reconfigurations');
+    for (const [position, to] of topology.ids.entries())
+      if (to !== node.id) add(TRANSFER - position, { type: 'transfer', to }, 'transfers');
     return;
   }
   if (!topology.candidates.includes(node.id)) return;
@@ -101,6 +104,8 @@ export function describeEvent(id: MemberId, { what, takes }: ExploredClusterEven
       return `${id} starts a read, which must see index ${what.minIndex}`;
     case 'reconfigure':
       return `${id} is asked to change the voters to ${what.voters.join(', ')}`;
+    case 'transfer':
+      return `${id} is asked to transfer leadership to ${what.to}`;
     case 'persist':
       return `${id} completes its oldest open write to disk`;
     case 'campaign':

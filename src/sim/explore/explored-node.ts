@@ -103,6 +103,8 @@ export class ExploredNode {
           type: 'reconfigure',
           membership: { voters: what.voters, outgoing: [], learners: [] },
         });
+      case 'transfer':
+        return this.#step({ type: 'transfer', ref: 0, to: what.to });
       case 'message':
         this.#expireLeaderContactFor(what.message);
         return this.#step({ type: 'message', message: normalizeIncoming(what.message) });
@@ -138,6 +140,7 @@ export class ExploredNode {
    */
   #expireLeaderContactFor(message: Message): void {
     if (message.type !== 'vote' && message.type !== 'pull') return;
+    if (message.type === 'vote' && message.reason === 'transfer') return; // Never ignored.
     const { role, leader, term } = this.status;
     const minTerm = message.type === 'vote' ? term + 1 : term;
     if (role !== 'follower' || leader === null || message.term < minTerm) return;

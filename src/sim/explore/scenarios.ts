@@ -19,6 +19,7 @@ const DEFAULTS = {
   catchUps: 0,
   reconfigurations: 0,
   reads: 0,
+  transfers: 0,
 } as const;
 
 /** A leads term 1, and all `nodes` have committed its no-op. */
@@ -150,5 +151,35 @@ export const SCENARIOS: readonly ExplorationScenario[] = [
     reads: 1,
     crashes: 1,
     goals: ['pullTruncatedJoint', 'elected', 'readConfirmed', 'readAtDeposedLeader'],
+  },
+  {
+    ...DEFAULTS,
+    name: 'transfer',
+    setup: electA('ABC'),
+    transfers: 2,
+    crashes: 1,
+    goals: ['transferVoteInTime', 'elected'],
+  },
+  {
+    ...DEFAULTS,
+    name: 'transfer-timeout',
+    // A has asked C to take over, and the request is still in flight. The transfer times out at A's next heartbeat.
+    setup: [
+      ...electA('ABC'),
+      ['transfer', 'A', 'C'],
+      ['heartbeat', 'A'],
+      ['heartbeat', 'A'],
+      ['settle', 'AB'],
+    ],
+    partition: ['AB', 'AC'],
+    heartbeats: 1,
+    proposals: 1,
+    goals: [
+      'transferVoteInTime',
+      'transferTimedOut',
+      'transferVoteAfterTimeout',
+      'transferVoteLacksCommitted',
+      'elected',
+    ],
   },
 ];

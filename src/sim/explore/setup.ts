@@ -48,12 +48,16 @@ class Setup {
   run(step: SetupStep): void {
     switch (step[0]) {
       case 'campaign':
+      case 'heartbeat':
       case 'persist':
         return this.#applyToEach(step[1], { type: step[0] });
       case 'propose':
         return this.#applyToEach(step[1], { type: 'propose', value: 0 });
       case 'reconfigure':
         return this.#applyToEach(step[1], { type: 'reconfigure', voters: memberIdsOf(step[2]) });
+      case 'transfer':
+        for (const to of memberIdsOf(step[2])) this.#applyToEach(step[1], { type: 'transfer', to });
+        return;
       case 'deliver':
         return this.#deliver(step[1], step[2]);
       case 'settle':

@@ -9,13 +9,15 @@ export type ExploredNodeEvent =
    * change no persistent state.
    */
   | { readonly type: 'campaign' }
-  /** The clock advances to the next time at which a leader sends a heartbeat or steps down. */
+  /** The clock advances to the next time at which a leader sends a heartbeat, ends a transfer or steps down. */
   | { readonly type: 'heartbeat' }
   | { readonly type: 'message'; readonly message: Message }
   | { readonly type: 'propose'; readonly value: number }
   /** A linearizable read starts. `minIndex` is the highest index that any node has committed by then. */
   | { readonly type: 'read'; readonly minIndex: number }
   | { readonly type: 'reconfigure'; readonly voters: readonly MemberId[] }
+  /** An operator asks the leader to transfer leadership to the node `to`. */
+  | { readonly type: 'transfer'; readonly to: MemberId }
   /** The node's oldest pending disk write becomes durable, and the Raft core is notified. */
   | { readonly type: 'persist' }
   /** The node crashes and restarts. The first `kept` of its unfinished writes have reached the disk. */
@@ -46,6 +48,8 @@ export interface NodeState {
   readonly fingerprint: string;
   readonly term: number;
   readonly leads: boolean;
+  /** Whether a leadership transfer that this node started is in progress. */
+  readonly isTransferring: boolean;
   readonly openWrites: number;
   readonly commitIndex: number;
   /** The newest membership in the node's log. */

@@ -102,6 +102,7 @@ export class TransitionTable {
       fingerprint,
       term: status.term,
       leads: status.role === 'leader',
+      isTransferring: status.transferTarget !== null,
       openWrites: node.pendingWriteCount,
       commitIndex: status.commitIndex,
       membership: status.membership,

@@ -1,5 +1,5 @@
-import { describe, expect, test } from 'vitest';
-import { type ExplorationBounds, explore } from '../../../../src/sim/explore/index.ts';
+import { assert, describe, expect, test } from 'vitest';
+import { type ExplorationBounds, explore, SCENARIOS } from '../../../../src/sim/explore/index.ts';
 
 const NOTHING_ELSE: ExplorationBounds = {
   nodes: 3,
@@ -12,6 +12,7 @@ const NOTHING_ELSE: ExplorationBounds = {
   catchUps: 0,
   reconfigurations: 0,
   reads: 0,
+  transfers: 0,
 };
 
 /** The tests take a second on an idle machine, and many times that on a busy one. */
@@ -58,6 +59,15 @@ describe('no order of events violates an invariant of Raft', LONG, () => {
     const report = explore({ ...NOTHING_ELSE, maxTerm: 3, catchUps: 1 }, { states: 60_000 });
     expect(report.finding).toBeNull();
     expect(report.committing).toBeGreaterThan(1_000);
+  });
+
+  test('with a vote request of a leadership transfer that arrives after the transfer has timed out', () => {
+    const scenario = SCENARIOS.find(({ name }) => name === 'transfer-timeout');
+    assert(scenario !== undefined);
+    const report = explore(scenario, { states: 3_000 });
+    expect(report.finding).toBeNull();
+    expect(report.coverage.transferVoteAfterTimeout).toBeGreaterThan(0);
+    expect(report.coverage.transferVoteLacksCommitted).toBeGreaterThan(0);
   });
 });
 

@@ -22,6 +22,7 @@ function node(log: readonly string[], seen: Partial<NodeState> = {}): NodeState 
     fingerprint: '',
     term: 1,
     leads: false,
+    isTransferring: false,
     openWrites: 0,
     commitIndex: 0,
     membership: { voters: [A, B, C], outgoing: [], learners: [] },
