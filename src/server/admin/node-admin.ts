@@ -4,6 +4,7 @@ import { withOutcome } from '../../admin/failures.ts';
 import type { SurvivorReport } from '../../admin/survivor-report.ts';
 import type { ClientInfo, OpenConnection } from '../../api/connection.ts';
 import { type KvClient, LocalClient } from '../../api/local-client.ts';
+import type { Millis } from '../../base/clock.ts';
 import type { AccessState } from '../../kv/access/access-state.ts';
 import type { Principal, SenderIdentity } from '../../kv/contract/principal.ts';
 import type { Revision } from '../../kv/contract/operation-and-query-types.ts';
@@ -71,6 +72,15 @@ interface AdminRuntime extends Pick<ActiveRuntime, 'post' | 'meters'> {
   readonly watchCount: number;
 }
 
+/** What scrapes share for `SCRAPE_CACHE_MS`, so that a loop of them cannot occupy the event loop. */
+interface ScrapeCache {
+  readonly expiresAt: Millis;
+  /** All queues. They must be filtered for each caller. */
+  readonly depths: QueueDepths;
+  /** The response of the metrics port, which is the same for all callers. Null until its first request. */
+  anonymousPage: string | null;
+}
+
 /** What administration needs from the node. */
 export interface NodeAdminDeps extends Pick<DrillTarget, 'faults'> {
   /** Returns the runtime; null until the node has joined its cluster, and while a snapshot is being installed. */
@@ -82,7 +92,7 @@ export interface NodeAdminDeps extends Pick<DrillTarget, 'faults'> {
   leaderRequests(): Pick<LeaderRequests, 'changeMembers' | 'callRoute'>;
   /** Throws while the node has no peers. */
   relay(): Pick<Relay, 'callRoute'>;
-  readonly clock: Pick<HostClock, 'schedule'>;
+  readonly clock: Pick<HostClock, 'now' | 'schedule'>;
   /** Resolves when the principal may parse or build a large body in one step. The time of that step is measured. */
   waitForLongStep(principal: Principal): Promise<void>;
   readonly connect: OpenConnection;
@@ -122,6 +132,7 @@ export class NodeAdmin {
   #stoppedBy: QuorateError | null = null;
   /** Resolves with whether the read has succeeded. Probes need no login, so all of them share one read. */
   #probeRead: Promise<boolean> | null = null;
+  #scrapeCache: ScrapeCache | null = null;
 
   constructor(node: NodeAdminDeps, limits: NodeLimits) {
     this.node = node;
@@ -225,7 +236,13 @@ export class NodeAdmin {
 
   /** Returns the metrics, with the names of the queues that `viewer` may read; with none if it is null. */
   metrics(viewer: SenderIdentity | null): string {
-    const depths = this.node.hasState() ? this.node.runtime()?.queueDepths() : undefined;
+    const cache = this.#currentScrapeCache();
+    if (cache === null || viewer !== null) return this.#renderMetrics(viewer, cache?.depths ?? null);
+    cache.anonymousPage ??= this.#renderMetrics(null, cache.depths);
+    return cache.anonymousPage;
+  }
+
+  #renderMetrics(viewer: SenderIdentity | null, depths: QueueDepths | null): string {
     const rules = this.node.access.state;
     const meters = this.node.runtime()?.meters ?? new NodeMetrics();
     const { descriptors, peers, etcd } = this.node.ports();
@@ -240,7 +257,7 @@ export class NodeAdmin {
         putCount: this.node.runtime()?.putCount ?? 0,
         watchCount: this.node.runtime()?.watchCount ?? 0,
         queues:
-          depths === undefined || rules === null
+          depths === null || rules === null
             ? null
             : queueMetrics(depths, viewer === null ? 'none' : rules.permissionsOf(viewer)),
         lastDrillAt: this.drills.lastAt,
@@ -250,6 +267,20 @@ export class NodeAdmin {
         auditDropped: this.node.audit?.dropped ?? 0,
       }),
     );
+  }
+
+  /** Returns null while the node has no state. */
+  #currentScrapeCache(): ScrapeCache | null {
+    const runtime = this.node.runtime();
+    if (runtime === null || !this.node.hasState()) return null;
+    const now = this.node.clock.now();
+    if (this.#scrapeCache === null || now >= this.#scrapeCache.expiresAt)
+      this.#scrapeCache = {
+        expiresAt: now + SCRAPE_CACHE_MS,
+        depths: runtime.queueDepths(),
+        anonymousPage: null,
+      };
+    return this.#scrapeCache;
   }
 
   /** Each read or write of this client gets a connection of its own, and is abandoned if `response` closes first. */
@@ -392,6 +423,7 @@ export class NodeAdmin {
 const MAX_TARGET_LENGTH = 100;
 const RECORD_TIMEOUT_MS = 10_000;
 const PROBE_TIMEOUT_MS = 2_000;
+const SCRAPE_CACHE_MS = 1_000;
 
 /**
  * An empty linearizable read. Once it is served, the node has applied every write that was acknowledged before the

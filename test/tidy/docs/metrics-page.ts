@@ -18,7 +18,8 @@ const ABOUT = `# Metrics
 Every node provides metrics on its client port with \`GET /metrics\`, in the Prometheus format. Times are in seconds and sizes in bytes.
 
 With \`--metrics HOST:7402\`, a node also serves \`/metrics\` and the [health checks](http.md#health) on a separate port, over plain HTTP and
-without authentication. That port ignores credentials and omits queue names. Restrict access to it with a firewall or a NetworkPolicy.
+without authentication. That port ignores credentials and omits queue names, and its response is cached for one second.
+Restrict access to it with a firewall or a NetworkPolicy.
 
 [Monitoring](../operate/monitoring.md) shows how to set up Prometheus, alerts and a Grafana dashboard. With TLS,
 the client port requires HTTPS and a certificate, an access token or a password.
@@ -36,6 +37,7 @@ prefix: \`read "~queue/mails#"\` reveals the name \`mails\` and none of its jobs
 
 The first ${MAX_NAMED_QUEUES} such queues whose names have at most ${MAX_QUEUE_LABEL_LENGTH} printable characters get series of their own. All others share the series with \`queue=""\`,
 which have the sum of their jobs and their highest age. A node counts at most ${MAX_COUNTED_QUEUES.toLocaleString('en')} queues, in the order of their names.
+The counts are cached for one second, and permissions are checked for each request.
 During a long transaction the counts include its changes so far, even if it fails later, so give an alert on them a duration.
 `;
 

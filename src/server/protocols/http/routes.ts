@@ -83,7 +83,7 @@ async function serveMetrics(
   { response, admin, caller }: HttpExchange,
   viewer: SenderIdentity | null,
 ): Promise<void> {
-  // Counting the jobs of many queues takes milliseconds.
+  // Building the page takes milliseconds, and more if the jobs of many queues must be counted again.
   await admin.node.waitForLongStep(caller.principal);
   if (!response.destroyed) sendResponse(response, 200, admin.metrics(viewer), CONTENT_TYPE);
 }

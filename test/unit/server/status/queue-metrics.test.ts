@@ -1,12 +1,16 @@
 import { expect, test } from 'vitest';
 import type { Operation } from '../../../../src/kv/index.ts';
 import { MAX_COUNTED_QUEUES } from '../../../../src/kv/queues/queue-depths.ts';
+import type { NodeAdmin, NodeAdminDeps } from '../../../../src/server/admin/node-admin.ts';
 import { NodeMetrics } from '../../../../src/server/runtime/metrics/node-metrics.ts';
 import { MAX_NAMED_QUEUES } from '../../../../src/server/status/queue-metrics.ts';
+import { knownStatus } from '../../../support/known-status.ts';
 import { nodeAdmin } from '../../../support/node-admin.ts';
 import { bytes, put, Store } from '../../kv/store.ts';
+import { ManualClock } from '../../transport/manual-clock.ts';
 
 const NOW_MS = 10_000;
+const BOARD = { principal: 'user:board', credential: 'certificate:1F' } as const;
 const WAITING = /^quorate_queue_jobs\{queue="(.*)",status="waiting"\} (\S+)$/gmu;
 const AGE = /^quorate_queue_oldest_job_age_seconds\{queue="(.*)"\} (\S+)$/gmu;
 
@@ -15,8 +19,7 @@ function push(name: string, delayMs = 0): Operation {
   return { type: 'queuePush', key, value: none, settings: none, delayMs, dedupId: none, dedupMs: 0 };
 }
 
-/** Returns the page of metrics that the user `board` gets. */
-function scrape({ machine }: Store, rules = 'auth off'): string {
+function adminOf({ machine }: Store, rules: string, parts: Partial<NodeAdminDeps> = {}): NodeAdmin {
   const runtime = {
     post: () => {},
     readLog: () => expect.unreachable(),
@@ -33,8 +36,12 @@ function scrape({ machine }: Store, rules = 'auth off'): string {
   };
   const traffic = { methods: new Map(), sentBytes: 0, receivedBytes: 0 };
   const ports = { descriptors: null, peers: null, etcd: { traffic } };
-  const admin = nodeAdmin({ runtime: () => runtime, ports: () => ports }, rules);
-  return admin.metrics({ principal: 'user:board', credential: 'certificate:1F' });
+  return nodeAdmin({ runtime: () => runtime, ports: () => ports, ...parts }, rules);
+}
+
+/** Returns the page of metrics that the user `board` gets. */
+function scrape(store: Store, rules = 'auth off'): string {
+  return adminOf(store, rules).metrics(BOARD);
 }
 
 function samples(page: string, pattern: RegExp): readonly string[] {
@@ -59,6 +66,36 @@ test.each([
   const store = new Store();
   store.run(push('mails'), push('secret/a'), push('secret/a'), push('secret/b'));
   expect(samples(scrape(store, `user board ${permissions}`), WAITING)).toEqual(waiting);
+});
+
+test('scrapes share one count of the jobs for a second, and each caller sees only the names of its queues', () => {
+  const [store, clock] = [new Store(), new ManualClock()];
+  const admin = adminOf(store, 'user board observe queue mails\nuser ops observe read ~queue/*', { clock });
+  const viewers = [{ ...BOARD, principal: 'user:ops' } as const, BOARD, null];
+  const waiting = (): string[] => viewers.map((viewer) => samples(admin.metrics(viewer), WAITING).join(' '));
+  store.run(push('mails'), push('secret'));
+  const first = ['mails=1 secret=1 =0', 'mails=1 =1', '=2'];
+  expect(waiting()).toEqual(first);
+  store.run(push('mails'));
+  clock.advance(999);
+  expect(waiting()).toEqual(first);
+  clock.advance(1);
+  expect(waiting()).toEqual(['mails=2 secret=1 =0', 'mails=2 =1', '=3']);
+});
+
+test('the page of the metrics port is built once per second, and that of a user for each request', () => {
+  const clock = new ManualClock();
+  let pages = 0;
+  const status: NodeAdminDeps['status'] = () => {
+    pages += 1;
+    return knownStatus('n1');
+  };
+  const admin = adminOf(new Store(), 'auth off', { clock, status });
+  for (const viewer of [null, null, BOARD, BOARD, null]) admin.metrics(viewer);
+  expect(pages).toBe(3);
+  clock.advance(1_000);
+  admin.metrics(null);
+  expect(pages).toBe(4);
 });
 
 test('names that are long, unprintable or ambiguous share one series, and other keys are skipped', () => {
