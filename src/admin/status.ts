@@ -257,6 +257,8 @@ export const statusSchema = fields({
   reserveBytes: v.optional(v.number(), 0),
   /** The members that are known to be low on disk space, including this node. */
   lowDiskMembers: strings,
+  /** True while log writes are much slower here than on a quorum. Leadership and SDK watches then avoid this node. */
+  isDiskDegraded: v.optional(v.boolean(), false),
   /** The resident set size of the process; null if it is unknown. */
   residentBytes: v.nullish(v.number(), null),
   /** JavaScript heap usage; null if the heap is not monitored. */

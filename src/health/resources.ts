@@ -16,10 +16,13 @@ export function checkLatencies({ responding }: HealthCheckInput): readonly Findi
 function checkDiskLatency(node: RespondingNode, middleMs: number): readonly Finding[] {
   const ms = medianDiskSyncMs(node);
   const isSlower = ms >= threshold('slowSyncMs') && ms >= threshold('slowerThanOthers') * middleMs;
-  if (!isSlower && ms < threshold('verySlowSyncMs')) return [];
   const { id, status } = node;
-  const slowestMs = status.recent.syncs.slowestMs;
-  const what = `slow disk on ${id}: median fsync latency ${ms} ms, maximum ${slowestMs} ms`;
+  if (!status.isDiskDegraded && !isSlower && ms < threshold('verySlowSyncMs')) return [];
+  // The node can find its disk degraded before the median of its recent syncs has risen.
+  const evidence = status.isDiskDegraded
+    ? 'degraded, so leadership and SDK watches avoid this node; maximum fsync latency'
+    : `median fsync latency ${ms} ms, maximum`;
+  const what = `slow disk on ${id}: ${evidence} ${status.recent.syncs.slowestMs} ms`;
   return [{ cause: 'disk-slow', nodes: [id], what, command: withHostComment(id, 'iostat -x 1 5') }];
 }
 

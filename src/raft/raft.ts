@@ -187,6 +187,11 @@ export class Raft {
     return uncommittedBytes(this.#core);
   }
 
+  /** Whether this node's log writes are much slower than those of a quorum (state/disk-latency.ts). */
+  get isDiskDegraded(): boolean {
+    return this.#core.diskLatency.isDegraded;
+  }
+
   /** Returns the membership that was in effect at `index`. The entry at `index` must already be applied. */
   membershipAt(index: LogIndex): MembershipAt {
     return this.#core.log.membershipAt(index);

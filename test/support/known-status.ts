@@ -52,6 +52,7 @@ const HEALTHY: NodeStatus = {
   lowDiskMembers: [],
   residentBytes: null,
   heap: null,
+  isDiskDegraded: false,
   lowMemoryMembers: [],
   rejectsGrowth: false,
   values: { memoryBytes: 0, coldBytes: 0, memoryReads: 0, coldReads: 0, budgetBytes: 0 },

@@ -120,6 +120,7 @@ export function describeNode(sources: StatusSources): NodeStatus {
     projectedFreeBytes: sources.projectedFreeBytes,
     reserveBytes: settings.diskReserveBytes,
     lowDiskMembers: runtime?.loop.space.membersLowOn('disk').map(nodeNameOf) ?? [],
+    isDiskDegraded: runtime?.raft.isDiskDegraded ?? false,
     residentBytes: started.machine.residentBytes?.() ?? null,
     heap: sources.heap,
     lowMemoryMembers: runtime?.loop.space.membersLowOn('memory').map(nodeNameOf) ?? [],

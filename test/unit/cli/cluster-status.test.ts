@@ -110,6 +110,10 @@ describe('the status of a cluster', () => {
     );
   });
 
+  test('passes the check with a degraded disk, because a restart may fix it', () => {
+    expect(unhealthyReason(report({}, { isDiskDegraded: true }))).toBeNull();
+  });
+
   test('is healthy only if no disk is low on space, and shows when writes are rejected', () => {
     expect(unhealthyReason(report())).toBeNull();
     const short = { lowDiskMembers: ['n2', 'n3'], freeBytes: 120 * MIB };

@@ -318,6 +318,7 @@ describe('the doctor reports each problem, and nothing for a similar healthy clu
       ['disk-slow n3'],
       all(recent(90, 0)),
     ],
+    ['a degraded disk', { n2: { isDiskDegraded: true } }, ['disk-slow n2'], {}],
     ['a slow disk, by chance', { n2: recent(500, 0, 10) }, ['disk-slow n2'], { n2: recent(500, 0, 9) }],
     ['a slow loop', { n2: recent(370, 100) }, ['event-loop-lag n2'], { n2: recent(370, 99) }],
     [
