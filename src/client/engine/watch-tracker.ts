@@ -1,4 +1,4 @@
-/** Tracks all open watches. Each is served by one node, and moves if that node fails or another one is nearer. */
+/** Tracks all open watches. Each is served by one node, and moves if that node fails or another one is better. */
 import type { Millis } from '../../base/clock.ts';
 import type { RequestId, ServerMessage } from '../../wire/messages/client-protocol.ts';
 import { MAX_SERVER_FRAME_BYTES } from '../../wire/defaults.ts';
@@ -20,6 +20,7 @@ import { isTransient, type RandomFunction, retryDelayMs } from './rules/retry-po
 import {
   hasOtherUsableConnection,
   hasCloserWatchConnection,
+  ignoresDistance,
   type UsableConnections,
   chooseWatchConnection,
 } from './state/routing.ts';
@@ -27,6 +28,7 @@ import type { RevisionRollbackDetector } from './state/rollback-detector.ts';
 import {
   MIN_STABLE_CONNECTION_MS,
   WATCH_MOVE_DELAY_MS,
+  WATCH_MOVE_JITTER_MS,
   WATCH_REJECTION_BACKOFF_MS,
 } from './rules/timeouts-and-limits.ts';
 
@@ -61,6 +63,8 @@ export class WatchTracker {
   #lastId: WatchId = 0;
   /** When to check next for watches whose node has stopped sending events and progress. */
   #nextCheck: Millis = Infinity;
+  /** The earliest `watchesMoveAt` of the usable connections. */
+  #nextMoveAt: Millis = Infinity;
 
   constructor(
     outbox: FrameBatcher,
@@ -188,10 +192,11 @@ export class WatchTracker {
     this.#waiting.add(watch);
   }
 
-  /** Moves watches away from nodes that are silent, shutting down or far, and attaches each waiting watch to a node. */
+  /** Moves watches away from nodes that are silent, shutting down, far or degraded, and attaches each waiting watch. */
   dispatch(links: Iterable<NodeConnection>, routes: UsableConnections, now: Millis): void {
+    this.#nextMoveAt = Infinity;
     for (const link of links) {
-      if (link.watches.size === 0) link.farSince = null;
+      if (link.watches.size === 0) link.watchesMoveAt = null;
       else if (routes.links.includes(link)) this.#moveWatchesIfFar(link, routes, now);
       else if (hasOtherUsableConnection(link, routes))
         for (const watch of link.watches.values()) this.#requeue(watch);
@@ -206,17 +211,23 @@ export class WatchTracker {
   }
 
   /**
-   * Begins to move the watches of a node that has been far for `WATCH_MOVE_DELAY_MS`. Each asks for its progress first: the
-   * last known revision of an idle watch may be compacted by now, and the next node would reject it. Watches stay if
-   * retries are off, because a rejection by the next node would end them.
+   * Begins to move the watches of a node that has been far or degraded for `WATCH_MOVE_DELAY_MS` plus jitter. Each asks for
+   * its progress first: the last known revision of an idle watch may be compacted by now, and the next node would reject
+   * it. Watches stay if retries are off, because a rejection by the next node would end them.
    */
   #moveWatchesIfFar(link: NodeConnection, routes: UsableConnections, now: Millis): void {
-    link.farSince =
-      this.#retry && hasCloserWatchConnection(link, routes, now) ? (link.farSince ?? now) : null;
-    if (link.farSince === null || now < link.farSince + WATCH_MOVE_DELAY_MS) return;
-    link.farSince = null;
+    if (!this.#retry || !hasCloserWatchConnection(link, routes, now)) {
+      link.watchesMoveAt = null;
+      return;
+    }
+    link.watchesMoveAt ??= now + WATCH_MOVE_DELAY_MS + Math.floor(this.#random() * WATCH_MOVE_JITTER_MS);
+    if (now < link.watchesMoveAt) {
+      this.#nextMoveAt = Math.min(this.#nextMoveAt, link.watchesMoveAt);
+      return;
+    }
+    link.watchesMoveAt = null;
     for (const { attachment, terms } of link.watches.values()) {
-      if (attachment === null || attachment.isMoving || terms.prefersLeader === true) continue;
+      if (attachment === null || attachment.isMoving || ignoresDistance(terms, link)) continue;
       attachment.isMoving = true;
       this.#outbox.add(link.connection, { type: 'requestProgress', id: attachment.request });
     }
@@ -320,11 +331,11 @@ export class WatchTracker {
   }
 
   /**
-   * Returns when the next timeout or retry of a watch is due. Ignores retries that are already overdue. Those watches
+   * Returns when the next timeout, move or retry of a watch is due. Ignores retries that are already overdue. Those watches
    * are waiting for a usable node, so a connection event will wake them and they need no timer.
    */
   wakeAt(now: Millis): Millis {
-    let wakeAt = this.#open.size === 0 ? Infinity : this.#nextCheck;
+    let wakeAt = this.#open.size === 0 ? Infinity : Math.min(this.#nextCheck, this.#nextMoveAt);
     for (const { retryAt } of this.#waiting) if (retryAt > now) wakeAt = Math.min(wakeAt, retryAt);
     for (const { deadline } of this.#unaccepted) wakeAt = Math.min(wakeAt, deadline);
     return wakeAt;

@@ -423,6 +423,7 @@ export class NodeLoop {
     if (output.snapshotFrom !== null) this.#deps.needsSnapshot(output.snapshotFrom);
     for (const peer of output.regressedPeers) this.#deps.peers.send(peer, { type: 'logRegression' });
     if (output.leadership !== null) this.#leadershipChanged(output.leadership, now);
+    if (this.#raft.isDiskDegraded !== this.clients.members.isDiskDegraded) this.#diskHealthChanged();
     for (const settled of output.results) this.#onRaftResult(settled, now);
     if (output.apply.length > 0) this.#apply(output.apply, now);
   }
@@ -434,6 +435,12 @@ export class NodeLoop {
     this.#placement.onMembersChanged(now);
     this.#reads.bounded.measureAge({ isOn: mayHaveReplicas(members.membership) });
     if (this.clients.members.applyMembership(members)) this.clients.publishTopology();
+  }
+
+  /** A node applies an entry only after its own sync, so clients of a degraded node should use another one. */
+  #diskHealthChanged(): void {
+    this.clients.members.isDiskDegraded = this.#raft.isDiskDegraded;
+    this.clients.publishTopology();
   }
 
   #leadershipChanged(leadership: LeadershipStatus, now: Millis): void {

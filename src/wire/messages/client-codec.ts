@@ -73,6 +73,7 @@ const topology: Shape<Topology> = record<Topology>({
   leader: nullable(name),
   membersIndex: count,
   members: list(record<TopologyMember>({ id: name, client: name })),
+  isDiskDegraded: bool,
 });
 
 const limits: Shape<ClientLimits> = record<ClientLimits>({

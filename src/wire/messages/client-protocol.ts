@@ -194,7 +194,7 @@ export type ServerMessage =
        */
       readonly events: Bytes;
     }
-  /** Sent whenever the leader or the members change. */
+  /** Sent whenever the leader, the members or the health of the node's disk change. */
   | { readonly type: 'topology'; readonly topology: Topology }
   /** The node is shutting down. It still responds to pending requests, but new requests must go to another node. */
   | { readonly type: 'goodbye' }
@@ -210,6 +210,8 @@ export interface Topology {
    */
   readonly membersIndex: number;
   readonly members: readonly TopologyMember[];
+  /** Whether the sender's disk is much slower than those of a quorum, so that it applies changes late. */
+  readonly isDiskDegraded: boolean;
 }
 
 /** A member of the cluster, as reported to clients. */

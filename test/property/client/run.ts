@@ -139,7 +139,7 @@ export class Run {
 
   #topology(): Topology {
     const members = this.#nodes.map(({ id, address }) => ({ id, client: address }));
-    return { term: this.#term, leader: this.#leader, membersIndex: 0, members };
+    return { term: this.#term, leader: this.#leader, membersIndex: 0, isDiskDegraded: false, members };
   }
 
   #elect(node: ModelNode, leader: number): void {

@@ -79,7 +79,7 @@ export class StoreCluster {
     const members = places.map(({ id, address }) => ({ id, client: address }));
     this.nodes = places.map((place) => ({
       ...place,
-      topology: { term: 1, leader: 'n1', membersIndex: 0, members },
+      topology: { term: 1, leader: 'n1', membersIndex: 0, isDiskDegraded: false, members },
       connection: null,
       paused: false,
       down: false,

@@ -244,6 +244,14 @@ export const CLIENT = [
     detector: { test: 'test/unit/client/engine-nearest.test.ts' },
   },
   {
+    name: 'client-watch-stays-degraded',
+    effect: 'A watch stays on a node with a degraded disk, and gets every change after a slow sync.',
+    file: 'src/server/loop/clients/member-directory.ts',
+    find: 'isDiskDegraded: this.isDiskDegraded,',
+    replace: 'isDiskDegraded: false,',
+    detector: { test: 'test/property/sim/leadership/degraded-watches.test.ts' },
+  },
+  {
     name: 'client-near-replication-lag',
     effect: 'Local reads and watches use a near node that has just returned and lacks the writes of hours.',
     file: 'src/client/engine/state/proximity.ts',

@@ -37,6 +37,7 @@ const topology: Arbitrary<Topology> = fc.record({
   term: count,
   leader: orNull(name),
   membersIndex: count,
+  isDiskDegraded: fc.boolean(),
   members: fc.array(fc.record({ id: name, client: name }), { maxLength: 3 }),
 });
 

@@ -40,6 +40,7 @@ test('a write succeeds although the member list contains an invalid address', as
       term: 1,
       leader: 'n1',
       membersIndex: 0,
+      isDiskDegraded: false,
       members: [
         { id: 'n1', client: node.address },
         { id: 'n2', client: '10.0.0.256:7400' },

@@ -239,7 +239,7 @@ export function topology(
   membersIndex = 0,
 ): Topology {
   const members = addresses.map((client) => ({ id: nodeAt(client), client }));
-  return { term, leader, membersIndex, members };
+  return { term, leader, membersIndex, members, isDiskDegraded: false };
 }
 
 export function newLeader(term: number, leader: string | null): ServerMessage {

@@ -364,7 +364,9 @@ test('a node that reconnects and reports in its hello that it is the leader gets
   bench.cut('a:1');
   bench.say('b:1', newLeader(2, null));
   bench.pass(100);
-  bench.welcome('a:1', { topology: { term: 3, leader: 'n1', membersIndex: 0, members: [] } });
+  bench.welcome('a:1', {
+    topology: { term: 3, leader: 'n1', membersIndex: 0, isDiskDegraded: false, members: [] },
+  });
   const write = bench.submit(WRITE);
   expect(bench.sentTo('a:1')).toEqual([`write ${write}`]);
 });

@@ -1,7 +1,8 @@
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 
 import type { ClientMessage, ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
 import type { RequestPayload } from '../../../src/client/engine/rules/request-payload.ts';
+import type { WatchParams } from '../../../src/client/engine/state/open-watch.ts';
 import {
   type BenchOptions,
   EngineBench,
@@ -98,6 +99,11 @@ class Sites {
     say({ type: 'progress', id: message.id, revision: message.from - 1 });
   }
 
+  reportDisk(address: string, health: 'degraded' | 'healthy'): void {
+    const isDiskDegraded = health === 'degraded';
+    this.bench.say(address, { type: 'topology', topology: { ...topology(1, 'n1'), isDiskDegraded } });
+  }
+
   /** Sends twelve requests at once, and returns how many each node gets. */
   spread(request: RequestPayload): readonly number[] {
     for (const node of this.#nodes.values()) node.requests = 0;
@@ -109,9 +115,9 @@ class Sites {
   }
 
   /** Opens watches whose nodes may stay silent for a long time, and returns a function that names their nodes. */
-  watch(count = 1): () => string {
+  watch(count = 1, terms: Partial<WatchParams> = {}): () => string {
     const { bench } = this;
-    const ids = Array.from({ length: count }, () => bench.watch({ progressMs: 60_000 }));
+    const ids = Array.from({ length: count }, () => bench.watch({ progressMs: 60_000, ...terms }));
     const nodeOf = (id: number): string => bench.engine.watches.status(id, bench.now)?.node ?? 'none';
     return () => ids.map(nodeOf).toSorted().join();
   }
@@ -231,4 +237,89 @@ test('with retry: false a watch stays at its node, because a rejection elsewhere
   const node = sites.watch();
   sites.pass(5_000);
   expect(node()).toBe('n1');
+});
+
+describe('a node with a degraded disk', () => {
+  test('gets no local reads, bounded reads or new watches, even if it is the nearest', () => {
+    const sites = new Sites([80, 0.5, 80]);
+    sites.reportDisk('b:1', 'degraded');
+    expect(sites.spread(LOCAL_READ)).toEqual([6, 0, 6]);
+    expect(sites.spread(BOUNDED_READ)).toEqual([6, 0, 6]);
+    expect(sites.watch(2)()).toBe('n1,n3');
+  });
+
+  test('forwards no reads or writes while the leader is unreachable', () => {
+    const sites = new Sites([0.5, 0.5, 0.5]);
+    sites.a.isUp = false;
+    sites.bench.cut('a:1');
+    sites.reportDisk('b:1', 'degraded');
+    expect(sites.spread(READ)).toEqual([0, 0, 12]);
+    expect(sites.spread(WRITE)).toEqual([0, 0, 12]);
+  });
+
+  // Guarantees: WATCH-2
+  test.each([
+    { random: 0, delayMs: 2_000 },
+    { random: 0.25, delayMs: 2_250 },
+    { random: 0.9, delayMs: 2_900 },
+  ])('loses an idle watch after $delayMs ms if the client draws $random', ({ random, delayMs }) => {
+    const sites = new Sites([80, 0.5, 200], { random: () => random });
+    const node = sites.watch();
+    sites.pass(1_100);
+    for (const each of [sites.a, sites.b, sites.c]) each.revision = 900;
+    sites.reportDisk('b:1', 'degraded');
+    sites.pass(delayMs - 5);
+    expect(node()).toBe('n2');
+    sites.pass(10);
+    expect(sites.watchRequests).toEqual(['n2 from 1', 'n1 from 901']);
+  });
+
+  test('does not get its watches back after it recovers, unless it is nearer', () => {
+    const sites = new Sites([0.5, 0.5, 0.5]);
+    const nodes = sites.watch(3);
+    sites.reportDisk('b:1', 'degraded');
+    sites.pass(3_000);
+    sites.reportDisk('b:1', 'healthy');
+    sites.pass(10_000);
+    expect(nodes()).not.toContain('n2');
+    expect(sites.watchRequests).toHaveLength(4);
+  });
+
+  test('keeps its watches if it recovers before they move', () => {
+    const sites = new Sites([80, 0.5, 80]);
+    sites.watch();
+    for (const health of ['degraded', 'healthy', 'degraded', 'healthy'] as const) {
+      sites.reportDisk('b:1', health);
+      sites.pass(1_500);
+    }
+    expect(sites.watchRequests).toEqual(['n2 from 1']);
+  });
+
+  test.each(['is degraded', 'has no leader', 'is behind'])(
+    'keeps its watches if every other node %s',
+    (fault) => {
+      const sites = new Sites([80, 0.5, 80]);
+      sites.watch();
+      if (fault === 'is behind') sites.b.revision = 900;
+      sites.pass(5_000);
+      for (const address of ['a:1', 'c:1']) {
+        if (fault === 'is degraded') sites.reportDisk(address, 'degraded');
+        if (fault === 'has no leader') sites.bench.say(address, newLeader(1, null));
+      }
+      sites.reportDisk('b:1', 'degraded');
+      sites.pass(10_000);
+      expect(sites.watchRequests).toEqual(['n2 from 1']);
+      expect(sites.spread(LOCAL_READ)).toEqual([0, 12, 0]);
+    },
+  );
+
+  test('loses the watches of lock waiters and queue workers, even if it still leads', () => {
+    const sites = new Sites([0.5, 80, 200]);
+    const node = sites.watch(1, { prefersLeader: true });
+    sites.pass(1_000);
+    sites.reportDisk('a:1', 'degraded');
+    sites.pass(10_000);
+    expect(node()).toBe('n2');
+    expect(sites.watchRequests).toHaveLength(2);
+  });
 });

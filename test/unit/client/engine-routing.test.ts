@@ -140,7 +140,9 @@ test('the client keeps its connections if a restarted node reports members witho
   bench.cut('a:1');
   bench.passAlive(100, ['b:1', 'c:1']);
   const members = ['a:1', '', ''].map((client, place) => ({ id: `n${place + 1}`, client }));
-  bench.welcome('a:1', { topology: { term: 1, leader: null, membersIndex: 0, members } });
+  bench.welcome('a:1', {
+    topology: { term: 1, leader: null, membersIndex: 0, isDiskDegraded: false, members },
+  });
   bench.forgetSent();
   const write = bench.submit(WRITE);
   expect(bench.sentTo('b:1')).toEqual([`write ${write}`]);
@@ -173,7 +175,9 @@ test('a member with an unusable address is not connected to', () => {
     id: 'x',
     client,
   }));
-  bench.welcome('a:1', { topology: { term: 1, leader: 'n1', membersIndex: 0, members } });
+  bench.welcome('a:1', {
+    topology: { term: 1, leader: 'n1', membersIndex: 0, isDiskDegraded: false, members },
+  });
   expect(bench.dials).toHaveLength(1);
 });
 
@@ -199,10 +203,16 @@ test('if two nodes swap their addresses, the client reconnects to both', () => {
     { id: 'n3', client: 'b:1' },
     { id: 'n2', client: 'c:1' },
   ];
-  bench.welcome('b:1', { nodeId: 'n3', topology: { term: 2, leader: 'n2', membersIndex: 0, members } });
+  bench.welcome('b:1', {
+    nodeId: 'n3',
+    topology: { term: 2, leader: 'n2', membersIndex: 0, isDiskDegraded: false, members },
+  });
   bench.cut('c:1');
   bench.passAlive(1_000, ['a:1', 'b:1']);
-  bench.welcome('c:1', { nodeId: 'n2', topology: { term: 2, leader: 'n2', membersIndex: 0, members } });
+  bench.welcome('c:1', {
+    nodeId: 'n2',
+    topology: { term: 2, leader: 'n2', membersIndex: 0, isDiskDegraded: false, members },
+  });
   expect(bench.engine.status().endpoints.map(({ node, state }) => [node, state])).toEqual([
     ['n1', 'connected'],
     ['n3', 'connected'],

@@ -216,6 +216,7 @@ export class ScriptedNode implements AsyncDisposable {
       term: 1,
       leader: this.nodeId,
       membersIndex: 0,
+      isDiskDegraded: false,
       members: [{ id: this.nodeId, client: this.address }],
     };
     const clusterId = this.script.clusterId ?? 'cluster-1';

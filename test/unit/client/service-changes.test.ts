@@ -21,7 +21,7 @@ test('a client reports once that it has lost its nodes or their leader, and once
   node.conversations[0]?.cut();
   expect(await next()).toMatchObject({ available: false, error: { code: 'UNAVAILABLE' } });
   expect(await next()).toEqual({ available: true, outageMs: expect.any(Number) });
-  const topology = { term: 2, leader: null, membersIndex: 0, members: [] };
+  const topology = { term: 2, leader: null, membersIndex: 0, isDiskDegraded: false, members: [] };
   node.conversations.at(-1)?.say({ type: 'topology', topology });
   expect(await next()).toMatchObject({ available: false, error: { code: 'NO_QUORUM' } });
   expect(db.status().available).toBe(false);

@@ -28,6 +28,7 @@ async function pair(first: Script, second: Script): Promise<Pair> {
     term: 1,
     leader: 'n1',
     membersIndex: 0,
+    isDiskDegraded: false,
     members: nodes.map((node) => ({ id: node.nodeId, client: node.address })),
   });
   const one = await ScriptedNode.start({ nodeId: 'n1', topology, ...first });

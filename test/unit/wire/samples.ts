@@ -145,6 +145,7 @@ const topology: Topology = {
     { id: 'n1', client: '127.0.0.1:7400' },
     { id: 'n2', client: '' },
   ],
+  isDiskDegraded: true,
 };
 
 export const CLIENT_MESSAGES: OneOfEach<ClientMessage> = {

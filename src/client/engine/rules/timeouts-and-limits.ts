@@ -32,6 +32,8 @@ export const HANDSHAKE_RTT_TOLERANCE_MS = 20;
 export const MAX_REPLICATION_LAG_MS = 1_000;
 /** Watches leave a node that has not been among the nearest for this long. Every idle node has been pinged meanwhile. */
 export const WATCH_MOVE_DELAY_MS: number = IDLE_PING_INTERVAL_MS + BUSY_PING_INTERVAL_MS;
+/** The most that a client adds to that delay at random. All clients of a node learn at once that its disk is degraded. */
+export const WATCH_MOVE_JITTER_MS = 1_000;
 /** A node that has rejected or lost a watch gets no watches for this long, unless all nodes have. */
 export const WATCH_REJECTION_BACKOFF_MS = 30_000;
 

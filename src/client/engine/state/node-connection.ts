@@ -75,8 +75,8 @@ export class NodeConnection {
   readonly roundTrip: RoundTripEstimator;
   /** Whether the node was behind the others when it last reported its revision. */
   isBehind: boolean;
-  /** Since when the watches of this connection could be served by a better node; null if they could not. */
-  farSince: Millis | null = null;
+  /** When the watches of this connection move to a better node; null while there is none. */
+  watchesMoveAt: Millis | null = null;
   /** Until this time new watches avoid the node, because it has rejected or lost one. */
   rejectsWatchesUntil: Millis = Number.NEGATIVE_INFINITY;
   /**

@@ -3,7 +3,7 @@
  *
  *   waiting  ──► attached   the watch was sent to a node
  *   attached ──► waiting    the connection broke, or the node is silent, is shutting down or cannot serve it now
- *   attached ──► waiting    another node is nearer
+ *   attached ──► waiting    another node is nearer, or this node's disk is degraded
  *   attached ──► ended      the application closed the watch, or a node rejected it permanently
  *
  * Each node is asked for the changes from revision `next` on, so a move causes no gaps and no duplicates.
@@ -70,7 +70,7 @@ export interface WatchAttachment {
   lastEventAt: Millis;
   /** The flow-control credit: how many more bytes the node may send. Negative after a message that exceeded it. */
   credit: number;
-  /** True if the watch moves to a nearer node after the next complete revision or progress message. */
+  /** True if the watch moves to a better node after the next complete revision or progress message. */
   isMoving: boolean;
 }
 

@@ -63,14 +63,22 @@ interface MeasuredConnection {
 
 /**
  * Returns the connections to the nearest nodes; empty only if `links` is. A node without a leader receives no changes,
- * so it counts only if no node has a leader. The same holds for a node that is behind.
+ * so it counts only if no node has a leader. The same holds for a node that is behind, and then for one
+ * whose disk is degraded.
  */
 export function nearestConnections<Link extends MeasuredConnection>(links: readonly Link[]): readonly Link[] {
   const led = preferMatching(links, ({ view }) => view.leader !== null);
-  const current = preferMatching(led, ({ isBehind }) => !isBehind);
+  const current = preferHealthyDisks(preferMatching(led, ({ isBehind }) => !isBehind));
   const nearestMs = current.reduce((ms, { roundTrip }) => Math.min(ms, roundTrip.atMostMs), Infinity);
   const limitMs = Math.max(nearestMs + PROXIMITY_MARGIN_MS, nearestMs * PROXIMITY_FACTOR);
   return current.filter(({ roundTrip }) => roundTrip.atLeastMs <= limitMs);
+}
+
+/** Leaves out the nodes whose disk is degraded, provided that one of the other nodes has a leader. */
+export function preferHealthyDisks<Link extends MeasuredConnection>(links: readonly Link[]): readonly Link[] {
+  if (!links.some(({ view }) => view.isDiskDegraded)) return links;
+  const healthy = links.filter(({ view }) => !view.isDiskDegraded);
+  return healthy.some(({ view }) => view.leader !== null) ? healthy : links;
 }
 
 /** Returns the items that match, or all items if none does. */

@@ -1,8 +1,8 @@
 /** Chooses the connection for a request. */
 import type { Millis } from '../../../base/clock.ts';
-import { nearestConnections, preferMatching } from './proximity.ts';
+import { nearestConnections, preferHealthyDisks, preferMatching } from './proximity.ts';
 import type { NodeConnection } from './node-connection.ts';
-import type { OpenWatch } from './open-watch.ts';
+import type { OpenWatch, WatchParams } from './open-watch.ts';
 import { mayApplyTwice, type PendingRequest } from './request.ts';
 import type { RandomFunction } from '../rules/retry-policy.ts';
 import { isWrite, needsLeader } from '../rules/request-payload.ts';
@@ -43,7 +43,7 @@ export function computeRoutes(
  * A request that needs the leader goes to the leader. If the leader's connection is full, the request waits, because
  * other nodes would only forward it to the leader. If the leader is not available, a write goes to the forwarding node
  * `routes.writeLink`. Local and bounded reads go to the least busy of the nearest nodes that have room, and all other
- * requests to the least busy node.
+ * requests to the least busy node. Both avoid degraded disks, because a node responds only after its own sync.
  */
 export function chooseConnection(request: PendingRequest, routes: UsableConnections): NodeConnection | null {
   const { leader, writeLink } = routes;
@@ -54,7 +54,7 @@ export function chooseConnection(request: PendingRequest, routes: UsableConnecti
     return writeLink;
   const available = routes.links.filter((link) => link.canAccept(request));
   const others = preferMatching(available, (link) => link !== request.avoid);
-  return leastBusy(needsLeader(request.payload) ? others : nearestConnections(others));
+  return leastBusy(needsLeader(request.payload) ? preferHealthyDisks(others) : nearestConnections(others));
 }
 
 /**
@@ -82,7 +82,8 @@ function leastBusy(links: readonly NodeConnection[]): NodeConnection | null {
 
 /**
  * Chooses the connection for a watch: of the nearest nodes, the one that serves the fewest of this client's watches. Ties
- * are broken at random, to spread clients over the nodes. A watch that prefers the leader gets it, unless it rejects.
+ * are broken at random, to spread clients over the nodes. A watch that prefers the leader gets it, unless it rejects
+ * watches or its disk is degraded.
  */
 export function chooseWatchConnection(
   { avoid, terms }: OpenWatch,
@@ -90,7 +91,7 @@ export function chooseWatchConnection(
   random: RandomFunction,
   now: Millis,
 ): NodeConnection | null {
-  if (terms.prefersLeader === true && leader !== null && leader !== avoid && takesWatches(leader, now))
+  if (leader !== null && leader !== avoid && ignoresDistance(terms, leader) && takesWatches(leader, now))
     return leader;
   const others = preferMatching(links, (link) => link !== avoid);
   const led = preferMatching(others, ({ view }) => view.leader !== null);
@@ -98,6 +99,11 @@ export function chooseWatchConnection(
   const fewest = Math.min(...near.map(({ watches }) => watches.size));
   const equals = near.filter(({ watches }) => watches.size === fewest);
   return equals[Math.floor(random() * equals.length)] ?? null;
+}
+
+/** Whether a watch uses this node although others are nearer. */
+export function ignoresDistance({ prefersLeader }: WatchParams, { view }: NodeConnection): boolean {
+  return prefersLeader === true && !view.isDiskDegraded;
 }
 
 /** Whether `link` is not among the nearest of the nodes that its watches could move to. */

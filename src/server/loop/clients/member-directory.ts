@@ -9,6 +9,8 @@ import type { NodeIdentity } from '../../runtime/contract/loop-types.ts';
 
 /** The members of the cluster and their client addresses, as far as this node knows them. */
 export class MemberDirectory {
+  /** The health of this node's disk, as reported to clients. */
+  isDiskDegraded = false;
   readonly #view: LeaderView;
   /**
    * The members of the newest committed membership. Right after a start, the list comes from the log and may be
@@ -74,6 +76,7 @@ export class MemberDirectory {
       leader: leader === null ? null : nodeNameOf(leader),
       membersIndex: this.#index,
       members: [...this.#addressesByName()].map(([id, client]) => ({ id, client })),
+      isDiskDegraded: this.isDiskDegraded,
     };
   }
 }

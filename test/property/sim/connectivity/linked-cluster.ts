@@ -2,6 +2,7 @@
  * A cluster of complete nodes with clients, for tests that determine which nodes are connected. It uses the simulator's
  * parts and checks all invariants, with no other faults than those of the test.
  */
+import type { WatchParams, WatchUpdate } from '../../../../src/client/engine/state/open-watch.ts';
 import type { EngineDriver } from '../../../../src/client/requests/driver.ts';
 import type { HistoryRetention } from '../../../../src/kv/history/compaction.ts';
 import type { Operation } from '../../../../src/kv/contract/operation-and-query-types.ts';
@@ -283,6 +284,12 @@ export class LinkedCluster implements SimulationContext {
     const sinceMs = this.nowMs;
     this.kernel.expectMicrotasks();
     this.#putOne(put, timeoutMs).then(() => record(this.nowMs - sinceMs), this.kernel.fail);
+  }
+
+  /** Opens a watch of the additional client. */
+  watch(terms: WatchParams, onUpdate: (update: WatchUpdate) => void): ReturnType<EngineDriver['watch']> {
+    this.kernel.expectMicrotasks();
+    return this.#loader.watch(terms, CALL.timeoutMs, onUpdate);
   }
 
   /** Stops a node gracefully. */
