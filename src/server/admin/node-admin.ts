@@ -77,8 +77,9 @@ interface ScrapeCache {
   readonly expiresAt: Millis;
   /** All queues. They must be filtered for each caller. */
   readonly depths: QueueDepths;
-  /** The response of the metrics port, which is the same for all callers. Null until its first request. */
-  anonymousPage: string | null;
+  /** The latest response of the metrics port, which is the same for all callers, and how many were built. */
+  anonymousPage: string;
+  anonymousPageCount: number;
 }
 
 /** What administration needs from the node. */
@@ -238,7 +239,10 @@ export class NodeAdmin {
   metrics(viewer: SenderIdentity | null): string {
     const cache = this.#currentScrapeCache();
     if (cache === null || viewer !== null) return this.#renderMetrics(viewer, cache?.depths ?? null);
-    cache.anonymousPage ??= this.#renderMetrics(null, cache.depths);
+    if (cache.anonymousPageCount < MAX_FRESH_ANONYMOUS_PAGES) {
+      cache.anonymousPage = this.#renderMetrics(null, cache.depths);
+      cache.anonymousPageCount += 1;
+    }
     return cache.anonymousPage;
   }
 
@@ -278,7 +282,8 @@ export class NodeAdmin {
       this.#scrapeCache = {
         expiresAt: now + SCRAPE_CACHE_MS,
         depths: runtime.queueDepths(),
-        anonymousPage: null,
+        anonymousPage: '',
+        anonymousPageCount: 0,
       };
     return this.#scrapeCache;
   }
@@ -424,6 +429,8 @@ const MAX_TARGET_LENGTH = 100;
 const RECORD_TIMEOUT_MS = 10_000;
 const PROBE_TIMEOUT_MS = 2_000;
 const SCRAPE_CACHE_MS = 1_000;
+/** Monitoring systems scrape less often than this per `SCRAPE_CACHE_MS`, so only a scrape loop gets a repeated page. */
+const MAX_FRESH_ANONYMOUS_PAGES = 10;
 
 /**
  * An empty linearizable read. Once it is served, the node has applied every write that was acknowledged before the

@@ -83,7 +83,7 @@ test('scrapes share one count of the jobs for a second, and each caller sees onl
   expect(waiting()).toEqual(['mails=2 secret=1 =0', 'mails=2 =1', '=3']);
 });
 
-test('the page of the metrics port is built once per second, and that of a user for each request', () => {
+test('the page of the metrics port is built at most ten times per second, and that of a user for each request', () => {
   const clock = new ManualClock();
   let pages = 0;
   const status: NodeAdminDeps['status'] = () => {
@@ -91,11 +91,11 @@ test('the page of the metrics port is built once per second, and that of a user 
     return knownStatus('n1');
   };
   const admin = adminOf(new Store(), 'auth off', { clock, status });
-  for (const viewer of [null, null, BOARD, BOARD, null]) admin.metrics(viewer);
-  expect(pages).toBe(3);
+  for (let round = 0; round < 15; round += 1) for (const viewer of [null, BOARD]) admin.metrics(viewer);
+  expect(pages).toBe(10 + 15);
   clock.advance(1_000);
   admin.metrics(null);
-  expect(pages).toBe(4);
+  expect(pages).toBe(10 + 15 + 1);
 });
 
 test('names that are long, unprintable or ambiguous share one series, and other keys are skipped', () => {
