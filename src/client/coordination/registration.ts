@@ -3,7 +3,8 @@ import { QuorateError } from '../../wire/errors.ts';
 import { checkFunction, checkOptionNames } from '../arguments/checked-options.ts';
 import { keyText } from '../arguments/keys.ts';
 import { isTransient } from '../engine/rules/retry-policy.ts';
-import { CLEANUP_LIMITS } from '../requests/request-sender.ts';
+import type { Lease } from '../leases/lease.ts';
+import { CLEANUP_LIMITS, type RequestSender } from '../requests/request-sender.ts';
 import { untraced } from '../requests/untraced.ts';
 import { type CoordinationContext, DEFAULT_LOCK_TTL_MS, isLeaseGone } from './lock-handle.ts';
 import { addErrorContext } from './named-errors.ts';
@@ -92,25 +93,37 @@ async function* registerOnce(
     return new QuorateError('LEASE_NOT_FOUND', cause.message, { cause });
   };
   const lease = await leases.grantRenewed(untraced({ ttlMs, signal }));
-  const undo: (() => void)[] = [];
+  let stopMonitoring: (() => void) | undefined;
   try {
     const { revision } = await store.put(key, value, untraced({ lease, signal }));
-    undo.push(monitor.monitor({ key, revision }, lease));
-    let wake: (overdue: QuorateError | null) => void = () => {};
-    for (const end of [signal, lease.lost]) {
-      if (end?.aborted !== true) undo.push(calls.driver.onAbort(end, () => wake(null)));
-    }
-    while (signal?.aborted !== true && !lease.lost.aborted) {
-      const overdue = await new Promise<QuorateError | null>((resolve) => {
-        wake = resolve;
-        lease.onOverdue = resolve;
-      });
-      if (overdue !== null) yield lossError(overdue, ' may have been lost');
+    stopMonitoring = monitor.monitor({ key, revision }, lease);
+    for (;;) {
+      const overdue = await untilOverdueOrEnded(calls, lease, signal);
+      if (overdue === null) break;
+      yield lossError(overdue, ' may have been lost');
     }
     if (lease.lost.aborted && !lease.isOverdue) yield lossError(lease.lost.reason, ' was lost');
   } finally {
-    for (const each of undo) each();
+    stopMonitoring?.();
     // A lost lease may still exist. It is left to expire, so that the next put takes its key over without a deletion.
     if (!lease.lost.aborted) await calls.waitAtMost(lease.end(), CLEANUP_LIMITS);
   }
+}
+
+/** Resolves with the reason when the lease becomes overdue, or with null when it is lost or the signal aborts. */
+async function untilOverdueOrEnded(
+  { driver }: RequestSender,
+  lease: Lease,
+  signal: AbortSignal | undefined,
+): Promise<QuorateError | null> {
+  const undo: (() => void)[] = [];
+  const overdue = await new Promise<QuorateError | null>((resolve) => {
+    lease.onOverdue = resolve;
+    for (const end of [signal, lease.lost]) {
+      if (end?.aborted === true) resolve(null);
+      else undo.push(driver.onAbort(end, () => resolve(null)));
+    }
+  });
+  for (const each of undo) each();
+  return overdue;
 }
