@@ -120,6 +120,7 @@ async function recordDeletions(db, from, signal) {
 
 /** Sends ten calls per second without waiting for responses. @param {import('quorate').Db} db @param {AbortSignal} signal */
 async function callRepeatedly(db, signal) {
+  /** @type {Promise<{ isPut: boolean, isServed: boolean, at: number, tookMs: number }>[]} */
   const calls = [];
   while (!signal.aborted) {
     const isPut = calls.length % 2 === 0;

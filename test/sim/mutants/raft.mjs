@@ -219,9 +219,9 @@ export const RAFT = [
     effect:
       'A node waits for the pre-votes of all others. With one node down there is no leader, although there is a majority.',
     file: 'src/raft/elections/election.ts',
-    find: "if (result === 'won') becomeCandidate(core, 'election', grantingPeers(core, votes), now);",
+    find: "if (result === 'won') becomeCandidate(core, 'election', now);",
     replace: `const haveAll = votes.size >= votersOf(core.log.membership).length;
-  if (result === 'won' && haveAll) becomeCandidate(core, 'election', grantingPeers(core, votes), now);`,
+  if (result === 'won' && haveAll) becomeCandidate(core, 'election', now);`,
     detector: { firstSeed: 3, simulator: { extras: 'never', load: 'light' } },
   },
   {
@@ -300,8 +300,8 @@ export const RAFT = [
     effect:
       'Stepping down deletes the vote even if the term stays the same. The node votes twice in one term, and there are two leaders.',
     file: 'src/raft/elections/role-transitions.ts',
-    find: 'if (term > core.currentTerm) core.votedFor = null;',
-    replace: 'core.votedFor = null;',
+    find: 'if (term > core.currentTerm) {\n    core.votedFor = null;',
+    replace: 'core.votedFor = null;\n  if (term > core.currentTerm) {',
     detector: { simulator: { snapshots: 'never', load: 'light' } },
   },
   {

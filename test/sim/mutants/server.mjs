@@ -196,8 +196,8 @@ export const SERVER = [
     effect:
       'A node that knows that its state is wrong disconnects its clients, but serves new ones from that state.',
     file: 'src/server/node/runtime-lifecycle.ts',
-    find: 'return this.#guard.isQuarantined || this.stallReason !== null ? null : this.#runtime;',
-    replace: 'return this.stallReason !== null ? null : this.#runtime;',
+    find: 'return this.#guard.isQuarantined || this.#runtime?.isStalled === true ? null : this.#runtime;',
+    replace: 'return this.#runtime?.isStalled === true ? null : this.#runtime;',
     detector: { test: 'test/property/sim/wrong-state.test.ts' },
   },
   {

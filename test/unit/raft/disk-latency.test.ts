@@ -140,26 +140,26 @@ describe('the election timeout', () => {
   });
 });
 
+/** Returns a cluster in which C is down, and A's vote round has timed out while B still writes its vote. */
+function awaitSlowVoter(): Cluster {
+  const cluster = new Cluster('ABC').start();
+  cluster.crash('C');
+  cluster.stallDisk('B');
+  cluster.run(10_000);
+  expect(cluster.status('A')).toMatchObject({ role: 'preCandidate', term: 1 });
+  return cluster;
+}
+
+const grant = (term: number): VoteResponse => ({
+  type: 'voteResponse',
+  from: nodeId('B'),
+  to: nodeId('A'),
+  term,
+  granted: true,
+  clusterTime: null,
+});
+
 describe('a vote that arrives after the election timeout', () => {
-  /** Returns a cluster in which C is down, and A's vote round has timed out while B still writes its vote. */
-  function awaitSlowVoter(): Cluster {
-    const cluster = new Cluster('ABC').start();
-    cluster.crash('C');
-    cluster.stallDisk('B');
-    cluster.run(10_000);
-    expect(cluster.status('A')).toMatchObject({ role: 'preCandidate', term: 1 });
-    return cluster;
-  }
-
-  const grant = (term: number): VoteResponse => ({
-    type: 'voteResponse',
-    from: nodeId('B'),
-    to: nodeId('A'),
-    term,
-    granted: true,
-    clusterTime: null,
-  });
-
   test('still elects the candidate, because the voter rejects pre-votes until its vote is durable', () => {
     const cluster = awaitSlowVoter();
     cluster.resumeDisk('B');

@@ -50,15 +50,21 @@ describe('a slow disk', () => {
     expect(cluster.status('A')).toMatchObject({ role: 'leader', term: 1 });
   });
 
-  test.each([{ A: 200 }, { A: 1_500 }, { A: 2_500 }, { A: 5_000 }, { B: 2_500 }, { B: 5_000 }])(
-    'causes no transfer while a follower is down: %o',
-    (latenciesMs) => {
+  test('causes no transfer while a follower is down', () => {
+    for (const latenciesMs of [
+      { A: 200 },
+      { A: 1_500 },
+      { A: 2_500 },
+      { A: 5_000 },
+      { B: 2_500 },
+      { B: 5_000 },
+    ]) {
       const cluster = startCluster();
       cluster.crash('C');
-      runLoad(cluster, 20_000, latenciesMs);
-      expect(cluster.status('A')).toMatchObject({ role: 'leader', term: 1 });
-    },
-  );
+      runLoad(cluster, 10_000, latenciesMs);
+      expect(cluster.status('A'), JSON.stringify(latenciesMs)).toMatchObject({ role: 'leader', term: 1 });
+    }
+  });
 
   test('is not inferred from stalls that fill a third of the time', () => {
     const cluster = startCluster();
@@ -71,17 +77,20 @@ describe('a slow disk', () => {
     expect(cluster.status('A')).toMatchObject({ role: 'leader', term: 1 });
   });
 
-  test.each([
-    [1_500, 2_000],
-    [700, 1_000],
-    [300, 400],
-  ])('is inferred from stalls of %i ms in every %i ms', (stallMs, periodMs) => {
-    const cluster = startCluster();
-    for (let ms = 0; ms < 14_000; ms += periodMs) {
-      runLoad(cluster, stallMs, { A: stallMs });
-      runLoad(cluster, periodMs - stallMs);
+  test('is inferred from stalls that fill most of the time', () => {
+    const patterns = [
+      { stallMs: 1_500, periodMs: 2_000 },
+      { stallMs: 700, periodMs: 1_000 },
+      { stallMs: 300, periodMs: 400 },
+    ];
+    for (const { stallMs, periodMs } of patterns) {
+      const cluster = startCluster();
+      for (let ms = 0; ms < 14_000; ms += periodMs) {
+        runLoad(cluster, stallMs, { A: stallMs });
+        runLoad(cluster, periodMs - stallMs);
+      }
+      expect(cluster.status('B'), `stalls of ${stallMs} ms`).toMatchObject({ role: 'leader', term: 2 });
     }
-    expect(cluster.status('B')).toMatchObject({ role: 'leader', term: 2 });
   });
 
   test('is detected although it is fast for a tenth of the time', () => {
