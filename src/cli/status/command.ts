@@ -37,6 +37,11 @@ export function addStatusCommand(parent: Command, io: Io, setExitCode: (code: Ex
       const report = await fetchFullClusterReport(connection, timeoutMs);
       const health = diagnose(report);
       await printStatus(out, report, { ...health, findings: withConnectionFlags(health.findings, command) });
+      // Piped output has no findings, and a slow disk fails no check, so nothing else would mention it.
+      if (out.format === 'raw') {
+        for (const { cause, what } of health.findings)
+          if (cause === 'disk-slow') io.stderr.write(`warning: ${what}\n`);
+      }
       const { failedChecks } = health;
       if (failedChecks.length === 0) return;
       // A table is followed by the findings, so their names are enough here.
