@@ -95,7 +95,7 @@ export const ROUTES = {
     path: '/v1/ages',
     permission: 'any',
     to: 'node',
-    about: 'the age of each revision, excluding time without a leader; null if unknown',
+    about: 'the age of each revision, excluding outages; null if unknown',
     params: {
       revisions: v.pipe(
         text('up to 100 comma-separated revisions'),

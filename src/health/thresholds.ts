@@ -31,7 +31,7 @@ const THRESHOLDS = {
     what: 'stalled writes',
     value: 2_000,
     unit: 'ms',
-    why: 'A commit takes milliseconds, and less than half a second with a slow disk or between continents.',
+    why: 'A commit normally takes milliseconds, and less than half a second between continents.',
   },
   replicationLagEntries: {
     what: 'replication lag',

@@ -53,7 +53,7 @@ export interface CommittedEntries extends Pick<LogPage, 'after' | 'entries'> {
   readonly lastIndex: LogIndex;
 }
 
-/** How long ago a revision was created, at least and at most. Time without a leader does not count. */
+/** How long ago a revision was created, at least and at most. Outages do not count. */
 export interface RevisionAge {
   readonly minMs: number;
   readonly maxMs: number;

@@ -18,7 +18,7 @@ const ABOUT = `# Metrics
 Every node provides metrics on its client port with \`GET /metrics\`, in the Prometheus format. Times are in seconds and sizes in bytes.
 
 With \`--metrics HOST:7402\`, a node also serves \`/metrics\` and the [health checks](http.md#health) on a separate port, over plain HTTP and
-without authentication. That port ignores credentials and omits queue names. After ten scrapes in one second, it repeats its last response.
+without authentication. That port ignores credentials and omits queue names. Beyond ten scrapes per second, it returns a cached response.
 Restrict access to it with a firewall or a NetworkPolicy.
 
 [Monitoring](../operate/monitoring.md) shows how to set up Prometheus, alerts and a Grafana dashboard. With TLS,
