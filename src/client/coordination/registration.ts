@@ -1,6 +1,7 @@
 /** Implements `keepRegistered`, which keeps a key on a lease and writes it again after each loss. */
 import { QuorateError } from '../../wire/errors.ts';
 import { checkFunction, checkOptionNames } from '../arguments/checked-options.ts';
+import type { CallOptions } from '../arguments/options.ts';
 import { keyText } from '../arguments/keys.ts';
 import { isTransient } from '../engine/rules/retry-policy.ts';
 import type { Lease } from '../leases/lease.ts';
@@ -40,6 +41,8 @@ interface Registration {
 
 /** Limits the load if the cluster keeps rejecting the key, or another client keeps deleting it. */
 const RETRY_DELAY_MS = 250;
+/** The timeout of each request after one has timed out. On very slow disks, a write waits for two syncs of 5 s. */
+const SLOW_TIMEOUT_MS = 15_000;
 
 export async function keepRegistered(
   context: CoordinationContext,
@@ -62,9 +65,10 @@ async function* registerUntilStopped(
   const { signal } = options;
   const wasClosed = calls.driver.isClosed;
   const isStopped = (): boolean => signal?.aborted === true || (leases.isClosing && !wasClosed);
+  let timeoutMs: number | undefined;
   do {
     try {
-      for await (const loss of registerOnce(context, registration, options)) {
+      for await (const loss of registerOnce(context, registration, { ...options, timeoutMs })) {
         if (!isStopped()) yield loss;
       }
     } catch (error) {
@@ -72,6 +76,7 @@ async function* registerUntilStopped(
       if (isStopped()) return;
       const named = addErrorContext(keyText(registration.key), error, ' could not be registered');
       if (error.code !== 'TOO_MANY_LEASES' && !isLeaseGone(error) && !isTransient(error)) throw named;
+      timeoutMs = error.code === 'TIMEOUT' ? SLOW_TIMEOUT_MS : undefined;
       yield named;
     }
     if (!isStopped()) await calls.pause(RETRY_DELAY_MS, { timeoutMs: RETRY_DELAY_MS, signal });
@@ -86,23 +91,32 @@ async function* registerUntilStopped(
 async function* registerOnce(
   { calls, leases, store, monitor }: CoordinationContext,
   { key, value }: Registration,
-  { ttlMs = DEFAULT_LOCK_TTL_MS, signal }: RegistrationOptions,
+  { ttlMs = DEFAULT_LOCK_TTL_MS, signal, timeoutMs }: RegistrationOptions & CallOptions,
 ): AsyncGenerator<QuorateError, void, undefined> {
   const lossError = (reason: QuorateError, event: string): QuorateError => {
     const cause = addErrorContext(keyText(key), reason, event);
     return new QuorateError('LEASE_NOT_FOUND', cause.message, { cause });
   };
-  const lease = await leases.grantRenewed(untraced({ ttlMs, signal }));
+  const lease = await leases.grantRenewed(untraced({ ttlMs, signal, timeoutMs }));
   let stopMonitoring: (() => void) | undefined;
   try {
-    const { revision } = await store.put(key, value, untraced({ lease, signal }));
+    lease.onOverdue = () => {};
+    const { revision } = await store.put(key, value, untraced({ lease, signal, timeoutMs }));
     stopMonitoring = monitor.monitor({ key, revision }, lease);
+    let reported: QuorateError | null = null;
     for (;;) {
-      const overdue = await untilOverdueOrEnded(calls, lease, signal);
-      if (overdue === null) break;
-      yield lossError(overdue, ' may have been lost');
+      if (lease.overdue === null || lease.overdue === reported)
+        await untilOverdueOrEnded(calls, lease, signal);
+      if (lease.lost.aborted || signal?.aborted === true) break;
+      reported = lease.overdue;
+      if (reported !== null) yield lossError(reported, ' may have been lost');
     }
-    if (lease.lost.aborted && !lease.isOverdue) yield lossError(lease.lost.reason, ' was lost');
+    const isReported = reported !== null && reported === lease.overdue;
+    if (lease.lost.aborted && !isReported) yield lossError(lease.lost.reason, ' was lost');
+  } catch (error) {
+    // The put may still be applied, and a revocation would then delete the key.
+    if (QuorateError.is(error) && error.code === 'TIMEOUT') lease.abandon(error);
+    throw error;
   } finally {
     stopMonitoring?.();
     // A lost lease may still exist. It is left to expire, so that the next put takes its key over without a deletion.
@@ -110,20 +124,19 @@ async function* registerOnce(
   }
 }
 
-/** Resolves with the reason when the lease becomes overdue, or with null when it is lost or the signal aborts. */
+/** Resolves when the lease becomes overdue or is lost, or when the signal aborts. */
 async function untilOverdueOrEnded(
   { driver }: RequestSender,
   lease: Lease,
   signal: AbortSignal | undefined,
-): Promise<QuorateError | null> {
+): Promise<void> {
   const undo: (() => void)[] = [];
-  const overdue = await new Promise<QuorateError | null>((resolve) => {
+  await new Promise<void>((resolve) => {
     lease.onOverdue = resolve;
     for (const end of [signal, lease.lost]) {
-      if (end?.aborted === true) resolve(null);
-      else undo.push(driver.onAbort(end, () => resolve(null)));
+      if (end?.aborted === true) resolve();
+      else undo.push(driver.onAbort(end, () => resolve()));
     }
   });
   for (const each of undo) each();
-  return overdue;
 }

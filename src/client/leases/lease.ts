@@ -15,6 +15,8 @@ export interface LeaseContext {
   schedule(delayMs: number, run: () => void): () => void;
   renew(lease: bigint, options: { readonly timeoutMs: number }): Promise<unknown>;
   revoke(lease: bigint, options: CallOptions): Promise<number>;
+  /** Keeps trying to revoke the lease in the background. */
+  revokeLater(lease: bigint): void;
   /** Called when the client has stopped renewing the lease. */
   ended(lease: Lease): void;
 }
@@ -52,7 +54,7 @@ export class Lease implements AsyncDisposable {
   #failure: QuorateError | null = null;
   #isRenewing = false;
   #ended = false;
-  #isOverdue = false;
+  #overdue: QuorateError | null = null;
   /** Converts the reason of `lost`, so that it names the lock that this lease keeps. @internal */
   explainLoss: (reason: QuorateError) => QuorateError = (reason) => reason;
   /** Reports the loss of the lease, unless `lost` has been read since this was set. @internal */
@@ -63,7 +65,7 @@ export class Lease implements AsyncDisposable {
    *
    * @internal
    */
-  onOverdue: ((reason: QuorateError) => void) | undefined;
+  onOverdue: (() => void) | undefined;
 
   static {
     defineCustomInspect(this, ({ id, ttlMs, remainingMs }) => ({
@@ -106,20 +108,20 @@ export class Lease implements AsyncDisposable {
   checkLost(): boolean {
     // Check for expiry now instead of relying on the timer. After a pause of the process, the application may read this
     // signal before the overdue timer fires.
-    if (this.remainingMs === 0 && !this.#ended && !this.#isOverdue) {
+    if (this.remainingMs === 0 && !this.#ended && this.#overdue === null) {
       const reason = notRenewedError(this.id, this.#failure);
       if (this.onOverdue === undefined) this.abandon(reason);
       else {
-        this.#isOverdue = true;
-        this.onOverdue(reason);
+        this.#overdue = reason;
+        this.onOverdue();
       }
     }
     return this.#lost.signal.aborted;
   }
 
-  /** Whether `onOverdue` was called, and no renewal has succeeded in time since. @internal */
-  get isOverdue(): boolean {
-    return this.#isOverdue;
+  /** Why `onOverdue` was last called; null if a renewal has succeeded in time since. @internal */
+  get overdue(): QuorateError | null {
+    return this.#overdue;
   }
 
   /** Does what the timer has missed while the machine slept, which is to abort `lost` or to renew. @internal */
@@ -151,8 +153,8 @@ export class Lease implements AsyncDisposable {
   }
 
   /**
-   * Revokes the lease and ignores any failure. This also works for a lease that the client considers lost, which may
-   * still exist in the cluster. If `reason` is given, the `lost` signal aborts with it.
+   * Revokes the lease, and continues in the background if the cluster is unavailable. This also works for a lease that
+   * the client considers lost, which may still exist in the cluster. If `reason` is given, the `lost` signal aborts with it.
    *
    * @internal
    */
@@ -160,6 +162,7 @@ export class Lease implements AsyncDisposable {
     if (reason !== undefined) this.abandon(reason);
     await this.revoke(untraced({ timeoutMs })).catch((error: unknown) => {
       if (!QuorateError.is(error)) throw error;
+      if (isTransient(error)) this.#context.revokeLater(this.id);
     });
   }
 
@@ -193,7 +196,7 @@ export class Lease implements AsyncDisposable {
   #scheduleRenewal(delayMs: number): void {
     this.#isRenewing = false;
     this.#cancelTimer = this.#context.schedule(
-      this.#isOverdue ? OVERDUE_RENEWAL_DELAY_MS : Math.max(1, Math.min(delayMs, this.remainingMs)),
+      this.#overdue !== null ? OVERDUE_RENEWAL_DELAY_MS : Math.max(1, Math.min(delayMs, this.remainingMs)),
       () => void this.#renew(),
     );
   }
@@ -203,12 +206,12 @@ export class Lease implements AsyncDisposable {
     const sentAt = this.#context.now();
     const remainingMs = Math.min(this.remainingMs, MAX_TIMER_MS);
     if (this.checkLost()) return;
-    const timeoutMs = this.#isOverdue ? DEFAULT_TIMEOUT_MS : remainingMs;
+    const timeoutMs = this.#overdue === null ? remainingMs : DEFAULT_TIMEOUT_MS;
     try {
       await this.#context.renew(this.id, untraced({ timeoutMs }));
       this.#sentAt = sentAt;
       this.#failure = null;
-      this.#isOverdue &&= this.remainingMs === 0;
+      if (this.remainingMs > 0) this.#overdue = null;
       if (!this.#ended) this.#scheduleRenewal(this.#untilRenewalMs);
     } catch (error) {
       this.#onRenewalFailed(error);

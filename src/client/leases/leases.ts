@@ -12,6 +12,7 @@ import {
   checkLeaseId,
   checkInteger,
 } from '../arguments/checked-options.ts';
+import { isTransient } from '../engine/rules/retry-policy.ts';
 import { untraced } from '../requests/untraced.ts';
 import { keyText } from '../arguments/keys.ts';
 import { Lease } from './lease.ts';
@@ -61,6 +62,7 @@ const NO_OPTIONS = {};
  * Timers stand still while the machine sleeps. So `lost` aborts this long after the machine has woken, at the latest.
  */
 const CHECK_INTERVAL_MS = 250;
+const REVOKE_RETRY_DELAY_MS = 250;
 
 /** Manages leases by ID, as `db.leases`. Use it to inspect leases, or to renew them yourself. */
 export class Leases {
@@ -140,6 +142,8 @@ export class Leases {
         schedule: (delayMs, run) => this.#calls.driver.schedule(delayMs, run),
         renew: (...call) => this.renew(...call),
         revoke: (...call) => this.#trackPending(this.revoke(...call)),
+        // An ID that the application has chosen may be granted again before a late revocation arrives.
+        revokeLater: options.id === undefined ? (ended) => void this.#revokeEventually(ended) : () => {},
         ended: (ended) => {
           this.#renewing.delete(ended);
           if (this.#renewing.size === 0) this.#cancelCheck?.();
@@ -149,6 +153,19 @@ export class Leases {
     this.#renewing.add(lease);
     if (this.#renewing.size === 1) this.#scheduleClockCheck();
     return lease;
+  }
+
+  /**
+   * Repeats a revocation that has failed during an outage. A lease does not expire meanwhile, so a released lock would
+   * otherwise block all other clients for up to a TTL after the outage.
+   */
+  async #revokeEventually(lease: bigint): Promise<void> {
+    const { driver } = this.#calls;
+    const { clusterId } = driver.status();
+    do {
+      await this.#calls.pause(REVOKE_RETRY_DELAY_MS, { timeoutMs: REVOKE_RETRY_DELAY_MS, signal: undefined });
+      if (this.isClosing || driver.status().clusterId !== clusterId) return;
+    } while (await this.revoke(lease, untraced(NO_OPTIONS)).then(() => false, isTransient));
   }
 
   /** Lets each lease compare its clocks. One timer serves all leases. */

@@ -105,7 +105,7 @@ async function setUp(timeoutMs?: number) {
     node.script = script;
   };
   const warned = (pattern: RegExp) => waitFor(String(pattern), () => warnings.find((it) => pattern.test(it)));
-  return { node, db, other, stop, warnings, warned, start, disconnect, outage };
+  return { store, node, db, other, stop, warnings, warned, start, disconnect, outage };
 }
 
 type Fixture = Awaited<ReturnType<typeof setUp>>;
@@ -248,7 +248,29 @@ describe('a failure that the application does not handle is a warning:', () => {
   });
 });
 
+test('a lock that is released during an outage is freed when the outage ends', async () => {
+  const { db, other, outage } = await setUp(TTL_MS / 4);
+  const lock = await db.lock('a');
+  await Promise.all([outage(), lock.release()]);
+  // The time of this node stands still, so only a revocation can free the lock.
+  await (await other.lock('a')).release();
+});
+
 describe('keepRegistered', () => {
+  test('does not delete a key whose put was applied after a timeout', async () => {
+    const { db, other, stop, store } = await setUp(TTL_MS / 4);
+    const errors: string[] = [];
+    store.responds = ({ type }) => type !== 'put' || errors.length > 0;
+    const running = db.keepRegistered('a', '', {
+      signal: stop.signal,
+      onError: ({ code }) => errors.push(code),
+    });
+    await waitFor('the second put', async () => (await other.get('a'))?.version === 2 || undefined);
+    stop.abort();
+    await running;
+    expect(errors).toEqual(['TIMEOUT']);
+  });
+
   test('reports each loss, and writes the key again', async () => {
     const { db, other, stop, warnings } = await setUp();
     const errors: string[] = [];
