@@ -1,8 +1,9 @@
-/** Runs a plan: first its cluster with all ordinary faults, then each scenario whose fault it has. */
+/** Runs a plan: first its cluster with all ordinary faults, then each further run whose fault it has. */
 import { AccessRun } from '../access/access-run.ts';
 import { ImportRun } from '../import/import-run.ts';
 import { QueueRun } from './queue/queue-run.ts';
 import { failOnUnhandledRejection } from './checks/unhandled-rejections.ts';
+import { planOfImpairment } from './plan/generate-impairments.ts';
 import { NO_HEAVY_LOAD } from './plan/heavy-load.ts';
 import { nodeSettingsOf } from './plan/node-settings.ts';
 import type { RunPlan } from './plan/plan.ts';
@@ -18,7 +19,9 @@ const SCENARIOS = [
 
 /** Rejects with `InvariantViolation` if an invariant is violated, or with any error that a node or the SDK throws. */
 export async function runPlan(plan: RunPlan, options: RunOptions = {}): Promise<RunResult> {
-  const faults = plan.faults.filter(({ spec }) => !SCENARIOS.some(([kind]) => kind === spec.kind));
+  const faults = plan.faults.filter(
+    ({ spec }) => spec.kind !== 'impaired nodes' && !SCENARIOS.some(([kind]) => kind === spec.kind),
+  );
   if (faults.length === plan.faults.length) return await simulate(plan, options);
   // Without other faults the first run would show nothing, so it only bootstraps the cluster and ends.
   let result = await simulate(
@@ -47,7 +50,27 @@ export async function runPlan(plan: RunPlan, options: RunOptions = {}): Promise<
       situations: { ...result.situations, ...Object.fromEntries(reached) },
     };
   }
+  for (const { spec } of plan.faults) {
+    if (spec.kind !== 'impaired nodes') continue;
+    options.note?.(`a further run begins, with ${spec.size} nodes that are impaired`);
+    result = withImpairedRun(result, await simulate(planOfImpairment(plan, spec), options));
+  }
   return result;
+}
+
+function withImpairedRun(result: RunResult, further: RunResult): RunResult {
+  return {
+    ...result,
+    hash: `${result.hash}+${further.hash}`,
+    simulatedMs: result.simulatedMs + further.simulatedMs,
+    events: result.events + further.events,
+    operations: result.operations + further.operations,
+    unknown: result.unknown + further.unknown,
+    failed: result.failed + further.failed,
+    committed: result.committed + further.committed,
+    faults: { ...result.faults, 'impaired nodes': 1 },
+    situations: { ...further.situations, ...result.situations },
+  };
 }
 
 const SHORT_ROUND = { fromMs: 0, healAtMs: 0, untilMs: 1_000 };

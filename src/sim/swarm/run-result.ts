@@ -1,6 +1,7 @@
 /** The statistics of a simulation run that violated no invariant. */
 import type { LimitEvent } from '../invariants/service/byte-limits.ts';
 import type { LeaseExpiryStats } from '../invariants/service/lease-expiry.ts';
+import type { ImpairmentEvent } from './checks/impairment-audit.ts';
 import { RECOVERY_EVENTS } from './recoveries/recoveries.ts';
 
 export interface RunResult {
@@ -23,7 +24,7 @@ export interface RunResult {
   /** How often each kind of fault had an effect. */
   readonly faults: Readonly<Record<string, number>>;
   /** How often each situation came up. */
-  readonly situations: Readonly<Partial<Record<LifecycleEvent | LimitEvent, number>>>;
+  readonly situations: Readonly<Partial<Record<LifecycleEvent | LimitEvent | ImpairmentEvent, number>>>;
 }
 
 /** The situations at the edges of a cluster's life that a run can reach. */

@@ -164,12 +164,11 @@ class Simulation {
     // The simulator checks that healthy nodes answer probe requests in time. With membership changes (`plan.spares >
     // 0`) there is no fixed majority to check. All nodes then count as unhealthy, and are probed only at the end of the
     // run. `init` needs every initial member, so no node has to serve before all of them have joined.
-    const isImpaired = (node: SimulatedNode): boolean =>
+    const isExempt = (node: SimulatedNode): boolean =>
       plan.spares > 0 ||
       this.#singleHistory.tolerance !== 'intact majority' ||
       !this.#forkTolerant.creation.haveJoined(initialMembers.length) ||
-      this.#corrupt.isRepairing(node) ||
-      this.#injector.isImpaired(node);
+      this.#corrupt.isRepairing(node);
     this.#availability = new AvailabilityAudit(
       {
         kernel: this.kernel,
@@ -177,11 +176,13 @@ class Simulation {
         random: this.random,
         nodes: this.nodes,
         endpoints,
-        isImpaired,
+        isImpaired: (node) => isExempt(node) || this.#injector.isImpaired(node),
+        maxWriteMs: (node) => (isExempt(node) ? Infinity : this.#injector.maxWriteMs(node)),
+        log: () => this.#singleHistory.archive.committed.map(({ entry }) => entry),
         isMajority: (nodes) => this.#isMajority(nodes),
       },
       { ...this.#recording, record: (operation) => this.#singleHistory.record(operation) },
-      livenessOptions(plan.timing.maxElectionTimeoutMs),
+      plan,
     );
   }
 
@@ -329,8 +330,8 @@ class Simulation {
   }
 
   #allClients(): readonly { start(): void; stop(): void }[] {
-    const job = this.#logArchive === null ? [] : [this.#logArchive];
-    return [...Object.values(this.#clients).flat(), ...this.#restores.clients, ...job];
+    const audits = [this.#logArchive, this.#availability.impairments].filter((each) => each !== null);
+    return [...Object.values(this.#clients).flat(), ...this.#restores.clients, ...audits];
   }
 
   note(line: () => string): void {
@@ -559,7 +560,7 @@ class Simulation {
       locks: this.#locks.stats,
       terms: Math.max(...this.nodes.map(({ term }) => term)),
       faults: Object.fromEntries(this.#injector.counts),
-      situations: { ...this.#situations, ...limitEvents },
+      situations: { ...this.#situations, ...limitEvents, ...this.#availability.impairments?.counts },
     };
   }
 }

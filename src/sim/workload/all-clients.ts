@@ -253,5 +253,5 @@ function generateEndpoints(endpoints: readonly string[], shape: RandomStream): r
   const first = shape.below(endpoints.length);
   const others = endpoints.filter((_, position) => position !== first);
   const chosen = endpoints.slice(first, first + 1);
-  return shape.chance(50) ? chosen : [...chosen, shape.pick(others)];
+  return shape.chance(50) || others.length === 0 ? chosen : [...chosen, shape.pick(others)];
 }

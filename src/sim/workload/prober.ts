@@ -1,4 +1,4 @@
-/** A client that connects to only one node and checks that the node serves a write and then a linearizable read. */
+/** A client that checks that the nodes it may connect to, usually only one, serve a write and then a linearizable read. */
 import type { EngineDriver } from '../../client/requests/driver.ts';
 import type { Operation } from '../../kv/contract/operation-and-query-types.ts';
 import type { RandomSource, RandomStream } from '../kernel/random.ts';
@@ -10,8 +10,8 @@ import type { ClientContext } from './recording/simulated-client.ts';
 
 export interface ProbedNode {
   readonly id: string;
-  /** The node's client address as `host:port`. */
-  readonly endpoint: string;
+  /** The client addresses that the probe may use, as `host:port`. */
+  readonly endpoints: readonly string[];
 }
 
 interface ProberParts {
@@ -66,7 +66,7 @@ export class Prober {
    * depend on each other.
    */
   #connect(): EngineDriver {
-    const reach = { seeds: [this.#node.endpoint], discover: false, sessions: false, sessionTtlMs: 1_000 };
+    const reach = { seeds: this.#node.endpoints, discover: false, sessions: false, sessionTtlMs: 1_000 };
     return simulatedDriver(this.#machine, this.#world, this.#draws, reach);
   }
 

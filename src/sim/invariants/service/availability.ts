@@ -13,8 +13,18 @@ import { InvariantViolation } from '../model/invariant.ts';
 const SERVICE = 'a healthy majority serves';
 const EVERY_NODE = 'every node serves after healing';
 
+export interface AvailabilityOptions {
+  /** The name under which a late response is reported. */
+  readonly invariant: string;
+  /** Says in the report why the nodes had to serve. @default that the nodes of `setHealthy` had no faults */
+  readonly precondition?: string;
+  /** The time from a node's last response to its next probe. */
+  readonly probeAfterMs: number;
+}
+
 export class Availability {
   readonly #withinMs: number;
+  readonly #options: AvailabilityOptions;
   /**
    * For each node of the healthy majority, the time at which it last answered a probe request. Until its first
    * response, the time at which the majority formed. The node must answer the next probe within `#withinMs` of this
@@ -25,7 +35,14 @@ export class Availability {
   /** The nodes that have not yet answered the final probe at the end of the run. */
   readonly #unserved = new Set<string>();
 
-  constructor(withinMs: number) {
+  constructor(
+    withinMs: number,
+    options: AvailabilityOptions = {
+      invariant: SERVICE,
+      probeAfterMs: withinMs / 2,
+    },
+  ) {
+    this.#options = options;
     this.#withinMs = withinMs;
   }
 
@@ -47,7 +64,7 @@ export class Availability {
   /** Returns the nodes that must be probed now with a write and a linearizable read. */
   nodesToProbe(nowMs: number): readonly string[] {
     const setHealthy = [...this.#healthySinceMs].filter(
-      ([, sinceMs]) => nowMs - sinceMs >= this.#withinMs / 2,
+      ([, sinceMs]) => nowMs - sinceMs >= this.#options.probeAfterMs,
     );
     return [...this.#unserved, ...setHealthy.map(([node]) => node)];
   }
@@ -62,8 +79,9 @@ export class Availability {
   check(nowMs: number): void {
     for (const [node, sinceMs] of this.#healthySinceMs) {
       if (nowMs - sinceMs < this.#withinMs) continue;
-      const detail = `${[...this.#healthySinceMs.keys()].join(', ')} had no faults, but completed no client's write and read for ${nowMs - sinceMs} ms`;
-      throw new InvariantViolation(SERVICE, node, nowMs, detail);
+      const { precondition = `${[...this.#healthySinceMs.keys()].join(', ')} had no faults` } = this.#options;
+      const detail = `${precondition}, but completed no client's write and read for ${nowMs - sinceMs} ms`;
+      throw new InvariantViolation(this.#options.invariant, node, nowMs, detail);
     }
   }
 

@@ -1,20 +1,18 @@
 /**
  * Finds the healthy majority of nodes, if there is one, and sends probe requests to check that each of its nodes
- * answers clients (invariants/service/availability.ts).
+ * answers clients (invariants/service/availability.ts). In runs with `auditsImpairedNodes` it also finds the majority
+ * whose disks are at most slow, for impairment-audit.ts.
  */
-import type { RandomSource } from '../../kernel/random.ts';
-import type { LivenessOptions } from '../../invariants/service/liveness.ts';
+import { MAX_WRITE_MS } from '../../invariants/service/impaired-availability.ts';
+import { livenessOptions } from '../../invariants/service/liveness.ts';
 import { Availability } from '../../invariants/service/availability.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
 import { Prober } from '../../workload/prober.ts';
 import type { HistorySink } from '../../workload/recording/call-recorder.ts';
-import type { ClientContext } from '../../workload/recording/simulated-client.ts';
+import type { RunPlan } from '../plan/plan.ts';
+import { ImpairmentAudit, type ImpairmentAuditDeps } from './impairment-audit.ts';
 
-export interface AvailabilityAuditDeps extends ClientContext {
-  readonly random: RandomSource;
-  readonly nodes: readonly SimulatedNode[];
-  /** The client address of each node as `host:port`, in the order of `nodes`. */
-  readonly endpoints: readonly string[];
+export interface AvailabilityAuditDeps extends ImpairmentAuditDeps {
   /** Whether a fault affects the node or the whole network. Blocked links do not count; they are checked separately. */
   isImpaired(this: void, node: SimulatedNode): boolean;
   /** Whether these nodes can elect a leader and commit without the others. */
@@ -22,6 +20,8 @@ export interface AvailabilityAuditDeps extends ClientContext {
 }
 
 export class AvailabilityAudit {
+  /** The checks of nodes with slow disks; null if the plan has none. */
+  readonly impairments: ImpairmentAudit | null;
   readonly #cluster: AvailabilityAuditDeps;
   readonly #service: Availability;
   readonly #withinMs: number;
@@ -34,13 +34,21 @@ export class AvailabilityAudit {
   #isOver = false;
 
   /** Each healthy node must answer a probe request (a write and a read) within `progressWithinMs`. */
-  constructor(cluster: AvailabilityAuditDeps, recording: HistorySink, { progressWithinMs }: LivenessOptions) {
+  constructor(
+    cluster: AvailabilityAuditDeps,
+    recording: HistorySink,
+    { timing, auditsImpairedNodes }: RunPlan,
+  ) {
+    const { progressWithinMs } = livenessOptions(timing.maxElectionTimeoutMs);
+    this.impairments = auditsImpairedNodes
+      ? new ImpairmentAudit(cluster, recording, timing.maxElectionTimeoutMs)
+      : null;
     this.#cluster = cluster;
     this.#withinMs = progressWithinMs;
     this.#service = new Availability(progressWithinMs);
     this.#probers = new Map(
       cluster.nodes.map((node, position) => {
-        const probed = { id: node.id, endpoint: cluster.endpoints[position] ?? '' };
+        const probed = { id: node.id, endpoints: cluster.endpoints.slice(position, position + 1) };
         return [node, new Prober({ node: probed, world: cluster, random: cluster.random, recording })];
       }),
     );
@@ -49,7 +57,11 @@ export class AvailabilityAudit {
   /** Determines the healthy majority again. Call this whenever a fault begins or ends. */
   refreshHealthyMajority(): void {
     if (this.#isOver) return;
-    const healthy = healthyMajority(this.#cluster);
+    const { isImpaired, maxWriteMs } = this.#cluster;
+    this.impairments?.setMajority(
+      connectedMajority(this.#cluster, (node) => maxWriteMs(node) <= MAX_WRITE_MS),
+    );
+    const healthy = connectedMajority(this.#cluster, (node) => !isImpaired(node));
     const processes = healthy.map(({ running }) => running);
     const isSame =
       processes.length === this.#healthy.length && processes.every((each, i) => each === this.#healthy[i]);
@@ -69,6 +81,7 @@ export class AvailabilityAudit {
     this.refreshHealthyMajority();
     const nowMs = this.#cluster.kernel.now();
     this.#service.check(nowMs);
+    this.impairments?.check();
     const due = this.#service.nodesToProbe(nowMs);
     for (const [node, prober] of this.#probers) if (due.includes(node.id)) this.#probe(node, prober);
   }
@@ -91,16 +104,14 @@ export class AvailabilityAudit {
 }
 
 /**
- * Returns a majority of healthy nodes that can all reach each other, or an empty list if there is none. Also returns an
+ * Returns a majority of eligible nodes that can all reach each other, or an empty list if there is none. Also returns an
  * empty list if another running node has only some of its links to and from this group. The tests in test/property/sim
  * cover such partial connectivity.
  */
-function healthyMajority({
-  nodes,
-  network: { conditions },
-  isImpaired,
-  isMajority,
-}: AvailabilityAuditDeps): readonly SimulatedNode[] {
+function connectedMajority(
+  { nodes, network: { conditions }, isMajority }: AvailabilityAuditDeps,
+  isEligible: (node: SimulatedNode) => boolean,
+): readonly SimulatedNode[] {
   const up = nodes.filter((node) => node.isRunning && !node.isPaused);
   const canReceive = (a: SimulatedNode, b: SimulatedNode): boolean =>
     a === b || !conditions.isBlocked(b.id, a.id);
@@ -112,8 +123,8 @@ function healthyMajority({
         return areIn === 0 || canReceive(a, b) === (areIn === 2);
       }),
     );
-    const healthy = group.filter((node) => !node.isStopping && !isImpaired(node));
-    if (isWhole && isMajority(healthy)) return healthy;
+    const eligible = group.filter((node) => !node.isStopping && isEligible(node));
+    if (isWhole && isMajority(eligible)) return eligible;
   }
   return [];
 }

@@ -12,7 +12,7 @@ import {
   onCorruptionTrigger,
 } from './triggered-faults.ts';
 import { DirectoryFaults } from './directory-faults.ts';
-import type { ScheduledFault, FaultSpec, FaultKind, FaultTarget } from '../plan/faults.ts';
+import type { ScheduledFault, FaultSpec, FaultKind, FaultTarget, StallCycle } from '../plan/faults.ts';
 import * as effects from '../plan/fault-effects.ts';
 import type { FaultTargets } from './fault-targets.ts';
 import type { LinkQuality, NetworkConditions } from '../../network/network-conditions.ts';
@@ -54,6 +54,16 @@ export class SimulatedFaultInjector {
     );
   }
 
+  /** Returns the longest time that a disk write of the node can take. Infinity if it hangs or has another kind of fault. */
+  maxWriteMs(node: SimulatedNode): number {
+    if (this.#targets.kernel.now() < this.#slowUntilMs) return Infinity;
+    const { nodes } = this.#targets;
+    const own = [...this.#active].filter(
+      (each) => effects.affectsNode(each, node, nodes) || effects.impairsAllNodes(each.fault.spec),
+    );
+    return effects.maxWriteMs(own.map(({ fault }) => fault.spec));
+  }
+
   begin(fault: ScheduledFault): void {
     const { kernel, note } = this.#targets;
     const node = 'target' in fault.spec ? this.#findTarget(fault.spec.target) : null;
@@ -67,6 +77,8 @@ export class SimulatedFaultInjector {
     this.#counts.set(fault.spec.kind, (this.#counts.get(fault.spec.kind) ?? 0) + 1);
     this.#active.add(active);
     if (fault.spec.kind === 'flap') this.#toggleLinksPeriodically(active, fault.spec.everyMs);
+    if (fault.spec.kind === 'stuck disk' && fault.spec.cycle !== undefined)
+      this.#stallPeriodically(active, fault.spec.cycle);
     if (fault.spec.kind === 'stale leader') this.#setLinksLater(active, 'down', fault.spec.slowMs);
     // The machine of a killed process is reachable, and refuses connections at once.
     if (fault.spec.kind === 'recover' && fault.spec.others === 'kill')
@@ -200,6 +212,7 @@ export class SimulatedFaultInjector {
       case 'other rules':
       case 'import':
       case 'queue':
+      case 'impaired nodes':
         return true;
     }
   }
@@ -280,6 +293,14 @@ export class SimulatedFaultInjector {
     });
   }
 
+  #stallPeriodically(active: ActiveFault, cycle: StallCycle): void {
+    this.#scheduleWhileActive(active, active.down ? cycle.stuckMs : cycle.everyMs - cycle.stuckMs, () => {
+      active.down = !active.down;
+      this.#applyActiveFaults();
+      this.#stallPeriodically(active, cycle);
+    });
+  }
+
   #setLinksLater(active: ActiveFault, state: 'up' | 'down', afterMs: number): void {
     active.down = state === 'up';
     this.#scheduleWhileActive(active, afterMs, () => {
@@ -305,7 +326,7 @@ export class SimulatedFaultInjector {
     );
     if (node !== null && 'rate' in spec) node.setClockRate(1);
     for (const unwatch of active.cleanups) unwatch();
-    if (node !== null && !node.isRunning) this.#targets.restart(node);
+    if (node !== null && !node.isRunning && !('leavesNodeDown' in spec)) this.#targets.restart(node);
     this.#applyActiveFaults();
   }
 
@@ -318,6 +339,7 @@ export class SimulatedFaultInjector {
     for (const node of nodes) {
       const own = active
         .filter((each) => effects.affectsNode(each, node, nodes))
+        .filter(({ fault, down }) => down || fault.spec.kind !== 'stuck disk')
         .map((each) => each.fault.spec);
       node.disk.setFaults(Object.assign({ ...HEALTHY_DISK }, ...own.map(effects.diskFaultsOf)));
       node.setFreeSpace(effects.freeSpaceRatio(own));

@@ -1,5 +1,5 @@
 /** Functions that describe what a fault does: which nodes, disks and client responses it affects, and for how long. */
-import type { DiskFaults } from '../../disk/index.ts';
+import { type DiskFaults, HEALTHY_DISK } from '../../disk/index.ts';
 import type { DuplicateRate } from '../../network/network-conditions.ts';
 import type { ScheduledFault, FaultSpec } from './faults.ts';
 
@@ -70,6 +70,23 @@ const SPACE_REPORT_MS = 2_500;
 export function lingeringEffectMs(spec: FaultSpec): number {
   if (spec.kind === 'low disk') return SPACE_REPORT_MS;
   return 'lateMs' in spec ? spec.lateMs : (diskFaultsOf(spec).slowSyncMs?.maxMs ?? 0);
+}
+
+/**
+ * Returns the longest time that a disk write can take on a node with these faults. Returns Infinity unless all of them
+ * are slow or periodically stalling disks.
+ */
+export function maxWriteMs(specs: readonly FaultSpec[]): number {
+  let syncMs = HEALTHY_DISK.syncMs.maxMs;
+  const stallsMs: number[] = [];
+  for (const spec of specs) {
+    if (spec.kind === 'slow disk')
+      syncMs = Math.max(syncMs, (spec.faults.slowSyncMs ?? HEALTHY_DISK.slowSyncMs).maxMs);
+    else if (spec.kind === 'stuck disk' && spec.cycle !== undefined) stallsMs.push(spec.cycle.stuckMs);
+    else return Infinity;
+  }
+  // Two cycles may cover each other's gaps.
+  return stallsMs.length > 1 ? Infinity : syncMs + (stallsMs[0] ?? 0);
 }
 
 export function diskFaultsOf(spec: FaultSpec): Partial<DiskFaults> {

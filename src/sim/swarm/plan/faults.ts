@@ -12,6 +12,11 @@ export const SPARE_NODE_COUNT = 2;
  */
 export type FaultTarget = number | 'leader' | 'follower';
 
+export interface StallCycle {
+  readonly stuckMs: number;
+  readonly everyMs: number;
+}
+
 export type FaultSpec =
   /**
    * An operator runs `quorate recover` for the nodes in `group`, several times. Unless the `others` are `connected`, they
@@ -31,6 +36,13 @@ export type FaultSpec =
   | { readonly kind: 'import' }
   /** A queue and its workers, in a run of their own (sim/swarm/queue). */
   | { readonly kind: 'queue' }
+  /** Slow, stalling and stopped nodes, in a run of their own with this seed, size and faults (generate-impairments.ts). */
+  | {
+      readonly kind: 'impaired nodes';
+      readonly seed: number;
+      readonly size: number;
+      readonly faults: readonly ScheduledFault[];
+    }
   | { readonly kind: 'crash'; readonly target: FaultTarget; readonly crashKind: CrashKind }
   /**
    * Crashes the node after `steps` more disk steps. A disk step is one stage of a durable operation: before the write,
@@ -115,7 +127,16 @@ export type FaultSpec =
   | { readonly kind: 'clog'; readonly target: FaultTarget }
   | { readonly kind: 'lossy network'; readonly linkQuality: LinkQuality }
   | { readonly kind: 'slow disk'; readonly target: FaultTarget; readonly faults: Partial<DiskFaults> }
-  | { readonly kind: 'stuck disk'; readonly target: FaultTarget }
+  /**
+   * No disk write completes. With `cycle`, this applies only to the first `stuckMs` of every `everyMs`. The end of a
+   * fault usually restarts its node; with `leavesNodeDown`, a node that another fault has stopped stays down.
+   */
+  | {
+      readonly kind: 'stuck disk';
+      readonly target: FaultTarget;
+      readonly cycle?: StallCycle;
+      readonly leavesNodeDown?: true;
+    }
   | { readonly kind: 'failing disk'; readonly target: FaultTarget; readonly faults: Partial<DiskFaults> }
   | { readonly kind: 'clock'; readonly target: FaultTarget; readonly rate: number }
   | { readonly kind: 'clock jump'; readonly target: FaultTarget; readonly aheadMs: number }
@@ -288,4 +309,5 @@ export const FAULT_KINDS: readonly FaultKind[] = [
   'other rules',
   'import',
   'queue',
+  'impaired nodes',
 ];

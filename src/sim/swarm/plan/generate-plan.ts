@@ -13,6 +13,7 @@ import { BOUNDED_READ_LEVELS } from '../../workload/requests/read-levels.ts';
 import { withMinorityOutage } from './minority-outage.ts';
 import { generateLifecycleFaults, LIFECYCLE_FAULT_KINDS } from './generate-lifecycle-faults.ts';
 import { generateFloodSettings, generateExtraFaults, EXTRA_FAULT_KINDS } from './generate-extra-faults.ts';
+import { generateImpairments } from './generate-impairments.ts';
 import { generateFaultSpec } from './generate-fault.ts';
 import {
   generateZoneFaults,
@@ -62,8 +63,8 @@ export interface PlanOptions {
    */
   readonly locks?: 'often' | 'never';
   /**
-   * `never` omits the fault kinds in generate-extra-faults.ts, generate-lifecycle-faults.ts and generate-zones.ts, to reproduce
-   * seeds that were recorded before these kinds existed.
+   * `never` omits the fault kinds in generate-extra-faults.ts, generate-lifecycle-faults.ts, generate-zones.ts and
+   * generate-impairments.ts, to reproduce seeds that were recorded before these kinds existed.
    * @default 'often'; 'never' if `locks` is 'never'
    */
   readonly extras?: 'often' | 'never';
@@ -167,7 +168,8 @@ export function generatePlan(seed: number, options: PlanOptions = {}): RunPlan {
   // A single initial member grows to `size` nodes.
   const size =
     options.size === undefined || options.size === 1 ? (zones?.size ?? shape.pick([3, 3, 5])) : options.size;
-  const rounds = splitIntoFaultRounds(options.durationMs ?? DURATION_MS, zones?.kinds ?? []);
+  const { durationMs = DURATION_MS } = options;
+  const rounds = splitIntoFaultRounds(durationMs, zones?.kinds ?? []);
   const kinds = randomKinds(source.stream('kinds'), allowedFaultKinds(options));
   const isLight = options.load === 'light';
   const clients = shape.between(2, isLight ? 2 : 4);
@@ -187,6 +189,11 @@ export function generatePlan(seed: number, options: PlanOptions = {}): RunPlan {
     ...withMinorityOutage(drawn, source.stream('absence'), kinds, { rounds, size, timing }),
     ...edges.faults,
     ...(zones === null ? [] : generateZoneFaults(source, zones, { rounds, size })),
+    ...generateImpairments(source, extras === 'never' ? [] : options.kinds, {
+      durationMs,
+      timing,
+      size: options.size,
+    }),
   ];
   const nodes = faults.some(({ spec }) => spec.kind === 'other members')
     ? size + SPARE_NODE_COUNT
@@ -211,6 +218,7 @@ export function generatePlan(seed: number, options: PlanOptions = {}): RunPlan {
     protocols: options.protocols ?? 'websocket',
     hasArchive:
       options.protocols === 'all' || (extras !== 'never' && source.stream('archive').chance(ARCHIVE_PERCENT)),
+    auditsImpairedNodes: false,
     // The longest pause between a client's requests. It is scaled so that all clients together (about two on each
     // machine) send about 50 requests a second.
     maxThinkMs: 2 * clients * shape.pick([20, 40, 40, 80]) * (isLight ? LIGHT_LOAD_FACTOR : 1),
@@ -251,7 +259,8 @@ function allowedFaultKinds({ snapshots, load, kinds: wanted }: PlanOptions): rea
     (kind) =>
       !EXTRA_FAULT_KINDS.includes(kind) &&
       !LIFECYCLE_FAULT_KINDS.includes(kind) &&
-      !ZONE_FAULT_KINDS.includes(kind),
+      !ZONE_FAULT_KINDS.includes(kind) &&
+      kind !== 'impaired nodes',
   );
   if (wanted !== undefined) return all;
   const kinds = load === 'heavy' ? all : all.filter((kind) => !HEAVY_LOAD_FAULT_KINDS.includes(kind));

@@ -43,6 +43,8 @@ export interface RunPlan extends HeavyLoad {
   readonly protocols: 'all' | 'websocket';
   /** Whether a job archives the log. */
   readonly hasArchive: boolean;
+  /** Whether the availability audit also applies to nodes with slow disks. Its probes change the history of a run. */
+  readonly auditsImpairedNodes: boolean;
   readonly maxThinkMs: number;
   readonly linkQuality: LinkQuality;
   /** Limits of the Raft core. Small replication windows fill quickly, and a small log cache forces reads from disk. */

@@ -31,9 +31,9 @@ export class ClientRuntime {
   }
 
   /** Sends a request without recording it in the history. Returns null if the request fails with a QuorateError. */
-  async sendUnrecorded(work: RequestPayload): Promise<ResponseMessage | null> {
+  async sendUnrecorded(work: RequestPayload, timeoutMs = CALL_TIMEOUT_MS): Promise<ResponseMessage | null> {
     try {
-      return await this.#driver.call(work, { timeoutMs: CALL_TIMEOUT_MS, signal: undefined });
+      return await this.#driver.call(work, { timeoutMs, signal: undefined });
     } catch (error) {
       if (QuorateError.is(error)) return null;
       throw error;

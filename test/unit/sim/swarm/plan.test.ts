@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { LIFECYCLE_FAULT_KINDS } from '../../../../src/sim/swarm/plan/generate-lifecycle-faults.ts';
 import { EXTRA_FAULT_KINDS } from '../../../../src/sim/swarm/plan/generate-extra-faults.ts';
 import { ZONE_FAULT_KINDS } from '../../../../src/sim/swarm/plan/generate-zones.ts';
+import { maxWriteMs } from '../../../../src/sim/swarm/plan/fault-effects.ts';
 import { FAULT_KINDS } from '../../../../src/sim/swarm/plan/faults.ts';
 import type { ScheduledFault } from '../../../../src/sim/swarm/plan/faults.ts';
 import { HEAVY_LOAD_FAULT_KINDS } from '../../../../src/sim/swarm/plan/heavy-load.ts';
@@ -16,7 +17,9 @@ function kindsOf(plans: readonly RunPlan[]): readonly string[] {
 }
 
 function isExtra({ spec }: ScheduledFault): boolean {
-  return [...EXTRA_FAULT_KINDS, ...LIFECYCLE_FAULT_KINDS, ...ZONE_FAULT_KINDS].includes(spec.kind);
+  return [...EXTRA_FAULT_KINDS, ...LIFECYCLE_FAULT_KINDS, ...ZONE_FAULT_KINDS, 'impaired nodes'].includes(
+    spec.kind,
+  );
 }
 
 describe('a simulation plan', () => {
@@ -113,6 +116,43 @@ describe('a simulation plan', () => {
     expect(kindsOf(SEEDS.map((seed) => generatePlan(seed, { kinds: EXTRA_FAULT_KINDS })))).toEqual(
       EXTRA_FAULT_KINDS.toSorted(),
     );
+  });
+});
+
+function impairmentsOf(plans: readonly RunPlan[]) {
+  return plans.flatMap(({ faults }) =>
+    faults.flatMap(({ spec }) => (spec.kind === 'impaired nodes' ? [spec] : [])),
+  );
+}
+
+describe('impaired nodes', () => {
+  test('are in about 40 % of the seeds, with one, three or five nodes', () => {
+    const impairments = impairmentsOf(SEEDS.map((seed) => generatePlan(seed)));
+    expect(impairments.length).toBeGreaterThan(0.3 * SEEDS.length);
+    expect(impairments.length).toBeLessThan(0.5 * SEEDS.length);
+    expect(new Set(impairments.map(({ size }) => size))).toEqual(new Set([1, 3, 5]));
+  });
+
+  test('are in seeds of less than a minute only on request', () => {
+    const plans = SEEDS.map((seed) => generatePlan(seed, { durationMs: 30_000 }));
+    expect(impairmentsOf(plans)).toEqual([]);
+    expect(impairmentsOf([generatePlan(1, { durationMs: 30_000, kinds: ['impaired nodes'] })])).toHaveLength(
+      1,
+    );
+  });
+
+  test('have a bound on their writes only if their disks are slow or stall periodically', () => {
+    const slow = {
+      kind: 'slow disk',
+      target: 0,
+      faults: { slowSyncMs: { minMs: 5, maxMs: 2_000 } },
+    } as const;
+    const stuck = { kind: 'stuck disk', target: 0 } as const;
+    const stalling = { ...stuck, cycle: { stuckMs: 1_500, everyMs: 2_000 } };
+    const bounded = [[], [slow], [stalling], [slow, stalling]];
+    expect(bounded.map((specs) => maxWriteMs(specs))).toEqual([3, 2_000, 1_503, 3_500]);
+    for (const specs of [[stuck], [stalling, stalling], [slow, { kind: 'sleep', target: 0 } as const]])
+      expect(maxWriteMs(specs)).toBe(Infinity);
   });
 });
 
