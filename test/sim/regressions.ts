@@ -319,4 +319,13 @@ export const REGRESSIONS: readonly Regression[] = [
     load: 'light',
     found: 'the simulator counted a forked history as deleted when a recovery had moved it to lost/',
   },
+  ...(
+    [
+      [14, 'cluster time ran on while all disks hung'],
+      [20, 'a single node deleted a live registration after its disk had hung'],
+      [27, 'a live registration was deleted after all disks had hung for 15 s'],
+      [30, 'three disks with syncs of 4 s never elected a leader'],
+      [33, 'with one follower down, a leader with syncs of 2.5 s stepped down and every election timed out'],
+    ] as const
+  ).map(([seed, found]): Regression => ({ seed, minutes: 0.5, kinds: ['impaired-nodes'], found })),
 ];

@@ -6,6 +6,7 @@ import { afterAll, expect, inject, test } from 'vitest';
 import { SeedProcess, seedRange } from '../support/mutation/run-seeds.mjs';
 import type { Held, Job, Options } from '../support/mutation/run-seeds.mjs';
 import { LIMIT_EVENTS } from '../../src/sim/invariants/service/byte-limits.ts';
+import { IMPAIRMENT_EVENTS } from '../../src/sim/swarm/checks/impairment-audit.ts';
 import { FAULT_KINDS, LIFECYCLE_EVENTS, RunTotals } from '../../src/sim/index.ts';
 import { FRESH_SEED, runs } from '../support/runs.ts';
 import { REGRESSIONS } from './regressions.ts';
@@ -42,6 +43,8 @@ const EXPIRY = [
   }),
   ...jobs(6_201, 2, { minutes: 0.5, load: 'light', expiry: 'often', kinds: ['restored-backup'] }),
 ];
+/** Slow, stalling, hanging and stopped nodes. */
+const IMPAIRED = jobs(1, 8, { minutes: 0.5, load: 'light', kinds: ['impaired-nodes'] });
 const REPEATED = jobs(1_001, runs(12), { minutes: 0.5, load: 'light' });
 const BRIEF = jobs(7, 1, { minutes: 0.5 });
 /** The seeds of `npm test`. */
@@ -105,6 +108,15 @@ for (const job of [...ADAPTERS, ...EXPIRY, ...FRESH]) {
 test.concurrent.for(REGRESSIONS)('seed $seed passes for $minutes min: $found', LONG, async (row) => {
   const { found: _, ...job } = row;
   await pass(job);
+});
+
+test('runs with impaired nodes meet the preconditions of the availability audit', LONG, async () => {
+  const tally = new RunTotals();
+  for (const { result } of await pass(...IMPAIRED)) tally.add(result);
+  expect(IMPAIRMENT_EVENTS.filter((event) => !tally.situations.has(event))).toEqual([]);
+  const outlasted = tally.situations.get('slow majorities that outlasted their bound');
+  expect(outlasted).toBeGreaterThanOrEqual(IMPAIRED.length / 2);
+  expect(tally.situations.get('seconds with a slow majority')).toBeGreaterThan(30 * IMPAIRED.length);
 });
 
 test('seeds have the same histories in another process and in the opposite order', LONG, async () => {

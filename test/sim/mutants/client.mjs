@@ -267,4 +267,16 @@ export const CLIENT = [
     replace: 'this.atLeastMs = handshakeMs;',
     detector: { test: 'test/unit/client/engine-nearest.test.ts' },
   },
+  {
+    name: 'client-registration-abandons-overdue-lease',
+    effect: 'A registration is deleted on slow disks, because its new lease is never granted in time.',
+    file: 'src/client/coordination/registration.ts',
+    find: 'lease.onOverdue = resolve;',
+    replace: '',
+    detector: {
+      simulator: { kinds: ['impaired-nodes'] },
+      invariant: 'a renewed lease survives slow disks',
+      firstSeed: 22,
+    },
+  },
 ];

@@ -864,4 +864,34 @@ export const RAFT = [
     replace: 'return campaign.at;',
     detector: { test: 'test/unit/raft/health.test.ts' },
   },
+  {
+    name: 'raft-slow-quorum-never-elects',
+    effect:
+      'With one follower down and a slow disk on the leader, the cluster holds elections instead of serving.',
+    file: 'src/raft/elections/wake-deadlines.ts',
+    find: 'quorumWriteLatencyMs(core, leader, now, Infinity)',
+    replace: 'quorumWriteLatencyMs(core, leader, now, 0)',
+    also: [
+      {
+        file: 'src/raft/elections/role-transitions.ts',
+        find: "if (core.role.kind === 'candidate') core.overdueCandidacy = core.role;",
+        replace: '',
+      },
+      {
+        file: 'src/raft/elections/election.ts',
+        find: 'voteRejectionReason(core, peer, now) ?? reasonToAwaitVoteWrite(core)',
+        replace: 'voteRejectionReason(core, peer, now)',
+      },
+      {
+        file: 'src/raft/raft.ts',
+        find: "hasVoteRoundFailed(core) ? 'retry' : 'first'",
+        replace: "hasVoteRoundFailed(core) ? 'first' : 'first'",
+      },
+    ],
+    detector: {
+      simulator: { kinds: ['impaired-nodes'] },
+      invariant: 'slow disks cause few elections',
+      firstSeed: 33,
+    },
+  },
 ];

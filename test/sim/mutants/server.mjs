@@ -429,4 +429,28 @@ export const SERVER = [
     replace: 'this.#anchor.stamp + elapsed); return Math.max(0, this.#last - 9 * (elapsed % 2));',
     detector: { simulator: { load: 'light' } },
   },
+  {
+    name: 'server-time-runs-while-disks-hang',
+    effect: 'Leases lose the time in which all disks hang.',
+    file: 'src/server/loop/leader/outage-tracker.ts',
+    find: 'Math.min(this.#quorumContactAt, this.#progressAt)',
+    replace: 'this.#quorumContactAt',
+    detector: {
+      simulator: { kinds: ['impaired-nodes'] },
+      invariant: 'cluster time pauses while disks hang',
+      firstSeed: 20,
+    },
+  },
+  {
+    name: 'server-time-stops-on-slow-disks',
+    effect: 'The lock of a dead client is never released while slow disks are busy.',
+    file: 'src/server/loop/leader/outage-tracker.ts',
+    find: 'else if (appliedIndex !== this.#appliedIndex) this.#progressAt = since;',
+    replace: '',
+    detector: {
+      simulator: { kinds: ['impaired-nodes'] },
+      invariant: 'an abandoned lease expires on slow disks',
+      firstSeed: 22,
+    },
+  },
 ];
