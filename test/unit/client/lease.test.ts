@@ -42,6 +42,7 @@ class Cluster {
           this.revoked += 1;
           return 2;
         },
+        revokeLater: () => {},
         ended: () => {
           this.ended += 1;
         },
