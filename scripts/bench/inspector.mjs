@@ -27,9 +27,9 @@ export class Inspector {
     return new Inspector(socket);
   }
 
-  async startProfile() {
+  async startProfile(intervalUs = INTERVAL_US) {
     await this.#ask('Profiler.enable');
-    await this.#ask('Profiler.setSamplingInterval', { interval: INTERVAL_US });
+    await this.#ask('Profiler.setSamplingInterval', { interval: intervalUs });
     await this.#ask('Profiler.start');
   }
 

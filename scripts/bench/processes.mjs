@@ -11,6 +11,8 @@ import path from 'node:path';
 /** The unit of processor time in /proc. */
 const TICK_MS = 10;
 const MIB = 1_048_576;
+const GIB = 2 ** 30;
+const DAY_MS = 86_400_000;
 
 /**
  * Synchronous, so that all values are of the same moment. @param {readonly number[]} serverPids @param {number}
@@ -70,11 +72,20 @@ export function exactCpuMs(pids) {
 }
 
 /** The bytes that these processes have sent to the disk, in whole pages. @param {readonly number[]} pids */
-export function writtenBytes(pids) {
+function writtenBytes(pids) {
   const each = pids.map((pid) =>
     Number(/^write_bytes: (\d+)/mu.exec(readFileSync(`/proc/${pid}/io`, 'utf8'))?.[1]),
   );
   return each.reduce((sum, bytes) => sum + bytes, 0);
+}
+
+/** Returns a function. It returns the mean rate at which each process has written since now. @param {readonly number[]} pids */
+export function watchGibPerDay(pids) {
+  const [before, begunAt] = [writtenBytes(pids), performance.now()];
+  return () => {
+    const bytesPerMs = (writtenBytes(pids) - before) / (performance.now() - begunAt);
+    return (bytesPerMs * DAY_MS) / pids.length / GIB;
+  };
 }
 
 /** The peak memory of each process. @param {readonly number[]} pids */

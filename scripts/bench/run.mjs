@@ -59,7 +59,7 @@ const HELP = `npm run bench -- [options]
   --publish            writes docs/reference/benchmarks.md with its chart, unless the host was busy
   --even-busy          publishes even if the host was busy
 
-${WORKLOADS.map((each) => `  ${DEFAULT_WORKLOADS.includes(each) ? '*' : ' '} ${each.name.padEnd(6)} ${each.about}`).join('\n')}
+${WORKLOADS.map((each) => `  ${DEFAULT_WORKLOADS.includes(each) ? '*' : ' '} ${each.name.padEnd(7)} ${each.about}`).join('\n')}
 `;
 
 const { values: flags } = parseArgs({

@@ -37,6 +37,7 @@ import { idle, idleAfterStart, idleWithLease } from './scenarios/idle.mjs';
 import { idleWorkers, jobs } from './scenarios/jobs.mjs';
 import { largeStore } from './scenarios/large-store.mjs';
 import { overload } from './scenarios/overload.mjs';
+import { quietFleet } from './scenarios/quiet-fleet.mjs';
 import { requests } from './scenarios/requests.mjs';
 import { slowLeader } from './scenarios/slow-leader.mjs';
 import { putsDuringTransfers } from './scenarios/transfers.mjs';
@@ -195,6 +196,7 @@ export const WORKLOADS = [
   ...[W1, W2, W3, R1, R2].map(onFiveNodes),
   onEmptyCluster('B1', 'growth to a million keys, 256 concurrent puts', 'lastPerSecond', growth),
   onEmptyCluster('O1', '5x overload, 1 s timeout', 'goodputPercent', overload),
+  ...[200, 2_000, 5_000].flatMap(ofFleet),
 ];
 
 /** @param {string} name @param {string} about @param {Parameters<typeof requests>[0]} order @returns {Workload} */
@@ -214,6 +216,28 @@ function ofQueue(name, about, workers) {
 function ofLargeStore(name, about, size) {
   const compared = /** @type {const} */ (['loadSeconds', 'restartSeconds', 'saveSeconds', 'restoreSeconds']);
   return { name, about, compared, cluster: name, nodes: 1, phase: 'new', run: largeStore(size) };
+}
+
+/** Returns the workload with each client. Its faults leave a node down, so each has its own cluster. @param {number} clients @returns {Workload[]} */
+function ofFleet(clients) {
+  const name = `N${clients}`;
+  /** @type {Workload} */
+  const workload = {
+    name,
+    about: `${clients.toLocaleString('en-US')} quiet clients`,
+    compared: [
+      'nodesCpuPercent',
+      'clientsCpuPercent',
+      'followerGibPerDay',
+      'changeMs',
+      'changeAfterKillMs',
+      'changeAfterFreezeMs',
+    ],
+    cluster: name,
+    phase: 'new',
+    run: quietFleet(clients),
+  };
+  return [workload, { ...withGoClient(workload), cluster: `${name}go` }];
 }
 
 /** @param {string} name @param {number} delayMs @returns {Workload} */

@@ -68,10 +68,15 @@ export async function startLevel() {
   };
 }
 
+/** @returns {never} */
+function rejectFault() {
+  throw new Error('this contender has no fault workloads');
+}
+
 const unstoppable = {
-  launch() {
-    throw new Error('this contender has no fault workloads');
-  },
-  kill9: () => Promise.reject(new Error('this contender has no fault workloads')),
-  stop: () => Promise.reject(new Error('this contender has no fault workloads')),
+  launch: rejectFault,
+  kill9: rejectFault,
+  stop: rejectFault,
+  pause: rejectFault,
+  resume: rejectFault,
 };

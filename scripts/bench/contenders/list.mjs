@@ -7,6 +7,8 @@
  * @property {() => void} launch again, after it ended
  * @property {() => Promise<unknown>} kill9
  * @property {() => Promise<unknown>} stop with SIGTERM
+ * @property {() => void} pause with SIGSTOP
+ * @property {() => void} resume
  *
  * @typedef {object} Instance
  * @property {readonly Server[]} servers

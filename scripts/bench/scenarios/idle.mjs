@@ -1,14 +1,12 @@
 /** What a cluster costs while it gets no requests. */
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { exactCpuMs, resetPeakRss, peakRssMib, writtenBytes } from '../processes.mjs';
+import { exactCpuMs, resetPeakRss, peakRssMib, watchGibPerDay } from '../processes.mjs';
 
 const IDLE_MS = 3_000;
 const LEASE_TTL_MS = 20_000;
 /** Time for the writes that follow the grant, such as etcd's delayed commit of its database. */
 const SETTLE_MS = 3_000;
-const DAY_MS = 86_400_000;
-const GIB = 2 ** 30;
 
 /** @type {import('../workloads.mjs').Workload['run']} */
 export async function idle({ instance }) {
@@ -34,9 +32,9 @@ export async function idleWithLease({ instance }) {
   const pids = instance.servers.map((server) => server.pid);
   const release = await instance.keepLease(LEASE_TTL_MS);
   await sleep(SETTLE_MS);
-  const [before, begunAt] = [writtenBytes(pids), performance.now()];
+  const gibPerDayNow = watchGibPerDay(pids);
   await sleep(LEASE_TTL_MS);
-  const bytesPerMs = (writtenBytes(pids) - before) / (performance.now() - begunAt);
+  const gibPerDay = gibPerDayNow();
   if (!(await release())) throw new Error('the lease has expired');
-  return { gibPerDay: (bytesPerMs * DAY_MS) / pids.length / GIB };
+  return { gibPerDay };
 }

@@ -1,0 +1,76 @@
+/**
+ * Restarts a TLS cluster under a fleet of SDK clients: first one node after another, then all nodes after a SIGKILL.
+ *
+ *   npm run --silent build && node scripts/bench/fleet-restarts.mjs [--clients 2000] [--checkout ../before]
+ *
+ * Exits with 1 if the rolling restart deleted a registration, or if a change did not reach every client.
+ */
+import path from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { parseArgs } from 'node:util';
+
+import { Cluster } from '../../test/support/harness/cluster.mjs';
+import { figure } from '../../test/support/trials/figures.mjs';
+import { commandLineOf, THIS_CHECKOUT } from './checkout.mjs';
+import { EXPIRY_MS, Fleet, TTL_MS } from './fleet/fleet.mjs';
+import { epochMs } from './generator.mjs';
+
+const CHANGE_TIMEOUT_MS = 120_000;
+
+const { values: flags } = parseArgs({
+  options: {
+    clients: { type: 'string', default: '2000' },
+    checkout: { type: 'string', default: THIS_CHECKOUT },
+  },
+});
+const checkout = path.resolve(flags.checkout);
+
+const cluster = await Cluster.start({ tls: true, main: commandLineOf(checkout) });
+try {
+  const targets = cluster.nodes.map(({ client }) => client);
+  const tls = cluster.backend.clientKeys ?? undefined;
+  await Fleet.run(
+    { clients: Number(flags.clients), client: 'sdk', targets, tls, checkout },
+    async (fleet) => {
+      await sleep(TTL_MS);
+      process.stdout.write(
+        `${fleet.size} clients started: ${fleet.deleted} deleted, ${fleet.losses} possible losses\n`,
+      );
+      const rolling = await measure(fleet, 'rolling restart', restartInTurn);
+      await fleet.settle();
+      const full = await measure(fleet, 'SIGKILL and restart of all nodes', restartAll);
+      process.exitCode = rolling.deleted + rolling.missed + full.missed === 0 ? 0 : 1;
+    },
+  );
+} finally {
+  await cluster.dispose();
+}
+
+async function restartInTurn() {
+  for (const node of cluster.nodes) {
+    await cluster.stop(node);
+    await cluster.restart(node);
+  }
+}
+
+async function restartAll() {
+  await Promise.all(cluster.nodes.map((node) => cluster.kill9(node)));
+  await cluster.startAll();
+}
+
+/** All times count from the first signal. @param {Fleet} fleet @param {string} name @param {() => Promise<void>} restart */
+async function measure(fleet, name, restart) {
+  const before = { deleted: fleet.deleted, losses: fleet.losses };
+  const since = epochMs();
+  await restart();
+  const readyMs = epochMs() - since;
+  const { writtenMs, reachedMs, missed } = await fleet.change(since, CHANGE_TIMEOUT_MS);
+  await sleep(EXPIRY_MS);
+  const deleted = fleet.deleted - before.deleted;
+  process.stdout.write(`${name}:
+  nodes ready after ${figure(readyMs)} ms, change written after ${figure(writtenMs)} ms
+  received by ${fleet.size - missed} of ${fleet.size} clients after ${figure(reachedMs)} ms
+  ${deleted} registrations deleted, ${fleet.losses - before.losses} possible losses, ${fleet.observer.status.registered} registered now
+`);
+  return { deleted, missed };
+}
