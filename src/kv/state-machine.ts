@@ -276,6 +276,14 @@ export class StateMachine {
     return this.#state.tables.leases.find(id)?.owner.principal ?? null;
   }
 
+  /** Returns the TTL and the deadline of a lease or session, or null. Like `leaseOwner`, it finishes no entry first. */
+  lifetimeOf(
+    table: 'leases' | 'sessions',
+    id: bigint,
+  ): { readonly ttlMs: number; readonly deadlineMs: number } | null {
+    return this.#state.tables[table].find(id);
+  }
+
   /**
    * A cluster time before which no key, lease or session is due; Infinity if there is none. After a renewal it may be
    * too early, until `leasesDue` and `sessionsDue` are called.

@@ -459,10 +459,10 @@ export class NodeLoop {
     this.#stability.onLeadershipChanged(leadership, now);
     this.#placement.onLeadershipChanged(now);
     this.#reads.requeuePendingReads();
-    this.#writes.routeWaiting();
-    // Notify clients of the leadership change. Skip the message if there was no leader before and there is still none:
-    // sending it to thousands of clients would delay the election.
-    if (leader !== null || this.#view.leader !== null) this.clients.publishTopology();
+    this.#writes.onLeadershipChanged();
+    // Clients are not told of each round of an election.
+    if (this.#view.leader !== null) this.clients.publishTopology();
+    else if (leader !== null) this.clients.publishLeaderLoss(now);
   }
 
   #onRaftResult(settled: RaftResult, now: Millis): void {

@@ -41,7 +41,12 @@ export function receivePeerMessages(
         // Count this as a sign of life from the peer: its responses to our appends may be queued behind megabytes of
         // forwarded writes.
         raft.step({ type: 'arriving', peer }, now);
-        writes.acceptForwarded(peer, message.batch, checkForwardedWrites(message.requests, handlers));
+        writes.acceptForwarded(
+          peer,
+          message.batch,
+          checkForwardedWrites(message.requests, handlers),
+          message.maxDelayMs,
+        );
         break;
       case 'forwarded':
         writes.onForwardResponse(peer, message.batch, message.results, now);

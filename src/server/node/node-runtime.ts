@@ -149,7 +149,7 @@ export class NodeRuntime implements ActiveRuntime {
       log,
       store: stores.snapshots,
       schedule: host.scrubPace ?? SCRUB_SCHEDULE,
-      isBusy: () => this.loop.openRequests > BUSY_REQUESTS,
+      isBusy: () => this.loop.openRequests - this.loop.clients.openRenewals > BUSY_REQUESTS,
       replaceLog: () => this.#snapshots.replaceLog(),
       warn: (message) => logger.error({ code: 'CORRUPT' }, message),
       failed: (error) => this.#diskFailed(error),

@@ -369,7 +369,7 @@ const peerMessage: Shape<PeerMessage> = unionByTypeShape<PeerMessage>({
   initAgreed: { tag: 42, fields: { voters: initialMembers, firstRules: nullable(firstRules) } },
   genesis: { tag: 12, fields: { genesis } },
   raft: { tag: 13, fields: { message: raftMessage } },
-  forward: { tag: 14, fields: { batch, requests: forwardedRequests } },
+  forward: { tag: 14, fields: { batch, requests: forwardedRequests, maxDelayMs: count } },
   forwarded: { tag: 15, fields: { batch, results: list(forwardResult) } },
   readIndex: { tag: 16, fields: { batch } },
   readIndexResponse: { tag: 17, fields: { batch, index: nullable(count) } },

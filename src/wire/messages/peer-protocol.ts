@@ -55,7 +55,13 @@ export type PeerMessage =
   | { readonly type: 'raft'; readonly message: Message }
   | LogHistoryMessage
   /** A follower forwards its clients' writes to the leader. All writes of one event-loop turn share one message. */
-  | { readonly type: 'forward'; readonly batch: number; readonly requests: readonly EncodedRequest[] }
+  | {
+      readonly type: 'forward';
+      readonly batch: number;
+      readonly requests: readonly EncodedRequest[];
+      /** How long the clients of these renewals can wait for the leader to batch them; 0 for other writes. */
+      readonly maxDelayMs: number;
+    }
   /**
    * Responds to `forward` with one result per request, in order: the request's position in the leader's log, or why it was
    * rejected.

@@ -20,6 +20,20 @@ export function isRenewal(operation: Bytes): boolean {
   return peekOperationSpec(operation)?.priority === 'renewal';
 }
 
+/** A renewal is urgent if its holder has no more than this time left, which is enough for a failover. */
+const URGENT_RENEWAL_MS = 2_000;
+const RENEWAL_DELAY_FRACTION = 1 / 8;
+const MAX_RENEWAL_DELAY_MS = 500;
+
+/**
+ * Returns how long the leader may hold a renewal back in order to batch it, in whole milliseconds. `leftMs` is the
+ * real time until its lease or its request times out. Clients use the same rule to tell a held renewal from a silent node.
+ */
+export function maxRenewalDelayMs(leftMs: number): number {
+  const delayMs = Math.floor((leftMs - URGENT_RENEWAL_MS) * RENEWAL_DELAY_FRACTION);
+  return Math.max(0, Math.min(delayMs, MAX_RENEWAL_DELAY_MS));
+}
+
 /**
  * Whether the operation renews leases or sessions, or opens a session. Such requests have a separate in-flight limit on
  * each connection, so a client with many slow requests still keeps its leases.

@@ -221,6 +221,7 @@ export const peerMessage: Arbitrary<PeerMessage> = fc.oneof(
   fc.record({ type: fc.constant('raft' as const), message: raftMessage }),
   fc.record({
     type: fc.constant('forward' as const),
+    maxDelayMs: count,
     batch: count,
     requests: fc.array(
       fc.record({

@@ -46,7 +46,7 @@ export function forward(batch: number, operationBytes: number): PeerMessage {
       operation: new Uint8Array(operationBytes).fill(7),
     },
   ];
-  return { type: 'forward', batch, requests };
+  return { type: 'forward', batch, maxDelayMs: 0, requests };
 }
 
 /** A small message that must not be dropped. */

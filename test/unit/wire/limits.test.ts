@@ -51,7 +51,7 @@ describe.each([
       credential: '',
       operation,
     };
-    const forward = encodePeerMessages([{ type: 'forward', batch: 1, requests: [request] }]);
+    const forward = encodePeerMessages([{ type: 'forward', batch: 1, maxDelayMs: 0, requests: [request] }]);
     expect(decodePeerFrame(forward, limits).ok).toBe(true);
     const data = encodeEnvelope(2 ** 50, [request]);
     const entry = { kind: 'command', index: 13, term: 3, data } as const;

@@ -340,6 +340,7 @@ export const PEER_MESSAGES: OneOfEach<PeerMessage> = {
   raft: { type: 'raft', message: RAFT_MESSAGES.append },
   forward: {
     type: 'forward',
+    maxDelayMs: 500,
     batch: 5,
     requests: [
       {

@@ -16,7 +16,7 @@ import type {
 } from '../../../wire/messages/client-protocol.ts';
 import type { ErrorCode, ErrorDetails } from '../../../wire/errors.ts';
 import { isLinearizable } from '../../../wire/messages/read-level.ts';
-import { nameOfOperation, peekOperationSpec } from '../../../wire/operations/header.ts';
+import { nameOfOperation, peekOperationSpec, peekOperationType } from '../../../wire/operations/header.ts';
 import { RequestAuditor } from './request-auditor.ts';
 import {
   requiredPermissionsForQuery,
@@ -57,12 +57,19 @@ import type { NodeLimits } from '../../config/settings.ts';
 import type { Micros } from '../../scheduling/lane.ts';
 import { Watches } from '../watches/watches.ts';
 import type { WritePath } from '../writes/write-path.ts';
-import type { Timer, TimerQueue } from '../../scheduling/timer-queue.ts';
+import { NEVER, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';
+import { isRenewal, maxRenewalDelayMs } from '../../../wire/operations/write-priority.ts';
 import { responseBytes } from '../../../ops/response-size.ts';
 import type { LoopObserver } from '../../runtime/host/node-host.ts';
 
 /** Clients send something at least every few seconds. A client that sends nothing for this long is disconnected. */
 const IDLE_TIMEOUT_MS = 30_000;
+
+/** A lease renewal that arrives this soon after the response to another one may have been waiting for that response. */
+const BACK_TO_BACK_MS = 250;
+
+const LEADER_LOSS_DELAY_PER_CLIENT_MS = 0.5;
+const MAX_LEADER_LOSS_DELAY_MS = 1_000;
 
 const AUDIT_BACKLOG_MESSAGE =
   "too many administrative actions are waiting for the audit log; try again, and check this node's disk if the problem persists";
@@ -99,6 +106,8 @@ interface ClientConnectionsParts {
 
 interface ConnectedClient extends RequestOrigin {
   lastReceivedAt: Millis;
+  /** When this node last responded to a lease renewal of this connection. */
+  renewedAt: Millis;
   isHandshakeDone: boolean;
   name: string;
   reads: number;
@@ -127,6 +136,7 @@ export class ClientConnections {
   readonly #clients = new Map<ConnectionId, ConnectedClient>();
   readonly #deadlineTimer: Timer;
   readonly #idleTimer: Timer;
+  readonly #topologyTimer: Timer;
   #isDraining = false;
   readonly #newestAccess: () => AccessState | null;
   /** The rules by which the open watches were last checked. */
@@ -145,6 +155,7 @@ export class ClientConnections {
   }: ClientConnectionsParts) {
     this.#deadlineTimer = timers.add((now) => this.#failExpired(now));
     this.#idleTimer = timers.add((now) => this.#closeIdle(now));
+    this.#topologyTimer = timers.add(() => this.publishTopology());
     this.#view = view;
     this.#machine = machine;
     this.#deps = deps;
@@ -179,6 +190,11 @@ export class ClientConnections {
 
   get openRequests(): number {
     return this.#requests.count;
+  }
+
+  /** The number of open requests that are renewals which the leader may hold back. */
+  get openRenewals(): number {
+    return this.#requests.countOf('renewal');
   }
 
   get connectionCount(): number {
@@ -221,6 +237,7 @@ export class ClientConnections {
       address,
       isLocal,
       lastReceivedAt: now,
+      renewedAt: Number.NEGATIVE_INFINITY,
       isHandshakeDone: false,
       name: '',
       reads: 0,
@@ -376,7 +393,7 @@ export class ClientConnections {
       this.#meters.recordWriteFailure('NO_QUORUM');
       return this.#sendFailure(connection, message.id, 'NO_QUORUM', leaderless, 'not-applied');
     }
-    const request = toWriteRequest(sender, message, now);
+    const request = toWriteRequest(sender, message, now, allowedDelayMs(sender, message, now));
     if (this.#audit?.trackWrite(request, sender) === false)
       return this.#sendFailure(connection, message.id, 'OVERLOADED', AUDIT_BACKLOG_MESSAGE, 'not-applied');
     this.#addOpenRequest(request);
@@ -467,7 +484,9 @@ export class ClientConnections {
   respondToWrite(request: WriteRequest, term: Term, response: OperationResponse): void {
     if (!this.#settle(request)) return;
     this.#admission.recordLatency(request);
-    this.#audit?.recordResponse(request, this.#clients.get(request.connection) ?? request, response);
+    const client = this.#clients.get(request.connection);
+    if (response.type === 'leaseRenew' && client !== undefined) client.renewedAt = this.#requests.now;
+    this.#audit?.recordResponse(request, client ?? request, response);
     if (response.type === 'failure') this.#meters.recordFailure(response.failure);
     this.#deps.clients.send(request.connection, { type: 'writeResponse', id: request.id, term, response });
   }
@@ -487,7 +506,9 @@ export class ClientConnections {
   /** Closes a request and records its latency. Returns false if it was closed already and must not get a response. */
   #settle(request: ClientRequest): boolean {
     if (!this.#requests.settle(request)) return false;
-    this.#meters.recordResponse(request.kind, this.#requests.now - request.receivedAt);
+    // The deliberate delay of a renewal must not look like a slow write.
+    const delayMs = request.kind === 'write' ? request.maxDelayMs : 0;
+    this.#meters.recordResponse(request.kind, Math.max(0, this.#requests.now - request.receivedAt - delayMs));
     return true;
   }
 
@@ -527,7 +548,21 @@ export class ClientConnections {
     this.#audit?.recordUnresponsive();
   }
 
+  /**
+   * Announces that the leader is gone, unless its successor is announced first. A node with many clients waits longer,
+   * because thousands of messages would delay the election, and then each client's recovery.
+   */
+  publishLeaderLoss(now: Millis): void {
+    const delayMs = Math.min(
+      Math.floor(this.#clients.size * LEADER_LOSS_DELAY_PER_CLIENT_MS),
+      MAX_LEADER_LOSS_DELAY_MS,
+    );
+    if (delayMs === 0) this.publishTopology();
+    else this.#topologyTimer.runBy(now + delayMs);
+  }
+
   publishTopology(): void {
+    this.#topologyTimer.at = NEVER;
     this.#broadcast({ type: 'topology', topology: this.members.topology() });
   }
 
@@ -541,4 +576,16 @@ export class ClientConnections {
       if (client.isHandshakeDone) this.#deps.clients.send(connection, message);
     }
   }
+}
+
+/** Returns how long this client can wait for the leader to batch a write (writes/renewal-batcher.ts). */
+function allowedDelayMs(
+  client: ConnectedClient,
+  { operation, timeoutMs }: WriteMessage,
+  now: Millis,
+): Millis {
+  if (!isRenewal(operation)) return 0;
+  const isBackToBack =
+    now - client.renewedAt < BACK_TO_BACK_MS && peekOperationType(operation) === 'leaseRenew';
+  return isBackToBack ? 0 : maxRenewalDelayMs(timeoutMs);
 }

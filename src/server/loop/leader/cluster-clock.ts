@@ -28,6 +28,8 @@ export class ClusterClock {
   #applied: Millis = 0;
   #anchor: { readonly stamp: Millis; readonly at: Millis } | null = null;
   #last: Millis = 0;
+  /** After this cluster time, this leader's clock has run without a pause. */
+  #continuousAfter: Millis = 0;
 
   /** `highestInLog` is the highest cluster time in the log at startup, and `through` is that log's last index. */
   constructor(highestInLog: Millis, through: LogIndex) {
@@ -78,6 +80,7 @@ export class ClusterClock {
   leadershipBegan(now: Millis, inheritedMs: Millis): void {
     this.#last = Math.max(this.highestTimestamp, inheritedMs);
     this.#anchor = { stamp: this.#last, at: now };
+    this.#continuousAfter = this.#last;
   }
 
   leadershipEnded(): void {
@@ -87,6 +90,15 @@ export class ClusterClock {
   /** Holds cluster time back by `ms`, a period in which this leader could not commit (outage-tracker.ts). */
   excludeOutage(ms: Millis): void {
     if (this.#anchor !== null) this.#anchor = { stamp: this.#anchor.stamp, at: this.#anchor.at + ms };
+    this.#continuousAfter = this.#last;
+  }
+
+  /**
+   * Returns the real time from the cluster time `stamp` until the last turn. Returns null if that is unknown, because
+   * the clock has paused or the leader has changed since.
+   */
+  realTimeSince(stamp: Millis): Millis | null {
+    return stamp > this.#continuousAfter ? this.#last - stamp : null;
   }
 
   /** Returns the cluster time for an entry or a heartbeat of this leader. It is never lower than any in the log. */

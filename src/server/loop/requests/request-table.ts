@@ -49,6 +49,8 @@ export interface WriteRequest extends ClientRequestBase {
    * True if the write may still take effect: it may have reached a leader's log, and no response has ruled that out.
    */
   mayApply: boolean;
+  /** How long the client can wait for the leader to batch this renewal; 0 for other writes. */
+  readonly maxDelayMs: Millis;
 }
 
 export interface ReadRequest extends ClientRequestBase {
@@ -62,6 +64,8 @@ export interface ReadRequest extends ClientRequestBase {
 
 export type ClientRequest = WriteRequest | ReadRequest;
 
+type LoadKind = ClientRequest['kind'] | 'renewal';
+
 export type ReadMessage = Extract<ClientMessage, { type: 'read' }>;
 export type WriteMessage = Extract<ClientMessage, { type: 'write' }>;
 
@@ -72,6 +76,7 @@ export function toWriteRequest(
   { connection, principal, credential = '' }: RequestOrigin,
   message: WriteMessage,
   now: Millis,
+  maxDelayMs: Millis = 0,
 ): WriteRequest {
   return {
     kind: 'write',
@@ -86,6 +91,7 @@ export function toWriteRequest(
     sequence: message.sequence,
     operation: message.operation,
     mayApply: false,
+    maxDelayMs,
   };
 }
 
@@ -130,7 +136,7 @@ export class RequestTable {
   readonly #open = new Map<ConnectionId, SequenceMap<ClientRequest>>();
   readonly #emptied = new IdleMapLimiter();
   readonly #weights: PrincipalWeights | undefined;
-  readonly #counts = { write: 0, read: 0 };
+  readonly #counts = { write: 0, read: 0, renewal: 0 };
   /** A lower bound for the earliest deadline of all open requests. */
   #nextDeadline: Millis = Number.POSITIVE_INFINITY;
   #scannedAt: Millis = Number.NEGATIVE_INFINITY;
@@ -144,10 +150,11 @@ export class RequestTable {
   }
 
   get count(): number {
-    return this.#counts.write + this.#counts.read;
+    return this.#counts.write + this.#counts.read + this.#counts.renewal;
   }
 
-  countOf(kind: ClientRequest['kind']): number {
+  /** Renewals that may be held back are counted separately, because they are open without being a load. */
+  countOf(kind: LoadKind): number {
     return this.#counts[kind];
   }
 
@@ -198,7 +205,7 @@ export class RequestTable {
     const account = requests.size === 0 ? undefined : this.memory.accountOf(request.principal);
     this.memory.reserve(account ?? this.memory.open(request.principal), requestMemoryBytes(request));
     requests.set(request.id, request);
-    this.#counts[request.kind] += 1;
+    this.#counts[loadKindOf(request)] += 1;
     this.#nextDeadline = Math.min(this.#nextDeadline, request.deadline);
   }
 
@@ -208,7 +215,7 @@ export class RequestTable {
     request.settled = true;
     const requests = this.#open.get(request.connection);
     requests?.delete(request.id);
-    this.#counts[request.kind] -= 1;
+    this.#counts[loadKindOf(request)] -= 1;
     const account = this.memory.accountOf(request.principal);
     if (account === undefined) return true;
     this.memory.reserve(account, -requestMemoryBytes(request));
@@ -248,6 +255,10 @@ export class RequestTable {
   *all(): Generator<ClientRequest> {
     for (const requests of this.#open.values()) if (requests.size > 0) yield* requests.values();
   }
+}
+
+function loadKindOf(request: ClientRequest): LoadKind {
+  return request.kind === 'write' && request.maxDelayMs > 0 ? 'renewal' : request.kind;
 }
 
 function requestMemoryBytes(request: ClientRequest): number {

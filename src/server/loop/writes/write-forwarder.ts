@@ -92,7 +92,8 @@ export class WriteForwarder {
         { about: 'writes', peer: leader },
         `writes forwarded to the leader: ${group.length} (batch ${batch})`,
       );
-      this.#deps.peers.send(leader, { type: 'forward', batch, requests: group });
+      const maxDelayMs = group.reduce((ms, request) => Math.min(ms, request.maxDelayMs), Infinity);
+      this.#deps.peers.send(leader, { type: 'forward', batch, requests: group, maxDelayMs });
     }
   }
 

@@ -20,7 +20,7 @@ import type { EncodedRequest } from '../../../wire/log/envelope.ts';
 import type { ErrorCode } from '../../../wire/errors.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
 import type { ForwardResult } from '../../../wire/messages/peer-protocol.ts';
-import { isExpiry, isRenewal } from '../../../wire/operations/write-priority.ts';
+import { isExpiry } from '../../../wire/operations/write-priority.ts';
 import type { ClusterClock } from '../leader/cluster-clock.ts';
 import { FairQueue } from '../../scheduling/fair-queue.ts';
 import { WriteForwarder } from './write-forwarder.ts';
@@ -33,6 +33,7 @@ import { RequestQueue } from '../requests/request-queue.ts';
 import * as batches from './write-batches.ts';
 import type { WriteResponses, WritePathOptions } from './write-batches.ts';
 import type { InboundBatch, Proposal } from './proposal.ts';
+import { RenewalBatcher } from './renewal-batcher.ts';
 import { NEVER, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';
 
 const OVERLOADED = 'the leader has too many uncommitted writes';
@@ -78,7 +79,12 @@ export class WritePath {
 
   constructor({ raft, view, clock, deps, responses, timers, options }: WritePathParts) {
     this.#retryTimer = timers.add(() => this.routeWaiting());
-    this.#renewals = new RenewalBatcher(timers, (renewals) => this.#proposals.pushAll(renewals));
+    this.#renewals = new RenewalBatcher({
+      machine: options.machine,
+      clock,
+      timers,
+      propose: (renewals) => this.#proposals.pushAll(renewals),
+    });
     this.#raft = raft;
     this.#view = view;
     this.#clock = clock;
@@ -116,7 +122,10 @@ export class WritePath {
     if (this.#hasOlderTermWrites) {
       this.#holdWrite(request, 'a write accepted by a previous leader may need to be retried first');
     } else if (this.#view.isLeader) {
-      this.#enqueueProposal(this.#longWrites.toProposal({ type: 'client', request }, request));
+      this.#enqueueProposal(
+        this.#longWrites.toProposal({ type: 'client', request }, request),
+        request.maxDelayMs,
+      );
     } else if (this.#view.reachableLeader !== null) {
       this.#forwarding.push(request);
     } else {
@@ -157,8 +166,14 @@ export class WritePath {
     });
   }
 
-  #enqueueProposal(proposal: Proposal): void {
-    if (!this.#renewals.addIfRenewal(proposal)) this.#proposals.push(proposal);
+  #enqueueProposal(proposal: Proposal, maxDelayMs: Millis): void {
+    if (!this.#renewals.addIfRenewal(proposal, maxDelayMs)) this.#proposals.push(proposal);
+  }
+
+  /** Routes the held writes again, including the renewals that this node has batched as the leader. */
+  onLeadershipChanged(): void {
+    this.#renewals.release();
+    this.routeWaiting();
   }
 
   /** Routes all held writes again. Called when the leader or the connection to it has changed, and on retry. */
@@ -175,6 +190,7 @@ export class WritePath {
     peer: MemberId,
     batch: number,
     requests: readonly (EncodedRequest | ForwardResult)[],
+    maxDelayMs: Millis,
   ): void {
     const inbound = batches.createInboundBatch(peer, this.#view.linkIdOf(peer), batch, requests);
     if (!this.#view.isLeader) {
@@ -192,7 +208,7 @@ export class WritePath {
     });
     // The batch is acknowledged in one message, so all of its writes wait if one does.
     const hasPriority = proposals.every((proposal) => proposal.hasPriority);
-    for (const proposal of proposals) this.#enqueueProposal({ ...proposal, hasPriority });
+    for (const proposal of proposals) this.#enqueueProposal({ ...proposal, hasPriority }, maxDelayMs);
   }
 
   /**
@@ -372,49 +388,5 @@ export class WritePath {
     const results = batches.recordResult(inbound, slot, result);
     if (results === null || link !== this.#view.linkIdOf(peer)) return;
     this.#deps.peers.send(peer, { type: 'forwarded', batch, results });
-  }
-}
-
-const RENEWAL_BATCH_INTERVAL_MS = 50;
-
-/**
- * Batches renewals of leases and sessions. However many clients there are, renewals cause at most one log entry every
- * 50 ms.
- */
-class RenewalBatcher {
-  readonly #timer: Timer;
-  readonly #propose: (renewals: readonly Proposal[]) => void;
-  #batch: Proposal[] = [];
-  #notBefore: Millis = 0;
-
-  constructor(timers: TimerQueue, propose: (renewals: readonly Proposal[]) => void) {
-    this.#propose = propose;
-    this.#timer = timers.add((now) => {
-      this.#notBefore = now + RENEWAL_BATCH_INTERVAL_MS;
-      this.release();
-    });
-  }
-
-  get size(): number {
-    return this.#batch.length;
-  }
-
-  /** Holds the proposal back if it is a renewal of leases or sessions. Returns true if it did. */
-  addIfRenewal(proposal: Proposal): boolean {
-    if (!isRenewal(proposal.encoded.operation)) return false;
-    this.#batch.push(proposal);
-    this.#timer.runBy(this.#notBefore);
-    return true;
-  }
-
-  /**
-   * Proposes all renewals, due or not. They must be proposed before an entry that expires leases, so that renewals that
-   * arrived in time count.
-   */
-  release(): void {
-    const batch = this.#batch;
-    this.#batch = [];
-    this.#timer.at = NEVER;
-    this.#propose(batch);
   }
 }

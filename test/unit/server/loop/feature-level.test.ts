@@ -31,7 +31,7 @@ test('a leader rejects a forwarded operation of a feature level that the cluster
   const fixture = leaderBelowTheLevel();
   const operation = encodeOperation({ type: 'compact', revision: 1 });
   const request = { session: 0n, sequence: 0, principal: 'user:ci', credential: '', operation } as const;
-  fixture.hear({ type: 'forward', batch: 1, requests: [request] }, 1_000);
+  fixture.hear({ type: 'forward', batch: 1, maxDelayMs: 0, requests: [request] }, 1_000);
   fixture.settle(1_000);
   expect(fixture.sent('forwarded')).toMatchObject([{ results: [{ accepted: false, ...REJECTED }] }]);
 });

@@ -12,6 +12,7 @@ function forward(batch: number): PeerMessage {
   const operation = encodeOperation({ type: 'increment', key: Uint8Array.of(1), by: 1n });
   return {
     type: 'forward',
+    maxDelayMs: 0,
     batch,
     requests: [{ session: 0n, sequence: 0, principal: 'user:ci', credential: '', operation }],
   };
@@ -59,7 +60,7 @@ describe('a leader', () => {
         waitQueue: bytes('~lock/a#'),
       }),
     }));
-    fixture.hear({ type: 'forward', batch: 1, requests }, 610);
+    fixture.hear({ type: 'forward', batch: 1, maxDelayMs: 0, requests }, 610);
     fixture.settle(610);
     fixture.acknowledge(fixture.lastSent, 610);
     while (fixture.loop.turn(610) <= 610);
@@ -169,6 +170,33 @@ describe('a leader', () => {
     expect(fixture.responses()).toHaveLength(entries);
   });
 
+  it('with thousands of clients announces only its successor, if that is elected soon', () => {
+    const fixture = leader();
+    for (let connection = 2; connection <= 2_000; connection += 1) fixture.connect(connection);
+    const announced = (): unknown[] => {
+      const messages = fixture.toClient.splice(0);
+      return [
+        ...new Set(messages.flatMap((each) => (each.type === 'topology' ? [each.topology.leader] : []))),
+      ];
+    };
+    announced();
+    const vote = {
+      type: 'vote',
+      from: N2,
+      to: N1,
+      lastLog: { index: 1, term: 1 },
+      reason: 'transfer',
+    } as const;
+    fixture.hearRaft({ ...vote, term: 2 }, 700);
+    fixture.hearRaft(heartbeat(800, 2), 800);
+    expect(announced()).toEqual(['n2']);
+    fixture.hearRaft({ ...vote, term: 3 }, 900);
+    fixture.settle(1_899);
+    expect(announced()).toEqual([]);
+    fixture.settle(1_900);
+    expect(announced()).toEqual([null]);
+  });
+
   it('tells a follower the log position of its write before the write is committed', () => {
     const fixture = leader();
     fixture.hear(forward(7), 610);
@@ -190,7 +218,7 @@ describe('a leader', () => {
       credential: '',
       operation: valueOf(20 * KIB),
     }));
-    fixture.hear({ type: 'forward', batch: 7, requests }, 620);
+    fixture.hear({ type: 'forward', batch: 7, maxDelayMs: 0, requests }, 620);
     fixture.say(putOf(5, MIB), 620);
     fixture.settle(620);
     const [response] = fixture.sent('forwarded');

@@ -90,9 +90,12 @@ it('a node whose Raft core is not running rejects forwarded writes immediately w
   const heard: PeerMessage[] = [];
   const operation = encodeOperation(put('k', 'v'));
   const request = { session: 0n, sequence: 0, principal: 'user:ci' as const, credential: '', operation };
-  rejectForwardedWrites([{ type: 'forward', batch: 7, requests: [request, request] }], (message) => {
-    heard.push(message);
-  });
+  rejectForwardedWrites(
+    [{ type: 'forward', batch: 7, maxDelayMs: 0, requests: [request, request] }],
+    (message) => {
+      heard.push(message);
+    },
+  );
   const rejection = { accepted: false, code: 'NO_QUORUM', outcome: 'not-applied' };
   expect(heard).toMatchObject([{ type: 'forwarded', batch: 7, results: [rejection, rejection] }]);
 });

@@ -151,6 +151,7 @@ describe('while no majority has disk space, a leader', () => {
     fixture.hear(
       {
         type: 'forward',
+        maxDelayMs: 0,
         batch: 7,
         requests: [{ session: 0n, sequence: 0, principal: 'user:ci', credential: '', operation }],
       },

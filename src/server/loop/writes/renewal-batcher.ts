@@ -1,0 +1,100 @@
+/**
+ * Batches renewals of leases and sessions, so that thousands of quiet clients cause about two log entries per second.
+ * A batch is due once the previous batch is as old as the shortest delay that one of its renewals allows:
+ *
+ *   renewal                                                   allows
+ *   of a 10 s lease, after a third of its TTL                 500 ms
+ *   of a lease with 4 s left                                  250 ms
+ *   of a lease with 2 s left or less                          50 ms
+ *   of a lease that was renewed 400 ms ago                    100 ms
+ *   the first of its lease after a stall or a leader change   50 ms
+ *
+ * The node that received the renewal limits the delay further (clients/connections.ts). A renewal is proposed
+ * immediately if the previous batch is old enough, so a single client does not wait.
+ */
+import type { Millis } from '../../../base/clock.ts';
+import type { StateMachine } from '../../../kv/state-machine.ts';
+import { NO_SIZE_LIMITS } from '../../../wire/log/envelope.ts';
+import { decodeOperationWithAck } from '../../../wire/operations/acknowledged-operation.ts';
+import { isRenewal, maxRenewalDelayMs } from '../../../wire/operations/write-priority.ts';
+import { NEVER, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';
+import type { ClusterClock } from '../leader/cluster-clock.ts';
+import type { Proposal } from './proposal.ts';
+
+/** However urgent renewals are, they cause at most one log entry in this time. */
+const MIN_INTERVAL_MS = 50;
+/** A batch of this size is urgent, because responding to more clients in one turn would delay other requests. */
+const FULL_BATCH_SIZE = 512;
+/** A larger request renews many leases. It is not decoded, and counts as urgent. */
+const MAX_INSPECTED_BYTES = 128;
+/** A renewal waits for at most this fraction of the time since the previous one, so that a renewal loop stays fast. */
+const MAX_FRACTION_OF_AGE = 1 / 4;
+
+interface RenewalBatcherParts {
+  readonly machine: Pick<StateMachine, 'lifetimeOf'>;
+  readonly clock: ClusterClock;
+  readonly timers: TimerQueue;
+  readonly propose: (renewals: readonly Proposal[]) => void;
+}
+
+export class RenewalBatcher {
+  readonly #parts: RenewalBatcherParts;
+  readonly #timer: Timer;
+  #batch: Proposal[] = [];
+  #previousBatchAt: Millis = Number.NEGATIVE_INFINITY;
+
+  constructor(parts: RenewalBatcherParts) {
+    this.#parts = parts;
+    this.#timer = parts.timers.add((now) => {
+      this.#previousBatchAt = now;
+      this.release();
+    });
+  }
+
+  get size(): number {
+    return this.#batch.length;
+  }
+
+  /** Holds the proposal back if it is a renewal, for at most `maxDelayMs` or 50 ms. Returns true if it did. */
+  addIfRenewal(proposal: Proposal, maxDelayMs: Millis): boolean {
+    const { operation } = proposal.encoded;
+    if (!isRenewal(operation)) return false;
+    this.#batch.push(proposal);
+    const mayWait = maxDelayMs > MIN_INTERVAL_MS && this.#batch.length < FULL_BATCH_SIZE;
+    const delayMs = mayWait ? Math.min(maxDelayMs, this.#delayAllowedByHolders(operation)) : 0;
+    this.#timer.runBy(this.#previousBatchAt + Math.max(MIN_INTERVAL_MS, delayMs));
+    return true;
+  }
+
+  /** Returns how long a renewal may wait, given the real time that its holders have left. */
+  #delayAllowedByHolders(encoded: Uint8Array): Millis {
+    const decoded =
+      encoded.length > MAX_INSPECTED_BYTES ? null : decodeOperationWithAck(encoded, NO_SIZE_LIMITS);
+    const operation = decoded?.ok === true ? decoded.value.operation : null;
+    if (operation?.type !== 'leaseRenew' && operation?.type !== 'sessionRenew') return 0;
+    const { machine, clock } = this.#parts;
+    let delayMs = Infinity;
+    for (const id of operation.ids) {
+      const lifetime = machine.lifetimeOf(operation.type === 'leaseRenew' ? 'leases' : 'sessions', id);
+      const ageMs = lifetime === null ? null : clock.realTimeSince(lifetime.deadlineMs - lifetime.ttlMs);
+      if (lifetime === null || ageMs === null) return 0;
+      delayMs = Math.min(
+        delayMs,
+        maxRenewalDelayMs(lifetime.ttlMs - ageMs),
+        Math.floor(ageMs * MAX_FRACTION_OF_AGE),
+      );
+    }
+    return delayMs;
+  }
+
+  /**
+   * Proposes all renewals, due or not. They must be proposed before an entry that expires leases, so that renewals that
+   * arrived in time count.
+   */
+  release(): void {
+    const batch = this.#batch;
+    this.#batch = [];
+    this.#timer.at = NEVER;
+    this.#parts.propose(batch);
+  }
+}
