@@ -7,7 +7,12 @@ import { QuorateError } from '../../wire/errors.ts';
 import { describeWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
 import { untraced } from '../requests/untraced.ts';
 import type { RequestSender } from '../requests/request-sender.ts';
-import { RENEWALS_PER_TTL, WATCH_PROGRESS_INTERVAL_MS } from '../engine/rules/timeouts-and-limits.ts';
+import type { WatchUrgency } from '../engine/state/open-watch.ts';
+import {
+  LOW_URGENCY_PROGRESS_INTERVAL_MS,
+  RENEWALS_PER_TTL,
+  WATCH_PROGRESS_INTERVAL_MS,
+} from '../engine/rules/timeouts-and-limits.ts';
 import type { Keyspace } from '../keyspace/keyspace.ts';
 import type { Lease } from '../leases/lease.ts';
 import { type Key, keyBytes, keyText } from '../arguments/keys.ts';
@@ -44,7 +49,7 @@ export class LockKeyMonitor {
    * Monitors `sequentialKey`, the key that represents a held lock. If the key is deleted, revokes the lease and aborts
    * `lease.lost`. Monitoring stops when the lease is lost or the returned function is called.
    */
-  monitor(sequentialKey: LockHolderKey, lease: Lease): () => void {
+  monitor(sequentialKey: LockHolderKey, lease: Lease, urgency: WatchUrgency = 'normal'): () => void {
     // Skip monitoring if the lease is already lost: the `lost` signal has told the lock's holder.
     if (lease.lost.aborted) return NO_OP;
     let undo = NO_OP;
@@ -73,7 +78,7 @@ export class LockKeyMonitor {
     };
     const watch = (from: number): void => {
       if (this.#watches >= MAX_WATCHES) return schedulePoll();
-      undo = this.#watchForDeletion(sequentialKey.key, from, onDeleted, (error) => {
+      undo = this.#watchForDeletion(sequentialKey.key, { from, urgency }, onDeleted, (error) => {
         if (error.code === 'COMPACTED') void poll();
         else if (error.code !== 'CLOSED') schedulePoll();
       });
@@ -89,7 +94,7 @@ export class LockKeyMonitor {
    */
   #watchForDeletion(
     key: Key,
-    from: number,
+    { from, urgency }: { readonly from: number; readonly urgency: WatchUrgency },
     onDeleted: () => void,
     ended: (error: QuorateError) => void,
   ): () => void {
@@ -99,7 +104,8 @@ export class LockKeyMonitor {
       from,
       filter: 'deletes',
       previous: false,
-      progressMs: WATCH_PROGRESS_INTERVAL_MS,
+      progressMs: urgency === 'low' ? LOW_URGENCY_PROGRESS_INTERVAL_MS : WATCH_PROGRESS_INTERVAL_MS,
+      urgency,
     } as const;
     const stream = this.#calls.driver.watch(terms, Infinity, (news) => {
       if (news.type === 'changes') onDeleted();

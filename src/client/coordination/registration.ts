@@ -102,7 +102,8 @@ async function* registerOnce(
   try {
     lease.onOverdue = () => {};
     const { revision } = await store.put(key, value, untraced({ lease, signal, timeoutMs }));
-    stopMonitoring = monitor.monitor({ key, revision }, lease);
+    // Renewals detect an expiry too, so only a deletion by another client depends on this watch.
+    stopMonitoring = monitor.monitor({ key, revision }, lease, 'low');
     let reported: QuorateError | null = null;
     for (;;) {
       if (lease.overdue === null || lease.overdue === reported)

@@ -41,6 +41,7 @@ const DELETIONS = {
   previous: false,
   progressMs: WATCH_PROGRESS_INTERVAL_MS,
   prefersLeader: true,
+  urgency: 'high',
 } as const;
 
 /** What has not happened when a wait times out. */

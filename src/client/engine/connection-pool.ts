@@ -9,13 +9,13 @@
  * A recovered cluster, which `quorate recover` has bootstrapped, is no second cluster: the client switches to it for good.
  */
 import type { Millis } from '../../base/clock.ts';
-import type { ServerMessage, Topology } from '../../wire/messages/client-protocol.ts';
+import type { Revision, ServerMessage, Topology } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { errorFromFailedMessage } from '../../wire/failure-to-error.ts';
 import { compareLineage } from '../../wire/names/lineage.ts';
 import { CLIENT_PROTOCOL } from '../../wire/versions.ts';
 import { ClusterView, hasConflictingLeaders, reportedLeader, memberIdsByAddress } from './cluster-view.ts';
-import { EndpointState, isPermanentRejection } from './state/endpoint.ts';
+import { EndpointState, type RedialUrgency, isPermanentRejection } from './state/endpoint.ts';
 import {
   protocolViolation,
   splitBrainError,
@@ -27,10 +27,14 @@ import { type ConnectionId, NodeConnection, type DialRequest } from './state/nod
 import { ReportedRevisions } from './state/proximity.ts';
 import type { FrameBatcher } from './state/frame-batcher.ts';
 import type { RandomFunction } from './rules/retry-policy.ts';
+import { needsLeader, type RequestPayload } from './rules/request-payload.ts';
 import {
+  ACTIVE_AFTER_REQUEST_MS,
   DIAL_TIMEOUT_MS,
   DISCOVERY_DELAY_MS,
   MAX_ENDPOINTS,
+  MEASURING_PING_INTERVAL_MS,
+  QUIET_PING_INTERVAL_MS,
   SEED_TIMEOUT_MS,
 } from './rules/timeouts-and-limits.ts';
 import type { ConnectionPoolOptions } from './options.ts';
@@ -73,6 +77,9 @@ export class ConnectionPool {
   #nextConnection: ConnectionId = 1;
   #seedsMs = SEED_TIMEOUT_MS;
   #hasConflictingLeaders = false;
+  /** Until when the client counts as active, and until when it measures its distance to all nodes. */
+  #activeUntil: Millis = Number.NEGATIVE_INFINITY;
+  #measuresUntil: Millis = Number.NEGATIVE_INFINITY;
   /**
    * When the client stops waiting for the addresses of its URL. Infinity before the first handshake; null once settled.
    */
@@ -173,7 +180,8 @@ export class ConnectionPool {
     const { phase } = endpoint;
     const isDrained = phase.kind === 'open' && phase.link.leaving && phase.link.inFlight === 0;
     // Only a handshake rejects for good: the next one may present newer credentials than this connection did.
-    if (isDrained || (phase.kind === 'open' && isPermanentRejection(failure))) endpoint.onClosed(now);
+    if (isDrained || (phase.kind === 'open' && isPermanentRejection(failure)))
+      endpoint.onClosed(now, this.#random);
     else endpoint.failed(failure, now, this.#random);
     this.#rebuildOpenConnections();
     this.#hasConflictingLeaders &&= hasConflictingLeaders(this.#links);
@@ -217,7 +225,7 @@ export class ConnectionPool {
     this.#unregister(connection);
     this.#closes.push(connection);
     endpoint.nodeId = nodeId;
-    endpoint.onClosed(now);
+    endpoint.onClosed(now, this.#random);
   }
 
   /** Handles a node's rejection of the whole connection: closes it, and records the rejection as the reason. */
@@ -290,7 +298,8 @@ export class ConnectionPool {
       const { phase } = endpoint;
       switch (phase.kind) {
         case 'idle':
-          if (phase.dialAt <= now && this.#shouldDial(endpoint)) this.#dial(endpoint, now);
+          if (endpoint.dialAt(this.#redialUrgency(now)) <= now && this.#shouldDial(endpoint))
+            this.#dial(endpoint, now);
           break;
         case 'dialing':
           if (phase.deadline <= now && !isInGrace) {
@@ -316,15 +325,46 @@ export class ConnectionPool {
     }
   }
 
+  /** Records a request of the application. For a while, the client then keeps better track of the nodes. */
+  onRequest(payload: RequestPayload, now: Millis): void {
+    if (payload.kind === 'repeat') return;
+    this.#activeUntil = now + ACTIVE_AFTER_REQUEST_MS;
+    if (payload.kind === 'read' && !needsLeader(payload)) this.#measuresUntil = this.#activeUntil;
+  }
+
   /**
    * Sends the pings that are due. Call it after sending the queued requests: a connection with requests in flight has a
-   * shorter ping interval, so sending a request can make a ping due.
+   * shorter ping interval, so sending a request can make a ping due. `seenRevision` is the highest revision that the
+   * client has seen, with which later pongs are compared.
    */
-  sendDuePings(now: Millis): void {
+  sendDuePings(seenRevision: Revision, now: Millis): void {
+    this.#revisions.add(seenRevision, now);
+    let isMeasuring = now < this.#measuresUntil;
+    let hasLeader = false;
+    let unansweredPingAt = Number.NEGATIVE_INFINITY;
     for (const link of this.#links) {
+      isMeasuring ||= link.watchesMoveAt !== null;
+      hasLeader ||= link.isLeader;
+      unansweredPingAt = Math.max(unansweredPingAt, link.unansweredPingAt(now) ?? unansweredPingAt);
+    }
+    for (const link of this.#links) {
+      // The cause of one node's silence may affect the others too, so each of them must respond once.
+      if (link.silentMs(now) > now - unansweredPingAt) link.maxSilentMs = 0;
+      else if (isMeasuring) link.maxSilentMs = MEASURING_PING_INTERVAL_MS;
+      else link.maxSilentMs = link.isLeader || !hasLeader ? QUIET_PING_INTERVAL_MS : Infinity;
       const nonce = link.ping(now);
       if (nonce !== null) this.#outbox.add(link.connection, { type: 'ping', nonce });
     }
+  }
+
+  #redialUrgency(now: Millis): RedialUrgency {
+    let urgency: RedialUrgency = 'high';
+    for (const link of this.#links) {
+      if (link.leaving) continue;
+      if (link.view.leader !== null && now >= this.#activeUntil) return 'low';
+      urgency = 'normal';
+    }
+    return urgency;
   }
 
   #dial(endpoint: EndpointState, now: Millis): void {
@@ -389,7 +429,8 @@ export class ConnectionPool {
       const { phase } = endpoint;
       if (phase.kind === 'dialing') wakeAt = Math.min(wakeAt, phase.deadline);
       if (phase.kind === 'open') wakeAt = Math.min(wakeAt, phase.link.wakeAt(now));
-      if (phase.kind === 'idle' && this.#shouldDial(endpoint)) wakeAt = Math.min(wakeAt, phase.dialAt);
+      if (phase.kind === 'idle' && this.#shouldDial(endpoint))
+        wakeAt = Math.min(wakeAt, endpoint.dialAt(this.#redialUrgency(now)));
     }
     return wakeAt;
   }

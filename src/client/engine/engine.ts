@@ -149,6 +149,7 @@ export class Engine {
     timeoutKind: TimeoutKind = 'given',
   ): number {
     this.#startIfLazy(timeoutMs);
+    this.#connections.onRequest(payload, now);
     const id = this.#requests.submit(payload, timeoutMs, now, receiver, timeoutKind);
     this.#firstSubmitAt = Math.min(this.#firstSubmitAt, now);
     if (this.#phase === 'closed') this.#requests.closeAll(this.failure);
@@ -366,7 +367,7 @@ export class Engine {
 
   #dispatchAndPlanWakeUp(now: Millis): void {
     this.#dispatchRequestsAndWatches(now);
-    this.#connections.sendDuePings(now);
+    this.#connections.sendDuePings(this.#history.revision, now);
     const requestsWakeAt = this.#requests.wakeAt(now);
     const wakeAt = Math.min(this.#connections.wakeAt(now), requestsWakeAt, this.watches.wakeAt(now));
     this.#wakeAt = Math.max(wakeAt, this.#graceUntil);

@@ -27,6 +27,7 @@ import {
 import type { RevisionRollbackDetector } from './state/rollback-detector.ts';
 import {
   MIN_STABLE_CONNECTION_MS,
+  QUIET_PING_INTERVAL_MS,
   WATCH_MOVE_DELAY_MS,
   WATCH_MOVE_JITTER_MS,
   WATCH_REJECTION_BACKOFF_MS,
@@ -63,7 +64,7 @@ export class WatchTracker {
   #lastId: WatchId = 0;
   /** When to check next for watches whose node has stopped sending events and progress. */
   #nextCheck: Millis = Infinity;
-  /** The earliest `watchesMoveAt` of the usable connections. */
+  /** When the next watch is due to move to another node. */
   #nextMoveAt: Millis = Infinity;
 
   constructor(
@@ -198,8 +199,7 @@ export class WatchTracker {
     for (const link of links) {
       if (link.watches.size === 0) link.watchesMoveAt = null;
       else if (routes.links.includes(link)) this.#moveWatchesIfFar(link, routes, now);
-      else if (hasOtherUsableConnection(link, routes))
-        for (const watch of link.watches.values()) this.#requeue(watch);
+      else if (hasOtherUsableConnection(link, routes)) this.#moveWatchesIfSilent(link, now);
     }
     if (now >= this.#nextCheck) this.#retryStalledWatches(now);
     for (const watch of this.#waiting) {
@@ -211,12 +211,27 @@ export class WatchTracker {
   }
 
   /**
+   * Moves watches away from a node that is suspect or shutting down. One late pong is not enough for most watches: an
+   * overloaded node sends late pongs to all its clients, and moving their watches would overload the other nodes too.
+   * A watch of low urgency waits until the connection is closed.
+   */
+  #moveWatchesIfSilent(link: NodeConnection, now: Millis): void {
+    for (const watch of link.watches.values()) {
+      const { urgency } = watch.terms;
+      const moveAt =
+        (watch.attachment?.lastEventAt ?? now) + (urgency === 'low' ? Infinity : QUIET_PING_INTERVAL_MS);
+      if (link.leaving || link.isDeposed || urgency === 'high' || now >= moveAt) this.#requeue(watch);
+      else this.#nextMoveAt = Math.min(this.#nextMoveAt, moveAt);
+    }
+  }
+
+  /**
    * Begins to move the watches of a node that has been far or degraded for `WATCH_MOVE_DELAY_MS` plus jitter. Each asks for
    * its progress first: the last known revision of an idle watch may be compacted by now, and the next node would reject
    * it. Watches stay if retries are off, because a rejection by the next node would end them.
    */
   #moveWatchesIfFar(link: NodeConnection, routes: UsableConnections, now: Millis): void {
-    if (!this.#retry || !hasCloserWatchConnection(link, routes, now)) {
+    if (!this.#retry || !hasCloserWatchConnection(link, routes, now) || !hasMovableWatch(link)) {
       link.watchesMoveAt = null;
       return;
     }
@@ -340,6 +355,11 @@ export class WatchTracker {
     for (const { deadline } of this.#unaccepted) wakeAt = Math.min(wakeAt, deadline);
     return wakeAt;
   }
+}
+
+function hasMovableWatch(link: NodeConnection): boolean {
+  for (const { terms } of link.watches.values()) if (!ignoresDistance(terms, link)) return true;
+  return false;
 }
 
 /** Estimated size in bytes of the message that opens a watch, not counting its keys. */

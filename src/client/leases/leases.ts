@@ -62,6 +62,8 @@ const NO_OPTIONS = {};
  * Timers stand still while the machine sleeps. So `lost` aborts this long after the machine has woken, at the latest.
  */
 const CHECK_INTERVAL_MS = 250;
+/** Replaces that interval while the client has only registrations, which promise no mutual exclusion. */
+const REGISTRATION_CHECK_INTERVAL_MS = 2_000;
 const REVOKE_RETRY_DELAY_MS = 250;
 
 /** Manages leases by ID, as `db.leases`. Use it to inspect leases, or to renew them yourself. */
@@ -69,6 +71,7 @@ export class Leases {
   readonly #calls: RequestSender;
   readonly #renewing = new Set<Lease>();
   #cancelCheck: (() => void) | undefined;
+  #checkIntervalMs = CHECK_INTERVAL_MS;
   /**
    * Set when the client starts to close, and resolves when its leases are revoked. While set, `grantRenewed` throws
    * CLOSED.
@@ -151,7 +154,8 @@ export class Leases {
       },
     );
     this.#renewing.add(lease);
-    if (this.#renewing.size === 1) this.#scheduleClockCheck();
+    if (this.#renewing.size === 1 || this.#checkIntervalMs !== CHECK_INTERVAL_MS)
+      this.#scheduleClockCheck(CHECK_INTERVAL_MS);
     return lease;
   }
 
@@ -169,10 +173,14 @@ export class Leases {
   }
 
   /** Lets each lease compare its clocks. One timer serves all leases. */
-  #scheduleClockCheck(): void {
-    this.#cancelCheck = this.#calls.driver.schedule(CHECK_INTERVAL_MS, () => {
-      this.#scheduleClockCheck();
-      for (const lease of this.#renewing) lease.catchUp();
+  #scheduleClockCheck(intervalMs: number): void {
+    this.#cancelCheck?.();
+    this.#checkIntervalMs = intervalMs;
+    this.#cancelCheck = this.#calls.driver.schedule(intervalMs, () => {
+      const leases = [...this.#renewing];
+      const areRegistrations = leases.every(({ onOverdue }) => onOverdue !== undefined);
+      this.#scheduleClockCheck(areRegistrations ? REGISTRATION_CHECK_INTERVAL_MS : CHECK_INTERVAL_MS);
+      for (const lease of leases) lease.catchUp();
     });
   }
 

@@ -38,7 +38,7 @@ export interface WatchOptions {
 
   /**
    * Also yields batches of type `progress`, which report the revision that an idle watch has reached. Pass the interval
-   * in milliseconds (at least 100), or `true` for every 5 s. Intervals above one minute are reduced to one minute.
+   * in milliseconds (at least 100), or `true` for every 4 s. Intervals above one minute are reduced to one minute.
    *
    * @defaultValue `false`
    */

@@ -211,7 +211,7 @@ describe('a client that meets a recovered cluster of its cluster', () => {
     const inFlight = bench.submit(WRITE);
     for (const address of ALL) bench.welcome(address, { topology: topology(9, 'n1') });
     bench.cut('c:1');
-    bench.passAlive(1_000, ['a:1', 'b:1']);
+    bench.passAlive(2_000, ['a:1', 'b:1']);
     bench.welcome('c:1', RECOVERED_CLUSTER);
     expect(bench.result(inFlight)).toBe('UNAVAILABLE unknown');
 

@@ -31,7 +31,7 @@ test('a node that responds to its pings is kept, however long there is no other 
 test('a client also sends pings to a node that sends data all the time, because the node would otherwise close the connection', () => {
   const bench = EngineBench.threeNodes();
   bench.forgetSent();
-  bench.passAlive(30_000);
+  bench.passAlive(42_000);
   expect(bench.framesTo('a:1').flat()).toEqual([1, 2, 3].map((nonce) => ({ type: 'ping', nonce })));
 });
 
@@ -97,6 +97,7 @@ test('a connection stays open if an upload takes longer than a node may be unres
   expect(bench.closes).toEqual([]);
   bench.say('a:1', ...ids.map((id) => written(id)));
   // A node that hangs after that is no longer excused by an upload.
+  bench.submit(READ);
   bench.passAlive(5_000, OTHERS);
   expect(bench.closes).toEqual([bench.dials[0]?.connection]);
 });
@@ -363,7 +364,7 @@ test('a node that reconnects and reports in its hello that it is the leader gets
   const bench = EngineBench.threeNodes();
   bench.cut('a:1');
   bench.say('b:1', newLeader(2, null));
-  bench.pass(100);
+  bench.pass(2_000);
   bench.welcome('a:1', {
     topology: { term: 3, leader: 'n1', membersIndex: 0, isDiskDegraded: false, members: [] },
   });

@@ -156,7 +156,9 @@ test('a few slow pings move nothing, but a persistent delay does', () => {
   sites.b.roundTripMs = 200;
   sites.pass(3_000);
   expect([node(), sites.spread(LOCAL_READ)]).toEqual(['n2', [0, 12, 0]]);
-  sites.pass(6_000);
+  sites.pass(9_000);
+  sites.spread(LOCAL_READ);
+  sites.pass(9_000);
   expect([node(), sites.spread(LOCAL_READ)]).toEqual(['n3', [0, 0, 12]]);
 });
 

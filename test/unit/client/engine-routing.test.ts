@@ -197,7 +197,7 @@ test('if two nodes swap their addresses, the client reconnects to both', () => {
   const bench = EngineBench.threeNodes();
   bench.cut('b:1');
   bench.cut('c:1');
-  bench.passAlive(100, ['a:1']);
+  bench.passAlive(2_000, ['a:1']);
   const members = [
     { id: 'n1', client: 'a:1' },
     { id: 'n3', client: 'b:1' },
@@ -208,7 +208,7 @@ test('if two nodes swap their addresses, the client reconnects to both', () => {
     topology: { term: 2, leader: 'n2', membersIndex: 0, isDiskDegraded: false, members },
   });
   bench.cut('c:1');
-  bench.passAlive(1_000, ['a:1', 'b:1']);
+  bench.passAlive(2_000, ['a:1', 'b:1']);
   bench.welcome('c:1', {
     nodeId: 'n2',
     topology: { term: 2, leader: 'n2', membersIndex: 0, isDiskDegraded: false, members },

@@ -96,7 +96,7 @@ test('a revision that arrives in parts is delivered as one batch, and is request
   expect(bench.news).toMatchObject([{ revision: 3, events: [{ type: 'put' }, { type: 'put' }] }]);
 });
 
-test('an unresponsive node loses its watches within about a second, and a running one keeps them', () => {
+test('an unresponsive node loses its watches within five seconds, and a running one keeps them', () => {
   const bench = EngineBench.threeNodes();
   bench.watch();
   const { address, message } = asked(bench);
@@ -104,7 +104,7 @@ test('an unresponsive node loses its watches within about a second, and a runnin
   bench.say(address, { type: 'progress', id: message.id, revision: 3 });
   const others = ADDRESSES.filter((each) => each !== address);
   bench.forgetSent();
-  bench.passAlive(1_100, others);
+  bench.passAlive(5_000, others);
   expect(bench.sentTo(address)).toContain(`cancel ${message.id}`);
   expect(others.flatMap((each) => bench.sentTo(each))).toEqual([expect.stringMatching(/^watch /u)]);
 });

@@ -8,7 +8,7 @@ import {
 } from '../../../wire/messages/client-protocol.ts';
 import { nameOfOperation } from '../../../wire/operations/header.ts';
 import { encodeOperation } from '../../../wire/operations/operation-codec.ts';
-import { isSheddable, isRenewalOrSessionOpen } from '../../../wire/operations/write-priority.ts';
+import { isSheddable, isRenewal, isRenewalOrSessionOpen } from '../../../wire/operations/write-priority.ts';
 import { isLinearizable } from '../../../wire/messages/read-level.ts';
 
 export interface WriteId {
@@ -90,6 +90,11 @@ export function bypassesOverloadCheck(payload: RequestPayload): boolean {
  */
 export function isKeepAliveRequest(payload: RequestPayload): boolean {
   return payload.kind === 'repeat' && isRenewalOrSessionOpen(payload.operation);
+}
+
+/** Whether the request renews a lease or session. The leader may hold it back to batch it with others. */
+export function isRenewalRequest(payload: RequestPayload): boolean {
+  return payload.kind === 'repeat' && isRenewal(payload.operation);
 }
 
 export function isWrite({ payload }: { readonly payload: RequestPayload }): boolean {

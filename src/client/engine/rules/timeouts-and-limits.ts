@@ -1,27 +1,37 @@
 /** The engine's timeouts and limits, with their reasons. Times are in milliseconds. */
 
 /**
- * Timeouts that detect an unresponsive node. Together they close its connection within 5 s:
+ * Timeouts that detect an unresponsive node. How soon a silent node is pinged depends on what the client waits for:
  *
- *   IDLE_PING_INTERVAL_MS  after the last frame   an idle connection is pinged
- *   BUSY_PING_INTERVAL_MS  after the last frame   a connection with requests or watches is pinged
- *   SUSPECT_TIMEOUT_MS    after the ping         the node gets no new requests, and repeatable ones are resent elsewhere
- *   DEAD_TIMEOUT_MS       after the ping         the connection is closed, and its requests are retried or fail
+ *   BUSY_PING_INTERVAL_MS       after the last frame   a request, or a watch of high urgency, such as a lock waiter's
+ *   MEASURING_PING_INTERVAL_MS  after the last frame   measurements, because the client is choosing the nearest node
+ *   QUIET_PING_INTERVAL_MS      after the last frame   a normal watch; and the leader, to tell if the cluster is available
+ *   SUSPECT_TIMEOUT_MS          after the ping         the node gets no new requests, and repeatable ones are resent
+ *   DEAD_TIMEOUT_MS             after the ping         the connection is closed, and its requests are retried or fail
+ *
+ * The quiet interval is longer than `WATCH_PROGRESS_INTERVAL_MS` and than the renewal interval of a default lease. So
+ * a healthy node sends a frame before such a ping is due.
  */
-export const IDLE_PING_INTERVAL_MS = 1_500;
 export const BUSY_PING_INTERVAL_MS = 500;
+export const MEASURING_PING_INTERVAL_MS = 1_500;
+export const QUIET_PING_INTERVAL_MS = 4_400;
 export const SUSPECT_TIMEOUT_MS = 500;
 export const DEAD_TIMEOUT_MS = 3_000;
 /**
- * Longest interval between pings, even while the node keeps sending. A node disconnects clients that send nothing for
- * 30 s. Without these pings, it would disconnect a client that only receives watch events.
+ * Longest interval between pings, even on an unused connection, with watches of low urgency, and while the node keeps sending. A node disconnects
+ * clients that send nothing for 30 s. A node that serves watches is pinged twice as often, to notice if it lags.
  */
-export const MAX_PING_INTERVAL_MS = 10_000;
+export const MAX_PING_INTERVAL_MS = 20_000;
+/**
+ * A client counts as active for this long after a request other than a renewal. After a local or bounded read, it also
+ * keeps measuring its distance to all nodes.
+ */
+export const ACTIVE_AFTER_REQUEST_MS = 10_000;
 
 /** A node is near if its round trip exceeds the shortest by at most this margin, or by at most this factor. */
 export const PROXIMITY_MARGIN_MS = 1;
 export const PROXIMITY_FACTOR = 1.5;
-/** The round trip of a connection is the lowest of this many measurements. On an idle connection they span 12 s. */
+/** The round trip of a connection is the lowest of this many measurements. While the client measures, they span 12 s. */
 export const ROUND_TRIP_SAMPLES = 8;
 /**
  * By how much a handshake may overstate the round trip. An application that has just started compiles its code meanwhile.
@@ -31,7 +41,7 @@ export const HANDSHAKE_RTT_TOLERANCE_MS = 20;
 /** A node is behind if it lacks a revision that another node reported at least this long ago. */
 export const MAX_REPLICATION_LAG_MS = 1_000;
 /** Watches leave a node that has not been among the nearest for this long. Every idle node has been pinged meanwhile. */
-export const WATCH_MOVE_DELAY_MS: number = IDLE_PING_INTERVAL_MS + BUSY_PING_INTERVAL_MS;
+export const WATCH_MOVE_DELAY_MS: number = MEASURING_PING_INTERVAL_MS + BUSY_PING_INTERVAL_MS;
 /** The most that a client adds to that delay at random. All clients of a node learn at once that its disk is degraded. */
 export const WATCH_MOVE_JITTER_MS = 1_000;
 /** A node that has rejected or lost a watch gets no watches for this long, unless all nodes have. */
@@ -66,6 +76,12 @@ export const REVISION_READ_TIMEOUT_MS = 5_000;
  */
 export const REDIAL_BASE_MS = 25;
 export const REDIAL_CAP_MS = 1_000;
+/**
+ * A client that is still connected to another node waits for 50 to 100 % of these delays instead. A failed attempt costs
+ * as much CPU time as many requests, and all clients lose a node at once. Even the shorter delay outlasts an election.
+ */
+export const ACTIVE_REDIAL_DELAY_MS = 2_000;
+export const QUIET_REDIAL_DELAY_MS = 10_000;
 /** Delay before reconnecting after a permanent rejection, such as WRONG_CLUSTER or PROTOCOL_MISMATCH. */
 export const REJECTED_REDIAL_DELAY_MS = 5_000;
 /** Delay before reconnecting to a node that has announced its shutdown. The node needs time to stop and restart. */
@@ -145,6 +161,8 @@ export const SESSION_REQUEST_TIMEOUT_MS = 5_000;
  */
 export const MAX_IDLE_RESPONSE_BYTES = 4_096;
 export const ACK_DELAY_MS = 100;
+/** The timeout of that early renewal. It is short enough that the leader does not hold the renewal back. */
+export const ACK_TIMEOUT_MS = 2_000;
 /**
  * Delay before asking for a session again after the cluster has rejected one. It is long so that many rejected clients do
  * not flood the leader with these requests.
@@ -191,7 +209,9 @@ export const WATCH_CREDIT_STEP_BYTES: number = WATCH_WINDOW_BYTES / 4;
  * How often a node reports the current revision to an idle watch. After a failover the watch resumes from that
  * revision; without these reports it might ask for a revision that is already compacted.
  */
-export const WATCH_PROGRESS_INTERVAL_MS = 5_000;
+export const WATCH_PROGRESS_INTERVAL_MS = 4_000;
+/** The same for a watch of low urgency, which does not rely on these reports to detect a silent node. */
+export const LOW_URGENCY_PROGRESS_INTERVAL_MS = 30_000;
 /**
  * The client reopens a watch if its node sends neither events nor progress reports for three reporting intervals. This
  * constant is the minimum of that timeout.

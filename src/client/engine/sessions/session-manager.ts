@@ -19,6 +19,7 @@ import type { RequestResult } from '../state/request.ts';
 import type { RandomFunction } from '../rules/retry-policy.ts';
 import { SequenceWindow } from '../state/sequence-window.ts';
 import {
+  ACK_TIMEOUT_MS,
   RENEW_RETRY_DELAY_MS,
   RENEWALS_PER_TTL,
   SESSION_RETRY_DELAY_MS,
@@ -156,11 +157,15 @@ export class SessionManager {
     this.current?.scheduleAck(now);
     if (this.#state.kind !== 'open' || now < this.wakeAt) return;
     const { session } = this.#state.sequences;
+    const timeoutMs =
+      now < this.#renewAt
+        ? ACK_TIMEOUT_MS
+        : Math.max(SESSION_REQUEST_TIMEOUT_MS, this.#renewalIntervalMs / 2);
     this.#renewAt = Infinity;
     const renew = encodeOperation({ type: 'sessionRenew', ids: [session] });
     const acknowledges = { session, sequence: this.#state.sequences.takeAck() };
     const payload = { kind: 'repeat', operation: renew, acknowledges } as const;
-    this.#requests.submit(payload, SESSION_REQUEST_TIMEOUT_MS, now, (settlement) => {
+    this.#requests.submit(payload, timeoutMs, now, (settlement) => {
       const response = operationResponseOf(settlement);
       if (response?.type === 'sessionRenew' && response.ttlsMs[0] === 0) return this.lost(session);
       if (this.#state.kind !== 'open' || this.#state.sequences.session !== session) return;

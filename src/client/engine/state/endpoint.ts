@@ -1,4 +1,5 @@
 /** An address of a node, and the state of the connection to it. */
+import { withEqualJitter } from '../../../base/backoff.ts';
 import type { Millis } from '../../../base/clock.ts';
 import type { ErrorCode, QuorateError } from '../../../wire/errors.ts';
 import type { ConnectionId, NodeConnection } from './node-connection.ts';
@@ -7,6 +8,8 @@ import {
   SHUTDOWN_REDIAL_DELAY_MS,
   REJECTED_REDIAL_DELAY_MS,
   MIN_STABLE_CONNECTION_MS,
+  ACTIVE_REDIAL_DELAY_MS,
+  QUIET_REDIAL_DELAY_MS,
 } from '../rules/timeouts-and-limits.ts';
 
 /** Error codes of permanent rejections: connecting again would give the same error. */
@@ -20,6 +23,9 @@ const PERMANENT_CODES: readonly ErrorCode[] = [
 export function isPermanentRejection(failure: QuorateError | null): failure is QuorateError {
   return failure !== null && PERMANENT_CODES.includes(failure.code);
 }
+
+/** `high` if the client is connected to no node, and `low` if it is not active and one of its nodes knows a leader. */
+export type RedialUrgency = 'high' | 'normal' | 'low';
 
 export type EndpointPhase =
   /** Not connected. The next attempt to connect starts at `dialAt` or later. */
@@ -41,6 +47,9 @@ export class EndpointState {
   /** When the client last sent `hello` to this address. */
   helloAt: Millis = 0;
   #failures = 0;
+  /** When the last connection or attempt ended, and a random number in [0, 1) that spreads the next attempts of clients. */
+  #endedAt: Millis = Number.NEGATIVE_INFINITY;
+  #jitter = 0;
 
   constructor(address: string, seed: boolean, nodeId: string | null) {
     this.address = address;
@@ -88,7 +97,21 @@ export class EndpointState {
     const delayMs = Math.max(leastMs, redialDelayMs(this.#failures, random));
     this.#failures += 1;
     this.failure = failure;
+    this.#becomeIdle(delayMs, now, random);
+  }
+
+  #becomeIdle(delayMs: Millis, now: Millis, random: RandomFunction): void {
     this.phase = { kind: 'idle', dialAt: now + delayMs };
+    this.#endedAt = now;
+    this.#jitter = random();
+  }
+
+  /** Returns when to connect; Infinity unless the endpoint is idle. */
+  dialAt(urgency: RedialUrgency): Millis {
+    if (this.phase.kind !== 'idle') return Infinity;
+    if (urgency === 'high') return this.phase.dialAt;
+    const delayMs = urgency === 'low' ? QUIET_REDIAL_DELAY_MS : ACTIVE_REDIAL_DELAY_MS;
+    return Math.max(this.phase.dialAt, this.#endedAt + withEqualJitter(delayMs, this.#jitter));
   }
 
   /** Extends the connection's timeouts by `pausedMs`, the time for which this process was paused. */
@@ -102,9 +125,9 @@ export class EndpointState {
    * Records an orderly close, which resets the backoff. A close is orderly if the node is shutting down, has left the
    * cluster, wants a new login, or is already connected under another address.
    */
-  onClosed(now: Millis): void {
+  onClosed(now: Millis, random: RandomFunction): void {
     this.#failures = 0;
-    this.phase = { kind: 'idle', dialAt: now + SHUTDOWN_REDIAL_DELAY_MS };
+    this.#becomeIdle(SHUTDOWN_REDIAL_DELAY_MS, now, random);
   }
 }
 

@@ -3,8 +3,9 @@
  */
 import type { Millis } from '../../../base/clock.ts';
 import type { ClientLimits, RequestId, Topology } from '../../../wire/messages/client-protocol.ts';
+import { maxRenewalDelayMs } from '../../../wire/operations/write-priority.ts';
 import { RoundTripEstimator } from './proximity.ts';
-import type { OpenWatch } from './open-watch.ts';
+import type { OpenWatch, WatchUrgency } from './open-watch.ts';
 import {
   DEAD_TIMEOUT_MS,
   MAX_FIRST_UPLOAD_BYTES,
@@ -12,12 +13,18 @@ import {
   STALE_LEADER_RESEND_DELAY_MS,
   BUSY_PING_INTERVAL_MS,
   MAX_PING_INTERVAL_MS,
-  IDLE_PING_INTERVAL_MS,
+  MEASURING_PING_INTERVAL_MS,
+  QUIET_PING_INTERVAL_MS,
   SUSPECT_TIMEOUT_MS,
   MIN_UPLOAD_BYTES,
   MIN_UPLOAD_BYTES_PER_MS,
 } from '../rules/timeouts-and-limits.ts';
-import { isKeepAliveRequest, isWrite, type RequestPayload } from '../rules/request-payload.ts';
+import {
+  isKeepAliveRequest,
+  isRenewalRequest,
+  isWrite,
+  type RequestPayload,
+} from '../rules/request-payload.ts';
 
 /** The number that identifies a socket within this client. It is never reused. */
 export type ConnectionId = number;
@@ -50,6 +57,7 @@ export const SETTLED: RequestPhase = { at: 'settled' };
 interface ConnectionRequest {
   readonly payload: RequestPayload;
   readonly bytes: number;
+  readonly deadline: Millis;
   phase: RequestPhase;
 }
 
@@ -71,6 +79,9 @@ export class NodeConnection {
   /** Number of requests in flight on this connection. */
   inFlight = 0;
   readonly watches = new Map<RequestId, OpenWatch>();
+  readonly watchCounts: Record<WatchUrgency, number> = { high: 0, normal: 0, low: 0 };
+  /** The client as a whole needs a ping after this much silence. The connection pool sets it. */
+  maxSilentMs: Millis = Infinity;
   view: Topology;
   readonly roundTrip: RoundTripEstimator;
   /** Whether the node was behind the others when it last reported its revision. */
@@ -87,6 +98,9 @@ export class NodeConnection {
   /** True while a frame is partly received. The frame's messages cannot be read until it is complete. */
   isArriving = false;
   #bytes = 0;
+  /** How many of the requests in flight are renewals, and when the response to the most urgent one is late. */
+  #renewalCount = 0;
+  #renewalLateAt: Millis = Infinity;
   /** The node's report of term and leader (`view`) that was current when it last responded to a write; null before that. */
   #viewAtLastWrite: LeaderReport | null = null;
   /** Upload speed in bytes per millisecond, measured on the last large upload; null before the first measurement. */
@@ -120,6 +134,11 @@ export class NodeConnection {
     return this.view.leader === this.nodeId;
   }
 
+  /** Whether the node has not heard of the leader that has replaced it. It may be frozen. */
+  get isDeposed(): boolean {
+    return this.#outdatedSince === Infinity && this.isLeader;
+  }
+
   /**
    * Whether this node is known to forward writes to the leader. That is true if it has responded to a write since its
    * latest report of who leads. Naming a leader is not enough, because a node keeps naming a dead leader for a while.
@@ -133,20 +152,25 @@ export class NodeConnection {
   }
 
   /**
-   * Whether the connection can take this request now. An idle connection takes a request of any size. Urgent requests
+   * Whether the connection can take this request now. An idle connection takes a request of any size, even while a renewal is held. Urgent requests
    * (`isKeepAliveRequest`) ignore the byte limit and may use twice the node's limit of requests in flight.
    */
   canAccept({ payload, bytes }: ConnectionRequest): boolean {
     const most = Math.max(1, this.limits.maxInFlight);
     if (isKeepAliveRequest(payload)) return this.inFlight < 2 * most;
     const maxBytes = this.#measuredBytesPerMs === null ? MAX_FIRST_UPLOAD_BYTES : MAX_LINK_BYTES;
-    return this.inFlight === 0 || (this.inFlight < most && this.#bytes + bytes <= maxBytes);
+    return this.inFlight === this.#renewalCount || (this.inFlight < most && this.#bytes + bytes <= maxBytes);
   }
 
   add(request: ConnectionRequest, sentAt: Millis): void {
     this.inFlight += 1;
     this.#bytes += request.bytes;
     request.phase = { at: 'inFlight', link: this, sentAt, bytes: this.#bytes };
+    if (!isRenewalRequest(request.payload)) return;
+    this.#renewalCount += 1;
+    // The leader may hold the renewal back. Allow as much time again for the commit.
+    const lateAt = sentAt + 2 * maxRenewalDelayMs(request.deadline - sentAt);
+    this.#renewalLateAt = Math.min(this.#renewalLateAt, lateAt);
   }
 
   /** Estimates, from the upload speed, when the node will have received the whole request. */
@@ -174,6 +198,9 @@ export class NodeConnection {
   release(request: ConnectionRequest): void {
     this.inFlight -= 1;
     this.#bytes -= request.bytes;
+    if (this.#renewalCount === 0 || !isRenewalRequest(request.payload)) return;
+    this.#renewalCount -= 1;
+    if (this.#renewalCount === 0) this.#renewalLateAt = Infinity;
   }
 
   /** Records that a frame or a part of a frame has arrived, which shows that the node is alive. */
@@ -208,6 +235,11 @@ export class NodeConnection {
     return this.#pingedAt !== null && now >= this.#pingedAt + SUSPECT_TIMEOUT_MS;
   }
 
+  /** If the node is suspect and has been silent for `QUIET_PING_INTERVAL_MS`, returns when it was pinged; otherwise null. */
+  unansweredPingAt(now: Millis): Millis | null {
+    return this.isSuspect(now) && this.silentMs(now) >= QUIET_PING_INTERVAL_MS ? this.#pingedAt : null;
+  }
+
   isDead(now: Millis): boolean {
     return this.#pingedAt !== null && now >= this.#pingedAt + DEAD_TIMEOUT_MS;
   }
@@ -232,12 +264,24 @@ export class NodeConnection {
   }
 
   #nextPingDueAt(): Millis {
-    const isBusy = this.inFlight > 0 || this.watches.size > 0;
-    const silentAt = this.#lastReceivedAt + (isBusy ? BUSY_PING_INTERVAL_MS : IDLE_PING_INTERVAL_MS);
-    // The first ping comes early on a busy connection too, because it gives the first exact round trip.
+    const hasWatches = this.watchCounts.normal > 0;
+    const isBusy =
+      this.inFlight > this.#renewalCount ||
+      this.watchCounts.high > 0 ||
+      (this.isDeposed && this.watches.size > 0);
+    const busyAt = this.#lastReceivedAt + BUSY_PING_INTERVAL_MS;
+    const maxSilentMs = Math.min(
+      this.maxSilentMs,
+      this.isBehind ? MEASURING_PING_INTERVAL_MS : Infinity,
+      hasWatches ? QUIET_PING_INTERVAL_MS : Infinity,
+    );
+    // The first ping comes early, because it gives the first exact round trip.
+    const maxIntervalMs =
+      this.#nonce === 0 ? MEASURING_PING_INTERVAL_MS : MAX_PING_INTERVAL_MS / (hasWatches ? 2 : 1);
     return Math.min(
-      silentAt,
-      this.#lastPingAt + (this.#nonce === 0 ? IDLE_PING_INTERVAL_MS : MAX_PING_INTERVAL_MS),
+      isBusy ? busyAt : Math.max(busyAt, this.#renewalLateAt),
+      this.#lastReceivedAt + maxSilentMs,
+      this.#lastPingAt + maxIntervalMs,
     );
   }
 

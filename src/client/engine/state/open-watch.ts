@@ -27,6 +27,8 @@ import {
 
 export type WatchId = number;
 
+export type WatchUrgency = 'high' | 'normal' | 'low';
+
 export interface WatchParams {
   readonly range: KeyRange;
   readonly from: Revision;
@@ -36,6 +38,8 @@ export interface WatchParams {
   readonly progressMs: Millis;
   /** Asks the leader instead of the nearest node. A follower can learn of a commit some milliseconds later. */
   readonly prefersLeader?: boolean;
+  /** How soon the watch leaves a silent node (rules/timeouts-and-limits.ts). @default 'normal' */
+  readonly urgency?: WatchUrgency;
 }
 
 /** What the engine reports to the owner of a watch: changes, progress, or the end of the watch. */
@@ -60,6 +64,7 @@ interface WatchConnection {
   /** True while a frame is partly received on this connection. */
   readonly isArriving: boolean;
   rejectsWatchesUntil: Millis;
+  readonly watchCounts: Record<WatchUrgency, number>;
 }
 
 export interface WatchAttachment {
@@ -105,12 +110,14 @@ export class OpenWatch {
 
   attach(attachment: Omit<WatchAttachment, 'credit' | 'lastEventAt' | 'isMoving'>): number {
     const credit = Math.max(0, WATCH_WINDOW_BYTES - this.#unconsumed);
+    attachment.link.watchCounts[this.terms.urgency ?? 'normal'] += 1;
     this.attachment = { ...attachment, credit, lastEventAt: attachment.since, isMoving: false };
     return credit;
   }
 
   /** Detaches the watch from its node. A partly received revision is dropped; the next node sends all of it again. */
   detach(): void {
+    if (this.attachment !== null) this.attachment.link.watchCounts[this.terms.urgency ?? 'normal'] -= 1;
     this.attachment = null;
     this.#partial = null;
   }
