@@ -298,8 +298,6 @@ export class ConnectionPool {
       const { phase } = endpoint;
       switch (phase.kind) {
         case 'idle':
-          if (endpoint.dialAt(this.#redialUrgency(now)) <= now && this.#shouldDial(endpoint))
-            this.#dial(endpoint, now);
           break;
         case 'dialing':
           if (phase.deadline <= now && !isInGrace) {
@@ -312,10 +310,19 @@ export class ConnectionPool {
           break;
       }
     }
+    // Dial last, because a connection that was closed above may have made the others more urgent.
+    if (this.#links.length < this.#endpoints.size) this.#dialDueEndpoints(now);
     if (this.#settlesAt === null || this.#settlesAt === Infinity) return;
     const isOver = now >= this.#settlesAt && !isInGrace;
     if (isOver || ![...this.#endpoints.values()].some(({ isPendingSeed }) => isPendingSeed))
       this.#settlesAt = null;
+  }
+
+  #dialDueEndpoints(now: Millis): void {
+    const urgency = this.#redialUrgency(now);
+    for (const endpoint of this.#endpoints.values()) {
+      if (endpoint.dialAt(urgency) <= now && this.#shouldDial(endpoint)) this.#dial(endpoint, now);
+    }
   }
 
   #closeIfDeadOrDrained(link: NodeConnection, now: Millis, isInGrace: boolean): void {
@@ -358,13 +365,11 @@ export class ConnectionPool {
   }
 
   #redialUrgency(now: Millis): RedialUrgency {
-    let urgency: RedialUrgency = 'high';
-    for (const link of this.#links) {
-      if (link.leaving) continue;
-      if (link.view.leader !== null && now >= this.#activeUntil) return 'low';
-      urgency = 'normal';
-    }
-    return urgency;
+    const links = this.#links.filter(({ leaving }) => !leaving);
+    if (links.length === 0) return 'high';
+    const isServed = links.some((link) => link.view.leader !== null && !link.isSuspect(now));
+    const hasMajority = 2 * links.length > this.view.members.length;
+    return isServed && hasMajority && now >= this.#activeUntil ? 'low' : 'normal';
   }
 
   #dial(endpoint: EndpointState, now: Millis): void {

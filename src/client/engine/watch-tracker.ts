@@ -138,7 +138,7 @@ export class WatchTracker {
     // Ignore a late message for a watch that was closed or has moved to another node.
     if (watch?.attachment === undefined || watch.attachment === null) return null;
     watch.attachment.lastEventAt = now;
-    this.#unaccepted.delete(watch);
+    if (this.#unaccepted.delete(watch)) watch.onAccepted(watch.attachment);
     const { next } = watch;
     const applied = apply(watch);
     if (!applied.ok) return applied.reason;
@@ -213,14 +213,11 @@ export class WatchTracker {
   /**
    * Moves watches away from a node that is suspect or shutting down. One late pong is not enough for most watches: an
    * overloaded node sends late pongs to all its clients, and moving their watches would overload the other nodes too.
-   * A watch of low urgency waits until the connection is closed.
    */
   #moveWatchesIfSilent(link: NodeConnection, now: Millis): void {
     for (const watch of link.watches.values()) {
-      const { urgency } = watch.terms;
-      const moveAt =
-        (watch.attachment?.lastEventAt ?? now) + (urgency === 'low' ? Infinity : QUIET_PING_INTERVAL_MS);
-      if (link.leaving || link.isDeposed || urgency === 'high' || now >= moveAt) this.#requeue(watch);
+      const moveAt = (watch.attachment?.lastEventAt ?? now) + QUIET_PING_INTERVAL_MS;
+      if (link.leaving || link.isDeposed || watch.urgency === 'high' || now >= moveAt) this.#requeue(watch);
       else this.#nextMoveAt = Math.min(this.#nextMoveAt, moveAt);
     }
   }

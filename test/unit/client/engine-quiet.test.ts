@@ -43,6 +43,18 @@ function watchOnLeader(
   return () => bench.engine.watches.status(id, bench.now)?.node;
 }
 
+/** Opens one watch on each node, and returns a function that names their nodes. */
+function watchOnEachNode(bench: EngineBench, urgency: WatchUrgency): () => readonly unknown[] {
+  const ids = ALL.map(() => bench.watch({ urgency, progressMs: 60_000 }));
+  for (const address of ALL) {
+    for (const { type, ...request } of bench.framesTo(address).flat()) {
+      if (type === 'watch' && 'id' in request)
+        bench.say(address, { type: 'progress', id: request.id, revision: 0 });
+    }
+  }
+  return () => ids.map((id) => bench.engine.watches.status(id, bench.now)?.node);
+}
+
 test('an idle client pings the followers only often enough for their idle limit of 30 s', () => {
   expect(countPings(quietClient(), 60_000)).toEqual([13, 3, 3]);
 });
@@ -73,11 +85,26 @@ describe('a watch leaves a silent node', () => {
 
   test('within a second after another node reports a new leader, even with low urgency', () => {
     const bench = quietClient();
-    const ids = ALL.map(() => bench.watch({ urgency: 'low', progressMs: 60_000 }));
-    const nodes = (): unknown[] => ids.map((id) => bench.engine.watches.status(id, bench.now)?.node);
+    const nodes = watchOnEachNode(bench, 'low');
     expect(nodes()).toContain('n1');
     bench.say('b:1', newLeader(2, 'n2'));
     countPings(bench, 1_000, FOLLOWERS);
+    expect(nodes()).not.toContain('n1');
+  });
+
+  test('within a second if no node has accepted it yet', () => {
+    const bench = quietClient();
+    const id = bench.watch({ prefersLeader: true });
+    countPings(bench, 1_000, FOLLOWERS);
+    expect(bench.engine.watches.status(id, bench.now)?.node).not.toBe('n1');
+  });
+
+  test('within eleven seconds with low urgency', () => {
+    const bench = quietClient();
+    bench.say('a:1', newLeader(2, 'n2'));
+    bench.say('b:1', newLeader(2, 'n2'));
+    const nodes = watchOnEachNode(bench, 'low');
+    countPings(bench, 10_500, FOLLOWERS);
     expect(nodes()).not.toContain('n1');
   });
 
@@ -157,6 +184,15 @@ describe('a lost node is dialed', () => {
     bench.cut('a:1');
     for (const address of FOLLOWERS) bench.say(address, newLeader(2, 'n2'));
     bench.engine.abort(bench.submit(WRITE), null);
+    expect(countDials(bench, 9_000)).toBe(6);
+  });
+
+  test('every one to two seconds while the client is connected to a minority', () => {
+    const bench = quietClient();
+    countPings(bench, 10_000);
+    bench.cut('b:1');
+    bench.cut('a:1');
+    bench.say('c:1', newLeader(2, 'n3'));
     expect(countDials(bench, 9_000)).toBe(6);
   });
 

@@ -3,7 +3,7 @@
 /**
  * Timeouts that detect an unresponsive node. How soon a silent node is pinged depends on what the client waits for:
  *
- *   BUSY_PING_INTERVAL_MS       after the last frame   a request, or a watch of high urgency, such as a lock waiter's
+ *   BUSY_PING_INTERVAL_MS       after the last frame   a request, a new watch, or a watch of high urgency (a lock waiter's)
  *   MEASURING_PING_INTERVAL_MS  after the last frame   measurements, because the client is choosing the nearest node
  *   QUIET_PING_INTERVAL_MS      after the last frame   a normal watch; and the leader, to tell if the cluster is available
  *   SUSPECT_TIMEOUT_MS          after the ping         the node gets no new requests, and repeatable ones are resent
@@ -18,8 +18,9 @@ export const QUIET_PING_INTERVAL_MS = 4_400;
 export const SUSPECT_TIMEOUT_MS = 500;
 export const DEAD_TIMEOUT_MS = 3_000;
 /**
- * Longest interval between pings, even on an unused connection, with watches of low urgency, and while the node keeps sending. A node disconnects
+ * Longest interval between pings, even on an unused connection and while the node keeps sending. A node disconnects
  * clients that send nothing for 30 s. A node that serves watches is pinged twice as often, to notice if it lags.
+ * Watches of low urgency rely on these pings alone.
  */
 export const MAX_PING_INTERVAL_MS = 20_000;
 /**

@@ -24,7 +24,10 @@ export function isPermanentRejection(failure: QuorateError | null): failure is Q
   return failure !== null && PERMANENT_CODES.includes(failure.code);
 }
 
-/** `high` if the client is connected to no node, and `low` if it is not active and one of its nodes knows a leader. */
+/**
+ * `high` if the client is connected to no node. `low` if it is not active, is connected to a majority, and a responsive
+ * node knows a leader.
+ */
 export type RedialUrgency = 'high' | 'normal' | 'low';
 
 export type EndpointPhase =

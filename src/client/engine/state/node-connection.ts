@@ -264,16 +264,14 @@ export class NodeConnection {
   }
 
   #nextPingDueAt(): Millis {
-    const hasWatches = this.watchCounts.normal > 0;
+    const hasWatches = this.watches.size > 0;
     const isBusy =
-      this.inFlight > this.#renewalCount ||
-      this.watchCounts.high > 0 ||
-      (this.isDeposed && this.watches.size > 0);
+      this.inFlight > this.#renewalCount || this.watchCounts.high > 0 || (this.isDeposed && hasWatches);
     const busyAt = this.#lastReceivedAt + BUSY_PING_INTERVAL_MS;
     const maxSilentMs = Math.min(
       this.maxSilentMs,
       this.isBehind ? MEASURING_PING_INTERVAL_MS : Infinity,
-      hasWatches ? QUIET_PING_INTERVAL_MS : Infinity,
+      this.watchCounts.normal > 0 ? QUIET_PING_INTERVAL_MS : Infinity,
     );
     // The first ping comes early, because it gives the first exact round trip.
     const maxIntervalMs =

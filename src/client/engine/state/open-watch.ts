@@ -96,6 +96,8 @@ export class OpenWatch {
   failures = 0;
   avoid: WatchConnection | null = null;
   bestError: QuorateError | null = null;
+  /** High until a node has accepted the watch, because the application waits for that as for any request. */
+  #urgency: WatchUrgency = 'high';
   /** Buffers the events of a revision that is split over several messages; null if no revision is incomplete. */
   #partial: { readonly revision: Revision; readonly events: WireWatchEvent[]; bytes: number } | null = null;
   /** Bytes of events that were handed to the caller and that the caller has not read yet. */
@@ -108,16 +110,27 @@ export class OpenWatch {
     this.deadline = deadline;
   }
 
+  get urgency(): WatchUrgency {
+    return this.#urgency;
+  }
+
+  /** Records that the node of `attachment` is the first to accept this watch. */
+  onAccepted({ link }: WatchAttachment): void {
+    link.watchCounts[this.#urgency] -= 1;
+    this.#urgency = this.terms.urgency ?? 'normal';
+    link.watchCounts[this.#urgency] += 1;
+  }
+
   attach(attachment: Omit<WatchAttachment, 'credit' | 'lastEventAt' | 'isMoving'>): number {
     const credit = Math.max(0, WATCH_WINDOW_BYTES - this.#unconsumed);
-    attachment.link.watchCounts[this.terms.urgency ?? 'normal'] += 1;
+    attachment.link.watchCounts[this.urgency] += 1;
     this.attachment = { ...attachment, credit, lastEventAt: attachment.since, isMoving: false };
     return credit;
   }
 
   /** Detaches the watch from its node. A partly received revision is dropped; the next node sends all of it again. */
   detach(): void {
-    if (this.attachment !== null) this.attachment.link.watchCounts[this.terms.urgency ?? 'normal'] -= 1;
+    if (this.attachment !== null) this.attachment.link.watchCounts[this.urgency] -= 1;
     this.attachment = null;
     this.#partial = null;
   }
