@@ -9,7 +9,12 @@ import type {
 } from '../kv/contract/operation-and-query-types.ts';
 import { QuorateError } from '../wire/errors.ts';
 import { errorFromFailedMessage, errorFromFailure } from '../wire/failure-to-error.ts';
-import type { ClientMessage, RequestId, ServerMessage } from '../wire/messages/client-protocol.ts';
+import type {
+  ClientMessage,
+  ReceivedWrite,
+  RequestId,
+  ServerMessage,
+} from '../wire/messages/client-protocol.ts';
 import { encodeOperation } from '../wire/operations/operation-codec.ts';
 import { messageOf } from '../wire/thrown.ts';
 import { withoutPool } from '../wire/bytes/unpooled.ts';
@@ -46,7 +51,9 @@ export type LocalWatchMessage =
 /** Reads and writes. Both reject with a `QuorateError` if the node or the state machine rejects the request. */
 export interface KvClient {
   read(request: MessageFields<'read'>): Promise<LocalReadResponse>;
-  write(request: { readonly operation: Operation; readonly timeoutMs: number }): Promise<LocalWriteResponse>;
+  write(
+    request: { readonly operation: Operation } & Pick<ReceivedWrite, 'timeoutMs' | 'isUrgent'>,
+  ): Promise<LocalWriteResponse>;
 }
 
 interface PendingLocalCall {
@@ -98,11 +105,23 @@ export class LocalClient implements KvClient, ProtocolAdapter {
     return { ...response, result };
   }
 
-  async write({ operation, timeoutMs }: Parameters<KvClient['write']>[0]): Promise<LocalWriteResponse> {
+  async write({
+    operation,
+    timeoutMs,
+    isUrgent,
+  }: Parameters<KvClient['write']>[0]): Promise<LocalWriteResponse> {
     // The log stores an operation in this encoding, and the node checks exactly the bytes that it will store.
     const encoded = withoutPool(() => encodeOperation(operation));
     const id = this.#nextId();
-    const request = { type: 'write', id, timeoutMs, session: 0n, sequence: 0, operation: encoded } as const;
+    const request = {
+      type: 'write',
+      id,
+      timeoutMs,
+      session: 0n,
+      sequence: 0,
+      operation: encoded,
+      isUrgent,
+    } as const;
     const response = await this.#sendAndAwaitResponse(request);
     if (response.type !== 'writeResponse') throw unexpectedResponseError('write', response);
     const { response: reply, term } = response;

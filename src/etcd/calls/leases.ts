@@ -73,10 +73,14 @@ export async function keepAlive(
 ): Promise<void> {
   const failure = new StreamFailure();
   const open = new Set<Promise<void>>();
+  let isFirst = true;
   const renew = async (request: MessageOf<typeof schema.LeaseKeepAliveRequest>): Promise<void> => {
     const release = call.link.reserveRequestBytes(PENDING_MESSAGE_OVERHEAD_BYTES);
+    // The first renewal may be a single call, whose caller waits for it before it renews its next lease.
+    const isUrgent = isFirst;
+    isFirst = false;
     try {
-      await send(await renewLease(request, call));
+      await send(await renewLease(request, call, { isUrgent }));
     } catch (error) {
       failure.fail(error);
     }
@@ -97,9 +101,13 @@ export async function keepAlive(
 async function renewLease(
   { ID: id }: MessageOf<typeof schema.LeaseKeepAliveRequest>,
   call: CallContext,
+  { isUrgent }: { readonly isUrgent: boolean },
 ): Promise<PartialMessage<MessageOf<typeof schema.LeaseKeepAliveResponse>>> {
   const response = await repeatAtNextLeader(call, (timeoutMs) =>
-    executeWrite({ link: call.link, writes: call.writes, timeoutMs }, { type: 'leaseRenew', ids: [id] }),
+    executeWrite(
+      { link: call.link, writes: call.writes, timeoutMs, isUrgent },
+      { type: 'leaseRenew', ids: [id] },
+    ),
   );
   return {
     header: responseHeader(call, response),

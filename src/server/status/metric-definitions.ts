@@ -132,7 +132,7 @@ export const NATIVE_METRICS: readonly MetricDefinition[] = [
   {
     name: 'quorate_request_duration_seconds',
     type: 'histogram',
-    help: 'Request latency, by kind (read, write).',
+    help: 'Request latency, by kind (read, write). Excludes renewals that the leader may delay for batching.',
     value: ({ meters: { reads, writes } }) => [
       ...histogramSamples(reads, { kind: 'read' }),
       ...histogramSamples(writes, { kind: 'write' }),

@@ -129,7 +129,12 @@ export interface InvalidRequest {
   readonly message: string;
 }
 
-export type ReceivedMessage = ClientMessage | InvalidRequest;
+export type ReceivedWrite = Extract<ClientMessage, { type: 'write' }> & {
+  /** Keeps the leader from holding a renewal back. Only adapters in the node's process can set it. */
+  readonly isUrgent?: boolean | undefined;
+};
+
+export type ReceivedMessage = Exclude<ClientMessage, { type: 'write' }> | ReceivedWrite | InvalidRequest;
 
 export type ServerMessage =
   /** The node's response to the client's `hello` message. */

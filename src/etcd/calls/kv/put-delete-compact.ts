@@ -31,10 +31,15 @@ type SuccessResponse = Exclude<OperationResponse, { type: 'failure' }>;
  * Sends a write operation to the node and returns its response. Throws if the write failed or its outcome is unknown.
  */
 export async function executeWrite<Type extends SuccessResponse['type']>(
-  { link, timeoutMs, writes }: Pick<CallContext, 'link' | 'timeoutMs' | 'writes'>,
+  {
+    link,
+    timeoutMs,
+    writes,
+    isUrgent,
+  }: Pick<CallContext, 'link' | 'timeoutMs' | 'writes'> & { readonly isUrgent?: boolean },
   operation: Operation & { readonly type: Type },
 ): Promise<Extract<SuccessResponse, { type: Type }> & { readonly term: number }> {
-  const { response, term } = await writes.track(link.write({ operation, timeoutMs }));
+  const { response, term } = await writes.track(link.write({ operation, timeoutMs, isUrgent }));
   if (hasType<SuccessResponse, Type>(response, operation.type)) return { term, ...response };
   throw new QuorateError('INTERNAL', `unexpected response to ${operation.type}: ${response.type}`);
 }

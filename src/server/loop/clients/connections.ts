@@ -66,7 +66,7 @@ import type { LoopObserver } from '../../runtime/host/node-host.ts';
 const IDLE_TIMEOUT_MS = 30_000;
 
 /** A lease renewal that arrives this soon after the response to another one may have been waiting for that response. */
-const BACK_TO_BACK_MS = 250;
+const BACK_TO_BACK_MS = 1_000;
 
 const LEADER_LOSS_DELAY_PER_CLIENT_MS = 0.5;
 const MAX_LEADER_LOSS_DELAY_MS = 1_000;
@@ -106,7 +106,7 @@ interface ClientConnectionsParts {
 
 interface ConnectedClient extends RequestOrigin {
   lastReceivedAt: Millis;
-  /** When this node last responded to a lease renewal of this connection. */
+  /** When this node last responded to a lease renewal here, or else when the connection opened, perhaps for one call. */
   renewedAt: Millis;
   isHandshakeDone: boolean;
   name: string;
@@ -237,7 +237,7 @@ export class ClientConnections {
       address,
       isLocal,
       lastReceivedAt: now,
-      renewedAt: Number.NEGATIVE_INFINITY,
+      renewedAt: now,
       isHandshakeDone: false,
       name: '',
       reads: 0,
@@ -507,8 +507,9 @@ export class ClientConnections {
   #settle(request: ClientRequest): boolean {
     if (!this.#requests.settle(request)) return false;
     // The deliberate delay of a renewal must not look like a slow write.
-    const delayMs = request.kind === 'write' ? request.maxDelayMs : 0;
-    this.#meters.recordResponse(request.kind, Math.max(0, this.#requests.now - request.receivedAt - delayMs));
+    if (request.kind === 'read' || request.maxDelayMs === 0) {
+      this.#meters.recordResponse(request.kind, this.#requests.now - request.receivedAt);
+    }
     return true;
   }
 
@@ -581,10 +582,10 @@ export class ClientConnections {
 /** Returns how long this client can wait for the leader to batch a write (writes/renewal-batcher.ts). */
 function allowedDelayMs(
   client: ConnectedClient,
-  { operation, timeoutMs }: WriteMessage,
+  { operation, timeoutMs, isUrgent }: WriteMessage,
   now: Millis,
 ): Millis {
-  if (!isRenewal(operation)) return 0;
+  if (isUrgent === true || !isRenewal(operation)) return 0;
   const isBackToBack =
     now - client.renewedAt < BACK_TO_BACK_MS && peekOperationType(operation) === 'leaseRenew';
   return isBackToBack ? 0 : maxRenewalDelayMs(timeoutMs);

@@ -15,7 +15,12 @@ import type {
 } from '../../../kv/contract/operation-and-query-types.ts';
 import { IdleMapLimiter } from '../../../kv/tables/idle-map-limiter.ts';
 import { SequenceMap } from '../../../kv/tables/sequence-map.ts';
-import type { ClientMessage, RequestId, RequestedReadLevel } from '../../../wire/messages/client-protocol.ts';
+import type {
+  ClientMessage,
+  ReceivedWrite,
+  RequestId,
+  RequestedReadLevel,
+} from '../../../wire/messages/client-protocol.ts';
 import { isRenewal } from '../../../wire/operations/write-priority.ts';
 import { MemoryBudget } from '../../scheduling/memory-budget.ts';
 import type { ConnectionId } from '../../runtime/contract/loop-types.ts';
@@ -67,7 +72,7 @@ export type ClientRequest = WriteRequest | ReadRequest;
 type LoadKind = ClientRequest['kind'] | 'renewal';
 
 export type ReadMessage = Extract<ClientMessage, { type: 'read' }>;
-export type WriteMessage = Extract<ClientMessage, { type: 'write' }>;
+export type WriteMessage = ReceivedWrite;
 
 /** The upper limit for any request's timeout. */
 const MAX_TIMEOUT_MS = 60_000;

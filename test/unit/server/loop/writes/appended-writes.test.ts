@@ -7,7 +7,15 @@ import { from } from '../sender.ts';
 
 function write(id: number): WriteRequest {
   const head = { ...from(1), credential: '', id, receivedAt: 0, deadline: 1_000, settled: false };
-  return { kind: 'write', ...head, session: 0n, sequence: 0, operation: new Uint8Array(0), mayApply: true };
+  return {
+    kind: 'write',
+    ...head,
+    session: 0n,
+    sequence: 0,
+    operation: new Uint8Array(0),
+    mayApply: true,
+    maxDelayMs: 0,
+  };
 }
 
 function read(id: number): ReadRequest {

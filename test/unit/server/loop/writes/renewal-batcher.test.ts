@@ -16,7 +16,7 @@ class Leader {
   constructor(ttlMs: number) {
     this.fixture.connect(OTHER_HOLDER);
     this.fixture.lead(this.now);
-    this.pass(10);
+    this.pass(1_000);
     this.latencyMs({ type: 'leaseGrant', id: OTHER_LEASE, ttlMs: 60_000 });
     this.latencyMs({ type: 'leaseGrant', id: LEASE, ttlMs });
   }
@@ -35,10 +35,11 @@ class Leader {
     this.fixture.settle(this.now);
   }
 
-  send(operation: Operation, { connection = HOLDER, timeoutMs = 10_000 } = {}): number {
+  send(operation: Operation, { connection = HOLDER, timeoutMs = 10_000, isUrgent = false } = {}): number {
     this.#lastId += 1;
-    const write = { type: 'write', id: this.#lastId, timeoutMs, session: 0n, sequence: 0 } as const;
-    this.fixture.say({ ...write, operation: encodeOperation(operation) }, this.now, connection);
+    const write = { type: 'write', id: this.#lastId, timeoutMs, isUrgent, session: 0n, sequence: 0 } as const;
+    const message = { ...write, operation: encodeOperation(operation) };
+    this.fixture.say(message, this.now, connection);
     this.#commit();
     return this.#lastId;
   }
@@ -88,6 +89,10 @@ describe('directly after a batch, a renewal', () => {
 
   test('with a short timeout waits for 50 ms', () => {
     expect(afterBatch(10_000, 3_300).latencyMs(renewal(), { timeoutMs: 200 })).toBe(50);
+  });
+
+  test('that an adapter marks as urgent waits for 50 ms', () => {
+    expect(afterBatch(10_000, 3_300).latencyMs(renewal(), { isUrgent: true })).toBe(50);
   });
 
   test('waits for 50 ms if its connection has just received the response to another renewal', () => {
