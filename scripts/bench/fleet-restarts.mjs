@@ -1,9 +1,9 @@
 /**
  * Restarts a TLS cluster under a fleet of SDK clients: first one node after another, then all nodes after a SIGKILL.
  *
- *   npm run --silent build && node scripts/bench/fleet-restarts.mjs [--clients 2000] [--checkout ../before]
+ *   npm run --silent build && node scripts/bench/fleet-restarts.mjs [--clients 2000] [--pause-seconds 30] [--checkout ../before]
  *
- * Exits with 1 if the rolling restart deleted a registration, or if a change did not reach every client.
+ * `--pause-seconds` is the wait after each node of the rolling restart. Exits with 1 if the rolling restart deleted a registration, or if a change did not reach every client.
  */
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -20,6 +20,7 @@ const CHANGE_TIMEOUT_MS = 120_000;
 const { values: flags } = parseArgs({
   options: {
     clients: { type: 'string', default: '2000' },
+    'pause-seconds': { type: 'string', default: '0' },
     checkout: { type: 'string', default: THIS_CHECKOUT },
   },
 });
@@ -36,7 +37,7 @@ try {
       process.stdout.write(
         `${fleet.size} clients started: ${fleet.deleted} deleted, ${fleet.losses} possible losses\n`,
       );
-      const rolling = await measure(fleet, 'rolling restart', restartInTurn);
+      const rolling = await measure(fleet, 'rolling restart', () => restartInTurn(fleet));
       await fleet.settle();
       const full = await measure(fleet, 'SIGKILL and restart of all nodes', restartAll);
       process.exitCode = rolling.deleted + rolling.missed + full.missed === 0 ? 0 : 1;
@@ -46,10 +47,15 @@ try {
   await cluster.dispose();
 }
 
-async function restartInTurn() {
+/** @param {Fleet} fleet */
+async function restartInTurn(fleet) {
   for (const node of cluster.nodes) {
     await cluster.stop(node);
     await cluster.restart(node);
+    await sleep(Number(flags['pause-seconds']) * 1_000);
+    process.stderr.write(
+      `  restarted ${node.id}; so far ${fleet.deleted} deleted, ${fleet.losses} possible losses\n`,
+    );
   }
 }
 

@@ -43,6 +43,7 @@ const GO_SOURCE = fileURLToPath(new URL('etcd-process.go', import.meta.url));
 const SDK_PROCESSES = 2;
 /** Clients start evenly over a whole number of TTLs, so that their renewals are evenly spread too. */
 const MAX_STARTS_PER_TTL = 700;
+const MAX_TLS_STARTS_PER_TTL = 200;
 const SETTLE_TIMEOUT_MS = 30_000;
 const POLL_MS = 50;
 
@@ -70,7 +71,8 @@ export class Fleet {
     const command =
       client === 'go' ? [await (goProgram ??= buildGoProgram(GO_SOURCE))] : [process.execPath, SDK_PROCESS];
     const order = { ...options, ttlMs: TTL_MS };
-    const rampMs = Math.ceil(clients / MAX_STARTS_PER_TTL) * TTL_MS;
+    const rampMs =
+      Math.ceil(clients / (options.tls === undefined ? MAX_STARTS_PER_TTL : MAX_TLS_STARTS_PER_TTL)) * TTL_MS;
     const starts = Array.from({ length: clients }, (_, index) => Math.round((index * rampMs) / clients));
     const count = client === 'go' ? 1 : SDK_PROCESSES;
     const observer = new FleetProcess(command, {
