@@ -4,6 +4,7 @@ import type { Socket as TcpSocket } from 'node:net';
 import { hostname } from 'node:os';
 import { performance } from 'node:perf_hooks';
 import { clearTimeout, setImmediate, setTimeout } from 'node:timers';
+import { createSecureContext, type SecureContext } from 'node:tls';
 import { runInNewContext } from 'node:vm';
 import { type ClientOptions, WebSocket } from 'ws';
 
@@ -19,7 +20,14 @@ import { connectionFromEnvironment } from './environment.ts';
 import { lookup } from './dns-lookup.ts';
 import type { ConnectOptions, TlsOptions } from './arguments/options.ts';
 import { offeredSubprotocols, createBasePlatform } from './requests/platform.ts';
-import type { OpenSocket, Platform, ClientSocket } from './requests/platform.ts';
+import type {
+  ClientCredentials,
+  OpenSocket,
+  Platform,
+  ClientSocket,
+  SocketEvents,
+} from './requests/platform.ts';
+import { HandshakeQueue } from './requests/handshake-queue.ts';
 import { readTlsDirectory } from './tls-directory.ts';
 import { trace } from './tracing.ts';
 import { transactScope } from './transact-scope.ts';
@@ -81,9 +89,23 @@ function isOptions(value: unknown): value is ConnectOptions {
 /** `ws` passes these options on to `net.connect`, although its types do not list them. */
 const TCP_OPTIONS = { lookup };
 
+/** All clients of a process share its event loop, so they share this limit too. */
+const tlsHandshakes = new HandshakeQueue();
+
 const openSocket: OpenSocket = (url, subprotocol, events, credentials = null) => {
-  const tls = credentials === null || credentials.tls === null ? {} : loadCertificates(credentials.tls);
-  const socket = new WebSocket(url, offeredSubprotocols(subprotocol, credentials), {
+  const subprotocols = offeredSubprotocols(subprotocol, credentials);
+  if (credentials === null || credentials.tls === null) return openWebSocket(url, subprotocols, events, {});
+  const tls = loadCertificates(credentials, credentials.tls);
+  return tlsHandshakes.open(url, events, (queued) => openWebSocket(url, subprotocols, queued, tls));
+};
+
+function openWebSocket(
+  url: string,
+  subprotocols: string[],
+  events: SocketEvents,
+  tls: ClientOptions,
+): ClientSocket {
+  const socket = new WebSocket(url, subprotocols, {
     ...tls,
     ...TCP_OPTIONS,
     perMessageDeflate: false,
@@ -124,7 +146,7 @@ const openSocket: OpenSocket = (url, subprotocol, events, credentials = null) =>
   });
   socket.on('close', () => events.closed(end.reason, end.code, cause));
   return new NodeSocket(socket);
-};
+}
 
 /** Maps the HTTP statuses with which a node rejects a connection to error codes. */
 const REJECTIONS: Readonly<Record<number, ErrorCode>> = {
@@ -148,9 +170,19 @@ class CloseReason {
   }
 }
 
-function loadCertificates(tls: string | TlsOptions): ClientOptions {
+type ParsedCertificates = TlsOptions & { readonly secureContext: SecureContext };
+
+/** The certificates that each client last used. Parsing them costs several times as much as a refused connection. */
+const parsedCertificates = new WeakMap<ClientCredentials, ParsedCertificates>();
+
+/** Returns the client's current certificates. A directory is read for each connection, because they may be renewed. */
+function loadCertificates(client: ClientCredentials, tls: string | TlsOptions): ClientOptions {
   const { ca, cert, key } = typeof tls === 'string' ? readTlsDirectory(tls) : tls;
-  return { ca, cert, key };
+  const known = parsedCertificates.get(client);
+  if (known !== undefined && known.ca === ca && known.cert === cert && known.key === key) return known;
+  const parsed = { ca, cert, key, secureContext: createSecureContext({ ca, cert, key }) };
+  parsedCertificates.set(client, parsed);
+  return parsed;
 }
 
 /** Timeout for the TCP handshake. After this time, a new attempt is faster than waiting for TCP to retransmit. */

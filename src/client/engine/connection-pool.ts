@@ -30,8 +30,8 @@ import type { RandomFunction } from './rules/retry-policy.ts';
 import { needsLeader, type RequestPayload } from './rules/request-payload.ts';
 import {
   ACTIVE_AFTER_REQUEST_MS,
-  DIAL_TIMEOUT_MS,
   DISCOVERY_DELAY_MS,
+  MAX_DIAL_TIMEOUT_MS,
   MAX_ENDPOINTS,
   MEASURING_PING_INTERVAL_MS,
   QUIET_PING_INTERVAL_MS,
@@ -301,7 +301,8 @@ export class ConnectionPool {
           break;
         case 'dialing':
           if (phase.deadline <= now && !isInGrace) {
-            const message = `handshake timed out after ${DIAL_TIMEOUT_MS} ms`;
+            const message = `handshake timed out after ${endpoint.dialTimeoutMs} ms`;
+            endpoint.dialTimeoutMs = Math.min(2 * endpoint.dialTimeoutMs, MAX_DIAL_TIMEOUT_MS);
             this.drop(phase.connection, new QuorateError('UNAVAILABLE', message), now);
           }
           break;
@@ -374,7 +375,7 @@ export class ConnectionPool {
 
   #dial(endpoint: EndpointState, now: Millis): void {
     const connection = this.#nextConnection++;
-    endpoint.phase = { kind: 'dialing', connection, deadline: now + DIAL_TIMEOUT_MS };
+    endpoint.phase = { kind: 'dialing', connection, deadline: now + endpoint.dialTimeoutMs };
     this.#byConnection.set(connection, endpoint);
     this.#dials.push({ connection, address: endpoint.address });
   }

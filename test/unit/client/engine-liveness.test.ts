@@ -284,6 +284,11 @@ test('an endpoint that accepts the connection but sends no hello is abandoned af
   expect(bench.closes).toEqual([]);
   bench.pass(1);
   expect(bench.closes).toEqual([1]);
+  // The node may be working off a backlog, so the next attempt gets twice the time.
+  bench.pass(20_000);
+  expect(bench.closes).toEqual([1]);
+  bench.pass(100);
+  expect(bench.closes).toEqual([1, 2]);
 });
 
 test('the reconnect delay is reset after a connection that worked, and grows after one that closed immediately', () => {

@@ -50,9 +50,11 @@ export const WATCH_REJECTION_BACKOFF_MS = 30_000;
 
 /**
  * Timeout for connecting to a node, including the handshake. It is long because a busy node handles handshakes one
- * after the other, and clients that gave up and reconnected would only add to its backlog.
+ * after the other, and clients that gave up and reconnected would only add to its backlog. For the same reason it
+ * doubles after each timeout, up to the maximum. Otherwise a backlog of over 10 s would never clear.
  */
 export const DIAL_TIMEOUT_MS = 10_000;
+export const MAX_DIAL_TIMEOUT_MS = 40_000;
 
 /**
  * Delay before connecting to a newly discovered member. Connecting starts a DNS lookup, and a pending lookup keeps

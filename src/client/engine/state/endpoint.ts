@@ -7,6 +7,7 @@ import { type RandomFunction, redialDelayMs } from '../rules/retry-policy.ts';
 import {
   SHUTDOWN_REDIAL_DELAY_MS,
   REJECTED_REDIAL_DELAY_MS,
+  DIAL_TIMEOUT_MS,
   MIN_STABLE_CONNECTION_MS,
   ACTIVE_REDIAL_DELAY_MS,
   QUIET_REDIAL_DELAY_MS,
@@ -49,6 +50,7 @@ export class EndpointState {
   failure: QuorateError | null = null;
   /** When the client last sent `hello` to this address. */
   helloAt: Millis = 0;
+  dialTimeoutMs: Millis = DIAL_TIMEOUT_MS;
   #failures = 0;
   /** When the last connection or attempt ended, and a random number in [0, 1) that spreads the next attempts of clients. */
   #endedAt: Millis = Number.NEGATIVE_INFINITY;
@@ -87,6 +89,7 @@ export class EndpointState {
     this.phase = { kind: 'open', link };
     this.nodeId = link.nodeId;
     this.failure = null;
+    this.dialTimeoutMs = DIAL_TIMEOUT_MS;
   }
 
   /**

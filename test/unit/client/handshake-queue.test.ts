@@ -1,0 +1,46 @@
+import { expect, test } from 'vitest';
+
+import { HandshakeQueue, MAX_CONCURRENT_HANDSHAKES } from '../../../src/client/requests/handshake-queue.ts';
+import type { SocketEvents } from '../../../src/client/requests/platform.ts';
+
+function ignore(): void {}
+
+/** Returns a queue in which all handshakes with the address `a` are in progress. */
+function fullQueue() {
+  const queue = new HandshakeQueue();
+  const started = new Map<string, SocketEvents>();
+  const closed: string[] = [];
+  const open = (name: string, url = 'a') => {
+    const events = { opened: ignore, onBytes: ignore, frame: ignore, malformed: ignore };
+    return queue.open(url, { ...events, closed: () => void closed.push(name) }, (queued) => {
+      if (name === 'invalid') throw new Error('invalid options');
+      started.set(name, queued);
+      return { send: ignore, close: ignore };
+    });
+  };
+  for (let at = 0; at < MAX_CONCURRENT_HANDSHAKES; at += 1) open(String(at));
+  const later = (): string[] => [...started.keys()].slice(MAX_CONCURRENT_HANDSHAKES);
+  return { open, started, closed, later };
+}
+
+test('a further handshake starts when one with the same address has succeeded or failed', () => {
+  const { open, started, later } = fullQueue();
+  for (const name of ['first', 'second', 'third']) open(name);
+  open('elsewhere', 'b');
+  expect(later()).toEqual(['elsewhere']);
+  started.get('0')?.opened();
+  started.get('0')?.closed('an open socket holds no place');
+  expect(later()).toEqual(['elsewhere', 'first']);
+  started.get('1')?.closed('refused');
+  expect(later()).toEqual(['elsewhere', 'first', 'second']);
+});
+
+test('a waiting socket that is closed or cannot be created reports that, and takes no turn', async () => {
+  const { open, started, closed, later } = fullQueue();
+  open('abandoned').close();
+  open('invalid');
+  open('next');
+  started.get('0')?.opened();
+  await Promise.resolve();
+  expect([later(), closed]).toEqual([['next'], ['abandoned', 'invalid']]);
+});
