@@ -23,7 +23,7 @@ const step = fc.oneof(
     weight: 3,
     arbitrary: fc.record({ type: fc.constant('pass' as const), ms: fc.integer({ min: 1, max: 5_000 }) }),
   },
-  { weight: 2, arbitrary: fc.record({ type: fc.constant('cut' as const), node: fc.nat(2) }) },
+  { weight: 3, arbitrary: fc.record({ type: fc.constant('cut' as const), node: fc.nat(2) }) },
   { weight: 1, arbitrary: fc.record({ type: fc.constant('silence' as const), node: fc.nat(2) }) },
   { weight: 1, arbitrary: fc.record({ type: fc.constant('reject' as const), node: fc.nat(2) }) },
   { weight: 1, arbitrary: fc.record({ type: fc.constant('goodbye' as const), node: fc.nat(2) }) },

@@ -173,7 +173,8 @@ test('a watch that no node accepts in time fails, and one that was accepted surv
   bench.pass(60_000);
   expect(told(bench.news)).toEqual(['progress 3', 'UNAVAILABLE']);
   for (const each of ADDRESSES) bench.connections.delete(each);
-  bench.pass(5_000);
+  // No node has answered a handshake, so their timeout has grown to 40 s.
+  bench.pass(15_000);
   const [redialed = ''] = bench.connections.keys();
   bench.welcome(redialed, { topology: topology(1, 'n1') });
   expect(asked(bench).message.from).toBe(4);
