@@ -70,7 +70,7 @@ async function measure(fleet, name, restart) {
   const since = epochMs();
   await restart();
   const readyMs = epochMs() - since;
-  const { writtenMs, reachedMs, missed } = await fleet.change(since, CHANGE_TIMEOUT_MS);
+  const { writtenMs, reachedMs, missed } = await fleet.change(since, readyMs + CHANGE_TIMEOUT_MS);
   await sleep(EXPIRY_MS);
   const deleted = fleet.deleted - before.deleted;
   process.stdout.write(`${name}:
