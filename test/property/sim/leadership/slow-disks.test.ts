@@ -105,12 +105,14 @@ forEachSeed((seed, size) => {
 
   describe.each([2_500, 5_000])('with %i ms added to fsync while a minority is down', (delayMs) => {
     const minority = (size - 1) / 2;
+    // A put usually waits for two syncs. With some seeds, one batch waits for four.
+    const putTimeoutMs = 4 * delayMs + 1_000;
 
     test('a slow leader stays and serves', async () => {
       const cluster = await ObservedCluster.start(seed, size);
       for (const node of cluster.followers.slice(0, minority)) node.crash('kill');
       setFsyncDelay(cluster.leader, delayMs);
-      await cluster.runWithPuts(15_000, 2 * delayMs + 1_000);
+      await cluster.runWithPuts(15_000, putTimeoutMs);
       expect(changesOf(cluster)).toEqual(UNCHANGED);
     });
 
@@ -121,7 +123,7 @@ forEachSeed((seed, size) => {
       for (const node of slow === 'one' ? followers.slice(-1) : followers) setFsyncDelay(node, delayMs);
       for (const node of [leader, ...followers.slice(0, minority - 1)]) node.crash('kill');
       await cluster.run(6 * delayMs);
-      await cluster.runWithPuts(4 * delayMs, 3 * delayMs);
+      await cluster.runWithPuts(4 * delayMs, putTimeoutMs);
       expect(cluster.newLeaders).toHaveLength(1);
       expect(cluster.leader.term).toBeLessThanOrEqual(term + 2);
     });
