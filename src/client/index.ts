@@ -96,7 +96,9 @@ const openSocket: OpenSocket = (url, subprotocol, events, credentials = null) =>
   const subprotocols = offeredSubprotocols(subprotocol, credentials);
   if (credentials === null || credentials.tls === null) return openWebSocket(url, subprotocols, events, {});
   const tls = loadCertificates(credentials, credentials.tls);
-  return tlsHandshakes.open(url, events, (queued) => openWebSocket(url, subprotocols, queued, tls));
+  return tlsHandshakes.open(credentials, url, events, (queued) =>
+    openWebSocket(url, subprotocols, queued, tls),
+  );
 };
 
 function openWebSocket(

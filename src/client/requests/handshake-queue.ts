@@ -2,29 +2,50 @@
  * Limits the concurrent handshakes with each address. If a process with hundreds of clients began all their TLS
  * handshakes at once, they would share the CPU evenly and all time out together, again after each retry. Addresses are
  * independent, so a frozen node delays no connection to another one, and a process with few clients never waits.
+ *
+ * A client needs only one connection to renew its leases, so clients that have none go first. Otherwise the newest
+ * attempt goes first: under a backlog, the oldest one would time out in the middle of its handshake, and waste that work.
  */
 import { messageOf } from '../../wire/thrown.ts';
 import type { ClientSocket, SocketEvents } from './platform.ts';
 
-export const MAX_CONCURRENT_HANDSHAKES = 16;
+/** Each step of a handshake takes milliseconds of CPU time, and delays the renewals of the clients that are connected. */
+export const MAX_CONCURRENT_HANDSHAKES = 4;
 
 interface AddressQueue {
   activeCount: number;
-  /** Each client has at most one connection attempt per address, which bounds this set. */
-  readonly waiting: Set<() => void>;
+  /** Each client has at most one connection attempt per address, which bounds this map. */
+  readonly waiting: Map<() => void, ClientSockets>;
 }
+
+/** The number of one client's sockets in each state, over all addresses. */
+type ClientSockets = Record<'handshaking' | 'open', number>;
 
 export class HandshakeQueue {
   readonly #queues = new Map<string, AddressQueue>();
+  readonly #clients = new WeakMap<object, ClientSockets>();
 
-  /** Calls `connect` now or when it is this socket's turn. The handshake lasts until the socket opens or closes. */
-  open(url: string, events: SocketEvents, connect: (events: SocketEvents) => ClientSocket): ClientSocket {
-    const queue = this.#queues.get(url) ?? { activeCount: 0, waiting: new Set() };
+  /**
+   * Calls `connect` now or when it is this socket's turn. The handshake lasts until the socket opens or closes. `client`
+   * is the same object for all sockets of one client.
+   */
+  open(
+    client: object,
+    url: string,
+    events: SocketEvents,
+    connect: (events: SocketEvents) => ClientSocket,
+  ): ClientSocket {
+    const queue = this.#queues.get(url) ?? { activeCount: 0, waiting: new Map() };
+    const sockets = this.#clients.get(client) ?? { handshaking: 0, open: 0 };
+    this.#clients.set(client, sockets);
     let socket: ClientSocket | undefined;
-    let isActive = false;
-    const finish = (): void => {
-      if (!isActive) return;
-      isActive = false;
+    let state: keyof ClientSockets | null = null;
+    const enter = (next: keyof ClientSockets | null): void => {
+      const previous = state;
+      state = next;
+      if (next !== null) sockets[next] += 1;
+      if (previous !== null) sockets[previous] -= 1;
+      if (previous !== 'handshaking') return;
       queue.activeCount -= 1;
       this.#startWaiting(url, queue);
     };
@@ -32,15 +53,15 @@ export class HandshakeQueue {
       socket = connect({
         ...events,
         opened: () => {
-          finish();
+          enter('open');
           events.opened();
         },
         closed: (...reason) => {
-          finish();
+          enter(null);
           events.closed(...reason);
         },
       });
-      isActive = true;
+      enter('handshaking');
       queue.activeCount += 1;
       this.#queues.set(url, queue);
     };
@@ -52,7 +73,7 @@ export class HandshakeQueue {
       }
     };
     if (queue.activeCount < MAX_CONCURRENT_HANDSHAKES) start();
-    else queue.waiting.add(startLater);
+    else queue.waiting.set(startLater, sockets);
     return {
       send: (frame) => socket?.send(frame),
       close: () => {
@@ -64,11 +85,31 @@ export class HandshakeQueue {
   }
 
   #startWaiting(url: string, queue: AddressQueue): void {
-    for (const start of queue.waiting) {
-      if (queue.activeCount >= MAX_CONCURRENT_HANDSHAKES) break;
+    while (queue.activeCount < MAX_CONCURRENT_HANDSHAKES) {
+      const start = mostUrgent(queue.waiting);
+      if (start === undefined) break;
       queue.waiting.delete(start);
       start();
     }
     if (queue.activeCount === 0) this.#queues.delete(url);
   }
+}
+
+/** Returns the newest attempt among those of the clients with the greatest need. */
+function mostUrgent(waiting: AddressQueue['waiting']): (() => void) | undefined {
+  let chosen: (() => void) | undefined;
+  let greatestNeed = 0;
+  for (const [start, sockets] of waiting) {
+    const need = needOf(sockets);
+    if (need < greatestNeed) continue;
+    chosen = start;
+    greatestNeed = need;
+  }
+  return chosen;
+}
+
+/** A handshake in progress counts for less than an open socket, because its node may be frozen. */
+function needOf({ handshaking, open }: ClientSockets): number {
+  if (open > 0) return 0;
+  return handshaking > 0 ? 1 : 2;
 }

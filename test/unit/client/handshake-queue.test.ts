@@ -10,9 +10,9 @@ function fullQueue() {
   const queue = new HandshakeQueue();
   const started = new Map<string, SocketEvents>();
   const closed: string[] = [];
-  const open = (name: string, url = 'a') => {
+  const open = (name: string, url = 'a', client = {}) => {
     const events = { opened: ignore, onBytes: ignore, frame: ignore, malformed: ignore };
-    return queue.open(url, { ...events, closed: () => void closed.push(name) }, (queued) => {
+    return queue.open(client, url, { ...events, closed: () => void closed.push(name) }, (queued) => {
       if (name === 'invalid') throw new Error('invalid options');
       started.set(name, queued);
       return { send: ignore, close: ignore };
@@ -23,24 +23,38 @@ function fullQueue() {
   return { open, started, closed, later };
 }
 
-test('a further handshake starts when one with the same address has succeeded or failed', () => {
+test('the newest waiting handshake starts when one with the same address has succeeded or failed', () => {
   const { open, started, later } = fullQueue();
   for (const name of ['first', 'second', 'third']) open(name);
   open('elsewhere', 'b');
   expect(later()).toEqual(['elsewhere']);
   started.get('0')?.opened();
   started.get('0')?.closed('an open socket holds no place');
-  expect(later()).toEqual(['elsewhere', 'first']);
+  expect(later()).toEqual(['elsewhere', 'third']);
   started.get('1')?.closed('refused');
-  expect(later()).toEqual(['elsewhere', 'first', 'second']);
+  expect(later()).toEqual(['elsewhere', 'third', 'second']);
 });
 
 test('a waiting socket that is closed or cannot be created reports that, and takes no turn', async () => {
   const { open, started, closed, later } = fullQueue();
-  open('abandoned').close();
-  open('invalid');
   open('next');
+  open('invalid');
+  open('abandoned').close();
   started.get('0')?.opened();
   await Promise.resolve();
   expect([later(), closed]).toEqual([['next'], ['abandoned', 'invalid']]);
+});
+
+test('a client without any socket goes first, and a client that is already connected goes last', () => {
+  const { open, started, later } = fullQueue();
+  const clients = { disconnected: {}, connecting: {}, connected: {} };
+  for (const [name, client] of Object.entries(clients)) {
+    open(`${name} to b`, 'b', client);
+    open(name, 'a', client);
+  }
+  started.get('connected to b')?.opened();
+  started.get('disconnected to b')?.opened();
+  started.get('disconnected to b')?.closed('the node has stopped');
+  for (const name of ['0', '1', '2']) started.get(name)?.opened();
+  expect(later().slice(-3)).toEqual(['disconnected', 'connecting', 'connected']);
 });
