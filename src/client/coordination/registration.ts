@@ -41,7 +41,7 @@ interface Registration {
 
 /** Limits the load if the cluster keeps rejecting the key, or another client keeps deleting it. */
 const RETRY_DELAY_MS = 250;
-/** The timeout of each request after one has timed out. On very slow disks, a write waits for two syncs of 5 s. */
+/** The shortest timeout of each request after one has timed out. On very slow disks, a write waits for two syncs of 5 s. */
 const SLOW_TIMEOUT_MS = 15_000;
 
 export async function keepRegistered(
@@ -76,7 +76,7 @@ async function* registerUntilStopped(
       if (isStopped()) return;
       const named = addErrorContext(keyText(registration.key), error, ' could not be registered');
       if (error.code !== 'TOO_MANY_LEASES' && !isLeaseGone(error) && !isTransient(error)) throw named;
-      timeoutMs = error.code === 'TIMEOUT' ? SLOW_TIMEOUT_MS : undefined;
+      timeoutMs = error.code === 'TIMEOUT' ? Math.max(SLOW_TIMEOUT_MS, calls.timeoutMs) : undefined;
       yield named;
     }
     if (!isStopped()) await calls.pause(RETRY_DELAY_MS, { timeoutMs: RETRY_DELAY_MS, signal });
