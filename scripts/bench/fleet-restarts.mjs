@@ -1,7 +1,7 @@
 /**
  * Restarts a TLS cluster under a fleet of SDK clients: first one node after another, then all nodes after a SIGKILL.
  *
- *   npm run --silent build && node scripts/bench/fleet-restarts.mjs [--clients 2000] [--pause-seconds 30] [--checkout ../before]
+ *   npm run --silent build && node scripts/bench/fleet-restarts.mjs [--clients 2000] [--processes 2] [--pause-seconds 30] [--checkout ../before]
  *
  * `--pause-seconds` is the wait after each node of the rolling restart. Exits with 1 if the rolling restart deleted a registration, or if a change did not reach every client.
  */
@@ -20,6 +20,7 @@ const CHANGE_TIMEOUT_MS = 120_000;
 const { values: flags } = parseArgs({
   options: {
     clients: { type: 'string', default: '2000' },
+    processes: { type: 'string', default: '2' },
     'pause-seconds': { type: 'string', default: '0' },
     checkout: { type: 'string', default: THIS_CHECKOUT },
   },
@@ -31,7 +32,14 @@ try {
   const targets = cluster.nodes.map(({ client }) => client);
   const tls = cluster.backend.clientKeys ?? undefined;
   await Fleet.run(
-    { clients: Number(flags.clients), client: 'sdk', targets, tls, checkout },
+    {
+      clients: Number(flags.clients),
+      client: 'sdk',
+      sdkProcesses: Number(flags.processes),
+      targets,
+      tls,
+      checkout,
+    },
     async (fleet) => {
       await sleep(TTL_MS);
       process.stdout.write(

@@ -23,7 +23,7 @@
  * @property {number} changedAt when the last of them received it, or the write was acknowledged; see `epochMs`
  * @property {string} [inspectorUrl]
  *
- * @typedef {Pick<Order, 'targets' | 'checkout' | 'tls' | 'isInspected'> & { clients: number, client: 'sdk' | 'go' }} Options
+ * @typedef {Pick<Order, 'targets' | 'checkout' | 'tls' | 'isInspected'> & { clients: number, client: 'sdk' | 'go', sdkProcesses?: number }} Options
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -40,7 +40,6 @@ export const EXPIRY_MS = TTL_MS + 3_000;
 
 const SDK_PROCESS = fileURLToPath(new URL('sdk-process.mjs', import.meta.url));
 const GO_SOURCE = fileURLToPath(new URL('etcd-process.go', import.meta.url));
-const SDK_PROCESSES = 2;
 /** Clients start evenly over a whole number of TTLs, so that their renewals are evenly spread too. */
 const MAX_STARTS_PER_TTL = 700;
 const MAX_TLS_STARTS_PER_TTL = 200;
@@ -67,14 +66,14 @@ export class Fleet {
    * Starts a fleet, calls `use` once it has settled, and then kills its processes.
    * @template T @param {Options} options @param {(fleet: Fleet) => Promise<T>} use
    */
-  static async run({ clients, client, ...options }, use) {
+  static async run({ clients, client, sdkProcesses = 2, ...options }, use) {
     const command =
       client === 'go' ? [await (goProgram ??= buildGoProgram(GO_SOURCE))] : [process.execPath, SDK_PROCESS];
     const order = { ...options, ttlMs: TTL_MS };
     const rampMs =
       Math.ceil(clients / (options.tls === undefined ? MAX_STARTS_PER_TTL : MAX_TLS_STARTS_PER_TTL)) * TTL_MS;
     const starts = Array.from({ length: clients }, (_, index) => Math.round((index * rampMs) / clients));
-    const count = client === 'go' ? 1 : SDK_PROCESSES;
+    const count = client === 'go' ? 1 : sdkProcesses;
     const observer = new FleetProcess(command, {
       ...order,
       role: 'observer',
