@@ -152,7 +152,9 @@ export class ConnectionPool {
     const { clientName: client } = this.#options;
     // A node of an original cluster would reject the recovered cluster's id like any other. Its welcome tells the two cases apart.
     const clusterId = this.view.originalClusters.length === 0 ? this.view.clusterId : null;
-    this.#outbox.add(connection, { type: 'hello', minProtocol: min, maxProtocol: max, client, clusterId });
+    const hello = { type: 'hello', minProtocol: min, maxProtocol: max, client, clusterId } as const;
+    const isReconnecting = this.#reachedAt.size > 0 && this.#links.every(({ leaving }) => leaving);
+    this.#outbox.add(connection, isReconnecting ? { ...hello, isReconnecting } : hello);
   }
 
   /** Handles a socket that has closed or failed to open. */

@@ -35,6 +35,7 @@ import { AutoCompactor } from './leader/auto-compactor.ts';
 import type { LoopObserver } from '../runtime/host/node-host.ts';
 import { LeaderView } from '../runtime/contract/leader-view.ts';
 import { NoLeaderTimeout } from './clients/no-leader-timeout.ts';
+import { FleetGrace } from './leader/fleet-grace.ts';
 import { OutageTracker } from './leader/outage-tracker.ts';
 import type { LoopEvent, LoopDeps, NodeLoopOptions } from '../runtime/contract/loop-types.ts';
 import { MemberDirectory } from './clients/member-directory.ts';
@@ -86,6 +87,7 @@ export class NodeLoop {
   readonly #stability: PeerStability;
   readonly #placement: PlacementReconciler;
   readonly leaderless: NoLeaderTimeout;
+  readonly #grace: FleetGrace;
   readonly #outages: OutageTracker;
   readonly #tap: LoopObserver | undefined;
   readonly #applier: Applier;
@@ -110,8 +112,18 @@ export class NodeLoop {
     this.#tap = options.tap;
     this.#view = new LeaderView(options.identity.self, now);
     this.#clock = new ClusterClock(options.clusterTimeMs, raft.status().last.index);
+    // Each SDK client that writes has a session, which counts it even while it is not connected to this node.
+    const countClients = (): number =>
+      machine.leaseCount === 0 ? 0 : Math.max(machine.sessionCount, this.clients.connectionCount);
+    this.#grace = new FleetGrace(countClients, now);
     this.#outages = new OutageTracker(
-      { raft, machine, clock: this.#clock, maxElectionTimeoutMs: options.maxElectionTimeoutMs },
+      {
+        raft,
+        machine,
+        clock: this.#clock,
+        grace: this.#grace,
+        maxElectionTimeoutMs: options.maxElectionTimeoutMs,
+      },
       now,
     );
     const responses: WriteResponses = {
@@ -170,6 +182,7 @@ export class NodeLoop {
       writes: this.#writes,
       reads: this.#reads,
       newestAccess: this.#newestAccess,
+      onReconnected: (at) => this.#grace.onClientReconnected(at),
       clusterTimeMs: () => raft.clusterTimeMs,
       timers,
       options: {
@@ -318,12 +331,14 @@ export class NodeLoop {
       case 'responseMemoryFreed':
         return this.#deps.scheduler.memoryFreed();
       case 'peerUp':
+        this.#grace.onNodeStarted(now);
         this.#view.linkUp(event.peer);
         this.#stability.linkUp(event.peer, now);
         if (this.clients.members.setAddress(event.peer, event.client)) this.clients.publishTopology();
         this.#raft.step({ type: 'link', peer: event.peer, up: true }, now);
         return this.#writes.routeWaiting();
       case 'peerDown':
+        this.#grace.onNodeLost(now);
         this.#view.linkDown(event.peer);
         this.#stability.linkDown(event.peer);
         this.#writes.peerDown(event.peer);
@@ -373,6 +388,7 @@ export class NodeLoop {
     const longReads = this.#reads.long;
     const pausedMs = this.#pausedMs;
     this.#pausedMs = 0;
+    if (this.isReplaying) this.#grace.onReplaying(now);
     this.#outages.excludeStall(now);
     if (this.#view.isLeader) this.#raft.advanceClusterTime(this.#clock.stamp(now));
     this.clients.beginTurn(now);
@@ -451,8 +467,10 @@ export class NodeLoop {
     this.#view.update(leadership, now);
     this.#transfers.leadershipChanged(now);
     if (led && (!this.#view.isLeader || leadership.term !== term)) this.#clock.leadershipEnded();
-    if (this.#view.isLeader && (!led || leadership.term !== term))
+    if (this.#view.isLeader && (!led || leadership.term !== term)) {
       this.#clock.leadershipBegan(now, this.#raft.clusterTimeMs);
+      this.#grace.onNodeLost(now);
+    }
     this.leaderless.onLeadershipChanged(now);
     this.#expirer.onLeadershipChanged(now);
     this.#compactor.onLeadershipChanged();

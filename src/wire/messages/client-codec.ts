@@ -30,6 +30,7 @@ import {
   list,
   SchemaMismatchError,
   nullable,
+  optionalTrailing,
   enumShape,
   singleOrListShape,
   record,
@@ -90,7 +91,13 @@ function clientMessageShape(query: Shape<AnyQuery>): Shape<ClientMessage> {
   return unionByTypeShape<ClientMessage>({
     hello: {
       tag: 0,
-      fields: { minProtocol: count, maxProtocol: count, client: name, clusterId: nullable(name) },
+      fields: {
+        minProtocol: count,
+        maxProtocol: count,
+        client: name,
+        clusterId: nullable(name),
+        isReconnecting: optionalTrailing(bool),
+      },
     },
     write: {
       tag: REQUEST_TAGS.write,

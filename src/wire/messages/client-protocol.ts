@@ -71,6 +71,8 @@ export type ClientMessage =
       readonly maxProtocol: number;
       readonly client: string;
       readonly clusterId: string | null;
+      /** True if the client has lost all its connections, so that it could not renew its leases until now. */
+      readonly isReconnecting?: boolean;
     }
   /** A write request. `operation` is already encoded (operation-codec.ts). `session` is 0n if there is no session. */
   | {

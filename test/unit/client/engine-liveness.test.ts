@@ -320,6 +320,22 @@ test('a node of another cluster than the first is disconnected, and the next hel
   expect(bench.framesTo('b:1').flat()).toEqual([expect.objectContaining({ type: 'hello', clusterId: 'c1' })]);
 });
 
+test('only a client that has lost all its connections says in its hello that it is reconnecting', () => {
+  const bench = new EngineBench({ seeds: ['a:1', 'b:1'], discover: false });
+  const nextHello = (address: string) => {
+    bench.engine.opened(bench.connection(address), bench.now);
+    bench.drain();
+    return bench.framesTo(address).flat().at(-1);
+  };
+  bench.submit({ kind: 'connect' });
+  expect(nextHello('a:1')).not.toHaveProperty('isReconnecting');
+  bench.welcome('a:1');
+  expect(nextHello('b:1')).not.toHaveProperty('isReconnecting');
+  bench.cut('a:1');
+  bench.passAlive(1_000, []);
+  expect(nextHello('a:1')).toMatchObject({ type: 'hello', isReconnecting: true });
+});
+
 test('if all endpoints reject permanently, the call fails immediately with WRONG_CLUSTER', () => {
   const bench = new EngineBench({ seeds: ['a:1', 'b:1'], discover: false, clusterId: 'mine' });
   const [connect, write] = [bench.submit({ kind: 'connect' }), bench.submit(WRITE)];

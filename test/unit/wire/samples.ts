@@ -149,7 +149,14 @@ const topology: Topology = {
 };
 
 export const CLIENT_MESSAGES: OneOfEach<ClientMessage> = {
-  hello: { type: 'hello', minProtocol: 1, maxProtocol: 2, client: 'quorate-js/0.1.0', clusterId: null },
+  hello: {
+    type: 'hello',
+    minProtocol: 1,
+    maxProtocol: 2,
+    client: 'quorate-js/0.1.0',
+    clusterId: null,
+    isReconnecting: true,
+  },
   write: {
     type: 'write',
     id: 70_000,

@@ -98,6 +98,8 @@ interface ClientConnectionsParts {
   readonly reads: ReadPath;
   /** Returns the access rules if this node knows that there are no newer ones; otherwise null. */
   readonly newestAccess: () => AccessState | null;
+  /** Called for each client that connects after it has lost all its connections. */
+  readonly onReconnected: (now: Millis) => void;
   /** Returns the cluster time that this node has last heard. */
   readonly clusterTimeMs: () => number;
   readonly timers: TimerQueue;
@@ -139,6 +141,7 @@ export class ClientConnections {
   readonly #topologyTimer: Timer;
   #isDraining = false;
   readonly #newestAccess: () => AccessState | null;
+  readonly #onReconnected: (now: Millis) => void;
   /** The rules by which the open watches were last checked. */
   #watchAccess: AccessState;
 
@@ -149,6 +152,7 @@ export class ClientConnections {
     writes,
     reads,
     newestAccess,
+    onReconnected,
     clusterTimeMs,
     timers,
     options,
@@ -170,6 +174,7 @@ export class ClientConnections {
     );
     this.#admission = new AdmissionControl(this.#requests, options.limits.maxInFlightPerConnection, options);
     this.#newestAccess = newestAccess;
+    this.#onReconnected = onReconnected;
     this.#watchAccess = machine.access;
     const { audit } = deps;
     this.#audit =
@@ -320,6 +325,7 @@ export class ClientConnections {
           if (!this.#handleHello(connection, message)) return;
           client.isHandshakeDone = true;
           client.name = message.client;
+          if (message.isReconnecting === true) this.#onReconnected(now);
           break;
         case 'write':
           client.writes += 1;

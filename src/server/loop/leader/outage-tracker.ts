@@ -1,6 +1,5 @@
 /**
- * Pauses cluster time while the leader cannot complete writes. Clients cannot renew their leases then, so leases must
- * not expire. There are three cases:
+ * Pauses cluster time while clients cannot renew their leases, so that the leases do not expire. There are four cases:
  *
  * - The leader's process was paused (loop/pause-detector.ts).
  * - The leader has not heard from a majority for more than an election timeout. It may stay leader that long if the
@@ -8,6 +7,7 @@
  * - Entries are waiting in the leader's log, and none has been applied for more than an election timeout. Nodes with
  *   hung disks still answer heartbeats, so only this case detects them. It includes the leader's own disk, because the
  *   leader applies an entry, and responds to its client, only once the entry is durable locally.
+ * - A fleet of clients is still recovering from a restart or a failover (fleet-grace.ts).
  *
  * An idle leader waits for nothing, so its cluster time runs at full speed. On steadily slow disks, each applied batch
  * lets the time run for another election timeout, so the lease of a dead client still expires:
@@ -22,11 +22,13 @@ import type { StateMachine } from '../../../kv/state-machine.ts';
 import type { LogIndex } from '../../../raft/contract/types.ts';
 import type { Raft } from '../../../raft/raft.ts';
 import type { ClusterClock } from './cluster-clock.ts';
+import type { FleetGrace } from './fleet-grace.ts';
 
 interface OutageTrackerParts {
   readonly raft: Pick<Raft, 'quorumContactAt' | 'lastIndex'>;
   readonly machine: Pick<StateMachine, 'appliedIndex'>;
   readonly clock: ClusterClock;
+  readonly grace: Pick<FleetGrace, 'until'>;
   readonly maxElectionTimeoutMs: Millis;
 }
 
@@ -55,11 +57,11 @@ export class OutageTracker {
   }
 
   /**
-   * Subtracts the time since the last turn in which the leader had already waited an election timeout, for a quorum or
-   * for an entry. Called at the start of each event-loop turn, before any new entry gets its timestamp.
+   * Subtracts the time since the last turn that was in a grace period, or in which the leader had already waited an
+   * election timeout for a quorum or an entry. Called at the start of each turn, before any entry gets its timestamp.
    */
   excludeStall(now: Millis): void {
-    const { raft, machine, clock, maxElectionTimeoutMs } = this.#parts;
+    const { raft, machine, clock, grace, maxElectionTimeoutMs } = this.#parts;
     const since = this.#accountedUntil;
     this.#accountedUntil = now;
     // Entries are proposed and applied during a turn, so both indexes have had these values since the last turn.
@@ -69,6 +71,9 @@ export class OutageTracker {
     this.#appliedIndex = appliedIndex;
     if (now - this.#quorumContactAt > maxElectionTimeoutMs) this.#quorumContactAt = raft.quorumContactAt(now);
     const countsUntil = Math.min(this.#quorumContactAt, this.#progressAt) + maxElectionTimeoutMs;
-    if (countsUntil < now) clock.excludeOutage(now - Math.max(since, countsUntil));
+    const countsFrom = Math.max(since, grace.until);
+    if (countsFrom === since && countsUntil >= now) return;
+    const countedMs = Math.max(0, Math.min(now, countsUntil) - countsFrom);
+    clock.excludeOutage(now - since - countedMs);
   }
 }

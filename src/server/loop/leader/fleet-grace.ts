@@ -1,0 +1,70 @@
+/**
+ * Estimates until when a fleet of clients may be unable to renew its leases after a restart or a failover. Cluster time
+ * pauses until then (outage-tracker.ts). A fleet falls behind in two ways:
+ *
+ * - All clients lose a node at once, and move their requests and watches. This takes CPU time in proportion to their
+ *   number, and their renewals wait behind that work.
+ * - Clients that have lost all their connections need a new one, and thousands of TLS handshakes take longer than a TTL.
+ *   The leader cannot see the clients that still wait, but it sees those that arrive. Every client connects to every
+ *   node, so the other nodes need not report theirs.
+ */
+import type { Millis } from '../../../base/clock.ts';
+
+/** Fewer clients than this recover well within a TTL, and get no grace period. */
+export const MIN_FLEET_SIZE = 32;
+/** The grace period after the loss of a node. With 2,000 clients on two cores, renewals were up to 7 s late. */
+const FAILOVER_GRACE_PER_CLIENT_MS = 3;
+const MAX_FAILOVER_GRACE_MS = 10_000;
+/** Each reconnecting client extends the grace period by this much, so it continues while one client per second arrives. */
+const GRACE_PER_RECONNECT_MS = 1_000;
+const MAX_GRACE_AFTER_RECONNECT_MS = 3_000;
+/** Only clients that arrive this soon after a restart count. Otherwise any client could stop cluster time at will. */
+export const RECONNECT_WINDOW_MS = 300_000;
+
+export class FleetGrace {
+  readonly #countClients: () => number;
+  #until: Millis;
+  /** When this node started, or last saw another node stop or start. */
+  #restartSeenAt: Millis;
+  #failoverGraceUntil: Millis = Number.NEGATIVE_INFINITY;
+
+  /** `countClients` estimates the number of clients of the cluster. It returns 0 if there is no lease to protect. */
+  constructor(countClients: () => number, now: Millis) {
+    this.#countClients = countClients;
+    this.#until = now;
+    this.#restartSeenAt = now;
+  }
+
+  /** The end of the grace period, which is usually in the past. */
+  get until(): Millis {
+    return this.#until;
+  }
+
+  /** Called in each turn in which this node still replays its log. It accepts no client until that is done. */
+  onReplaying(now: Millis): void {
+    this.#until = Math.max(this.#until, now);
+  }
+
+  onNodeStarted(now: Millis): void {
+    this.#restartSeenAt = now;
+  }
+
+  /** Called when the link to another node closes, and when this node takes over as the leader. */
+  onNodeLost(now: Millis): void {
+    this.#restartSeenAt = now;
+    const clientCount = this.#countClients();
+    // Grant at most the time since the previous such period, so that leases still expire while a node keeps crashing.
+    const earnedMs = now - this.#failoverGraceUntil;
+    if (clientCount < MIN_FLEET_SIZE || earnedMs <= 0) return;
+    const graceMs = Math.min(clientCount * FAILOVER_GRACE_PER_CLIENT_MS, MAX_FAILOVER_GRACE_MS, earnedMs);
+    this.#failoverGraceUntil = now + graceMs;
+    this.#until = Math.max(this.#until, this.#failoverGraceUntil);
+  }
+
+  /** Called for each client that had lost all its connections. A follower counts them too, because it may be elected. */
+  onClientReconnected(now: Millis): void {
+    if (this.#countClients() < MIN_FLEET_SIZE || now - this.#restartSeenAt > RECONNECT_WINDOW_MS) return;
+    const extended = Math.max(this.#until, now) + GRACE_PER_RECONNECT_MS;
+    this.#until = Math.max(this.#until, Math.min(extended, now + MAX_GRACE_AFTER_RECONNECT_MS));
+  }
+}
