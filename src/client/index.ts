@@ -89,15 +89,20 @@ function isOptions(value: unknown): value is ConnectOptions {
 /** `ws` passes these options on to `net.connect`, although its types do not list them. */
 const TCP_OPTIONS = { lookup };
 
-/** All clients of a process share its event loop, so they share this limit too. */
-const tlsHandshakes = new HandshakeQueue();
+/**
+ * All clients of a process share its event loop, so they share these limits too. Each step of a TLS handshake takes
+ * milliseconds of CPU time, and delays the renewals of the clients that are connected, so its limit is lower.
+ */
+const plainHandshakes = new HandshakeQueue(16);
+const tlsHandshakes = new HandshakeQueue(4);
 
 const openSocket: OpenSocket = (url, subprotocol, events, credentials = null) => {
   const subprotocols = offeredSubprotocols(subprotocol, credentials);
-  if (credentials === null || credentials.tls === null) return openWebSocket(url, subprotocols, events, {});
-  const tls = loadCertificates(credentials, credentials.tls);
-  return tlsHandshakes.open(credentials, url, events, (queued) =>
-    openWebSocket(url, subprotocols, queued, tls),
+  const tls =
+    credentials === null || credentials.tls === null ? null : loadCertificates(credentials, credentials.tls);
+  const handshakes = tls === null ? plainHandshakes : tlsHandshakes;
+  return handshakes.open(credentials ?? events, url, events, (queued) =>
+    openWebSocket(url, subprotocols, queued, tls ?? {}),
   );
 };
 

@@ -1,4 +1,5 @@
 /** Implements `keepRegistered`, which keeps a key on a lease and writes it again after each loss. */
+import { exponentialBackoffMs, withEqualJitter } from '../../base/backoff.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { checkFunction, checkOptionNames } from '../arguments/checked-options.ts';
 import type { CallOptions } from '../arguments/options.ts';
@@ -41,6 +42,8 @@ interface Registration {
 
 /** Limits the load if the cluster keeps rejecting the key, or another client keeps deleting it. */
 const RETRY_DELAY_MS = 250;
+/** The delay doubles after each failed attempt, because a fleet that retries quickly keeps a cluster overloaded. */
+const MAX_RETRY_DELAY_MS = 4_000;
 /** The shortest timeout of each request after one has timed out. On very slow disks, a write waits for two syncs of 5 s. */
 const SLOW_TIMEOUT_MS = 15_000;
 
@@ -66,20 +69,25 @@ async function* registerUntilStopped(
   const wasClosed = calls.driver.isClosed;
   const isStopped = (): boolean => signal?.aborted === true || (leases.isClosing && !wasClosed);
   let timeoutMs: number | undefined;
+  let failureCount = 0;
   do {
     try {
       for await (const loss of registerOnce(context, registration, { ...options, timeoutMs })) {
         if (!isStopped()) yield loss;
       }
+      failureCount = 0;
     } catch (error) {
       if (!QuorateError.is(error)) throw error;
       if (isStopped()) return;
       const named = addErrorContext(keyText(registration.key), error, ' could not be registered');
       if (error.code !== 'TOO_MANY_LEASES' && !isLeaseGone(error) && !isTransient(error)) throw named;
       timeoutMs = error.code === 'TIMEOUT' ? Math.max(SLOW_TIMEOUT_MS, calls.timeoutMs) : undefined;
+      failureCount += 1;
       yield named;
     }
-    if (!isStopped()) await calls.pause(RETRY_DELAY_MS, { timeoutMs: RETRY_DELAY_MS, signal });
+    const backoffMs = exponentialBackoffMs(RETRY_DELAY_MS, failureCount, MAX_RETRY_DELAY_MS);
+    const delayMs = failureCount === 0 ? backoffMs : withEqualJitter(backoffMs, calls.driver.random());
+    if (!isStopped()) await calls.pause(delayMs, { timeoutMs: delayMs, signal });
   } while (!isStopped());
 }
 

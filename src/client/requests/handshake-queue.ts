@@ -1,5 +1,5 @@
 /**
- * Limits the concurrent handshakes with each address. If a process with hundreds of clients began all their TLS
+ * Limits the concurrent handshakes with each address. If a process with hundreds of clients began all their
  * handshakes at once, they would share the CPU evenly and all time out together, again after each retry. Addresses are
  * independent, so a frozen node delays no connection to another one, and a process with few clients never waits.
  *
@@ -8,9 +8,6 @@
  */
 import { messageOf } from '../../wire/thrown.ts';
 import type { ClientSocket, SocketEvents } from './platform.ts';
-
-/** Each step of a handshake takes milliseconds of CPU time, and delays the renewals of the clients that are connected. */
-export const MAX_CONCURRENT_HANDSHAKES = 4;
 
 interface AddressQueue {
   activeCount: number;
@@ -24,6 +21,11 @@ type ClientSockets = Record<'handshaking' | 'open', number>;
 export class HandshakeQueue {
   readonly #queues = new Map<string, AddressQueue>();
   readonly #clients = new WeakMap<object, ClientSockets>();
+  readonly #maxConcurrent: number;
+
+  constructor(maxConcurrent: number) {
+    this.#maxConcurrent = maxConcurrent;
+  }
 
   /**
    * Calls `connect` now or when it is this socket's turn. The handshake lasts until the socket opens or closes. `client`
@@ -72,7 +74,7 @@ export class HandshakeQueue {
         queueMicrotask(() => events.closed(`cannot open a WebSocket: ${messageOf(error)}`));
       }
     };
-    if (queue.activeCount < MAX_CONCURRENT_HANDSHAKES) start();
+    if (queue.activeCount < this.#maxConcurrent) start();
     else queue.waiting.set(startLater, sockets);
     return {
       send: (frame) => socket?.send(frame),
@@ -85,7 +87,7 @@ export class HandshakeQueue {
   }
 
   #startWaiting(url: string, queue: AddressQueue): void {
-    while (queue.activeCount < MAX_CONCURRENT_HANDSHAKES) {
+    while (queue.activeCount < this.#maxConcurrent) {
       const start = mostUrgent(queue.waiting);
       if (start === undefined) break;
       queue.waiting.delete(start);

@@ -1,13 +1,15 @@
 import { expect, test } from 'vitest';
 
-import { HandshakeQueue, MAX_CONCURRENT_HANDSHAKES } from '../../../src/client/requests/handshake-queue.ts';
+import { HandshakeQueue } from '../../../src/client/requests/handshake-queue.ts';
 import type { SocketEvents } from '../../../src/client/requests/platform.ts';
+
+const MAX_CONCURRENT_HANDSHAKES = 4;
 
 function ignore(): void {}
 
 /** Returns a queue in which all handshakes with the address `a` are in progress. */
 function fullQueue() {
-  const queue = new HandshakeQueue();
+  const queue = new HandshakeQueue(MAX_CONCURRENT_HANDSHAKES);
   const started = new Map<string, SocketEvents>();
   const closed: string[] = [];
   const open = (name: string, url = 'a', client = {}) => {
