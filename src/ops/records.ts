@@ -69,7 +69,9 @@ export interface Compare {
 export type Operand =
   | { readonly type: 'value'; readonly value: Bytes }
   | { readonly type: 'version' | 'createRevision' | 'modRevision'; readonly number: number }
-  | { readonly type: 'lease'; readonly lease: bigint };
+  | { readonly type: 'lease'; readonly lease: bigint }
+  /** The number of keys in the target. Unlike the fields of the remaining keys, it shows that a key was deleted. */
+  | { readonly type: 'count'; readonly number: number };
 
 /** Returns how many ordinary keys take about as much CPU time and heap memory as one key of this length. */
 export function keyWeight(keyBytes: number): number {

@@ -33,7 +33,9 @@ export function estimateKeyCount(state: KvState, operation: Operation, max: numb
   };
   const ofStep = (step: Operation | TxnStep): number => {
     if (step.type === 'txn') {
-      const compared = sumBy(step.when, ({ target }) => ofTarget(target));
+      const compared = sumBy(step.when, ({ target, operand }) =>
+        operand.type === 'count' ? 0 : ofTarget(target),
+      );
       return compared + Math.max(sumBy(step.do, ofStep), sumBy(step.otherwise, ofStep));
     }
     if (step.type === 'delete' && step.target.end !== null) return ofTarget(step.target);

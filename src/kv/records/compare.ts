@@ -1,8 +1,15 @@
 /** Evaluates the comparisons of a transaction against the current state. */
 import { unreachable } from '../../base/assert.ts';
 import { keyToLatin1, toLatin1Range } from '../tables/key-text.ts';
-import type { Compare, KvRecord, Operand } from '../contract/operation-and-query-types.ts';
+import type { Compare, KeyRange, KvRecord, Operand } from '../contract/operation-and-query-types.ts';
 import type { RecordTable } from './record-table.ts';
+
+type FieldOperand = Exclude<Operand, { type: 'count' }>;
+
+/** A comparison that each key of the target must satisfy. */
+interface FieldCompare extends Compare {
+  readonly operand: FieldOperand;
+}
 
 /** Placeholder key for reading a record; comparisons never look at the record's key. */
 const NO_KEY = new Uint8Array(0);
@@ -12,13 +19,22 @@ export function evaluateCompare(
   records: RecordTable,
   compare: Compare,
 ): boolean | Generator<unknown, boolean> {
-  const { start, end } = compare.target;
-  return end === null
-    ? evaluateForKey(records, keyToLatin1(start), compare)
-    : evaluateForRange(records, compare);
+  const { target, operator, operand } = compare;
+  if (operand.type === 'count')
+    return satisfiesOperator(operator, countKeys(records, target) - operand.number);
+  const ofFields = { target, operator, operand };
+  return target.end === null
+    ? evaluateForKey(records, keyToLatin1(target.start), ofFields)
+    : evaluateForRange(records, ofFields);
 }
 
-function* evaluateForRange(records: RecordTable, compare: Compare): Generator<unknown, boolean> {
+/** A single key is looked up, because counting needs the key order, which a node may not have sorted yet. */
+function countKeys(records: RecordTable, target: KeyRange): number {
+  if (target.end !== null) return records.count(toLatin1Range(target));
+  return records.find(keyToLatin1(target.start)) === undefined ? 0 : 1;
+}
+
+function* evaluateForRange(records: RecordTable, compare: FieldCompare): Generator<unknown, boolean> {
   const range = toLatin1Range(compare.target);
   if (records.count(range) === 0) return evaluateForMissingKey(compare);
   for (const text of records.eachKey(range)) {
@@ -28,7 +44,7 @@ function* evaluateForRange(records: RecordTable, compare: Compare): Generator<un
   return true;
 }
 
-function evaluateForKey(records: RecordTable, text: string, compare: Compare): boolean {
+function evaluateForKey(records: RecordTable, text: string, compare: FieldCompare): boolean {
   const row = records.find(text);
   if (row === undefined) return evaluateForMissingKey(compare);
   const { operator, operand } = compare;
@@ -52,7 +68,7 @@ function numericOperand(operand: Exclude<Operand, { type: 'value' }>): number | 
  * Compares the record's field with the operand. The result is negative if the field is less, 0 if it is equal, and
  * positive if it is greater.
  */
-function compareField(record: KvRecord, operand: Operand): number {
+function compareField(record: KvRecord, operand: FieldOperand): number {
   switch (operand.type) {
     case 'value':
       return Buffer.compare(record.value, operand.value);

@@ -84,6 +84,7 @@ export function evaluateCompare(
   context: StepContext,
 ): boolean {
   const records = recordsInRange(state.records, target);
+  if (operand.type === 'count') return compare(records.length, operator, operand.number);
   if (operand.type === 'value') {
     const value = bytesToText(operand.value);
     return records.length > 0 && records.every((each) => compare(bytesToText(each.value), operator, value));

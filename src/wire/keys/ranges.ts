@@ -26,3 +26,11 @@ function prefixEnd(prefix: Bytes): Bytes {
   }
   return new Uint8Array(0);
 }
+
+/**
+ * Returns the part of a range bound that counts toward the key size limit. The bound just after a key is that key followed
+ * by a zero byte, so that byte is free. Otherwise no scan could continue after a key of the maximum size.
+ */
+export function limitedPartOfBound(bound: Uint8Array): Uint8Array {
+  return bound.at(-1) === 0 ? bound.subarray(0, -1) : bound;
+}

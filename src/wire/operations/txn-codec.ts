@@ -2,7 +2,7 @@
  * The binary format of a transaction, after the operation header (operation-codec.ts). It has three lists, each with a
  * 2-byte count: the comparisons, the `do` steps and the `otherwise` steps.
  *
- *   compare   1 byte field: 1 value, 2 version, 3 createRevision, 4 modRevision, 5 lease
+ *   compare   1 byte field: 1 value, 2 version, 3 createRevision, 4 modRevision, 5 lease, 6 count
  *             1 byte operator: 1 =, 2 !=, 3 <, 4 >
  *             1 byte flags: 2 the target is a range
  *             key, the range's end (with flag 2), and the operand: a value or an 8-byte number
@@ -29,6 +29,7 @@ import type {
 import { isRead, isWrite } from '../../ops/index.ts';
 import type { ByteReader } from '../bytes/byte-reader.ts';
 import type { ByteWriter } from '../bytes/byte-writer.ts';
+import { limitedPartOfBound } from '../keys/ranges.ts';
 import { checkKeyLength, checkValueSize, decodeFailure } from './decode-result.ts';
 import type { DecodeOutcome, OperationLimits } from './decode-result.ts';
 import { REVISION_BOUNDS } from './revision-bounds.ts';
@@ -46,6 +47,7 @@ const OPERAND = {
   createRevision: 3,
   modRevision: 4,
   lease: 5,
+  count: 6,
 } as const satisfies Record<Operand['type'], number>;
 const OPERATOR = { '=': 1, '!=': 2, '<': 3, '>': 4 } as const satisfies Record<Compare['operator'], number>;
 const KIND_OPERATION = 1;
@@ -184,7 +186,10 @@ function readRange({ reader, limits }: TxnDecodeContext, isRange: boolean): Deco
   const start = reader.key();
   const end = isRange ? reader.key() : null;
   const failure =
-    checkKeyLength(start, limits, isRange) ?? (end === null ? null : checkKeyLength(end, limits, true));
+    end === null
+      ? checkKeyLength(start, limits, false)
+      : (checkKeyLength(limitedPartOfBound(start), limits, true) ??
+        checkKeyLength(limitedPartOfBound(end), limits, true));
   return failure ?? decodeSuccess({ start, end });
 }
 

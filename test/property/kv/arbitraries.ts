@@ -149,7 +149,7 @@ const anyFenceOperation: fc.Arbitrary<FenceOperation> = fc.oneof(
 const anyOperand: fc.Arbitrary<Operand> = fc.oneof(
   anyValue.map((value) => ({ type: 'value', value }) as const),
   fc.record({
-    type: fc.constantFrom('version', 'createRevision', 'modRevision'),
+    type: fc.constantFrom('version', 'createRevision', 'modRevision', 'count'),
     number: smallNumber,
   }),
   fc.constantFrom(0n, 1n, -3n).map((lease) => ({ type: 'lease', lease }) as const),

@@ -54,7 +54,12 @@ const compare: Arbitrary<Compare> = fc.record({
   operand: fc.oneof(
     fc.record({ type: fc.constant('value' as const), value: bytes }),
     fc.record({
-      type: fc.constantFrom('version' as const, 'createRevision' as const, 'modRevision' as const),
+      type: fc.constantFrom(
+        'version' as const,
+        'createRevision' as const,
+        'modRevision' as const,
+        'count' as const,
+      ),
       number: count,
     }),
     fc.record({ type: fc.constant('lease' as const), lease: int64 }),

@@ -1,3 +1,4 @@
+import { limitedPartOfBound } from '../../../wire/keys/ranges.ts';
 import type {
   AnyQuery,
   Bytes,
@@ -173,7 +174,9 @@ function checkReadStep(step: ReadStep, limits: NodeLimits): RequestRejection | n
 
 /** Checks the bounds of a range. They have the same size limit as keys, but may be empty. */
 export function checkRange({ start, end }: KeyRange, limits: NodeLimits): RequestRejection | null {
-  return checkKeys(end === null ? [start] : [start, end].filter(({ length }) => length > 0), limits);
+  if (end === null) return checkKey(start, limits);
+  const bounds = [start, end].map(limitedPartOfBound).filter(({ length }) => length > 0);
+  return checkKeys(bounds, limits);
 }
 
 function firstRejection<T>(

@@ -116,7 +116,7 @@ const reads = {
 
 /** The type `Operand`, rewritten so that each union member has a single `type` value. The `union` codec needs this. */
 type OperandForm =
-  | Extract<Operand, { readonly type: 'value' | 'lease' }>
+  | Extract<Operand, { readonly type: 'value' | 'lease' | 'count' }>
   | { readonly type: 'version'; readonly number: number }
   | { readonly type: 'createRevision'; readonly number: number }
   | { readonly type: 'modRevision'; readonly number: number };
@@ -126,6 +126,7 @@ const operand: JsonShape<Operand> = union<'type', OperandForm>('type', {
   createRevision: { number },
   modRevision: { number },
   lease: { lease: bigint },
+  count: { number },
 });
 const compares = list(record<Compare>({ target: range, operator: oneOf('=', '!=', '<', '>'), operand }));
 

@@ -142,6 +142,8 @@ function toEtcdCompare({ target, operator, operand }: Compare): PartialMessage<s
       return { ...compare, target: 'CREATE', create_revision: operand.number };
     case 'modRevision':
       return { ...compare, target: 'MOD', mod_revision: operand.number };
+    case 'count':
+      throw new Error('etcd has no count comparison');
   }
 }
 

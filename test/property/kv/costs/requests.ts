@@ -96,6 +96,7 @@ const QUERIES: {
 /** Both hold for every key, so that all comparisons are evaluated. */
 const COMPARES: readonly Compare[] = [
   { target: RANGE, operator: '>', operand: { type: 'version', number: 0 } },
+  { target: RANGE, operator: '>', operand: { type: 'count', number: 0 } },
   { target: RANGE, operator: '!=', operand: { type: 'value', value: bytes('other') } },
 ];
 
