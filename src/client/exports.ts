@@ -57,6 +57,7 @@ export type {
   IncrementOptions,
   KeyConditions,
   LeaseOptions,
+  PageOptions,
   PutOptions,
   ReadOptions,
   RevisionBounds,

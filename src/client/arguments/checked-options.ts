@@ -57,7 +57,7 @@ export const JOB_OPTIONS = [...RETRY_OPTIONS, 'type', 'delayMs', 'runAt', 'dedup
 const OPTION_NAMES = {
   call: new Set<string>(CALL_OPTIONS),
   read: new Set<string>(READ_OPTIONS),
-  scan: new Set<string>([...READ_OPTIONS, ...REVISION_BOUNDS, 'limit', 'reverse', 'keysOnly']),
+  scan: new Set<string>([...READ_OPTIONS, ...REVISION_BOUNDS, 'after', 'limit', 'reverse', 'keysOnly']),
   count: new Set<string>([...READ_OPTIONS, ...REVISION_BOUNDS]),
   put: new Set<string>([...CALL_OPTIONS, ...PUT_OPTIONS]),
   increment: new Set<string>([...CALL_OPTIONS, 'fence', 'ttlMs']),

@@ -8,7 +8,7 @@ import { IDENTITY_CODEC } from './codec.ts';
 import { Entry, type EntrySource } from './entry.ts';
 import { rangeBoundBytes, keyBytes, keyText } from './keys.ts';
 import type { Key } from './keys.ts';
-import { toKeyRange, keyOrRangeToWire } from './ranges.ts';
+import { toKeyRange, keyOrRangeToWire, rangeAfter } from './ranges.ts';
 import type { Range } from './ranges.ts';
 import { valueBytes } from './values.ts';
 import type { Value } from './values.ts';
@@ -121,6 +121,12 @@ export class KeyspaceView<In, Out> {
   /** Returns the parts of `target` around the internal keys that it leaves out. */
   parts(target: Key | Range): readonly KeyRange[] {
     return visibleSubranges(this.target(target), this.hiddenIn(target));
+  }
+
+  /** Returns the keys of a range that follow a pagination cursor; null if there are none. */
+  after(range: KeyRange, cursor: Key | null | undefined, reverse: boolean): KeyRange | null {
+    if (cursor === undefined || cursor === null) return range;
+    return rangeAfter(range, rangeBoundBytes(cursor, this.#limits().maxKeyBytes, this.#prefix), reverse);
   }
 
   value(value: In): Uint8Array {

@@ -275,8 +275,16 @@ export interface RevisionBounds {
 /** Options of `count`. */
 export interface CountOptions extends ReadOptions, RevisionBounds {}
 
-/** Options of `scan`. `timeoutMs` applies to each page, not to the whole scan. */
-export interface ScanOptions extends ReadOptions, RevisionBounds {
+/** The options that select one page of a range, in `db.scan` and `tx.scan`. */
+export interface PageOptions {
+  /**
+   * A pagination cursor: the key of the last entry of the previous page. The scan starts after this key, or before it with
+   * `reverse`. The key need not exist. The scan stays within its range, so the cursor may come from an untrusted source.
+   *
+   * @defaultValue the scan starts at the bound of its range, also for `null`
+   */
+  readonly after?: Key | null | undefined;
+
   /**
    * Maximum number of entries to return; at least 1.
    *
@@ -290,7 +298,10 @@ export interface ScanOptions extends ReadOptions, RevisionBounds {
    * @defaultValue `false`
    */
   readonly reverse?: boolean | undefined;
+}
 
+/** Options of `scan`. `timeoutMs` applies to each page, not to the whole scan. */
+export interface ScanOptions extends PageOptions, ReadOptions, RevisionBounds {
   /**
    * Returns the entries without their values.
    *

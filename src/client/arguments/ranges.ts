@@ -3,7 +3,7 @@ import { invalidArgumentError } from '../../wire/errors.ts';
 import { isBytes } from '../../wire/bytes/is-bytes.ts';
 import { prefixRange } from '../../wire/keys/ranges.ts';
 import { describeValue } from './checked-options.ts';
-import { rangeBoundBytes, keyBytes } from './keys.ts';
+import { compareKeys, rangeBoundBytes, keyBytes } from './keys.ts';
 import type { Key } from './keys.ts';
 
 /**
@@ -25,6 +25,10 @@ export type RangeBounds =
   | {
       /** Selects the keys that begin with this prefix. */
       readonly prefix: Key;
+      /** Not allowed with a prefix. To continue a scan, use its option `after`. */
+      readonly start?: never;
+      /** Not allowed with a prefix. */
+      readonly end?: never;
     }
   | {
       /** The start of the range (inclusive). */
@@ -35,6 +39,8 @@ export type RangeBounds =
        * @defaultValue the end of the namespace
        */
       readonly end?: Key | undefined;
+      /** Not allowed with a start. */
+      readonly prefix?: never;
     };
 
 const RANGE_USAGE = 'range must be { prefix } or { start, end }';
@@ -51,7 +57,12 @@ export function toKeyRange(range: Range, maxKeyBytes: number | undefined, prefix
       throw invalidArgumentError(`${RANGE_USAGE}, not { ${field} }`);
   }
   if ('prefix' in range) {
-    if ('start' in range || 'end' in range) throw invalidArgumentError(`${RANGE_USAGE}, not both`);
+    if ('start' in range || 'end' in range) {
+      throw invalidArgumentError(
+        `${RANGE_USAGE}, not both`,
+        'to continue a scan, use scan({ prefix }, { after: key })',
+      );
+    }
     return prefixRange(rangeBoundBytes(range.prefix, maxKeyBytes, prefix));
   }
   if (!('start' in range)) throw invalidArgumentError(`${RANGE_USAGE}; prefix or start is missing`);
@@ -76,4 +87,28 @@ export function keyOrRangeToWire(
     return { start: keyBytes(target, maxKeyBytes, prefix), end: null };
   }
   return toKeyRange(target, maxKeyBytes, prefix);
+}
+
+/**
+ * Returns the keys of a range that follow `key`, or that precede it if `reverse` is set. Returns null if there are none.
+ * The result lies within the range, even if `key` does not.
+ */
+export function rangeAfter({ start, end }: KeyRange, key: Uint8Array, reverse: boolean): KeyRange | null {
+  const bound = reverse ? new Uint8Array(key) : successorOf(key);
+  const isAfterStart = compareKeys(bound, start) > 0;
+  const isBeforeEnd = end === null || end.length === 0 || compareKeys(bound, end) < 0;
+  if (reverse) return isAfterStart ? { start, end: isBeforeEnd ? bound : end } : null;
+  return isBeforeEnd ? { start: isAfterStart ? bound : start, end } : null;
+}
+
+/** Returns the keys of a range that a scan passes up to and including `key`, which must lie in the range. */
+export function rangeThrough({ start, end }: KeyRange, key: Uint8Array, reverse: boolean): KeyRange {
+  return reverse ? { start: new Uint8Array(key), end } : { start, end: successorOf(key) };
+}
+
+/** Returns the smallest key after `key`, which is `key` followed by a zero byte. */
+function successorOf(key: Uint8Array): Uint8Array {
+  const successor = new Uint8Array(key.length + 1);
+  successor.set(key);
+  return successor;
 }

@@ -39,7 +39,11 @@ import type {
   TouchOptions,
   TransactOptions,
 } from '../arguments/options.ts';
-import { queryAtRevision, recordsFromResponse } from '../requests/read-queries-and-pages.ts';
+import {
+  pageFromResponse,
+  queryAtRevision,
+  recordsFromResponse,
+} from '../requests/read-queries-and-pages.ts';
 import type { Range } from '../arguments/ranges.ts';
 import {
   unwrapReadResponse,
@@ -328,7 +332,7 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
    * so the scan sees a consistent snapshot. Errors are thrown by the loop.
    *
    * @param range - A prefix, or a start and an end key.
-   * @param options - The limit, order, filters and consistency level.
+   * @param options - The cursor, limit, order, filters and consistency level.
    * @throws
    * - `COMPACTED` if the revision of the scan is compacted before the loop finishes.
    * - The errors of `get`.
@@ -342,7 +346,9 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
       iterateScanEntries(() => {
         checkArguments('scan', arguments, 2);
         const limits = this.#calls.limits(options);
-        return this.#planScan(range, options, checkScanOptions(options), () => limits);
+        const plan = this.#planScan(range, options, checkScanOptions(options), () => limits);
+        const rest = this.#view.after(plan.range, options.after, plan.terms.reverse);
+        return rest && { ...plan, range: rest };
       }, this.#view);
     return { [Symbol.asyncIterator]: entries };
   }
@@ -452,8 +458,8 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
   }
 
   /**
-   * Runs a function as an optimistic transaction. Its writes are committed atomically if no key that it read has
-   * changed. Otherwise the function runs again, so it should have no other side effects. If it throws, nothing is
+   * Runs a function as an optimistic transaction. Its writes are committed atomically if no key or range that it read
+   * has changed. Otherwise the function runs again, so it should have no other side effects. If it throws, nothing is
    * written.
    *
    * Conflicting calls from the same client take turns, and a function keeps its turn for at most one second. A
@@ -464,7 +470,8 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
    * @returns The result of the run of `body` that committed.
    * @throws
    * - `CONFLICT` if all `maxAttempts` runs conflicted with other writes.
-   * - `TOO_MANY_OPERATIONS` if the reads, or the writes and pushes, exceed `maxTxnOps` (128 by default).
+   * - `TOO_MANY_OPERATIONS` if the reads, or the writes and pushes, exceed `maxTxnOps` (128 by default). A range
+   *   counts as two reads, however many keys it has.
    * - `FENCED` if the `fence` token is stale, or a fenced prefix requires a token that is missing.
    * - Any error that `body` throws.
    */
@@ -501,6 +508,10 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
           await this.#get(() => checkKeyCount(keys), { atRevision, ...limits() }),
         );
         return { revision: atRevision ?? response.revision, records: recordsFromResponse(response) };
+      },
+      readPage: async (query, atRevision) => {
+        const response = await this.#calls.read(limits(), () => queryAtRevision(atRevision ?? null, query));
+        return pageFromResponse(response, atRevision ?? null);
       },
       pause: async (maxMs) => await this.#calls.pause(maxMs * this.#calls.driver.random(), limits()),
       commit: async ({ when, do: writes }) => {

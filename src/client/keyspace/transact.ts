@@ -2,10 +2,11 @@
  * Runs a function as an optimistic transaction, without locks:
  *
  * 1. The function runs. All its reads see one revision, and its writes are buffered in the client.
- * 2. The writes are sent as one transaction, on the condition that no key that was read has changed.
- * 3. If a key has changed, the function runs again, until the attempts or the time are used up. It first waits for the
+ * 2. The writes are sent as one transaction, on the condition that no key or range (range-reads.ts) that was read has changed.
+ * 3. If one has changed, the function runs again, until the attempts or the time are used up. It first waits for the
  *    conflicting calls of this client (transaction-turns.ts), or else for a backoff.
  */
+import { sumBy } from '../../base/sum.ts';
 import { QuorateError, invalidArgumentError } from '../../wire/errors.ts';
 import { checkArgumentCount } from '../../wire/extra-arguments.ts';
 import {
@@ -14,6 +15,7 @@ import {
   toLifetimeFields,
   toTtlField,
   checkArray,
+  checkScanOptions,
   JOB_OPTIONS,
 } from '../arguments/checked-options.ts';
 import type { TimeoutAndSignal } from '../arguments/checked-options.ts';
@@ -21,7 +23,7 @@ import type { ReadWriteSet, TransactionTurn } from './transaction-turns.ts';
 import type { Entry } from '../arguments/entry.ts';
 import { keyBytes, keyText } from '../arguments/keys.ts';
 import type { Key } from '../arguments/keys.ts';
-import type { CounterTtlOption, LeaseOptions, TtlOptions } from '../arguments/options.ts';
+import type { CounterTtlOption, LeaseOptions, PageOptions, TtlOptions } from '../arguments/options.ts';
 import type { DecodedValue, Value } from '../arguments/values.ts';
 import type { KeyspaceView, HasKeyspaceView } from '../arguments/keyspace-view.ts';
 import {
@@ -31,7 +33,17 @@ import {
   pushTargetOf,
   toPush,
 } from '../arguments/job-options.ts';
-import type { Compare, KvRecord, Operation } from '../../wire/messages/client-protocol.ts';
+import type {
+  Compare,
+  KeyRange,
+  KvRecord,
+  Operation,
+  ScanQuery,
+} from '../../wire/messages/client-protocol.ts';
+import { isInRange, visibleSubranges } from '../arguments/internal-keys.ts';
+import type { Range } from '../arguments/ranges.ts';
+import type { RecordPage } from '../requests/read-queries-and-pages.ts';
+import { RangeReads } from './range-reads.ts';
 
 /**
  * Reads keys at `atRevision`, or at the current revision if it is undefined. Also returns the revision that was read.
@@ -48,6 +60,8 @@ export interface TransactContext<In, Out> {
   /** Returns the remaining time and the signal of the call. Throws TIMEOUT after its deadline. */
   readonly limits: () => TimeoutAndSignal;
   readonly read: ReadAtRevision;
+  /** Like `read`, for one page of a range. */
+  readonly readPage: (query: ScanQuery, atRevision: number | undefined) => Promise<RecordPage>;
   /** Sends the transaction. Returns false if a comparison did not hold and nothing was written. */
   readonly commit: (txn: BufferedTxn) => Promise<boolean>;
   readonly pause: (maxMs: number) => Promise<void>;
@@ -110,9 +124,9 @@ interface FinishedRun<Result> {
 /** Runs `body` once. Returns null if a compaction requires another run. */
 async function runBody<In, Out, Result>(
   body: TransactionBody<In, Out, Result>,
-  { view, read }: TransactContext<In, Out>,
+  { view, read, readPage }: TransactContext<In, Out>,
 ): Promise<FinishedRun<Result> | null> {
-  const attempt = new Attempt(read);
+  const attempt = new Attempt(read, readPage);
   try {
     return { result: await body(new Transaction(view, attempt)), txn: attempt.end(), keys: attempt.keys };
   } catch (error) {
@@ -129,7 +143,8 @@ type BufferedWrite =
 
 /**
  * The argument of the function passed to `transact`, usable only while that function runs. All reads see one revision,
- * and all writes take effect atomically. The commit checks every key that was read, including absent keys.
+ * and all writes take effect atomically. The commit checks every key and range that was read, including absent keys
+ * and empty ranges.
  *
  * @typeParam In - The type of the values that writes accept.
  * @typeParam Out - The type of the values that reads return.
@@ -206,6 +221,69 @@ export class Transaction<In = Value, Out = DecodedValue<In>> {
       const write = this.#attempt.writes.get(text);
       return write === undefined || found.has(text) ? found.get(text) : this.#bufferedEntry(text, write);
     });
+  }
+
+  /**
+   * Iterates over the entries of a range in the transaction's snapshot. The loop sees the puts and deletes that the
+   * transaction made before the loop started. Errors are thrown by the loop.
+   *
+   * The commit conflicts if another write inserts, changes or deletes a key in the part of the range that the loop has
+   * passed, or if such a key expires. That is the whole range, unless `limit` or a `break` ended the loop.
+   *
+   * @param range - A prefix, or a start and an end key.
+   * @param options - The cursor, limit and order.
+   * @throws `INVALID_ARGUMENT` if the loop reaches a key that this transaction has incremented.
+   */
+  scan(range: Range, options: PageOptions = {}): AsyncIterable<Entry<Out>> {
+    return { [Symbol.asyncIterator]: () => this.#scan(range, options) };
+  }
+
+  async *#scan(range: Range, options: PageOptions): AsyncGenerator<Entry<Out>, void, undefined> {
+    this.#attempt.checkOpen();
+    checkNoUnknownFields('a scan in a transaction', options, ['after', 'limit', 'reverse']);
+    const { limit, reverse } = checkScanOptions(options);
+    const parts = this.#visibleParts(range).flatMap(
+      (part) => this.#view.after(part, options.after, reverse) ?? [],
+    );
+    const scans = parts.map((part) => ({ part, writes: this.#attempt.writesIn(part) }));
+    let remaining = limit === 0 ? Infinity : limit;
+    const terms = { reverse, keysOnly: false, remaining: () => remaining };
+    for (const { part, writes } of reverse ? scans.toReversed() : scans) {
+      for await (const item of this.#attempt.ranges.scan(part, writes, terms)) {
+        const entry =
+          'write' in item ? this.#bufferedEntry(keyText(item.key), item.write) : this.#view.entry(item);
+        if (entry === undefined) continue;
+        yield entry;
+        remaining -= 1;
+        if (remaining === 0) return;
+      }
+    }
+  }
+
+  /**
+   * Returns the number of keys in a range of the transaction's snapshot, after the transaction's own writes. The commit
+   * conflicts if another write inserts, changes or deletes any key in the range, or if such a key expires.
+   *
+   * @param range - A prefix, or a start and an end key.
+   * @example
+   * ```ts
+   * await db.transact(async (tx) => {
+   *   if ((await tx.count({ prefix: 'tickets/' })) >= 4) throw new Error('sold out');
+   *   tx.put('tickets/ada', 'paid');
+   * });
+   * ```
+   */
+  async count(range: Range): Promise<number> {
+    this.#attempt.checkOpen();
+    // `db.count` has options, none of which apply here.
+    // An option of `db.count`, such as `atRevision`, must not be ignored.
+    if (typeof arguments[1] === 'object') checkNoUnknownFields('a count in a transaction', arguments[1], []);
+    const counts = this.#visibleParts(range).map((part) => this.#attempt.count(part));
+    return sumBy(await Promise.all(counts), (count) => count);
+  }
+
+  #visibleParts(range: Range): readonly KeyRange[] {
+    return visibleSubranges(this.#view.range(range), this.#view.hiddenIn(range));
   }
 
   /**
@@ -296,34 +374,67 @@ class Attempt {
   readonly reads = new Map<string, number>();
   readonly writes = new Map<string, BufferedWrite>();
   readonly pushes: PushOperation[] = [];
+  readonly ranges: RangeReads;
   readonly #readAt: ReadAtRevision;
-  #snapshot: Promise<number> | null = null;
+  /** The first read, which determines the snapshot revision; null before it has started. */
+  #firstRead: Promise<unknown> | null = null;
+  /** The snapshot revision; 0 until the first read has succeeded. */
+  #revision = 0;
   #isOver = false;
   #isCompacted = false;
 
-  constructor(readAt: ReadAtRevision) {
+  constructor(readAt: ReadAtRevision, readPage: TransactContext<never, unknown>['readPage']) {
     this.#readAt = readAt;
+    this.ranges = new RangeReads((query) => {
+      this.checkOpen();
+      return this.#atSnapshot((atRevision) => readPage(query, atRevision));
+    });
   }
 
-  /** Reads keys from the cluster. The first read determines the snapshot revision, so other reads wait for it. */
   async read(keys: readonly Uint8Array[]): Promise<readonly (KvRecord | null)[]> {
-    if (this.#snapshot === null) {
-      const first = this.#readAt(keys, undefined);
-      this.#snapshot = first.then(({ revision }) => revision);
-      // Avoid an unhandled rejection: the caller gets the same error from `first`.
-      this.#snapshot.catch(() => {});
+    return (await this.#atSnapshot((atRevision) => this.#readAt(keys, atRevision))).records;
+  }
+
+  /** Returns the number of keys in a range after the writes that are buffered now. */
+  async count(range: KeyRange): Promise<number> {
+    const writes = this.writesIn(range);
+    if (writes.length === 0) return await this.ranges.count(range);
+    // The effect of a write on the count depends on whether its key is stored, so list the keys.
+    const terms = { reverse: false, keysOnly: true, remaining: () => Infinity };
+    let count = 0;
+    for await (const item of this.ranges.scan(range, writes, terms)) {
+      if (!('write' in item) || item.write.type !== 'delete') count += 1;
+    }
+    return count;
+  }
+
+  writesIn(range: KeyRange): readonly { readonly key: Uint8Array; readonly write: BufferedWrite }[] {
+    const all = Array.from(this.writes, ([key, write]) => ({ key: keyBytes(key, undefined), write }));
+    return all.filter(({ key }) => isInRange(key, range));
+  }
+
+  /** Reads from the cluster. The first read determines the snapshot revision, so other reads wait for it. */
+  async #atSnapshot<Read extends { readonly revision: number }>(
+    read: (atRevision: number | undefined) => Promise<Read>,
+  ): Promise<Read> {
+    if (this.#firstRead === null) {
+      const first = read(undefined).then((result) => {
+        this.#revision = result.revision;
+        return result;
+      });
+      this.#firstRead = first;
       try {
-        return (await first).records;
+        return await first;
       } catch (error) {
         // The first read failed, so let the next read determine the snapshot revision. The next read may succeed, for
         // example because it asks for fewer keys.
-        this.#snapshot = null;
+        this.#firstRead = null;
         throw error;
       }
     }
-    const atRevision = await this.#snapshot;
+    await this.#firstRead;
     try {
-      return (await this.#readAt(keys, atRevision)).records;
+      return await read(this.#revision);
     } catch (error) {
       if (QuorateError.is(error) && error.code === 'COMPACTED') this.#isCompacted = true;
       throw error;
@@ -343,7 +454,14 @@ class Attempt {
   }
 
   get keys(): ReadWriteSet {
-    return { reads: new Set(this.reads.keys()), writes: new Set(this.writes.keys()) };
+    const reads = new Set(this.reads.keys());
+    const writes = new Set(this.writes.keys());
+    // A range takes part in the turns like one key, so calls that read a range and write to it wait for each other.
+    for (const [name, range] of this.ranges.requested) {
+      reads.add(name);
+      if (this.writesIn(range).length > 0) writes.add(name);
+    }
+    return { reads, writes };
   }
 
   /**
@@ -353,12 +471,19 @@ class Attempt {
   end(): BufferedTxn | null {
     this.#isOver = true;
     if (this.writes.size === 0 && this.pushes.length === 0) return null;
-    return {
-      when: [...this.reads].map(([key, number]) => ({
+    const ofKeys = Array.from(
+      this.reads,
+      ([key, number]): Compare => ({
         target: { start: keyBytes(key, undefined), end: null },
         operator: '=',
         operand: { type: 'modRevision', number },
-      })),
+      }),
+    );
+    return {
+      when: [
+        ...ofKeys.filter(({ target }) => !this.ranges.covers(target.start)),
+        ...this.ranges.toComparisons(this.#revision),
+      ],
       do: [
         ...Array.from(this.writes, ([key, write]) => toTxnStep(keyBytes(key, undefined), write)),
         ...this.pushes,

@@ -10,6 +10,7 @@ import { queryAtRevision, pageFromResponse } from './read-queries-and-pages.ts';
 import type { RecordPage } from './read-queries-and-pages.ts';
 import type { KeyspaceView } from '../arguments/keyspace-view.ts';
 import { type BoundedRange, isInAnyRange, isInRange, visibleSubranges } from '../arguments/internal-keys.ts';
+import { rangeAfter } from '../arguments/ranges.ts';
 import { unwrapReadResponse } from './responses.ts';
 import { mergeScanResults, splitStep } from './split-steps.ts';
 
@@ -27,12 +28,16 @@ interface PageFetch {
   readonly at: number | null;
 }
 
-/** Yields the entries of a scan. `plan` is not called until the loop starts, so invalid arguments throw in the loop. */
+/**
+ * Yields the entries of a scan. `plan` is not called until the loop starts, so invalid arguments throw in the loop.
+ * It returns null if there is nothing to scan.
+ */
 export async function* iterateScanEntries<Out>(
-  plan: () => ScanPlan,
+  plan: () => ScanPlan | null,
   view: KeyspaceView<never, Out>,
 ): AsyncGenerator<Entry<Out>, void, undefined> {
   const planned = plan();
+  if (planned === null) return;
   for await (const { records } of fetchPages(planned))
     for (const record of records) yield view.entry(record, planned.terms);
 }
@@ -91,7 +96,7 @@ export async function countKeysInRange({ range, hidden, terms, fetch }: ScanPlan
       const page = pageFromResponse(await fetch(query, Math.max(minRevision, at ?? 0)).response, at);
       count += page.count;
       at = page.revision;
-      rest = page.resume === null ? null : remainingRange(rest, page.resume, false);
+      rest = page.resume === null ? null : rangeAfter(rest, page.resume, false);
     }
   }
   return count;
@@ -115,25 +120,14 @@ function pageQuery(
   );
 }
 
-/**
- * Returns the part of a range after `key`, or before `key` if `reverse` is set. The smallest key after `key` is `key`
- * followed by a zero byte.
- */
-function remainingRange(range: KeyRange, key: Bytes, reverse: boolean): KeyRange {
-  if (reverse) return { start: range.start, end: new Uint8Array(key) };
-  const start = new Uint8Array(key.length + 1);
-  start.set(key);
-  return { start, end: range.end };
-}
-
-/** Like `remainingRange`, but jumps over the hidden range that `key` is in. Returns null if nothing remains. */
+/** Like `rangeAfter`, but jumps over the hidden range that `key` is in. Returns null if nothing remains. */
 function remainingVisibleRange(
   { range, hidden }: Pick<ScanPlan, 'range' | 'hidden'>,
   key: Bytes,
   reverse: boolean,
 ): KeyRange | null {
   const skipped = hidden.find((each) => isInRange(key, each));
-  if (skipped === undefined) return remainingRange(range, key, reverse);
-  if (reverse) return { start: range.start, end: skipped.start };
+  if (skipped === undefined) return rangeAfter(range, key, reverse);
+  if (reverse) return rangeAfter(range, skipped.start, reverse);
   return isInRange(skipped.end, range) ? { start: skipped.end, end: range.end } : null;
 }
