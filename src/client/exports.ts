@@ -9,6 +9,7 @@ export type {
 } from '../wire/messages/client-protocol.ts';
 export { json } from './arguments/codec.ts';
 export type { Codec } from './arguments/codec.ts';
+export type { DeepReadonly, JsonDecoded } from './arguments/value-types.ts';
 export type { StandardSchema } from './arguments/schema.ts';
 export type { FenceOptions, LockToken, LockIdentifier } from './arguments/options.ts';
 export type { CampaignOptions, Election, Leadership } from './coordination/election.ts';

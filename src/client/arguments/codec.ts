@@ -1,10 +1,12 @@
 /** Codecs, which convert an application's values to the bytes that are stored, and back. */
-import { invalidArgumentError } from '../../wire/errors.ts';
-import { checkEncodable } from './plain-data.ts';
+import { QuorateError, invalidArgumentError } from '../../wire/errors.ts';
+import { checkEncodable, checkNotDiscarded, checkUnchanged } from './plain-data.ts';
 import { checkArgumentCount } from '../../wire/extra-arguments.ts';
 import { type StandardSchema, createValidator } from './schema.ts';
 import { type Value, valueBytes } from './values.ts';
 import { strictDecoder } from '../../wire/bytes/text-coders.ts';
+import { messageOf } from '../../wire/thrown.ts';
+import type { Encodable, IfRejected, JsonDecoded } from './value-types.ts';
 
 /** Converts values to bytes and back. `In` is the type that writes accept, `Out` the type of `entry.value`. */
 export interface Codec<In, Out = In> {
@@ -47,7 +49,13 @@ export function stripByteOrderMark(text: string): string {
 }
 
 /**
- * Returns a codec that stores values as JSON. Decoded values are not validated against `T`.
+ * Returns a JSON codec for a type with a part that JSON cannot represent, such as a `Map` or a bigint. That part has
+ * the type `never`, so a write that contains it does not compile.
+ */
+export function json<T>(this: IfRejected<T, 'json'>): Codec<Encodable<T, 'json'>, JsonDecoded<T>>;
+/**
+ * Returns a codec that stores values as JSON. Reads return a {@link JsonDecoded}, in which a `Date` is a string.
+ * Decoded values are not validated against that type.
  *
  * The codec applies `toJSON` methods and omits `undefined` properties. A class instance is stored as a plain object
  * with its public fields. A write rejects with `INVALID_ARGUMENT`, and names the path, if JSON would lose part of the
@@ -62,14 +70,14 @@ export function stripByteOrderMark(text: string): string {
  * const settings = db.withCodec(json<Settings>());
  * ```
  */
-export function json<T>(): Codec<T>;
+export function json<T>(): Codec<T, JsonDecoded<T>>;
 /**
  * Returns a JSON codec that validates values with a schema and infers their types from it. Writing an invalid value
  * rejects with `INVALID_ARGUMENT`. If a stored value is invalid, `entry.value` throws `VALUE_INVALID`.
  *
- * Values are stored as given. The schema's defaults and transformations apply on each read, so a value that is read and
- * written back is transformed twice. JSON stores dates as strings, so validate them with Zod's `z.coerce.date()` or
- * its equivalent.
+ * A write stores the schema's output, with its defaults and without the fields that it strips. Each read applies the
+ * schema again, so a write rejects with `INVALID_ARGUMENT` if the output would not read back unchanged. JSON stores
+ * dates as strings, so validate them with Zod's `z.coerce.date()` or its equivalent.
  *
  * @param schema - A synchronous Standard Schema.
  * @example
@@ -89,20 +97,43 @@ export function json(schema?: StandardSchema): Codec<unknown> {
   });
 }
 
+const READ_BACK_HINT =
+  'reads apply the schema to its stored output, so it must accept that output and leave it unchanged; ' +
+  'transform values outside the schema, and coerce dates that JSON stores as strings';
+
 /**
- * Adds validation to a codec. A write stores the schema's input, so that a transformation runs once, in the read. The
- * write validates what a read would get, because encoding can change a value: in JSON, a date becomes text.
+ * Adds validation to a codec. A write stores the schema's output, so that a generated default is generated once and a
+ * stripped field is never stored. Reads validate too, because other clients may have written the value.
  */
 export function withSchema(schema: StandardSchema | undefined, codec: Codec<unknown>): Codec<unknown> {
   if (schema === undefined) return codec;
   const validate = createValidator(schema);
+  const toBytes = (value: unknown): Uint8Array => valueBytes(codec.encode(value), undefined);
   const decode = (bytes: Uint8Array): unknown => validate(codec.decode(bytes));
-  return {
-    encode: (value) => {
-      const bytes = valueBytes(codec.encode(value), undefined);
-      decode(bytes);
-      return bytes;
-    },
-    decode,
+  const encodeOutput = (output: unknown): Uint8Array => {
+    const bytes = toBytes(output);
+    checkUnchanged(output, decode(bytes), toBytes);
+    return bytes;
   };
+  const encode = (value: unknown): Uint8Array => {
+    let output: unknown;
+    try {
+      output = validate(value);
+    } catch (invalid) {
+      // A value from a read can be written back even if it is not valid input, such as a Date parsed from a string.
+      try {
+        return encodeOutput(value);
+      } catch {
+        throw invalid;
+      }
+    }
+    checkNotDiscarded(value, output);
+    try {
+      return encodeOutput(output);
+    } catch (cause) {
+      const message = `the schema's output would not read back unchanged: ${messageOf(cause)}`;
+      throw new QuorateError('INVALID_ARGUMENT', message, { cause, details: { hint: READ_BACK_HINT } });
+    }
+  };
+  return { encode, decode };
 }

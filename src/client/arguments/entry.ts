@@ -10,6 +10,7 @@ import { defineCustomInspect } from './print.ts';
 import { lenientDecoder, strictDecoder } from '../../wire/bytes/text-coders.ts';
 import { messageOf } from '../../wire/thrown.ts';
 import { type StandardSchema, createValidator } from './schema.ts';
+import type { JsonDecoded } from './value-types.ts';
 
 /** The JSON form of an {@link Entry}. */
 export interface EntryJson {
@@ -117,16 +118,23 @@ export class Entry<Out = Uint8Array> {
   }
 
   /**
-   * Parses the value as JSON.
+   * Parses the value as JSON. The result is not validated against `T`, the type that was written.
    *
-   * @param schema - Validates the parsed value. Without a schema, the type `T` is not checked.
+   * @throws `SyntaxError` if the value is not valid JSON.
+   */
+  json<T = unknown>(): JsonDecoded<T>;
+  /**
+   * Parses the value as JSON, and returns the schema's output for it.
+   *
+   * @param schema - A synchronous Standard Schema.
    * @throws
    * - `SyntaxError` if the value is not valid JSON.
    * - `VALUE_INVALID` if the value does not match `schema`.
    */
-  json<T = unknown>(schema?: StandardSchema<unknown, T>): T {
+  json<T>(schema: StandardSchema<unknown, T>): T;
+  json(schema?: StandardSchema): unknown {
     checkArgumentCount(arguments, 1);
-    const parsed: T = JSON.parse(stripByteOrderMark(this.text()));
+    const parsed: unknown = JSON.parse(stripByteOrderMark(this.text()));
     return schema === undefined ? parsed : createValidator(schema)(parsed);
   }
 
@@ -166,8 +174,10 @@ export class Entry<Out = Uint8Array> {
   }
 }
 
-function replaceNonJson(_key: string, value: unknown): unknown {
+function replaceNonJson(this: Record<string, unknown>, key: string, value: unknown): unknown {
   if (typeof value === 'bigint') return String(value);
-  if (isBytes(value)) return { b64: btoa(Array.from(value, (byte) => String.fromCharCode(byte)).join('')) };
+  // For a Buffer, `value` is already the result of its `toJSON` method.
+  const bytes = isBytes(value) ? value : this[key];
+  if (isBytes(bytes)) return { b64: btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join('')) };
   return ['Set', 'Map'].includes(tagOf(value)) ? Array.from(Object(value)) : value;
 }

@@ -147,7 +147,8 @@ export class KeyspaceView<In, Out> {
       return this.codec.encode(value);
     } catch (cause) {
       const why = messageOf(cause);
-      throw new QuorateError('INVALID_ARGUMENT', `the value cannot be encoded: ${why}`, { cause });
+      const details = QuorateError.is(cause) ? cause.details : {};
+      throw new QuorateError('INVALID_ARGUMENT', `the value cannot be encoded: ${why}`, { cause, details });
     }
   }
 }

@@ -1,6 +1,7 @@
 /** Classifies an application's values. The checks also work for values from other JavaScript realms. */
 import { invalidArgumentError } from '../../wire/errors.ts';
 import { isError } from '../../wire/thrown.ts';
+import { compareKeys } from './keys.ts';
 
 /** Returns the name of the built-in class, such as `Date`. */
 export function tagOf(value: unknown): string {
@@ -17,7 +18,7 @@ export function freezeIfPlain(value: unknown): boolean {
   // A work list instead of recursion, because decoded values can be cyclic or deeper than the stack.
   const parts = new Set([value]);
   for (const part of parts) {
-    if (typeof part !== 'object' || part === null) continue;
+    if (!isObject(part)) continue;
     if (!isPlain(part)) return false;
     for (const item of Object.values(part)) parts.add(item);
   }
@@ -36,7 +37,8 @@ export interface Format {
   readonly name: string;
   /** A property name that the encoding changes. */
   readonly reservedKey?: string;
-  readonly losesLoneSurrogates?: boolean;
+  /** Describes the part of a string that the encoding changes; undefined if it preserves the string. */
+  readonly lostText?: (text: string) => string | undefined;
   /** Returns the values nested in a type that the encoding adds to JSON; undefined for other types. */
   readonly extensionFields?: (value: unknown) => object | undefined;
 }
@@ -49,8 +51,8 @@ export function checkEncodable(root: unknown, format: Format): void {
     throw invalidArgumentError(`${format.name} cannot represent ${what} at ${['value', ...path].join('.')}`);
   };
   const visit = (given: unknown, isProperty: boolean): void => {
-    if (format.losesLoneSurrogates && typeof given === 'string' && /\p{Surrogate}/u.test(given))
-      reject('a lone surrogate');
+    const lost = typeof given === 'string' ? format.lostText?.(given) : undefined;
+    if (lost !== undefined) reject(lost);
     if (isJsonPrimitive(given)) return;
     if (typeof Object(given).then === 'function') reject('a Promise (missing await?)');
     if (tagOf(given) === 'Date' && Number.isNaN(Number(given))) reject('an invalid Date');
@@ -73,13 +75,60 @@ export function checkEncodable(root: unknown, format: Format): void {
   visit(root, false);
 }
 
+/**
+ * Throws if a schema has turned a Promise or a Map into a plain object. Valibot's object and record schemas accept
+ * both, and return an object without their content.
+ */
+export function checkNotDiscarded(input: unknown, output: unknown, path = 'value'): void {
+  if (input === output || !isObject(input) || !isObject(output) || !isPlain(output)) return;
+  if (['Promise', 'Map'].includes(tagOf(input)) && !Array.isArray(output)) {
+    throw invalidArgumentError(`expected a plain object at ${path}, not ${describe(input)}`);
+  }
+  for (const [key, item] of Object.entries(output)) {
+    checkNotDiscarded(Reflect.get(input, key), item, `${path}.${key}`);
+  }
+}
+
+/**
+ * Throws with the path of the first difference between a written value and the value that a read returns. The order of
+ * properties does not matter, and an `undefined` property equals a missing one.
+ */
+export function checkUnchanged(
+  written: unknown,
+  read: unknown,
+  encode: (value: unknown) => Uint8Array,
+  path = 'value',
+): void {
+  if (written === read || Object.is(written, read)) return;
+  if (!isObject(written) || !isObject(read) || !isSameApartFromFields(written, read, encode)) {
+    throw invalidArgumentError(`${path} would change`);
+  }
+  // The encoding has covered the elements of a typed array, and `toJSON` decides which fields matter.
+  if (ArrayBuffer.isView(written) || applyToJson(written) !== written) return;
+  for (const key of Object.keys({ ...written, ...read })) {
+    checkUnchanged(Reflect.get(written, key), Reflect.get(read, key), encode, `${path}.${key}`);
+  }
+}
+
+/** Compares the classes of two objects, and content such as the time of a Date, which only their encoding shows. */
+function isSameApartFromFields(a: object, b: object, encode: (value: unknown) => Uint8Array): boolean {
+  if (tagOf(a) !== tagOf(b) || isPlain(a) !== isPlain(b)) return false;
+  if (Array.isArray(a)) return a.length === Reflect.get(b, 'length');
+  if (isPlain(a) && applyToJson(a) === a) return true;
+  return compareKeys(encode(a), encode(b)) === 0;
+}
+
+function isObject(value: unknown): value is object {
+  return typeof value === 'object' && value !== null;
+}
+
 function isJsonPrimitive(value: unknown): boolean {
   return value === null || typeof value === 'string' || typeof value === 'boolean' || Number.isFinite(value);
 }
 
 /** Whether the value's content is in enumerable properties, unlike that of a Map or of a class with private fields. */
 function hasFields(value: unknown): value is object {
-  if (typeof value !== 'object' || value === null) return false;
+  if (!isObject(value)) return false;
   return isPlain(value) || (!isBuiltIn(value) && Object.keys(value).length > 0);
 }
 

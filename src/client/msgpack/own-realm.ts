@@ -5,8 +5,13 @@
 import { isError } from '../../wire/thrown.ts';
 import { applyToJson, tagOf } from '../arguments/plain-data.ts';
 
+interface BufferClass {
+  from(memory: ArrayBufferLike, offset: number, length: number): Uint8Array;
+}
+
 /** Read when the module loads, as msgpackr does. Fake timers replace the global class later. */
 const OwnDate = Date;
+const OwnBuffer: BufferClass | undefined = Reflect.get(globalThis, 'Buffer');
 const TypedArray: new () => object = Object.getPrototypeOf(Uint8Array);
 
 const SCALAR_TAGS = new Set(['Date', 'ArrayBuffer']);
@@ -19,6 +24,14 @@ export function extensionFields(value: unknown): object | undefined {
   if (isA(value, 'RegExp')) return { source: value.source };
   if (isError(value)) return Object.fromEntries(ERROR_FIELDS.map((name) => [name, Reflect.get(value, name)]));
   return ArrayBuffer.isView(value) || SCALAR_TAGS.has(tagOf(value)) ? [] : undefined;
+}
+
+/**
+ * Returns a Buffer over the same memory, if the runtime has that class. msgpackr copies each binary value into a new
+ * instance of its input's class, so this makes a Buffer read back as a Buffer.
+ */
+export function asBuffer(bytes: Uint8Array): Uint8Array {
+  return OwnBuffer?.from(bytes.buffer, bytes.byteOffset, bytes.length) ?? bytes;
 }
 
 /** Returns `value` with all its parts in this realm. It does not change `value`. */
@@ -50,7 +63,9 @@ function convertAll(items: readonly unknown[]): readonly unknown[] {
 }
 
 function convertView(view: ArrayBufferView): unknown {
-  if ([TypedArray, DataView].some((own) => view instanceof own)) return view;
+  // msgpackr looks up the class by name, and would store a subclass with a type code that it cannot read.
+  const isStandard = [tagOf(view), 'Buffer'].includes(view.constructor.name);
+  if (isStandard && [TypedArray, DataView].some((own) => view instanceof own)) return view;
   const { buffer } = new Uint8Array(view.buffer, view.byteOffset, view.byteLength).slice();
   const copy: object = Reflect.construct(Reflect.get(globalThis, tagOf(view)), [buffer]);
   // msgpackr writes plain MessagePack bytes, which every library reads, only if `constructor` is Buffer.

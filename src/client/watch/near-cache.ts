@@ -19,6 +19,7 @@ import type { CallOptions } from '../arguments/options.ts';
 import { defineCustomInspect } from '../arguments/print.ts';
 import type { Range } from '../arguments/ranges.ts';
 import type { KeyspaceView } from '../arguments/keyspace-view.ts';
+import type { DeepReadonly } from '../arguments/value-types.ts';
 import { CacheAgeTracker, DISTANT_PAST } from './cache-age.ts';
 import type { WatchBatch } from './watch-options.ts';
 import { Watch } from './watch.ts';
@@ -65,8 +66,9 @@ const MIN_CONFIRM_MS = 100;
  * previous value. If the watch falls behind compaction, the cache reloads the range and serves the old copy in the
  * meantime.
  *
- * Values that consist of plain objects and arrays are decoded once and deeply frozen; use `structuredClone` to get a
- * mutable copy. Values that contain dates, sets, bytes or class instances are decoded on each read, which is slower.
+ * Values that consist of plain objects and arrays are decoded once and deeply frozen, so reads return a
+ * {@link DeepReadonly}. Values that contain dates, sets, bytes or class instances are decoded on each read, which is
+ * slower.
  *
  * @typeParam Out - The type of the values that reads return.
  */
@@ -140,7 +142,7 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
    * - `INVALID_ARGUMENT` if the key is outside the cached range.
    * - `CLOSED` if the cache was closed, or the error that made it close.
    */
-  get(key: Key): Entry<Out> | undefined {
+  get(key: Key): Entry<DeepReadonly<Out>> | undefined {
     checkArgumentCount(arguments, 1);
     const bytes = this.#view.key(key);
     const name = this.#view.nameOf(bytes);
@@ -152,7 +154,8 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
   }
 
   /** Copies an entry unless it is frozen. Freezing cannot protect dates, sets, bytes or private fields. */
-  #shareOrCopy(entry: Entry<Out>): Entry<Out> {
+  #shareOrCopy(entry: Entry<Out>): Entry<DeepReadonly<Out>>;
+  #shareOrCopy(entry: Entry<Out>): Entry<unknown> {
     if (Object.isFrozen(entry)) return entry;
     const {
       keyBytes: key,
@@ -178,7 +181,7 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
   }
 
   /** Iterates over all entries in key order. All entries are from the same revision. */
-  [Symbol.iterator](): Iterator<Entry<Out>> {
+  [Symbol.iterator](): Iterator<Entry<DeepReadonly<Out>>> {
     const held = this.#loadedEntries();
     this.#ordered ??= [...held.values()].toSorted((a, b) => compareKeys(a.keyBytes, b.keyBytes));
     return this.#ordered.map((entry) => this.#shareOrCopy(entry)).values();

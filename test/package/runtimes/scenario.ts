@@ -58,6 +58,7 @@ async function codecs(sdk: typeof Sdk, msgpack: typeof Msgpack, keys: Keys): Pro
     [read.at.getTime(), [...read.tags], [...read.bytes], [...read.buffer]],
     [5, [...written.tags], [97], [97]],
   );
+  same('msgpack Buffer', read.buffer.toString(), buffer.toString());
   await keys.put(buffer, bytes);
   same('foreign bytes', (await keys.get('a'))?.text(), 'a');
 }

@@ -5,7 +5,14 @@ import { runInNewContext, runInThisContext } from 'node:vm';
 import * as v from 'valibot';
 import { afterAll, describe, expect, test } from 'vitest';
 
-import { type Codec, connect, type Entry, json, type Namespace } from '../../../src/client/index.ts';
+import {
+  type Codec,
+  connect,
+  type Entry,
+  json,
+  type Namespace,
+  type StandardSchema,
+} from '../../../src/client/index.ts';
 import { msgpack } from '../../../src/client/msgpack/index.ts';
 import { StoreNode } from './store-node.ts';
 
@@ -46,6 +53,8 @@ const VALUES = [
   ['[{ constructor: 1 }, { toJSON: 2, then: 3, hasOwnProperty: 4 }]', SAME, SAME],
   ['Array(2).fill({ shared: 1 })', SAME, SAME],
   ['JSON.parse(`{"__proto__":1}`)', SAME, REJECTED],
+  ['"\\uFEFF" + "a".repeat(61)', SAME, SAME],
+  ['"\\uFEFF" + "a".repeat(62)', SAME, REJECTED],
   ['{ a: undefined }', '{}', SAME],
   ['{ toJSON: () => 1 }', '1', '1'],
   ['Object.assign(new Map(), { toJSON: () => 1 })', '1', '1'],
@@ -90,7 +99,7 @@ describe.each([
   ['json(schema)', json(v.unknown()), 1],
   ['msgpack()', msgpack(), 2],
   ['msgpack(schema)', msgpack(v.unknown()), 2],
-] as const)('%s', (_, codec, column) => {
+] as const)('%s', (name, codec, column) => {
   test.each(VALUES.map((row) => [row[0], row[column]] as const))('%s: %s', async (source, outcome) => {
     const keys = newNamespace(codec);
     for (const run of [runInThisContext, runInNewContext]) {
@@ -99,6 +108,9 @@ describe.each([
         await expect(keys.put('k', value)).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' });
         await expect(keys.put('k', { list: [0, value] })).rejects.toThrow('at value.list.1');
         expect(await keys.get('k')).toBeUndefined();
+      } else if (name.includes('schema') && outcome !== SAME && outcome !== '{}') {
+        // A schema promises the type of its output, so a conversion is an error. Both cases of `{}` lose no data.
+        await expect(keys.put('k', value)).rejects.toThrow('would not read back unchanged');
       } else {
         await keys.put('k', value);
         const expected: unknown = runInThisContext(`(${outcome === SAME ? source : outcome})`);
@@ -157,6 +169,15 @@ const WRITES: Record<string, (keys: Keys, value: unknown, valid: unknown) => Pro
     await (await queue.take()).fail('no', { retry: false });
     return (await first(queue.deadLetters()))?.entry;
   },
+  keepRegistered: async (keys, value) => {
+    const stop = new AbortController();
+    await using watch = keys.watch('k', { from: (await db.put('start', '')).revision });
+    const registered = keys.keepRegistered('k', value, { signal: stop.signal });
+    const batch = await Promise.race([first(watch), registered]);
+    stop.abort();
+    await registered;
+    return batch?.events[0]?.entry;
+  },
   'campaign, leader': async (keys, value) => {
     await using _ = await keys.election('e').campaign(value);
     return await keys.election('e').leader();
@@ -201,6 +222,42 @@ describe.each<
     });
     expectDecoded(await path(keys, written, written));
   });
+});
+
+describe.each<[string, (schema: StandardSchema) => Codec<unknown>]>([
+  ['json', json],
+  ['msgpack', msgpack],
+])('%s with a schema', (_, codec) => {
+  const Account = v.object({
+    id: v.optional(v.string(), () => crypto.randomUUID()),
+    cents: v.pipe(
+      v.number(),
+      v.transform((amount) => amount * 100),
+    ),
+  });
+
+  test.each(Object.entries(WRITES))('%s stores the output of the schema', async (_name, path) => {
+    const entry = await path(newNamespace(codec(Account)), { cents: 0, isAdmin: true }, { cents: 0 });
+    const stored = codec(v.unknown()).decode(entry?.valueBytes ?? new Uint8Array());
+    expect(stored).toEqual({ id: expect.any(String), cents: 0 });
+    expect(entry?.value).toEqual(stored);
+  });
+
+  test.each(Object.entries(WRITES))('%s rejects an output that a read would change', async (_name, path) => {
+    await expect(path(newNamespace(codec(Account)), { cents: 1 }, { cents: 0 })).rejects.toMatchObject({
+      code: 'INVALID_ARGUMENT',
+      message: expect.stringContaining('value.cents would change'),
+      details: { hint: expect.any(String) },
+    });
+  });
+});
+
+test.each(Object.entries(READS))('%s returns a Buffer that msgpack has stored', async (_name, path) => {
+  const keys = newNamespace(msgpack());
+  const value = { v: Buffer.from('hi') };
+  const entry = await path(keys, (await keys.put('k', value)).revision, value);
+  expect(entry?.value).toStrictEqual(value);
+  expect(entry?.toJSON().value).toEqual({ v: { b64: 'aGk=' } });
 });
 
 test('an entry without a valid value is logged without its stored text', async () => {

@@ -40,6 +40,23 @@ test('bytes, dates, bigints and sets are unchanged by encoding and decoding', as
   expect((await settings.get('a'))?.value.icon).toEqual(SETTINGS.icon);
 });
 
+test('a Buffer reads back as a Buffer with its own memory, at any depth', () => {
+  const codec = msgpack<{ v: Buffer; nested: Set<Buffer[]>; plain: Uint8Array }>();
+  const written = { v: Buffer.from('hi'), nested: new Set([[Buffer.alloc(0)]]), plain: Uint8Array.of(1) };
+  const stored = new Uint8Array([0, ...Buffer.from(codec.encode(written))]).subarray(1);
+  const read = codec.decode(stored);
+  stored.fill(0);
+  expect(read).toStrictEqual(written);
+  expect(read.v.toString('base64')).toBe('aGk=');
+  expect([read.v.buffer.byteLength, read.plain.buffer.byteLength]).toEqual([2, 1]);
+});
+
+test('a subclass of a typed array reads back as its base class', () => {
+  class Digest extends Uint8Array {}
+  const stored = Buffer.from(msgpack().encode(Digest.of(1, 2)));
+  expect(msgpack().decode(stored)).toStrictEqual(Uint8Array.of(1, 2));
+});
+
 test('invalid MessagePack is rejected with VALUE_INVALID, and unsupported values with INVALID_ARGUMENT', async () => {
   await using store = await StoreNode.start();
   await using db = await connect(store.node.url);

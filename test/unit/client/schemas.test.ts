@@ -1,10 +1,10 @@
 import { inspect } from 'node:util';
 
 import * as v from 'valibot';
-import { expect, expectTypeOf, test } from 'vitest';
+import { describe, expect, expectTypeOf, test } from 'vitest';
 
 import { connectWithPlatform } from '../../../src/client/connect.ts';
-import { type Codec, connect, json } from '../../../src/client/index.ts';
+import { type Codec, connect, json, type StandardSchema } from '../../../src/client/index.ts';
 import { msgpack } from '../../../src/client/msgpack/index.ts';
 import { nodePlatform } from '../../support/scenarios/node-platform.ts';
 import { StoreNode } from './store-node.ts';
@@ -19,29 +19,34 @@ function copyOf(source: object | undefined): object {
   return { ...source };
 }
 
-test.each([
+const CODECS: [string, (schema: StandardSchema) => Codec<unknown>][] = [
   ['json', json],
   ['msgpack', msgpack],
-])('%s with a schema rejects writes and reads of a value that does not match', async (_, codec) => {
-  await using store = await StoreNode.start();
-  await using db = await connect(store.node.url);
-  const servers = db.withCodec(codec(SERVER));
-  await expect(servers.put('a', { port: 0 })).rejects.toMatchObject({
-    code: 'INVALID_ARGUMENT',
-    message: expect.stringContaining('port: '),
-  });
-  expect(await db.get('a')).toBeUndefined();
-  await db.withCodec(codec()).put('a', { port: 0 });
-  const entry = await servers.get('a');
-  expect(() => entry?.value).toThrow(/"a" .* port: /u);
-  expect(inspect(entry)).toContain('modRevision');
-});
+];
 
-test('a schema gives the types, and transforms a value once', async () => {
+test.each(CODECS)(
+  '%s with a schema rejects writes and reads of a value that does not match',
+  async (_, codec) => {
+    await using store = await StoreNode.start();
+    await using db = await connect(store.node.url);
+    const servers = db.withCodec(codec(SERVER));
+    await expect(servers.put('a', { port: 0 })).rejects.toMatchObject({
+      code: 'INVALID_ARGUMENT',
+      message: expect.stringContaining('port: '),
+    });
+    expect(await db.get('a')).toBeUndefined();
+    await db.withCodec(codec(v.unknown())).put('a', { port: 0 });
+    const entry = await servers.get('a');
+    expect(() => entry?.value).toThrow(/"a" .* port: /u);
+    expect(inspect(entry)).toContain('modRevision');
+  },
+);
+
+test('a schema gives the types, and transforms a value that was written without it', async () => {
   expectTypeOf(json(LENGTH)).toEqualTypeOf<Codec<string, number>>();
   await using store = await StoreNode.start();
   await using db = await connect(store.node.url);
-  await db.withCodec(json(LENGTH)).put('a', 'four');
+  await db.withCodec(json()).put('a', 'four');
   expect((await db.withCodec(json(LENGTH)).get('a'))?.value).toBe(4);
   expect((await db.get('a'))?.json(LENGTH)).toBe(4);
 });
@@ -51,6 +56,114 @@ test('a value that could not be read back, an asynchronous schema and any other 
   expect(() => json(v.objectAsync({})).encode({})).toThrow('asynchronous');
   for (const other of [null, {}, String])
     expect(() => Reflect.apply(json, undefined, [other])).toThrow('must implement Standard Schema');
+});
+
+const TO_DATE = v.pipe(v.string(), v.toDate());
+
+class Money {
+  readonly #cents: number;
+
+  constructor(cents: number) {
+    this.#cents = cents;
+  }
+
+  toJSON(): number {
+    return this.#cents;
+  }
+}
+
+function toMoney(factor: number): StandardSchema {
+  return v.pipe(
+    v.number(),
+    v.transform((cents) => new Money(cents * factor)),
+  );
+}
+
+function transforming(change: (value: never) => unknown): StandardSchema {
+  return v.pipe(
+    v.custom<never>(() => true),
+    v.transform(change),
+  );
+}
+
+function roundTrip(codec: Codec<unknown>, value: unknown): unknown {
+  return codec.decode(Buffer.from(codec.encode(value)));
+}
+
+describe.each(CODECS)('%s with a schema', (_, codec) => {
+  test.each<[string, StandardSchema, unknown, unknown]>([
+    ['a default', v.optional(v.number(), 25), undefined, 25],
+    ['a trimmed string', v.pipe(v.string(), v.trim()), ' a ', 'a'],
+    ['a coerced number', v.pipe(v.unknown(), v.toNumber()), '5', 5],
+    ['negative zero', v.number(), -0, 0],
+    ['no stripped field', v.object({ a: v.number() }), { a: 1, isAdmin: true, log: () => {} }, { a: 1 }],
+    ['an undefined property', v.object({ a: v.optional(v.number()) }), { a: undefined }, {}],
+    ['an array made from a Set', transforming((items: Iterable<number>) => [...items]), new Set([1]), [1]],
+    ['a class that the schema restores', toMoney(1), 5, 5],
+    [
+      'reordered properties',
+      transforming((fields: object) => Object.fromEntries(Object.entries(fields).toReversed())),
+      { a: 1, b: 2 },
+      { a: 1, b: 2 },
+    ],
+  ])('stores %s', (_name, schema, written, stored) => {
+    const bytes = Buffer.from(codec(schema).encode(written));
+    expect(codec(v.unknown()).decode(bytes)).toEqual(stored);
+  });
+
+  test.each<[string, StandardSchema, unknown]>([
+    ['changes the type', LENGTH, 'four'],
+    ['multiplies', transforming((price: number) => price * 100), 1],
+    ['appends to an array', transforming((list: number[]) => [...list, 0]), []],
+    ['removes from an array', transforming((list: number[]) => list.slice(0, -1)), [1, 2]],
+    ['overwrites an ID', transforming(() => ({ id: crypto.randomUUID() })), {}],
+    ['renames a field', transforming(({ a }: { a?: number }) => ({ b: a })), { a: 1 }],
+    ['modifies its input', transforming((it: { n: number }) => Object.assign(it, { n: it.n + 1 })), { n: 1 }],
+    ['moves a date', transforming((at: Date) => new Date(new Date(at).getTime() + 1)), new Date(0)],
+    ['changes a private field', toMoney(2), 1],
+    ['does not restore a class', v.unknown(), new Money(1)],
+    ['returns a Map', transforming(() => new Map()), 1],
+  ])('rejects a write with a hint if the schema %s', (_name, schema, value) => {
+    expect(() => codec(schema).encode(value)).toThrow(
+      expect.objectContaining({
+        message: expect.stringContaining('would not read back unchanged'),
+        details: { hint: expect.stringContaining('outside the schema') },
+      }),
+    );
+  });
+
+  test('rejects a Promise or a Map that the schema would turn into an empty object', () => {
+    const scores = codec(v.object({ byName: v.record(v.string(), v.number()) }));
+    for (const byName of [Promise.resolve({ ann: 1 }), new Map([['ann', 1]])]) {
+      expect(() => scores.encode({ byName })).toThrow('expected a plain object at value.byName');
+    }
+  });
+});
+
+test('json with a schema stores a date only if the schema restores it', () => {
+  const at = new Date(5);
+  expect(roundTrip(json(TO_DATE), at.toISOString())).toEqual(at);
+  expect(() => json(v.object({ at: v.union([v.date(), v.string()]) })).encode({ at })).toThrow(
+    'value.at would change',
+  );
+});
+
+test('a value from a read can be written back, but not with a field that the schema strips', () => {
+  const codec = json(v.object({ at: TO_DATE }));
+  expect(roundTrip(codec, { at: new Date(5) })).toEqual({ at: new Date(5) });
+  expect(() => roundTrip(codec, { at: new Date(5), isAdmin: true })).toThrow('at: Invalid type');
+});
+
+test('every attempt of a job has the same generated default', async () => {
+  await using store = await StoreNode.start();
+  await using db = await connect(store.node.url);
+  const Charge = v.object({ idempotencyKey: v.optional(v.string(), () => crypto.randomUUID()) });
+  const queue = db.withCodec(json(Charge)).queue('charges', { backoffMs: 0 });
+  await queue.push({});
+  const first = await queue.take();
+  await first.fail('declined');
+  await using second = await queue.take();
+  expect(second.value).toEqual(first.value);
 });
 
 test('a copy of an entry has its value, unless only keys were read', async () => {
