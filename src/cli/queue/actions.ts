@@ -32,7 +32,7 @@ export async function printDeadLetterJobs(
     printNotice('no dead-letter jobs found for this queue; check the name with quorate queue list');
 }
 
-export async function updateDeadLetterJobs(
+export async function updateJobs(
   { db, out, printNotice }: CommandContext,
   verb: 'retry' | 'remove',
   name: string,
@@ -48,8 +48,10 @@ export async function updateDeadLetterJobs(
   } catch (error) {
     throw count > 0 && isNotApplied(error) ? withOutcome(error, 'unknown') : error;
   }
-  if (count === 0 && target !== 'all')
-    throw new QuorateError('NOT_FOUND', `queue "${name}" has no dead-letter job ${target.id}`);
+  if (count === 0 && target !== 'all') {
+    const statuses = verb === 'retry' ? 'dead-letter' : 'waiting, delayed or dead-letter';
+    throw new QuorateError('NOT_FOUND', `queue "${name}" has no ${statuses} job ${target.id}`);
+  }
   if (counts !== null && counts.waiting + counts.delayed > 0)
     printNotice('waiting or delayed jobs remain; to delete them, use quorate queue purge');
   await printJobCount(out, verb === 'retry' ? 'retried' : 'removed', count);

@@ -36,9 +36,9 @@ export function addQueueCommands(parent: Command, run: RunWithClient): readonly 
     queue
       .command(verb)
       .summary(summary)
-      .description(`${summary}. Exit code 3 if the job is not found.`)
+      .description(`${summary}. Exit code 3 if there is no such job.`)
       .argument('<NAME>', '', utf8Parser('name'))
-      .argument('[ID]', 'job ID from quorate queue dead')
+      .argument('[ID]', 'job ID, for example from quorate queue dead')
       .option('--all', 'all dead-letter jobs in the queue')
       .action(
         async (
@@ -48,9 +48,9 @@ export function addQueueCommands(parent: Command, run: RunWithClient): readonly 
           command: Command,
         ) => {
           if (all !== (id === undefined)) command.error('error: specify either ID or --all');
-          const { updateDeadLetterJobs } = await import('./actions.ts');
+          const { updateJobs } = await import('./actions.ts');
           await run(command, (session) =>
-            updateDeadLetterJobs(session, verb, name, id === undefined ? 'all' : { id }),
+            updateJobs(session, verb, name, id === undefined ? 'all' : { id }),
           );
         },
       );
@@ -70,7 +70,7 @@ export function addQueueCommands(parent: Command, run: RunWithClient): readonly 
     list,
     dead,
     defineChange('retry', 'Retry a dead-letter job and reset its attempts'),
-    defineChange('remove', 'Delete a dead-letter job'),
+    defineChange('remove', 'Delete a waiting, delayed or dead-letter job'),
     purge,
   ];
 }

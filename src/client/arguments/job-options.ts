@@ -61,7 +61,8 @@ export interface JobOptions extends RetryOptions {
 
   /**
    * A deduplication ID of 1 to 1,000 characters. Another push with the same ID adds no job while the first job exists,
-   * even in the dead-letter queue, and for at least `dedupMs`. Only `cancel` and `purge` release the ID earlier.
+   * even in the dead-letter queue, and for at least `dedupMs`. Only `purge`, and `remove` for a waiting or delayed
+   * job, release the ID earlier.
    */
   readonly dedupId?: string | undefined;
 

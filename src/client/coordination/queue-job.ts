@@ -1,6 +1,5 @@
 /** The jobs of a queue as applications see them. */
 import { QuorateError } from '../../wire/errors.ts';
-import { checkNoOptions } from '../../wire/extra-arguments.ts';
 import type { JobState, JobStatus } from '../../wire/keys/queue-keys.ts';
 import { checkArguments, checkBoolean } from '../arguments/checked-options.ts';
 import type { Entry } from '../arguments/entry.ts';
@@ -11,7 +10,7 @@ import { defineCustomInspect } from '../arguments/print.ts';
 import type { RequestSender } from '../requests/request-sender.ts';
 import type { AttemptOutcome, JobClaim } from './queue-claim.ts';
 
-const RELEASED = 'the job was released without calling done(); to record a reason, call job.fail(error)';
+const DISPOSED = 'the job was disposed without calling done(); to record a reason, call job.fail(error)';
 
 abstract class JobData<Out> {
   /**
@@ -185,15 +184,9 @@ export class Job<Out = Uint8Array> extends JobData<Out> implements AsyncDisposab
     await this.#end({ outcome: 'givenBack', delayMs: checkDelay('delayMs', options.delayMs ?? 0) }, options);
   }
 
-  /** Marks the attempt as failed, unless it has finished already. Never rejects. */
-  async release(): Promise<void> {
-    checkNoOptions(arguments[0]);
-    if (this.#claim.outcome === undefined) await Promise.allSettled([this.fail(RELEASED)]);
-  }
-
-  /** Calls `release` at the end of an `await using` block. */
+  /** Fails the attempt at the end of an `await using` block, unless it has finished already. Never rejects. */
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.release();
+    if (this.#claim.outcome === undefined) await Promise.allSettled([this.fail(DISPOSED)]);
   }
 
   async #end(end: AttemptOutcome, options: CallOptions): Promise<void> {

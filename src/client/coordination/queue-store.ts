@@ -14,6 +14,7 @@ import type { Codec } from '../arguments/codec.ts';
 import { keyText } from '../arguments/keys.ts';
 import { type KeyspaceView, ROOT_KEYSPACE_VIEW } from '../arguments/keyspace-view.ts';
 import type { Keyspace } from '../keyspace/keyspace.ts';
+import type { TxnStep } from '../keyspace/txn-types.ts';
 import type { CoordinationContext } from './lock-handle.ts';
 import { JobInfo } from './queue-job.ts';
 
@@ -72,11 +73,14 @@ export class QueueStore<Out> {
         if (job?.status === status) yield job;
   }
 
-  /** Deletes the job if it has one of these statuses, and returns whether it had. `release` applies to its `dedupId`. */
+  /**
+   * Deletes the job if it has one of these statuses, and returns whether it had. `release` says when its `dedupId` is
+   * released before `dedupMs` has passed.
+   */
   async delete(
     id: string,
     statuses: readonly JobStatus[],
-    release: 'now' | 'afterDedupMs',
+    release: 'always' | 'unlessDead',
     limits: TimeoutAndSignal,
   ): Promise<boolean> {
     const [dirs, link] = [directoriesOf(statuses), this.key('dedupId', id)];
@@ -90,13 +94,21 @@ export class QueueStore<Out> {
     const [dedupId] = first.results;
     if (dedupId === undefined) return false;
     const key = this.key('dedup', keyText(dedupId.value));
-    // The cluster rewrites this key when `dedupMs` has passed. Until then, it has the revision of the push.
-    const modRevision = release === 'now' ? 0 : dedupId.modRevision;
-    const isReleasable = [
-      { key, value: id },
-      { key, operator: '>', modRevision },
-    ] as const;
-    const all = [...steps, { delete: link }, { txn: { when: isReleasable, do: [{ delete: key }] } }];
+    const releaseIfNewerThan = (modRevision: number): readonly TxnStep[] => {
+      const isReleasable = [
+        { key, value: id },
+        { key, operator: '>', modRevision },
+      ] as const;
+      return [{ txn: { when: isReleasable, do: [{ delete: key }] } }];
+    };
+    // The job can change its status between the two requests, so the transaction itself selects the rule.
+    const releasing = {
+      when: release === 'always' ? [] : [{ key: this.key('dead', id), version: 0 }],
+      do: releaseIfNewerThan(0),
+      // The cluster rewrites the key when `dedupMs` has passed. Until then, it has the revision of the push.
+      otherwise: releaseIfNewerThan(dedupId.modRevision),
+    };
+    const all = [...steps, { delete: link }, { txn: releasing }];
     const withDedupId = [...when, { key: link, version: dedupId.version }];
     return (await store.txn({ when: withDedupId, do: all }, limits)).succeeded;
   }
@@ -112,7 +124,7 @@ export class QueueStore<Out> {
     try {
       for await (const ids of this.#pages(dirs, range, limits)) {
         const deletions = ids.map(async (id) => {
-          if (await this.delete(id, statuses, 'now', limits)) count += 1;
+          if (await this.delete(id, statuses, 'always', limits)) count += 1;
         });
         await Promise.allSettled(deletions);
         await Promise.all(deletions);

@@ -44,7 +44,7 @@ export interface ListJobsOptions extends CallOptions {
   readonly after?: string | undefined;
 }
 
-const PURGED_STATUSES = ['waiting', 'delayed', 'dead'] as const;
+const REMOVABLE_STATUSES = ['waiting', 'delayed', 'dead'] as const;
 
 /** Options of `queue.purge`. */
 export interface PurgeOptions extends CallOptions {
@@ -198,7 +198,7 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
   }
 
   /**
-   * Returns the job with this ID; `undefined` if it is done, canceled or removed.
+   * Returns the job with this ID; `undefined` if it is done or removed.
    *
    * @param id - The job ID that `push` returned.
    * @param options - The timeout and abort signal.
@@ -237,22 +237,6 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
   }
 
   /**
-   * Deletes a waiting or delayed job, and releases its `dedupId`.
-   *
-   * @param id - The job ID that `push` returned.
-   * @param options - The timeout and abort signal.
-   * @returns `false` if no waiting or delayed job has this ID.
-   */
-  async cancel(id: string, options: CallOptions = {}): Promise<boolean> {
-    checkArguments('call', arguments, 2);
-    const limits = this.#calls.limits(untraced(options));
-    return await this.#named(
-      'cancel',
-      this.#store.delete(toStoredJobId(id), ['waiting', 'delayed'], 'now', limits),
-    );
-  }
-
-  /**
    * Requeues a dead-letter job and resets its attempt count.
    *
    * @param id - The job ID that `push` returned.
@@ -268,19 +252,18 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
   }
 
   /**
-   * Deletes a dead-letter job. Its `dedupId` stays reserved until `dedupMs` after the push.
+   * Deletes a job that is not running. Removing a waiting or delayed job releases its `dedupId`. The `dedupId` of a
+   * dead-letter job stays reserved until `dedupMs` after the push, like that of a completed job.
    *
    * @param id - The job ID that `push` returned.
    * @param options - The timeout and abort signal.
-   * @returns `false` if no dead-letter job has this ID.
+   * @returns `false` if the job is running or does not exist.
    */
   async remove(id: string, options: CallOptions = {}): Promise<boolean> {
     checkArguments('call', arguments, 2);
     const limits = this.#calls.limits(untraced(options));
-    return await this.#named(
-      'remove',
-      this.#store.delete(toStoredJobId(id), ['dead'], 'afterDedupMs', limits),
-    );
+    const deleted = this.#store.delete(toStoredJobId(id), REMOVABLE_STATUSES, 'unlessDead', limits);
+    return await this.#named('remove', deleted);
   }
 
   /**
@@ -292,11 +275,11 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
    */
   async purge(options: PurgeOptions = {}): Promise<number> {
     checkArguments('purge', arguments, 1);
-    const statuses = PURGED_STATUSES.filter(
+    const statuses = REMOVABLE_STATUSES.filter(
       (each) => options.status === undefined || each === options.status,
     );
     if (statuses.length === 0)
-      throw invalidArgumentError(`job status must be one of ${PURGED_STATUSES.join(', ')}`);
+      throw invalidArgumentError(`job status must be one of ${REMOVABLE_STATUSES.join(', ')}`);
     return await this.#named('purge', this.#store.purge(statuses, this.#calls.limits(untraced(options))));
   }
 

@@ -24,15 +24,14 @@ const TABS = [
 
 /** By the names of the SDK's methods. */
 const ACTIONS = {
-  cancel: { verb: 'Cancel', effect: 'The job will not run.', done: 'was canceled', needs: 'waiting' },
-  retry: { verb: 'Retry', effect: 'The job will be requeued.', done: 'was requeued', needs: 'dead' },
-  remove: { verb: 'Remove', effect: 'The job will not run.', done: 'was removed', needs: 'dead' },
+  retry: { verb: 'Retry', effect: 'The job will be requeued.', done: 'was requeued', failure: 'is no longer dead' },
+  remove: { verb: 'Remove', effect: 'The job will not run.', done: 'was removed', failure: 'is running or no longer exists' },
 } as const;
 type Method = keyof typeof ACTIONS;
 
 const METHODS: Readonly<Record<JobStatus, readonly Method[]>> = {
-  waiting: ['cancel'],
-  delayed: ['cancel'],
+  waiting: ['remove'],
+  delayed: ['remove'],
   running: [],
   dead: ['retry', 'remove'],
 };
@@ -157,7 +156,7 @@ function JobDetails({ queue, id }: OfQueue & { readonly id: string }): VNode {
     <LoadingBoundary live={live}>
       {({ job }) =>
         job === undefined ? (
-          <p class="empty">Job {id} not found. Completed and canceled jobs are not retained.</p>
+          <p class="empty">Job {id} not found. Completed and removed jobs are not retained.</p>
         ) : (
           <>
             <div class="row heading">
@@ -217,7 +216,7 @@ function Actions({ queue, job: { id, status, value } }: OfQueue & { readonly job
   const { db, permissions } = useSession();
   const { ask } = useFeedback();
   const offer = (method: Method): void => {
-    const { verb, effect, done, needs } = ACTIONS[method];
+    const { verb, effect, done, failure } = ACTIONS[method];
     ask({
       title: `${verb} job ${id}?`,
       body: (
@@ -230,7 +229,7 @@ function Actions({ queue, job: { id, status, value } }: OfQueue & { readonly job
       rejection: 'Go back',
       isDestructive: method !== 'retry',
       act: async () => {
-        if (!(await db.queue(queue)[method](id))) throw new Error(`the job is no longer ${needs}`);
+        if (!(await db.queue(queue)[method](id))) throw new Error(`the job ${failure}`);
         return `Job ${id} ${done}.`;
       },
     });

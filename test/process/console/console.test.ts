@@ -263,7 +263,7 @@ test('on a phone, a user frees a stuck lock, retries a dead-letter job, and sees
   }
 });
 
-test('a user lists waiting jobs, finds one by its id, and cancels only jobs that have not started', async () => {
+test('a user lists waiting jobs, finds one by its id, and removes only jobs that have not started', async () => {
   const reports = db.queue('reports');
   for (let number = 1; number <= 31; number += 1) await reports.push(`report ${number}.`, { type: 'pdf' });
   const later = await reports.push('yearly report', { delayMs: 7_200_000 });
@@ -274,11 +274,11 @@ test('a user lists waiting jobs, finds one by its id, and cancels only jobs that
   await reads(page, 'report 30.');
   await reads(page, 'Waiting 31Delayed 1', '.tabs');
   await look(page, 'jobs');
-  await click(page, 'Cancel job');
-  await look(page, 'cancel-job');
+  await click(page, 'Remove job');
+  await look(page, 'remove-job');
   const started = await reports.take();
-  await click(page, 'Cancel job', 'dialog');
-  await reads(page, 'the job is no longer waiting', 'dialog');
+  await click(page, 'Remove job', 'dialog');
+  await reads(page, 'the job is running or no longer exists', 'dialog');
   await click(page, 'Go back', 'dialog');
   await started.done();
 
@@ -286,8 +286,8 @@ test('a user lists waiting jobs, finds one by its id, and cancels only jobs that
   await reads(page, /report 31\..*Next page/su);
   await page.getByRole('link', { name: 'Next page' }).click();
   await reads(page, 'last report');
-  await click(page, 'Cancel job');
-  await click(page, 'Cancel job', 'dialog');
+  await click(page, 'Remove job');
+  await click(page, 'Remove job', 'dialog');
   await reads(page, 'no more waiting jobs');
   expect(await reports.get(last.id)).toBeUndefined();
 
@@ -295,8 +295,8 @@ test('a user lists waiting jobs, finds one by its id, and cancels only jobs that
   await click(page, 'Find');
   await reads(page, /delayedStarts in[12] h.*yearly report/su);
   await look(page, 'job');
-  await click(page, 'Cancel job');
-  await click(page, 'Cancel job', 'dialog');
+  await click(page, 'Remove job');
+  await click(page, 'Remove job', 'dialog');
   await reads(page, `Job ${later.id} not found`);
   expect(await reports.counts()).toEqual({ waiting: 30, delayed: 0, running: 0, dead: 0 });
 });

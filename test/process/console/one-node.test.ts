@@ -98,8 +98,8 @@ test.for(['its own port', 'a tunnel'])(
     await reads(page, 'ago', '.facts');
     await db.queue('mails').push('hello');
     await goTo(page, 'queues?queue=mails');
-    await click(page, 'Cancel job');
-    await click(page, 'Cancel job', 'dialog');
+    await click(page, 'Remove job');
+    await click(page, 'Remove job', 'dialog');
     await reads(page, 'no waiting jobs');
     await db.lock('nightly');
     await goTo(page, 'leases');

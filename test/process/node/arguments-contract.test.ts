@@ -143,7 +143,6 @@ const API: Readonly<Record<string, Subject>> = {
       list: [[{}], `${CALL} status after`],
       deadLetters: [[{}], CALL],
       purge: [[{}], `${CALL} status`],
-      cancel: [['1', {}], CALL],
       retry: [['1', {}], CALL],
       remove: [['1', {}], CALL],
     },
@@ -154,7 +153,6 @@ const API: Readonly<Record<string, Subject>> = {
       done: [[{}], CALL],
       fail: [['error', {}], `${CALL} retry`],
       giveBack: [[{}], `${CALL} delayMs`],
-      release: NONE,
     },
   },
   db: {

@@ -105,7 +105,6 @@ test('coordination calls have their own names and errors, and hide their request
     [() => queue.take({ timeoutMs: 50 }), 'queue.take q TIMEOUT'],
     [() => queue.counts(), 'queue.counts q'],
     [() => queue.get('1'), 'queue.get q'],
-    [() => queue.cancel('1'), 'queue.cancel q'],
     [() => queue.retry('1'), 'queue.retry q'],
     [() => queue.remove('1'), 'queue.remove q'],
   ];

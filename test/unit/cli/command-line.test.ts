@@ -105,9 +105,20 @@ test('a lock is listed and freed, and a dead-letter job is listed and retried', 
   expect((await quorate('queue remove mails all')).code).toBe(2);
   expect((await quorate('queue retry mails --all')).out).toBe('1\n');
   expect((await quorate('queue list')).out).toBe('mails\t1\t0\t0\t0\n');
-  expect((await quorate(`queue remove mails ${id}`)).code).toBe(3);
+  expect((await quorate(`queue retry mails ${id}`)).code).toBe(3);
   expect((await quorate('queue purge mails --status dead')).out).toBe('0\n');
   expect((await quorate('queue purge mails')).out).toBe('1\n');
+});
+
+test('queue remove deletes a waiting job, but not a running one', async () => {
+  const queue = db.queue('mails');
+  await queue.push('running');
+  const waiting = await queue.push('waiting');
+  const running = await queue.take();
+  expect((await quorate(`queue remove mails ${running.id}`)).code).toBe(3);
+  expect((await quorate(`queue remove mails ${waiting.id}`)).out).toBe('1\n');
+  expect(await queue.get(waiting.id)).toBeUndefined();
+  await running.done();
 });
 
 test.each([0, 60_000])(

@@ -1,4 +1,4 @@
-/** Pushes jobs in every way that the SDK has, cancels some, and tells the invariants what it has learned. */
+/** Pushes jobs in every way that the SDK has, removes some, and tells the invariants what it has learned. */
 import type { JobOptions } from '../../../client/arguments/job-options.ts';
 import type { Db } from '../../../client/db.ts';
 import { isTransient } from '../../../client/engine/rules/retry-policy.ts';
@@ -39,8 +39,8 @@ export class Producer {
   readonly #draws: RandomStream;
   #jobs = 0;
   #parkedRound = 0;
-  /** The newest job that was pushed alone, until the producer tries to cancel it. */
-  #cancellable: { readonly name: string; readonly id: string } | null = null;
+  /** The newest job that was pushed alone, until the producer tries to remove it. */
+  #removable: { readonly name: string; readonly id: string } | null = null;
 
   constructor(invariants: QueueInvariants, draws: RandomStream) {
     this.#invariants = invariants;
@@ -48,7 +48,7 @@ export class Producer {
   }
 
   async step(db: Db): Promise<void> {
-    if (this.#draws.chance(40)) await this.#cancel(db);
+    if (this.#draws.chance(40)) await this.#remove(db);
     if (this.#draws.chance(30)) await this.#reuseDedupId(db);
     await this.#draws.pick([
       () => this.#push(db),
@@ -69,7 +69,7 @@ export class Producer {
     this.#invariants.onPushOutcome(name, isStale ? 'rejected' : outcomeOf(pushed));
     if (typeof pushed === 'string') return;
     this.#invariants.onId(name, pushed.id);
-    this.#cancellable = { name, id: pushed.id };
+    this.#removable = { name, id: pushed.id };
   }
 
   async #pushTwice(db: Db): Promise<void> {
@@ -85,7 +85,7 @@ export class Producer {
     }
   }
 
-  /** Reuses one `dedupId` in a queue without workers, before and after its job is canceled or purged. */
+  /** Reuses one `dedupId` in a queue without workers, before and after its job is removed or purged. */
   async #reuseDedupId(db: Db): Promise<void> {
     const queue = db.queue(PARKED_QUEUE_NAME);
     const options = {
@@ -97,7 +97,7 @@ export class Producer {
     this.#invariants.onReservedPush(options.dedupId, pushed.id);
     if (this.#draws.chance(70)) return;
     const reply = await resultOf(
-      this.#draws.chance(50) ? queue.cancel(pushed.id) : queue.purge().then(() => true),
+      this.#draws.chance(50) ? queue.remove(pushed.id) : queue.purge().then(() => true),
     );
     // A deletion that has failed may still take effect, so nothing more is known about this ID.
     if (typeof reply === 'string') this.#parkedRound += 1;
@@ -144,13 +144,13 @@ export class Producer {
     this.#invariants.onPushOutcome(name, outcomeOf(await resultOf(committed)));
   }
 
-  async #cancel(db: Db): Promise<void> {
-    const job = this.#cancellable;
+  async #remove(db: Db): Promise<void> {
+    const job = this.#removable;
     if (job === null) return;
-    this.#cancellable = null;
-    const reply = await resultOf(db.queue(QUEUE_NAME).cancel(job.id));
-    if (reply === true) this.#invariants.onCancel(job.name, 'acknowledged');
-    if (reply === 'unknown') this.#invariants.onCancel(job.name, 'unknown');
+    this.#removable = null;
+    const reply = await resultOf(db.queue(QUEUE_NAME).remove(job.id));
+    if (reply === true) this.#invariants.onRemoval(job.name, 'acknowledged');
+    if (reply === 'unknown') this.#invariants.onRemoval(job.name, 'unknown');
   }
 
   #newJob(origin: JobOrigin): NewJob {

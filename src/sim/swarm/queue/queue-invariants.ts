@@ -13,7 +13,7 @@ const ONE_HOLDER = 'a job has one holder at a time';
 // Guarantees: QUEUE-7
 const ENDS_ONCE = 'a job ends once';
 // Guarantees: QUEUE-3
-const CANCELLED = 'a cancelled job does not run';
+const REMOVED = 'a removed job does not run';
 /** The invariant that says which jobs may exist, by the way in which a job was pushed. */
 const EXISTENCE = {
   alone: 'a queue has only the jobs that were pushed',
@@ -45,7 +45,7 @@ interface TrackedJob {
   readonly origin: JobOrigin;
   /** What the producer was told. */
   push: 'unknown' | 'acknowledged' | 'rejected';
-  cancel: 'none' | 'unknown' | 'acknowledged';
+  removal: 'none' | 'unknown' | 'acknowledged';
   id: string | undefined;
   earliestMs: number;
   /** The newest attempt that has begun, and its end. */
@@ -78,7 +78,7 @@ export class QueueInvariants {
     this.#jobs.set(name, {
       origin,
       push: 'unknown',
-      cancel: 'none',
+      removal: 'none',
       id: undefined,
       earliestMs,
       last: undefined,
@@ -97,14 +97,14 @@ export class QueueInvariants {
     if (job.id !== id) this.violated(EXISTENCE[job.origin], `${name} has the ids ${job.id} and ${id}`);
   }
 
-  /** Called for a push to the queue without workers, whose jobs exist until they are canceled or purged. */
+  /** Called for a push to the queue without workers, whose jobs exist until they are removed or purged. */
   onReservedPush(dedupId: string, id: string): void {
     const last = this.#reservations.get(dedupId);
     if (last?.isReleased === false && last.id !== id)
       this.violated(EXISTENCE.repeated, `${dedupId} has the jobs ${last.id} and ${id}`);
     if (last?.isReleased === true && last.id === id)
       // Guarantees: QUEUE-2
-      this.violated('cancel and purge release a dedupId', `${dedupId} still belongs to job ${id}`);
+      this.violated('remove and purge release a dedupId', `${dedupId} still belongs to job ${id}`);
     this.#reservations.set(dedupId, { id, isReleased: false });
   }
 
@@ -113,17 +113,17 @@ export class QueueInvariants {
     if (last !== undefined) last.isReleased = true;
   }
 
-  onCancel(name: string, outcome: TrackedJob['cancel']): void {
+  onRemoval(name: string, outcome: TrackedJob['removal']): void {
     const job = this.#job(name);
-    job.cancel = outcome;
-    if (outcome === 'acknowledged' && isHeld(job)) this.violated(CANCELLED, `${name} is running`);
+    job.removal = outcome;
+    if (outcome === 'acknowledged' && isHeld(job)) this.violated(REMOVED, `${name} is running`);
   }
 
   onStart(name: string, held: Attempt): void {
     this.onId(name, held.id);
     const job = this.#job(name);
     const what = `attempt ${held.attempt} at ${name}`;
-    if (job.cancel === 'acknowledged') this.violated(CANCELLED, `${what} began`);
+    if (job.removal === 'acknowledged') this.violated(REMOVED, `${what} began`);
     if (held.lost.aborted) this.violated(ONE_HOLDER, `${what} began after its claim was lost`);
     if (isHeld(job)) this.violated(ONE_HOLDER, `${what} began before the last holder was told`);
     // Only the end of a lease can use up an attempt that no handler has seen, or overrule the end that one asked for.
@@ -156,9 +156,9 @@ export class QueueInvariants {
   }
 
   checkEnd(name: string, { hasReceipt, results, deadAfter }: FinalJobState): void {
-    const { origin, push, cancel, last, wasHandled } = this.#job(name);
+    const { origin, push, removal, last, wasHandled } = this.#job(name);
     const isDead = deadAfter !== undefined;
-    const hasExisted = last !== undefined || isDead || cancel !== 'none';
+    const hasExisted = last !== undefined || isDead || removal !== 'none';
     const facts = `${name}: its push is ${push}, and it has ${hasExisted ? '' : 'not '}appeared in the queue`;
     if (hasExisted && push === 'rejected') this.violated(EXISTENCE[origin], facts);
     if (origin === 'transaction') {
@@ -170,17 +170,17 @@ export class QueueInvariants {
       this.count(hasReceipt ? 'jobs of committed transactions' : 'pushes of failed transactions');
     }
     if (!hasExisted && push !== 'acknowledged') return;
-    const ends = results + Number(isDead) + Number(cancel === 'acknowledged');
+    const ends = results + Number(isDead) + Number(removal === 'acknowledged');
     if (ends > 1)
-      this.violated(ENDS_ONCE, `${name} has ${results} results; dead: ${isDead}; cancel: ${cancel}`);
-    if (ends === 0 && !wasHandled && cancel === 'none')
+      this.violated(ENDS_ONCE, `${name} has ${results} results; dead: ${isDead}; removal: ${removal}`);
+    if (ends === 0 && !wasHandled && removal === 'none')
       // Guarantees: QUEUE-1
-      this.violated('each job is finished, cancelled or dead', `${name} is lost`);
+      this.violated('each job is finished, removed or dead', `${name} is lost`);
     if (isDead && last?.end === 'failedForGood' && deadAfter === last.held.attempt)
       this.count('jobs failed for good');
     else if (isDead && deadAfter !== MAX_ATTEMPTS)
       this.violated(COUNTED, `${name} is dead after ${deadAfter} attempts`);
-    this.count(isDead ? 'dead jobs' : cancel === 'acknowledged' ? 'cancelled jobs' : 'finished jobs');
+    this.count(isDead ? 'dead jobs' : removal === 'acknowledged' ? 'removed jobs' : 'finished jobs');
   }
 
   violated(invariant: string, detail: string): never {

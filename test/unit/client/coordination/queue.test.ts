@@ -48,7 +48,7 @@ test('a queue gives each job to one worker at a time until it is done, in order'
     expect([a, b, c].map(({ entry }) => entry.text())).toEqual(['a', 'b', 'c']);
     expect(await queue.counts()).toEqual({ ...EMPTY, waiting: 1, running: 3 });
     await a.done();
-    await b.release();
+    await b[Symbol.asyncDispose]();
     const again = await queue.take();
     expect([again.id, again.attempt]).toEqual([b.id, 2]);
     await expect(b.done()).rejects.toMatchObject({
@@ -101,7 +101,7 @@ test('a job that throws holds up no other job, waits longer each time, and is mo
   });
 });
 
-test('a dead-letter job can be retried or removed, and other jobs cannot', async () => {
+test('a dead-letter job can be retried once, or removed', async () => {
   await withStore(async (db) => {
     const queue = db.queue('mails', { maxAttempts: 9 });
     const ids = [];
@@ -111,7 +111,7 @@ test('a dead-letter job can be retried or removed, and other jobs cannot', async
     }
     expect(await deadLettersOf(queue)).toEqual(['a', 'b', 'c'].map((mail) => [mail, 1, 'x'.repeat(500)]));
     const [a = '', b = ''] = ids;
-    expect([await queue.retry(a), await queue.retry(a), await queue.remove(a)]).toEqual([true, false, false]);
+    expect([await queue.retry(a), await queue.retry(a)]).toEqual([true, false]);
     expect([await queue.remove(b), await queue.retry(b)]).toEqual([true, false]);
     expect(await queue.counts()).toEqual({ ...EMPTY, waiting: 1, dead: 1 });
     expect(await queue.take()).toMatchObject({ id: a, attempt: 1, maxAttempts: 1 });
@@ -224,7 +224,7 @@ test.each(['draining', 'running a suspect'])(
   },
 );
 
-test('a job that must run alone is counted, listed and canceled as a waiting job', async () => {
+test('a job that must run alone is counted, listed and removed as a waiting job', async () => {
   await withStore(async (db, store) => {
     const queue = db.queue('mails');
     await queue.push('a', { delayMs: 1 });
@@ -232,9 +232,9 @@ test('a job that must run alone is counted, listed and canceled as a waiting job
     await queue.push('c');
     advanceTo(store, 2);
     expect(await queue.counts()).toEqual({ ...EMPTY, waiting: 3 });
-    const canceled = [];
-    for await (const { id, entry } of queue.list()) if (await queue.cancel(id)) canceled.push(entry.text());
-    expect(canceled).toEqual(['a', 'b', 'c']);
+    const removed = [];
+    for await (const { id, entry } of queue.list()) if (await queue.remove(id)) removed.push(entry.text());
+    expect(removed).toEqual(['a', 'b', 'c']);
     expect(await leftovers(db)).toEqual([]);
   });
 });
@@ -245,7 +245,7 @@ test('a job that its worker has finished with a transaction is not tried again, 
     for (const mail of ['a', 'b', 'c']) await queue.push(mail);
     const [a, b] = [await queue.take(), await queue.take()];
     for (const job of [a, b]) await db.txn({ do: [{ delete: job.entry.key, fence: job }] });
-    await a.release();
+    await a[Symbol.asyncDispose]();
     await abandon(db, store, b);
     await (await queue.take()).done();
     expect(await leftovers(db)).toEqual([]);
@@ -405,7 +405,7 @@ test.each([
       for (const mail of [first, second]) await queue.push(mail);
       const held = await queue.take();
       await abandon(db, store, second === 'alone' ? await queue.take() : held);
-      if (second === 'alone') await held.release();
+      if (second === 'alone') await held[Symbol.asyncDispose]();
       const stop = new AbortController();
       const handle = async ({ entry }: Job): Promise<unknown> =>
         entry.text() === 'hangs' ? await once(stop.signal, 'abort') : stop.abort();
@@ -461,7 +461,7 @@ test.each(['waiting/!', 'waiting/0!', 'waiting/0000000000000001-00000', 'idle/zz
 
 test.each([
   ['fail without waiting', (job: Job) => void job.fail('no'), 1],
-  ['release without waiting', (job: Job) => void job.release(), 1],
+  ['dispose without waiting', (job: Job) => void job[Symbol.asyncDispose](), 1],
   ['fail in vain', (job: Job) => job.fail('no', { signal: AbortSignal.abort() }).catch(() => {}), 1],
   ['done without waiting', (job: Job) => void job.done(), 0],
 ])('a handler that calls %s and returns has decided the attempt', async (_, end, delayed) => {
@@ -490,7 +490,7 @@ test('a job is found whose id is as high as the revisions after a restore can be
   });
 });
 
-test('jobs can be read, listed and cancelled, unless they are running', async () => {
+test('jobs can be read, listed and removed, unless they are running', async () => {
   await withStore(async (db) => {
     const queue = db.queue('mails');
     const pushes = await Promise.all(Array.from({ length: 40 }, () => queue.push('a', { type: 'mail' })));
@@ -501,9 +501,9 @@ test('jobs can be read, listed and cancelled, unless they are running', async ()
     const listed = [];
     for await (const { id } of queue.list({ after: third })) listed.push(id);
     expect(listed).toEqual(rest);
-    const cancelled = [];
-    for (const id of [first, second, second, later]) cancelled.push(await queue.cancel(id));
-    expect(cancelled).toEqual([false, true, false, true]);
+    const removed = [];
+    for (const id of [first, second, second, later]) removed.push(await queue.remove(id));
+    expect(removed).toEqual([false, true, false, true]);
     expect([(await queue.get(first))?.status, await queue.get(second)]).toEqual(['running', undefined]);
   });
 });
@@ -551,9 +551,13 @@ const JOB_ENDINGS: Readonly<Record<string, (db: Db, job: Job, store: StoreNode) 
     await job.fail('no', { retry: false });
     await db.queue('mails').remove(job.id);
   },
-  'is canceled': async (db, job) => {
+  'is removed while waiting': async (db, job) => {
     await job.giveBack();
-    await db.queue('mails').cancel(job.id);
+    await db.queue('mails').remove(job.id);
+  },
+  'is removed while delayed': async (db, job) => {
+    await job.giveBack({ delayMs: 1_000 });
+    await db.queue('mails').remove(job.id);
   },
   'is purged': async (db, job) => {
     await job.fail('no', { retry: false });
@@ -571,7 +575,7 @@ for (const [ending, finish] of Object.entries(JOB_ENDINGS)) {
         advanceTo(store, atMs);
         expect(await push()).toEqual({ id, isDuplicate: true });
         await finish(db, await db.queue('mails').take(), store);
-        if (atMs < 100 && !['is canceled', 'is purged'].includes(ending)) {
+        if (atMs < 100 && !/is removed while|is purged/u.test(ending)) {
           expect(await push()).toEqual({ id, isDuplicate: true });
           advanceTo(store, 101);
         }
@@ -581,6 +585,35 @@ for (const [ending, finish] of Object.entries(JOB_ENDINGS)) {
     },
   );
 }
+
+test('remove applies the deduplication rule of the status that the job has when it is deleted', async () => {
+  await withStore(async (db, store) => {
+    const queue = db.queue('mails');
+    const { id } = await queue.push('a', { dedupId: 'a' });
+    const job = await queue.take();
+    expect(await queue.remove(id)).toBe(false);
+    await job.fail('no', { retry: false });
+    const stored = Buffer.from(job.waitQueue.split('/').at(-1) ?? '');
+    let transactions = 0;
+    store.beforeWrite = ({ type }) => {
+      if (type === 'txn') transactions += 1;
+      if (transactions === 2) store.apply({ type: 'queueRetry', key: Buffer.from('~queue/mails#'), job: stored });
+    };
+    expect(await queue.remove(id)).toBe(true);
+    expect(await leftovers(db)).toEqual([]);
+  });
+});
+
+test('a job has no release method, and a queue has no cancel method', async () => {
+  await withStore(async (db) => {
+    const queue = db.queue('mails');
+    await queue.push('a');
+    const job = await queue.take();
+    expectTypeOf(job).not.toHaveProperty('release');
+    expectTypeOf(queue).not.toHaveProperty('cancel');
+    expect(['release' in job, 'cancel' in queue]).toEqual([false, false]);
+  });
+});
 
 test('purge deletes all jobs except running ones and those that are pushed meanwhile', async () => {
   await withStore(async (db, store) => {
