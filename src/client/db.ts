@@ -68,7 +68,8 @@ export class Db extends Namespace implements AsyncDisposable {
   constructor(driver: EngineDriver, timeoutMs: number | undefined, who: string) {
     const calls = new RequestSender(driver, timeoutMs);
     const view = new KeyspaceView(() => driver.limits ?? NO_OPTIONS, IDENTITY_CODEC);
-    const store = new Keyspace(calls, view);
+    // The SDK's own key requests have a separate sender, so that `checkOutsideTransact` never rejects them.
+    const store = new Keyspace(new RequestSender(driver, timeoutMs), view);
     super({ store, calls, leases: new Leases(calls), monitor: new LockKeyMonitor(store, calls), who }, view);
     this.#calls = calls;
     this.sessions = new Sessions(calls);

@@ -241,6 +241,6 @@ const node: Platform = {
   endOfTurn: (run) => transactScope.exit(() => setImmediate(run)),
   transactScope,
   who: () => `${hostname()} pid ${process.pid}`,
-  warn: (warning) => process.emitWarning(warning),
+  warn: (warning) => transactScope.exit(() => process.emitWarning(warning)),
   trace,
 };

@@ -136,13 +136,14 @@ export class Election<In = Value, Out = DecodedValue<In>> {
     stop: AbortSignal | undefined,
   ): Promise<'finished' | 'lost' | 'failed'> {
     const over = new AbortController();
-    const { driver } = this.#context.calls;
+    const { calls } = this.#context;
+    const { driver } = calls;
     const undo = [leadership.lost, stop].map((signal) => {
       if (signal?.aborted === true) over.abort(signal.reason);
       return driver.onAbort(signal, (reason) => over.abort(reason));
     });
     try {
-      if (!over.signal.aborted) await work(leadership, over.signal);
+      if (!over.signal.aborted) await calls.outsideTransact(() => work(leadership, over.signal));
       return leadership.lost.aborted ? 'lost' : 'finished';
     } catch (error) {
       if (leadership.lost.aborted) return 'lost';

@@ -136,8 +136,12 @@ export class QueueWorker<Out> {
   }
 
   /** With `prefersRegular`, regular jobs have priority until the worker has run a suspect. */
-  async run({ prefersRegular = false } = {}): Promise<void> {
+  run({ prefersRegular = false } = {}): Promise<void> {
     if (prefersRegular) this.#regularUntil = Infinity;
+    return this.#calls.outsideTransact(() => this.#run());
+  }
+
+  async #run(): Promise<void> {
     const { driver } = this.#calls;
     const { signal } = this.#stop;
     const wasClosed = driver.isClosed;

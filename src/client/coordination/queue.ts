@@ -92,22 +92,18 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
 
   /**
    * Adds a job, and resolves when it is committed. To add a job atomically with other writes, use `tx.push` or a `push`
-   * step instead. This method is always a separate write, even inside `transact`.
+   * step instead.
    *
    * @param value - The payload: text or bytes, or a value that the codec accepts.
    * @param options - The delay, deduplication ID and retry policy of the job.
    * @throws
    * - `FENCED` if the `fence` token is stale.
-   * - `INVALID_ARGUMENT` if it is called inside `transact` without a `dedupId`, because each run would add a job.
+   * - `INVALID_ARGUMENT` if it is called inside `transact`, because the job would not be part of the transaction.
    *   Browsers cannot detect this mistake.
    */
   async push(value: In, options: PushOptions = {}): Promise<PushResult> {
     checkArguments('push', arguments, 2);
-    if (options.dedupId === undefined && this.#calls.driver.transactScope?.isInside() === true) {
-      const message =
-        'queue.push inside transact would duplicate the job on retry; use tx.push(queue, value), or a dedupId';
-      throw invalidArgumentError(message);
-    }
+    this.#calls.checkOutsideTransact('queue.push', 'tx.push(queue, value)');
     const push = toPush(this.#target, value, options);
     const written = this.#calls
       .write(untraced(options), push)
@@ -245,6 +241,7 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
    */
   async retry(id: string, options: CallOptions = {}): Promise<boolean> {
     checkArguments('call', arguments, 2);
+    this.#calls.checkOutsideTransact('queue.retry');
     const job = encoder.encode(toStoredJobId(id));
     const sent = this.#calls.write(untraced(options), { type: 'queueRetry', key: this.#target.key, job });
     const wasDead = sent.then((message) => unwrapWriteResponse('queueRetry', message).wasDead);
@@ -261,6 +258,7 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
    */
   async remove(id: string, options: CallOptions = {}): Promise<boolean> {
     checkArguments('call', arguments, 2);
+    this.#calls.checkOutsideTransact('queue.remove');
     const limits = this.#calls.limits(untraced(options));
     const deleted = this.#store.delete(toStoredJobId(id), REMOVABLE_STATUSES, 'unlessDead', limits);
     return await this.#named('remove', deleted);
@@ -275,6 +273,7 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
    */
   async purge(options: PurgeOptions = {}): Promise<number> {
     checkArguments('purge', arguments, 1);
+    this.#calls.checkOutsideTransact('queue.purge');
     const statuses = REMOVABLE_STATUSES.filter(
       (each) => options.status === undefined || each === options.status,
     );

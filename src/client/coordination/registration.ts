@@ -52,7 +52,9 @@ export async function keepRegistered(
   checkOptionNames('keepRegistered', options);
   const { onError = (error) => context.calls.driver.warn(error) } = options;
   checkFunction('onError', onError);
-  for await (const error of registerUntilStopped(context, registration, options)) await onError(error);
+  for await (const error of registerUntilStopped(context, registration, options)) {
+    await context.calls.outsideTransact(() => onError(error));
+  }
 }
 
 /** Writes the key again after each loss, and yields the errors that the application must be told of. */

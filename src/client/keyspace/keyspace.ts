@@ -10,6 +10,7 @@ import {
   checkOptionNames,
   toConditions,
   checkBoolean,
+  checkFunction,
   checkAmount,
   checkKeyTtl,
   toLifetimeFields,
@@ -132,6 +133,7 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
     // Build the operation lazily, so that a put is not encoded if the client rejects it because of overload.
     const operation = (): Operation => {
       checkArgumentCount(arguments, 3);
+      this.#calls.checkOutsideTransact('put', 'tx.put');
       const terms = options === NO_OPTIONS ? DEFAULT_PUT_FIELDS : toPutFields(options, this.#view);
       fence = terms.fence;
       return { type: 'put', key: this.#view.key(key), value: this.#view.value(value), ...terms };
@@ -152,6 +154,7 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
   async touch(key: Key, options: TouchOptions): Promise<boolean> {
     checkArgumentCount(arguments, 2);
     checkOptionNames('touch', options);
+    this.#calls.checkOutsideTransact('touch', 'tx.put');
     const fields = {
       ...DEFAULT_PUT_FIELDS,
       ttlMs: checkKeyTtl(options.ttlMs),
@@ -185,6 +188,7 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
   get(key: Key, options: ReadOptions = NO_OPTIONS): Promise<Entry<Out> | undefined> {
     const keys = (): Uint8Array[] => {
       checkArguments('read', arguments, 2);
+      this.#calls.checkOutsideTransact('get', 'tx.get');
       return [this.#view.key(key)];
     };
     return this.#get(keys, options).then(this.#firstEntry);
@@ -201,6 +205,7 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
    */
   async read(key: Key, options: ReadOptions = NO_OPTIONS): Promise<EntryWithMetadata<Out>> {
     checkArguments('read', arguments, 2);
+    this.#calls.checkOutsideTransact('read', 'tx.get');
     const response = asReadResponse(await this.#get(() => [this.#view.key(key)], options));
     const facts = toReadMetadata(response);
     return { entry: this.#firstEntry(response), ...facts, revision: options.atRevision ?? facts.revision };
@@ -222,6 +227,7 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
     options: ReadOptions = NO_OPTIONS,
   ): Promise<readonly (Entry<Out> | undefined)[]> {
     checkArguments('read', arguments, 2);
+    this.#calls.checkOutsideTransact('getMany', 'tx.getMany');
     if (checkArray('keys', keys).length === 0) return [];
     return this.#entriesOfResponse(await this.#get(() => this.#encodeKeys(keys), options));
   }
@@ -234,6 +240,7 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
    */
   async history(key: Key, options: HistoryOptions = NO_OPTIONS): Promise<KeyHistory<Out>> {
     checkArguments('history', arguments, 2);
+    this.#calls.checkOutsideTransact('history');
     return await readHistory(this.#calls, this.#view, key, options);
   }
 
@@ -251,6 +258,7 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
    */
   async revert(key: Key, revision: number, options: RevertOptions = NO_OPTIONS): Promise<RevertResult> {
     checkArguments('revert', arguments, 3);
+    this.#calls.checkOutsideTransact('revert', 'tx.put');
     return await revert(
       this.withCodec(IDENTITY_CODEC),
       { key, revision },
@@ -271,6 +279,7 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
    */
   async delete(target: Key | Range, options: DeleteOptions = NO_OPTIONS): Promise<DeleteResult<Out>> {
     checkArguments('delete', arguments, 2);
+    this.#calls.checkOutsideTransact('delete', 'tx.delete');
     const fenced = toFenceField(options, this.#view);
     const fields = {
       type: 'delete',
@@ -308,6 +317,7 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
     options: IncrementOptions = NO_OPTIONS,
   ): Promise<IncrementResult> {
     checkArguments('increment', arguments, 3);
+    this.#calls.checkOutsideTransact('increment', 'tx.increment');
     const amount = checkAmount(by);
     const fenced = toFenceField(options, this.#view);
     const operation: Operation = {
@@ -341,6 +351,7 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
     const entries = (): AsyncIterator<Entry<Out>> =>
       iterateScanEntries(() => {
         checkArguments('scan', arguments, 2);
+        this.#calls.checkOutsideTransact('scan', 'tx.scan');
         const limits = this.#calls.limits(options);
         return this.#planScan(range, options, checkScanOptions(options), () => limits);
       }, this.#view);
@@ -358,6 +369,7 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
    */
   async count(range: Range, options: CountOptions = NO_OPTIONS): Promise<number> {
     checkArguments('count', arguments, 2);
+    this.#calls.checkOutsideTransact('count', 'tx.count');
     const limits = this.#calls.deadline(options);
     return await countKeysInRange(this.#planScan(range, options, checkScanOptions(options), limits));
   }
@@ -443,6 +455,7 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
   ): Promise<TxnResult<Do, Otherwise, Out>>;
   async txn(txn: AnyTxn<In>, options: CallOptions = NO_OPTIONS): Promise<AnyTxnResult<Out>> {
     checkArguments('call', arguments, 2);
+    this.#calls.checkOutsideTransact('txn', 'the methods of tx');
     const operation = toTxn(txn, this.#view);
     const steps = copySteps(txn);
     const response = isReadOnly(operation)
@@ -456,8 +469,10 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
    * changed. Otherwise the function runs again, so it should have no other side effects. If it throws, nothing is
    * written.
    *
-   * Conflicting calls from the same client take turns, and a function keeps its turn for at most one second. A
-   * `transact` call inside the function is a separate transaction.
+   * In Node.js, a call inside the function that bypasses `tx` rejects with `INVALID_ARGUMENT` if it reads or writes keys
+   * or changes jobs through the same client. This includes a nested `transact`. See {@link outsideTransaction}.
+   *
+   * Conflicting calls from the same client take turns, and a function keeps its turn for at most one second.
    *
    * @param body - The function, which reads and writes through its `tx` argument.
    * @param options - The maximum number of attempts, and a fencing token.
@@ -473,7 +488,30 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
     options: TransactOptions = NO_OPTIONS,
   ): Promise<Result> {
     checkArguments('transact', arguments, 2);
+    this.#calls.checkOutsideTransact('transact', 'the tx of the enclosing call');
     return await this.#calls.driver.trace('transact', null, () => this.#transact(body, options));
+  }
+
+  /**
+   * Runs a function whose calls may bypass an enclosing `transact`. These calls are not part of the transaction: its
+   * commit does not check their reads, and their writes take effect on every run, even if the transaction fails.
+   *
+   * Without an enclosing `transact`, and in browsers, this method only calls the function.
+   *
+   * @param work - The function, which may be asynchronous. The loop over a scan must be inside it.
+   * @returns The result of `work`.
+   * @example
+   * ```ts
+   * await db.transact(async (tx) => {
+   *   await db.outsideTransaction(() => db.increment('attempts'));
+   *   tx.put('color', 'green');
+   * });
+   * ```
+   */
+  outsideTransaction<Result>(work: () => Result): Result {
+    checkArgumentCount(arguments, 1);
+    checkFunction('the argument of outsideTransaction', work);
+    return this.#calls.outsideTransact(work);
   }
 
   async #transact<Result>(body: TransactionBody<In, Out, Result>, options: TransactOptions): Promise<Result> {
@@ -491,7 +529,7 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
     const delay = turn.delayOfStart(this.#calls.limits(options));
     if (delay !== null) await delay;
     const scope = this.#calls.driver.transactScope;
-    const scoped: typeof body = scope === undefined ? body : (tx) => scope.run(() => body(tx));
+    const scoped: typeof body = scope === undefined ? body : (tx) => scope.run(this.#calls, () => body(tx));
     return await transact<In, Out, Result>(scoped, maxAttempts, {
       view: this.#view,
       turn,

@@ -19,6 +19,8 @@ export interface LeaseContext {
   revokeLater(lease: bigint): void;
   /** Called when the client has stopped renewing the lease. */
   ended(lease: Lease): void;
+  /** Calls the listeners of `lost`. They do not belong to the `transact` function that happens to notice the loss. */
+  notify(run: () => void): void;
 }
 
 export interface LeaseGrantInfo {
@@ -170,7 +172,7 @@ export class Lease implements AsyncDisposable {
   abandon(reason: QuorateError): void {
     if (this.#ended) return;
     this.#stopRenewing();
-    this.#lost.abort(this.explainLoss(reason));
+    this.#context.notify(() => this.#lost.abort(this.explainLoss(reason)));
     if (reason.code !== 'CLOSED') this.onUnobservedLoss?.(this.#lost.signal.reason);
   }
 

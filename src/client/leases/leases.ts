@@ -143,6 +143,7 @@ export class Leases {
       {
         now: () => this.#calls.driver.instant(),
         schedule: (delayMs, run) => this.#calls.driver.schedule(delayMs, run),
+        notify: (run) => this.#calls.outsideTransact(run),
         renew: (...call) => this.renew(...call),
         revoke: (...call) => this.#trackPending(this.revoke(...call)),
         // An ID that the application has chosen may be granted again before a late revocation arrives.

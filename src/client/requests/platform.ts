@@ -32,9 +32,10 @@ export interface Platform {
 
 /** Follows the function of a `transact` through its asynchronous calls. */
 export interface TransactScope {
-  run<T>(body: () => T | Promise<T>): Promise<T>;
-  isInside(): boolean;
-  /** Calls `work` outside of the scope. */
+  /** Runs the function. `client` is any object that identifies the client of the transaction. */
+  run<T>(client: object, body: () => T | Promise<T>): Promise<T>;
+  isInside(client: object): boolean;
+  /** Calls `work` outside the scopes of all clients. */
   exit<T>(work: () => T): T;
 }
 

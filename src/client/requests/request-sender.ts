@@ -2,7 +2,7 @@
 import { MAX_TIMER_MS } from '../../base/clock.ts';
 import type { AnyQuery, Operation, Query } from '../../wire/messages/client-protocol.ts';
 import { DEFAULT_TIMEOUT_MS } from '../../wire/defaults.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import { QuorateError, invalidArgumentError } from '../../wire/errors.ts';
 import { encodeOperation } from '../../wire/operations/operation-codec.ts';
 import { toTimeoutAndSignal, type TimeoutAndSignal, checkReadOptions } from '../arguments/checked-options.ts';
 import { IS_UNTRACED, untraced } from './untraced.ts';
@@ -33,6 +33,25 @@ export class RequestSender {
     this.driver = driver;
     this.timeoutMs = timeoutMs ?? DEFAULT_TIMEOUT_MS;
     this.#givenTimeoutMs = timeoutMs;
+  }
+
+  /**
+   * Throws if the caller runs inside the function of a `transact` that uses this sender. `replacement` is what the
+   * application should use instead of `method`.
+   */
+  checkOutsideTransact(method: string, replacement?: string): void {
+    if (this.driver.transactScope?.isInside(this) !== true) return;
+    const advice = replacement === undefined ? '' : `; use ${replacement}`;
+    throw invalidArgumentError(
+      `${method} inside transact would bypass the transaction${advice}`,
+      'to keep the call separate from the transaction, await it inside db.outsideTransaction(async () => …)',
+    );
+  }
+
+  /** Runs `work` without that check. Background tasks need this, because they inherit the context that started them. */
+  outsideTransact<T>(work: () => T): T {
+    const scope = this.driver.transactScope;
+    return scope === undefined ? work() : scope.exit(work);
   }
 
   /**

@@ -119,7 +119,7 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
 
   /** Starts loading the range, and resolves when the initial load is complete. Called by `db.cache`. @internal */
   async load(options: CallOptions): Promise<void> {
-    void this.#runWatchLoop(options.timeoutMs);
+    void this.#calls.outsideTransact(() => this.#runWatchLoop(options.timeoutMs));
     try {
       await this.#waitFor(1, this.#calls.startLimits(options));
       if (options.signal?.aborted === true) this.close();

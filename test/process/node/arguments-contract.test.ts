@@ -159,6 +159,7 @@ const API: Readonly<Record<string, Subject>> = {
     target: db,
     methods: {
       put: [['k', '1', {}], `${DELETE} ${LIFETIME} ifAbsent sequential`],
+      outsideTransaction: [[noop]],
       touch: [['k', HELD], `${CALL} fence ttlMs`],
       get: [['k', {}], READ],
       read: [['k', {}], READ],

@@ -43,6 +43,7 @@ class Cluster {
           return 2;
         },
         revokeLater: () => {},
+        notify: (run) => run(),
         ended: () => {
           this.ended += 1;
         },

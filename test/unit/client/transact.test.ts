@@ -59,7 +59,7 @@ test('a burst starts a thousand functions at a time, and calls that are nested i
     let started = 0;
     const body = (): Promise<number> => {
       started += 1;
-      return db.transact(() => 1);
+      return db.outsideTransaction(() => db.transact(() => 1));
     };
     const calls = Array.from({ length: 2_500 }, () => db.transact(body));
     const startedAtOnce = started;
@@ -93,8 +93,10 @@ test('a call that has the turn holds up neither the calls nested in it nor calls
     const outer = db.transact(async (tx) => {
       runs += 1;
       if (runs === 2) {
-        await Promise.all([db.transact(count), db.transact(count), db.transact(count)]);
-        await db.transact(async (other) => other.put('m', (await other.get('shared'))?.text() ?? ''));
+        await db.outsideTransaction(async () => {
+          await Promise.all([db.transact(count), db.transact(count), db.transact(count)]);
+          await db.transact(async (other) => other.put('m', (await other.get('shared'))?.text() ?? ''));
+        });
       }
       await Promise.all([tx.get('shared'), count(tx)]);
       if (runs === 1) store.put('n', '10');

@@ -136,7 +136,7 @@ export class Producer {
         tx.push(db.queue(QUEUE_NAME), name, options);
         tx.in(db.namespace(RECEIPTS_PREFIX)).put(name, '');
         conflicts -= 1;
-        if (conflicts >= 0) await db.put('contended', name);
+        if (conflicts >= 0) await db.outsideTransaction(() => db.put('contended', name));
         return true;
       },
       { maxAttempts: 2 },
