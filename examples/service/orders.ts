@@ -36,13 +36,11 @@ export async function openOrders(db: Db): Promise<Orders> {
     // Wait for a configuration without using up attempts.
     if (taxPercent === undefined) return await job.giveBack({ delayMs: 1_000 });
     const totalCents = Math.round((order.value.cents * (100 + taxPercent)) / 100);
-    // A job may run twice. Completing it in the same fenced transaction counts its revenue exactly once.
-    await shop.txn({
-      do: [
-        { in: invoices, put: orderId, value: { totalCents } },
-        { increment: 'revenue', by: totalCents },
-        { in: db, delete: job.entry.key, fence: job },
-      ],
+    // A job may run twice. Completing it in the same transaction counts its revenue exactly once.
+    await shop.transact((tx) => {
+      tx.in(invoices).put(orderId, { totalCents });
+      tx.increment('revenue', totalCents);
+      tx.complete(job);
     });
   }
 

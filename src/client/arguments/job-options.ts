@@ -1,4 +1,4 @@
-/** The options of jobs, and the operation that pushes one, alone or in a transaction. */
+/** The options of jobs, and what a transaction needs to push or complete one. */
 import { invalidArgumentError } from '../../wire/errors.ts';
 import { checkInteger, describeValue } from './checked-options.ts';
 import type { CallOptions, FenceOptions } from './options.ts';
@@ -7,7 +7,7 @@ import { keyBytes } from './keys.ts';
 import type { KeyspaceView } from './keyspace-view.ts';
 import { encoder } from '../../wire/bytes/text-coders.ts';
 import { MAX_DELAY_MS, MAX_TEXT_LENGTHS } from '../../wire/keys/queue-keys.ts';
-import type { Operation } from '../../wire/messages/client-protocol.ts';
+import type { Fence, Operation } from '../../wire/messages/client-protocol.ts';
 
 /**
  * The retry policy of a job. Options that the producer passes to `push`, or else to `db.queue`, are stored with the
@@ -97,6 +97,32 @@ export interface Pushable<In> {
   readonly [PUSH_TARGET]: PushTarget<In>;
 }
 
+/** What a transaction needs to complete a job. */
+export interface CompletionTarget {
+  /** Any view of the client that holds the job. */
+  readonly view: KeyspaceView<never, unknown>;
+  /** The key of the payload. */
+  readonly key: Uint8Array;
+  readonly fence: Fence;
+  /** Names the job in error messages. */
+  readonly title: string;
+  /** Throws FENCED if the attempt already has an outcome. */
+  readonly checkUnfinished: () => void;
+  /** Called when a transaction is known to have completed the job. */
+  readonly onCommit: () => void;
+  /** Resolves when the worker has released its claim, or has lost it. */
+  readonly released: Promise<unknown>;
+}
+
+/** Not a symbol, for the same reason as `VIEW_PROPERTY`. */
+export const COMPLETION_TARGET = '~completionTarget';
+
+/** A job from `queue.work` or `queue.take`, as the argument of `tx.complete`. */
+export interface Completable {
+  /** @internal */
+  readonly [COMPLETION_TARGET]: CompletionTarget;
+}
+
 const DEDUP_WINDOW_MS = 3_600_000;
 const MAX_DEDUP_ID_LENGTH = 1_000;
 const MAX_TYPE_LENGTH = MAX_TEXT_LENGTHS.type;
@@ -106,6 +132,13 @@ export function pushTargetOf<In>(queue: Pushable<In>, view: KeyspaceView<never, 
   const target = queue?.[PUSH_TARGET];
   if (view.hasSameClient(target?.view)) return target;
   throw invalidArgumentError('push requires a queue from the same client, such as db.queue("mails")');
+}
+
+/** Throws unless `job` is held by the client that `view` belongs to. */
+export function completionTargetOf(job: Completable, view: KeyspaceView<never, unknown>): CompletionTarget {
+  const target = job?.[COMPLETION_TARGET];
+  if (view.hasSameClient(target?.view)) return target;
+  throw invalidArgumentError('complete requires a job from queue.work or queue.take of the same client');
 }
 
 export function toPush<In>(

@@ -1,7 +1,7 @@
 /** Applies a namespace and a codec: adds and removes the key prefix, and encodes and decodes values. */
 import type { KeyRange, KvRecord } from '../../wire/messages/client-protocol.ts';
 import { QuorateError, invalidArgumentError } from '../../wire/errors.ts';
-import { checkWaitQueueName, parseWaitQueue, type WaitQueueKind } from '../../wire/keys/wait-queue-keys.ts';
+import { checkWaitQueueName, type WaitQueueKind } from '../../wire/keys/wait-queue-keys.ts';
 import { messageOf } from '../../wire/thrown.ts';
 import type { Codec } from './codec.ts';
 import { IDENTITY_CODEC } from './codec.ts';
@@ -103,11 +103,6 @@ export class KeyspaceView<In, Out> {
   }
 
   target(target: Key | Range): KeyRange {
-    // With the prefix before it the key would not exist, and the job would stay although the call succeeds.
-    if (this.#prefix?.length && typeof target === 'string' && parseWaitQueue(target)?.kind === 'queue')
-      throw invalidArgumentError(
-        'job keys are not namespaced; use the root client, or pass it as the "in" option',
-      );
     return keyOrRangeToWire(target, this.#limits().maxKeyBytes, this.#prefix);
   }
 

@@ -28,8 +28,8 @@ const NO_FAILURE = new Uint8Array(0);
 export class JobClaim<Out> {
   readonly job: ClaimedJob<Out>;
   /** Resolves with null if the cluster has recorded the end, and else with the error. */
-  readonly settled: Promise<QuorateError | null>;
-  /** The end that was asked for first. */
+  settled: Promise<QuorateError | null>;
+  /** The end that was asked for first, unless a transaction has completed the job. */
   outcome: JobCompletion['outcome'] | undefined;
   /** The error that was given with that end. */
   failure: { readonly error: unknown } | undefined;
@@ -38,6 +38,8 @@ export class JobClaim<Out> {
   /** Null once the claim has settled. */
   #resolve: ((error: QuorateError | null) => void) | null = null;
   #loss: QuorateError | undefined;
+  /** Whether a transaction has completed the job. It cannot run again, so losing the claim is no longer an error. */
+  #isCommitted = false;
   /** Exists only if the application has asked for the signal. */
   #lost: AbortController | undefined;
 
@@ -69,11 +71,11 @@ export class JobClaim<Out> {
   }
 
   get remainingMs(): number {
-    return this.isSettled || this.#loss !== undefined ? 0 : this.#lease.remainingMs;
+    return this.isSettled || this.#isCommitted || this.#loss !== undefined ? 0 : this.#lease.remainingMs;
   }
 
   lose(reason: QuorateError): void {
-    if (this.isSettled) return;
+    if (this.isSettled || this.#isCommitted) return;
     this.#loss ??= reason;
     this.#lost?.abort(this.#loss);
   }
@@ -91,10 +93,19 @@ export class JobClaim<Out> {
     });
   }
 
+  /** Records that a transaction has completed the job, and queues the end that releases the claim. */
+  onCommit(): void {
+    this.#isCommitted = true;
+    this.end({ outcome: 'done' });
+    // A timeout or a lost lease may have ended the attempt while the response to the commit was on its way.
+    this.outcome = 'done';
+    if (this.isSettled) this.settled = Promise.resolve(null);
+  }
+
   /** Pass the reason why the end cannot be confirmed, or null if it is. */
   settle(cause: QuorateError | null): void {
     if (cause !== null) this.lose(cause);
-    this.#resolve?.(cause && this.#lossError(cause));
+    this.#resolve?.(cause === null || this.#isCommitted ? null : this.#lossError(cause));
     this.#resolve = null;
   }
 

@@ -3,11 +3,15 @@ import { QuorateError } from '../../wire/errors.ts';
 import type { JobState, JobStatus } from '../../wire/keys/queue-keys.ts';
 import { checkArguments, checkBoolean } from '../arguments/checked-options.ts';
 import type { Entry } from '../arguments/entry.ts';
+import { toFence } from '../arguments/fence.ts';
 import { jobIdFromKey } from '../arguments/job-ids.ts';
-import { checkDelay } from '../arguments/job-options.ts';
+import { checkDelay, COMPLETION_TARGET, type CompletionTarget } from '../arguments/job-options.ts';
+import { keyBytes } from '../arguments/keys.ts';
+import { VIEW_PROPERTY } from '../arguments/keyspace-view.ts';
 import type { CallOptions } from '../arguments/options.ts';
 import { defineCustomInspect } from '../arguments/print.ts';
 import type { RequestSender } from '../requests/request-sender.ts';
+import type { CoordinationContext } from './lock-handle.ts';
 import type { AttemptOutcome, JobClaim } from './queue-claim.ts';
 
 const DISPOSED = 'the job was disposed without calling done(); to record a reason, call job.fail(error)';
@@ -89,8 +93,8 @@ export class JobInfo<Out = Uint8Array> extends JobData<Out> {
  * One attempt at a job, from `queue.work` or `queue.take`. Pass it as the `fence` option to apply a write only while
  * this worker holds the job.
  *
- * The first call to `done`, `fail` or `giveBack` determines the outcome of the attempt. Their `timeoutMs` and `signal`
- * options limit only the wait for the cluster's confirmation.
+ * The first call to `done`, `fail` or `giveBack`, or the commit of `tx.complete`, determines the outcome of the attempt.
+ * The `timeoutMs` and `signal` options of these methods limit only the wait for the cluster's confirmation.
  *
  * @typeParam Out - The type of the values that reads return.
  */
@@ -107,6 +111,8 @@ export class Job<Out = Uint8Array> extends JobData<Out> implements AsyncDisposab
   readonly token: number;
   readonly #calls: RequestSender;
   readonly #claim: JobClaim<Out>;
+  readonly #context: CoordinationContext;
+  #completion: CompletionTarget | undefined;
 
   static {
     defineCustomInspect(this, ({ id, type, attempt, maxAttempts, lastError, entry }) => {
@@ -115,7 +121,7 @@ export class Job<Out = Uint8Array> extends JobData<Out> implements AsyncDisposab
   }
 
   /** Applications call `work` or `take` instead. @internal */
-  constructor(calls: RequestSender, claim: JobClaim<Out>) {
+  constructor(context: CoordinationContext, claim: JobClaim<Out>) {
     const { entry, state, maxAttempts, waitQueue, token } = claim.job;
     super(entry, state);
     this.attempt = state.attempts + 1;
@@ -123,8 +129,27 @@ export class Job<Out = Uint8Array> extends JobData<Out> implements AsyncDisposab
     this.lastError = state.error;
     this.waitQueue = waitQueue;
     this.token = token;
-    this.#calls = calls;
+    this.#calls = context.calls;
     this.#claim = claim;
+    this.#context = context;
+  }
+
+  /** Always the same object, so that a transaction recognizes a job that it has already been given. @internal */
+  get [COMPLETION_TARGET](): CompletionTarget {
+    const claim = this.#claim;
+    const view = this.#context.store[VIEW_PROPERTY];
+    this.#completion ??= {
+      view,
+      key: keyBytes(this.entry.key, undefined),
+      fence: toFence(this, view),
+      title: claim.title,
+      checkUnfinished: () => {
+        if (claim.outcome !== undefined) throw this.#finishedError();
+      },
+      onCommit: () => claim.onCommit(),
+      released: claim.settled,
+    };
+    return this.#completion;
   }
 
   /**
@@ -144,18 +169,16 @@ export class Job<Out = Uint8Array> extends JobData<Out> implements AsyncDisposab
   /**
    * Completes the job and removes it from the queue. `work` does this when the handler returns.
    *
-   * To store a result exactly once, delete the job in the same transaction, as in the example. In a namespace, add
-   * `in: db` to the delete step. After `take`, you must still call `done`, or the job continues to count as running.
+   * To store a result exactly once, call `tx.complete(job)` in the transaction that writes it instead.
    *
    * @param options - The timeout and abort signal.
-   * @throws `FENCED` if this worker no longer holds the job, or the attempt already has a different outcome.
-   * @example
-   * ```ts
-   * await db.txn({ do: [{ put: key, value, fence: job }, { delete: job.entry.key, fence: job }] });
-   * ```
+   * @throws
+   * - `FENCED` if this worker no longer holds the job, or the attempt already has a different outcome.
+   * - `INVALID_ARGUMENT` if it is called inside `transact`, because the transaction could still fail.
    */
   async done(options: CallOptions = {}): Promise<void> {
     checkArguments('call', arguments, 1);
+    this.#calls.checkOutsideTransact('job.done', 'tx.complete(job)');
     await this.#end({ outcome: 'done' }, options);
   }
 
@@ -189,10 +212,13 @@ export class Job<Out = Uint8Array> extends JobData<Out> implements AsyncDisposab
     if (this.#claim.outcome === undefined) await Promise.allSettled([this.fail(DISPOSED)]);
   }
 
+  #finishedError(): QuorateError {
+    return new QuorateError('FENCED', `attempt ${this.attempt} of ${this.#claim.title} has already finished`);
+  }
+
   async #end(end: AttemptOutcome, options: CallOptions): Promise<void> {
     const [claim, limits] = [this.#claim, this.#calls.limits(options)];
-    if ((claim.outcome ?? end.outcome) !== end.outcome)
-      throw new QuorateError('FENCED', `attempt ${this.attempt} of ${claim.title} has already finished`);
+    if ((claim.outcome ?? end.outcome) !== end.outcome) throw this.#finishedError();
     claim.end(end);
     const leftMs = this.#calls.driver.countDown(limits);
     while (!claim.isSettled) {

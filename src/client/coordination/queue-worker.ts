@@ -283,7 +283,7 @@ export class QueueWorker<Out> {
 
   /** Traces an attempt until its outcome is recorded, unless its handler will not start. Never rejects. */
   async #traceAttempt(claim: JobClaim<Out>): Promise<void> {
-    const job = new Job(this.#calls, claim);
+    const job = new Job(this.#store.context, claim);
     if (claim.outcome !== undefined) return await this.#attempt(job, claim);
     const run = async (): Promise<void> => {
       await this.#attempt(job, claim);

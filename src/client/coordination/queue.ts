@@ -135,8 +135,8 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
   }
 
   /**
-   * Waits for the oldest job that is ready to run, and claims it. Finish the attempt with `job.done`, `job.fail` or
-   * `job.giveBack`. Most applications use `work` instead.
+   * Waits for the oldest job that is ready to run, and claims it. Finish the attempt with `job.done`, `job.fail`,
+   * `job.giveBack` or `tx.complete`. Most applications use `work` instead.
    *
    * @param options - The TTL, the name of the holder, and how long to wait.
    * @throws

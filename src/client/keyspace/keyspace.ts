@@ -57,6 +57,7 @@ import {
 } from '../requests/responses.ts';
 import { countKeysInRange, iterateScanEntries, type ScanPlan } from '../requests/scan.ts';
 import { mergeDeleteResults, splitStep } from '../requests/split-steps.ts';
+import { commitTransaction } from './commit.ts';
 import { type HistoryOptions, type KeyHistory, readHistory } from './history.ts';
 import { revert, type RevertOptions, type RevertResult } from './revert.ts';
 import { TransactionTurn } from './transaction-turns.ts';
@@ -479,8 +480,9 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
    * @returns The result of the run of `body` that committed.
    * @throws
    * - `CONFLICT` if all `maxAttempts` runs conflicted with other writes.
-   * - `TOO_MANY_OPERATIONS` if the reads, or the writes and pushes, exceed `maxTxnOps` (128 by default).
+   * - `TOO_MANY_OPERATIONS` if the reads, or the writes, pushes and completions, exceed `maxTxnOps` (128 by default).
    * - `FENCED` if the `fence` token is stale, or a fenced prefix requires a token that is missing.
+   * - `FENCED` if this worker no longer holds a job that was passed to `tx.complete`.
    * - Any error that `body` throws.
    */
   async transact<Result>(
@@ -530,7 +532,8 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
     if (delay !== null) await delay;
     const scope = this.#calls.driver.transactScope;
     const scoped: typeof body = scope === undefined ? body : (tx) => scope.run(this.#calls, () => body(tx));
-    return await transact<In, Out, Result>(scoped, maxAttempts, {
+    const releases: Promise<unknown>[] = [];
+    const result = await transact<In, Out, Result>(scoped, maxAttempts, {
       view: this.#view,
       turn,
       limits,
@@ -541,14 +544,19 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
         return { revision: atRevision ?? response.revision, records: recordsFromResponse(response) };
       },
       pause: async (maxMs) => await this.#calls.pause(maxMs * this.#calls.driver.random(), limits()),
-      commit: async ({ when, do: writes }) => {
-        const fenced = writes.map((step) => ({ ...step, ...checked }));
-        const done = this.#calls
-          .write(limits(), { type: 'txn', when, do: fenced, otherwise: [] })
-          .then((response) => unwrapWriteResponse('txn', response));
-        return (await withFenceErrorContext(checked.fence, done)).succeeded;
+      commit: async (txn) => {
+        const succeeded = await commitTransaction(this.#calls, txn, checked, limits());
+        if (succeeded) releases.push(...txn.jobs.map(({ released }) => released));
+        return succeeded;
       },
     });
+    if (releases.length > 0) {
+      // A job counts as running until its claim is released. The commit has succeeded, so a timeout is not an error.
+      const waitForReleases = async (): Promise<void> =>
+        await this.#calls.waitAtMost(Promise.all(releases), limits());
+      await Promise.allSettled([waitForReleases()]);
+    }
+    return result;
   }
 
   #get(keys: () => readonly Uint8Array[], options: ReadOptions): Promise<ResponseMessage> {

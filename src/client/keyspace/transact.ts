@@ -25,6 +25,9 @@ import type { CounterTtlOption, LeaseOptions, TtlOptions } from '../arguments/op
 import type { DecodedValue, Value } from '../arguments/values.ts';
 import type { KeyspaceView, HasKeyspaceView } from '../arguments/keyspace-view.ts';
 import {
+  type Completable,
+  type CompletionTarget,
+  completionTargetOf,
   type JobOptions,
   type Pushable,
   type PushOperation,
@@ -56,6 +59,8 @@ export interface TransactContext<In, Out> {
 export interface BufferedTxn {
   readonly when: readonly Compare[];
   readonly do: readonly Extract<Operation, { type: 'put' | 'delete' | 'increment' | 'queuePush' }>[];
+  /** The jobs that the commit completes. */
+  readonly jobs: readonly CompletionTarget[];
 }
 
 /**
@@ -171,6 +176,23 @@ export class Transaction<In = Value, Out = DecodedValue<In>> {
   }
 
   /**
+   * Completes a job when the transaction commits, so that its writes take effect exactly once. The job fences the whole
+   * commit: if this worker no longer holds it, or its attempt has finished, nothing is written and `transact` rejects
+   * with `FENCED` without running the function again.
+   *
+   * After the commit, `job.done` is not needed. If the commit fails, the worker still holds the job. If its outcome is
+   * unknown, you can safely fail the attempt or repeat the transaction, because only one commit can complete a job.
+   *
+   * @param job - A job from `queue.work` or `queue.take`, in any namespace of the same client.
+   * @throws `INVALID_ARGUMENT` if `job` is not such a job.
+   */
+  complete(job: Completable): void {
+    this.#attempt.checkOpen();
+    checkArgumentCount(arguments, 1);
+    this.#attempt.jobs.add(completionTargetOf(job, this.#view));
+  }
+
+  /**
    * Reads a key from the transaction's snapshot. The result reflects the transaction's own puts and deletes.
    *
    * @param key - The key, relative to the namespace.
@@ -234,8 +256,6 @@ export class Transaction<In = Value, Out = DecodedValue<In>> {
    */
   delete(key: Key): void {
     checkArgumentCount(arguments, 1);
-    // This rejects the key of a job in a namespace.
-    this.#view.target(key);
     this.#bufferWrite(key, { type: 'delete' });
   }
 
@@ -296,6 +316,7 @@ class Attempt {
   readonly reads = new Map<string, number>();
   readonly writes = new Map<string, BufferedWrite>();
   readonly pushes: PushOperation[] = [];
+  readonly jobs = new Set<CompletionTarget>();
   readonly #readAt: ReadAtRevision;
   #snapshot: Promise<number> | null = null;
   #isOver = false;
@@ -352,7 +373,7 @@ class Attempt {
    */
   end(): BufferedTxn | null {
     this.#isOver = true;
-    if (this.writes.size === 0 && this.pushes.length === 0) return null;
+    if (this.writes.size === 0 && this.pushes.length === 0 && this.jobs.size === 0) return null;
     return {
       when: [...this.reads].map(([key, number]) => ({
         target: { start: keyBytes(key, undefined), end: null },
@@ -363,6 +384,7 @@ class Attempt {
         ...Array.from(this.writes, ([key, write]) => toTxnStep(keyBytes(key, undefined), write)),
         ...this.pushes,
       ],
+      jobs: [...this.jobs],
     };
   }
 }

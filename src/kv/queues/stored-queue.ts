@@ -58,7 +58,7 @@ export class StoredQueue {
     return this.ids(dir, 1).length > 0;
   }
 
-  /** Tests for the payload, because a worker can finish a job by deleting that in a transaction. */
+  /** Tests for the payload, because `tx.complete` finishes a job by deleting that. */
   hasJob(id: string): boolean {
     return parseStoredJobId(id) !== null && this.find('item', id) !== undefined;
   }

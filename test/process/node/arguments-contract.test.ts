@@ -30,6 +30,7 @@ const noop = (): void => {};
 const { revision } = await db.put('k', '1');
 const queue = db.queue('q');
 await queue.push('job');
+const job = await queue.take(HELD);
 const lease = await db.lease(HELD);
 const lock = await db.lock('held', HELD);
 const cache = await db.cache(RANGE);
@@ -75,6 +76,7 @@ const API: Readonly<Record<string, Subject>> = {
       put: [['k', '1', {}], LIFETIME],
       increment: [['n', 1, {}], 'ttlMs'],
       push: [[queue, 'job', {}], JOB],
+      complete: [[job]],
     },
   },
   watch: { target: db.watch('k'), methods: { started: NONE, status: NONE, close: NONE } },
@@ -148,7 +150,7 @@ const API: Readonly<Record<string, Subject>> = {
     },
   },
   job: {
-    target: await queue.take(HELD),
+    target: job,
     methods: {
       done: [[{}], CALL],
       fail: [['error', {}], `${CALL} retry`],

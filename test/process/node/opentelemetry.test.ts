@@ -115,7 +115,7 @@ test('coordination calls have their own names and errors, and hide their request
 
 test.each<[string, (job: Job) => unknown, string[]]>([
   ['returns', () => db.put('a', '1'), ['queue.job returns', '  put']],
-  ['commits', (job) => db.delete(job.entry.key, { fence: job }), ['queue.job commits', '  delete']],
+  ['commits', (job) => db.transact((tx) => tx.complete(job)), ['queue.job commits', '  transact', '    txn']],
   ['throws', () => Promise.reject(new RangeError('no')), ['queue.job throws RangeError']],
   ['fails', (job) => job.fail(new TypeError('no')), ['queue.job fails TypeError']],
   ['hangs', (job) => once(job.lost, 'abort'), ['queue.job hangs TIMEOUT']],

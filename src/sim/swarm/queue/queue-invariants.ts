@@ -26,7 +26,7 @@ const EXISTENCE = {
 export type JobOrigin = keyof typeof EXISTENCE;
 type Attempt = Pick<Job, 'id' | 'attempt' | 'lastError' | 'lost'>;
 
-/** How a worker tries to end an attempt. `stored` is a fenced transaction that stores a result and deletes the job. */
+/** How a worker tries to end an attempt. `stored` is a transaction that stores a result and completes the job. */
 export type AttemptOutcome =
   | { readonly how: 'handled' | 'stored' | 'failed' | 'failedForGood' }
   | { readonly how: 'givenBack'; readonly delayMs: number };

@@ -219,13 +219,11 @@ export class QueueRun extends OperatorScenario {
   async #storeResult(db: Db, name: string, job: Job): Promise<void> {
     const next = `${name}, continued with token ${job.token}`;
     this.#invariants.onPush(next, 'transaction', 0);
-    await db.txn({
-      do: [
-        { push: db.queue(QUEUE_NAME), value: next, fence: job },
-        { put: RECEIPTS_PREFIX + next, value: '' },
-        { increment: `results/${name}`, fence: job },
-        { delete: job.entry.key, fence: job },
-      ],
+    await db.transact((tx) => {
+      tx.push(db.queue(QUEUE_NAME), next);
+      tx.put(RECEIPTS_PREFIX + next, '');
+      tx.increment(`results/${name}`);
+      tx.complete(job);
     });
     this.#invariants.onPushOutcome(next, 'acknowledged');
   }

@@ -239,32 +239,6 @@ test('a job that must run alone is counted, listed and removed as a waiting job'
   });
 });
 
-test('a job that its worker has finished with a transaction is not tried again, even if the worker dies', async () => {
-  await withStore(async (db, store) => {
-    const queue = db.queue('mails', AT_ONCE);
-    for (const mail of ['a', 'b', 'c']) await queue.push(mail);
-    const [a, b] = [await queue.take(), await queue.take()];
-    for (const job of [a, b]) await db.txn({ do: [{ delete: job.entry.key, fence: job }] });
-    await a[Symbol.asyncDispose]();
-    await abandon(db, store, b);
-    await (await queue.take()).done();
-    expect(await leftovers(db)).toEqual([]);
-  });
-});
-
-test('a namespace refuses to delete the key of a job, which it would not find', async () => {
-  await withStore(async (db) => {
-    const app = db.namespace('app/');
-    const queue: Queue<{ to: string }> = app.withCodec(json<{ to: string }>()).queue('mails');
-    await queue.push({ to: 'ada' });
-    const job = await queue.take();
-    const finishing = app.txn({ do: [{ delete: job.entry.key, fence: job }] });
-    await expect(finishing).rejects.toThrow('job keys are not namespaced');
-    await app.txn({ do: [{ in: db, delete: job.entry.key, fence: job }] });
-    expect(await queue.get(job.id)).toBeUndefined();
-  });
-});
-
 test('a take that is aborted while it claims a job costs the job no attempt', async () => {
   await withStore(async (db, store) => {
     const queue = db.queue('mails');
@@ -543,9 +517,11 @@ test('a repeated push adds no job for dedupMs, and a stale fence adds none', asy
 
 const JOB_ENDINGS: Readonly<Record<string, (db: Db, job: Job, store: StoreNode) => Promise<unknown>>> = {
   completes: (_, job) => job.done(),
-  'completes in a transaction': async (db, job, store) => {
-    await db.delete(job.entry.key, { fence: job });
-    await abandon(db, store, job);
+  'completes in a transaction': (db, job) => db.transact((tx) => tx.complete(job)),
+  'completes in a transaction, just before its worker dies': async (db, job, store) => {
+    const id = (await db.get(job.waitQueue))?.lease ?? 0n;
+    store.beforeWrite = ({ type }) => type === 'queueTake' && store.apply({ type: 'leaseRevoke', id });
+    await db.transact((tx) => tx.complete(job));
   },
   'is removed from the dead-letter queue': async (db, job) => {
     await job.fail('no', { retry: false });

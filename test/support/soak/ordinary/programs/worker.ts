@@ -29,11 +29,9 @@ async function pay(job: Job): Promise<void> {
     await job.fail(new Error('a planned failure'));
     return;
   }
-  await db.txn({
-    do: [
-      { increment: 'jobs/owed', by: -amount, fence: job },
-      { delete: job.entry.key, fence: job },
-    ],
+  await db.transact((tx) => {
+    tx.increment('jobs/owed', -amount);
+    tx.complete(job);
   });
   done(`jobs of ${name}`);
 }

@@ -1,0 +1,62 @@
+/**
+ * Sends the writes of a `transact` call, and completes its jobs.
+ *
+ * A job is completed by deleting its payload, with the job as the fence. The claim stays until the worker reports the end
+ * of the attempt or loses its lease. In both cases the cluster finds no payload, so it removes the remaining keys of the
+ * job instead of retrying it. A commit with an unknown outcome therefore needs no bookkeeping in the client.
+ */
+import { QuorateError } from '../../wire/errors.ts';
+import type { Fence, Operation } from '../../wire/messages/client-protocol.ts';
+import type { TimeoutAndSignal } from '../arguments/checked-options.ts';
+import { withFenceErrorContext } from '../arguments/fence.ts';
+import type { CompletionTarget } from '../arguments/job-options.ts';
+import type { RequestSender } from '../requests/request-sender.ts';
+import { unwrapWriteResponse } from '../requests/responses.ts';
+import type { BufferedTxn } from './transact.ts';
+
+type DeleteStep = Extract<Operation, { type: 'delete' }>;
+
+/** Returns false if a comparison did not hold and nothing was written. `fenced` is the `fence` option of the call. */
+export async function commitTransaction(
+  calls: RequestSender,
+  { when, do: writes, jobs }: BufferedTxn,
+  fenced: { readonly fence?: Fence },
+  limits: TimeoutAndSignal,
+): Promise<boolean> {
+  for (const job of jobs) job.checkUnfinished();
+  // A step carries one fence. Without writes, a second deletion of a payload carries that of the call.
+  const carriers = writes.length === 0 && fenced.fence !== undefined ? jobs.slice(0, 1).map(deletionOf) : writes;
+  const steps = [...jobs.map(completionOf), ...carriers.map((step) => ({ ...step, ...fenced }))];
+  const sent = calls
+    .write(limits, { type: 'txn', when, do: steps, otherwise: [] })
+    .then((response) => unwrapWriteResponse('txn', response));
+  const { succeeded } = await sent.catch((error: unknown) => {
+    if (QuorateError.is(error)) throwIfJobRejected(error, jobs);
+    return withFenceErrorContext(fenced.fence, sent);
+  });
+  if (succeeded) {
+    for (const job of jobs) job.onCommit();
+  }
+  return succeeded;
+}
+
+function deletionOf({ key }: CompletionTarget): DeleteStep {
+  return { type: 'delete', target: { start: key, end: null }, conditions: [], returnPrevious: false };
+}
+
+/** The claim outlasts the commit, so only the condition keeps a second transaction from completing the job again. */
+function completionOf(job: CompletionTarget): DeleteStep {
+  return { ...deletionOf(job), conditions: [{ type: 'present' }], fence: job.fence };
+}
+
+/** Throws FENCED if `cause` is the rejection of a step that completes a job. These steps come first. */
+function throwIfJobRejected(cause: QuorateError, jobs: readonly CompletionTarget[]): void {
+  const { code, details } = cause;
+  const job = jobs.find((_, index) => details.at === `do[${index}]`);
+  if (job === undefined || (code !== 'CONFLICT' && code !== 'FENCED')) return;
+  if (code === 'FENCED') {
+    throw new QuorateError('FENCED', `this worker no longer holds ${job.title}`, { details, cause });
+  }
+  job.onCommit();
+  throw new QuorateError('FENCED', `another transaction has already completed ${job.title}`, { cause });
+}
