@@ -27,7 +27,13 @@ export type { WaitOptions } from './coordination/wait-deadline.ts';
 export type { ListJobsOptions, PurgeOptions, Queue } from './coordination/queue.ts';
 export type { Job, JobInfo } from './coordination/queue-job.ts';
 export type { JobStatus } from '../wire/keys/queue-keys.ts';
-export type { Completable, JobOptions, Pushable, PushOptions, RetryOptions } from './arguments/job-options.ts';
+export type {
+  Completable,
+  JobOptions,
+  Pushable,
+  PushOptions,
+  RetryOptions,
+} from './arguments/job-options.ts';
 export type { QueueCounts } from './coordination/queue-store.ts';
 export type { JobHandler, WorkOptions } from './coordination/queue-worker.ts';
 export type { RegistrationOptions } from './coordination/registration.ts';

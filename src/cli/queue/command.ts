@@ -49,9 +49,7 @@ export function addQueueCommands(parent: Command, run: RunWithClient): readonly 
         ) => {
           if (all !== (id === undefined)) command.error('error: specify either ID or --all');
           const { updateJobs } = await import('./actions.ts');
-          await run(command, (session) =>
-            updateJobs(session, verb, name, id === undefined ? 'all' : { id }),
-          );
+          await run(command, (session) => updateJobs(session, verb, name, id === undefined ? 'all' : { id }));
         },
       );
   const purge = queue

@@ -25,7 +25,8 @@ export async function commitTransaction(
 ): Promise<boolean> {
   for (const job of jobs) job.checkUnfinished();
   // A step carries one fence. Without writes, a second deletion of a payload carries that of the call.
-  const carriers = writes.length === 0 && fenced.fence !== undefined ? jobs.slice(0, 1).map(deletionOf) : writes;
+  const carriers =
+    writes.length === 0 && fenced.fence !== undefined ? jobs.slice(0, 1).map(deletionOf) : writes;
   const steps = [...jobs.map(completionOf), ...carriers.map((step) => ({ ...step, ...fenced }))];
   const sent = calls
     .write(limits, { type: 'txn', when, do: steps, otherwise: [] })

@@ -24,8 +24,18 @@ const TABS = [
 
 /** By the names of the SDK's methods. */
 const ACTIONS = {
-  retry: { verb: 'Retry', effect: 'The job will be requeued.', done: 'was requeued', failure: 'is no longer dead' },
-  remove: { verb: 'Remove', effect: 'The job will not run.', done: 'was removed', failure: 'is running or no longer exists' },
+  retry: {
+    verb: 'Retry',
+    effect: 'The job will be requeued.',
+    done: 'was requeued',
+    failure: 'is no longer dead',
+  },
+  remove: {
+    verb: 'Remove',
+    effect: 'The job will not run.',
+    done: 'was removed',
+    failure: 'is running or no longer exists',
+  },
 } as const;
 type Method = keyof typeof ACTIONS;
 

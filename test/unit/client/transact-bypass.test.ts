@@ -21,11 +21,11 @@ async function withStore(use: (db: Db, store: StoreNode) => Promise<void>): Prom
 
 /** Returns a promise, and a function that resolves it with the outcome of a write in the context of its caller. */
 function probeWrite(db: Db): { readonly written: Promise<unknown>; readonly write: () => void } {
-  let write = (): void => {};
+  let write: () => void;
   const written = new Promise((resolve) => {
     write = () => resolve(db.put('probe', 'written'));
   });
-  return { written, write };
+  return { written, write: () => write() };
 }
 
 const CALLS: Readonly<Record<string, (db: Db) => Promise<unknown>>> = {
@@ -53,19 +53,22 @@ const CALLS: Readonly<Record<string, (db: Db) => Promise<unknown>>> = {
 };
 
 // Guarantees: WRITE-6
-test.each(Object.entries(CALLS))('%s is rejected inside transact, except in outsideTransaction', async (_, call) => {
-  await withStore(async (db, store) => {
-    store.put('k', '1');
-    await db.namespace('other/').transact(async (tx) => {
-      await expect(call(db)).rejects.toMatchObject(BYPASS);
-      await tx.get('k');
-      await expect(call(db)).rejects.toMatchObject(BYPASS);
-      expect(await tx.in(db).get('k')).toMatchObject({ version: 1 });
-      await db.outsideTransaction(() => call(db));
-      await expect(call(db)).rejects.toMatchObject(BYPASS);
+test.each(Object.entries(CALLS))(
+  '%s is rejected inside transact, except in outsideTransaction',
+  async (_, call) => {
+    await withStore(async (db, store) => {
+      store.put('k', '1');
+      await db.namespace('other/').transact(async (tx) => {
+        await expect(call(db)).rejects.toMatchObject(BYPASS);
+        await tx.get('k');
+        await expect(call(db)).rejects.toMatchObject(BYPASS);
+        expect(await tx.in(db).get('k')).toMatchObject({ version: 1 });
+        await db.outsideTransaction(() => call(db));
+        await expect(call(db)).rejects.toMatchObject(BYPASS);
+      });
     });
-  });
-});
+  },
+);
 
 test('a read that bypasses tx fails the transaction instead of losing updates', async () => {
   await withStore(async (db) => {
@@ -125,7 +128,7 @@ test('locks, elections, semaphores, watches and the reads of queues work inside 
     const { id } = await queue.push('a');
     await db.transact(async () => {
       await using lock = await db.lock('l');
-      await using _permit = await db.semaphore('s', 1).acquire();
+      await using _ = await db.semaphore('s', 1).acquire();
       await using leadership = await db.election('e').campaign('a');
       await leadership.proclaim('b');
       expect(await db.tryLock('l')).toBeUndefined();
@@ -138,7 +141,9 @@ test('locks, elections, semaphores, watches and the reads of queues work inside 
 });
 
 /** Each starts background work that calls `listener`, and resolves when that work has finished or needs no cleanup. */
-const BACKGROUND: Readonly<Record<string, (db: Db, listener: () => void, store: StoreNode) => Promise<unknown>>> = {
+const BACKGROUND: Readonly<
+  Record<string, (db: Db, listener: () => void, store: StoreNode) => Promise<unknown>>
+> = {
   'a job handler': async (db, listener) => {
     const stop = new AbortController();
     await db.outsideTransaction(() => db.queue('q').push('a'));
@@ -178,10 +183,13 @@ const BACKGROUND: Readonly<Record<string, (db: Db, listener: () => void, store: 
 };
 
 // Guarantees: WRITE-6
-test.each(Object.entries(BACKGROUND))('%s may write while the function that started it runs', async (_, start) => {
-  await withStore(async (db, store) => {
-    const { written, write } = probeWrite(db);
-    await db.transact(() => Promise.all([start(db, write, store), written]));
-    expect((await db.get('probe'))?.text()).toBe('written');
-  });
-});
+test.each(Object.entries(BACKGROUND))(
+  '%s may write while the function that started it runs',
+  async (_, start) => {
+    await withStore(async (db, store) => {
+      const { written, write } = probeWrite(db);
+      await db.transact(() => Promise.all([start(db, write, store), written]));
+      expect((await db.get('probe'))?.text()).toBe('written');
+    });
+  },
+);

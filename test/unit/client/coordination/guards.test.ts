@@ -5,9 +5,8 @@ import { connect, type Db } from '../../../../src/client/index.ts';
 import { failed } from '../scripted-node.ts';
 import { StoreNode } from '../store-node.ts';
 
-interface Held {
+interface Held extends AsyncDisposable {
   readonly lost: AbortSignal;
-  release(): Promise<void>;
 }
 
 const KINDS: Readonly<Record<string, (db: Db) => Promise<Held>>> = {
@@ -33,7 +32,7 @@ test.each(Object.entries(KINDS))(
     expect(held.lost.reason).toMatchObject({ code: 'LEASE_NOT_FOUND' });
     const next = await take(other);
     expect(next.lost.aborted).toBe(false);
-    await next.release();
+    await next[Symbol.asyncDispose]();
     expect(next.lost.aborted).toBe(false);
   },
 );

@@ -45,7 +45,7 @@ async function resultCount(db: Db): Promise<number> {
   return Number((await db.get('results'))?.text() ?? 0);
 }
 
-// Guarantees: QUEUE-11
+// Guarantees: QUEUE-12
 test('one transaction completes jobs of several namespaces, and leaves nothing of them', async () => {
   await withStore(async (db) => {
     const queue = db.namespace('app/').withCodec(json<number>()).queue('sums');
@@ -73,7 +73,7 @@ test('after the commit, done and disposal succeed, and other outcomes are reject
   });
 });
 
-// Guarantees: QUEUE-11
+// Guarantees: QUEUE-12
 test('a lost job fences all writes and all other jobs, and the function does not run again', async () => {
   await withStore(async (db, store) => {
     const [held, lost] = [await takeNew(db), await takeNew(db)];
@@ -133,7 +133,7 @@ test('a run that conflicts or throws does not complete its job', async () => {
   });
 });
 
-// Guarantees: QUEUE-11
+// Guarantees: QUEUE-12
 test('of two concurrent transactions, only one completes the job', async () => {
   await withStore(async (db) => {
     const job = await takeNew(db);

@@ -573,7 +573,8 @@ test('remove applies the deduplication rule of the status that the job has when 
     let transactions = 0;
     store.beforeWrite = ({ type }) => {
       if (type === 'txn') transactions += 1;
-      if (transactions === 2) store.apply({ type: 'queueRetry', key: Buffer.from('~queue/mails#'), job: stored });
+      if (transactions === 2)
+        store.apply({ type: 'queueRetry', key: Buffer.from('~queue/mails#'), job: stored });
     };
     expect(await queue.remove(id)).toBe(true);
     expect(await leftovers(db)).toEqual([]);
