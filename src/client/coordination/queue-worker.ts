@@ -136,8 +136,12 @@ export class QueueWorker<Out> {
   }
 
   /** With `prefersRegular`, regular jobs have priority until the worker has run a suspect. */
-  async run({ prefersRegular = false } = {}): Promise<void> {
+  run({ prefersRegular = false } = {}): Promise<void> {
     if (prefersRegular) this.#regularUntil = Infinity;
+    return this.#calls.outsideTransact(() => this.#run());
+  }
+
+  async #run(): Promise<void> {
     const { driver } = this.#calls;
     const { signal } = this.#stop;
     const wasClosed = driver.isClosed;
@@ -279,7 +283,7 @@ export class QueueWorker<Out> {
 
   /** Traces an attempt until its outcome is recorded, unless its handler will not start. Never rejects. */
   async #traceAttempt(claim: JobClaim<Out>): Promise<void> {
-    const job = new Job(this.#calls, claim);
+    const job = new Job(this.#store.context, claim);
     if (claim.outcome !== undefined) return await this.#attempt(job, claim);
     const run = async (): Promise<void> => {
       await this.#attempt(job, claim);

@@ -44,7 +44,7 @@ export interface ListJobsOptions extends CallOptions {
   readonly after?: string | undefined;
 }
 
-const PURGED_STATUSES = ['waiting', 'delayed', 'dead'] as const;
+const REMOVABLE_STATUSES = ['waiting', 'delayed', 'dead'] as const;
 
 /** Options of `queue.purge`. */
 export interface PurgeOptions extends CallOptions {
@@ -92,22 +92,18 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
 
   /**
    * Adds a job, and resolves when it is committed. To add a job atomically with other writes, use `tx.push` or a `push`
-   * step instead. This method is always a separate write, even inside `transact`.
+   * step instead.
    *
    * @param value - The payload: text or bytes, or a value that the codec accepts.
    * @param options - The delay, deduplication ID and retry policy of the job.
    * @throws
    * - `FENCED` if the `fence` token is stale.
-   * - `INVALID_ARGUMENT` if it is called inside `transact` without a `dedupId`, because each run would add a job.
+   * - `INVALID_ARGUMENT` if it is called inside `transact`, because the job would not be part of the transaction.
    *   Browsers cannot detect this mistake.
    */
   async push(value: In, options: PushOptions = {}): Promise<PushResult> {
     checkArguments('push', arguments, 2);
-    if (options.dedupId === undefined && this.#calls.driver.transactScope?.isInside() === true) {
-      const message =
-        'queue.push inside transact would duplicate the job on retry; use tx.push(queue, value), or a dedupId';
-      throw invalidArgumentError(message);
-    }
+    this.#calls.checkOutsideTransact('queue.push', 'tx.push(queue, value)');
     const push = toPush(this.#target, value, options);
     const written = this.#calls
       .write(untraced(options), push)
@@ -139,8 +135,8 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
   }
 
   /**
-   * Waits for the oldest job that is ready to run, and claims it. Finish the attempt with `job.done`, `job.fail` or
-   * `job.giveBack`. Most applications use `work` instead.
+   * Waits for the oldest job that is ready to run, and claims it. Finish the attempt with `job.done`, `job.fail`,
+   * `job.giveBack` or `tx.complete`. Most applications use `work` instead.
    *
    * @param options - The TTL, the name of the holder, and how long to wait.
    * @throws
@@ -198,7 +194,7 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
   }
 
   /**
-   * Returns the job with this ID; `undefined` if it is done, canceled or removed.
+   * Returns the job with this ID; `undefined` if it is done or removed.
    *
    * @param id - The job ID that `push` returned.
    * @param options - The timeout and abort signal.
@@ -237,22 +233,6 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
   }
 
   /**
-   * Deletes a waiting or delayed job, and releases its `dedupId`.
-   *
-   * @param id - The job ID that `push` returned.
-   * @param options - The timeout and abort signal.
-   * @returns `false` if no waiting or delayed job has this ID.
-   */
-  async cancel(id: string, options: CallOptions = {}): Promise<boolean> {
-    checkArguments('call', arguments, 2);
-    const limits = this.#calls.limits(untraced(options));
-    return await this.#named(
-      'cancel',
-      this.#store.delete(toStoredJobId(id), ['waiting', 'delayed'], 'now', limits),
-    );
-  }
-
-  /**
    * Requeues a dead-letter job and resets its attempt count.
    *
    * @param id - The job ID that `push` returned.
@@ -261,6 +241,7 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
    */
   async retry(id: string, options: CallOptions = {}): Promise<boolean> {
     checkArguments('call', arguments, 2);
+    this.#calls.checkOutsideTransact('queue.retry');
     const job = encoder.encode(toStoredJobId(id));
     const sent = this.#calls.write(untraced(options), { type: 'queueRetry', key: this.#target.key, job });
     const wasDead = sent.then((message) => unwrapWriteResponse('queueRetry', message).wasDead);
@@ -268,19 +249,19 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
   }
 
   /**
-   * Deletes a dead-letter job. Its `dedupId` stays reserved until `dedupMs` after the push.
+   * Deletes a job that is not running. Removing a waiting or delayed job releases its `dedupId`. The `dedupId` of a
+   * dead-letter job stays reserved until `dedupMs` after the push, like that of a completed job.
    *
    * @param id - The job ID that `push` returned.
    * @param options - The timeout and abort signal.
-   * @returns `false` if no dead-letter job has this ID.
+   * @returns `false` if the job is running or does not exist.
    */
   async remove(id: string, options: CallOptions = {}): Promise<boolean> {
     checkArguments('call', arguments, 2);
+    this.#calls.checkOutsideTransact('queue.remove');
     const limits = this.#calls.limits(untraced(options));
-    return await this.#named(
-      'remove',
-      this.#store.delete(toStoredJobId(id), ['dead'], 'afterDedupMs', limits),
-    );
+    const deleted = this.#store.delete(toStoredJobId(id), REMOVABLE_STATUSES, 'unlessDead', limits);
+    return await this.#named('remove', deleted);
   }
 
   /**
@@ -292,11 +273,12 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
    */
   async purge(options: PurgeOptions = {}): Promise<number> {
     checkArguments('purge', arguments, 1);
-    const statuses = PURGED_STATUSES.filter(
+    this.#calls.checkOutsideTransact('queue.purge');
+    const statuses = REMOVABLE_STATUSES.filter(
       (each) => options.status === undefined || each === options.status,
     );
     if (statuses.length === 0)
-      throw invalidArgumentError(`job status must be one of ${PURGED_STATUSES.join(', ')}`);
+      throw invalidArgumentError(`job status must be one of ${REMOVABLE_STATUSES.join(', ')}`);
     return await this.#named('purge', this.#store.purge(statuses, this.#calls.limits(untraced(options))));
   }
 

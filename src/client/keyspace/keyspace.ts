@@ -10,6 +10,7 @@ import {
   checkOptionNames,
   toConditions,
   checkBoolean,
+  checkFunction,
   checkAmount,
   checkKeyTtl,
   toLifetimeFields,
@@ -60,6 +61,7 @@ import {
 } from '../requests/responses.ts';
 import { countKeysInRange, iterateScanEntries, type ScanPlan } from '../requests/scan.ts';
 import { mergeDeleteResults, splitStep } from '../requests/split-steps.ts';
+import { commitTransaction } from './commit.ts';
 import { type HistoryOptions, type KeyHistory, readHistory } from './history.ts';
 import { revert, type RevertOptions, type RevertResult } from './revert.ts';
 import { TransactionTurn } from './transaction-turns.ts';
@@ -136,6 +138,7 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
     // Build the operation lazily, so that a put is not encoded if the client rejects it because of overload.
     const operation = (): Operation => {
       checkArgumentCount(arguments, 3);
+      this.#calls.checkOutsideTransact('put', 'tx.put');
       const terms = options === NO_OPTIONS ? DEFAULT_PUT_FIELDS : toPutFields(options, this.#view);
       fence = terms.fence;
       return { type: 'put', key: this.#view.key(key), value: this.#view.value(value), ...terms };
@@ -156,6 +159,7 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
   async touch(key: Key, options: TouchOptions): Promise<boolean> {
     checkArgumentCount(arguments, 2);
     checkOptionNames('touch', options);
+    this.#calls.checkOutsideTransact('touch', 'tx.put');
     const fields = {
       ...DEFAULT_PUT_FIELDS,
       ttlMs: checkKeyTtl(options.ttlMs),
@@ -189,6 +193,7 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
   get(key: Key, options: ReadOptions = NO_OPTIONS): Promise<Entry<Out> | undefined> {
     const keys = (): Uint8Array[] => {
       checkArguments('read', arguments, 2);
+      this.#calls.checkOutsideTransact('get', 'tx.get');
       return [this.#view.key(key)];
     };
     return this.#get(keys, options).then(this.#firstEntry);
@@ -205,6 +210,7 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
    */
   async read(key: Key, options: ReadOptions = NO_OPTIONS): Promise<EntryWithMetadata<Out>> {
     checkArguments('read', arguments, 2);
+    this.#calls.checkOutsideTransact('read', 'tx.get');
     const response = asReadResponse(await this.#get(() => [this.#view.key(key)], options));
     const facts = toReadMetadata(response);
     return { entry: this.#firstEntry(response), ...facts, revision: options.atRevision ?? facts.revision };
@@ -226,6 +232,7 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
     options: ReadOptions = NO_OPTIONS,
   ): Promise<readonly (Entry<Out> | undefined)[]> {
     checkArguments('read', arguments, 2);
+    this.#calls.checkOutsideTransact('getMany', 'tx.getMany');
     if (checkArray('keys', keys).length === 0) return [];
     return this.#entriesOfResponse(await this.#get(() => this.#encodeKeys(keys), options));
   }
@@ -238,6 +245,7 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
    */
   async history(key: Key, options: HistoryOptions = NO_OPTIONS): Promise<KeyHistory<Out>> {
     checkArguments('history', arguments, 2);
+    this.#calls.checkOutsideTransact('history');
     return await readHistory(this.#calls, this.#view, key, options);
   }
 
@@ -255,6 +263,7 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
    */
   async revert(key: Key, revision: number, options: RevertOptions = NO_OPTIONS): Promise<RevertResult> {
     checkArguments('revert', arguments, 3);
+    this.#calls.checkOutsideTransact('revert', 'tx.put');
     return await revert(
       this.withCodec(IDENTITY_CODEC),
       { key, revision },
@@ -275,6 +284,7 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
    */
   async delete(target: Key | Range, options: DeleteOptions = NO_OPTIONS): Promise<DeleteResult<Out>> {
     checkArguments('delete', arguments, 2);
+    this.#calls.checkOutsideTransact('delete', 'tx.delete');
     const fenced = toFenceField(options, this.#view);
     const fields = {
       type: 'delete',
@@ -312,6 +322,7 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
     options: IncrementOptions = NO_OPTIONS,
   ): Promise<IncrementResult> {
     checkArguments('increment', arguments, 3);
+    this.#calls.checkOutsideTransact('increment', 'tx.increment');
     const amount = checkAmount(by);
     const fenced = toFenceField(options, this.#view);
     const operation: Operation = {
@@ -345,6 +356,7 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
     const entries = (): AsyncIterator<Entry<Out>> =>
       iterateScanEntries(() => {
         checkArguments('scan', arguments, 2);
+        this.#calls.checkOutsideTransact('scan', 'tx.scan');
         const limits = this.#calls.limits(options);
         const plan = this.#planScan(range, options, checkScanOptions(options), () => limits);
         const rest = this.#view.after(plan.range, options.after, plan.terms.reverse);
@@ -364,6 +376,7 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
    */
   async count(range: Range, options: CountOptions = NO_OPTIONS): Promise<number> {
     checkArguments('count', arguments, 2);
+    this.#calls.checkOutsideTransact('count', 'tx.count');
     const limits = this.#calls.deadline(options);
     return await countKeysInRange(this.#planScan(range, options, checkScanOptions(options), limits));
   }
@@ -449,6 +462,7 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
   ): Promise<TxnResult<Do, Otherwise, Out>>;
   async txn(txn: AnyTxn<In>, options: CallOptions = NO_OPTIONS): Promise<AnyTxnResult<Out>> {
     checkArguments('call', arguments, 2);
+    this.#calls.checkOutsideTransact('txn', 'the methods of tx');
     const operation = toTxn(txn, this.#view);
     const steps = copySteps(txn);
     const response = isReadOnly(operation)
@@ -462,17 +476,20 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
    * has changed. Otherwise the function runs again, so it should have no other side effects. If it throws, nothing is
    * written.
    *
-   * Conflicting calls from the same client take turns, and a function keeps its turn for at most one second. A
-   * `transact` call inside the function is a separate transaction.
+   * In Node.js, a call inside the function that bypasses `tx` rejects with `INVALID_ARGUMENT` if it reads or writes keys
+   * or changes jobs through the same client. This includes a nested `transact`. See {@link outsideTransaction}.
+   *
+   * Conflicting calls from the same client take turns, and a function keeps its turn for at most one second.
    *
    * @param body - The function, which reads and writes through its `tx` argument.
    * @param options - The maximum number of attempts, and a fencing token.
    * @returns The result of the run of `body` that committed.
    * @throws
    * - `CONFLICT` if all `maxAttempts` runs conflicted with other writes.
-   * - `TOO_MANY_OPERATIONS` if the reads, or the writes and pushes, exceed `maxTxnOps` (128 by default). A range
-   *   counts as two reads, however many keys it has.
+   * - `TOO_MANY_OPERATIONS` if the reads, or the writes, pushes and completions, exceed `maxTxnOps` (128 by default).
+   *   A range counts as two reads, however many keys it has.
    * - `FENCED` if the `fence` token is stale, or a fenced prefix requires a token that is missing.
+   * - `FENCED` if this worker no longer holds a job that was passed to `tx.complete`.
    * - Any error that `body` throws.
    */
   async transact<Result>(
@@ -480,7 +497,30 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
     options: TransactOptions = NO_OPTIONS,
   ): Promise<Result> {
     checkArguments('transact', arguments, 2);
+    this.#calls.checkOutsideTransact('transact', 'the tx of the enclosing call');
     return await this.#calls.driver.trace('transact', null, () => this.#transact(body, options));
+  }
+
+  /**
+   * Runs a function whose calls may bypass an enclosing `transact`. These calls are not part of the transaction: its
+   * commit does not check their reads, and their writes take effect on every run, even if the transaction fails.
+   *
+   * Without an enclosing `transact`, and in browsers, this method only calls the function.
+   *
+   * @param work - The function, which may be asynchronous. The loop over a scan must be inside it.
+   * @returns The result of `work`.
+   * @example
+   * ```ts
+   * await db.transact(async (tx) => {
+   *   await db.outsideTransaction(() => db.increment('attempts'));
+   *   tx.put('color', 'green');
+   * });
+   * ```
+   */
+  outsideTransaction<Result>(work: () => Result): Result {
+    checkArgumentCount(arguments, 1);
+    checkFunction('the argument of outsideTransaction', work);
+    return this.#calls.outsideTransact(work);
   }
 
   async #transact<Result>(body: TransactionBody<In, Out, Result>, options: TransactOptions): Promise<Result> {
@@ -498,8 +538,9 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
     const delay = turn.delayOfStart(this.#calls.limits(options));
     if (delay !== null) await delay;
     const scope = this.#calls.driver.transactScope;
-    const scoped: typeof body = scope === undefined ? body : (tx) => scope.run(() => body(tx));
-    return await transact<In, Out, Result>(scoped, maxAttempts, {
+    const scoped: typeof body = scope === undefined ? body : (tx) => scope.run(this.#calls, () => body(tx));
+    const releases: Promise<unknown>[] = [];
+    const result = await transact<In, Out, Result>(scoped, maxAttempts, {
       view: this.#view,
       turn,
       limits,
@@ -514,14 +555,19 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
         return pageFromResponse(response, atRevision ?? null);
       },
       pause: async (maxMs) => await this.#calls.pause(maxMs * this.#calls.driver.random(), limits()),
-      commit: async ({ when, do: writes }) => {
-        const fenced = writes.map((step) => ({ ...step, ...checked }));
-        const done = this.#calls
-          .write(limits(), { type: 'txn', when, do: fenced, otherwise: [] })
-          .then((response) => unwrapWriteResponse('txn', response));
-        return (await withFenceErrorContext(checked.fence, done)).succeeded;
+      commit: async (txn) => {
+        const succeeded = await commitTransaction(this.#calls, txn, checked, limits());
+        if (succeeded) releases.push(...txn.jobs.map(({ released }) => released));
+        return succeeded;
       },
     });
+    if (releases.length > 0) {
+      // A job counts as running until its claim is released. The commit has succeeded, so a timeout is not an error.
+      const waitForReleases = async (): Promise<void> =>
+        await this.#calls.waitAtMost(Promise.all(releases), limits());
+      await Promise.allSettled([waitForReleases()]);
+    }
+    return result;
   }
 
   #get(keys: () => readonly Uint8Array[], options: ReadOptions): Promise<ResponseMessage> {

@@ -27,6 +27,9 @@ import type { CounterTtlOption, LeaseOptions, PageOptions, TtlOptions } from '..
 import type { DecodedValue, Value } from '../arguments/values.ts';
 import type { KeyspaceView, HasKeyspaceView } from '../arguments/keyspace-view.ts';
 import {
+  type Completable,
+  type CompletionTarget,
+  completionTargetOf,
   type JobOptions,
   type Pushable,
   type PushOperation,
@@ -70,6 +73,8 @@ export interface TransactContext<In, Out> {
 export interface BufferedTxn {
   readonly when: readonly Compare[];
   readonly do: readonly Extract<Operation, { type: 'put' | 'delete' | 'increment' | 'queuePush' }>[];
+  /** The jobs that the commit completes. */
+  readonly jobs: readonly CompletionTarget[];
 }
 
 /**
@@ -183,6 +188,23 @@ export class Transaction<In = Value, Out = DecodedValue<In>> {
     checkNoUnknownFields('a push in a transaction', options, JOB_OPTIONS);
     const push = toPush(pushTargetOf(queue, this.#view), value, options);
     this.#attempt.pushes.push({ ...push, value: new Uint8Array(push.value) });
+  }
+
+  /**
+   * Completes a job when the transaction commits, so that its writes take effect exactly once. The job fences the whole
+   * commit: if this worker no longer holds it, or its attempt has finished, nothing is written and `transact` rejects
+   * with `FENCED` without running the function again.
+   *
+   * After the commit, `job.done` is not needed. If the commit fails, the worker still holds the job. If its outcome is
+   * unknown, you can safely fail the attempt or repeat the transaction, because only one commit can complete a job.
+   *
+   * @param job - A job from `queue.work` or `queue.take`, in any namespace of the same client.
+   * @throws `INVALID_ARGUMENT` if `job` is not such a job.
+   */
+  complete(job: Completable): void {
+    this.#attempt.checkOpen();
+    checkArgumentCount(arguments, 1);
+    this.#attempt.jobs.add(completionTargetOf(job, this.#view));
   }
 
   /**
@@ -312,8 +334,6 @@ export class Transaction<In = Value, Out = DecodedValue<In>> {
    */
   delete(key: Key): void {
     checkArgumentCount(arguments, 1);
-    // This rejects the key of a job in a namespace.
-    this.#view.target(key);
     this.#bufferWrite(key, { type: 'delete' });
   }
 
@@ -374,6 +394,7 @@ class Attempt {
   readonly reads = new Map<string, number>();
   readonly writes = new Map<string, BufferedWrite>();
   readonly pushes: PushOperation[] = [];
+  readonly jobs = new Set<CompletionTarget>();
   readonly ranges: RangeReads;
   readonly #readAt: ReadAtRevision;
   /** The first read, which determines the snapshot revision; null before it has started. */
@@ -470,7 +491,7 @@ class Attempt {
    */
   end(): BufferedTxn | null {
     this.#isOver = true;
-    if (this.writes.size === 0 && this.pushes.length === 0) return null;
+    if (this.writes.size === 0 && this.pushes.length === 0 && this.jobs.size === 0) return null;
     const ofKeys = Array.from(
       this.reads,
       ([key, number]): Compare => ({
@@ -488,6 +509,7 @@ class Attempt {
         ...Array.from(this.writes, ([key, write]) => toTxnStep(keyBytes(key, undefined), write)),
         ...this.pushes,
       ],
+      jobs: [...this.jobs],
     };
   }
 }

@@ -30,6 +30,7 @@ const noop = (): void => {};
 const { revision } = await db.put('k', '1');
 const queue = db.queue('q');
 await queue.push('job');
+const job = await queue.take(HELD);
 const lease = await db.lease(HELD);
 const lock = await db.lock('held', HELD);
 const cache = await db.cache(RANGE);
@@ -77,6 +78,7 @@ const API: Readonly<Record<string, Subject>> = {
       put: [['k', '1', {}], LIFETIME],
       increment: [['n', 1, {}], 'ttlMs'],
       push: [[queue, 'job', {}], JOB],
+      complete: [[job]],
     },
   },
   watch: { target: db.watch('k'), methods: { started: NONE, status: NONE, close: NONE } },
@@ -145,24 +147,23 @@ const API: Readonly<Record<string, Subject>> = {
       list: [[{}], `${CALL} status after`],
       deadLetters: [[{}], CALL],
       purge: [[{}], `${CALL} status`],
-      cancel: [['1', {}], CALL],
       retry: [['1', {}], CALL],
       remove: [['1', {}], CALL],
     },
   },
   job: {
-    target: await queue.take(HELD),
+    target: job,
     methods: {
       done: [[{}], CALL],
       fail: [['error', {}], `${CALL} retry`],
       giveBack: [[{}], `${CALL} delayMs`],
-      release: NONE,
     },
   },
   db: {
     target: db,
     methods: {
       put: [['k', '1', {}], `${DELETE} ${LIFETIME} ifAbsent sequential`],
+      outsideTransaction: [[noop]],
       touch: [['k', HELD], `${CALL} fence ttlMs`],
       get: [['k', {}], READ],
       read: [['k', {}], READ],
