@@ -79,7 +79,7 @@ test('requests fail during an outage, and all three stores work after it', async
 
 test('a session expires with its cookie', async () => {
   const url = await startCopy({ sessionMs: 200 });
-  const { revision } = await db.read('any');
+  const { revision } = await db.getWithMetadata('any');
   const visitor = await firstVisit(url);
   await deletion('sessions/', revision);
   expect(await get(`${url}/visits`, visitor)).toBe(1);
@@ -116,7 +116,7 @@ test('all copies together let as many requests pass as the limit says', async ()
 
 test('the next window lets requests pass again', async () => {
   const url = await startCopy({ limit: 1, windowMs: 200 });
-  const { revision } = await db.read('any');
+  const { revision } = await db.getWithMetadata('any');
   expect(await get(`${url}/limited`)).toBe('passed');
   await deletion('limits/', revision);
   expect(await get(`${url}/limited`)).toBe('passed');

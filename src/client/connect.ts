@@ -29,7 +29,7 @@ export async function connectWithPlatform(
   const credentials = { tls: tls ?? (isSafe ? {} : null), token: accessToken ?? login };
   const driver = new EngineDriver(platform, { ...engine, seeds: [...seeds] }, credentials);
   if (!lazy) await awaitFirstHandshake(driver, timeoutMs, signal);
-  return new Db(driver, options.timeoutMs, platform.who());
+  return new Db(driver, options.timeoutMs, platform.label());
 }
 
 /** Checks that the URL is a string, since JavaScript callers can pass any value. */

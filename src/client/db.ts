@@ -65,11 +65,14 @@ export class Db extends Namespace implements AsyncDisposable {
   }
 
   /** Applications call `connect` instead. @internal */
-  constructor(driver: EngineDriver, timeoutMs: number | undefined, who: string) {
+  constructor(driver: EngineDriver, timeoutMs: number | undefined, label: string) {
     const calls = new RequestSender(driver, timeoutMs);
     const view = new KeyspaceView(() => driver.limits ?? NO_OPTIONS, IDENTITY_CODEC);
     const store = new Keyspace(calls, view);
-    super({ store, calls, leases: new Leases(calls), monitor: new LockKeyMonitor(store, calls), who }, view);
+    super(
+      { store, calls, leases: new Leases(calls), monitor: new LockKeyMonitor(store, calls), label },
+      view,
+    );
     this.#calls = calls;
     this.sessions = new Sessions(calls);
   }

@@ -240,7 +240,7 @@ const node: Platform = {
   // The end of a turn serves all calls and listeners, whichever call has asked for it.
   endOfTurn: (run) => transactScope.exit(() => setImmediate(run)),
   transactScope,
-  who: () => `${hostname()} pid ${process.pid}`,
+  label: () => `${hostname()} pid ${process.pid}`,
   warn: (warning) => process.emitWarning(warning),
   trace,
 };

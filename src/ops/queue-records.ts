@@ -91,6 +91,10 @@ export interface JobState extends RetrySettings, JobFailure {
 
 /** Its settings apply where a job has none. */
 export interface WorkerState extends RetrySettings {
+  /**
+   * The worker's `label` option. The stored name must not change: the state machine writes this JSON, so an existing log
+   * would replay to different bytes than other replicas hold.
+   */
   readonly who?: string | undefined;
   /** The worker's time of day, and the cluster time, at its last request. */
   readonly wallMs?: number | undefined;

@@ -62,7 +62,7 @@ async function expectNoDecision(
     expectNoQuorum(bound, `${second.id}: get`, () => atSecond.get('before', DEADLINE)),
   ]);
   for (const db of [atFirst, atSecond]) {
-    const local = await db.read('before', { level: 'local' });
+    const local = await db.getWithMetadata('before', { level: 'local' });
     expect(local.level).toBe('local');
     expect(local.entry?.text()).toBe('one');
   }

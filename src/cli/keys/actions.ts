@@ -69,7 +69,7 @@ export async function touchKey(db: Db, out: Output, key: string, options: TouchO
 }
 
 export async function getKey(db: Db, out: Output, key: string, flags: ReadFlags): Promise<void> {
-  const { entry } = await db.read(key, readOptions(flags));
+  const { entry } = await db.getWithMetadata(key, readOptions(flags));
   if (entry === undefined) throw keyNotFoundError(key);
   const row = { ...toEntryRow(entry), raw: entry.value };
   if (entry.remainingMs === undefined) return await out.printOne(row, RECORD_COLUMNS);

@@ -14,8 +14,8 @@ export function addLockAndElectCommands(parent: Command, io: Io, setExitCode: (c
       `Wait for a lock, and run a command while holding it. ${describeEnvVariables('LOCK')} ${describeTermination('releases the lock')}`,
     )
     .option(
-      '--who <TEXT>',
-      'holder name shown by quorate locks; default: host name and PID',
+      '--label <TEXT>',
+      'holder label shown by quorate locks; default: host name and PID',
       utf8Parser('text'),
     )
     .addHelpText('after', LOCK_EXAMPLES);

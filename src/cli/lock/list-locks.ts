@@ -46,7 +46,7 @@ function toLockRow(lock: LockSummary): OutputRow {
   const cells = [
     kind,
     name,
-    holders.map(({ who }) => who || '-').join(', ') + more,
+    holders.map(({ label }) => label || '-').join(', ') + more,
     holders.map(({ token }) => token).join(', '),
     holders.map(({ remainingMs }) => (remainingMs === undefined ? '-' : `${remainingMs} ms`)).join(', '),
     String(waitingCount),

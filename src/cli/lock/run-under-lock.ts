@@ -25,7 +25,7 @@ interface LockFlags extends Partial<ConnectionSettings> {
   readonly ttl?: number;
   readonly timeout?: number;
   readonly value?: string;
-  readonly who?: string;
+  readonly label?: string;
 }
 
 interface LockRequest {
@@ -88,13 +88,13 @@ export async function runUnderLock(command: Command, io: Io, request: LockReques
 async function acquireLock(
   db: Db,
   { kind, name }: LockRequest,
-  { ttl: ttlMs, timeout: timeoutMs, value = hostname(), who }: LockFlags,
+  { ttl: ttlMs, timeout: timeoutMs, value = hostname(), label }: LockFlags,
   signal: AbortSignal,
 ): Promise<LockHandle> {
   const options = { ttlMs, timeoutMs, signal };
   try {
     return await (kind === 'lock'
-      ? db.lock(name, { ...options, who })
+      ? db.lock(name, { ...options, label })
       : db.election(name).campaign(value, options));
   } catch (error) {
     if (!QuorateError.is(error)) throw error;

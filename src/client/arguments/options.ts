@@ -29,7 +29,7 @@ export interface CallOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** Options of `get`, `read`, `getMany` and other reads. */
+/** Options of `get`, `getWithMetadata`, `getMany` and other reads. */
 export interface ReadOptions extends CallOptions {
   /**
    * The consistency level of the read.

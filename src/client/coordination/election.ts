@@ -24,8 +24,8 @@ import { WaitDeadline } from './wait-deadline.ts';
 import { waitQueuePrefixText, sequentialKeyText, enqueueAndWaitUntilFirst } from './wait-queue.ts';
 import { isTransient } from '../engine/rules/retry-policy.ts';
 
-/** Options of `campaign` and `lead`. They are the options of a lock, without `who`. */
-export type CampaignOptions = Omit<LockOptions, 'who'>;
+/** Options of `campaign` and `lead`. They are the options of a lock, without `label`. */
+export type CampaignOptions = Omit<LockOptions, 'label'>;
 
 /** The pause before `lead` campaigns again after its work has failed, so that a persistent failure causes little load. */
 const CAMPAIGN_AGAIN_MS = 500;

@@ -64,7 +64,7 @@ export interface ListPage<Item> {
   readonly next: string | undefined;
 }
 
-/** The holder of a lock or permit, or a leader. In an election, `who` is the candidate's value as text. */
+/** The holder of a lock or permit, or a leader. In an election, `label` is the candidate's value as text. */
 export interface LockHolder extends LockContender {
   /** The time until the holder's lease expires, in milliseconds; `undefined` if the lease cannot be read. */
   readonly remainingMs: number | undefined;

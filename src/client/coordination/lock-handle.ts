@@ -20,8 +20,8 @@ export interface CoordinationContext {
   readonly calls: RequestSender;
   readonly leases: Leases;
   readonly monitor: LockKeyMonitor;
-  /** The default for the `who` option: the text that identifies this client as a lock holder or waiter. */
-  readonly who: string;
+  /** The default for the `label` option: the text that identifies this client as a lock holder or waiter. */
+  readonly label: string;
 }
 
 /** Options of `lock`, `tryLock`, `withLock`, `semaphore.acquire` and `queue.take`. */
@@ -39,7 +39,7 @@ export interface LockOptions extends WaitOptions {
    *
    * @defaultValue the host name and process ID, such as `'db1 pid 4711'`; empty in browsers
    */
-  readonly who?: string | undefined;
+  readonly label?: string | undefined;
 }
 
 export const DEFAULT_LOCK_TTL_MS = 10_000;
@@ -130,12 +130,12 @@ export class LockHandle implements AsyncDisposable {
 
 /**
  * The context of one attempt to acquire a lock or similar resource: the lease for its keys, the caller's deadline and
- * abort signal (`deadline`), and a text that identifies this client (`who`).
+ * abort signal (`deadline`), and a text that identifies this client (`label`).
  */
 export interface AcquireAttempt {
   readonly lease: Lease;
   readonly deadline: WaitDeadline;
-  readonly who: string;
+  readonly label: string;
 }
 
 /**
@@ -151,10 +151,10 @@ export async function acquireWithLease<T>(
   options: LockOptions,
   attempt: (attempt: AcquireAttempt) => Promise<T>,
 ): Promise<T> {
-  const { ttlMs = DEFAULT_LOCK_TTL_MS, who = context.who } = options;
-  if (typeof who !== 'string') throw invalidArgumentError('"who" must be a string');
+  const { ttlMs = DEFAULT_LOCK_TTL_MS, label = context.label } = options;
+  if (typeof label !== 'string') throw invalidArgumentError('"label" must be a string');
   const deadline = new WaitDeadline(context.calls, waitQueue, options);
-  const acquired = attemptUntilDone(context, ttlMs, deadline, (lease) => attempt({ lease, deadline, who }));
+  const acquired = attemptUntilDone(context, ttlMs, deadline, (lease) => attempt({ lease, deadline, label }));
   return await namedCall(context.calls, operation, waitQueue, acquired);
 }
 

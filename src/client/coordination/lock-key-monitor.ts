@@ -65,7 +65,7 @@ export class LockKeyMonitor {
       void lease.end(undefined, new QuorateError('LEASE_NOT_FOUND', message));
     };
     const poll = async (): Promise<void> => {
-      const seen = await this.#store.read(sequentialKey.key, untraced({})).catch(() => null);
+      const seen = await this.#store.getWithMetadata(sequentialKey.key, untraced({})).catch(() => null);
       if (isOver) return;
       if (seen === null) schedulePoll();
       // Compare the creation revision, because another holder may have re-created the key. For example, every worker

@@ -9,8 +9,8 @@ import { waitQueuePrefixText } from './wait-queue.ts';
 
 /** A client that holds a lock or waits for it. */
 export interface LockContender {
-  /** The `who` option that the client passed to `db.lock`; may be empty. */
-  readonly who: string;
+  /** The `label` option that the client passed to `db.lock`; may be empty. */
+  readonly label: string;
   /** The client's fencing token: the revision at which it joined the lock's wait queue. */
   readonly token: number;
   /** The ID of the lease that keeps the client in the lock's wait queue; `0n` if there is none. */
@@ -56,7 +56,7 @@ async function readStatus(
 
 export function toContender(sequentialKey: Entry): LockContender {
   return withBigintJson({
-    who: sequentialKey.text(),
+    label: sequentialKey.text(),
     token: sequentialKey.createRevision,
     lease: sequentialKey.lease,
   });

@@ -11,7 +11,10 @@ export async function lock(
 ): Promise<LockHandle> {
   const waitQueue = waitQueuePrefixText('lock', name);
   return await acquireWithLease(context, 'lock', waitQueue, options, async (attempt) => {
-    return new LockHandle(context, await enqueueAndWaitUntilFirst(context, waitQueue, attempt.who, attempt));
+    return new LockHandle(
+      context,
+      await enqueueAndWaitUntilFirst(context, waitQueue, attempt.label, attempt),
+    );
   });
 }
 
@@ -23,18 +26,24 @@ export async function tryLock(
 ): Promise<LockHandle | undefined> {
   const waitQueue = waitQueuePrefixText('lock', name);
   const limited = { ...options, ...context.calls.limits(options) };
-  return await acquireWithLease(context, 'tryLock', waitQueue, limited, async ({ lease, deadline, who }) => {
-    const take = {
-      when: [{ prefix: waitQueue, version: 0 }],
-      do: [{ put: waitQueue, value: who, sequential: true, lease }],
-    } as const;
-    const { succeeded, revision } = await deadline.retry((limits) => context.store.txn(take, limits));
-    lease.lost.throwIfAborted();
-    const sequentialKey = sequentialKeyText(waitQueue, revision);
-    if (succeeded) return new LockHandle(context, { waitQueue, token: revision, sequentialKey, lease });
-    await context.calls.waitAtMost(lease.end(), deadline.forCleanup().limits());
-    return undefined;
-  });
+  return await acquireWithLease(
+    context,
+    'tryLock',
+    waitQueue,
+    limited,
+    async ({ lease, deadline, label }) => {
+      const take = {
+        when: [{ prefix: waitQueue, version: 0 }],
+        do: [{ put: waitQueue, value: label, sequential: true, lease }],
+      } as const;
+      const { succeeded, revision } = await deadline.retry((limits) => context.store.txn(take, limits));
+      lease.lost.throwIfAborted();
+      const sequentialKey = sequentialKeyText(waitQueue, revision);
+      if (succeeded) return new LockHandle(context, { waitQueue, token: revision, sequentialKey, lease });
+      await context.calls.waitAtMost(lease.end(), deadline.forCleanup().limits());
+      return undefined;
+    },
+  );
 }
 
 export async function withLock<Result>(

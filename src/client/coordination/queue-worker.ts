@@ -28,7 +28,7 @@ export type JobHandler<Out = Uint8Array> = (job: Job<Out>) => unknown;
  * `ttlMs` is how long a crashed worker keeps its jobs. A handler may run for longer, but should block the event loop
  * for less than half of that time. Use a lower `concurrency` for CPU-intensive handlers.
  */
-export interface WorkOptions<Out = Uint8Array> extends Pick<LockOptions, 'ttlMs' | 'who'> {
+export interface WorkOptions<Out = Uint8Array> extends Pick<LockOptions, 'ttlMs' | 'label'> {
   /**
    * The maximum number of jobs that run at a time; at least 1. Values above 10,000 are reduced to 10,000.
    *
@@ -100,8 +100,8 @@ export class QueueWorker<Out> {
   ) {
     checkOptionNames('work', options);
     const { calls } = store.context;
-    const { concurrency = 1, ttlMs = DEFAULT_LOCK_TTL_MS, who = store.context.who } = options;
-    if (typeof who !== 'string') throw invalidArgumentError('"who" must be a string');
+    const { concurrency = 1, ttlMs = DEFAULT_LOCK_TTL_MS, label = store.context.label } = options;
+    if (typeof label !== 'string') throw invalidArgumentError('"label" must be a string');
     checkFunction('onError', options.onError ?? handler);
     checkInteger('jobTimeoutMs', options.jobTimeoutMs ?? 1, 1);
     calls.limits({ signal: options.signal });
@@ -113,7 +113,7 @@ export class QueueWorker<Out> {
     this.#ttlMs = checkInteger('ttlMs', ttlMs, MIN_TTL_MS);
     const { signal } = this.#giveUp;
     this.#owner = {
-      settings: { ...retry, who: who.slice(0, MAX_TEXT_LENGTHS.who) },
+      settings: { ...retry, who: label.slice(0, MAX_TEXT_LENGTHS.who) },
       onChange: () => this.#wake(),
       send: (operation) =>
         this.#repeat(signal, async () => {

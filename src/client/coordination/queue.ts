@@ -153,7 +153,7 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
   }
 
   async #take(options: LockOptions): Promise<Job<Out>> {
-    const { ttlMs, who, signal } = options;
+    const { ttlMs, label, signal } = options;
     const deadline = new WaitDeadline(this.#calls, this.#store.prefix, options);
     let job: Job<Out> | undefined;
     let onTaken: () => void;
@@ -168,7 +168,7 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
     };
     const worker: QueueWorker<Out> = new QueueWorker(this.#store, this.#target.retry, handle, {
       ttlMs,
-      who,
+      label,
       signal,
       onError: throwLeaseLimit,
     });

@@ -57,10 +57,10 @@ export class Semaphore {
   async acquire(options: LockOptions = {}): Promise<LockHandle> {
     checkArguments('hold', arguments, 1);
     return await acquireWithLease(this.#context, 'acquire', this.#waitQueue, options, async (attempt) => {
-      const { lease, deadline, who } = attempt;
-      const first = await enqueueAndWaitUntilFirst(this.#context, this.#next, who, attempt);
+      const { lease, deadline, label } = attempt;
+      const first = await enqueueAndWaitUntilFirst(this.#context, this.#next, label, attempt);
       await this.#waitForPermit(attempt);
-      const permit = { put: this.#held, value: who, sequential: true, lease } as const;
+      const permit = { put: this.#held, value: label, sequential: true, lease } as const;
       const take = { do: [permit, { delete: first.sequentialKey, fence: first }] } as const;
       const { revision: token } = await deadline.retry((limits) => this.#context.store.txn(take, limits));
       const key = sequentialKeyText(this.#held, token);

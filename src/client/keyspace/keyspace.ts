@@ -199,7 +199,7 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
    * - `TOO_STALE` if a `bounded` read cannot meet `maxStalenessMs`.
    * - `COMPACTED` or `FUTURE_REVISION` if `atRevision` is not available.
    */
-  async read(key: Key, options: ReadOptions = NO_OPTIONS): Promise<EntryWithMetadata<Out>> {
+  async getWithMetadata(key: Key, options: ReadOptions = NO_OPTIONS): Promise<EntryWithMetadata<Out>> {
     checkArguments('read', arguments, 2);
     const response = asReadResponse(await this.#get(() => [this.#view.key(key)], options));
     const facts = toReadMetadata(response);

@@ -30,7 +30,7 @@ interface RawKeys {
   history(key: Key, options: HistoryOptions): Promise<KeyHistory>;
   put(key: Key, value: Uint8Array, options: PutOptions): Promise<{ readonly revision: number }>;
   delete(key: Key, options: PutOptions): Promise<{ readonly revision: number }>;
-  read(
+  getWithMetadata(
     key: Key,
     options: ReadOptions,
   ): Promise<{ readonly entry: Entry | undefined; readonly revision: number }>;
@@ -44,7 +44,7 @@ export async function revert(
 ): Promise<RevertResult> {
   const expected = 'ifRevision' in options ? checkInteger('ifRevision', options.ifRevision, 0) : undefined;
   const earlier = await readAt(keys, key, checkInteger('revision', revision, 1), limits);
-  const now = await keys.read(key, limits());
+  const now = await keys.getWithMetadata(key, limits());
   const ifRevision = now.entry?.modRevision ?? 0;
   if (expected !== undefined && expected !== ifRevision) {
     const state = ifRevision === 0 ? 'it does not exist' : `it was last written at revision ${ifRevision}`;

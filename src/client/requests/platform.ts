@@ -21,7 +21,7 @@ export interface Platform {
   /** Returns a uniformly distributed random number in [0, 1). */
   readonly random: () => number;
   /** Returns the default text that identifies this application as the holder of a lock; may be empty. */
-  readonly who: () => string;
+  readonly label: () => string;
   /** Notifies the application of a problem that fails none of its calls. */
   readonly warn?: (warning: Error) => void;
   /** Reports SDK calls to tracing subscribers. Not available in browsers. */
@@ -210,7 +210,7 @@ export function createBasePlatform<Timer>({
   performance,
   setTimeout,
   clearTimeout,
-}: PlatformTimers<Timer>): Pick<Platform, 'now' | 'wallNow' | 'random' | 'schedule' | 'who'> {
+}: PlatformTimers<Timer>): Pick<Platform, 'now' | 'wallNow' | 'random' | 'schedule' | 'label'> {
   return {
     now: () => performance.now(),
     wallNow: Date.now,
@@ -220,6 +220,6 @@ export function createBasePlatform<Timer>({
       const timer = setTimeout(run, delayMs);
       return () => clearTimeout(timer);
     },
-    who: () => '',
+    label: () => '',
   };
 }

@@ -65,7 +65,7 @@ export interface ReadMetadata {
   readonly ageMs: number | undefined;
 }
 
-/** The result of `read`. */
+/** The result of `getWithMetadata`. */
 export interface EntryWithMetadata<Out = Uint8Array> extends ReadMetadata {
   /** The entry, or `undefined` if the key does not exist. */
   readonly entry: Entry<Out> | undefined;

@@ -53,7 +53,7 @@ function LocksOfKind({ kind, title, prefix, after }: KindProps): VNode {
     .flatMap(({ holders }) => holders.map(({ token }) => token))
     .slice(0, PAGE_LOCKS);
   const times = useRevisionTimes(tokens);
-  const release = ({ name, waiting }: Lock, { who, token }: Holder): void =>
+  const release = ({ name, waiting }: Lock, { label, token }: Holder): void =>
     ask({
       title: (
         <>
@@ -63,12 +63,12 @@ function LocksOfKind({ kind, title, prefix, after }: KindProps): VNode {
       body: (
         <>
           <p>
-            <Who who={who} /> will no longer hold the {kind}, and{' '}
+            <ClientLabel label={label} /> will no longer hold the {kind}, and{' '}
             {waiting[0] === undefined ? (
               'it will become available'
             ) : (
               <>
-                <Who who={waiting[0].who} /> will acquire it
+                <ClientLabel label={waiting[0].label} /> will acquire it
               </>
             )}
             .
@@ -103,7 +103,9 @@ function LocksOfKind({ kind, title, prefix, after }: KindProps): VNode {
                     <EscapedName text={lock.name} />
                   </strong>
                 ),
-                [kind === 'election' ? 'Leader' : 'Holder']: ({ holder }) => <Who who={holder.who} />,
+                [kind === 'election' ? 'Leader' : 'Holder']: ({ holder }) => (
+                  <ClientLabel label={holder.label} />
+                ),
                 Token: ({ holder }) => holder.token,
                 Requested: ({ holder }) => times[tokens.indexOf(holder.token)] ?? '–',
                 'Remaining TTL': ({ holder: { lease, remainingMs } }) =>
@@ -132,8 +134,8 @@ function LocksOfKind({ kind, title, prefix, after }: KindProps): VNode {
   );
 }
 
-function Who({ who }: { readonly who: string }): VNode {
-  return who === '' ? <em>an unnamed client</em> : <EscapedName text={who} limit={100} />;
+function ClientLabel({ label }: { readonly label: string }): VNode {
+  return label === '' ? <em>an unnamed client</em> : <EscapedName text={label} limit={100} />;
 }
 
 function Waiters({ lock: { waiting, waitingCount } }: { readonly lock: Lock }): VNode {
@@ -141,9 +143,9 @@ function Waiters({ lock: { waiting, waitingCount } }: { readonly lock: Lock }): 
   return (
     <>
       <ol>
-        {waiting.slice(0, WAITERS_SHOWN).map(({ who }) => (
+        {waiting.slice(0, WAITERS_SHOWN).map(({ label }) => (
           <li>
-            <Who who={who} />
+            <ClientLabel label={label} />
           </li>
         ))}
       </ol>

@@ -36,7 +36,7 @@ export async function readRecentChanges(
   { prefix, until }: { readonly prefix: string; readonly until: number },
   signal: AbortSignal,
 ): Promise<RecentChanges> {
-  const { revision } = await db.read(prefix || '/', { signal });
+  const { revision } = await db.getWithMetadata(prefix || '/', { signal });
   const changes: RecentChange[] = [];
   let last = until > 0 ? Math.min(until, revision) : revision;
   let [oldest, step, growth] = [1, REPLAYED_WRITES, GROWTH];

@@ -109,7 +109,14 @@ test('the output shows which process has the lock and which ones wait for it', {
     expect(await show('table')).toEqual({ code: 0, signal: null, out: '', err: '' });
     await using holder = new Running(['lock', 'jobs', ...at, ...node(SAYS_WHAT_IT_IS + WAITS)]);
     await holder.prints(/"name":"jobs"/u);
-    await using second = new Running(['lock', 'jobs', '--who', 'CI job 7', ...at, ...node(SAYS_WHAT_IT_IS)]);
+    await using second = new Running([
+      'lock',
+      'jobs',
+      '--label',
+      'CI job 7',
+      ...at,
+      ...node(SAYS_WHAT_IT_IS),
+    ]);
     await waitForContenders(db, '~lock/jobs#', 2);
     // Older clients created sequential keys without such a text.
     await db.put('~lock/jobs#', '', { sequential: true, lease: await db.leases.grant({ ttlMs: 60_000 }) });
@@ -124,9 +131,9 @@ test('the output shows which process has the lock and which ones wait for it', {
     ]);
     const lines = (await show('json')).out.trimEnd().split('\n');
     expect(lines.map((line): unknown => JSON.parse(line))).toMatchObject([
-      { state: 'holding', who: `${hostname()} pid ${holder.pid}`, remainingMs: expect.any(Number) },
-      { state: 'waiting', who: 'CI job 7' },
-      { state: 'waiting', who: '' },
+      { state: 'holding', label: `${hostname()} pid ${holder.pid}`, remainingMs: expect.any(Number) },
+      { state: 'waiting', label: 'CI job 7' },
+      { state: 'waiting', label: '' },
     ]);
     holder.signal('SIGTERM');
     expect(await second.ended).toMatchObject({ code: 0, err: '' });

@@ -224,8 +224,8 @@ test('an action that fails after its dialog was closed is still reported', async
 });
 
 test('on a phone, a user frees a stuck lock, retries a dead-letter job, and sees leases and clients', async () => {
-  const stuck = await db.lock('nightly', { who: 'worker-1' });
-  const next = db.lock('nightly', { who: 'worker-2' });
+  const stuck = await db.lock('nightly', { label: 'worker-1' });
+  const next = db.lock('nightly', { label: 'worker-2' });
   const mails = db.queue('mails', { maxAttempts: 1 });
   const { id } = await mails.push('{"to":"ada@example.org"}');
   await (await mails.take()).fail(new Error('the mailbox is full', { cause: new Error('SMTP 552') }));

@@ -54,7 +54,7 @@ const READ = `${CALL} level maxStalenessMs minRevision atRevision`;
 const COUNT = `${READ} minModRevision maxModRevision minCreateRevision maxCreateRevision`;
 const DELETE = `${CALL} ifPresent ifRevision ifVersion returnPrevious fence`;
 const LIFETIME = 'lease keepLease ttlMs keepTtl';
-const HOLD = `${CALL} ttlMs who`;
+const HOLD = `${CALL} ttlMs label`;
 const LIST = `${CALL} prefix after limit`;
 const RETRY = 'maxAttempts backoffMs maxBackoffMs';
 const JOB = `${RETRY} type delayMs runAt dedupId dedupMs`;
@@ -136,7 +136,7 @@ const API: Readonly<Record<string, Subject>> = {
     target: queue,
     methods: {
       push: [['job', {}], `${CALL} ${JOB} fence`],
-      work: [[noop, {}], 'concurrency signal jobTimeoutMs onError ttlMs who'],
+      work: [[noop, {}], 'concurrency signal jobTimeoutMs onError ttlMs label'],
       take: [[{}], HOLD],
       counts: [[{}], CALL],
       get: [['1', {}], CALL],
@@ -163,7 +163,7 @@ const API: Readonly<Record<string, Subject>> = {
       put: [['k', '1', {}], `${DELETE} ${LIFETIME} ifAbsent sequential`],
       touch: [['k', HELD], `${CALL} fence ttlMs`],
       get: [['k', {}], READ],
-      read: [['k', {}], READ],
+      getWithMetadata: [['k', {}], READ],
       getMany: [[['k'], {}], READ],
       history: [['k', {}], `${CALL} limit maxRevision`],
       revert: [['k', revision, {}], `${CALL} ifRevision fence`],

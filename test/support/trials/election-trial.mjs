@@ -83,7 +83,7 @@ export class ElectionTrial {
     const complaints = twice.map((token) => `two were elected with token ${token}`);
     const db = await connect(this.#cluster.endpoints);
     try {
-      const { revision } = await db.read(ELECTION);
+      const { revision } = await db.getWithMetadata(ELECTION);
       let highest = 0;
       for await (const batch of db.watch(ELECTION, { from: 1, progress: 100 })) {
         for (const { entry } of batch.events) {

@@ -83,7 +83,7 @@ test('history lists the versions, and revert undoes a change', async () => {
 });
 
 test('a lock is listed and freed, and a dead-letter job is listed and retried', async () => {
-  const { token } = await db.lock('nightly', { who: 'stuck' });
+  const { token } = await db.lock('nightly', { label: 'stuck' });
   expect((await quorate('locks')).out).toMatch(
     new RegExp(`^lock\tnightly\tstuck\t${token}\t\\d+ ms\t0\n$`, 'u'),
   );

@@ -7,7 +7,7 @@ test('all results of the SDK can be logged as JSON, and still contain bigints', 
   await using store = await StoreNode.start();
   await using db = await connect(store.node.url);
   const lease = await db.lease({ ttlMs: 60_000 });
-  const lock = await db.lock('jobs', { who: 'me' });
+  const lock = await db.lock('jobs', { label: 'me' });
   const put = await db.put('a', '1', { lease, returnPrevious: true });
   const counted = await db.increment('count', 5n);
   const txn = await db.txn({ do: [{ increment: 'count' }, { get: 'a' }, { scan: { prefix: '' } }] });
@@ -26,7 +26,7 @@ test('all results of the SDK can be logged as JSON, and still contain bigints', 
     lock,
     lockStatus: await db.lockStatus('jobs'),
     job: await queue.take(),
-    read: await db.read('a'),
+    getWithMetadata: await db.getWithMetadata('a'),
     status: db.status(),
     fence: await db.verify(lock),
     prefixes: await db.fences.list().next(),
@@ -43,7 +43,7 @@ test('all results of the SDK can be logged as JSON, and still contain bigints', 
     state: { ttlMs: 60_000 },
     session: { id: expect.stringMatching(/^\d+$/u) },
     details: { id, keys: ['a'] },
-    lockStatus: { holder: { who: 'me', token: lock.token } },
+    lockStatus: { holder: { label: 'me', token: lock.token } },
   });
   expect(counted).toEqual({ value: 5n, revision: counted.revision });
   expect(details?.id).toBe(lease.id);

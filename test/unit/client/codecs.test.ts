@@ -111,7 +111,7 @@ describe.each([
 /** Each path reads the key `k`, which the given revision has written. */
 const READS: Record<string, (keys: Keys, revision: number, value: unknown) => Promise<Found>> = {
   get: (keys) => keys.get('k'),
-  read: async (keys) => (await keys.read('k')).entry,
+  getWithMetadata: async (keys) => (await keys.getWithMetadata('k')).entry,
   getMany: async (keys) => (await keys.getMany(['k']))[0],
   scan: (keys) => first(keys.scan(ALL)),
   history: async (keys) => (await keys.history('k')).versions[0]?.entry,

@@ -106,9 +106,9 @@ test('get, read and getMany return entries with their own copy of the data, and 
   expect((await db.getMany(['b', bytes('a')])).map((each) => each?.key)).toEqual([undefined, 'a']);
   expect(await db.getMany([])).toEqual([]);
 
-  const read = await db.read('a', { level: 'local', minRevision: 6 });
+  const read = await db.getWithMetadata('a', { level: 'local', minRevision: 6 });
   expect(read).toMatchObject({ revision: 7, term: 1, level: 'local', ageMs: undefined });
-  expect((await db.read('a')).ageMs).toBe(0);
+  expect((await db.getWithMetadata('a')).ageMs).toBe(0);
   expect(node.reads.at(-2)).toMatchObject({ level: 'local', minRevision: 6 });
 });
 
@@ -256,7 +256,7 @@ test.each<[string, (db: Db) => unknown]>([
     (db) => untyped(db, 'delete', {}),
   ],
   [
-    'unknown option "ttl"; allowed: timeoutMs, signal, ttlMs, who',
+    'unknown option "ttl"; allowed: timeoutMs, signal, ttlMs, label',
     (db) => untyped(db, 'lock', 'a', { ttl: 5 }),
   ],
   [

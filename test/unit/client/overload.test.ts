@@ -104,7 +104,7 @@ test('an application that exceeds the limit of waiting requests is rejected imme
     decode: String,
   });
   const puts = Array.from({ length: MAX_LARGE_WRITES + 100 }, () => counting.put('a', LARGE_VALUE));
-  const gets = [db.get('a'), db.read('a').then(() => undefined)];
+  const gets = [db.get('a'), db.getWithMetadata('a').then(() => undefined)];
   const rejection = { code: 'OVERLOADED', outcome: 'not-applied', retryable: true };
   for (const call of [...puts.slice(MAX_LARGE_WRITES), ...gets])
     await expect(call).rejects.toMatchObject(rejection);

@@ -134,7 +134,10 @@ test('earlier revisions can be read, and the error for a future or compacted one
     await db.put('b', 'x');
     await db.delete('a');
     expect((await db.get('a', { atRevision: 3 }))?.text()).toBe('two');
-    expect(await db.read('a', { atRevision: 4 })).toMatchObject({ revision: 4, entry: { modRevision: 4 } });
+    expect(await db.getWithMetadata('a', { atRevision: 4 })).toMatchObject({
+      revision: 4,
+      entry: { modRevision: 4 },
+    });
     expect((await db.getMany(['a', 'b'], { atRevision: 2 })).map((each) => each?.text())).toEqual([
       'one',
       undefined,

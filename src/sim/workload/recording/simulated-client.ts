@@ -96,7 +96,7 @@ function simulatedPlatform(
     now: () => kernel.now(),
     wallNow: () => kernel.now(),
     random: () => random.uint32() / 2 ** 32,
-    who: () => machine.host,
+    label: () => machine.host,
     schedule: (delayMs, run) => kernel.schedule(delayMs, () => machine.run(run)),
     endOfTurn: (run) => void kernel.schedule(0, () => machine.run(run)),
     openSocket: (url, _subprotocol, events) =>

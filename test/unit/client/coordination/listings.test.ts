@@ -13,13 +13,13 @@ async function withStore(use: (db: Db) => Promise<void>): Promise<void> {
 test('the pages of a list have each lock once, whatever its name, and no stray key', async () => {
   await withStore(async (db) => {
     const names = ['a', 'a!', 'a#b', 'a$', 'a%23', 'app/x', 'é'];
-    for (const name of names) await db.lock(name, { who: name });
+    for (const name of names) await db.lock(name, { label: name });
     for (const stray of ['~lock/stray', '~lock/%41#1', '~lock/\uDC80#1']) await db.put(stray, '');
     const seen = [];
     let after: string | undefined;
     do {
       const page = await db.listLocks({ after, limit: 2 });
-      seen.push(...page.items.map(({ name, holders }) => [name, holders[0]?.who]));
+      seen.push(...page.items.map(({ name, holders }) => [name, holders[0]?.label]));
       after = page.next;
     } while (after !== undefined);
     expect(seen).toHaveLength(names.length);
@@ -31,15 +31,15 @@ test('the pages of a list have each lock once, whatever its name, and no stray k
 
 test('forceRelease frees a lock only for the token that holds it', async () => {
   await withStore(async (db) => {
-    const stuck = await db.lock('jobs', { who: 'stuck' });
+    const stuck = await db.lock('jobs', { label: 'stuck' });
     const watch = db.watch({ prefix: '~lock/' }, { from: stuck.token + 1 });
     const joined = watch[Symbol.asyncIterator]().next();
-    const next = db.lock('jobs', { who: 'next' });
+    const next = db.lock('jobs', { label: 'next' });
     await joined;
     const [lock] = (await db.listLocks()).items;
     expect(lock).toMatchObject({
-      holders: [{ who: 'stuck', token: stuck.token, remainingMs: expect.any(Number) }],
-      waiting: [{ who: 'next' }],
+      holders: [{ label: 'stuck', token: stuck.token, remainingMs: expect.any(Number) }],
+      waiting: [{ label: 'next' }],
       waitingCount: 1,
     });
     expect(await db.forceRelease('jobs', lock?.waiting[0]?.token ?? 0)).toBe(false);
@@ -58,7 +58,7 @@ test('semaphores, elections and queues are listed', async () => {
     expect(await db.forceRelease('s', token, { kind })).toBe(true);
     expect((await db.listLocks({ kind })).items).toMatchObject([{ name: 's', holderCount: 1 }]);
     await db.election('e').campaign('me');
-    expect((await db.listLocks({ kind: 'election' })).items).toMatchObject([{ holders: [{ who: 'me' }] }]);
+    expect((await db.listLocks({ kind: 'election' })).items).toMatchObject([{ holders: [{ label: 'me' }] }]);
     await db.queue('mails').push('a');
     expect((await db.listQueues()).items).toEqual([
       { name: 'mails', waiting: 1, delayed: 0, running: 0, dead: 0 },

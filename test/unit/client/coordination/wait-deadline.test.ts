@@ -18,7 +18,7 @@ test('an overload error that arrives late does not extend the waiting time of th
       return () => {};
     },
     random: () => 0,
-    who: () => '',
+    label: () => '',
   };
   const options = { seeds: ['a:1'], discover: false, clusterId: null, clientName: 'test' };
   const driver = new EngineDriver(platform, { ...options, retry: true, sessions: true });
