@@ -1,4 +1,4 @@
-import { checkArguments } from './arguments/checked-options.ts';
+import { checkArguments, optionsOfRead, checkOptionNames } from './arguments/checked-options.ts';
 import { checkArgumentCount } from '../wire/extra-arguments.ts';
 import { checkCodec, type Codec } from './arguments/codec.ts';
 import type { DecodedValue, Value } from './arguments/values.ts';
@@ -190,8 +190,8 @@ export class Namespace<In = Value, Out = DecodedValue<In>> extends Keyspace<In, 
    * @param options - The timeout and abort signal.
    */
   async lockStatus(name: string, options: CallOptions = NO_OPTIONS): Promise<LockStatus> {
-    checkArguments('call', arguments, 2);
-    return await lockStatus(this.#context, this.#view.fullName('lock', name), options);
+    const given = optionsOfRead('call', options);
+    return await lockStatus(this.#context, this.#view.fullName('lock', name), given);
   }
 
   /**
@@ -200,7 +200,7 @@ export class Namespace<In = Value, Out = DecodedValue<In>> extends Keyspace<In, 
    * @param options - The name prefix and the page. Set `kind` to list elections or semaphores instead.
    */
   async listLocks(options: ListOptions & LockKindOption = NO_OPTIONS): Promise<ListPage<LockSummary>> {
-    checkArguments('listLocks', arguments, 1);
+    checkOptionNames('listLocks', options);
     return await listLocks(this.#context, this.#view, options);
   }
 
@@ -210,7 +210,7 @@ export class Namespace<In = Value, Out = DecodedValue<In>> extends Keyspace<In, 
    * @param options - The name prefix and the page.
    */
   async listQueues(options: ListOptions = NO_OPTIONS): Promise<ListPage<QueueSummary>> {
-    checkArguments('list', arguments, 1);
+    checkOptionNames('list', options);
     return await listQueues(this.#context, this.#view, options);
   }
 
@@ -271,7 +271,6 @@ export class Namespace<In = Value, Out = DecodedValue<In>> extends Keyspace<In, 
    * @param options - The timeout and abort signal.
    */
   async verify(grant: LockToken, options: CallOptions = NO_OPTIONS): Promise<VerifyResult> {
-    checkArgumentCount(arguments, 2);
     return await this.fences.verify(grant, options);
   }
 }

@@ -104,10 +104,35 @@ const CLIENT_NAME = 'quorate-js';
 const MAX_NAME_LENGTH = 256;
 const TOKEN_PATTERN = /^[\w-]{1,256}$/u;
 
-/** Checks the `arguments` of a method with `count` parameters, the last of which is an optional options object. */
+/**
+ * Checks the `arguments` of a write with `count` parameters, the last of which is an optional options object. An extra
+ * argument is an error, because it may be a condition or a fencing token. Reads do not count their arguments.
+ */
 export function checkArguments(kind: keyof typeof OPTION_NAMES, args: IArguments, count: number): void {
   if (args[count - 1] !== undefined) checkOptionNames(kind, args[count - 1]);
   checkArgumentCount(args, count);
+}
+
+/**
+ * Returns empty options in place of an index. `Array.map` and libraries such as `p-map` pass one to their callback after
+ * the element, which is where a read has its options.
+ */
+export function withoutIndex<T extends object>(options: T): Partial<T> {
+  return typeof options === 'number' && Number.isInteger(options) && options >= 0 ? {} : options;
+}
+
+/** Checks the option names of a read that may be the callback of `map`, and returns the options to use. */
+export function optionsOfRead<T extends object>(kind: keyof typeof OPTION_NAMES, options: T): Partial<T> {
+  const given = withoutIndex(options);
+  checkOptionNames(kind, given);
+  return given;
+}
+
+/** Throws if a read without options, such as `tx.get`, was given some. Any other extra argument is ignored. */
+export function checkReadHasNoOptions(extra: unknown): void {
+  if (typeof extra !== 'object' || extra === null || isBuiltIn(extra)) return;
+  const [name] = Object.keys(extra);
+  if (name !== undefined) throw invalidArgumentError(`unknown option "${name}"; this method has no options`);
 }
 
 export function checkOptionNames(kind: keyof typeof OPTION_NAMES, options: object): void {

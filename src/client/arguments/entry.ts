@@ -1,6 +1,6 @@
 import type { KvRecord } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { checkArgumentCount } from '../../wire/extra-arguments.ts';
+import { checkReadHasNoOptions } from './checked-options.ts';
 import { describeWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
 import { type Codec, IDENTITY_CODEC, stripByteOrderMark } from './codec.ts';
 import { keyText } from './keys.ts';
@@ -112,7 +112,7 @@ export class Entry<Out = Uint8Array> {
 
   /** Returns the value decoded as UTF-8 text. */
   text(): string {
-    checkArgumentCount(arguments, 0);
+    checkReadHasNoOptions(arguments[0]);
     return lenientDecoder.decode(this.valueBytes);
   }
 
@@ -125,7 +125,7 @@ export class Entry<Out = Uint8Array> {
    * - `VALUE_INVALID` if the value does not match `schema`.
    */
   json<T = unknown>(schema?: StandardSchema<unknown, T>): T {
-    checkArgumentCount(arguments, 1);
+    checkReadHasNoOptions(arguments[1]);
     const parsed: T = JSON.parse(stripByteOrderMark(this.text()));
     return schema === undefined ? parsed : createValidator(schema)(parsed);
   }

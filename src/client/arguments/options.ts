@@ -5,7 +5,7 @@ import type { Key } from './keys.ts';
 /**
  * Options of every call that sends a request. Any such call can reject with these error codes:
  *
- * - `INVALID_ARGUMENT` for an invalid value, an unknown option or an extra argument.
+ * - `INVALID_ARGUMENT` for an invalid value, an unknown option, or an extra argument of a write.
  * - `KEY_TOO_LARGE`, `VALUE_TOO_LARGE`, `REQUEST_TOO_LARGE` or `RESULT_TOO_LARGE` if a size limit is exceeded.
  * - `TIMEOUT`, `UNAVAILABLE`, `NO_QUORUM` or `OVERLOADED` if the cluster cannot serve the call in time.
  * - `NO_SPACE` for a write that adds data to a full store.

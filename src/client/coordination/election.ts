@@ -3,7 +3,7 @@ import { QuorateError } from '../../wire/errors.ts';
 import { checkNoOptions } from '../../wire/extra-arguments.ts';
 import { parseWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
 import { defineCustomInspect } from '../arguments/print.ts';
-import { checkArguments, checkFunction } from '../arguments/checked-options.ts';
+import { checkArguments, checkFunction, checkOptionNames } from '../arguments/checked-options.ts';
 import { untraced } from '../requests/untraced.ts';
 import type { Codec } from '../arguments/codec.ts';
 import { ROOT_KEYSPACE_VIEW } from '../arguments/keyspace-view.ts';
@@ -183,7 +183,7 @@ export class Election<In = Value, Out = DecodedValue<In>> {
    * @param options - The consistency level and the revision to read.
    */
   async leader(options: ReadOptions = {}): Promise<Entry<Out> | undefined> {
-    checkArguments('read', arguments, 1);
+    checkOptionNames('read', options);
     return await namedCall(this.#context.calls, 'leader', this.#waitQueue, this.#firstCandidate(options));
   }
 
@@ -202,7 +202,7 @@ export class Election<In = Value, Out = DecodedValue<In>> {
   async *observe(
     options: Pick<WatchOptions, 'timeoutMs' | 'signal'> = {},
   ): AsyncGenerator<Entry<Out>, void, undefined> {
-    checkArguments('call', arguments, 1);
+    checkOptionNames('call', options);
     // The timeout applies only to the first watch.
     const resumed = untraced({ ...options, timeoutMs: MAX_TIMER_MS });
     for (let yieldedRevision = 0, limits = options; ; limits = resumed) {

@@ -1,7 +1,7 @@
 /** Manages fenced key prefixes. Every write under a fenced prefix must carry the current fencing token of a lock. */
 import type { FencedPrefixWithCreator } from '../../wire/messages/client-protocol.ts';
 import type { RequestSender } from '../requests/request-sender.ts';
-import { checkArguments } from '../arguments/checked-options.ts';
+import { checkArguments, checkOptionNames, optionsOfRead } from '../arguments/checked-options.ts';
 import { type Key, keyText } from '../arguments/keys.ts';
 import type { KeyspaceView } from '../arguments/keyspace-view.ts';
 import type { CallOptions, LockToken, LockIdentifier } from '../arguments/options.ts';
@@ -81,7 +81,7 @@ export class Fences {
    * @param options - The timeout and abort signal.
    */
   async *list(options: CallOptions = NO_OPTIONS): AsyncGenerator<FencedPrefixInfo, void, undefined> {
-    checkArguments('call', arguments, 1);
+    checkOptionNames('call', options);
     let after: Uint8Array | null = null;
     for (;;) {
       const response = await this.#calls.read(options, () => ({ type: 'fenceList', after }));
@@ -102,8 +102,8 @@ export class Fences {
    * @internal
    */
   async verify(grant: LockToken, options: CallOptions = NO_OPTIONS): Promise<VerifyResult> {
-    checkArguments('call', arguments, 2);
-    const response = await this.#calls.read(options, () => ({
+    const given = optionsOfRead('call', options);
+    const response = await this.#calls.read(given, () => ({
       type: 'fenceVerify',
       ...toFence(grant, this.#view),
     }));

@@ -2,7 +2,12 @@ import { encoder } from '../../wire/bytes/text-coders.ts';
 import { QuorateError, invalidArgumentError } from '../../wire/errors.ts';
 import { checkArgumentCount } from '../../wire/extra-arguments.ts';
 import { JOB_STATUSES, type JobStatus } from '../../wire/keys/queue-keys.ts';
-import { checkArguments, checkFunction } from '../arguments/checked-options.ts';
+import {
+  checkArguments,
+  checkFunction,
+  checkOptionNames,
+  optionsOfRead,
+} from '../arguments/checked-options.ts';
 import { untraced } from '../requests/untraced.ts';
 import { withFenceErrorContext } from '../arguments/fence.ts';
 import { toStoredJobId } from '../arguments/job-ids.ts';
@@ -193,7 +198,7 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
    * @param options - The timeout and abort signal.
    */
   async counts(options: CallOptions = {}): Promise<QueueCounts> {
-    checkArguments('call', arguments, 1);
+    checkOptionNames('call', options);
     return await this.#named('counts', this.#store.counts(this.#calls.limits(untraced(options))));
   }
 
@@ -204,8 +209,8 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
    * @param options - The timeout and abort signal.
    */
   async get(id: string, options: CallOptions = {}): Promise<JobInfo<Out> | undefined> {
-    checkArguments('call', arguments, 2);
-    const limits = this.#calls.limits(untraced(options));
+    const given = optionsOfRead('call', options);
+    const limits = this.#calls.limits(untraced(given));
     return await this.#named('get', this.#store.get(toStoredJobId(id), limits));
   }
 
@@ -215,7 +220,7 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
    * @param options - The status, and where to start. `timeoutMs` applies to each page.
    */
   async *list(options: ListJobsOptions = {}): AsyncGenerator<JobInfo<Out>, void, undefined> {
-    checkArguments('listJobs', arguments, 1);
+    checkOptionNames('listJobs', options);
     const { status = 'waiting', after = '0' } = options;
     if (!JOB_STATUSES.includes(status))
       throw invalidArgumentError(`job status must be one of ${JOB_STATUSES.join(', ')}`);
@@ -232,7 +237,7 @@ export class Queue<In = Value, Out = DecodedValue<In>> {
    * @param options - The timeout and abort signal.
    */
   async *deadLetters(options: CallOptions = {}): AsyncGenerator<JobInfo<Out>, void, undefined> {
-    checkArguments('call', arguments, 1);
+    checkOptionNames('call', options);
     yield* this.list({ ...options, status: 'dead' });
   }
 

@@ -20,6 +20,8 @@ import {
   type CheckedScanOptions,
   sequentialOptionOf,
   checkInteger,
+  optionsOfRead,
+  withoutIndex,
 } from '../arguments/checked-options.ts';
 import { checkCodec, type Codec, IDENTITY_CODEC } from '../arguments/codec.ts';
 import type { DecodedValue, Value } from '../arguments/values.ts';
@@ -183,11 +185,12 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
    * - `COMPACTED` or `FUTURE_REVISION` if `atRevision` is not available.
    */
   get(key: Key, options: ReadOptions = NO_OPTIONS): Promise<Entry<Out> | undefined> {
+    const given = withoutIndex(options);
     const keys = (): Uint8Array[] => {
-      checkArguments('read', arguments, 2);
+      if (given !== NO_OPTIONS) checkOptionNames('read', given);
       return [this.#view.key(key)];
     };
-    return this.#get(keys, options).then(this.#firstEntry);
+    return this.#get(keys, given).then(this.#firstEntry);
   }
 
   /**
@@ -200,10 +203,10 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
    * - `COMPACTED` or `FUTURE_REVISION` if `atRevision` is not available.
    */
   async getWithMetadata(key: Key, options: ReadOptions = NO_OPTIONS): Promise<EntryWithMetadata<Out>> {
-    checkArguments('read', arguments, 2);
-    const response = asReadResponse(await this.#get(() => [this.#view.key(key)], options));
+    const given = optionsOfRead('read', options);
+    const response = asReadResponse(await this.#get(() => [this.#view.key(key)], given));
     const facts = toReadMetadata(response);
-    return { entry: this.#firstEntry(response), ...facts, revision: options.atRevision ?? facts.revision };
+    return { entry: this.#firstEntry(response), ...facts, revision: given.atRevision ?? facts.revision };
   }
 
   /**
@@ -221,9 +224,9 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
     keys: readonly Key[],
     options: ReadOptions = NO_OPTIONS,
   ): Promise<readonly (Entry<Out> | undefined)[]> {
-    checkArguments('read', arguments, 2);
+    const given = optionsOfRead('read', options);
     if (checkArray('keys', keys).length === 0) return [];
-    return this.#entriesOfResponse(await this.#get(() => this.#encodeKeys(keys), options));
+    return this.#entriesOfResponse(await this.#get(() => this.#encodeKeys(keys), given));
   }
 
   /**
@@ -233,8 +236,8 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
    * @param options - The maximum number of versions, and the revision to start from.
    */
   async history(key: Key, options: HistoryOptions = NO_OPTIONS): Promise<KeyHistory<Out>> {
-    checkArguments('history', arguments, 2);
-    return await readHistory(this.#calls, this.#view, key, options);
+    const given = optionsOfRead('history', options);
+    return await readHistory(this.#calls, this.#view, key, given);
   }
 
   /**
@@ -338,11 +341,13 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
    * ```
    */
   scan(range: Range, options: ScanOptions = NO_OPTIONS): AsyncIterable<Entry<Out>> {
+    // `map` passes an index and the array. A number alone was meant as a limit, and is rejected.
+    const given = arguments.length > 2 ? withoutIndex(options) : options;
     const entries = (): AsyncIterator<Entry<Out>> =>
       iterateScanEntries(() => {
-        checkArguments('scan', arguments, 2);
-        const limits = this.#calls.limits(options);
-        return this.#planScan(range, options, checkScanOptions(options), () => limits);
+        checkOptionNames('scan', given);
+        const limits = this.#calls.limits(given);
+        return this.#planScan(range, given, checkScanOptions(given), () => limits);
       }, this.#view);
     return { [Symbol.asyncIterator]: entries };
   }
@@ -357,9 +362,9 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
    * - `COMPACTED` or `FUTURE_REVISION` if `atRevision` is not available.
    */
   async count(range: Range, options: CountOptions = NO_OPTIONS): Promise<number> {
-    checkArguments('count', arguments, 2);
-    const limits = this.#calls.deadline(options);
-    return await countKeysInRange(this.#planScan(range, options, checkScanOptions(options), limits));
+    const given = optionsOfRead('count', options);
+    const limits = this.#calls.deadline(given);
+    return await countKeysInRange(this.#planScan(range, given, checkScanOptions(given), limits));
   }
 
   /**
@@ -382,8 +387,9 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
       throw invalidArgumentError(
         'watch does not accept a listener; use for await (const batch of db.watch(…))',
       );
-    checkArgumentCount(arguments, 2);
-    return new Watch(this.#calls, this.#view, target, options);
+    // `map` passes an index and the array. A number alone was meant as the start revision, and is rejected.
+    const given = arguments.length > 2 ? withoutIndex(options) : options;
+    return new Watch(this.#calls, this.#view, target, given);
   }
 
   /**
@@ -395,9 +401,9 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
    * @throws `ABORTED` or `CLOSED` if `signal` aborts or the client is closed during the initial load.
    */
   async cache(range: Range, options: CacheOptions = NO_OPTIONS): Promise<NearCache<Out>> {
-    checkArguments('cache', arguments, 2);
-    const cache = new NearCache(this.#calls, this.#view, range, options);
-    await cache.load(options);
+    const given = optionsOfRead('cache', options);
+    const cache = new NearCache(this.#calls, this.#view, range, given);
+    await cache.load(given);
     return cache;
   }
 

@@ -15,6 +15,7 @@ import {
   toTtlField,
   checkArray,
   JOB_OPTIONS,
+  checkReadHasNoOptions,
 } from '../arguments/checked-options.ts';
 import type { TimeoutAndSignal } from '../arguments/checked-options.ts';
 import type { ReadWriteSet, TransactionTurn } from './transaction-turns.ts';
@@ -178,7 +179,7 @@ export class Transaction<In = Value, Out = DecodedValue<In>> {
    * @throws `INVALID_ARGUMENT` if this transaction has incremented the key.
    */
   async get(key: Key): Promise<Entry<Out> | undefined> {
-    checkArgumentCount(arguments, 1);
+    checkReadHasNoOptions(arguments[1]);
     const [entry] = await this.getMany([key]);
     return entry;
   }
@@ -191,7 +192,7 @@ export class Transaction<In = Value, Out = DecodedValue<In>> {
    */
   async getMany(keys: readonly Key[]): Promise<readonly (Entry<Out> | undefined)[]> {
     this.#attempt.checkOpen();
-    checkArgumentCount(arguments, 1);
+    checkReadHasNoOptions(arguments[1]);
     const texts = checkArray('keys', keys).map((key) => this.#storedName(key));
     const missing = [...new Set(texts.filter((text) => !this.#attempt.writes.has(text)))];
     const found = new Map<string, Entry<Out> | undefined>();

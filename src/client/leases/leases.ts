@@ -11,6 +11,7 @@ import {
   checkInt64,
   checkLeaseId,
   checkInteger,
+  optionsOfRead,
 } from '../arguments/checked-options.ts';
 import { isTransient } from '../engine/rules/retry-policy.ts';
 import { untraced } from '../requests/untraced.ts';
@@ -280,9 +281,9 @@ export class Leases {
    * @returns The lease, or `undefined` if it does not exist.
    */
   async get(lease: bigint, options: CallOptions = NO_OPTIONS): Promise<LeaseDetails | undefined> {
-    checkArguments('call', arguments, 2);
+    const given = optionsOfRead('call', options);
     const query = { type: 'leaseInspect', id: checkInt64('a lease', lease), after: null } as const;
-    const { result } = unwrapReadResponse('leaseInspect', await this.#calls.read(options, () => query));
+    const { result } = unwrapReadResponse('leaseInspect', await this.#calls.read(given, () => query));
     return result.lease === null
       ? undefined
       : withBigintJson({ ...result.lease, keys: (result.keys ?? []).map(keyText) });
@@ -294,7 +295,7 @@ export class Leases {
    * @param options - The timeout and abort signal.
    */
   async limit(options: CallOptions = NO_OPTIONS): Promise<LeaseLimit> {
-    checkArguments('call', arguments, 1);
+    checkOptionNames('call', options);
     const response = await this.#calls.read(options, () => ({ type: 'leaseLimit' }));
     const { maxLeases, leaseCount } = unwrapReadResponse('leaseLimit', response).result;
     return { maxLeases, leaseCount };
@@ -321,7 +322,7 @@ export class Leases {
    * @param options - The timeout and abort signal.
    */
   async *list(options: CallOptions = NO_OPTIONS): AsyncGenerator<LeaseState, void, undefined> {
-    checkArguments('call', arguments, 1);
+    checkOptionNames('call', options);
     let after: bigint | null = null;
     for (;;) {
       const response = await this.#calls.read(options, () => ({ type: 'leaseList', after, limit: 0 }));

@@ -2,7 +2,7 @@
 import type { SessionInfo } from '../../wire/messages/client-protocol.ts';
 import { encodeOperation } from '../../wire/operations/operation-codec.ts';
 import type { RequestSender } from '../requests/request-sender.ts';
-import { checkArguments, checkInt64 } from '../arguments/checked-options.ts';
+import { checkArguments, checkInt64, checkOptionNames } from '../arguments/checked-options.ts';
 import { withBigintJson } from '../arguments/bigint-json.ts';
 import type { CallOptions } from '../arguments/options.ts';
 import { unwrapReadResponse, unwrapWriteResponse } from '../requests/responses.ts';
@@ -43,7 +43,7 @@ export class Sessions {
    * @param options - The timeout and abort signal.
    */
   async *list(options: CallOptions = NO_OPTIONS): AsyncGenerator<SessionState, void, undefined> {
-    checkArguments('call', arguments, 1);
+    checkOptionNames('call', options);
     let after: bigint | null = null;
     for (;;) {
       const response = await this.#calls.read(options, () => ({ type: 'sessionList', after, limit: 0 }));

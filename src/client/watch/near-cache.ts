@@ -1,12 +1,14 @@
 import type { KeyRange } from '../../wire/messages/client-protocol.ts';
 import { QuorateError, invalidArgumentError } from '../../wire/errors.ts';
-import { checkArgumentCount, checkNoOptions } from '../../wire/extra-arguments.ts';
+import { checkNoOptions } from '../../wire/extra-arguments.ts';
 import type { RequestSender } from '../requests/request-sender.ts';
 import {
-  checkArguments,
   checkFunction,
   checkInteger,
   type TimeoutAndSignal,
+  optionsOfRead,
+  checkOptionNames,
+  checkReadHasNoOptions,
 } from '../arguments/checked-options.ts';
 import { Entry } from '../arguments/entry.ts';
 import { freezeIfPlain } from '../arguments/plain-data.ts';
@@ -141,7 +143,7 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
    * - `CLOSED` if the cache was closed, or the error that made it close.
    */
   get(key: Key): Entry<Out> | undefined {
-    checkArgumentCount(arguments, 1);
+    checkReadHasNoOptions(arguments[1]);
     const bytes = this.#view.key(key);
     const name = this.#view.nameOf(bytes);
     if (!isInAnyRange(bytes, this.#parts)) {
@@ -213,10 +215,10 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
    * - `CLOSED` if the cache is closed first.
    */
   async waitFor(revision: number, options: CallOptions = {}): Promise<void> {
-    checkArguments('call', arguments, 2);
+    const given = optionsOfRead('call', options);
     checkInteger('revision', revision, 0);
     // This call sends nothing, so the client's queue does not extend its timeout.
-    const { timeoutMs, signal } = this.#calls.limits(options);
+    const { timeoutMs, signal } = this.#calls.limits(given);
     if (signal?.aborted === true) throw alreadyAbortedError(signal);
     await this.#waitFor(revision, { timeoutMs, signal });
   }
@@ -247,7 +249,7 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
    * @param options - A signal that ends the loop without closing the cache.
    */
   async *changes(options: Pick<CallOptions, 'signal'> = {}): AsyncGenerator<number, void, undefined> {
-    checkArguments('changes', arguments, 1);
+    checkOptionNames('changes', options);
     const { signal } = this.#calls.limits(options);
     for (let seen = this.#changedAt; ; ) {
       if (signal?.aborted === true || this.#end?.code === 'CLOSED') return;

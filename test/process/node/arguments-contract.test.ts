@@ -1,4 +1,4 @@
-/** The Arguments contract: an option means the same everywhere, and no argument is silently ignored. */
+/** The Arguments contract: an option means the same everywhere, and no option or argument of a write is ignored. */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -230,6 +230,24 @@ const STOPPED_BY_SIGNAL = new Set([
   'queue.work',
 ]);
 
+/** The calls that only read. They do not count their arguments. */
+const READS = new Set(
+  Object.entries({
+    entry: 'text json',
+    tx: 'get getMany',
+    cache: 'get waitFor changes',
+    leases: 'get limit list',
+    sessions: 'list',
+    fences: 'list verify',
+    election: 'leader observe',
+    queue: 'counts get list deadLetters',
+    db: 'get getWithMetadata getMany history scan count watch cache lockStatus listLocks listQueues verify',
+  }).flatMap(([subject, methods]) => methods.split(' ').map((method) => `${subject}.${method}`)),
+);
+
+/** The reads for which a number alone in place of the options is a limit or a revision, and not an index. */
+const REJECTS_BARE_INDEX = new Set(['db.scan', 'db.watch']);
+
 const ROWS = Object.entries(API).flatMap(([subject, { target, methods }]) =>
   Object.entries(methods).map(([method, [args, options]]) => {
     const call = (...given: unknown[]): Promise<string> =>
@@ -347,8 +365,11 @@ describe.each(ROWS.filter(({ options }) => options.length > 0))(
     });
 
     test('rejects other values in place of the options', async () => {
+      const acceptsIndex = READS.has(name) && args.length > 1 && !REJECTS_BARE_INDEX.has(name);
       for (const value of [
-        5,
+        ...(acceptsIndex ? [] : [5]),
+        -1,
+        1.5,
         'text',
         true,
         null,
@@ -376,10 +397,57 @@ test.each(ROWS.filter(({ name, options }) => options.includes('signal') && !/fai
   },
 );
 
-test.each(ROWS)('$name rejects an extra argument', async ({ args, call }) => {
-  const options = [{ timeoutMs: 1000 }, { signal: AbortSignal.abort() }];
-  for (const extra of args.length === 0 ? options : [...options, 'text', 5, noop])
-    expect(await call(...args, extra)).toMatch(REJECTED);
+test.each(ROWS.filter(({ name }) => !READS.has(name)))(
+  '$name rejects an extra argument',
+  async ({ args, call }) => {
+    const options = [{ timeoutMs: 1000 }, { signal: AbortSignal.abort() }];
+    for (const extra of args.length === 0 ? options : [...options, 'text', 5, noop])
+      expect(await call(...args, extra)).toMatch(REJECTED);
+  },
+);
+
+describe.each(ROWS.filter(({ name }) => READS.has(name)))('$name', ({ name, args, options, call }) => {
+  test('ignores an extra argument', async () => {
+    // The loops that wait for a change end only when they are aborted.
+    const given = STOPPED_BY_SIGNAL.has(name)
+      ? [...args.slice(0, -1), { signal: AbortSignal.abort() }]
+      : args;
+    for (const extra of [['text'], [5], [5, []], [new Set()]])
+      expect(await call(...given, ...extra)).toMatch(/^(?:ok|yielded)$/u);
+  });
+
+  test('rejects an unknown option', async () => {
+    const required = options.length === 0 ? args : args.slice(0, -1);
+    expect(await call(...required, { misspelled: 1 })).toMatch(REJECTED);
+  });
+});
+
+test.each(
+  ROWS.filter(
+    ({ name, args, options }) =>
+      READS.has(name) && args.length === (options.length === 0 ? 1 : 2) && name !== 'db.watch',
+  ),
+)('$name can be the callback of map, with or without the array', async ({ name, args: [first], call }) => {
+  const expected = await call(first);
+  expect(expected).toMatch(/^(?:ok|yielded)$/u);
+  expect(await Promise.all([first, first].map(call))).toEqual([expected, expected]);
+  // Like `p-map`, `Array.from` passes only the element and its index.
+  if (!REJECTS_BARE_INDEX.has(name))
+    expect(await Promise.all(Array.from([first, first], call))).toEqual([expected, expected]);
+});
+
+test('watch can be the callback of map', async () => {
+  await using watch: sdk.Watch = Reflect.apply(db.watch.bind(db), null, ['watched', 0, ['watched']]);
+  await watch.started();
+  await db.put('watched', 'v');
+  expect(await watch[Symbol.asyncIterator]().next()).toMatchObject({
+    value: { events: [{ key: 'watched' }] },
+  });
+});
+
+test('a write rejects the index that p-map passes', async () => {
+  for (const { name, args, call } of ROWS.filter((row) => /^(?:db|tx)\.delete$/u.test(row.name)))
+    expect(await call(args[0], 0), name).toMatch(REJECTED);
 });
 
 test('a method can be the callback of map or forEach', async () => {
