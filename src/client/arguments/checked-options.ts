@@ -400,9 +400,17 @@ export function toTtlField({ ttlMs }: Pick<TtlOptions, 'ttlMs'>): { readonly ttl
   return ttlMs === undefined ? {} : { ttlMs: checkKeyTtl(ttlMs) };
 }
 
+/** Checks the TTL of a key, and rounds it up so that the key never expires early. */
 export function checkKeyTtl(ttlMs: number): number {
-  if (Number.isInteger(ttlMs) && ttlMs >= 1 && ttlMs <= MAX_TTL_MS) return ttlMs;
-  throw invalidArgumentError(`ttlMs must be an integer from 1 to 2^40, not ${describeValue(ttlMs)}`);
+  if (typeof ttlMs === 'number' && ttlMs > 0 && ttlMs <= MAX_TTL_MS) return Math.ceil(ttlMs);
+  throw invalidArgumentError(`ttlMs must be a positive number up to 2^40, not ${describeValue(ttlMs)}`);
+}
+
+/** Rounds a duration up to whole milliseconds, and checks that the result is at least `minMs`. */
+export function checkDuration(name: string, ms: number, minMs: number): number {
+  const wholeMs = typeof ms === 'number' ? Math.ceil(ms) : Number.NaN;
+  if (Number.isSafeInteger(wholeMs) && wholeMs >= minMs) return wholeMs;
+  throw invalidArgumentError(`${name} must be a number >= ${minMs}, not ${describeValue(ms)}`);
 }
 
 export function sequentialOptionOf(options: SequentialOption & KeyConditions): {

@@ -44,7 +44,7 @@ export interface ReadOptions extends CallOptions {
 
   /**
    * The maximum staleness of a `bounded` read, in milliseconds. The read sees every write that was acknowledged longer
-   * ago than this. Required for `bounded`, and not allowed for other levels.
+   * ago than this. A fraction is rounded down. Required for `bounded`, and not allowed for other levels.
    */
   readonly maxStalenessMs?: number | undefined;
 
@@ -102,7 +102,7 @@ export interface LeaseOptions {
  */
 export interface TtlOptions {
   /**
-   * Deletes the key after this many milliseconds, and never earlier; an integer from 1 to 2^40. The cluster measures
+   * Deletes the key after this many milliseconds, and never earlier; from 1 to 2^40, rounded up. The cluster measures
    * the time, and does not count periods without a leader. Cannot be combined with a lease or with `keepTtl`.
    *
    * @defaultValue the key does not expire
@@ -119,13 +119,13 @@ export interface TtlOptions {
 
 /** Options of `touch`. */
 export interface TouchOptions extends CallOptions, FenceOptions {
-  /** The new TTL in milliseconds, counted from now; an integer from 1 to 2^40. */
+  /** The new TTL in milliseconds, counted from now; from 1 to 2^40, rounded up. */
   readonly ttlMs: number;
 }
 
 /** Options of `db.lease` and `db.leases.grant`. */
 export interface GrantOptions extends CallOptions {
-  /** The lease's TTL in whole milliseconds, at least 100. The lease expires unless it is renewed in time. */
+  /** The lease's TTL in milliseconds; at least 100, rounded up. The lease expires unless it is renewed in time. */
   readonly ttlMs: number;
 
   /**
@@ -177,7 +177,7 @@ export interface FenceOptions {
 /** The option that makes a new counter expire. */
 export interface CounterTtlOption {
   /**
-   * The TTL in milliseconds if the increment creates the key; an integer from 1 to 2^40. An existing key keeps its
+   * The TTL in milliseconds if the increment creates the key; from 1 to 2^40, rounded up. An existing key keeps its
    * expiry time.
    *
    * @defaultValue a new key does not expire

@@ -27,8 +27,8 @@ export interface CoordinationContext {
 /** Options of `lock`, `tryLock`, `withLock`, `semaphore.acquire` and `queue.take`. */
 export interface LockOptions extends WaitOptions {
   /**
-   * The TTL of the holder's lease, in whole milliseconds; at least 100. If the client crashes or is disconnected, its
-   * lock is released after this time. The SDK renews the lease three times per TTL.
+   * The TTL of the holder's lease, in milliseconds; at least 100, rounded up. If the client crashes or is disconnected,
+   * its lock is released after this time. The SDK renews the lease three times per TTL.
    *
    * @defaultValue `10000`
    */

@@ -1,7 +1,12 @@
 /** Implements `queue.work`: claims jobs while it has room for them, and calls the application's handler for each. */
 import { QuorateError, invalidArgumentError } from '../../wire/errors.ts';
 import { MAX_CLAIMS, MAX_TEXT_LENGTHS } from '../../wire/keys/queue-keys.ts';
-import { checkFunction, checkInteger, checkOptionNames } from '../arguments/checked-options.ts';
+import {
+  checkFunction,
+  checkInteger,
+  checkOptionNames,
+  checkDuration,
+} from '../arguments/checked-options.ts';
 import { untraced } from '../requests/untraced.ts';
 import type { RetryOptions } from '../arguments/job-options.ts';
 import { isTransient } from '../engine/rules/retry-policy.ts';
@@ -40,7 +45,7 @@ export interface WorkOptions<Out = Uint8Array> extends Pick<LockOptions, 'ttlMs'
   readonly signal?: AbortSignal | undefined;
 
   /**
-   * Fails an attempt whose handler takes longer than this many milliseconds; an integer of at least 1. `job.lost` then
+   * Fails an attempt whose handler takes longer than this many milliseconds; at least 1. `job.lost` then
    * aborts, and the worker continues without waiting. A handler that ignores `job.lost` can overlap with the next
    * attempt, and can still be running after `work` has resolved.
    *
@@ -103,14 +108,14 @@ export class QueueWorker<Out> {
     const { concurrency = 1, ttlMs = DEFAULT_LOCK_TTL_MS, label = store.context.label } = options;
     if (typeof label !== 'string') throw invalidArgumentError('"label" must be a string');
     checkFunction('onError', options.onError ?? handler);
-    checkInteger('jobTimeoutMs', options.jobTimeoutMs ?? 1, 1);
+    checkDuration('jobTimeoutMs', options.jobTimeoutMs ?? 1, 1);
     calls.limits({ signal: options.signal });
     this.#store = store;
     this.#calls = calls;
     this.#handler = handler;
     this.#options = options;
     this.#concurrency = Math.min(checkInteger('concurrency', concurrency, 1), MAX_CLAIMS);
-    this.#ttlMs = checkInteger('ttlMs', ttlMs, MIN_TTL_MS);
+    this.#ttlMs = checkDuration('ttlMs', ttlMs, MIN_TTL_MS);
     const { signal } = this.#giveUp;
     this.#owner = {
       settings: { ...retry, who: label.slice(0, MAX_TEXT_LENGTHS.who) },

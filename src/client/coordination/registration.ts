@@ -13,7 +13,7 @@ import { addErrorContext } from './named-errors.ts';
 /** Options of `keepRegistered`. */
 export interface RegistrationOptions {
   /**
-   * How long the key outlives a crashed or disconnected client, in whole milliseconds; at least 100.
+   * How long the key outlives a crashed or disconnected client, in milliseconds; at least 100, rounded up.
    *
    * @defaultValue `10000`
    */

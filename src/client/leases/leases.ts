@@ -12,6 +12,7 @@ import {
   checkLeaseId,
   checkInteger,
   optionsOfRead,
+  checkDuration,
 } from '../arguments/checked-options.ts';
 import { isTransient } from '../engine/rules/retry-policy.ts';
 import { untraced } from '../requests/untraced.ts';
@@ -133,14 +134,14 @@ export class Leases {
 
   async #grantOnce(options: GrantOptions): Promise<Lease> {
     const sentAt = this.#calls.driver.instant();
-    const { id } = await this.grant(options).catch((error: unknown) => {
+    const { id, ttlMs } = await this.grant(options).catch((error: unknown) => {
       // The grant may have been applied despite the error, so revoke the lease in the background. If the revocation
       // fails too, the lease expires by itself.
       void this.#trackPending(Promise.allSettled([this.#revokeIfGranted(error)]));
       throw error;
     });
     const lease = new Lease(
-      { id, ttlMs: options.ttlMs, sentAt },
+      { id, ttlMs, sentAt },
       {
         now: () => this.#calls.driver.instant(),
         schedule: (delayMs, run) => this.#calls.driver.schedule(delayMs, run),
@@ -232,7 +233,7 @@ export class Leases {
     checkOptionNames('grant', options);
     // In the operation, 0 means that the cluster chooses the id.
     const id = options.id === undefined ? 0n : checkLeaseId('id', options.id);
-    const ttlMs = checkInteger('ttlMs', options.ttlMs, 1);
+    const ttlMs = checkDuration('ttlMs', options.ttlMs, 1);
     const response = await this.#calls.write(options, { type: 'leaseGrant', id, ttlMs });
     return withBigintJson({ id: unwrapWriteResponse('leaseGrant', response).lease, ttlMs });
   }

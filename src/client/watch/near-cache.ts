@@ -9,6 +9,7 @@ import {
   optionsOfRead,
   checkOptionNames,
   checkReadHasNoOptions,
+  checkDuration,
 } from '../arguments/checked-options.ts';
 import { Entry } from '../arguments/entry.ts';
 import { freezeIfPlain } from '../arguments/plain-data.ts';
@@ -113,7 +114,7 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
     this.#range = range;
     const { start } = view.range(range);
     this.#parts = view.parts(range);
-    this.#confirmMs = checkInteger('confirmMs', options.confirmMs ?? CONFIRM_MS, MIN_CONFIRM_MS);
+    this.#confirmMs = checkDuration('confirmMs', options.confirmMs ?? CONFIRM_MS, MIN_CONFIRM_MS);
     this.#onError = options.onError ?? ((error) => calls.driver.warn(error));
     checkFunction('onError', this.#onError);
     this.#age = new CacheAgeTracker(calls, start, this.#confirmMs);

@@ -1,7 +1,13 @@
 /** The options of a watch, and the types of the batches and events that it yields. */
 import type { WatchFilter } from '../../wire/messages/client-protocol.ts';
 import { invalidArgumentError } from '../../wire/errors.ts';
-import { checkOptionNames, checkBoolean, describeValue, checkInteger } from '../arguments/checked-options.ts';
+import {
+  checkOptionNames,
+  checkBoolean,
+  describeValue,
+  checkInteger,
+  checkDuration,
+} from '../arguments/checked-options.ts';
 import type { Entry } from '../arguments/entry.ts';
 import { WATCH_PROGRESS_INTERVAL_MS } from '../engine/rules/timeouts-and-limits.ts';
 
@@ -125,7 +131,7 @@ export function checkWatchOptions(options: WatchOptions): CheckedWatchOptions {
   const progressMs =
     typeof progress === 'boolean'
       ? WATCH_PROGRESS_INTERVAL_MS
-      : checkInteger('progress', progress, MIN_PROGRESS_MS);
+      : checkDuration('progress', progress, MIN_PROGRESS_MS);
   return {
     from: from === undefined ? 'now' : from === 'snapshot' ? from : checkInteger('from', from, 1),
     filter,

@@ -27,10 +27,11 @@ export function parseReadLevel(level: unknown = 'linearizable', maxStalenessMs?:
     throw invalidArgumentError(`maxStalenessMs requires level bounded, not ${known}`);
   }
   if (maxStalenessMs === undefined) throw invalidArgumentError('level bounded requires maxStalenessMs');
-  if (Number.isSafeInteger(maxStalenessMs) && maxStalenessMs >= 1 && maxStalenessMs <= MAX_STALENESS_MS) {
-    return { maxStalenessMs };
+  if (typeof maxStalenessMs === 'number' && maxStalenessMs >= 1 && maxStalenessMs <= MAX_STALENESS_MS) {
+    // Round down, so that the read is never staler than the caller allows.
+    return { maxStalenessMs: Math.floor(maxStalenessMs) };
   }
   throw invalidArgumentError(
-    `maxStalenessMs must be an integer from 1 to ${MAX_STALENESS_MS}, not ${String(maxStalenessMs)}`,
+    `maxStalenessMs must be a number from 1 to ${MAX_STALENESS_MS}, not ${String(maxStalenessMs)}`,
   );
 }

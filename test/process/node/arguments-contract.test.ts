@@ -319,6 +319,51 @@ describe.each(['ifRevision', 'ifVersion'])('%s 0 requires an absent key', (optio
   });
 });
 
+describe('a fractional duration', () => {
+  const TTL = { ttlMs: 60_000.5 };
+
+  test('is rounded up in the TTL of a lease', async () => {
+    await using renewed = await db.lease(TTL);
+    for (const { id, ttlMs } of [renewed, await db.leases.grant(TTL)])
+      expect([ttlMs, (await db.leases.get(id))?.ttlMs]).toEqual([60_001, 60_001]);
+  });
+
+  test.each<[string, (key: string) => Promise<unknown>]>([
+    ['put', (key) => db.put(key, 'v', TTL)],
+    ['touch', (key) => db.put(key, 'v').then(() => db.touch(key, TTL))],
+    ['increment', (key) => db.increment(key, 1, TTL)],
+    ['a put of txn', (key) => db.txn({ do: [{ put: key, value: 'v', ...TTL }] })],
+    ['an increment of txn', (key) => db.txn({ do: [{ increment: key, ...TTL }] })],
+    ['tx.put', (key) => db.transact((open) => open.put(key, 'v', TTL))],
+    ['tx.increment', (key) => db.transact((open) => open.increment(key, 1, TTL))],
+  ])('is accepted as the TTL of %s', async (name, write) => {
+    await write(`fraction/${name}`);
+    expect((await db.get(`fraction/${name}`))?.remainingMs).toBeGreaterThan(0);
+  });
+
+  test('is rounded up in the TTL of a key, even below a millisecond', async () => {
+    const remainingMs = await db.transact(async (open) => {
+      open.put('fraction/short', 'v', { ttlMs: 0.2 });
+      return (await open.get('fraction/short'))?.remainingMs;
+    });
+    expect(remainingMs).toBe(1);
+  });
+
+  test('is accepted by locks, elections, workers, watches, caches and bounded reads', async () => {
+    const jobs = db.queue('fraction');
+    await jobs.push('job');
+    await (await db.lock('fraction', TTL)).release();
+    await (await db.semaphore('fraction', 1).acquire(TTL)).release();
+    await (await db.election('fraction').campaign('v', TTL)).release();
+    await (await jobs.take(TTL)).done();
+    await jobs.work(noop, { ...TTL, jobTimeoutMs: 1_000.5, signal: AbortSignal.abort() });
+    (await db.cache(RANGE, { confirmMs: 1_000.5 })).close();
+    await using watch = db.watch('k', { progress: 1_000.5 });
+    await watch.started();
+    expect(await db.get('k', { level: 'bounded', maxStalenessMs: 60_000.5 })).toBeDefined();
+  });
+});
+
 test('an abort finishes a waiting loop over cache.changes, and leaves the cache open', async () => {
   const stop = new AbortController();
   const next = cache.changes({ signal: stop.signal }).next();
