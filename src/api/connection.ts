@@ -69,3 +69,6 @@ export type OpenConnection = (client: ClientInfo, adapter: ProtocolAdapter) => A
 
 /** `OpenConnection` for one particular client. */
 export type ConnectionOpener = (adapter: ProtocolAdapter) => ApiConnection;
+
+/** The `details.reason` with which {@link OpenConnection} throws while the node is empty and knows of no cluster. */
+export const AWAITS_INIT = 'awaitsInit';

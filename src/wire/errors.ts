@@ -100,7 +100,7 @@ export const ERROR_DESCRIPTIONS = {
   RECOVERY_REJECTED:
     'Recovery was rejected: the cluster does not need it, or writes could be lost (recover only).',
   NOT_BOOTSTRAPPED:
-    'The cluster is not bootstrapped yet: a node is missing or has different settings (init only).',
+    'The cluster is not bootstrapped yet: a node is waiting for init, is missing or has different settings.',
   NOT_FOUND: 'The key or fence does not exist (CLI and HTTP only).',
   NO_QUORUM: 'This node is not connected to a leader with a quorum.',
   TRANSFER_REJECTED:

@@ -11,8 +11,9 @@ export interface Demo extends AsyncDisposable {
   readonly endpoints: readonly string[];
 }
 
-export async function startDemo(quorate: string, cwd: string): Promise<Demo> {
-  const port = await freeDemoPort();
+/** `firstPort` is the client port of the first node. By default, the demo uses free ports. */
+export async function startDemo(quorate: string, cwd: string, firstPort?: number): Promise<Demo> {
+  const port = firstPort ?? (await freeDemoPort());
   const leftovers = new Leftovers();
   const child = spawn(quorate, ['demo', '--no-shell', '--port', String(port)], {
     cwd,

@@ -82,7 +82,7 @@ const HINTS: Partial<Record<QuorateError['code'], string>> = {
 export function withCliUnavailableHint(thrown: unknown): unknown {
   if (!QuorateError.is(thrown) || thrown.code !== 'UNAVAILABLE') return thrown;
   const { cause } = thrown;
-  const runs = QuorateError.is(cause) && (cause.code === 'NO_QUORUM' || cause.code === 'REPAIRING');
+  const runs = QuorateError.is(cause) && ['NO_QUORUM', 'NOT_BOOTSTRAPPED', 'REPAIRING'].includes(cause.code);
   return withHint(
     thrown,
     runs ? 'the node is running but not serving requests; run quorate doctor for details' : UNAVAILABLE_HINT,

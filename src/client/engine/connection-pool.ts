@@ -22,6 +22,8 @@ import {
   noNodeReachableError,
   pingTimeoutError,
   clusterReplacedError,
+  emptyNodeError,
+  unrelatedClusterError,
 } from './state/request-errors.ts';
 import { type ConnectionId, NodeConnection, type DialRequest } from './state/node-connection.ts';
 import { ReportedRevisions } from './state/proximity.ts';
@@ -111,7 +113,21 @@ export class ConnectionPool {
   conflict(): QuorateError | null {
     const isConflict =
       this.#hasConflictingLeaders || (this.#options.clusterId === null && this.#hasOtherCluster());
-    return isConflict ? splitBrainError([...this.#endpoints.values()], this.view.clusterId) : null;
+    if (!isConflict) return null;
+    return this.#replacement() ?? splitBrainError([...this.#endpoints.values()], this.view.clusterId);
+  }
+
+  /**
+   * Returns an error if no node of the client's cluster is connected, and another cluster responds at the address of
+   * one; otherwise null. If the application has named its cluster by ID, a restart would not help.
+   */
+  #replacement(): QuorateError | null {
+    if (this.#links.length > 0 || this.#options.clusterId !== null) return null;
+    const taken = [...this.#endpoints.values()].find(
+      ({ address, nodeId, failure }) =>
+        failure?.code === 'WRONG_CLUSTER' && (nodeId !== null || this.#memberIds.has(address)),
+    );
+    return taken === undefined ? null : unrelatedClusterError(taken.address);
   }
 
   #hasOtherCluster(): boolean {
@@ -232,7 +248,9 @@ export class ConnectionPool {
 
   /** Handles a node's rejection of the whole connection: closes it, and records the rejection as the reason. */
   rejected(connection: ConnectionId, failed: FailedMessage, now: Millis): void {
-    this.drop(connection, errorFromFailedMessage(failed), now);
+    const error = errorFromFailedMessage(failed);
+    const hasLostData = error.code === 'NOT_BOOTSTRAPPED' && this.view.clusterId !== null;
+    this.drop(connection, hasLostData ? emptyNodeError(error) : error, now);
   }
 
   onPong(link: NodeConnection, { nonce, revision }: PongMessage, now: Millis): void {
@@ -413,7 +431,7 @@ export class ConnectionPool {
 
   /** Returns the error for requests that fail because no node is reachable. */
   unreachable(): QuorateError {
-    return noNodeReachableError([...this.#endpoints.values()]);
+    return this.#replacement() ?? noNodeReachableError([...this.#endpoints.values()]);
   }
 
   closeAll(): void {

@@ -7,7 +7,7 @@
  * recovery retires the node, and then makes it the initial member or a new member of a recovered cluster (server/restore/recovery). The node
  * fails if another process uses its name, if a disk operation fails, or if an invariant is broken.
  */
-import type { OpenConnection } from '../../api/connection.ts';
+import { AWAITS_INIT, type OpenConnection } from '../../api/connection.ts';
 import type { Endpoint } from '../../wire/names/endpoints.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { Genesis } from '../../wire/messages/peer-protocol.ts';
@@ -311,7 +311,9 @@ export class RunningNode {
       rejectionForPhase(condition) ??
       notReadyRejection(runtime === null ? condition.waitingFor : WITHOUT_STATE);
     const retryAfterMs = this.#reconnects.nextDelayMs(this.#host.clock.now());
-    throw new QuorateError(code, message, { details: { retryAfterMs } });
+    const awaitsInit = this.#peers?.bootstrapping.awaitsInit === true;
+    const details = { retryAfterMs, ...(awaitsInit && { reason: AWAITS_INIT }) };
+    throw new QuorateError(code, message, { details });
   };
 
   /** Passes the access rules of the runtime to the ports. Returns false if this node must serve no data. */

@@ -85,6 +85,48 @@ describe('a client whose addresses lead to two clusters', () => {
   });
 });
 
+function disconnected(): EngineBench {
+  const bench = EngineBench.threeNodes();
+  for (const address of ALL) bench.cut(address);
+  bench.pass(200);
+  return bench;
+}
+
+describe('a client whose cluster has stopped', () => {
+  const REPLACED = 'the cluster was replaced by a different one at a:1; restart the application';
+  const EMPTY = { ...failed(0, 'NOT_BOOTSTRAPPED'), message: 'run quorate init' };
+
+  test('says once that it was replaced, while the other new nodes are still empty', () => {
+    const bench = disconnected();
+    bench.say('b:1', EMPTY);
+    bench.say('a:1', failed(0, 'WRONG_CLUSTER'));
+    bench.say('c:1', failed(0, 'WRONG_CLUSTER'));
+    expect(bench.warnings).toMatchObject([{ code: 'WRONG_CLUSTER', message: REPLACED }]);
+    expect(bench.error(bench.submit(WRITE))).toMatchObject({ code: 'WRONG_CLUSTER', message: REPLACED });
+  });
+
+  test('does not repeat the advice of empty nodes to run init, and continues if its cluster returns', () => {
+    const bench = disconnected();
+    for (const address of ALL) bench.say(address, EMPTY);
+    expect(bench.engine.outageError(bench.now).message).toBe(
+      'no endpoint could be reached (a:1, b:1, c:1: the node has no data; if the cluster was replaced, restart the application)',
+    );
+    bench.pass(200);
+    bench.welcome('a:1');
+    expect(bench.engine.service(bench.now)).toBe('available');
+  });
+
+  test('does not say that it was replaced if the other cluster is at an address that was never a member', () => {
+    const bench = new EngineBench({ seeds: ['a:1', 'd:1'] });
+    bench.submit({ kind: 'connect' });
+    bench.welcome('a:1');
+    bench.passAlive(SEED_TIMEOUT_MS, ['a:1']);
+    bench.cut('a:1');
+    bench.say('d:1', failed(0, 'WRONG_CLUSTER'));
+    expect(bench.warnings).toMatchObject([{ message: expect.stringContaining('belong to two clusters') }]);
+  });
+});
+
 test.each([
   ['refuses the connection', 5_000, 0],
   ['is silent', 5_000, SEED_TIMEOUT_MS],

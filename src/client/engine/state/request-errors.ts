@@ -238,3 +238,19 @@ export function splitBrainError(endpoints: readonly EndpointState[], clusterId: 
   const message = `the endpoints belong to two clusters (${met.join('; ')})`;
   return errorWithHint('WRONG_CLUSTER', message, hint);
 }
+
+/** Returns the error for a client that has lost its cluster, and finds an unrelated one at the address of a member. */
+export function unrelatedClusterError(address: string): QuorateError {
+  const message = `the cluster was replaced by a different one at ${address}; restart the application`;
+  const hint = 'a new or restored cluster has a new ID, and a client stays with its first cluster';
+  return errorWithHint('WRONG_CLUSTER', message, hint);
+}
+
+/**
+ * Returns the error for an empty node, as seen by a client that already has a cluster. The node's own message advises
+ * `quorate init`, which after data loss would create a second cluster.
+ */
+export function emptyNodeError({ code, details }: QuorateError): QuorateError {
+  const message = 'the node has no data; if the cluster was replaced, restart the application';
+  return new QuorateError(code, message, { details });
+}

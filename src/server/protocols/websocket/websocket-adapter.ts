@@ -2,12 +2,13 @@
  * The adapter for Quorate's own protocol. It decodes the frames of a WebSocket into requests, and sends the responses
  * of one event-loop turn as one frame. It stops reading from a client that does not read its responses.
  */
-import type {
-  ProtocolAdapter,
-  ClientInfo,
-  ApiConnection,
-  ApiResponse,
-  OpenConnection,
+import {
+  AWAITS_INIT,
+  type ProtocolAdapter,
+  type ClientInfo,
+  type ApiConnection,
+  type ApiResponse,
+  type OpenConnection,
 } from '../../../api/connection.ts';
 import type { Principal } from '../../../kv/contract/principal.ts';
 import type { FrameSocket } from '../../../transport/index.ts';
@@ -44,7 +45,9 @@ export function serveWebSocket(
     socket.on('unfinished', (bytes) => {
       if (bytes > MAX_REJECTED_BYTES) socket.terminate();
     });
-    reject(socket, error.code, error.message, error.details);
+    // The protocol has no `reason`, and a client that already has a cluster must recognize an empty node.
+    const code = error.details.reason === AWAITS_INIT ? 'NOT_BOOTSTRAPPED' : error.code;
+    reject(socket, code, error.message, error.details);
   }
 }
 
