@@ -36,7 +36,8 @@ const GUIDES = [
 const PAGES = [...GUIDES.map((name) => `docs/guide/${name}.md`), 'docs/reference/errors.md'];
 const STORES = ['session', 'rate-limit', 'keyv'].map((name) => `examples/stores/${name}-store.mjs`);
 const EXAMPLES = [...STORES, 'examples/service/tracing.ts'];
-const COMPACT = { minify: true, lineLimit: 160, target: 'es2022' };
+/** The code is not minified, because Node.js prints the source line and the stack of an uncaught error. */
+const TARGET = 'es2022';
 
 const destination = path.resolve(process.argv[2] ?? '.');
 const dir = await mkdtemp(path.join(tmpdir(), `${NAME}-`));
@@ -57,11 +58,11 @@ try {
 
 async function writeCode() {
   const { files, inputs } = await bundle({
-    ...COMPACT,
+    target: TARGET,
     entryPoints: ENTRIES.map((entry) => `dist/client/${entry}.js`),
     outdir: path.join(dir, 'dist/client'),
     bundle: true,
-    // Functions and classes keep their names, so that stack traces can be read.
+    // The bundler renames a class that refers to itself, which would print an error as `_QuorateError`.
     keepNames: true,
     splitting: true,
     format: 'esm',
@@ -72,7 +73,7 @@ async function writeCode() {
   // esbuild splits only ES modules, so each of them is converted to CommonJS.
   for (const file of files) {
     const { code } = await transform(await readFile(file, 'utf8'), {
-      ...COMPACT,
+      target: TARGET,
       format: 'cjs',
       platform: 'node',
     });

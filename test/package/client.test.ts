@@ -2,7 +2,7 @@
  * The package `quorate-client`, alone and beside `quorate`.
  * @module-tag long
  */
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { cp, readdir, readFile, symlink } from 'node:fs/promises';
 import path from 'node:path';
 
@@ -37,7 +37,7 @@ afterAll(async () => {
   await installed[Symbol.asyncDispose]();
 });
 
-test('it installs two packages, no native module, and less than 1.5 MB', async () => {
+test('it installs two packages, no native module, and less than 2.5 MB', async () => {
   const modules = path.join(installed.dir, 'node_modules');
   expect((await readdir(modules)).filter((name) => !name.startsWith('.'))).toEqual(['quorate-client', 'ws']);
   expect(
@@ -45,7 +45,8 @@ test('it installs two packages, no native module, and less than 1.5 MB', async (
   ).toEqual([]);
   const bytesOnDisk = Number.parseInt(await installed.run('du', ['-sk', modules]), 10) * 1024;
   process.stdout.write(`quorate-client: ${(bytesOnDisk / 1e6).toFixed(2)} MB on disk\n`);
-  expect(bytesOnDisk).toBeLessThan(1.5e6);
+  // The package has the code once per module format, and does not minify it so that uncaught errors are readable.
+  expect(bytesOnDisk).toBeLessThan(2.5e6);
 });
 
 test('publint reports no problem, and no link is dead', async () => {
@@ -75,6 +76,22 @@ test('the example of its README runs', async () => {
     (await examplesIn('scripts/build/client-package.md', demo.endpoints)).join('\n'),
   );
   expect(await installed.run('node', ['example.mjs'])).toBe('hello\n');
+});
+
+test.each([
+  ['an ES module', 'uncaught.mjs', "import { connect } from 'quorate-client';"],
+  ['CommonJS', 'uncaught.cjs', "const { connect } = require('quorate-client');"],
+])('an uncaught error in %s prints readable source and stack', async (_, file, load) => {
+  await installed.write(
+    file,
+    `${load}\nconnect('quorate://127.0.0.1:1', { lazy: true }).then((db) => db.put('a', 'b', { ttlMs: -1 }));`,
+  );
+  const { status, stderr } = spawnSync(process.execPath, [file], { cwd: installed.dir, encoding: 'utf8' });
+  expect(status).toBe(1);
+  const [, source] = stderr.split('\n');
+  expect(source).toMatch(/^ +return .*(?:new QuorateError|errorWithHint)\(.*\bmessage\b.*;$/u);
+  expect(stderr).toMatch(/^QuorateError: ttlMs must be/mu);
+  expect(stderr).toMatch(/at checkKeyTtl .*at toPutFields .*at Db\.put /su);
 });
 
 test('its types are complete, for modules and for CommonJS, without those of Node.js', async () => {
