@@ -42,7 +42,7 @@ test('an invalid time, or one together with a lease, is rejected and changes not
   await using store = await StoreNode.start();
   await using db = await connect(store.node.url);
   const calls = [
-    ...[0, -1, 1.5, Number.NaN, Infinity, 2 ** 40 + 1].flatMap((ttlMs) => [
+    ...[0, -1, -0.5, Number.NaN, Infinity, 2 ** 40 + 1].flatMap((ttlMs) => [
       db.put('a', 'x', { ttlMs }),
       db.increment('a', 1n, { ttlMs }),
       db.touch('a', { ttlMs }),
