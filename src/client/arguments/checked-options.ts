@@ -69,7 +69,7 @@ const OPTION_NAMES = {
   listLocks: new Set<string>([...CALL_OPTIONS, 'prefix', 'after', 'limit', 'kind']),
   forceRelease: new Set<string>([...CALL_OPTIONS, 'kind']),
   revert: new Set<string>([...CALL_OPTIONS, 'ifRevision', 'fence']),
-  hold: new Set<string>([...CALL_OPTIONS, 'ttlMs', 'who']),
+  hold: new Set<string>([...CALL_OPTIONS, 'ttlMs', 'label']),
   keepRegistered: new Set<string>(['ttlMs', 'signal', 'onError']),
   campaign: new Set<string>([...CALL_OPTIONS, 'ttlMs']),
   queue: new Set<string>(RETRY_OPTIONS),
@@ -78,7 +78,7 @@ const OPTION_NAMES = {
   giveBack: new Set<string>([...CALL_OPTIONS, 'delayMs']),
   purge: new Set<string>([...CALL_OPTIONS, 'status']),
   listJobs: new Set<string>([...CALL_OPTIONS, 'status', 'after']),
-  work: new Set<string>(['concurrency', 'signal', 'jobTimeoutMs', 'onError', 'ttlMs', 'who']),
+  work: new Set<string>(['concurrency', 'signal', 'jobTimeoutMs', 'onError', 'ttlMs', 'label']),
   watch: new Set<string>([...CALL_OPTIONS, 'from', 'filter', 'previous', 'progress']),
   cache: new Set<string>([...CALL_OPTIONS, 'confirmMs', 'onError']),
   changes: new Set<string>(['signal']),
@@ -104,10 +104,35 @@ const CLIENT_NAME = 'quorate-js';
 const MAX_NAME_LENGTH = 256;
 const TOKEN_PATTERN = /^[\w-]{1,256}$/u;
 
-/** Checks the `arguments` of a method with `count` parameters, the last of which is an optional options object. */
+/**
+ * Checks the `arguments` of a write with `count` parameters, the last of which is an optional options object. An extra
+ * argument is an error, because it may be a condition or a fencing token. Reads do not count their arguments.
+ */
 export function checkArguments(kind: keyof typeof OPTION_NAMES, args: IArguments, count: number): void {
   if (args[count - 1] !== undefined) checkOptionNames(kind, args[count - 1]);
   checkArgumentCount(args, count);
+}
+
+/**
+ * Returns empty options in place of an index. `Array.map` and libraries such as `p-map` pass one to their callback after
+ * the element, which is where a read has its options.
+ */
+export function withoutIndex<T extends object>(options: T): Partial<T> {
+  return typeof options === 'number' && Number.isInteger(options) && options >= 0 ? {} : options;
+}
+
+/** Checks the option names of a read that may be the callback of `map`, and returns the options to use. */
+export function optionsOfRead<T extends object>(kind: keyof typeof OPTION_NAMES, options: T): Partial<T> {
+  const given = withoutIndex(options);
+  checkOptionNames(kind, given);
+  return given;
+}
+
+/** Throws if a read without options, such as `tx.get`, was given some. Any other extra argument is ignored. */
+export function checkReadHasNoOptions(extra: unknown): void {
+  if (typeof extra !== 'object' || extra === null || isBuiltIn(extra)) return;
+  const [name] = Object.keys(extra);
+  if (name !== undefined) throw invalidArgumentError(`unknown option "${name}"; this method has no options`);
 }
 
 export function checkOptionNames(kind: keyof typeof OPTION_NAMES, options: object): void {
@@ -375,9 +400,17 @@ export function toTtlField({ ttlMs }: Pick<TtlOptions, 'ttlMs'>): { readonly ttl
   return ttlMs === undefined ? {} : { ttlMs: checkKeyTtl(ttlMs) };
 }
 
+/** Checks the TTL of a key, and rounds it up so that the key never expires early. */
 export function checkKeyTtl(ttlMs: number): number {
-  if (Number.isInteger(ttlMs) && ttlMs >= 1 && ttlMs <= MAX_TTL_MS) return ttlMs;
-  throw invalidArgumentError(`ttlMs must be an integer from 1 to 2^40, not ${describeValue(ttlMs)}`);
+  if (typeof ttlMs === 'number' && ttlMs > 0 && ttlMs <= MAX_TTL_MS) return Math.ceil(ttlMs);
+  throw invalidArgumentError(`ttlMs must be a positive number up to 2^40, not ${describeValue(ttlMs)}`);
+}
+
+/** Rounds a duration up to whole milliseconds, and checks that the result is at least `minMs`. */
+export function checkDuration(name: string, ms: number, minMs: number): number {
+  const wholeMs = typeof ms === 'number' ? Math.ceil(ms) : Number.NaN;
+  if (Number.isSafeInteger(wholeMs) && wholeMs >= minMs) return wholeMs;
+  throw invalidArgumentError(`${name} must be a number >= ${minMs}, not ${describeValue(ms)}`);
 }
 
 export function sequentialOptionOf(options: SequentialOption & KeyConditions): {

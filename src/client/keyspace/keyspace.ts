@@ -21,6 +21,8 @@ import {
   type CheckedScanOptions,
   sequentialOptionOf,
   checkInteger,
+  optionsOfRead,
+  withoutIndex,
 } from '../arguments/checked-options.ts';
 import { checkCodec, type Codec, IDENTITY_CODEC } from '../arguments/codec.ts';
 import type { DecodedValue, Value } from '../arguments/values.ts';
@@ -191,12 +193,13 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
    * - `COMPACTED` or `FUTURE_REVISION` if `atRevision` is not available.
    */
   get(key: Key, options: ReadOptions = NO_OPTIONS): Promise<Entry<Out> | undefined> {
+    const given = withoutIndex(options);
     const keys = (): Uint8Array[] => {
-      checkArguments('read', arguments, 2);
+      if (given !== NO_OPTIONS) checkOptionNames('read', given);
       this.#calls.checkOutsideTransact('get', 'tx.get');
       return [this.#view.key(key)];
     };
-    return this.#get(keys, options).then(this.#firstEntry);
+    return this.#get(keys, given).then(this.#firstEntry);
   }
 
   /**
@@ -208,12 +211,12 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
    * - `TOO_STALE` if a `bounded` read cannot meet `maxStalenessMs`.
    * - `COMPACTED` or `FUTURE_REVISION` if `atRevision` is not available.
    */
-  async read(key: Key, options: ReadOptions = NO_OPTIONS): Promise<EntryWithMetadata<Out>> {
-    checkArguments('read', arguments, 2);
-    this.#calls.checkOutsideTransact('read', 'tx.get');
-    const response = asReadResponse(await this.#get(() => [this.#view.key(key)], options));
+  async getWithMetadata(key: Key, options: ReadOptions = NO_OPTIONS): Promise<EntryWithMetadata<Out>> {
+    const given = optionsOfRead('read', options);
+    this.#calls.checkOutsideTransact('getWithMetadata', 'tx.get');
+    const response = asReadResponse(await this.#get(() => [this.#view.key(key)], given));
     const facts = toReadMetadata(response);
-    return { entry: this.#firstEntry(response), ...facts, revision: options.atRevision ?? facts.revision };
+    return { entry: this.#firstEntry(response), ...facts, revision: given.atRevision ?? facts.revision };
   }
 
   /**
@@ -231,10 +234,10 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
     keys: readonly Key[],
     options: ReadOptions = NO_OPTIONS,
   ): Promise<readonly (Entry<Out> | undefined)[]> {
-    checkArguments('read', arguments, 2);
+    const given = optionsOfRead('read', options);
     this.#calls.checkOutsideTransact('getMany', 'tx.getMany');
     if (checkArray('keys', keys).length === 0) return [];
-    return this.#entriesOfResponse(await this.#get(() => this.#encodeKeys(keys), options));
+    return this.#entriesOfResponse(await this.#get(() => this.#encodeKeys(keys), given));
   }
 
   /**
@@ -244,9 +247,9 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
    * @param options - The maximum number of versions, and the revision to start from.
    */
   async history(key: Key, options: HistoryOptions = NO_OPTIONS): Promise<KeyHistory<Out>> {
-    checkArguments('history', arguments, 2);
+    const given = optionsOfRead('history', options);
     this.#calls.checkOutsideTransact('history');
-    return await readHistory(this.#calls, this.#view, key, options);
+    return await readHistory(this.#calls, this.#view, key, given);
   }
 
   /**
@@ -353,13 +356,15 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
    * ```
    */
   scan(range: Range, options: ScanOptions = NO_OPTIONS): AsyncIterable<Entry<Out>> {
+    // `map` passes an index and the array. A number alone was meant as a limit, and is rejected.
+    const given = arguments.length > 2 ? withoutIndex(options) : options;
     const entries = (): AsyncIterator<Entry<Out>> =>
       iterateScanEntries(() => {
-        checkArguments('scan', arguments, 2);
+        checkOptionNames('scan', given);
         this.#calls.checkOutsideTransact('scan', 'tx.scan');
-        const limits = this.#calls.limits(options);
-        const plan = this.#planScan(range, options, checkScanOptions(options), () => limits);
-        const rest = this.#view.after(plan.range, options.after, plan.terms.reverse);
+        const limits = this.#calls.limits(given);
+        const plan = this.#planScan(range, given, checkScanOptions(given), () => limits);
+        const rest = this.#view.after(plan.range, given.after, plan.terms.reverse);
         return rest && { ...plan, range: rest };
       }, this.#view);
     return { [Symbol.asyncIterator]: entries };
@@ -375,10 +380,10 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
    * - `COMPACTED` or `FUTURE_REVISION` if `atRevision` is not available.
    */
   async count(range: Range, options: CountOptions = NO_OPTIONS): Promise<number> {
-    checkArguments('count', arguments, 2);
+    const given = optionsOfRead('count', options);
     this.#calls.checkOutsideTransact('count', 'tx.count');
-    const limits = this.#calls.deadline(options);
-    return await countKeysInRange(this.#planScan(range, options, checkScanOptions(options), limits));
+    const limits = this.#calls.deadline(given);
+    return await countKeysInRange(this.#planScan(range, given, checkScanOptions(given), limits));
   }
 
   /**
@@ -401,8 +406,9 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
       throw invalidArgumentError(
         'watch does not accept a listener; use for await (const batch of db.watch(…))',
       );
-    checkArgumentCount(arguments, 2);
-    return new Watch(this.#calls, this.#view, target, options);
+    // `map` passes an index and the array. A number alone was meant as the start revision, and is rejected.
+    const given = arguments.length > 2 ? withoutIndex(options) : options;
+    return new Watch(this.#calls, this.#view, target, given);
   }
 
   /**
@@ -414,9 +420,9 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
    * @throws `ABORTED` or `CLOSED` if `signal` aborts or the client is closed during the initial load.
    */
   async cache(range: Range, options: CacheOptions = NO_OPTIONS): Promise<NearCache<Out>> {
-    checkArguments('cache', arguments, 2);
-    const cache = new NearCache(this.#calls, this.#view, range, options);
-    await cache.load(options);
+    const given = optionsOfRead('cache', options);
+    const cache = new NearCache(this.#calls, this.#view, range, given);
+    await cache.load(given);
     return cache;
   }
 

@@ -16,7 +16,9 @@ import {
   toTtlField,
   checkArray,
   checkScanOptions,
+  withoutIndex,
   JOB_OPTIONS,
+  checkReadHasNoOptions,
 } from '../arguments/checked-options.ts';
 import type { TimeoutAndSignal } from '../arguments/checked-options.ts';
 import type { ReadWriteSet, TransactionTurn } from './transaction-turns.ts';
@@ -215,7 +217,7 @@ export class Transaction<In = Value, Out = DecodedValue<In>> {
    * @throws `INVALID_ARGUMENT` if this transaction has incremented the key.
    */
   async get(key: Key): Promise<Entry<Out> | undefined> {
-    checkArgumentCount(arguments, 1);
+    checkReadHasNoOptions(arguments[1]);
     const [entry] = await this.getMany([key]);
     return entry;
   }
@@ -228,7 +230,7 @@ export class Transaction<In = Value, Out = DecodedValue<In>> {
    */
   async getMany(keys: readonly Key[]): Promise<readonly (Entry<Out> | undefined)[]> {
     this.#attempt.checkOpen();
-    checkArgumentCount(arguments, 1);
+    checkReadHasNoOptions(arguments[1]);
     const texts = checkArray('keys', keys).map((key) => this.#storedName(key));
     const missing = [...new Set(texts.filter((text) => !this.#attempt.writes.has(text)))];
     const found = new Map<string, Entry<Out> | undefined>();
@@ -257,7 +259,7 @@ export class Transaction<In = Value, Out = DecodedValue<In>> {
    * @throws `INVALID_ARGUMENT` if the loop reaches a key that this transaction has incremented.
    */
   scan(range: Range, options: PageOptions = {}): AsyncIterable<Entry<Out>> {
-    return { [Symbol.asyncIterator]: () => this.#scan(range, options) };
+    return { [Symbol.asyncIterator]: () => this.#scan(range, withoutIndex(options)) };
   }
 
   async *#scan(range: Range, options: PageOptions): AsyncGenerator<Entry<Out>, void, undefined> {
@@ -298,8 +300,7 @@ export class Transaction<In = Value, Out = DecodedValue<In>> {
   async count(range: Range): Promise<number> {
     this.#attempt.checkOpen();
     // `db.count` has options, none of which apply here.
-    // An option of `db.count`, such as `atRevision`, must not be ignored.
-    if (typeof arguments[1] === 'object') checkNoUnknownFields('a count in a transaction', arguments[1], []);
+    checkReadHasNoOptions(arguments[1]);
     const counts = this.#visibleParts(range).map((part) => this.#attempt.count(part));
     return sumBy(await Promise.all(counts), (count) => count);
   }

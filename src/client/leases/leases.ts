@@ -11,6 +11,8 @@ import {
   checkInt64,
   checkLeaseId,
   checkInteger,
+  optionsOfRead,
+  checkDuration,
 } from '../arguments/checked-options.ts';
 import { isTransient } from '../engine/rules/retry-policy.ts';
 import { untraced } from '../requests/untraced.ts';
@@ -132,14 +134,14 @@ export class Leases {
 
   async #grantOnce(options: GrantOptions): Promise<Lease> {
     const sentAt = this.#calls.driver.instant();
-    const { id } = await this.grant(options).catch((error: unknown) => {
+    const { id, ttlMs } = await this.grant(options).catch((error: unknown) => {
       // The grant may have been applied despite the error, so revoke the lease in the background. If the revocation
       // fails too, the lease expires by itself.
       void this.#trackPending(Promise.allSettled([this.#revokeIfGranted(error)]));
       throw error;
     });
     const lease = new Lease(
-      { id, ttlMs: options.ttlMs, sentAt },
+      { id, ttlMs, sentAt },
       {
         now: () => this.#calls.driver.instant(),
         schedule: (delayMs, run) => this.#calls.driver.schedule(delayMs, run),
@@ -232,7 +234,7 @@ export class Leases {
     checkOptionNames('grant', options);
     // In the operation, 0 means that the cluster chooses the id.
     const id = options.id === undefined ? 0n : checkLeaseId('id', options.id);
-    const ttlMs = checkInteger('ttlMs', options.ttlMs, 1);
+    const ttlMs = checkDuration('ttlMs', options.ttlMs, 1);
     const response = await this.#calls.write(options, { type: 'leaseGrant', id, ttlMs });
     return withBigintJson({ id: unwrapWriteResponse('leaseGrant', response).lease, ttlMs });
   }
@@ -281,9 +283,9 @@ export class Leases {
    * @returns The lease, or `undefined` if it does not exist.
    */
   async get(lease: bigint, options: CallOptions = NO_OPTIONS): Promise<LeaseDetails | undefined> {
-    checkArguments('call', arguments, 2);
+    const given = optionsOfRead('call', options);
     const query = { type: 'leaseInspect', id: checkInt64('a lease', lease), after: null } as const;
-    const { result } = unwrapReadResponse('leaseInspect', await this.#calls.read(options, () => query));
+    const { result } = unwrapReadResponse('leaseInspect', await this.#calls.read(given, () => query));
     return result.lease === null
       ? undefined
       : withBigintJson({ ...result.lease, keys: (result.keys ?? []).map(keyText) });
@@ -295,7 +297,7 @@ export class Leases {
    * @param options - The timeout and abort signal.
    */
   async limit(options: CallOptions = NO_OPTIONS): Promise<LeaseLimit> {
-    checkArguments('call', arguments, 1);
+    checkOptionNames('call', options);
     const response = await this.#calls.read(options, () => ({ type: 'leaseLimit' }));
     const { maxLeases, leaseCount } = unwrapReadResponse('leaseLimit', response).result;
     return { maxLeases, leaseCount };
@@ -322,7 +324,7 @@ export class Leases {
    * @param options - The timeout and abort signal.
    */
   async *list(options: CallOptions = NO_OPTIONS): AsyncGenerator<LeaseState, void, undefined> {
-    checkArguments('call', arguments, 1);
+    checkOptionNames('call', options);
     let after: bigint | null = null;
     for (;;) {
       const response = await this.#calls.read(options, () => ({ type: 'leaseList', after, limit: 0 }));

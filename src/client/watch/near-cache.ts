@@ -1,12 +1,15 @@
 import type { KeyRange } from '../../wire/messages/client-protocol.ts';
 import { QuorateError, invalidArgumentError } from '../../wire/errors.ts';
-import { checkArgumentCount, checkNoOptions } from '../../wire/extra-arguments.ts';
+import { checkNoOptions } from '../../wire/extra-arguments.ts';
 import type { RequestSender } from '../requests/request-sender.ts';
 import {
-  checkArguments,
   checkFunction,
   checkInteger,
   type TimeoutAndSignal,
+  optionsOfRead,
+  checkOptionNames,
+  checkReadHasNoOptions,
+  checkDuration,
 } from '../arguments/checked-options.ts';
 import { Entry } from '../arguments/entry.ts';
 import { freezeIfPlain } from '../arguments/plain-data.ts';
@@ -113,7 +116,7 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
     this.#range = range;
     const { start } = view.range(range);
     this.#parts = view.parts(range);
-    this.#confirmMs = checkInteger('confirmMs', options.confirmMs ?? CONFIRM_MS, MIN_CONFIRM_MS);
+    this.#confirmMs = checkDuration('confirmMs', options.confirmMs ?? CONFIRM_MS, MIN_CONFIRM_MS);
     this.#onError = options.onError ?? ((error) => calls.driver.warn(error));
     checkFunction('onError', this.#onError);
     this.#age = new CacheAgeTracker(calls, start, this.#confirmMs);
@@ -143,7 +146,7 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
    * - `CLOSED` if the cache was closed, or the error that made it close.
    */
   get(key: Key): Entry<DeepReadonly<Out>> | undefined {
-    checkArgumentCount(arguments, 1);
+    checkReadHasNoOptions(arguments[1]);
     const bytes = this.#view.key(key);
     const name = this.#view.nameOf(bytes);
     if (!isInAnyRange(bytes, this.#parts)) {
@@ -216,10 +219,10 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
    * - `CLOSED` if the cache is closed first.
    */
   async waitFor(revision: number, options: CallOptions = {}): Promise<void> {
-    checkArguments('call', arguments, 2);
+    const given = optionsOfRead('call', options);
     checkInteger('revision', revision, 0);
     // This call sends nothing, so the client's queue does not extend its timeout.
-    const { timeoutMs, signal } = this.#calls.limits(options);
+    const { timeoutMs, signal } = this.#calls.limits(given);
     if (signal?.aborted === true) throw alreadyAbortedError(signal);
     await this.#waitFor(revision, { timeoutMs, signal });
   }
@@ -250,7 +253,7 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
    * @param options - A signal that ends the loop without closing the cache.
    */
   async *changes(options: Pick<CallOptions, 'signal'> = {}): AsyncGenerator<number, void, undefined> {
-    checkArguments('changes', arguments, 1);
+    checkOptionNames('changes', options);
     const { signal } = this.#calls.limits(options);
     for (let seen = this.#changedAt; ; ) {
       if (signal?.aborted === true || this.#end?.code === 'CLOSED') return;

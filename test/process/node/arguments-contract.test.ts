@@ -1,4 +1,4 @@
-/** The Arguments contract: an option means the same everywhere, and no argument is silently ignored. */
+/** The Arguments contract: an option means the same everywhere, and no option or argument of a write is ignored. */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -55,7 +55,7 @@ const READ = `${CALL} level maxStalenessMs minRevision atRevision`;
 const COUNT = `${READ} minModRevision maxModRevision minCreateRevision maxCreateRevision`;
 const DELETE = `${CALL} ifPresent ifRevision ifVersion returnPrevious fence`;
 const LIFETIME = 'lease keepLease ttlMs keepTtl';
-const HOLD = `${CALL} ttlMs who`;
+const HOLD = `${CALL} ttlMs label`;
 const LIST = `${CALL} prefix after limit`;
 const RETRY = 'maxAttempts backoffMs maxBackoffMs';
 const JOB = `${RETRY} type delayMs runAt dedupId dedupMs`;
@@ -140,7 +140,7 @@ const API: Readonly<Record<string, Subject>> = {
     target: queue,
     methods: {
       push: [['job', {}], `${CALL} ${JOB} fence`],
-      work: [[noop, {}], 'concurrency signal jobTimeoutMs onError ttlMs who'],
+      work: [[noop, {}], 'concurrency signal jobTimeoutMs onError ttlMs label'],
       take: [[{}], HOLD],
       counts: [[{}], CALL],
       get: [['1', {}], CALL],
@@ -166,7 +166,7 @@ const API: Readonly<Record<string, Subject>> = {
       outsideTransaction: [[noop]],
       touch: [['k', HELD], `${CALL} fence ttlMs`],
       get: [['k', {}], READ],
-      read: [['k', {}], READ],
+      getWithMetadata: [['k', {}], READ],
       getMany: [[['k'], {}], READ],
       history: [['k', {}], `${CALL} limit maxRevision`],
       revert: [['k', revision, {}], `${CALL} ifRevision fence`],
@@ -232,6 +232,24 @@ const STOPPED_BY_SIGNAL = new Set([
   'election.lead',
   'queue.work',
 ]);
+
+/** The calls that only read. They do not count their arguments. */
+const READS = new Set(
+  Object.entries({
+    entry: 'text json',
+    tx: 'get getMany',
+    cache: 'get waitFor changes',
+    leases: 'get limit list',
+    sessions: 'list',
+    fences: 'list verify',
+    election: 'leader observe',
+    queue: 'counts get list deadLetters',
+    db: 'get getWithMetadata getMany history scan count watch cache lockStatus listLocks listQueues verify',
+  }).flatMap(([subject, methods]) => methods.split(' ').map((method) => `${subject}.${method}`)),
+);
+
+/** The reads for which a number alone in place of the options is a limit or a revision, and not an index. */
+const REJECTS_BARE_INDEX = new Set(['db.scan', 'db.watch']);
 
 const ROWS = Object.entries(API).flatMap(([subject, { target, methods }]) =>
   Object.entries(methods).map(([method, [args, options]]) => {
@@ -304,6 +322,51 @@ describe.each(['ifRevision', 'ifVersion'])('%s 0 requires an absent key', (optio
   });
 });
 
+describe('a fractional duration', () => {
+  const TTL = { ttlMs: 60_000.5 };
+
+  test('is rounded up in the TTL of a lease', async () => {
+    await using renewed = await db.lease(TTL);
+    for (const { id, ttlMs } of [renewed, await db.leases.grant(TTL)])
+      expect([ttlMs, (await db.leases.get(id))?.ttlMs]).toEqual([60_001, 60_001]);
+  });
+
+  test.each<[string, (key: string) => Promise<unknown>]>([
+    ['put', (key) => db.put(key, 'v', TTL)],
+    ['touch', (key) => db.put(key, 'v').then(() => db.touch(key, TTL))],
+    ['increment', (key) => db.increment(key, 1, TTL)],
+    ['a put of txn', (key) => db.txn({ do: [{ put: key, value: 'v', ...TTL }] })],
+    ['an increment of txn', (key) => db.txn({ do: [{ increment: key, ...TTL }] })],
+    ['tx.put', (key) => db.transact((open) => open.put(key, 'v', TTL))],
+    ['tx.increment', (key) => db.transact((open) => open.increment(key, 1, TTL))],
+  ])('is accepted as the TTL of %s', async (name, write) => {
+    await write(`fraction/${name}`);
+    expect((await db.get(`fraction/${name}`))?.remainingMs).toBeGreaterThan(0);
+  });
+
+  test('is rounded up in the TTL of a key, even below a millisecond', async () => {
+    const remainingMs = await db.transact(async (open) => {
+      open.put('fraction/short', 'v', { ttlMs: 0.2 });
+      return (await open.get('fraction/short'))?.remainingMs;
+    });
+    expect(remainingMs).toBe(1);
+  });
+
+  test('is accepted by locks, elections, workers, watches, caches and bounded reads', async () => {
+    const jobs = db.queue('fraction');
+    await jobs.push('job');
+    await (await db.lock('fraction', TTL)).release();
+    await (await db.semaphore('fraction', 1).acquire(TTL)).release();
+    await (await db.election('fraction').campaign('v', TTL)).release();
+    await (await jobs.take(TTL)).done();
+    await jobs.work(noop, { ...TTL, jobTimeoutMs: 1_000.5, signal: AbortSignal.abort() });
+    (await db.cache(RANGE, { confirmMs: 1_000.5 })).close();
+    await using watch = db.watch('k', { progress: 1_000.5 });
+    await watch.started();
+    expect(await db.get('k', { level: 'bounded', maxStalenessMs: 60_000.5 })).toBeDefined();
+  });
+});
+
 test('an abort finishes a waiting loop over cache.changes, and leaves the cache open', async () => {
   const stop = new AbortController();
   const next = cache.changes({ signal: stop.signal }).next();
@@ -350,8 +413,11 @@ describe.each(ROWS.filter(({ options }) => options.length > 0))(
     });
 
     test('rejects other values in place of the options', async () => {
+      const acceptsIndex = READS.has(name) && args.length > 1 && !REJECTS_BARE_INDEX.has(name);
       for (const value of [
-        5,
+        ...(acceptsIndex ? [] : [5]),
+        -1,
+        1.5,
         'text',
         true,
         null,
@@ -379,10 +445,57 @@ test.each(ROWS.filter(({ name, options }) => options.includes('signal') && !/fai
   },
 );
 
-test.each(ROWS)('$name rejects an extra argument', async ({ args, call }) => {
-  const options = [{ timeoutMs: 1000 }, { signal: AbortSignal.abort() }];
-  for (const extra of args.length === 0 ? options : [...options, 'text', 5, noop])
-    expect(await call(...args, extra)).toMatch(REJECTED);
+test.each(ROWS.filter(({ name }) => !READS.has(name)))(
+  '$name rejects an extra argument',
+  async ({ args, call }) => {
+    const options = [{ timeoutMs: 1000 }, { signal: AbortSignal.abort() }];
+    for (const extra of args.length === 0 ? options : [...options, 'text', 5, noop])
+      expect(await call(...args, extra)).toMatch(REJECTED);
+  },
+);
+
+describe.each(ROWS.filter(({ name }) => READS.has(name)))('$name', ({ name, args, options, call }) => {
+  test('ignores an extra argument', async () => {
+    // The loops that wait for a change end only when they are aborted.
+    const given = STOPPED_BY_SIGNAL.has(name)
+      ? [...args.slice(0, -1), { signal: AbortSignal.abort() }]
+      : args;
+    for (const extra of [['text'], [5], [5, []], [new Set()]])
+      expect(await call(...given, ...extra)).toMatch(/^(?:ok|yielded)$/u);
+  });
+
+  test('rejects an unknown option', async () => {
+    const required = options.length === 0 ? args : args.slice(0, -1);
+    expect(await call(...required, { misspelled: 1 })).toMatch(REJECTED);
+  });
+});
+
+test.each(
+  ROWS.filter(
+    ({ name, args, options }) =>
+      READS.has(name) && args.length === (options.length === 0 ? 1 : 2) && name !== 'db.watch',
+  ),
+)('$name can be the callback of map, with or without the array', async ({ name, args: [first], call }) => {
+  const expected = await call(first);
+  expect(expected).toMatch(/^(?:ok|yielded)$/u);
+  expect(await Promise.all([first, first].map(call))).toEqual([expected, expected]);
+  // Like `p-map`, `Array.from` passes only the element and its index.
+  if (!REJECTS_BARE_INDEX.has(name))
+    expect(await Promise.all(Array.from([first, first], call))).toEqual([expected, expected]);
+});
+
+test('watch can be the callback of map', async () => {
+  await using watch: sdk.Watch = Reflect.apply(db.watch.bind(db), null, ['watched', 0, ['watched']]);
+  await watch.started();
+  await db.put('watched', 'v');
+  expect(await watch[Symbol.asyncIterator]().next()).toMatchObject({
+    value: { events: [{ key: 'watched' }] },
+  });
+});
+
+test('a write rejects the index that p-map passes', async () => {
+  for (const { name, args, call } of ROWS.filter((row) => /^(?:db|tx)\.delete$/u.test(row.name)))
+    expect(await call(args[0], 0), name).toMatch(REJECTED);
 });
 
 test('a method can be the callback of map or forEach', async () => {

@@ -31,7 +31,7 @@ function probeWrite(db: Db): { readonly written: Promise<unknown>; readonly writ
 const CALLS: Readonly<Record<string, (db: Db) => Promise<unknown>>> = {
   get: (db) => db.get('k'),
   getMany: (db) => db.getMany(['k']),
-  read: (db) => db.read('k'),
+  getWithMetadata: (db) => db.getWithMetadata('k'),
   history: (db) => db.history('k'),
   revert: (db) => db.revert('k', 2),
   put: (db) => db.put('k', '2'),
