@@ -11,6 +11,9 @@ const ENTRY_POINTS = new Map([
   ['server', 'quorate/server'],
   ['testing', 'quorate/testing'],
   ['client/msgpack', 'quorate/msgpack'],
+  ['client/stores/express-session', 'quorate/express-session'],
+  ['client/stores/express-rate-limit', 'quorate/express-rate-limit'],
+  ['client/stores/keyv', 'quorate/keyv'],
 ]);
 
 const OPTIONS = {

@@ -2,10 +2,9 @@ import express from 'express';
 import { rateLimit } from 'express-rate-limit';
 import session from 'express-session';
 import { Keyv } from 'keyv';
-
-import { KeyvStore } from './keyv-store.mjs';
-import { RateLimitStore } from './rate-limit-store.mjs';
-import { SessionStore } from './session-store.mjs';
+import { RateLimitStore } from 'quorate/express-rate-limit';
+import { SessionStore } from 'quorate/express-session';
+import { KeyvStore } from 'quorate/keyv';
 
 /**
  * Returns a service whose copies share their sessions, their rate limit and a cache.

@@ -1,13 +1,15 @@
 import { once } from 'node:events';
 import { promisify } from 'node:util';
 
-import { connect } from 'quorate';
+import express from 'express';
+import { rateLimit } from 'express-rate-limit';
+import { connect, json } from 'quorate';
+import { RateLimitStore } from 'quorate/express-rate-limit';
+import { SessionStore } from 'quorate/express-session';
 import { startTestCluster } from 'quorate/testing';
 import { afterAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 
 import { createApp } from './app.mjs';
-import { RateLimitStore } from './rate-limit-store.mjs';
-import { SessionStore } from './session-store.mjs';
 
 vi.setConfig({ testTimeout: 30_000 });
 const cluster = await startTestCluster({ nodes: 3 });
@@ -29,11 +31,14 @@ afterAll(async () => {
  */
 async function startCopy(options) {
   const own = await connect(cluster.url);
-  const server = createApp(own, { secret: 'test', ...options }).listen(0, '127.0.0.1');
-  onTestFinished(async () => {
-    server.close();
-    await own.close();
-  });
+  onTestFinished(() => own.close());
+  return await serve(createApp(own, { secret: 'test', ...options }));
+}
+
+/** Serves an application until the test ends, and returns its address. @param {import('express').Express} app */
+async function serve(app) {
+  const server = app.listen(0, '127.0.0.1');
+  onTestFinished(() => void server.close());
   await once(server, 'listening');
   const address = server.address();
   return `http://127.0.0.1:${typeof address === 'object' ? address?.port : address}`;
@@ -104,6 +109,34 @@ test('the store counts and clears sessions, and no other keys', async () => {
   expect(await db.count({ prefix: '' })).toBe(1);
 });
 
+/** @param {number} maxAge */
+function sessionWith(maxAge) {
+  return { cookie: { originalMaxAge: maxAge, expires: new Date(Date.now() + maxAge) } };
+}
+
+test('saving a session with an expired cookie deletes it, and a touch does not restore it', async () => {
+  const store = new SessionStore(db);
+  const set = promisify(store.set.bind(store));
+  await set('ada', sessionWith(60_000));
+  await set('ada', sessionWith(-1));
+  await promisify(store.touch.bind(store))('ada', sessionWith(60_000));
+  expect(await db.get('sessions/ada')).toBeUndefined();
+});
+
+test('a cookie may last longer than the longest TTL', async () => {
+  const url = await startCopy({ sessionMs: 100 * 365 * 24 * 3_600_000 });
+  expect(await get(`${url}/visits`, await firstVisit(url))).toBe(2);
+});
+
+test('a session whose cookie does not expire gets ttlMs, under the given prefix, whatever the codec', async () => {
+  // Only JavaScript can pass a namespace with this codec.
+  const store = new SessionStore(Object(db.withCodec(json())), { prefix: 'logins/', ttlMs: 50_000 });
+  const data = { cookie: { originalMaxAge: null } };
+  await promisify(store.set.bind(store))('ada', data);
+  expect(await promisify(store.get.bind(store))('ada')).toEqual(data);
+  expect((await db.get('logins/ada'))?.remainingMs).toBeLessThanOrEqual(50_000);
+});
+
 test('all copies together let as many requests pass as the limit says', async () => {
   const copies = [await startCopy({ windowMs: 60_000 }), await startCopy({ windowMs: 60_000 })];
   const requests = copies.flatMap((url) => Array.from({ length: 10 }, () => fetch(`${url}/limited`)));
@@ -130,4 +163,28 @@ test('a request that is taken back never makes a counter negative', async () => 
   await store.decrement('ada');
   await store.decrement('ada');
   expect((await store.get('ada'))?.totalHits).toBe(0);
+});
+
+test('a key generator may return a number', async () => {
+  const limiter = rateLimit({
+    store: new RateLimitStore(db),
+    limit: 1,
+    keyGenerator: () => JSON.parse('17'),
+  });
+  const url = await serve(express().use(limiter, (_, response) => void response.end()));
+  expect([(await fetch(url)).status, (await fetch(url)).status]).toEqual([200, 429]);
+});
+
+test('a request that cannot be taken back stays counted, without an unhandled rejection', async () => {
+  const own = await connect(cluster.url);
+  const store = new RateLimitStore(own);
+  const decrement = vi.spyOn(store, 'decrement');
+  const limiter = rateLimit({ store, skipSuccessfulRequests: true, keyGenerator: () => 'ada' });
+  const app = express().use(limiter, async (_, response) => {
+    await own.close();
+    response.end();
+  });
+  await fetch(await serve(app));
+  await vi.waitFor(() => expect(decrement).toHaveResolved());
+  expect((await db.get('limits/ada'))?.text()).toBe('1');
 });

@@ -1,10 +1,9 @@
 import keyvTestSuite, { keyvIteratorTests } from '@keyv/test-suite';
 import { Keyv } from 'keyv';
 import { connect } from 'quorate';
+import { KeyvStore } from 'quorate/keyv';
 import { startTestCluster } from 'quorate/testing';
 import * as vitest from 'vitest';
-
-import { KeyvStore } from './keyv-store.mjs';
 
 const cluster = await startTestCluster();
 const db = await connect(cluster.url);
@@ -18,11 +17,33 @@ keyvTestSuite(vitest, Keyv, () => new KeyvStore(db));
 keyvIteratorTests(vitest, Keyv, () => new KeyvStore(db));
 
 vitest.test('the cluster deletes an expired value that no client reads again', async () => {
-  const deletes = db.watch('keyv/keyv:short', { filter: 'deletes' });
+  const deletes = db.watch('keyv/keyv/keyv:short', { filter: 'deletes' });
   await deletes.started();
   await new Keyv({ store: new KeyvStore(db) }).set('short', 'lived', 20.5);
   for await (const { events } of deletes) {
     vitest.expect(events).toHaveLength(1);
     break;
   }
+});
+
+vitest.test.for([true, false])('namespaces are separate, with useKeyPrefix: %s', async (useKeyPrefix) => {
+  const [cleared, ...others] = ['a', 'a:b', 'a/b', 'ab'].map(
+    (namespace) => new Keyv({ store: new KeyvStore(db), namespace, useKeyPrefix }),
+  );
+  await db.delete({ prefix: '' });
+  for (const keyv of [cleared, ...others]) await keyv.set('name', keyv.namespace);
+  await cleared.clear();
+  vitest.expect(await cleared.get('name')).toBeUndefined();
+  for (const keyv of others) {
+    // Keyv cuts a key at its first colon, so only the values of the namespace `a:b` are comparable.
+    const values = [];
+    for await (const [, value] of keyv.iterator?.(undefined) ?? []) values.push(value);
+    vitest.expect(values).toEqual([keyv.namespace]);
+  }
+});
+
+vitest.test('a value with an infinite TTL is stored', async () => {
+  const keyv = new Keyv({ store: new KeyvStore(db) });
+  await keyv.set('long', 'lived', Infinity);
+  vitest.expect(await keyv.get('long')).toBe('lived');
 });

@@ -6,6 +6,7 @@
 import { copyFile, mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 
+import { STORES, SUBPATH_DIRECTORIES } from './client-subpaths.mjs';
 import { bundle, licenseComment, licensesOf, ROOT } from './licensed-bundle.mjs';
 import { loadWithRequire } from './load-with-require.mjs';
 import { writeRequirable } from './requirable.mjs';
@@ -97,11 +98,11 @@ const COMMONJS = {
 };
 const required = await bundle({
   ...COMMONJS,
-  entryPoints: { index: 'dist/client/index.js', 'msgpack/index': 'dist/client/msgpack/index.js' },
+  entryPoints: ['.', ...SUBPATH_DIRECTORIES].map((dir) => path.join('dist/client', dir, 'index.js')),
   platform: 'node',
   target: 'node20',
   // msgpackr is bundled here too, for the same reason as in the command line.
-  external: ['ws'],
+  external: ['ws', ...STORES],
 });
 const requiredInBrowsers = await bundle({
   ...COMMONJS,
@@ -110,7 +111,7 @@ const requiredInBrowsers = await bundle({
   target: 'es2022',
 });
 
-for (const dir of ['client', 'client/msgpack', 'server', 'testing'])
+for (const dir of ['client', ...SUBPATH_DIRECTORIES.map((name) => `client/${name}`), 'server', 'testing'])
   await writeRequirable(path.join(ROOT, 'dist', dir));
 
 // TypeScript takes two declarations of a class with `#private` for different types. Without it, a `Db` of `quorate` can

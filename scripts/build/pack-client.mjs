@@ -12,12 +12,14 @@ import path from 'node:path';
 
 import { transform } from 'esbuild';
 
+import { STORES, SUBPATH_DIRECTORIES } from './client-subpaths.mjs';
 import { bundle, licensesOf, ROOT } from './licensed-bundle.mjs';
 import { publicDeclarations } from './public-declarations.mjs';
 
 const NAME = 'quorate-client';
 /** As paths in `dist/client`, without their extension. */
-const ENTRIES = ['index', 'index.browser', 'msgpack/index'];
+const ENTRIES = ['index', 'index.browser', ...SUBPATH_DIRECTORIES.map((name) => `${name}/index`)];
+const SUBPATHS = SUBPATH_DIRECTORIES.map((name) => path.basename(name));
 const GUIDES = [
   'sdk',
   'keys',
@@ -34,8 +36,7 @@ const GUIDES = [
   'runtimes',
 ];
 const PAGES = [...GUIDES.map((name) => `docs/guide/${name}.md`), 'docs/reference/errors.md'];
-const STORES = ['session', 'rate-limit', 'keyv'].map((name) => `examples/stores/${name}-store.mjs`);
-const EXAMPLES = [...STORES, 'examples/service/tracing.ts'];
+const EXAMPLES = ['examples/service/tracing.ts'];
 /** The code is not minified, because Node.js prints the source line and the stack of an uncaught error. */
 const TARGET = 'es2022';
 
@@ -67,7 +68,7 @@ async function writeCode() {
     splitting: true,
     format: 'esm',
     platform: 'neutral',
-    external: ['node:*', 'ws'],
+    external: ['node:*', 'ws', ...STORES],
   });
   await write('dist/licenses.txt', await licensesOf(inputs));
   // esbuild splits only ES modules, so each of them is converted to CommonJS.
@@ -86,8 +87,10 @@ async function writeCode() {
 async function copyTypes() {
   const entries = ENTRIES.map((entry) => `dist/client/${entry}.d.ts`);
   for (const { file, text } of publicDeclarations(ROOT, entries)) await write(file, withOwnName(text));
-  for (const file of ['dist/client/index.d.cts', 'dist/client/msgpack/index.d.cts'])
+  for (const name of ['.', ...SUBPATH_DIRECTORIES]) {
+    const file = path.join('dist/client', name, 'index.d.cts');
     await write(file, await read(file));
+  }
 }
 
 /** A link to a page that only the main package has becomes the text of the link. */
@@ -125,19 +128,28 @@ async function writeManifest() {
     name: NAME,
     description:
       'The client of Quorate, a replicated key-value store. It has no server and no native module.',
-    ...Object.fromEntries(shared.map((field) => [field, main[field]])),
-    typesVersions: { '*': { msgpack: main.typesVersions['*'].msgpack } },
-    exports: Object.fromEntries(
-      ['.', './msgpack', './package.json'].map((entry) => [entry, main.exports[entry]]),
-    ),
+    ...pick(main, shared),
+    typesVersions: { '*': pick(main.typesVersions['*'], SUBPATHS) },
+    exports: pick(main.exports, ['.', ...SUBPATHS.map((name) => `./${name}`), './package.json']),
     dependencies: { ws: main.dependencies.ws },
+    peerDependencies: pick(main.peerDependencies, STORES),
+    peerDependenciesMeta: pick(main.peerDependenciesMeta, STORES),
   };
   await write('package.json', `${JSON.stringify(manifest, null, 2)}\n`);
 }
 
+/** @param {Record<string, unknown>} object @param {readonly string[]} fields */
+function pick(object, fields) {
+  return Object.fromEntries(fields.map((field) => [field, object[field]]));
+}
+
 /** Makes examples import the SDK from this package. @param {string} text */
 function withOwnName(text) {
-  return text.replaceAll(/(from |require\(|import\()'quorate(\/msgpack)?'/gu, `$1'${NAME}$2'`);
+  const imports = new RegExp(
+    String.raw`(from |require\(|import\()'quorate(/(?:${SUBPATHS.join('|')}))?'`,
+    'gu',
+  );
+  return text.replaceAll(imports, `$1'${NAME}$2'`);
 }
 
 /** @param {string} file in the repository */

@@ -119,15 +119,6 @@ test('its types are complete, for modules and for CommonJS, without those of Nod
   }
 });
 
-test('it has the stores, whose types need no other package of Quorate', async () => {
-  const stores = installed.files.filter((name) => name.startsWith('examples/stores/'));
-  expect(stores).toHaveLength(3);
-  for (const store of stores) {
-    const text = await readFile(path.join(pkgDir, store), 'utf8');
-    expect(text.match(/'quorate[^']*'/gu)).toEqual(["'quorate-client'"]);
-  }
-});
-
 test('errors, objects and types of both packages work together, on a test cluster', async () => {
   await using both = await installBothPackages();
   await both.write(

@@ -12,9 +12,10 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { connect } from '../../src/client/index.ts';
 import { startDemo } from '../support/demo.ts';
 import { installBothPackages, type InstalledPackage } from '../support/installed-package.ts';
+import { storeLibraries } from '../support/store-libraries.ts';
 import { codeFiles, ROOT, textFiles } from '../tidy/repository.ts';
 
-const DEPENDENCIES = ['tsx@4.23.18', 'croner@11.2.0'];
+const DEPENDENCIES = ['tsx@4.23.18', 'croner@11.2.0', ...storeLibraries()];
 /** An example that starts its own nodes is a complete program. `embedding.test.ts` and test/containers run those. */
 const STARTS_NODES = /from 'quorate\/(?:testing|server)'/u;
 
@@ -28,7 +29,13 @@ const PROGRAMS = textFiles('docs/guide').flatMap((page) => {
 
 /** The names that an example in a doc comment may use without declaring them. */
 const COMMENT_CONTEXT = `
+import { rateLimit } from 'express-rate-limit';
+import session from 'express-session';
+import { Keyv } from 'keyv';
 import { connect, json, type Db, type Job, type PutOptions, type Queue } from 'quorate';
+import { RateLimitStore } from 'quorate/express-rate-limit';
+import { SessionStore } from 'quorate/express-session';
+import { KeyvStore } from 'quorate/keyv';
 import { msgpack } from 'quorate/msgpack';
 import { startNode } from 'quorate/server';
 import { startTestCluster } from 'quorate/testing';
@@ -37,6 +44,7 @@ interface Profile { name: string }
 interface Settings { color: string }
 interface User { name: string }
 declare const db: Db, job: Job<string>, mails: Queue<string, string>, key: string, value: string, signal: AbortSignal;
+declare const app: import('express').Express, secret: string;
 declare function runNextTask(options: PutOptions): Promise<void>;
 declare function sendMail(text: string): Promise<void>;
 `;

@@ -86,7 +86,9 @@ test('the sidebar lists every page for users', async () => {
 
 test('the API reference covers every entry point', () => {
   for (const entry of ENTRY_POINTS.filter((name) => name !== './package.json')) {
-    expect(paths(`${SITE}/api/quorate/${entry}/functions`)).not.toEqual([]);
+    // The entry point of a store exports a class, and no function.
+    const kind = /express|keyv/u.test(entry) ? 'classes' : 'functions';
+    expect(paths(`${SITE}/api/quorate/${entry}/${kind}`)).not.toEqual([]);
   }
 });
 

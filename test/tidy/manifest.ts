@@ -1,5 +1,14 @@
 /** The public entry points of the package. Add a new one here first. */
-export const ENTRY_POINTS: readonly string[] = ['.', './server', './testing', './msgpack', './package.json'];
+export const ENTRY_POINTS: readonly string[] = [
+  '.',
+  './server',
+  './testing',
+  './msgpack',
+  './express-session',
+  './express-rate-limit',
+  './keyv',
+  './package.json',
+];
 
 const EXACT = /^\d+\.\d+\.\d+(?:-[\w.]+)?$/u;
 
