@@ -25,6 +25,7 @@ const GUIDES = [
   'keys',
   'codecs',
   'transactions',
+  'data-modeling',
   'watches',
   'leases',
   'locks',
