@@ -45,6 +45,8 @@ const EXPIRY = [
 ];
 /** Slow, stalling, hanging and stopped nodes. */
 const IMPAIRED = jobs(1, 8, { minutes: 0.5, load: 'light', kinds: ['impaired-nodes'] });
+/** Range reads in `transact`, through faults and compactions. */
+const RANGES = jobs(4_501, 4, { minutes: 0.5, load: 'light', kinds: ['range-transactions'] });
 const REPEATED = jobs(1_001, runs(12), { minutes: 0.5, load: 'light' });
 const BRIEF = jobs(7, 1, { minutes: 0.5 });
 /** The seeds of `npm test`. */
@@ -118,6 +120,17 @@ test('runs with impaired nodes meet the preconditions of the availability audit'
   expect(outlasted).toBeGreaterThanOrEqual(IMPAIRED.length / 2);
   expect(tally.situations.get('seconds with a slow majority')).toBeGreaterThan(30 * IMPAIRED.length);
 });
+
+test(
+  'range transactions commit under faults, and some lose their snapshot to a compaction',
+  LONG,
+  async () => {
+    const tally = new RunTotals();
+    for (const { result } of await pass(...RANGES)) tally.add(result);
+    expect(tally.situations.get('range transactions committed')).toBeGreaterThan(50 * RANGES.length);
+    expect(tally.situations.get('range transactions compacted')).toBeGreaterThan(RANGES.length);
+  },
+);
 
 test('seeds have the same histories in another process and in the opposite order', LONG, async () => {
   const [there, back] = await Promise.all([pass(...REPEATED), pass(...REPEATED.toReversed())]);

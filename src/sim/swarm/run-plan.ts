@@ -9,12 +9,14 @@ import { nodeSettingsOf } from './plan/node-settings.ts';
 import type { RunPlan } from './plan/plan.ts';
 import type { RunResult } from './run-result.ts';
 import { type RunOptions, simulate } from './simulation.ts';
+import { TransactRun } from './transact/transact-run.ts';
 
 /** The faults that have a run of their own. */
 const SCENARIOS = [
   ['other rules', AccessRun],
   ['import', ImportRun],
   ['queue', QueueRun],
+  ['range transactions', TransactRun],
 ] as const;
 
 /** Rejects with `InvariantViolation` if an invariant is violated, or with any error that a node or the SDK throws. */

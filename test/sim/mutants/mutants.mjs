@@ -11,6 +11,7 @@ import { RAFT } from './raft.mjs';
 import { RECOVERY } from './recovery.mjs';
 import { SERVER } from './server.mjs';
 import { STORAGE } from './storage.mjs';
+import { TRANSACTIONS } from './transactions.mjs';
 import { WIRE } from './wire.mjs';
 
 export const MUTANTS = [
@@ -26,6 +27,7 @@ export const MUTANTS = [
   ...ADAPTERS,
   ...ARCHIVE,
   ...STORAGE,
+  ...TRANSACTIONS,
   ...WIRE,
 ];
 

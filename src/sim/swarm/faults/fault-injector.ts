@@ -212,6 +212,7 @@ export class SimulatedFaultInjector {
       case 'other rules':
       case 'import':
       case 'queue':
+      case 'range transactions':
       case 'impaired nodes':
         return true;
     }

@@ -36,6 +36,8 @@ export type FaultSpec =
   | { readonly kind: 'import' }
   /** A queue and its workers, in a run of their own (sim/swarm/queue). */
   | { readonly kind: 'queue' }
+  /** Range reads in `transact`, in a run of their own (sim/swarm/transact). */
+  | { readonly kind: 'range transactions' }
   /** Slow, stalling and stopped nodes, in a run of their own with this seed, size and faults (generate-impairments.ts). */
   | {
       readonly kind: 'impaired nodes';
@@ -309,5 +311,6 @@ export const FAULT_KINDS: readonly FaultKind[] = [
   'other rules',
   'import',
   'queue',
+  'range transactions',
   'impaired nodes',
 ];

@@ -19,6 +19,7 @@ const PERCENT_OF = [
   ['other rules', 10],
   ['import', 10],
   ['queue', 10],
+  ['range transactions', 20],
 ] as const;
 
 export const LIFECYCLE_FAULT_KINDS: readonly FaultKind[] = PERCENT_OF.map(([kind]) => kind);
@@ -62,7 +63,7 @@ export function generateLifecycleFaults(
   const faults = chosen.flatMap(({ kind, draws }): readonly ScheduledFault[] => {
     if (kind === 'growth')
       return rounds.flatMap((round) => generateMemberAdditions(round, draws, initialMembers, grown));
-    if (kind === 'other rules' || kind === 'import' || kind === 'queue')
+    if (kind === 'other rules' || kind === 'import' || kind === 'queue' || kind === 'range transactions')
       return [{ atMs: 0, forMs: 0, spec: { kind } }];
     if (kind === 'second init') return [generateFaultDuringBootstrap(kind, draws, initialMembers)];
     const early =

@@ -103,6 +103,7 @@ export function blockedLinks(spec: FaultSpec, self: HostName, hosts: HostNames):
     case 'other rules':
     case 'import':
     case 'queue':
+    case 'range transactions':
     case 'impaired nodes':
       return [];
   }
