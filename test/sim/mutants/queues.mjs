@@ -17,8 +17,8 @@ export const QUEUES = [
     name: 'queue-push-in-every-attempt',
     effect: '`transact` adds a job for each run of its function, and not only for the one that commits.',
     file: 'src/client/keyspace/transact.ts',
-    find: 'const attempt = new Attempt(read);',
-    replace: 'const attempt = new Attempt(read); attempt.pushes = read.pushes ??= [];',
+    find: 'const attempt = new Attempt(read, readPage);',
+    replace: 'const attempt = new Attempt(read, readPage); attempt.pushes = read.pushes ??= [];',
     detector: violates('a job exists exactly if its transaction committed'),
   },
   {

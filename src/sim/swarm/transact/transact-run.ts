@@ -20,13 +20,13 @@ import { type Attempt, RECEIPT_KEY, TransactInvariants } from './transact-invari
 /** The last key sorts after the keys of locks and queues, so the SDK splits a range that reaches it. */
 const KEYS = ['a', 'b', 'c', 'd', 'e', 'f', 'g', '~~'];
 const HOSTS = ['t1', 't2', 't3'];
-const FAULTS = 5;
+/** The load and the faults end after this many runs of a function, which bounds the CPU time of a seed. */
+const MAX_ATTEMPTS = 400;
 
 export class TransactRun extends OperatorScenario {
   readonly #invariants = new TransactInvariants(() => this.kernel.now());
   readonly #steps = this.random.stream('transaction steps');
   #compactedCount = 0;
-  #hasFaults = true;
 
   constructor(plan: ScenarioPlan) {
     super(plan, 'range transactions');
@@ -61,17 +61,20 @@ export class TransactRun extends OperatorScenario {
     this.#invariants.checkEnd();
   }
 
+  get #isUnderLoad(): boolean {
+    return this.#invariants.attempts.length < MAX_ATTEMPTS;
+  }
+
   async #injectFaults(): Promise<void> {
-    for (let fault = 0; fault < FAULTS; fault += 1) {
-      await this.operator.pause(this.draws.pick([500, 2_000]));
+    while (this.#isUnderLoad) {
+      await this.operator.pause(this.draws.pick([300, 1_500]));
       this.network.conditions.responsesLostPercent = this.draws.pick([0, 0, 5]);
       await this.injectFault(this.draws.pick(['crash', 'crash', 'cut', 'sleep', 'empty'] as const));
     }
-    this.#hasFaults = false;
   }
 
   async #repeat(action: () => Promise<void>): Promise<void> {
-    while (this.#hasFaults) {
+    while (this.#isUnderLoad) {
       await action();
       await this.operator.pause(this.#steps.below(150));
     }
