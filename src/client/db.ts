@@ -70,7 +70,10 @@ export class Db extends Namespace implements AsyncDisposable {
     const view = new KeyspaceView(() => driver.limits ?? NO_OPTIONS, IDENTITY_CODEC);
     // The SDK's own key requests have a separate sender, so that `checkOutsideTransact` never rejects them.
     const store = new Keyspace(new RequestSender(driver, timeoutMs), view);
-    super({ store, calls, leases: new Leases(calls), monitor: new LockKeyMonitor(store, calls), label }, view);
+    super(
+      { store, calls, leases: new Leases(calls), monitor: new LockKeyMonitor(store, calls), label },
+      view,
+    );
     this.#calls = calls;
     this.sessions = new Sessions(calls);
   }

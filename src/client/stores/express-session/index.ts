@@ -63,7 +63,10 @@ export class SessionStore extends Store {
     callbackify(async () => {
       const entry = await this.#sessions.get(id);
       // An expired key remains readable until the leader has deleted it.
-      return entry === undefined || entry.remainingMs === 0 ? null : entry.json<SessionData>();
+      if (entry === undefined || entry.remainingMs === 0) return null;
+      // The cookie's `expires` is a string here, which express-session converts to a Date.
+      const session: SessionData = JSON.parse(entry.text());
+      return session;
     })(done);
   }
 
