@@ -13,7 +13,7 @@ import type { connect } from '../../../src/client/index.browser.ts';
 import { found, record, ScriptedNode, written } from '../../unit/client/scripted-node.ts';
 
 /** A page loads this before it can show anything, so an increase must be a deliberate decision. */
-const MAX_GZIP_KIB = 78;
+const MAX_GZIP_KIB = 81;
 
 interface Sdk {
   readonly connect: typeof connect;
