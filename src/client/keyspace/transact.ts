@@ -259,7 +259,9 @@ export class Transaction<In = Value, Out = DecodedValue<In>> {
    * @throws `INVALID_ARGUMENT` if the loop reaches a key that this transaction has incremented.
    */
   scan(range: Range, options: PageOptions = {}): AsyncIterable<Entry<Out>> {
-    return { [Symbol.asyncIterator]: () => this.#scan(range, withoutIndex(options)) };
+    // `map` passes an index and the array. A number alone was meant as a limit, and is rejected.
+    const given = arguments.length > 2 ? withoutIndex(options) : options;
+    return { [Symbol.asyncIterator]: () => this.#scan(range, given) };
   }
 
   async *#scan(range: Range, options: PageOptions): AsyncGenerator<Entry<Out>, void, undefined> {

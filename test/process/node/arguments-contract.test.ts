@@ -237,7 +237,7 @@ const STOPPED_BY_SIGNAL = new Set([
 const READS = new Set(
   Object.entries({
     entry: 'text json',
-    tx: 'get getMany',
+    tx: 'get getMany scan count',
     cache: 'get waitFor changes',
     leases: 'get limit list',
     sessions: 'list',
@@ -249,7 +249,7 @@ const READS = new Set(
 );
 
 /** The reads for which a number alone in place of the options is a limit or a revision, and not an index. */
-const REJECTS_BARE_INDEX = new Set(['db.scan', 'db.watch']);
+const REJECTS_BARE_INDEX = new Set(['db.scan', 'db.watch', 'tx.scan']);
 
 const ROWS = Object.entries(API).flatMap(([subject, { target, methods }]) =>
   Object.entries(methods).map(([method, [args, options]]) => {
