@@ -182,7 +182,7 @@ export class NodeLoop {
       writes: this.#writes,
       reads: this.#reads,
       newestAccess: this.#newestAccess,
-      onReconnected: (at) => this.#grace.onClientReconnected(at),
+      onReconnected: (at) => this.#grace.onClientReconnected(this.clients.connectionCount, at),
       clusterTimeMs: () => raft.clusterTimeMs,
       timers,
       options: {

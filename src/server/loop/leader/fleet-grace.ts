@@ -26,6 +26,8 @@ export class FleetGrace {
   #until: Millis;
   /** When this node started, or last saw another node stop or start. */
   #restartSeenAt: Millis;
+  /** The most connections that this node has had at a reconnect since `#restartSeenAt`. */
+  #peakConnectionCount = 0;
   #failoverGraceUntil: Millis = Number.NEGATIVE_INFINITY;
 
   /** `countClients` estimates the number of clients of the cluster. It returns 0 if there is no lease to protect. */
@@ -46,12 +48,17 @@ export class FleetGrace {
   }
 
   onNodeStarted(now: Millis): void {
+    this.#openReconnectWindow(now);
+  }
+
+  #openReconnectWindow(now: Millis): void {
     this.#restartSeenAt = now;
+    this.#peakConnectionCount = 0;
   }
 
   /** Called when the link to another node closes, and when this node takes over as the leader. */
   onNodeLost(now: Millis): void {
-    this.#restartSeenAt = now;
+    this.#openReconnectWindow(now);
     const clientCount = this.#countClients();
     // Grant at most the time since the previous such period, so that leases still expire while a node keeps crashing.
     const earnedMs = now - this.#failoverGraceUntil;
@@ -62,7 +69,10 @@ export class FleetGrace {
   }
 
   /** Called for each client that had lost all its connections. A follower counts them too, because it may be elected. */
-  onClientReconnected(now: Millis): void {
+  onClientReconnected(connectionCount: number, now: Millis): void {
+    // A returning fleet adds connections. A client that keeps losing its connection does not, and must not stop the time.
+    if (connectionCount <= this.#peakConnectionCount) return;
+    this.#peakConnectionCount = connectionCount;
     if (this.#countClients() < MIN_FLEET_SIZE || now - this.#restartSeenAt > RECONNECT_WINDOW_MS) return;
     const extended = Math.max(this.#until, now) + GRACE_PER_RECONNECT_MS;
     this.#until = Math.max(this.#until, Math.min(extended, now + MAX_GRACE_AFTER_RECONNECT_MS));

@@ -15,9 +15,17 @@ describe('while clients connect for 30 s, a lease of 10 s that is not renewed', 
     isReconnecting: true,
     gapMs: 100,
     losesPeer: false,
+    isFlapping: false,
   };
 
-  function expiresAfterMs({ startMs, connections, isReconnecting, gapMs, losesPeer }: typeof FLEET): number {
+  function expiresAfterMs({
+    startMs,
+    connections,
+    isReconnecting,
+    gapMs,
+    losesPeer,
+    isFlapping,
+  }: typeof FLEET): number {
     const fixture = new Fixture(['n1']);
     const open = (connection: number, now: number): void =>
       fixture.loop.step({ type: 'clientOpened', ...from(connection) }, now);
@@ -33,8 +41,7 @@ describe('while clients connect for 30 s, a lease of 10 s that is not renewed', 
         const connection = 1_000 + elapsedMs;
         open(connection, now);
         fixture.say({ ...HELLO, isReconnecting }, now, connection);
-        // A small cluster stays small.
-        if (connections === 0) fixture.loop.step({ type: 'clientClosed', connection }, now);
+        if (isFlapping) fixture.loop.step({ type: 'clientClosed', connection }, now);
       }
       fixture.settle(now);
       if (fixture.machine.leaseCount === 0) return elapsedMs;
@@ -56,7 +63,7 @@ describe('while clients connect for 30 s, a lease of 10 s that is not renewed', 
   // Guarantees: LEASE-3
   test.each([
     ['the clients have other connections', { isReconnecting: false }],
-    ['the node has few clients', { connections: 0 }],
+    ['the node has few clients', { connections: 0, gapMs: 1_000 }],
     ['no node has restarted recently', { startMs: RECONNECT_WINDOW_MS + 1 }],
   ])('expires on time if %s', (_, change) => {
     expect(expiresAfterMs({ ...FLEET, ...change })).toBe(10_000);
@@ -66,6 +73,10 @@ describe('while clients connect for 30 s, a lease of 10 s that is not renewed', 
   test('is extended by 6 s if 2,000 clients lose a node, although they have other connections', () => {
     const fleet = { ...FLEET, connections: 2_000, isReconnecting: false, losesPeer: true };
     expect(expiresAfterMs(fleet)).toBe(16_050);
+  });
+
+  test('is extended only once by a client that keeps losing its connection', () => {
+    expect(expiresAfterMs({ ...FLEET, isFlapping: true })).toBe(11_000);
   });
 
   test('is extended by only a second for each of a few reconnecting clients', () => {
