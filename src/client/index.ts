@@ -3,7 +3,7 @@
 import type { Socket as TcpSocket } from 'node:net';
 import { hostname } from 'node:os';
 import { performance } from 'node:perf_hooks';
-import { clearTimeout, setImmediate, setTimeout } from 'node:timers';
+import { clearInterval, clearTimeout, setImmediate, setInterval, setTimeout } from 'node:timers';
 import { createSecureContext, type SecureContext } from 'node:tls';
 import { runInNewContext } from 'node:vm';
 import { type ClientOptions, WebSocket } from 'ws';
@@ -93,8 +93,24 @@ const TCP_OPTIONS = { lookup };
  * All clients of a process share its event loop, so they share these limits too. Each step of a TLS handshake takes
  * milliseconds of CPU time, and delays the renewals of the clients that are connected, so its limit is lower.
  */
-const plainHandshakes = new HandshakeQueue(16);
-const tlsHandshakes = new HandshakeQueue(4);
+const plainHandshakes = new HandshakeQueue(16, whenStalled);
+const tlsHandshakes = new HandshakeQueue(4, whenStalled);
+
+const STALL_CHECK_MS = 100;
+const MAX_STALL_CHECKS = 10;
+const MAX_IDLE_UTILIZATION = 0.5;
+
+/** A handshake counts as stalled after 100 ms if this process has had time for more work, and otherwise after a second. */
+function whenStalled(release: () => void): () => void {
+  const before = performance.eventLoopUtilization();
+  let checkCount = 0;
+  const timer = setInterval(() => {
+    checkCount += 1;
+    const isIdle = performance.eventLoopUtilization(before).utilization < MAX_IDLE_UTILIZATION;
+    if (isIdle || checkCount === MAX_STALL_CHECKS) release();
+  }, STALL_CHECK_MS).unref();
+  return () => clearInterval(timer);
+}
 
 const openSocket: OpenSocket = (url, subprotocol, events, credentials = null) => {
   const subprotocols = offeredSubprotocols(subprotocol, credentials);

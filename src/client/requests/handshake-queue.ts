@@ -6,6 +6,7 @@
  * A client needs only one connection to renew its leases, so clients that have none go first. Otherwise the newest
  * attempt goes first: under a backlog, the oldest one would time out in the middle of its handshake, and waste that work.
  */
+import type { Cancel } from '../../base/clock.ts';
 import { messageOf } from '../../wire/thrown.ts';
 import type { ClientSocket, SocketEvents } from './platform.ts';
 
@@ -22,9 +23,15 @@ export class HandshakeQueue {
   readonly #queues = new Map<string, AddressQueue>();
   readonly #clients = new WeakMap<object, ClientSockets>();
   readonly #maxConcurrent: number;
+  readonly #whenStalled: (release: () => void) => Cancel;
 
-  constructor(maxConcurrent: number) {
+  /**
+   * `whenStalled` calls `release` once a handshake is only waiting for the network. That handshake continues, but gives up
+   * its place. Otherwise a slow link, or one frozen node behind a load balancer, would hold up all other clients.
+   */
+  constructor(maxConcurrent: number, whenStalled: (release: () => void) => Cancel) {
     this.#maxConcurrent = maxConcurrent;
+    this.#whenStalled = whenStalled;
   }
 
   /**
@@ -42,14 +49,21 @@ export class HandshakeQueue {
     this.#clients.set(client, sockets);
     let socket: ClientSocket | undefined;
     let state: keyof ClientSockets | null = null;
+    /** Set while this socket has a place in the queue. */
+    let cancelStallTimer: Cancel | null = null;
+    const release = (): void => {
+      if (cancelStallTimer === null) return;
+      cancelStallTimer();
+      cancelStallTimer = null;
+      queue.activeCount -= 1;
+      this.#startWaiting(url, queue);
+    };
     const enter = (next: keyof ClientSockets | null): void => {
       const previous = state;
       state = next;
       if (next !== null) sockets[next] += 1;
       if (previous !== null) sockets[previous] -= 1;
-      if (previous !== 'handshaking') return;
-      queue.activeCount -= 1;
-      this.#startWaiting(url, queue);
+      release();
     };
     const start = (): void => {
       socket = connect({
@@ -64,6 +78,7 @@ export class HandshakeQueue {
         },
       });
       enter('handshaking');
+      cancelStallTimer = this.#whenStalled(release);
       queue.activeCount += 1;
       this.#queues.set(url, queue);
     };

@@ -9,7 +9,11 @@ function ignore(): void {}
 
 /** Returns a queue in which all handshakes with the address `a` are in progress. */
 function fullQueue() {
-  const queue = new HandshakeQueue(MAX_CONCURRENT_HANDSHAKES);
+  const stalls: (() => void)[] = [];
+  const queue = new HandshakeQueue(MAX_CONCURRENT_HANDSHAKES, (release) => {
+    stalls.push(release);
+    return ignore;
+  });
   const started = new Map<string, SocketEvents>();
   const closed: string[] = [];
   const open = (name: string, url = 'a', client = {}) => {
@@ -22,7 +26,7 @@ function fullQueue() {
   };
   for (let at = 0; at < MAX_CONCURRENT_HANDSHAKES; at += 1) open(String(at));
   const later = (): string[] => [...started.keys()].slice(MAX_CONCURRENT_HANDSHAKES);
-  return { open, started, closed, later };
+  return { open, started, closed, later, stalls };
 }
 
 test('the newest waiting handshake starts when one with the same address has succeeded or failed', () => {
@@ -59,4 +63,13 @@ test('a client without any socket goes first, and a client that is already conne
   started.get('disconnected to b')?.closed('the node has stopped');
   for (const name of ['0', '1', '2']) started.get(name)?.opened();
   expect(later().slice(-3)).toEqual(['disconnected', 'connecting', 'connected']);
+});
+
+test('a stalled handshake gives up its place, and only once', () => {
+  const { open, started, later, stalls } = fullQueue();
+  for (const name of ['first', 'second']) open(name);
+  stalls[0]?.();
+  expect(later()).toEqual(['second']);
+  started.get('0')?.opened();
+  expect(later()).toEqual(['second']);
 });
