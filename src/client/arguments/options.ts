@@ -279,7 +279,7 @@ export interface CountOptions extends ReadOptions, RevisionBounds {}
 export interface PageOptions {
   /**
    * A pagination cursor: the key of the last entry of the previous page. The scan starts after this key, or before it with
-   * `reverse`. The key need not exist. The scan stays within its range, so the cursor may come from an untrusted source.
+   * `reverse`. The key need not exist, and `''` is the lowest key. The scan stays within its range, so the cursor may come from an untrusted source.
    *
    * @defaultValue the scan starts at the bound of its range, also for `null`
    */

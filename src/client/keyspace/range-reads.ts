@@ -36,8 +36,8 @@ const NO_LIMIT = 0;
 export class RangeReads {
   readonly #readPage: ReadPage;
   readonly #conflictRanges = new Set<ConflictRange>();
-  /** The ranges that the function has asked for, by their names. Only the turns of transactions use them. */
-  readonly requested = new Map<string, KeyRange>();
+  /** The ranges that the function has asked for. Only the turns of transactions use them. */
+  readonly requested: KeyRange[] = [];
 
   constructor(readPage: ReadPage) {
     this.#readPage = readPage;
@@ -45,7 +45,7 @@ export class RangeReads {
 
   /** Returns the number of stored keys in a range, and makes the transaction depend on the whole range. */
   async count(range: KeyRange): Promise<number> {
-    this.requested.set(nameOf(range), range);
+    this.requested.push(range);
     let storedCount = 0;
     let rest: KeyRange | null = range;
     while (rest !== null) {
@@ -66,7 +66,7 @@ export class RangeReads {
     buffered: readonly Write[],
     { reverse, keysOnly, remaining }: ScanTerms,
   ): AsyncGenerator<KvRecord | Write, void, undefined> {
-    this.requested.set(nameOf(range), range);
+    this.requested.push(range);
     const order = (a: Bytes, b: Bytes): number => (reverse ? compareKeys(b, a) : compareKeys(a, b));
     // The next write is the last element.
     const writes = buffered.toSorted((a, b) => order(b.key, a.key));

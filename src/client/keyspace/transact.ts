@@ -102,7 +102,7 @@ export async function transact<In, Out, Result>(
         const { result, txn, keys } = run;
         if (txn === null) return result;
         // A commit now would make the call that has the turn conflict. A call that has read nothing needs no second run.
-        const yields = !isLast && keys.reads.size > 0 && turn.mustWait(keys);
+        const yields = !isLast && keys.reads.size + keys.ranges.length > 0 && turn.mustWait(keys);
         if (!yields && (await commit(txn))) {
           turn.reportCommit();
           return result;
@@ -478,14 +478,11 @@ class Attempt {
   }
 
   get keys(): ReadWriteSet {
-    const reads = new Set(this.reads.keys());
-    const writes = new Set(this.writes.keys());
-    // A range takes part in the turns like one key, so calls that read a range and write to it wait for each other.
-    for (const [name, range] of this.ranges.requested) {
-      reads.add(name);
-      if (this.writesIn(range).length > 0) writes.add(name);
-    }
-    return { reads, writes };
+    return {
+      reads: new Set(this.reads.keys()),
+      ranges: this.ranges.requested,
+      writes: new Set(this.writes.keys()),
+    };
   }
 
   /**

@@ -10,6 +10,9 @@
  *   longer                       calls that began before this run   a later call may be nested in it
  *   MAX_RUN_MS                   no call                            it may hang, or await an earlier call
  */
+import type { KeyRange } from '../../wire/messages/client-protocol.ts';
+import { isInAnyRange } from '../arguments/internal-keys.ts';
+import { keyBytes } from '../arguments/keys.ts';
 import { alreadyAbortedError } from '../engine/state/request-errors.ts';
 import { IS_DEFAULT_TIMEOUT, type TimeoutAndSignal } from '../arguments/checked-options.ts';
 import type { RequestSender } from '../requests/request-sender.ts';
@@ -17,6 +20,7 @@ import type { RequestSender } from '../requests/request-sender.ts';
 /** The keys that an attempt has read and written, with the prefix of their namespace. */
 export interface ReadWriteSet {
   readonly reads: ReadonlySet<string>;
+  readonly ranges: readonly KeyRange[];
   readonly writes: ReadonlySet<string>;
 }
 
@@ -31,6 +35,8 @@ interface TurnTable {
   /** The calls that have a turn, by the keys that they read and by the keys that they write. */
   readonly readers: Map<string, Set<TransactionTurn>>;
   readonly writers: Map<string, Set<TransactionTurn>>;
+  /** The calls that have a turn and have read ranges. */
+  readonly rangeReaders: Map<TransactionTurn, readonly KeyRange[]>;
   /** A counter that orders the starts of calls, waits and runs. */
   clock: number;
   /** The calls that have not finished. */
@@ -69,6 +75,7 @@ export class TransactionTurn {
     this.#table = TABLES.get(calls) ?? {
       readers: new Map(),
       writers: new Map(),
+      rangeReaders: new Map(),
       clock: 0,
       openCalls: 0,
       group: null,
@@ -168,11 +175,18 @@ export class TransactionTurn {
     state.grant();
   }
 
-  #blockerOf({ reads, writes }: ReadWriteSet): TransactionTurn | null {
-    return this.#blockerIn(this.#table.readers, writes) ?? this.#blockerIn(this.#table.writers, reads);
+  #blockerOf({ reads, ranges, writes }: ReadWriteSet): TransactionTurn | null {
+    const { readers, writers, rangeReaders } = this.#table;
+    for (const [turn, read] of rangeReaders) {
+      if (this.#startedAt < turn.#blocksBefore && keysIn(read, writes).length > 0) return turn;
+    }
+    const written = ranges.length === 0 ? [] : keysIn(ranges, writers.keys());
+    return (
+      this.#blockerIn(readers, writes) ?? this.#blockerIn(writers, reads) ?? this.#blockerIn(writers, written)
+    );
   }
 
-  #blockerIn(holders: TurnTable['readers'], keys: ReadonlySet<string>): TransactionTurn | null {
+  #blockerIn(holders: TurnTable['readers'], keys: Iterable<string>): TransactionTurn | null {
     for (const key of keys)
       for (const turn of holders.get(key) ?? []) if (this.#startedAt < turn.#blocksBefore) return turn;
     return null;
@@ -181,12 +195,14 @@ export class TransactionTurn {
   #hold(keys: ReadWriteSet, since: number): void {
     this.#unlist();
     this.#state = { is: 'held', keys, since };
+    if (keys.ranges.length > 0) this.#table.rangeReaders.set(this, keys.ranges);
     for (const [holders, key] of this.#rowsOf(keys))
       holders.set(key, (holders.get(key) ?? new Set<TransactionTurn>()).add(this));
   }
 
   #unlist(): void {
     if (this.#state.is !== 'held') return;
+    this.#table.rangeReaders.delete(this);
     for (const [holders, key] of this.#rowsOf(this.#state.keys)) {
       holders.get(key)?.delete(this);
       if (holders.get(key)?.size === 0) holders.delete(key);
@@ -197,4 +213,8 @@ export class TransactionTurn {
     for (const key of reads) yield [this.#table.readers, key];
     for (const key of writes) yield [this.#table.writers, key];
   }
+}
+
+function keysIn(ranges: readonly KeyRange[], keys: Iterable<string>): string[] {
+  return [...keys].filter((key) => isInAnyRange(keyBytes(key, undefined), ranges));
 }

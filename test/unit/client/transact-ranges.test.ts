@@ -254,6 +254,19 @@ test('sixty concurrent buyers of one client take turns, and get exactly the fort
   });
 });
 
+test('calls whose ranges overlap but differ take turns too', async () => {
+  await withStore([], async (db, store) => {
+    store.maxPageRecords = 1_000;
+    const book = (slot: number): Promise<void> =>
+      db.transact(
+        async (tx) => tx.put(`w/z${slot}`, String(await tx.count({ start: `w/${slot}`, end: 'w0' }))),
+        { maxAttempts: 2 },
+      );
+    await Promise.all(Array.from({ length: 40 }, (_, slot) => book(slot)));
+    expect(await db.count({ prefix: 'w/' })).toBe(40);
+  });
+});
+
 test('a range read is rejected after the transaction, with an option of db.scan, and on an incremented key', async () => {
   await withStore([], async (db) => {
     const all = { prefix: '' };
