@@ -43,6 +43,7 @@ export type RangeBounds =
       readonly prefix?: never;
     };
 
+const CURSOR_HINT = 'to continue a scan, use scan({ prefix }, { after: key })';
 const RANGE_USAGE = 'range must be { prefix } or { start, end }';
 
 /**
@@ -54,14 +55,14 @@ export function toKeyRange(range: Range, maxKeyBytes: number | undefined, prefix
     throw invalidArgumentError(`${RANGE_USAGE}, not ${describeValue(range)}`);
   for (const field of Object.keys(range)) {
     if (field !== 'prefix' && field !== 'start' && field !== 'end' && field !== 'includeInternal')
-      throw invalidArgumentError(`${RANGE_USAGE}, not { ${field} }`);
+      throw invalidArgumentError(
+        `${RANGE_USAGE}, not { ${field} }`,
+        field === 'after' ? CURSOR_HINT : undefined,
+      );
   }
   if ('prefix' in range) {
     if ('start' in range || 'end' in range) {
-      throw invalidArgumentError(
-        `${RANGE_USAGE}, not both`,
-        'to continue a scan, use scan({ prefix }, { after: key })',
-      );
+      throw invalidArgumentError(`${RANGE_USAGE}, not both`, CURSOR_HINT);
     }
     return prefixRange(rangeBoundBytes(range.prefix, maxKeyBytes, prefix));
   }

@@ -135,7 +135,15 @@ async function runBody<In, Out, Result>(
 ): Promise<FinishedRun<Result> | null> {
   const attempt = new Attempt(read, readPage);
   try {
-    return { result: await body(new Transaction(view, attempt)), txn: attempt.end(), keys: attempt.keys };
+    const result = await body(new Transaction(view, attempt));
+    const txn = attempt.end();
+    if (txn !== null && attempt.pendingReadCount > 0) {
+      // The code that waits for the read may write too, so a commit now could apply half of the transaction.
+      throw invalidArgumentError(
+        'the function of transact returned before a read had finished (missing await?)',
+      );
+    }
+    return { result, txn, keys: attempt.keys };
   } catch (error) {
     attempt.end();
     if (attempt.isCompacted) return null;
@@ -399,6 +407,7 @@ class Attempt {
   readonly pushes: PushOperation[] = [];
   readonly jobs = new Set<CompletionTarget>();
   readonly ranges: RangeReads;
+  pendingReadCount = 0;
   readonly #readAt: ReadAtRevision;
   /** The first read, which determines the snapshot revision; null before it has started. */
   #firstRead: Promise<unknown> | null = null;
@@ -411,12 +420,12 @@ class Attempt {
     this.#readAt = readAt;
     this.ranges = new RangeReads((query) => {
       this.checkOpen();
-      return this.#atSnapshot((atRevision) => readPage(query, atRevision));
+      return this.#trackRead((atRevision) => readPage(query, atRevision));
     });
   }
 
   async read(keys: readonly Uint8Array[]): Promise<readonly (KvRecord | null)[]> {
-    return (await this.#atSnapshot((atRevision) => this.#readAt(keys, atRevision))).records;
+    return (await this.#trackRead((atRevision) => this.#readAt(keys, atRevision))).records;
   }
 
   /** Returns the number of keys in a range after the writes that are buffered now. */
@@ -435,6 +444,17 @@ class Attempt {
   writesIn(range: KeyRange): readonly { readonly key: Uint8Array; readonly write: BufferedWrite }[] {
     const all = Array.from(this.writes, ([key, write]) => ({ key: keyBytes(key, undefined), write }));
     return all.filter(({ key }) => isInRange(key, range));
+  }
+
+  async #trackRead<Read extends { readonly revision: number }>(
+    read: (atRevision: number | undefined) => Promise<Read>,
+  ): Promise<Read> {
+    this.pendingReadCount += 1;
+    try {
+      return await this.#atSnapshot(read);
+    } finally {
+      this.pendingReadCount -= 1;
+    }
   }
 
   /** Reads from the cluster. The first read determines the snapshot revision, so other reads wait for it. */
@@ -466,7 +486,7 @@ class Attempt {
   }
 
   checkOpen(): void {
-    if (this.#isOver) throw invalidArgumentError('the transaction has already finished');
+    if (this.#isOver) throw invalidArgumentError('the transaction has already finished (missing await?)');
   }
 
   /**

@@ -267,6 +267,19 @@ test('calls whose ranges overlap but differ take turns too', async () => {
   });
 });
 
+test('a function that returns before its read has finished writes nothing', async () => {
+  await withStore([], async (db) => {
+    let forgotten: Promise<unknown> | undefined;
+    const committed = db.transact((tx) => {
+      forgotten = Promise.allSettled([buy(tx, 1)]);
+      tx.put('paid', '');
+    });
+    await expect(committed).rejects.toThrow('missing await?');
+    await forgotten;
+    expect(await db.count({ prefix: '' })).toBe(0);
+  });
+});
+
 test('a range read is rejected after the transaction, with an option of db.scan, and on an incremented key', async () => {
   await withStore([], async (db) => {
     const all = { prefix: '' };
