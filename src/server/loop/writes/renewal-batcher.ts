@@ -8,6 +8,7 @@
  *   of a lease with 2 s left or less                          50 ms
  *   of a lease that was renewed 400 ms ago                    100 ms
  *   the first of its lease after a stall or a leader change   50 ms
+ *   of a lease with a TTL of 100 ms                           12 ms
  *
  * The node that received the renewal limits the delay further (clients/connections.ts). A renewal is proposed
  * immediately if the previous batch is old enough, so a single client does not wait.
@@ -21,8 +22,13 @@ import { NEVER, type Timer, type TimerQueue } from '../../scheduling/timer-queue
 import type { ClusterClock } from '../leader/cluster-clock.ts';
 import type { Proposal } from './proposal.ts';
 
-/** However urgent renewals are, they cause at most one log entry in this time. */
-const MIN_INTERVAL_MS = 50;
+/** Urgent renewals cause at most one log entry in this time. */
+const URGENT_INTERVAL_MS = 50;
+/**
+ * Shortens that interval for a TTL under 400 ms. A holder counts its TTL from when it sent the previous renewal, so two
+ * waits and two commits must fit into the TTL.
+ */
+const MAX_FRACTION_OF_TTL = 1 / 8;
 /** A batch of this size is urgent, because responding to more clients in one turn would delay other requests. */
 const FULL_BATCH_SIZE = 512;
 /** A larger request renews many leases. It is not decoded, and counts as urgent. */
@@ -60,31 +66,29 @@ export class RenewalBatcher {
     const { operation } = proposal.encoded;
     if (!isRenewal(operation)) return false;
     this.#batch.push(proposal);
-    const mayWait = maxDelayMs > MIN_INTERVAL_MS && this.#batch.length < FULL_BATCH_SIZE;
-    const delayMs = mayWait ? Math.min(maxDelayMs, this.#delayAllowedByHolders(operation)) : 0;
-    this.#timer.runBy(this.#previousBatchAt + Math.max(MIN_INTERVAL_MS, delayMs));
+    const isFull = this.#batch.length >= FULL_BATCH_SIZE;
+    this.#timer.runBy(this.#previousBatchAt + this.#allowedDelayMs(operation, isFull ? 0 : maxDelayMs));
     return true;
   }
 
   /** Returns how long a renewal may wait, given the real time that its holders have left. */
-  #delayAllowedByHolders(encoded: Uint8Array): Millis {
+  #allowedDelayMs(encoded: Uint8Array, maxDelayMs: Millis): Millis {
     const decoded =
       encoded.length > MAX_INSPECTED_BYTES ? null : decodeOperationWithAck(encoded, NO_SIZE_LIMITS);
     const operation = decoded?.ok === true ? decoded.value.operation : null;
-    if (operation?.type !== 'leaseRenew' && operation?.type !== 'sessionRenew') return 0;
+    if (operation?.type !== 'leaseRenew' && operation?.type !== 'sessionRenew') return URGENT_INTERVAL_MS;
     const { machine, clock } = this.#parts;
-    let delayMs = Infinity;
+    let urgentMs = URGENT_INTERVAL_MS;
+    let delayMs = maxDelayMs;
     for (const id of operation.ids) {
       const lifetime = machine.lifetimeOf(operation.type === 'leaseRenew' ? 'leases' : 'sessions', id);
-      const ageMs = lifetime === null ? null : clock.realTimeSince(lifetime.deadlineMs - lifetime.ttlMs);
-      if (lifetime === null || ageMs === null) return 0;
-      delayMs = Math.min(
-        delayMs,
-        maxRenewalDelayMs(lifetime.ttlMs - ageMs),
-        Math.floor(ageMs * MAX_FRACTION_OF_AGE),
-      );
+      if (lifetime === null) return urgentMs;
+      const { deadlineMs, ttlMs } = lifetime;
+      const ageMs = clock.realTimeSince(deadlineMs - ttlMs) ?? 0;
+      urgentMs = Math.min(urgentMs, Math.floor(ttlMs * MAX_FRACTION_OF_TTL));
+      delayMs = Math.min(delayMs, maxRenewalDelayMs(ttlMs - ageMs), Math.floor(ageMs * MAX_FRACTION_OF_AGE));
     }
-    return delayMs;
+    return Math.max(urgentMs, delayMs);
   }
 
   /**

@@ -80,7 +80,8 @@ describe('directly after a batch, a renewal', () => {
     { ttlMs: 10_000, ageMs: 9_000, delayMs: 50 },
     { ttlMs: 10_000, ageMs: 400, delayMs: 100 },
     { ttlMs: 2_000, ageMs: 660, delayMs: 50 },
-    { ttlMs: 100, ageMs: 30, delayMs: 50 },
+    { ttlMs: 400, ageMs: 130, delayMs: 50 },
+    { ttlMs: 100, ageMs: 30, delayMs: 12 },
   ])('of a lease of $ttlMs ms that is $ageMs ms old waits for $delayMs ms', ({ ttlMs, ageMs, delayMs }) => {
     const leader = afterBatch(ttlMs, ageMs);
     expect(leader.latencyMs(renewal())).toBe(delayMs);
