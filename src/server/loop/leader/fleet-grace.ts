@@ -20,6 +20,11 @@ const GRACE_PER_RECONNECT_MS = 1_000;
 const MAX_GRACE_AFTER_RECONNECT_MS = 3_000;
 /** Only clients that arrive this soon after a restart count. Otherwise any client could stop cluster time at will. */
 export const RECONNECT_WINDOW_MS = 300_000;
+/**
+ * Every flap of a peer link opens a new window. So all grace periods share a budget of this size, which only the time
+ * between them refills. However links and clients flap, cluster time then advances at least half of the time.
+ */
+const MAX_BUDGET_MS = 300_000;
 
 export class FleetGrace {
   readonly #countClients: () => number;
@@ -29,6 +34,8 @@ export class FleetGrace {
   /** The most connections that this node has had at a reconnect since `#restartSeenAt`. */
   #peakConnectionCount = 0;
   #failoverGraceUntil: Millis = Number.NEGATIVE_INFINITY;
+  /** What remains of `MAX_BUDGET_MS` at `#until`. */
+  #budgetMs = MAX_BUDGET_MS;
 
   /** `countClients` estimates the number of clients of the cluster. It returns 0 if there is no lease to protect. */
   constructor(countClients: () => number, now: Millis) {
@@ -65,7 +72,7 @@ export class FleetGrace {
     if (clientCount < MIN_FLEET_SIZE || earnedMs <= 0) return;
     const graceMs = Math.min(clientCount * FAILOVER_GRACE_PER_CLIENT_MS, MAX_FAILOVER_GRACE_MS, earnedMs);
     this.#failoverGraceUntil = now + graceMs;
-    this.#until = Math.max(this.#until, this.#failoverGraceUntil);
+    this.#extendTo(this.#failoverGraceUntil, now);
   }
 
   /** Called for each client that had lost all its connections. A follower counts them too, because it may be elected. */
@@ -75,6 +82,14 @@ export class FleetGrace {
     this.#peakConnectionCount = connectionCount;
     if (this.#countClients() < MIN_FLEET_SIZE || now - this.#restartSeenAt > RECONNECT_WINDOW_MS) return;
     const extended = Math.max(this.#until, now) + GRACE_PER_RECONNECT_MS;
-    this.#until = Math.max(this.#until, Math.min(extended, now + MAX_GRACE_AFTER_RECONNECT_MS));
+    this.#extendTo(Math.min(extended, now + MAX_GRACE_AFTER_RECONNECT_MS), now);
+  }
+
+  #extendTo(until: Millis, now: Millis): void {
+    const start = Math.max(this.#until, now);
+    const budgetMs = Math.min(MAX_BUDGET_MS, this.#budgetMs + start - this.#until);
+    const grantedMs = Math.min(budgetMs, Math.max(0, until - start));
+    this.#budgetMs = budgetMs - grantedMs;
+    this.#until = start + grantedMs;
   }
 }

@@ -105,6 +105,20 @@ test('while a node crashes every second, about half of the time is outside a gra
   expect(countedMs).toBeGreaterThanOrEqual(49_000);
 });
 
+// Guarantees: LEASE-3
+test('while a peer link and a client both flap, half of the time after five minutes is outside a grace period', () => {
+  const grace = new FleetGrace(() => 100, 0);
+  let countedMs = 0;
+  for (let now = 0; now < 900_000; now += 100) {
+    if (now % 1_000 === 0) {
+      grace.onNodeLost(now);
+      grace.onClientReconnected(100, now);
+    }
+    if (grace.until <= now) countedMs += 100;
+  }
+  expect(countedMs).toBeGreaterThanOrEqual(295_000);
+});
+
 test('the grace period lasts until the node has replayed its log, however few clients there are', () => {
   const grace = new FleetGrace(() => 1, 0);
   grace.onReplaying(4_000);
