@@ -3,7 +3,8 @@
  * to n attempts each. Turns only save attempts: the comparisons of each commit keep the transactions correct.
  *
  * A call waits only for a call whose keys overlap: one of them writes a key that the other reads. The function of the
- * call that has the turn may itself await a nested call, and the client cannot see that. So whom it blocks changes:
+ * call that has the turn may itself await a nested call, in a browser or through `outsideTransaction`, and the client
+ * cannot see that. So whom it blocks changes:
  *
  *   the function has run for     blocks                             reason
  *   a few milliseconds           all calls                          new calls must not starve this one

@@ -310,6 +310,20 @@ describe('keepRegistered', () => {
     expect(errors).toEqual([expect.stringContaining('"a" may have been lost')]);
   });
 
+  test('backs off while the cluster rejects its lease', { tags: ['long'] }, async () => {
+    // Each attempt lasts until its timeout, because the SDK retries the grant.
+    const { db, stop, node } = await setUp(200);
+    node.script = { ...node.script, write: ({ id }, to) => to.say(failed(id, 'TOO_MANY_LEASES')) };
+    const failedAt: number[] = [];
+    const onError = (): unknown => failedAt.push(performance.now());
+    const running = db.keepRegistered('a', '', { signal: stop.signal, onError });
+    const fourthAt = await waitFor('four failures', () => failedAt[3]);
+    stop.abort();
+    await running;
+    // The jitter shortens the third delay to no less than 1 s. Without a backoff it would be 250 ms.
+    expect(fourthAt - (failedAt[2] ?? Infinity)).toBeGreaterThan(900);
+  });
+
   test('rejects if onError does', async () => {
     const { db, other } = await setUp();
     const running = db.keepRegistered('a', '', { onError: () => Promise.reject(new Error('give up')) });
