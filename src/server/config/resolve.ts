@@ -46,6 +46,7 @@ export function resolveSettings(input: SettingsInput): NodeSettings {
     clientListen,
     peerListen: standalone ? own : (given.get('peer') ?? own),
     clientAdvertise: given.get('advertise') ?? advertisedAddress(clientListen, own),
+    maxElectionTimeoutMs: given.get('maxElectionTimeoutMs') ?? 2 * given.require('minElectionTimeoutMs'),
     limits: resolveLimits(given, memory.clientMemoryFor(memoryBytes, heapBytes)),
     memoryBytes,
     memoryBudgetBytes: given.get('memoryBudgetBytes') ?? memory.memoryBudgetFor(memoryBytes),

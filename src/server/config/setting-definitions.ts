@@ -283,16 +283,15 @@ const TABLE = {
   /**
    * Upper bound of the random election timeout, in milliseconds (100 ms to 2 min).
    *
-   * @defaultValue `600`
+   * @defaultValue twice `minElectionTimeoutMs`
    */
   maxElectionTimeoutMs: {
     kind: kinds.integer('ms', 100, 120_000),
     group: 'timing',
     about:
-      'Upper bound of the random election timeout. The default is twice the lower bound, which makes split votes ' +
-      'rare. A follower that often misses heartbeats automatically waits up to three times ' +
-      'as long.',
-    fallback: { type: 'value', value: 600 },
+      'Upper bound of the random election timeout. A wide range makes split votes rare. A follower that often misses ' +
+      'heartbeats automatically waits up to three times as long.',
+    fallback: { type: 'derived', from: 'twice --min-election-timeout-ms' },
   },
   /**
    * Interval between progress notifications on idle etcd watches that request them, in milliseconds (100 ms to 1 day).

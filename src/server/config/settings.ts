@@ -19,6 +19,7 @@ const CUSTOM_KEYS = [
   'client',
   'peer',
   'advertise',
+  'maxElectionTimeoutMs',
   'principalWeights',
   'memoryBudgetBytes',
   'historyRetentionMs',
@@ -53,6 +54,7 @@ export interface NodeSettings extends Pick<SettingValues, PlainKey> {
   readonly peerListen: HostPort;
   /** The address that clients are told to connect to. The default is `clientListen`. */
   readonly clientAdvertise: HostPort;
+  readonly maxElectionTimeoutMs: number;
   readonly limits: NodeLimits;
   /**
    * The memory that this process may use, in bytes: the machine's memory, or the container's limit if that is lower.

@@ -5,7 +5,7 @@
 import { inspect } from 'node:util';
 import { errorWithHint, QuorateError } from '../../wire/errors.ts';
 import { closestSpelling } from './spelling.ts';
-import { toFlagName, toEnvName } from './flag-and-env-names.ts';
+import { isServiceVariable, toFlagName, toEnvName } from './flag-and-env-names.ts';
 import {
   isSettingKey,
   SETTING_KEYS,
@@ -110,7 +110,7 @@ export class UserSettings {
   /**
    * Adds the settings from environment variables. An empty variable counts as not set, because container definitions
    * often have empty variables. An unknown QUORATE_ variable is an error only if it looks like a misspelled setting.
-   * Others are ignored, because Kubernetes itself creates variables such as QUORATE_PORT for a service named quorate.
+   * Others are ignored, because scripts and platforms use the prefix too.
    */
   #addVariables(env: Readonly<Record<string, string | undefined>>): void {
     for (const key of SETTING_KEYS) {
@@ -184,11 +184,11 @@ function formatDefault(fallback: SettingRow['fallback']): string | null {
 
 /**
  * Returns true for a QUORATE_ variable that is not a node setting: it belongs to another command, or Kubernetes creates
- * it for a service named quorate.
+ * it for a Service.
  */
 function isUnrelatedVariable(variable: string): boolean {
   return (
-    /^QUORATE_(?:PORT|SERVICE_HOST|SERVICE_PORT)(?:_|$)/.test(variable) ||
+    isServiceVariable(variable) ||
     /^QUORATE_(?:CONFIG|ENDPOINTS|ACCESS_TOKEN|USER|FROM_USER|TO_USER|OUTPUT|TIMEOUT|CONTEXT)$/.test(variable)
   );
 }

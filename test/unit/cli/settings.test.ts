@@ -213,6 +213,15 @@ describe('a misspelled setting', () => {
     expect(resolveSettings({ flags: ENOUGH, env }).id).toBe('n1');
   });
 
+  test.each(['STANDALONE', 'METRICS', 'CLIENT', 'ALLOWED_HOST', 'MAX_CONNECTIONS', 'HISTORY_RETENTION_MS'])(
+    'is not reported for the variables of a Service whose name resembles the setting %s',
+    (name) => {
+      const suffixes = ['PORT', 'SERVICE_HOST', 'SERVICE_PORT', 'SERVICE_PORT_WS', 'PORT_80_TCP'];
+      const env = Object.fromEntries(suffixes.map((suffix) => [`QUORATE_${name}_${suffix}`, '1']));
+      expect(resolveSettings({ flags: ENOUGH, env }).id).toBe('n1');
+    },
+  );
+
   test('is not reported for the logins of client commands', () => {
     const env = { QUORATE_USER: 'root:pw', QUORATE_FROM_USER: 'root:pw', QUORATE_TO_USER: 'root:pw' };
     expect(resolveSettings({ flags: ENOUGH, env }).id).toBe('n1');
@@ -309,6 +318,11 @@ describe('an invalid value is reported with its key, its source and the allowed 
     expect(settings).toMatchObject({ maxElectionTimeoutMs: 2_000, heartbeatMs: 40 });
     expect(settings.limits.maxValueBytes).toBe(65_536);
   });
+});
+
+test.each([50, 1_000, 60_000])('the maximum election timeout follows a minimum of %i ms', (minMs) => {
+  const settings = resolveSettings({ flags: { ...ENOUGH, heartbeatMs: 10, minElectionTimeoutMs: minMs } });
+  expect(settings.maxElectionTimeoutMs).toBe(2 * minMs);
 });
 
 describe('inconsistent settings are rejected', () => {
