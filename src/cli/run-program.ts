@@ -136,6 +136,12 @@ function usageErrorOf(error: CommanderError, program: Command, argv: readonly st
   const help = `${[program.name(), ...path].join(' ')} --help lists the ${listed}`;
   if (command.name() === 'restore' && /^--(name|data-dir|initial-)/mu.test(argumentsAsLines(argv)))
     return withHint(toUsageError(error, help), RESTORE_ONCE_HINT);
+  // A container definition that was written for etcd passes its command line to this program.
+  if (
+    /(^|\/)etcd$/u.test(argv[0] ?? '') ||
+    hintForEtcdFlag(/^--?([\w-]+)/u.exec(argv[0] ?? '')?.[1] ?? '') !== null
+  )
+    return withHint(toUsageError(error, help), 'to run a node in place of etcd, use quorate start');
   const takesSettings = path[0] === 'start' || path[0] === 'config';
   return toUsageError(error, help, takesSettings ? hintForEtcdFlag : undefined);
 }

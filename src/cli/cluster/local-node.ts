@@ -1,5 +1,5 @@
-/** Explains how to connect to the node that is installed on this host. */
-import { readFile } from 'node:fs/promises';
+/** Finds the node that runs in this container, or that is installed on this host. */
+import { readdir, readFile } from 'node:fs/promises';
 import * as v from 'valibot';
 import { errorCodeOf } from '../../wire/thrown.ts';
 import type { Io } from '../terminal/io.ts';
@@ -14,12 +14,32 @@ const settingsSchema = v.object({
 const TLS_FLAG =
   "--tls DIR, where DIR has a client certificate from quorate certs --clients NAME (the node's own certificate is rejected)";
 
-/** Returns null if no node is installed. */
+/**
+ * Returns the client address of the node in this container. `variable` is the value of QUORATE_CLIENT, which the image
+ * sets, and which `docker exec` and `kubectl exec` pass on to a command. The node's `--client` flag overrides it.
+ */
+export async function containerNodeAddress(variable: string): Promise<string> {
+  const read = (file: string): Promise<string> => readFile(`/proc/${file}`, 'utf8').catch(() => '');
+  for (const pid of await readdir('/proc').catch(() => [])) {
+    const flag = /\0start\0(?:.*\0)?--client[=\0]([^\0]+)/u.exec(await read(`${pid}/cmdline`))?.[1];
+    if (flag === undefined) continue;
+    // Outside a container, the nodes of other clusters are visible too. They do not share this environment.
+    const environment = (await read(`${pid}/environ`)).split('\0');
+    if (environment.includes(`QUORATE_CLIENT=${variable}`)) return toDialAddress(flag);
+  }
+  return toDialAddress(variable);
+}
+
+function toDialAddress(listenAddress: string): string {
+  return listenAddress.trim().replace(/^(0\.0\.0\.0|\[::\]):/u, '127.0.0.1:');
+}
+
+/** Explains how to connect to the node that is installed on this host. Returns null if there is none. */
 export async function localNodeHint(env: Io['env']): Promise<string | null> {
   const path = env['QUORATE_CONFIG'] ?? '/etc/quorate/node.json';
   try {
     const { client, advertise, tls } = v.parse(settingsSchema, JSON.parse(await readFile(path, 'utf8')));
-    const address = advertise ?? client.replace(/^(0\.0\.0\.0|\[::\])?:/u, '127.0.0.1:');
+    const address = advertise ?? toDialAddress(client);
     const flags = `--endpoints ${address}${tls === null ? '' : ` ${TLS_FLAG}`}`;
     return `a node is installed on this host; if it is running, connect with ${flags}`;
   } catch (error) {

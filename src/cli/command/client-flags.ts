@@ -33,7 +33,12 @@ export function addEndpointsFlag(command: Command): Command {
     .addOption(
       envFlag('--context <NAME>', "use this context's endpoints and credentials; see quorate context"),
     )
-    .addOption(envFlag('--endpoints <URL>', `node addresses; default ${DEFAULT_ENDPOINTS}`))
+    .addOption(
+      envFlag(
+        '--endpoints <URL>',
+        `node addresses; default: the node in this container, or ${DEFAULT_ENDPOINTS}`,
+      ),
+    )
     .addOption(
       envFlag(
         '--tls <DIR>',

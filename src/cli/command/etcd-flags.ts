@@ -1,4 +1,7 @@
-/** Maps etcd 3.5 to 3.7 flags to their Quorate equivalents. Flags with the same name in both programs are not listed. */
+/** Maps the flags and environment variables of etcd 3.5 to 3.7 to their Quorate equivalents. */
+import { isServiceVariable } from '../../server/config/flag-and-env-names.ts';
+import { errorWithHint } from '../../wire/errors.ts';
+import type { Io } from '../terminal/io.ts';
 
 /** A pattern for the names of some flags, and the advice for them. The first match counts. */
 const EQUIVALENTS: readonly (readonly [pattern: string, advice: string])[] = [
@@ -21,7 +24,7 @@ const EQUIVALENTS: readonly (readonly [pattern: string, advice: string])[] = [
   ['force-new-cluster', 'use quorate recover'],
   ['listen-metrics-urls', 'use --metrics HOST:PORT'],
   ['heartbeat-interval', 'use --heartbeat-ms'],
-  ['election-timeout', 'use --min-election-timeout-ms and --max-election-timeout-ms'],
+  ['election-timeout', 'use --min-election-timeout-ms'],
   ['watch-progress-notify-interval', 'use --watch-progress-ms'],
   ['auto-compaction-(mode|retention)', 'use --history-retention-ms or --history-retention-revisions'],
   ['snapshot-(count|catchup-entries)|max-(snapshots|wals)', 'use --snapshot-log-bytes'],
@@ -54,6 +57,14 @@ const EQUIVALENTS: readonly (readonly [pattern: string, advice: string])[] = [
     'debug|logger|log-(outputs|format|rotation-config-json)|enable-log-rotation',
     'use --log-level; logs are written to standard error as JSON',
   ],
+  // Quorate has flags with these names, so only variables get here.
+  ['log-level|max-(request-bytes|txn-ops|concurrent-streams)', 'replace ETCD_ with QUORATE_'],
+  // The remaining variables belong to Bitnami's image.
+  [
+    'root-password(-file)?',
+    'authentication is off until you run etcdctl user add root and etcdctl auth enable, or quorate access apply',
+  ],
+  ['start-from-snapshot|init-snapshot(s-dir|-filename)', 'use quorate snapshot restore'],
 ];
 
 const WITHOUT_EQUIVALENT = [
@@ -61,13 +72,37 @@ const WITHOUT_EQUIVALENT = [
   'auth-token|bcrypt-cost|tls-max-version|peer-skip-client-san-verification',
   '(compact-hash|corrupt|downgrade)-check-time|bootstrap-defrag-threshold-megabytes|memory-mlock|unsafe-no-fsync',
   'pre-vote|initial-election-tick-advance|strict-reconfig-check|max-learners',
-  'enable-(v2|pprof|distributed-tracing)|v2-deprecation|feature-gates|proxy(-.+)?',
+  'enable-(v2|pprof|distributed-tracing)|v2-deprecation|feature-gates|proxy(-.+)?|metrics|disaster-recovery',
 ];
 
 /** Returns the hint for an etcd flag, given without its dashes; null if etcd has no such flag. */
 export function hintForEtcdFlag(name: string): string | null {
+  const advice = adviceFor(name);
+  return advice === null ? null : `--${name} is an etcd flag${advice}`;
+}
+
+/**
+ * Throws CONFIG_INVALID if the environment configures etcd, as it does after only the image of a container has been
+ * replaced. Ignoring it could start a node without the intended password, TLS or volume. The error lists all such
+ * variables, but no values, because some are secrets.
+ */
+export function rejectEtcdVariables(env: Io['env']): void {
+  const hints = Object.entries(env).flatMap(([variable, value = '']) => {
+    if (!/^ETCD_\w+$/u.test(variable) || value === '' || isServiceVariable(variable)) return [];
+    // A Docker link to a container named etcd sets ETCD_NAME to the path of the link.
+    if (variable === 'ETCD_NAME' && value.startsWith('/')) return [];
+    const advice = adviceFor(variable.slice('ETCD_'.length).toLowerCase().replaceAll('_', '-'));
+    return advice === null ? [] : `${variable} is an etcd setting${advice}`;
+  });
+  if (hints.length === 0) return;
+  const message = 'the environment has etcd settings, which Quorate does not read; replace or unset them';
+  throw errorWithHint('CONFIG_INVALID', message, hints.toSorted().join('\n'));
+}
+
+/** Returns the end of a sentence about a setting of etcd; null if etcd has no such setting. */
+function adviceFor(name: string): string | null {
   const matches = (pattern: string): boolean => new RegExp(`^(experimental-)?(${pattern})$`, 'u').test(name);
   const advice = EQUIVALENTS.find(([pattern]) => matches(pattern))?.[1];
-  if (advice !== undefined) return `--${name} is an etcd flag; ${advice}`;
-  return WITHOUT_EQUIVALENT.some(matches) ? `--${name} is an etcd flag with no equivalent; omit it` : null;
+  if (advice !== undefined) return `; ${advice}`;
+  return WITHOUT_EQUIVALENT.some(matches) ? ' with no equivalent; omit it' : null;
 }

@@ -5,6 +5,7 @@
  *   --context NAME                     the context's; variables are ignored
  *   --endpoints or QUORATE_ENDPOINTS   the variables'; no context is read, so its secrets reach no other cluster
  *   QUORATE_CONTEXT, or the current    the variables', or else the context's
+ *   QUORATE_CLIENT of a local node     the variables'
  *
  * A login in the URL of --endpoints or QUORATE_ENDPOINTS ranks after the flags, and before the variables.
  */
@@ -30,7 +31,7 @@ export async function resolveConnection(command: Command, io: Io): Promise<void>
   // A token and a password are alternatives, so one source gives both.
   const logins: readonly ConnectionFlags[] = [typed, urlLoginOf(given), given, urlLoginOf(context)];
   const login = logins.find(({ accessToken, user }) => (accessToken ?? user) !== undefined) ?? context;
-  const url = given.endpoints ?? context.endpoints;
+  const url = given.endpoints ?? context.endpoints ?? (await localEndpoint(io));
   const resolved = {
     endpoints: url === undefined ? undefined : stripUrlCredentials(url),
     tls: given.tls ?? context.tls,
@@ -40,6 +41,13 @@ export async function resolveConnection(command: Command, io: Io): Promise<void>
   // The commands that `doctor` prints repeat the flags whose source is `cli`.
   for (const field of CONNECTION_FIELDS)
     command.setOptionValueWithSource(field, resolved[field], typed[field] === undefined ? 'config' : 'cli');
+}
+
+async function localEndpoint({ env }: Io): Promise<string | undefined> {
+  const variable = env['QUORATE_CLIENT'] ?? '';
+  if (variable === '') return undefined;
+  const { containerNodeAddress } = await import('../cluster/local-node.ts');
+  return await containerNodeAddress(variable);
 }
 
 function urlLoginOf({ endpoints = '' }: ConnectionFlags): ConnectionFlags {

@@ -219,7 +219,8 @@ function nodeEnvironment(env: NodeJS.ProcessEnv, nodes: number): NodeJS.ProcessE
     GLIBC_TUNABLES: MALLOC_TUNABLES,
     [toEnvName('memoryBudgetBytes' satisfies SettingKey)]: String(memoryBudgetFor(memoryBytes)),
     [toEnvName('clientMemoryBytes' satisfies SettingKey)]: String(clientMemoryFor(memoryBytes)),
-    ...rest,
+    // A node rejects etcd's variables, but a developer's shell may have them for an unrelated etcd.
+    ...Object.fromEntries(Object.entries(rest).filter(([name]) => !name.startsWith('ETCD_'))),
     [toEnvName('drills' satisfies SettingKey)]: 'true',
   };
 }

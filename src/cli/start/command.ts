@@ -8,6 +8,7 @@ import { SETTINGS } from '../../server/config/setting-definitions.ts';
 import type { SettingRow } from '../../server/config/setting-types.ts';
 import { addOutputFlag, createOutput, type ClientFlags } from '../command/client-flags.ts';
 import type { ExitCode } from '../terminal/exit-codes.ts';
+import { rejectEtcdVariables } from '../command/etcd-flags.ts';
 import { applyEnvVariables, envFlag } from '../command/flags.ts';
 import { shortenHelp } from '../command/short-help.ts';
 import type { Io } from '../terminal/io.ts';
@@ -112,6 +113,7 @@ async function readSettingsInput(
   io: Io,
   flags: Readonly<Record<string, unknown>>,
 ): Promise<SettingsInput> {
+  rejectEtcdVariables(io.env);
   applyEnvVariables(command, io.env);
   const { readSettingsFile } = await import('../../server/config/resolve.ts');
   const { config } = command.opts<{ config?: string }>();

@@ -125,6 +125,25 @@ test('init waits for a single node that starts after it', async () => {
   expect(await cluster.node('n1').status()).toMatchObject({ role: 'leader', awaitsInit: false });
 });
 
+test.for(['flag', 'variable'])(
+  'in the environment of a node whose port is set by a %s, commands find it without --endpoints',
+  { tags: ['linux'] },
+  async (source) => {
+    await using cluster = await planCluster({ nodes: 1 });
+    const { client, peer, dataDir } = cluster.node('n1');
+    const wildcard = client.replace('127.0.0.1', '0.0.0.0');
+    // With a flag, the variable has the image's default. Another port keeps other tests' nodes out of this one.
+    const env = { QUORATE_CLIENT: source === 'flag' ? peer : wildcard };
+    const flags = `--id n1 --cluster c --peers n1=${peer} --insecure`.split(' ');
+    const clientFlags = source === 'flag' ? ['--client', wildcard] : [];
+    await using _node = new Running(['start', '--data', dataDir, ...flags, ...clientFlags], env);
+    await waiting(cluster.nodes);
+    expect(await quorate(['init'], { env })).toMatchObject({ code: 0, err: '' });
+    expect(await quorate(['put', 'k', 'v'], { env })).toMatchObject({ code: 0, err: '' });
+    expect((await at(cluster.nodes, 'get', 'k')).out).toContain('v');
+  },
+);
+
 test('init knows that it has bootstrapped the cluster if the node was still starting, and its response is lost', async () => {
   await using cluster = await planCluster({ nodes: 1 });
   const node = cluster.node('n1');

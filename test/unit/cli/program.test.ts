@@ -53,6 +53,8 @@ describe('usage errors exit with 2, and standard error contains the mistake and 
     ['snapshot restore f --peers n1=a:1 --initial-cluster=x', 'unknown option', 'restore once'],
     ['start --pre-vote', "unknown option '--pre-vote'", 'with no equivalent'],
     ['config print --initial-cluster a=b', "unknown option '--initial-cluster'", 'use --peers'],
+    ['/usr/local/bin/etcd --name n1', 'unknown command', 'in place of etcd, use quorate start'],
+    ['--initial-cluster a=b', 'unknown option', 'in place of etcd, use quorate start'],
     ['get k --name n1', "unknown option '--name'", 'quorate get --help'],
     ['start --cluter x', "unknown option '--cluter'", 'Did you mean --cluster?'],
     ['get', "missing required argument 'KEY'", 'quorate get --help'],
@@ -176,6 +178,38 @@ describe('settings of a node', () => {
     expect(err).toMatch(/^error\[CONFIG_INVALID\]: /);
     expect(err).toContain(sentence);
     expect({ code, out }).toEqual({ code: 2, out: '' });
+  });
+
+  test.each(['start', 'config print'])(
+    'quorate %s names every etcd variable, but not its value',
+    async (line) => {
+      const env = {
+        ETCD_ROOT_PASSWORD: 'secret',
+        ETCD_DATA_DIR: '/secret',
+        ETCD_MAX_TXN_OPS: '9',
+        ETCD_PRE_VOTE: '1',
+      };
+      const { code, err } = await quorate(line, { env });
+      expect(code).toBe(2);
+      expect(err).toContain('ETCD_ROOT_PASSWORD is an etcd setting; authentication is off');
+      expect(err).toContain('ETCD_DATA_DIR is an etcd setting; use --data');
+      expect(err).toContain('ETCD_MAX_TXN_OPS is an etcd setting; replace ETCD_ with QUORATE_');
+      expect(err).toContain('ETCD_PRE_VOTE is an etcd setting with no equivalent');
+      expect(err).not.toContain('secret');
+    },
+  );
+
+  test('the variables of Services, links and clients are not mistaken for settings of etcd', async () => {
+    const env = {
+      ETCD_PORT: 'tcp://10.0.0.1:2379',
+      ETCD_PROXY_SERVICE_HOST: '10.0.0.1',
+      ETCD_DISCOVERY_PORT_2379_TCP_ADDR: '10.0.0.1',
+      ETCD_NAME: '/web/etcd',
+      ETCD_ENDPOINTS: 'http://etcd:2379',
+      ETCD_VERSION: '3.5',
+      ETCD_DATA_DIR: '',
+    };
+    expect(await quorate('config print', { env })).toMatchObject({ code: 0, err: '' });
   });
 
   test('config print shows each setting with its value and source on one line', async () => {
