@@ -84,8 +84,6 @@ export const failoverSchema = v.object({
       isLossless: v.boolean(),
       /** Every write that was acknowledged before this time, in milliseconds since 1970, was kept; null if unknown. */
       completeUntilMs: v.nullable(v.number()),
-      /** The revision at which the recovered cluster began. */
-      firstRevision: v.optional(v.number()),
     }),
   ),
 });

@@ -33,7 +33,7 @@ function checkOldNodes(statuses: readonly NodeStatus[], members: readonly string
     .map(([id, address]) => ({
       cause: 'lost-writes',
       nodes: [id],
-      what: `former member ${id} at ${address} has retained lost/ in its data directory, which may contain acknowledged writes missing from this cluster.${joinAdvice(id, members)} On that host, ${exportCommand(id, 'DIR/lost')} exports the writes for quorate import. Do not remove the directory before exporting`,
+      what: `former member ${id} at ${address} has retained lost/ in its data directory, which may contain acknowledged writes missing from this cluster.${joinAdvice(id, members)} On that host, ${exportCommand(id, 'DIR/lost')} exports the writes for review. Keep the directory until you have reviewed them`,
       command: null,
     }));
 }
@@ -51,7 +51,7 @@ function checkRetainedDirectories(
       return {
         cause: 'lost-writes',
         nodes: [id],
-        what: `${id} has retained ${path}: ${why}.${joinAdvice(id, members)} Export the writes for quorate import before removing the directory:`,
+        what: `${id} has retained ${path}: ${why}.${joinAdvice(id, members)} Keep the directory until you have exported and reviewed the writes:`,
         command: withHostComment(id, exportCommand(id, path)),
       };
     }),

@@ -52,7 +52,7 @@ function anchorsOf(text: string): ReadonlySet<string> {
 }
 
 /** Files that readers of a page create. */
-const ELSEWHERE = new Set(['example.mjs']);
+const ELSEWHERE = new Set(['example.mjs', 'restore-orders.mjs']);
 
 /** Names of design notes that are not in the repository, and numbers of their paragraphs. */
 const NOTES = /\b(?:SPEC|DESIGN)\b|\b[Ee]dge cases? [A-Z]\d|\([A-K]\d{1,2}\)/gu;

@@ -57,9 +57,10 @@ export function addImportKeysCommand(parent: Command, io: Io, run: RunWithClient
 }
 
 const LOST_HELP = `
-With --lost, revisions (puts, deletes and jobs) that modify the same key form one write group. FILE contains all
-groups. Conflicting groups are also written to FILE.conflicts (exit code 4). The command fails if either file exists.
-The node does not need to be stopped.`;
+With --lost, FILE lists the lost puts, deletes and jobs in order, one revision per line, next to each key's current
+value. --prefix selects whole revisions. FILE must not exist, and the node does not need to be stopped.
+quorate import rejects this file, because only the application knows which writes are still valid:
+see docs/operate/disaster-recovery.md#review-lost-writes.`;
 
 const EXPORT_EXAMPLES = `
 Examples:
@@ -69,9 +70,6 @@ Examples:
 
 const IMPORT_EXAMPLES = `
 Each line is {"key": K, "value": V}, with "remainingMs": N if the key expires. K and V are strings or {"b64": "…"}.
-
-A file from export --lost has groups of puts, deletes and jobs. Each group is applied atomically, and only if its keys
-are unchanged. Conflicting groups are written to FILE.conflicts, replacing its contents, and the exit code is 4.
 
 Examples:
   quorate import config.jsonl

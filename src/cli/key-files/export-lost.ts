@@ -1,144 +1,161 @@
-/** The action of `export keys --lost`. */
+/**
+ * The action of `export keys --lost`. It writes one JSON object on each line:
+ *
+ *   {"format":"quorate-lost-1","clusterId":"6c32…","sharedRevision":54,"revision":57,"corruption":[]}
+ *   {"revision":null,"changes":[{"key":"a","value":"1","modRevision":55,"current":null}]}
+ *   {"revision":57,"changes":[{"key":"b","value":null,"before":"2","current":{"value":"2","modRevision":9}}]}
+ *   {"end":true}
+ *
+ * No command applies this file, because the log does not record what a write was computed from.
+ * docs/operate/disaster-recovery.md defines the fields.
+ */
 import { existsSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import path from 'node:path';
+import { jobIdFromKey } from '../../client/arguments/job-ids.ts';
+import type { Db } from '../../client/index.ts';
+import type { KeyChange } from '../../kv/records/change-log.ts';
 import { shellQuote } from '../../wire/bytes/printable.ts';
 import { errorWithHint, invalidArgumentError, QuorateError } from '../../wire/errors.ts';
-import { type LostState, readLostState } from '../../server/restore/inspection/lost-state.ts';
+import {
+  parseJobState,
+  parseQueueKey,
+  STATE_DIRECTORIES,
+  statusOfDirectory,
+} from '../../wire/keys/queue-keys.ts';
+import { parseWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
+import {
+  type LostRecord,
+  type LostState,
+  readLostState,
+} from '../../server/restore/inspection/lost-state.ts';
 import { NOT_A_DATA_DIRECTORY_HINT } from '../../server/restore/inspection/offline-directory.ts';
 import type { CommandContext } from '../command/context.ts';
-import { readEventLog } from '../drill/event-log.ts';
+import { bytesToJson, toPrintableJson } from '../terminal/bytes-to-text.ts';
 import { replaceFile } from '../terminal/files.ts';
-import { applyWriteGroups, requireNoConflicts } from './apply-write-groups.ts';
-import { formatHeaderLine, formatWriteGroupLine, type WriteGroupLine, FOOTER_LINE } from './key-lines.ts';
-import { groupRevisions, isReapplied, type LostWriteGroup, reconstructWrites } from './lost-groups.ts';
-import { compareKeys } from './lost-keys.ts';
-import { DEFAULT_LIMITS } from '../../wire/node-defaults.ts';
+import { FOOTER_LINE } from './key-lines.ts';
+import { findLostKeys } from './lost-keys.ts';
 
-/** The highest value of the setting `maxTxnOps`. The cluster enforces its own. */
-const MAX_GROUP_WRITES = 10_000;
+/** `before` is missing if the change is not in the history. */
+type LostChange = Pick<KeyChange, 'text' | 'after'> & Partial<Pick<KeyChange, 'before'>>;
 
-const DIFFERENCES = {
-  lost: 'this write is missing from the cluster',
-  deleted: 'this delete is missing from the cluster',
-  conflict: 'this key may also have been modified in the cluster',
-} as const;
+interface LostRevision {
+  /** null if it is unknown which changes were made together. */
+  readonly revision: number | null;
+  readonly changes: readonly LostChange[];
+}
 
-/** Writes the export and the conflict report. Then rejects with CORRUPT if the directory is corrupt, or with CONFLICT. */
+/** Writes the export. Then rejects with CORRUPT if the directory is corrupt. */
 export async function exportLostKeys(
-  context: CommandContext,
+  { db, out, printNotice, interrupt }: CommandContext,
   file: string,
   { lost: dir, prefix = '' }: { readonly lost: string; readonly prefix?: string },
 ): Promise<void> {
-  const { db, out, printNotice, interrupt } = context;
-  if (file !== '-') for (const name of [file, `${file}.conflicts`]) requireNewFile(name);
+  if (file !== '-') requireNewFile(file);
   // The client learns the id of the cluster with its first request.
   await db.txn({ do: [] });
   using state = await readLostState(dir, db.status().clusterId).catch((error: unknown) =>
     rethrowWithDirectoryHint(dir, error),
   );
-  const sinceRevision = await findSinceRevision(context, state);
-  const maxBytes = (db.status().limits ?? DEFAULT_LIMITS).maxRequestBytes;
-  async function* groups(): AsyncGenerator<WriteGroupLine> {
-    const revisions = state.lostRevisions();
-    if (revisions === null) return yield* compareStates(context, state, prefix);
-    for (const group of groupRevisions(revisions, state.clusterTimeMs))
-      for (const line of linesOf(state, group, { prefix, sinceRevision, maxBytes }))
-        yield { ...line, stateAtMs: state.stateAtMs };
-  }
-  async function* lines(): AsyncGenerator<string> {
-    yield formatHeaderLine(state.revision);
-    for await (const group of groups()) {
-      interrupt?.throwIfAborted();
-      yield formatWriteGroupLine(group);
+  const { clusterId, sharedRevision, revision, corruption } = state;
+  const latin1Prefix = Buffer.from(prefix).toString('latin1');
+  const counts = { exported: 0, ungrouped: 0 };
+  async function* pieces(): AsyncGenerator<string> {
+    yield `${toPrintableJson({ format: 'quorate-lost-1', clusterId, sharedRevision, revision, corruption })}\n`;
+    for await (const group of readLostRevisions(db, state)) {
+      const changes = group.changes.filter(({ text }) => isExported(text));
+      // A prefix selects whole revisions, so that the file never shows half of a transaction.
+      if (!changes.some(({ text }) => text.startsWith(latin1Prefix))) continue;
+      counts.exported += changes.length;
+      if (group.revision === null) counts.ungrouped += changes.length;
+      // The deletion of a range can exceed the maximum length of a string, so each change is a piece of its own.
+      let separator = `{"revision":${group.revision},"changes":[`;
+      for (const change of changes) {
+        interrupt?.throwIfAborted();
+        yield separator + toPrintableJson(await describeChange(db, state, change));
+        separator = ',';
+      }
+      yield ']}\n';
     }
     yield FOOTER_LINE;
   }
-  if (file === '-') for await (const line of lines()) await out.write(line);
-  else await replaceFile(file, lines());
+  if (file === '-') for await (const piece of pieces()) await out.write(piece);
+  else await replaceFile(file, pieces());
   printNotice(
     `locks, job attempts and access rules are not exported; quorate snapshot save FILE --data ${shellQuote(dir)} saves everything`,
   );
-  const report = file === '-' ? null : `${file}.conflicts`;
-  const counts = await applyWriteGroups(context, groups(), { report, isDryRun: true });
-  const { applied: applicable, skipped, conflicts } = counts;
-  const sentence = `exported the saved writes through revision ${state.revision}; groups: ${applicable} applicable, ${skipped} already applied, ${conflicts} conflicting`;
+  const { exported, ungrouped } = counts;
+  if (!state.hasAllChanges)
+    printNotice(
+      `warning: the history of the lost writes is incomplete, so deletes may be missing; keys listed with only their last value: ${ungrouped}`,
+    );
+  const sentence = `exported ${exported} lost ${exported === 1 ? 'change' : 'changes'} through revision ${revision}`;
   if (file === '-') printNotice(sentence);
-  else
-    await out.printOne({
-      json: { applicable, skipped, conflicts },
-      raw: String(applicable),
-      cells: [sentence],
-    });
-  if (state.corruption.length > 0) throw corruptionError(dir, state.corruption);
-  requireNoConflicts(counts, report);
+  else await out.printOne({ json: { ...counts, revision }, raw: String(exported), cells: [sentence] });
+  if (corruption.length > 0) throw corruptionError(dir, corruption);
 }
 
-/** Returns the revision after which the cluster's own writes begin. A recovery skips the revisions before its first. */
-async function findSinceRevision(context: CommandContext, state: LostState): Promise<number> {
-  const failovers = state.takenRevision === null ? [] : (await readEventLog(context)).failovers;
-  const recovery = failovers.find(({ from }) => from === state.clusterId)?.recovery;
-  return recovery?.firstRevision ?? state.sharedRevision ?? 0;
-}
-
-function linesOf(
-  state: LostState,
-  { id, keys }: LostWriteGroup,
-  {
-    prefix,
-    sinceRevision,
-    maxBytes,
-  }: { readonly prefix: string; readonly sinceRevision: number; readonly maxBytes: number },
-): readonly WriteGroupLine[] {
-  const latin1Prefix = Buffer.from(prefix).toString('latin1');
-  const selected = keys.filter(({ text }) => text.startsWith(latin1Prefix));
-  if (selected.length === 0) return [];
-  const { writes, expected, conflict } = reconstructWrites(state, keys);
-  if (writes.length === 0) return [];
-  const group = `${state.clusterId}/${id}`;
-  const bytes = writes
-    .flatMap((write) => Object.values(write))
-    .reduce<number>((sum, field) => sum + (field instanceof Uint8Array ? field.length : 0), 0);
-  if (bytes > maxBytes || writes.length > MAX_GROUP_WRITES)
-    return writes.map((write, at) => ({
-      group: `${group}#${at}`,
-      conflict: 'the group is too large for one transaction',
-      writes: [write],
-    }));
-  const line = { group, conflict, writes, ifUnchanged: { sinceRevision, keys: expected } };
-  if (state.corruption.length > 0)
-    return [{ ...line, conflict: 'the directory is corrupt, so the group may be incomplete' }];
-  return [
-    selected.length < keys.length ? { ...line, conflict: 'the group has keys outside --prefix' } : line,
-  ];
-}
-
-/** Yields all differences as one conflicting group, because it is unknown which of them were written together. */
-async function* compareStates(
-  { db }: CommandContext,
-  state: LostState,
-  prefix: string,
-): AsyncGenerator<WriteGroupLine> {
-  const cause =
-    state.sharedRevision === null ? 'the divergence point is unknown' : 'the lost revisions were compacted';
-  const atRevision = (await db.txn({ do: [] })).revision;
-  const current = db.scan({ prefix, includeInternal: true }, { atRevision });
-  let part = 0;
-  for await (const { key, kind } of compareKeys(state.records(Buffer.from(prefix)), current, state)) {
-    const text = Buffer.from(key).toString('latin1');
-    if (!isReapplied(text)) continue;
-    const { writes, conflict = DIFFERENCES[kind] } =
-      kind === 'deleted'
-        ? { writes: [{ delete: key }] }
-        : reconstructWrites(state, [{ text, modRevision: 0 }]);
-    yield {
-      group: `${state.clusterId}/all#${part}`,
-      conflict: `the groups cannot be reconstructed because ${cause}; ${conflict}`,
-      writes,
-      stateAtMs: state.stateAtMs,
-    };
-    part += 1;
+/** Yields the keys whose last change is older than the history, and then the revisions in the history. */
+async function* readLostRevisions(db: Db, state: LostState): AsyncGenerator<LostRevision> {
+  const known = state.changes();
+  if (!state.hasAllChanges) {
+    const changedLater = new Set(known.map(({ text }) => text));
+    for (const text of await findLostKeys(state, db.scan({ prefix: '', includeInternal: true }))) {
+      if (!changedLater.has(text))
+        yield { revision: null, changes: [{ text, after: () => state.get(text) }] };
+    }
   }
+  let start = 0;
+  for (const [at, { revision }] of known.entries()) {
+    if (known[at + 1]?.revision === revision) continue;
+    yield { revision, changes: known.slice(start, at + 1) };
+    start = at + 1;
+  }
+}
+
+/** Returns false for locks, workers and job attempts, which belong to clients of the original cluster. */
+function isExported(text: string): boolean {
+  return parseQueueKey(text)?.dir === 'item' || parseWaitQueue(text) === null;
+}
+
+async function describeChange(db: Db, state: LostState, change: LostChange): Promise<object> {
+  const key = Buffer.from(change.text, 'latin1');
+  const queue = parseWaitQueue(key.toString())?.name;
+  const record = change.after();
+  const before = change.before?.();
+  const current = await db.get(key);
+  return {
+    ...(queue === undefined
+      ? { key: bytesToJson(key) }
+      : { queue, job: jobIdFromKey(change.text), ...describeJob(state, change.text) }),
+    value: record && bytesToJson(record.value),
+    before: before && bytesToJson(before.value),
+    modRevision: record?.modRevision,
+    remainingMs: remainingMsOf(state, record),
+    lease: record === null || record.lease === 0n ? undefined : String(record.lease),
+    current:
+      current === undefined ? null : { value: bytesToJson(current.value), modRevision: current.modRevision },
+  };
+}
+
+/** Returns the status and options that a job had at the end of the lost history. `item` is the key of its payload. */
+function describeJob(state: LostState, item: string): object {
+  const find = (dir: string): LostRecord | null => state.get(item.replace('#item/', `#${dir}/`));
+  const textIn = (dir: string): string => Buffer.from(find(dir)?.value ?? []).toString();
+  const dir = STATE_DIRECTORIES.find((each) => find(each) !== null);
+  if (dir === undefined) return { status: null };
+  const { type, maxAttempts, backoffMs, maxBackoffMs } = parseJobState(textIn(dir));
+  const delayMs = remainingMsOf(state, find('delayed'));
+  const dedupId = textIn('dedupId') || undefined;
+  return {
+    status: statusOfDirectory(dir),
+    options: { type, maxAttempts, backoffMs, maxBackoffMs, delayMs, dedupId },
+  };
+}
+
+/** Returns the TTL that was left at the end of the lost history; undefined if the record has none. */
+function remainingMsOf({ clusterTimeMs }: LostState, record: LostRecord | null): number | undefined {
+  return record?.deadlineMs === undefined ? undefined : Math.max(0, record.deadlineMs - clusterTimeMs);
 }
 
 /** An earlier export may be the last copy of the writes of a directory that was removed. */

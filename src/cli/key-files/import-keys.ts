@@ -5,8 +5,7 @@ import { QuorateError } from '../../wire/errors.ts';
 import type { CommandContext } from '../command/context.ts';
 import { inputName, withInputFile } from '../terminal/files.ts';
 import type { Io } from '../terminal/io.ts';
-import { applyWriteGroups, requireNoConflicts } from './apply-write-groups.ts';
-import { type WriteGroupLine, type KeyLine, readKeyLines } from './key-lines.ts';
+import { type KeyLine, readKeyLines } from './key-lines.ts';
 
 export interface ImportFlags {
   readonly ifAbsent?: boolean;
@@ -31,15 +30,8 @@ export async function importKeys(
   // The client learns the limits of the nodes with its first request.
   await db.txn({ do: [] });
   const { limits } = db.status();
-  let hasGroups: boolean | undefined;
-  const check = (line: KeyLine | WriteGroupLine): void => {
-    const isGroup = 'group' in line;
-    hasGroups ??= isGroup;
-    if (isGroup !== hasGroups) throw new Error('cannot mix output of export and export --lost in one import');
-    if (isGroup && flags.ifAbsent === true)
-      throw new Error('--if-absent cannot be used with output of export --lost');
-    if (isGroup || limits === null) return;
-    const { key, value } = line;
+  const check = ({ key, value }: KeyLine): void => {
+    if (limits === null) return;
     checkSize('the key', key.length, limits.maxKeyBytes);
     checkSize('the value', value.length, limits.maxValueBytes);
     checkSize('the put', key.length + value.length + PUT_BYTES, limits.maxRequestBytes);
@@ -54,11 +46,9 @@ export async function importKeys(
       return await out.printOne({
         json: { valid: total },
         raw: String(total),
-        cells: [`the input is valid; ${hasGroups === true ? 'groups' : 'keys'}: ${total}`],
+        cells: [`the input is valid; keys: ${total}`],
       });
     const lines = readKeyLines(file, check, inputName(name));
-    if (hasGroups === true)
-      return await importGroups(context, lines, file === name ? `${name}.conflicts` : null);
     let imported = 0;
     try {
       const maxBytes = Math.min(MAX_BATCH_BYTES, limits?.maxRequestBytes ?? MAX_BATCH_BYTES) - PUT_BYTES;
@@ -73,40 +63,18 @@ export async function importKeys(
   });
 }
 
-async function importGroups(
-  context: CommandContext,
-  lines: AsyncIterable<KeyLine | WriteGroupLine>,
-  report: string | null,
-): Promise<void> {
-  async function* groups(): AsyncGenerator<WriteGroupLine> {
-    for await (const line of lines) if ('group' in line) yield line;
-  }
-  const counts = await applyWriteGroups(context, groups(), { report, isDryRun: false }).catch(
-    (error: unknown) => {
-      context.printNotice('the import stopped; it is safe to rerun');
-      throw error;
-    },
-  );
-  const { applied, skipped, conflicts } = counts;
-  const sentence = `write groups: ${applied} applied, ${skipped} already applied, ${conflicts} conflicting`;
-  await context.out.printOne({ json: counts, raw: String(applied), cells: [sentence] });
-  if (conflicts > 0 && context.out.format === 'raw') context.printNotice(sentence);
-  requireNoConflicts(counts, report);
-}
-
 function checkSize(what: string, bytes: number, limit: number): void {
   if (bytes > limit)
     throw new Error(`${what} is ${bytes} bytes, which exceeds the cluster limit of ${limit}`);
 }
 
 async function* toBatches(
-  lines: AsyncIterable<KeyLine | WriteGroupLine>,
+  lines: AsyncIterable<KeyLine>,
   maxBytes: number,
 ): AsyncGenerator<readonly KeyLine[]> {
   const batch = new Map<string, KeyLine>();
   let bytes = 0;
   for await (const line of lines) {
-    if ('group' in line) continue;
     // With `--if-absent`, a step has its key twice.
     const size = 2 * line.key.length + line.value.length + STEP_BYTES;
     const key = Buffer.from(line.key).toString('latin1');

@@ -7,10 +7,9 @@
  *   {"end":true}
  *
  * The last line shows that the export has finished, and is required after the first. A file that is written by hand or
- * by `scan -o json` has neither. `export --lost` writes groups (`WriteGroupLine`) instead of keys.
+ * by `scan -o json` has neither.
  */
 import { createReadStream } from 'node:fs';
-import * as v from 'valibot';
 import { MAX_TTL_MS } from '../../wire/defaults.ts';
 import { errorWithHint, invalidArgumentError, QuorateError, wrapError } from '../../wire/errors.ts';
 import { bytesToJson, toPrintableJson } from '../terminal/bytes-to-text.ts';
@@ -24,43 +23,6 @@ export interface KeyLine {
   readonly value: Uint8Array;
   readonly remainingMs: number | undefined;
 }
-
-const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
-const bytesSchema = v.pipe(
-  v.unknown(),
-  v.transform((json) => toBytes('a key or value', json)),
-);
-const pushSchema = v.strictObject({
-  push: v.string(),
-  value: bytesSchema,
-  ...v.entriesFromList(['type', 'dedupId'], v.optional(v.string())),
-  ...v.entriesFromList(['delayMs', 'dedupMs', 'maxAttempts', 'backoffMs', 'maxBackoffMs'], v.optional(count)),
-});
-const putSchema = v.pipe(
-  v.looseObject({ key: v.nonOptional(v.unknown()) }),
-  v.transform((fields): KeyLine => toKeyLine(fields)),
-);
-const groupSchema = v.strictObject({
-  /** The ID of the group. A group that does not fit in a transaction has one line per write, with the IDs `ID#PART`. */
-  group: v.string(),
-  /** Why the group must not be applied. */
-  conflict: v.optional(v.string()),
-  writes: v.array(v.union([pushSchema, v.strictObject({ delete: bytesSchema }), putSchema])),
-  /** The Unix time from which TTLs and delays count. By default, they count from the import. */
-  stateAtMs: v.optional(count),
-  /** Each key must have its `modRevision` (0 if absent), and no change after `sinceRevision`. */
-  ifUnchanged: v.optional(
-    v.strictObject({
-      sinceRevision: v.optional(count),
-      keys: v.array(v.strictObject({ key: bytesSchema, modRevision: count })),
-    }),
-  ),
-});
-
-/** Lost writes that are applied together or not at all. */
-export type WriteGroupLine = v.InferOutput<typeof groupSchema>;
-export type GroupWrite = WriteGroupLine['writes'][number];
-export type ExpectedKey = NonNullable<WriteGroupLine['ifUnchanged']>['keys'][number];
 
 const FORMAT = 'quorate-keys-1';
 export const FOOTER_LINE = '{"end":true}\n';
@@ -92,35 +54,15 @@ export function formatKeyLine({ key, value, remainingMs }: KeyLine): string {
   return `${toPrintableJson({ key: bytesToJson(key), value: bytesToJson(value), remainingMs })}\n`;
 }
 
-export function formatWriteGroupLine({
-  group,
-  conflict,
-  writes,
-  stateAtMs,
-  ifUnchanged,
-}: WriteGroupLine): string {
-  const precondition = ifUnchanged && { ...ifUnchanged, keys: ifUnchanged.keys.map(withJsonBytes) };
-  return `${toPrintableJson({ group, conflict, writes: writes.map(withJsonBytes), stateAtMs, ifUnchanged: precondition })}\n`;
-}
-
-function withJsonBytes(fields: object): object {
-  return Object.fromEntries(
-    Object.entries(fields).map(([name, value]) => [
-      name,
-      value instanceof Uint8Array ? bytesToJson(value) : value,
-    ]),
-  );
-}
-
 /**
- * Yields the keys and groups of a file. Throws FORMAT_UNSUPPORTED, or INVALID_ARGUMENT with the number of a line that is invalid or
+ * Yields the keys of a file. Throws FORMAT_UNSUPPORTED, or INVALID_ARGUMENT with the number of a line that is invalid or
  * that `check` rejects.
  */
 export async function* readKeyLines(
   file: string,
-  check: (line: KeyLine | WriteGroupLine) => void,
+  check: (line: KeyLine) => void,
   name: string,
-): AsyncGenerator<KeyLine | WriteGroupLine> {
+): AsyncGenerator<KeyLine> {
   const head = await readFileHeader(file);
   const encoding = detectEncoding(head);
   let state: 'empty' | 'keys' | 'in-export' = 'empty';
@@ -139,7 +81,7 @@ export async function* readKeyLines(
         if (state !== 'in-export') throw new Error('end marker without an export header');
         state = 'keys';
       } else {
-        const line = toLine(fields);
+        const line = toKeyLine(fields);
         check(line);
         if (state === 'empty') state = 'keys';
         yield line;
@@ -200,14 +142,6 @@ function parseObject(bytes: Uint8Array, encoding: TextEncoding): Readonly<Record
   if (text === '') return null;
   if (!text.startsWith('{')) throw new Error('expected a JSON object such as {"key": "a", "value": "b"}');
   return JSON.parse(text);
-}
-
-function toLine(fields: Readonly<Record<string, unknown>>): KeyLine | WriteGroupLine {
-  if (!('group' in fields)) return toKeyLine(fields);
-  const { success, output, issues } = v.safeParse(groupSchema, fields);
-  if (!success)
-    throw new Error(`the group has an invalid, missing or unknown field at ${v.getDotPath(issues[0])}`);
-  return output;
 }
 
 function toKeyLine(fields: Readonly<Record<string, unknown>>): KeyLine {

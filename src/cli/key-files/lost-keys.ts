@@ -1,58 +1,44 @@
 /**
- * Compares the keys of a lost directory with those of the cluster. The conflict report uses this comparison when the lost
- * revisions cannot be reconstructed.
+ * Finds lost writes by comparing the keys of a lost directory with those of the cluster. `export --lost` needs this for
+ * revisions that are not in the directory's history.
  *
- *   in the directory, since they forked    in the cluster, since then    result
- *   put                                    unchanged                     lost
- *   put                                    put or deleted                conflict
- *   deleted                                unchanged                     deleted
+ *   in the directory                                  in the cluster          listed as
+ *   put after the divergence                          anything                put
+ *   put at a revision that the cluster may have had   absent, or other value  put
+ *   absent                                            put before divergence   delete
+ *
+ * A key that the cluster has put since the divergence may be new, so its deletion in the directory cannot be detected.
  */
 import type { Entry } from '../../client/index.ts';
-import type { Divergence, LostRecord } from '../../server/restore/inspection/lost-state.ts';
+import type { LostState } from '../../server/restore/inspection/lost-state.ts';
 
-export type CurrentKey = Pick<Entry, 'keyBytes' | 'value' | 'modRevision' | 'remainingMs'>;
+export type CurrentKey = Pick<Entry, 'keyBytes' | 'value' | 'modRevision'>;
 
-export interface KeyDifference {
-  readonly kind: 'lost' | 'conflict' | 'deleted';
-  readonly key: Uint8Array;
-}
-
-/** Both sequences must be in key order. `revision` is that of the directory. */
-export async function* compareKeys(
-  records: Iterator<LostRecord, undefined>,
+/** Returns the keys as latin1 strings: the puts in the order of their revisions, and then the deletes. */
+export async function findLostKeys(
+  state: Pick<LostState, 'sharedRevision' | 'takenRevision' | 'revision' | 'records' | 'get'>,
   cluster: AsyncIterable<CurrentKey> | Iterable<CurrentKey>,
-  point: Divergence & { readonly revision: number },
-): AsyncGenerator<KeyDifference> {
-  let old = records.next().value;
-  for await (const current of cluster) {
-    for (; old !== undefined && Buffer.compare(old.key, current.keyBytes) < 0; old = records.next().value)
-      yield* compareRecord(old, null, point);
-    if (old !== undefined && Buffer.compare(old.key, current.keyBytes) === 0) {
-      yield* compareRecord(old, current, point);
-      old = records.next().value;
-    } else if (current.modRevision <= Math.min(baseOf(point), point.revision)) {
-      yield { kind: 'deleted', key: current.keyBytes };
+): Promise<readonly string[]> {
+  const { sharedRevision, takenRevision, revision } = state;
+  const base = sharedRevision ?? takenRevision;
+  const deleted: string[] = [];
+  const equal = new Set<string>();
+  for await (const { keyBytes, value, modRevision } of cluster) {
+    const text = Buffer.from(keyBytes).toString('latin1');
+    const record = state.get(text);
+    if (record === null) {
+      if (modRevision <= Math.min(base ?? 0, revision)) deleted.push(text);
+      continue;
     }
+    // After the divergence, an equal value proves nothing: both clusters may have incremented a counter.
+    const mayBeShared = record.modRevision <= (base ?? Infinity);
+    if (mayBeShared && Buffer.compare(record.value, value) === 0) equal.add(text);
   }
-  for (; old !== undefined; old = records.next().value) yield* compareRecord(old, null, point);
-}
-
-/** Returns the revision after which a change in the cluster is unknown to the directory. */
-function baseOf({ sharedRevision, takenRevision }: Divergence): number {
-  return sharedRevision ?? takenRevision ?? 0;
-}
-
-function compareRecord(
-  record: LostRecord,
-  current: CurrentKey | null,
-  point: Divergence,
-): readonly KeyDifference[] {
-  const { key, modRevision, createRevision } = record;
-  const base = baseOf(point);
-  if (modRevision <= (point.sharedRevision ?? 0)) return [];
-  if (current === null) return [{ kind: createRevision > base ? 'lost' : 'conflict', key }];
-  const isNewer = current.modRevision <= base && modRevision > base;
-  const mayChangeExpiry = isNewer && (record.remainingMs ?? current.remainingMs) !== undefined;
-  if (Buffer.compare(record.value, current.value) === 0 && !mayChangeExpiry) return [];
-  return [{ kind: isNewer ? 'lost' : 'conflict', key }];
+  const puts: { text: string; modRevision: number }[] = [];
+  for (const { key, modRevision } of state.records()) {
+    const text = Buffer.from(key).toString('latin1');
+    if (modRevision > (sharedRevision ?? 0) && !equal.has(text)) puts.push({ text, modRevision });
+  }
+  puts.sort((a, b) => a.modRevision - b.modRevision);
+  return [...puts.map(({ text }) => text), ...deleted];
 }

@@ -120,7 +120,7 @@ export async function printResult(
     ...(lossEstimate === null
       ? ['Run quorate report to see whether writes may be lost.']
       : [...describeLoss(lossEstimate, nowMs).slice(0, 1), describeOutage(lossEstimate.outageMs)]),
-    'An old node that returns with additional writes preserves them in lost/, and quorate doctor shows how to import them.',
+    'An old node that returns with additional writes preserves them in lost/, and quorate doctor shows how to export them.',
     `${members.length < 3 ? 'It is not fault tolerant yet. ' : ''}Add old or new nodes with quorate member add ID.`,
   ]);
 }

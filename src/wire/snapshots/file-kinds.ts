@@ -115,6 +115,11 @@ const KINDS = {
     begins: { hex: /^.{512}007573746172/u },
     hint: 'unpack it first: tar -xf FILE',
   },
+  lostWrites: {
+    is: 'an export of lost writes',
+    begins: { text: /^\{\s*"(?:format"\s*:\s*"quorate-lost|revision"\s*:\s*\w+,\s*"changes")/u },
+    hint: 'only the application knows which of them are still valid: see docs/operate/disaster-recovery.md#review-lost-writes',
+  },
   keys: {
     is: 'a key-value export',
     begins: { text: /^\{\s*"(?:format"\s*:\s*"quorate-keys|key"\s*:)/u },

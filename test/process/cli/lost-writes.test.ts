@@ -27,7 +27,7 @@ async function launchUntil(node: LocalNode, phase: string): Promise<void> {
 }
 
 // Guarantees: RECOVERY-9
-test('old nodes that are added before they boot keep the lost writes, which can be imported after compaction', async () => {
+test('old nodes that are added before they boot keep the lost writes, which can be exported after compaction', async () => {
   await using cluster = await startCluster({ args: ['--snapshot-log-bytes', '65536'] });
   const [n1, n2, n3] = [cluster.node('n1'), cluster.node('n2'), cluster.node('n3')];
   const db = await cluster.connect();
@@ -65,17 +65,15 @@ test('old nodes that are added before they boot keep the lost writes, which can 
   );
   const file = path.join(cluster.backend.dir, 'lost.jsonl');
   const exported = await run(n3, 'export', file, '--lost', lost, '-o', 'json');
-  expect(exported).toMatchObject({ code: 4, err: expect.stringContaining(`${file}.conflicts`) });
-  expect(JSON.parse(exported.out)).toEqual({ applicable: 53, skipped: 0, conflicts: 1 });
-  expect(await readFile(`${file}.conflicts`, 'utf8')).toContain('{"key":"both","value":"lost"}');
+  expect(exported).toMatchObject({ code: 0, out: expect.stringContaining('"ungrouped":0') });
+  const text = await readFile(file, 'utf8');
+  expect(text).toMatch(/"key":"both","value":"lost",.*"current":\{"value":"newer"/u);
+  expect(text).toContain('"key":"deleted","value":null');
+  expect(text).toMatch(/"key":"new\/49","value":"lost",.*"remainingMs":[1-9]/u);
+  expect(text).not.toContain('"same"');
   expect((await run(n3, 'export', file, '--lost', lost)).err).toContain('already exists');
   for (const wrong of [n1.dataDir, `${lost}t`])
     expect((await run(n3, 'export', '--lost', wrong)).err).toContain('DIR/lost');
-  expect(await run(n3, 'import', file)).toMatchObject({ code: 4 });
-  expect(await db.get('deleted')).toBeUndefined();
-  const entries = await db.getMany(['both', 'changed', 'new/49']);
-  expect(entries.map((entry) => entry?.text())).toEqual(['newer', 'lost', 'lost']);
-  expect(entries[2]?.remainingMs).toBeGreaterThan(0);
 
   for (const { dataDir } of [n1, n2]) await rm(path.join(dataDir, 'lost'), { recursive: true });
   expect((await run(n3, 'doctor', '-o', 'json')).out).not.toContain('lost-writes');

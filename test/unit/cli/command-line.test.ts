@@ -192,8 +192,8 @@ describe('export and import', () => {
     ['unknown field "ttl"', '{"key":"a","value":"","ttl":1}'],
     ['remainingMs must be', '{"key":"a","value":"","remainingMs":-1}'],
     ['cannot be empty', '{"key":"","value":""}'],
-    ['cannot mix output of export and export --lost', '{"group":"g","writes":[{"delete":"a"}]}'],
-    ['field at writes.0', '{"group":"g","writes":[{"push":"q","value":"","delay":1}]}'],
+    ['unknown field "revision"', '{"revision":5,"changes":[{"key":"a","value":""}]}'],
+    ['unknown field "current"', '{"key":"a","value":"","current":null}'],
     ['is truncated', '{"format":"quorate-keys-1"}\n{"key":"a","value":""}'],
     ['exceeds the cluster limit', `{"key":"a","value":"${'x'.repeat(2 ** 21)}"}`],
   ])('an import that fails with "%s" writes nothing', async (message, last) => {

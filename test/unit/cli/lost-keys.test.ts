@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { compareKeys } from '../../../src/cli/key-files/lost-keys.ts';
+import { findLostKeys } from '../../../src/cli/key-files/lost-keys.ts';
 
 /** Each row is the name of a key, its create and modification revisions in the directory, and its revision in the cluster. */
 const KEYS = [
@@ -12,6 +12,7 @@ const KEYS = [
   ['g: created in the cluster', null, 1_002],
   ['h: deleted in the cluster', [7, 7], null],
   ['i: changed, and deleted in the cluster', [8, 14], null],
+  ['j: same value in both', [9, 15], 1_003],
 ] as const;
 
 async function compared(sharedRevision: number | null, takenRevision: number | null): Promise<string> {
@@ -32,28 +33,25 @@ async function compared(sharedRevision: number | null, takenRevision: number | n
       ? []
       : {
           keyBytes: Buffer.from(key),
-          value: Buffer.from(`${modRevision}`),
+          value: Buffer.from(`${key.startsWith('j') ? 15 : modRevision}`),
           modRevision,
-          remainingMs: undefined,
         },
   );
-  const found: string[] = [];
-  for await (const { key, kind } of compareKeys(records.values(), cluster, {
+  const state = {
     sharedRevision,
     takenRevision,
     revision: 15,
-  }))
-    found.push(`${Buffer.from(key).toString()[0]} ${kind}`);
-  return found.join(', ');
+    records: () => records,
+    get: (text: string) => records.find(({ key }) => key.toString() === text) ?? null,
+  };
+  return (await findLostKeys(state, cluster)).map((key) => key[0]).join(' ');
 }
 
-test('a key counts as lost only if the cluster has not changed it since', async () => {
-  expect(await compared(10, 10)).toBe('b lost, c lost, d conflict, e deleted, i conflict');
+test('the puts after the divergence are listed in order, whatever the cluster has, and then the deletes', async () => {
+  expect(await compared(10, 10)).toBe('b c d i j e');
 });
 
-test('if it is unknown where the histories parted, every differing key is listed, and no newer value is overwritten', async () => {
-  expect(await compared(null, 10)).toBe(
-    'b lost, c lost, d conflict, e deleted, f conflict, h conflict, i conflict',
-  );
-  expect(await compared(null, null)).toBe('b lost, c conflict, d conflict, f conflict, h lost, i lost');
+test('if the divergence is unknown, every differing key is listed', async () => {
+  expect(await compared(null, 10)).toBe('f h b c d i j e');
+  expect(await compared(null, null)).toBe('f h b c d i');
 });

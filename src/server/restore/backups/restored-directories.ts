@@ -87,7 +87,7 @@ export async function restoreIntoDirectories(
 }
 
 /** Returns the milliseconds between two Unix times, at least 0; undefined if either is unknown or implausible. */
-export function computeBackupAge(stateAtMs: number | undefined, timeOfDayMs: number): number | undefined {
+function computeBackupAge(stateAtMs: number | undefined, timeOfDayMs: number): number | undefined {
   // A time before 2026, or too late for a revision, comes from a wrong clock. It would end every key.
   if (
     stateAtMs === undefined ||

@@ -1,5 +1,5 @@
 /** Rebuilds the state of a lost directory, and finds the revision from which it differs from a running cluster. */
-import { readFile, stat } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import type { StateMachine } from '../../../kv/index.ts';
 import type { KeyChange } from '../../../kv/records/change-log.ts';
@@ -20,28 +20,25 @@ const PAGE = { maxPageRecords: 1_000, maxPageBytes: 1024 * 1024 };
 
 export type LostRecord = KvRecord;
 
-export interface Divergence {
+export interface LostState extends Disposable {
   /** The last revision that the directory and the cluster have in common; null if it is unknown. */
   readonly sharedRevision: Revision | null;
   /** The revision that a recovery has taken over from the directory's cluster; null if none is known. */
   readonly takenRevision: Revision | null;
-}
-
-export interface LostState extends Divergence, Disposable {
   /** The ID of the original cluster, or `unknown`. */
   readonly clusterId: string;
   readonly revision: Revision;
   readonly clusterTimeMs: number;
-  /** The Unix time at which the node last wrote its log; undefined if unknown. */
-  readonly stateAtMs: number | undefined;
   /** Describes each reason for which the state may be incomplete or wrong. */
   readonly corruption: readonly string[];
-  /** Yields the records in key order. One with a lease has the time that the lease had left. */
-  records(prefix: Uint8Array): Generator<LostRecord, undefined>;
+  /** False if `sharedRevision` is unknown, or if some of the later revisions were compacted. */
+  readonly hasAllChanges: boolean;
+  /** Yields the records in key order. */
+  records(): Iterable<LostRecord>;
   /** Returns one of those records by its key, given as a latin1 string. */
   get(text: string): LostRecord | null;
-  /** Returns the changes of each revision after `sharedRevision`; null if that is unknown, or some were compacted. */
-  lostRevisions(): Iterable<readonly KeyChange[]> | null;
+  /** Returns the changes after `sharedRevision` that are still in the history, in order; none if that is unknown. */
+  changes(): readonly KeyChange[];
 }
 
 /** Applies the whole log, because any entry may have been acknowledged. Rejects as `replayDirectory` and `openLatestData` do. */
@@ -53,14 +50,16 @@ export async function readLostState(dir: string, clusterId: string | null): Prom
   const sharedRevision = shared === taken?.lastIndex ? taken.revision : await revisionAt(directory, shared);
   const { machine, corruption, lastIndex } = await replayDirectory(directory, true);
   const isShort = corruption.length === 0 && machine.appliedIndex < lastIndex;
-  const written = await stat(path.join(directory.path, WATERMARK_FILE)).catch(() => null);
+  // A replay frees no history, so only a compaction before the snapshot has removed changes.
+  const { changes, revision } = machine;
+  const { end } = changes;
+  const start = changes.positionOf((sharedRevision ?? revision) + 1);
   return {
     sharedRevision,
     takenRevision: taken?.revision ?? null,
     clusterId: former?.genesis?.clusterId ?? 'unknown',
-    revision: machine.revision,
+    revision,
     clusterTimeMs: machine.clusterTimeMs,
-    stateAtMs: written === null ? undefined : Math.ceil(written.mtimeMs),
     corruption: [
       ...corruption,
       ...(isShort ? [`the log ends at index ${machine.appliedIndex} instead of ${lastIndex}`] : []),
@@ -68,9 +67,16 @@ export async function readLostState(dir: string, clusterId: string | null): Prom
       ...(await directory.findLogCorruption()).map(({ file, what }) => `${file}: ${what}`),
       ...[former?.distrusted ?? []].flat(),
     ],
-    records: (prefix) => recordsOf(machine, prefix),
+    hasAllChanges:
+      sharedRevision !== null &&
+      (sharedRevision >= revision || start < changes.positionOf(sharedRevision + 2)),
+    records: () => recordsOf(machine),
     get: (text) => recordOf(machine, Buffer.from(text, 'latin1')),
-    lostRevisions: () => (sharedRevision === null ? null : revisionsAfter(machine, sharedRevision)),
+    changes: () =>
+      changes.read(
+        Array.from({ length: end - start }, (_, at) => start + at),
+        end,
+      ),
     [Symbol.dispose]: () => machine.close(),
   };
 }
@@ -122,48 +128,21 @@ async function revisionAt(directory: OfflineDirectory, index: LogIndex | null): 
   }
 }
 
-function revisionsAfter(
-  { changes, revision: last }: StateMachine,
-  shared: Revision,
-): Iterable<readonly KeyChange[]> | null {
-  function changesAt(revision: Revision): readonly KeyChange[] {
-    const [start, end] = [changes.positionOf(revision), changes.positionOf(revision + 1)];
-    return changes.read(
-      Array.from({ length: end - start }, (_, at) => start + at),
-      end,
-    );
-  }
-  function* revisions(): Generator<readonly KeyChange[]> {
-    for (let revision = shared + 1; revision <= last; revision += 1) yield changesAt(revision);
-  }
-  // A replay frees no history, so only a compaction before the snapshot has removed changes.
-  return shared < last && changesAt(shared + 1).length === 0 ? null : revisions();
-}
-
 function recordOf(machine: StateMachine, key: Uint8Array): LostRecord | null {
   const result = machine.query({ type: 'get', keys: [key] }, PAGE);
   if (result.type !== 'get') throw new Error(`unexpected get result: ${result.type}`);
-  const [record = null] = result.records;
-  return record && withLeaseTime(machine, record);
+  return result.records[0] ?? null;
 }
 
-function* recordsOf(machine: StateMachine, prefix: Uint8Array): Generator<LostRecord, undefined> {
+function* recordsOf(machine: StateMachine): Generator<LostRecord> {
   const scan = { type: 'scan', limit: 0, reverse: false, keysOnly: false, countOnly: false } as const;
-  for (let start = prefix; ; ) {
+  for (let start = new Uint8Array(0); ; ) {
     const page = machine.query({ ...scan, range: { start, end: new Uint8Array(0) } }, PAGE);
     if (page.type !== 'scan') throw new Error(`unexpected scan result: ${page.type}`);
     for (const record of page.records) {
-      if (Buffer.compare(record.key.subarray(0, prefix.length), prefix) !== 0) return;
-      yield withLeaseTime(machine, record);
+      yield record;
       start = Buffer.concat([record.key, Uint8Array.of(0)]);
     }
     if (!page.more) return;
   }
-}
-
-function withLeaseTime(machine: StateMachine, record: KvRecord): LostRecord {
-  const id = record.lease;
-  if (id === 0n) return record;
-  const result = machine.query({ type: 'leaseInspect', id, after: null }, { ...PAGE, maxPageRecords: 1 });
-  return { ...record, remainingMs: result.type === 'leaseInspect' ? (result.lease?.remainingMs ?? 0) : 0 };
 }

@@ -207,12 +207,7 @@ function recordRecovery(machine: StateMachine, bootstrapping: RecoveryBootstrapC
     noticedMs: 0,
     electedMs: now - since,
     servedMs: now - since,
-    recovery: {
-      isStartKnown: leaderLostAtMs !== null,
-      isLossless,
-      completeUntilMs,
-      firstRevision: machine.revision,
-    },
+    recovery: { isStartKnown: leaderLostAtMs !== null, isLossless, completeUntilMs },
   };
   const operation = toEventLogWrite({ kind: 'failover', atMs: since, details });
   const request = { session: 0n, sequence: 0, acknowledgedThrough: 0, principal: 'node', operation } as const;

@@ -34,11 +34,7 @@ const TOLERANCE_MS = 2_000;
 /** The share by which the speed of two nodes' clocks may differ. */
 const CLOCK_DRIFT = 0.001;
 
-export type FailoverRecord = Readonly<
-  Omit<ReportedFailover, 'at' | 'recovery'> & { recovery?: RecoveryRecord }
->;
-
-export type RecoveryRecord = Readonly<ReportedFailover['recovery'] & { firstRevision: number }>;
+export type FailoverRecord = Readonly<Omit<ReportedFailover, 'at'>>;
 
 export interface ObservedRuntime {
   readonly raft: Pick<Raft, 'clusterTimeMs' | 'commitIndex' | 'termsThrough'> & {

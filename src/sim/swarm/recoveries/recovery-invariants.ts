@@ -1,7 +1,7 @@
 /** The invariants of a recovery. They are checked against the nodes' logs and states, and against what clients were told. */
 import type { StateMachine } from '../../../kv/index.ts';
 import type { DurableState, Entry, LogIndex, MemberId, Term } from '../../../raft/index.ts';
-import type { FailoverRecord, RecoveryRecord } from '../../../server/runtime/events/failover-recorder.ts';
+import type { FailoverRecord } from '../../../server/runtime/events/failover-recorder.ts';
 import type { SurvivorReport } from '../../../admin/survivor-report.ts';
 import { asMemberId, nodeNameOf } from '../../../wire/names/member-id.ts';
 import {
@@ -242,7 +242,7 @@ function contains({ base, last, terms }: DurableState, index: LogIndex, term: Te
 }
 
 /** Returns what `quorate report` shows about the recovery of this original cluster. */
-function recordOf(originalCluster: string, machine: StateMachine): RecoveryRecord {
+function recordOf(originalCluster: string, machine: StateMachine): NonNullable<FailoverRecord['recovery']> {
   const records = machine.eventLog.failover.map(
     ({ details }): FailoverRecord => JSON.parse(Buffer.from(details).toString()),
   );
