@@ -61,6 +61,8 @@ export const survivorReportSchema = fields({
   peer: v.string(),
   /** The client addresses at which the command that has retired this node reached the survivors. */
   clients: strings,
+  /** The names of the members that the node knows of. Without data, it takes them from its setting `peers`. */
+  members: strings,
   /** The last known client addresses of the other members. */
   lastClients: namedAddresses,
   /** What its peers have just said; null unless it has asked them for this report. */

@@ -55,6 +55,43 @@ test('one survivor of three becomes a cluster, which a running client follows', 
   expect((await db.get('before'))?.text()).toBe('the loss');
 });
 
+test('an empty node names the members that were not asked, and nothing suggests a restore while one may have data', {
+  tags: ['long'],
+}, async () => {
+  await using cluster = await startCluster();
+  const [n1, n2, n3] = [cluster.node('n1'), cluster.node('n2'), cluster.node('n3')];
+  await (await cluster.connect()).put('only on', 'n3');
+  await caughtUp(cluster);
+  await killAll(cluster.nodes);
+  const wipe = async (node: LocalNode): Promise<void> => {
+    await rm(node.dataDir, { recursive: true });
+    node.launch();
+    await waitFor(`${node.id} is empty`, async () => (await node.status()).incarnation || undefined);
+  };
+  await Promise.all([wipe(n1), wipe(n2)]);
+  const expectWarning = async (...flags: readonly string[]): Promise<void> => {
+    const preview = await run([n1, n2], 'recover', '--dry-run', ...flags);
+    expect.soft(preview).toMatchObject(rejected('n3 could not be asked and may have the only copy'));
+    expect.soft(preview.out).toMatch(/^n3\s/mu);
+    expect.soft(preview.err).not.toContain('restore');
+  };
+  await expectWarning();
+  for (const command of ['doctor', 'status']) {
+    const { out, err } = await run([n1], command);
+    expect.soft(out + err, command).not.toContain('restore');
+  }
+
+  // As behind a port forward, n3 runs but takes no part.
+  n3.launch();
+  await reachesPhase(n3, 'serving');
+  await expectWarning('--without', 'n3');
+  expect(await run(cluster.nodes, 'recover', '--dry-run')).toMatchObject({ code: 0 });
+
+  await n3.kill9();
+  await wipe(n3);
+  expect((await run(cluster.nodes, 'recover', '--dry-run')).err).toContain('quorate snapshot restore');
+});
+
 // Guarantees: TTL-6
 test.for(['uninterrupted', 'resumed after a crash'])(
   'a recovery subtracts the outage from TTLs and job delays, but not from leases: %s',

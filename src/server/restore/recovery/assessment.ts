@@ -71,7 +71,9 @@ export function assessRecovery(
     (initialMember) => !survivors.some(({ member }) => member === initialMember),
   );
   const lossEstimate = estimateLoss(chosen, survivors);
-  const missing = names.filter((name) => !responses.some(({ id }) => id === name)).toSorted();
+  // Without a usable log, nothing says who the members are, so any node that was heard of may have the only copy.
+  const known = chosen === null ? [...names, ...responses.flatMap(namesKnownTo)] : names;
+  const missing = [...new Set(known)].filter((name) => !responses.some(({ id }) => id === name)).toSorted();
   const halves = voterLists
     .flat()
     .map(namesOfMembers)
@@ -129,6 +131,15 @@ function absenceOf(
   if (excluded.some(({ id }) => id === name)) return 'excluded';
   if (responses.some(({ peers }) => peers?.running.includes(name))) return 'peers-only';
   return asked.includes(name) ? 'no-response' : 'not-contacted';
+}
+
+function namesKnownTo({ members, lastClients, peers, recoveryOrigin }: NodeResponse): readonly string[] {
+  return [
+    ...members,
+    ...lastClients.map(({ id }) => id),
+    ...(peers?.running ?? []),
+    ...(recoveryOrigin?.survivors ?? []),
+  ];
 }
 
 function namesOfMembers(members: readonly string[]): readonly string[] {

@@ -359,14 +359,21 @@ function requireOtherHalfOff({ otherHalf }: RecoveryAssessment, { without }: Rec
   );
 }
 
-function noDataError({ recoveryOrigin, clusterId }: RecoveryAssessment): QuorateError {
-  const data = recoveryOrigin === null ? 'DIR' : 'DIR/lost';
-  const restore = `otherwise run quorate snapshot save --data ${data} on a stopped node, then quorate snapshot restore with that snapshot or a backup`;
-  if (recoveryOrigin === null)
-    return rejection('no reachable node has usable data', `start a node with intact data; ${restore}`);
+/** A restore replaces the data of every member, so the hint suggests one only if every known member has responded. */
+function noDataError({ recoveryOrigin, clusterId, missing }: RecoveryAssessment): QuorateError {
+  const data = recoveryOrigin === null ? 'usable data' : `the data of the recovered cluster ${clusterId}`;
+  const message = `no reachable node has ${data}`;
+  const names = missing.join(', ');
+  if (missing.length > 0)
+    return rejection(
+      `${message}, but ${names} could not be asked and may have the only copy`,
+      `do not delete or replace any data. Rerun the command with ${names} running, listed in --endpoints and not in --without. ` +
+        'For a node that cannot start, see docs/operate/disaster-recovery.md#save-the-data-of-a-stopped-node',
+    );
+  const dir = recoveryOrigin === null ? 'DIR' : 'DIR/lost';
   return rejection(
-    `no reachable node has the data of the recovered cluster ${clusterId}`,
-    `add one of ${recoveryOrigin.survivors.join(', ')} to --endpoints, or start it; ${restore}`,
+    message,
+    `start a node with intact data; otherwise run quorate snapshot save --data ${dir} on each stopped node, then quorate snapshot restore with the newest snapshot or a backup`,
   );
 }
 

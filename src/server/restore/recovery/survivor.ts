@@ -216,6 +216,7 @@ export class Survivor {
       zone: settings.zone,
       peer: localPeerAddress(settings),
       clients: survivors,
+      members: members.map(({ id }) => id),
       lastClients: lastClients.filter(({ id, address }) => id !== settings.id && isAddress(address)),
       peers: poll === null ? null : findingsOf(poll),
       clusterId: identity === null ? null : clusterIdOf(identity),

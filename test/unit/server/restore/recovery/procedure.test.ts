@@ -34,6 +34,7 @@ function survivor(id: string, voters: string, last = '9@1', changes: Partial<Log
     peer: id,
     zone: null,
     clients: [],
+    members: names,
     lastClients: [],
     peers: { running: [], blocker: null },
     clusterId: CLUSTER,
@@ -203,6 +204,15 @@ test('the assessment says why each member takes no part', () => {
     asked: ['b', 'c', 'd'],
   });
   expect(absences.map(({ why }) => why)).toEqual(['excluded', 'peers-only', 'no-response', 'not-contacted']);
+});
+
+test.for([
+  ['its settings', { members: ['a', 'c'] }],
+  ['a last known address', { lastClients: [{ id: 'c', address: 'c' }] }],
+  ['a peer poll', { peers: { running: ['c'], blocker: null } }],
+])('a member that an empty node knows only from %s is listed', ([, knowledge]) => {
+  const empty = { ...survivor('a', 'a'), state: { kind: 'empty' as const } };
+  expect(assessRecovery([Object.assign(empty, knowledge)]).absences).toMatchObject([{ id: 'c' }]);
 });
 
 const RECOVERY_ORIGIN = {
