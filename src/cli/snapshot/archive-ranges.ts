@@ -21,12 +21,18 @@ import { rejectForeignDataDirectory } from '../../wire/snapshots/file-kinds.ts';
 /** A restored state that is older than its target by more than this gets a warning. */
 const USUAL_LAG_MS = 5_000;
 
-/** Prints the ranges that can be restored. Then rejects if a file is corrupt or missing. */
-export async function verifyArchive(out: Output, dir: string, interrupt: AbortSignal): Promise<void> {
+/** Prints the ranges that can be restored, and warns of gaps. Then rejects if a file is corrupt or missing. */
+export async function verifyArchive(
+  out: Output,
+  stderr: Writable,
+  dir: string,
+  interrupt: AbortSignal,
+): Promise<void> {
   const catalog = await readCatalog(new LocalArchiveDirectory(dir), { check: 'every byte', interrupt });
   const ranges = findRanges(catalog);
   const columns = ['FROM REVISION', 'TO REVISION', 'FROM TIME', 'TO TIME', 'CLUSTER', 'SNAPSHOTS'];
   await out.printMany(columns, ranges.map(toRow), Number.POSITIVE_INFINITY);
+  for (const gap of describeGaps(ranges)) stderr.write(`warning: ${gap}\n`);
   const hint =
     ranges.length === 0 ? 'the archive has no restorable ranges' : 'the printed ranges can still be restored';
   const corruption = corruptionError(catalog.corruption, hint);
@@ -38,6 +44,23 @@ export async function verifyArchive(out: Output, dir: string, interrupt: AbortSi
     message,
     'specify a directory written by quorate snapshot save --every, or a snapshot file',
   );
+}
+
+/** Describes the revisions that are missing between two ranges of the same cluster. `ranges` is ordered oldest first. */
+function* describeGaps(ranges: readonly ArchiveRange[]): Generator<string> {
+  for (const [at, { first, logs, times }] of ranges.entries()) {
+    const { clusterId } = first.last;
+    const earlier = ranges.slice(0, at).filter((each) => each.first.last.clusterId === clusterId);
+    const previous = earlier.at(-1);
+    if (previous === undefined || previous.lastRevision + 1 >= first.revision) continue;
+    // Without --log, each snapshot is a range of its own, and nobody expects the revisions between them.
+    if (logs.length === 0 && earlier.every((each) => each.logs.length === 0)) continue;
+    const period =
+      previous.times === null || times === null
+        ? ''
+        : `, between ${formatTime(previous.times.toMs)} and ${formatTime(times.fromMs)}`;
+    yield `the log archive has a gap: revisions ${previous.lastRevision + 1} to ${first.revision - 1} of cluster ${clusterId} cannot be restored${period}`;
+  }
 }
 
 function toRow({ first, snapshots, logs, lastRevision, times }: ArchiveRange): OutputRow {

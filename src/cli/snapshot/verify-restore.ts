@@ -66,7 +66,7 @@ export async function verifySnapshot(
   file: string,
   interrupt: AbortSignal,
 ): Promise<void> {
-  if (await isDirectory(file)) return await verifyArchive(out, file, interrupt);
+  if (await isDirectory(file)) return await verifyArchive(out, io.stderr, file, interrupt);
   const { machine, manifest } = await sourceOf(io, file, interrupt)(WITHOUT_VALUES);
   const { keyCount, leaseCount } = machine;
   await printNamedValues(out, { file, ...manifestFields(manifest), keys: keyCount, leases: leaseCount });

@@ -329,6 +329,14 @@ test('the job reports a gap after compaction and after a restore, and a target i
     90_000,
   );
   expect(await runJob(cluster)).toMatch(/"code":"COMPACTED","hint":"the log archive has a gap/u);
+  const gap = new RegExp(
+    `^warning: the log archive has a gap: revisions ${inGap} to ${inGap} of .*\\n$`,
+    'u',
+  );
+  expect(await quorate(['snapshot', 'verify', dir])).toMatchObject({
+    code: 0,
+    err: expect.stringMatching(gap),
+  });
 
   const { restore, ...planned } = await planRestored(dir, cluster);
   await using fresh = planned.fresh;
@@ -341,7 +349,9 @@ test('the job reports a gap after compaction and after a restore, and a target i
   const next = await fresh.connect();
   await next.put('app/c', 'in the new cluster');
   expect(await runJob(fresh)).toMatch(/"code":"WRONG_CLUSTER".*the cluster ID changed/u);
-  expect((await quorate(['snapshot', 'verify', dir])).out.trim().split('\n')).toHaveLength(3);
+  const verified = await quorate(['snapshot', 'verify', dir]);
+  expect(verified.out.trim().split('\n')).toHaveLength(3);
+  expect(verified.err, 'another cluster is no gap').toMatch(gap);
   expect(await restoredRecords(dir, '--history', next.status().clusterId ?? '')).toEqual(
     await recordsOf(next),
   );
