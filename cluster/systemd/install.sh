@@ -36,7 +36,7 @@ reject_other_node() {
   [ -e "$etc/node.json" ] || return 0
   present=$(node_in "$etc")
   [ "$present" = "$(node_in .)" ] ||
-    fail "this host has $present, not $(node_in .). To reuse it, stop $service, and remove $etc and the node's data"
+    fail "this host has $present, not $(node_in .). Check the address. To reuse the host, remove that node from its cluster first, then stop $service, and move $etc and the node's data aside"
 }
 
 # While a CA is replaced, one of the two files has both the old and the new CA.

@@ -70,7 +70,10 @@ export function checkInitialized({ nodes }: ClusterReport): readonly Finding[] {
   );
   const what =
     `not bootstrapped: ${ids.join(', ')}${down.length === 0 ? '' : `; not reachable: ${down.join(', ')}`}. ` +
-    'For a new cluster, run quorate init once. After data loss, do not run init: start the other members, or restore a backup';
+    'For a new cluster, run quorate init once. After data loss, do not run init: ' +
+    (down.length === 0
+      ? 'start the other members, or restore a backup'
+      : `start ${down.join(', ')}, which may have the only remaining copy of the data`);
   const waiting: Finding = { cause: 'not-bootstrapped', nodes: ids, what, command: null };
   // Nodes with different lists do not connect, so the observer may know only one side. That side reports the handshake.
   const difference =

@@ -70,7 +70,7 @@ export function checkInsecureAccess({ responding }: HealthCheckInput): readonly 
 export function checkBackups({ responding, unreachable }: HealthCheckInput): readonly Finding[] {
   const ages = responding.map(({ status }) => status.backupMsAgo ?? status.uptimeMs);
   const ageMs = Math.min(...ages);
-  const command = 'quorate snapshot save "$(date +%F).snapshot"';
+  const command = 'quorate snapshot save "$(date +%FT%H%M%S).snapshot"';
   const everyMs =
     responding.find(({ status }) => status.backupMsAgo === ageMs)?.status.backupIntervalMs ?? null;
   if (everyMs !== null) {

@@ -57,8 +57,8 @@ function describeTotalLoss({ report }: HealthCheckInput): Pick<Finding, 'what' |
   const what =
     'permanent quorum loss, writes are unavailable: data is corrupt or missing on every node, so automatic repair is impossible. ' +
     `Create new data directories from a backup with quorate snapshot restore (--cluster ${cluster} --peers ${peers.join(',')}), ` +
-    'stop all nodes, and restart them with the new directories. Writes since the backup will be lost. ' +
-    'Without a backup, quorate snapshot save ' +
+    'and if that succeeds, restart all nodes with them. Writes since the backup will be lost. ' +
+    'Keep the old directories: quorate snapshot save ' +
     '--data salvages readable data from the data directory of a stopped node, or from its lost/ subdirectory';
   return { what, command: 'quorate snapshot restore --help' };
 }

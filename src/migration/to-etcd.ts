@@ -119,8 +119,8 @@ export class EtcdExport {
     const [count, own] = [await this.#target.keyCount(), await this.#target.revision()];
     if (count > 0) {
       const hint =
-        '--to must point to a new etcd, not the one you imported from. Only if all its keys are from an interrupted ' +
-        'export, delete them: etcdctl --endpoints URL del "" --from-key';
+        '--to must point to a new etcd, not the one you imported from. After an interrupted export, ' +
+        'start over with another new etcd';
       throw errorWithHint('IMPORT_REJECTED', `etcd is not empty: it has ${count} keys`, hint);
     }
     if (own >= revision) return;

@@ -4,4 +4,4 @@ export const RESTORE_ONCE_HINT =
 
 export const REPEATED_RESTORE_HINT =
   'If quorate snapshot restore was run on each host, each run created a different cluster: ' +
-  "keep the output of one run (the leader's, if any), copy its directories to the other hosts, and restart those nodes on them";
+  "keep the output of one run (the leader's, if any), copy its directories to new paths on the other hosts, and restart those nodes on them";

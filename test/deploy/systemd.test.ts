@@ -35,9 +35,8 @@ beforeAll(async () => {
 afterAll(() => site?.[Symbol.asyncDispose]());
 
 async function follow(heading: string, answers = ''): Promise<string> {
-  let out = '';
-  for (const code of codeBelow(PAGES, heading, 'sh')) out += await site.type(code, answers);
-  return out;
+  // Later blocks use the variables of earlier ones.
+  return await site.type(codeBelow(PAGES, heading, 'sh').join(''), answers);
 }
 
 async function property(address: string, name: string, unit = 'quorate'): Promise<string> {
@@ -144,8 +143,8 @@ test('a restore of an earlier revision that fails halfway can be repeated, and k
   await putAndArchive('app/config', 'wrong');
   await waitFor('the write on n1', () => site.on(N1, 'grep -r wrong /var/lib/quorate'));
   const [fetch = '', restore = ''] = codeBelow(PAGES, 'Restore with systemd', 'sh');
-  await site.type(fetch);
-  const earlier = `${restore.trim()} --revision ${revision}`;
+  const backups = (await site.type(`${fetch}echo $backups`)).trim();
+  const earlier = `backups=${backups}; ${restore.trim()} --revision ${revision}`;
   await site.on(N2, 'systemctl stop quorate; mount -o remount,bind,ro /var/lib/quorate');
   await expect(site.type(`${earlier} >printed`, 'prod\n')).rejects.toThrow('The restore is incomplete');
   await site.on(N2, 'mount -o remount,bind,rw /var/lib/quorate');

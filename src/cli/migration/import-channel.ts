@@ -17,7 +17,7 @@ import type { MigrationContext } from './context.ts';
 
 const ATTEMPT_MS = 10_000;
 const NOT_NEW_HINT =
-  'an import requires a new cluster; deleting the keys is not enough. Check --endpoints, or start nodes with empty data directories and run quorate init';
+  'an import requires a new cluster; deleting the keys is not enough. Check --endpoints, or install a separate cluster for the import';
 
 export class ImportChannel {
   /** True from when the cluster may have begun the import until it may have finished it. */

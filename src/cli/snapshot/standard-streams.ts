@@ -26,7 +26,7 @@ export class SnapshotOutput {
   constructor(io: Io, interrupt: AbortSignal) {
     const { isTTY, fd } = io.stdout;
     if (isTTY === true) {
-      const hint = 'specify a file, or use a pipe: quorate snapshot save - | gzip >backup.snapshot.gz';
+      const hint = 'specify a file, or use a pipe as shown in quorate snapshot save --help';
       throw invalidArgumentError('cannot write a snapshot to a terminal', hint);
     }
     this.#io = io;

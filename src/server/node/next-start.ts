@@ -64,7 +64,7 @@ function hintOf(error: unknown, run: RunningNodeInfo): string | null {
     return 'Install a matching set of TLS files, or restore the previous files; no restart is required.';
   if (!isDataLoss(error)) return hint;
   return run.directory()?.hasOtherVoters === true
-    ? 'Save a backup. Then restart only this node, which will resync from a quorum of its peers.'
+    ? 'Save a backup. If that succeeds, restart only this node, which will resync from a quorum of its peers.'
     : 'No other node has this data: save a backup while the node is still running, and restore it.';
 }
 

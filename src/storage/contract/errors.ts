@@ -14,7 +14,7 @@ import { errorCodeOf } from '../../wire/thrown.ts';
  * peers fetches its data again automatically (data-loss.ts).
  */
 const DATA_LOSS_HINT =
-  'No other node has this data; do not delete the directory. Restore it from a copy, or use quorate snapshot restore --data to salvage it or restore a backup.';
+  'No other node has this data; do not delete or overwrite the directory. Use quorate snapshot restore --data to salvage it or restore a backup.';
 
 export function corruptError(message: string, cause?: unknown): QuorateError {
   return new QuorateError('CORRUPT', message, { details: { hint: DATA_LOSS_HINT }, cause });

@@ -62,7 +62,7 @@ export async function restoreState(
     };
   }
   if (store.readError !== null) throw store.readError;
-  const hint = 'Restore the directory from a copy, or restore a snapshot (quorate snapshot restore).';
+  const hint = 'Keep the directory, and restore a snapshot (quorate snapshot restore).';
   throw errorWithHint(
     'REPAIRING',
     `all snapshots are corrupt, and the log begins after index ${logBase}`,

@@ -178,6 +178,7 @@ async function secure(operator: Operator): Promise<void> {
   const writer = new SteadyWriter(db);
   try {
     await operator.follow('Restart a node', { node: N1 });
+    await site.type('touch quorate-0.4.0.tgz');
     await operator.follow('Rolling upgrade', { node: N2 });
     await enlargeHeap(operator);
   } finally {
@@ -206,8 +207,8 @@ async function makeRoom(operator: Operator): Promise<void> {
   await site.type('quorate put app/cache/a unneeded');
   expect(await operator.follow('A disk is full', { step: 0 })).toContain('var/lib/quorate');
   expect(await operator.follow('A disk is full', { step: 1 }), 'the preview').toMatch(/^1\n.*app\/cache\/a/u);
-  expect(await operator.follow('A disk is full', { step: 2 }), 'one deleted key').toBe('1\n');
-  expect(await site.type('cat app-cache.jsonl')).toContain('unneeded');
+  expect(await operator.follow('A disk is full', { step: 2 }), 'one exported and deleted key').toBe('1\n1\n');
+  expect(await site.type('cat app-cache-*.jsonl')).toContain('unneeded');
   await undoDeletion(operator);
   await operator.follow('A disk is full', { step: 3 });
 }
@@ -286,14 +287,13 @@ async function addAndRemoveNode(operator: Operator): Promise<void> {
   );
   await operator.follow('Remove a node');
   expect(await operator.site.type('quorate member list')).not.toContain('n4');
-  await operator.kill(address);
 }
 
 /** Only n1 survives. Then n2 returns with a write that n1 lacks, and n3 is replaced at its old address. */
 async function recoverFromSurvivor(operator: Operator): Promise<void> {
   const { site } = operator;
   await operator.kill(N1);
-  await site.type('quorate put app/lost "without n1"');
+  await site.type('quorate put app/orders/1 "without n1"');
   for (const address of [N2, N3]) await operator.kill(address);
   await site.newMachine(N3);
   await site.type(`ssh root@${N1} systemctl start quorate`);
@@ -308,8 +308,13 @@ async function recoverFromSurvivor(operator: Operator): Promise<void> {
     adapt: (code) => startByHand(code.replaceAll('10.0.0.4', N3)),
   });
   await waitForVote(site, 'n3');
-  await operator.follow('Import lost writes');
-  expect(await site.type('quorate get app/lost')).toBe('without n1');
+  const [script = ''] = codeBelow(PAGES, 'Review lost writes', 'js');
+  await writeFile(path.join(site.home, 'restore-orders.mjs'), site.localize(script));
+  expect(await operator.follow('Review lost writes')).toContain('app/orders/1 restored');
+  expect(await site.type('quorate doctor -o json || true')).not.toContain(
+    `${site.rootOf(N2)}/var/lib/quorate/lost`,
+  );
+  expect(await site.type('quorate get app/orders/1')).toBe('without n1');
 }
 
 /** Makes a `quorate start` block replace the service of n3, with the lock and PID file that the imitated systemctl needs to stop it. */
@@ -325,15 +330,18 @@ async function waitForVote(site: Site, id: string): Promise<void> {
 
 async function restoreByHand(operator: Operator): Promise<void> {
   const { site } = operator;
-  for (const address of ADDRESSES) {
-    await operator.kill(address);
-    await site.type(`ssh root@${address} 'mkdir old; mv /var/lib/quorate/* old'`);
-  }
-  await operator.follow('Restore without systemd');
-  for (const address of ADDRESSES) await site.type(`ssh root@${address} systemctl start quorate`);
+  await site.type('cp backup-*.snapshot backup.snapshot');
+  const [, restored] =
+    /^All hosts have (\S+)$/mu.exec(await operator.follow('Restore without systemd')) ?? [];
+  for (const address of ADDRESSES) await operator.kill(address);
+  // The later sections expect the data at the usual path, so the directory is renamed instead of changing the setting.
+  for (const address of ADDRESSES)
+    await site.type(
+      `ssh root@${address} 'mv /var/lib/quorate old; mv ${restored} /var/lib/quorate; systemctl start quorate'`,
+    );
   await site.type(UNTIL_HEALTHY);
   expect(await site.type('quorate get app/config')).toBe('new');
-  expect(await site.type('quorate scan app/lost --count'), 'a key newer than the backup').toBe('0\n');
+  expect(await site.type('quorate scan app/orders/ --count'), 'a key newer than the backup').toBe('0\n');
 }
 
 async function loseMajority(operator: Operator): Promise<void> {
@@ -352,7 +360,7 @@ async function loseMajority(operator: Operator): Promise<void> {
   await operator.follow('Save the data of a stopped node');
   await site.type(`certs/n2/install.sh root@${N2}; certs/n3/install.sh root@${N3}`);
   await operator.follow('Restore with systemd', {
-    adapt: (code) => code.replace('restore.sh quorate-backup', 'restore.sh rescued-n1.snapshot <<<prod'),
+    adapt: (code) => code.replace(/restore\.sh .*/u, 'restore.sh rescued-n1-*.snapshot <<<prod'),
   });
   expect(await site.type('quorate get app/kept')).toBe('by n1');
 }

@@ -51,11 +51,11 @@ export const IMITATED: Readonly<Record<string, string>> = {
     }
     case "$*" in
       'start quorate' | 'enable --now quorate') start ;;
-      'stop quorate') stop TERM ;;
+      'stop quorate' | 'disable --now quorate') stop TERM ;;
       'restart quorate') stop TERM; start ;;
       'kill --signal KILL quorate') stop KILL ;;
       'is-active --quiet quorate') ! flock --nonblock "$root/lock" true ;;
-      daemon-reload | 'restart chrony') ;;
+      daemon-reload | 'restart chrony' | 'stop quorate-backup' | 'start quorate-backup') ;;
       *) echo "systemctl $* is not imitated" >&2; exit 1 ;;
     esac`,
 

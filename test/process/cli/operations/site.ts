@@ -99,6 +99,8 @@ export class Site {
     const modules = path.join(this.#dir, 'modules');
     for (const each of ['home', 'bin', 'modules', 'machines']) await mkdir(path.join(this.#dir, each));
     await symlink(ROOT, path.join(modules, 'quorate'));
+    // Scripts in the operator's directory import the SDK from here.
+    await symlink(modules, path.join(this.#dir, 'node_modules'));
     await writeFile(path.join(this.#dir, 'exported'), '');
     const scripts = {
       ...Object.fromEntries(Object.keys(NOT_RUN).map((name) => [name, ''])),
