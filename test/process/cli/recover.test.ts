@@ -35,6 +35,13 @@ async function reachesPhase(node: LocalNode, phase: string): Promise<void> {
   );
 }
 
+/** Starts a stopped node without its data. */
+async function wipe(node: LocalNode): Promise<void> {
+  await rm(node.dataDir, { recursive: true });
+  node.launch();
+  await waitFor(`${node.id} is empty`, async () => (await node.status()).incarnation || undefined);
+}
+
 // Guarantees: RECOVERY-1
 test('one survivor of three becomes a cluster, which a running client follows', async () => {
   await using cluster = await startCluster();
@@ -63,11 +70,6 @@ test('an empty node names the members that were not asked, and nothing suggests 
   await (await cluster.connect()).put('only on', 'n3');
   await caughtUp(cluster);
   await killAll(cluster.nodes);
-  const wipe = async (node: LocalNode): Promise<void> => {
-    await rm(node.dataDir, { recursive: true });
-    node.launch();
-    await waitFor(`${node.id} is empty`, async () => (await node.status()).incarnation || undefined);
-  };
   await Promise.all([wipe(n1), wipe(n2)]);
   const expectWarning = async (...flags: readonly string[]): Promise<void> => {
     const preview = await run([n1, n2], 'recover', '--dry-run', ...flags);

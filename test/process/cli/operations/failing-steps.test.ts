@@ -42,9 +42,9 @@ async function install(): Promise<Site> {
 }
 
 /** Runs each block whatever became of the previous one, with `fault` in effect. Variables stay, as in a terminal. */
-async function paste(site: Site, blocks: readonly string[], fault = ''): Promise<string> {
+async function paste(site: Site, steps: readonly string[], fault = ''): Promise<string> {
   let out = '';
-  for (const code of blocks) {
+  for (const code of steps) {
     out += await site.type(`set +e; (set -a; . ./variables; ${fault}
       { ${code} } 2>&1; export -p >variables); true`);
   }
@@ -153,6 +153,10 @@ test('a failed backup, copy or restore leaves every earlier copy intact', {
   expect.soft(copied).not.toContain('All hosts');
   expect.soft(await clusterIds(), 'a failed restore by hand').toBe(original);
   expect.soft(await site.type('quorate get app/newer')).toBe('than the backup');
+
+  expect
+    .soft(await paste(site, confirmed), 'the same steps without a fault')
+    .toContain('restored and healthy');
 
   for (const address of [N2, N3]) await kill(site, address);
   await paste(site, blocks('Create a backup'), 'QUORATE_TIMEOUT=1s');
