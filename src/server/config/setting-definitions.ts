@@ -189,7 +189,8 @@ const TABLE = {
     kind: kinds.listOf(kinds.hostName, 'HOST,…'),
     group: 'listening',
     about:
-      'Host names accepted in the Host header, besides IP addresses and localhost. Prevents DNS rebinding.',
+      'Host names accepted in the Host header, besides IP addresses and localhost. Prevents DNS rebinding. ' +
+      'The etcd API, health checks and the metrics port accept any name.',
     fallback: { type: 'value', value: [] },
   },
   /** Proxies in front of the client port, as addresses or networks. */

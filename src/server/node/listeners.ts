@@ -8,7 +8,7 @@ import { listen } from '../../transport/index.ts';
 import type { AnyRequest, HttpRejection, Listener, ListenerOptions } from '../../transport/index.ts';
 import { maxClientFrameBytes, maxPeerFrameBytes } from '../../wire/defaults.ts';
 import { CLIENT_SUBPROTOCOL, PEER_SUBPROTOCOL } from '../../wire/versions.ts';
-import { ClientGate } from '../protocols/client-gate.ts';
+import { acceptsAnyHost, ClientGate, rejectUnknownPath } from '../protocols/client-gate.ts';
 import type { NodeCertificates } from '../access/certificates/node-certificates.ts';
 import { rejectExposedPorts } from '../config/resolve.ts';
 import type { NodeSettings } from '../config/settings.ts';
@@ -55,13 +55,16 @@ export async function bindPorts(
       message: `a client certificate is required; ${problem}`,
     };
   };
+  const onUnknownName = (message: string): void => authentication.failures.recordUnknownName(message);
   const client = await listen({
     ...clientPortOptions(settings, handlers),
     ...tlsOptions(settings, certificates, 'client'),
     prepare: gate.checkPassword,
-    reject: (request, wants) => demandCertificate(request) ?? gate.admit(request, wants),
+    reject: (request, wants) =>
+      demandCertificate(request) ?? gate.admit(request, wants) ?? rejectUnknownPath(request, wants),
     recheck: (request, wants) => demandCertificate(request) ?? gate.recheck(request, wants),
     isAnonymous: gate.isAnonymous,
+    onUnknownName,
     onConnection: (socket, request) => handlers.onClient(socket, gate.callerOf(request)),
     onRequest: (request, response) => handlers.onHttp(request, response, gate.callerOf(request)),
     onHttp2: (socket, calls) => {
@@ -78,13 +81,14 @@ export async function bindPorts(
   });
   let metrics: Listener | null = null;
   try {
-    metrics = await bindMetricsPort(settings, handlers, certificates);
+    metrics = await bindMetricsPort(settings, handlers);
     const peer =
       settings.standalone === true
         ? null
         : await listen({
             ...peerPortOptions(settings),
             ...tlsOptions(settings, certificates, 'peer'),
+            onUnknownName,
             ...(certificates !== null && {
               reject: (request) => rejectNonPeer(request, certificates, authentication),
             }),
@@ -107,19 +111,16 @@ export async function bindPorts(
 }
 
 /** Opens the metrics port, if one is configured. Every request is anonymous, so its connection has a deadline. */
-async function bindMetricsPort(
-  settings: NodeSettings,
-  handlers: ListenerHandlers,
-  certificates: NodeCertificates | null,
-): Promise<Listener | null> {
+async function bindMetricsPort(settings: NodeSettings, handlers: ListenerHandlers): Promise<Listener | null> {
   if (settings.metrics === null) return null;
   const message = 'this port serves only metrics and health checks; clients must use the client port';
   return await listen({
     ...settings.metrics,
     subprotocol: CLIENT_SUBPROTOCOL,
     allowedOrigins: [],
-    allowedHosts: [...allowedHosts(settings), settings.clientAdvertise.host, settings.metrics.host],
-    isOwnHost: (host) => certificates?.isOwnHost(host) ?? false,
+    allowedHosts: [],
+    // Prometheus uses the names of its service discovery, and this port shows the same to everyone who reaches it.
+    acceptsAnyHost: () => true,
     maxFrameBytes: 0,
     maxConnections: 0,
     limits: { maxPendingConnections: MAX_METRICS_CONNECTIONS },
@@ -215,6 +216,7 @@ function clientPortOptions(
     subprotocol: CLIENT_SUBPROTOCOL,
     allowedOrigins,
     allowedHosts: [...allowedHosts(settings), clientAdvertise.host],
+    acceptsAnyHost,
     maxFrameBytes: maxClientFrameBytes(limits.maxRequestBytes),
     maxConnections: limits.maxConnections,
     limits: { maxPendingConnections: MAX_CLIENT_HANDSHAKES },

@@ -13,6 +13,7 @@
  * network is listed, the client is the first address.
  */
 import type { IncomingMessage } from 'node:http';
+import { PROBE_ROUTES } from '../../admin/probe-routes.ts';
 import { ROUTES } from '../../admin/routes.ts';
 import { ANONYMOUS_GATEWAY_PATHS, ANONYMOUS_GRPC_PATHS } from '../../etcd/contract/anonymous-paths.ts';
 import { ETCD_ERRORS } from '../../etcd/contract/etcd-errors.ts';
@@ -36,6 +37,12 @@ const OPEN_PATHS: ReadonlySet<string> = new Set([
   ...ANONYMOUS_GATEWAY_PATHS,
   ...ANONYMOUS_GRPC_PATHS,
   ...CONSOLE_PATHS,
+]);
+
+/** The health checks and `/version`. */
+const PROBE_PATHS: ReadonlySet<string> = new Set([
+  ...Object.values(PROBE_ROUTES).map(({ path }) => path),
+  ...CHECK_PATHS.keys(),
 ]);
 
 const DATA_PATH = /^\/v1\/(?:kv\/|(?:snapshot|log)(?:\?|$))/u;
@@ -221,6 +228,30 @@ export class ClientGate {
     this.#earliestEndMs = Infinity;
     return true;
   }
+}
+
+/**
+ * Whether a request without an `Origin` may have an unknown `Host`. Clients of etcd and health checks use names that the
+ * node cannot know, such as that of a Compose or Kubernetes service.
+ */
+export function acceptsAnyHost({ method, url }: { readonly method: string; readonly url: string }): boolean {
+  return method === 'POST' ? isGatewayRequest({ url }) : PROBE_PATHS.has(new HttpTarget(url).path);
+}
+
+/** Returns true for a request to etcd's JSON gateway. */
+export function isGatewayRequest({ url = '' }: Pick<IncomingMessage, 'url'>): boolean {
+  return url.startsWith('/v3/') || url.startsWith('/v3beta/');
+}
+
+/**
+ * Rejects a WebSocket at another path than `/`. Otherwise `quorate://host/orders` would connect without a proxy, and its
+ * user might take the path for the name of a separate database.
+ */
+export function rejectUnknownPath({ url = '/' }: AnyRequest, wants: Wants): HttpRejection | null {
+  if (wants === 'response' || new HttpTarget(url).path === '/') return null;
+  const message =
+    'a node accepts WebSockets only at /; remove the path from the URL, or let the proxy strip it';
+  return { status: 404, code: 'INVALID_ARGUMENT', message };
 }
 
 /** An OPTIONS request is a browser's CORS preflight request, which never carries a token. */

@@ -1,7 +1,8 @@
 /**
  * Checks the headers of a request before a port accepts it, to protect the node from malicious web pages. A request
  * with an `Origin` header is accepted only from the allowed origins, which prevents cross-site WebSocket hijacking. A
- * request with an unknown `Host` is rejected, which prevents DNS rebinding. All functions are pure.
+ * request with an unknown `Host` is rejected, which prevents DNS rebinding, unless the port exempts it. All functions
+ * are pure.
  */
 import { isIP } from 'node:net';
 import type { IncomingHttpHeaders } from 'node:http';
@@ -21,6 +22,12 @@ export interface HeaderRules {
    * is in lower case.
    */
   readonly isOwnHost?: (host: string) => boolean;
+  /**
+   * Returns true for a plain HTTP request that may have any `Host`, provided that it has no `Origin`. After DNS rebinding,
+   * a page can send a GET without that header and read the response, but a browser adds the header to every POST. So
+   * only POST requests and requests for public information may be exempted.
+   */
+  readonly acceptsAnyHost?: (request: { readonly method: string; readonly url: string }) => boolean;
   /** Whether web pages from `origin` get read-only access: they may send GET requests, but cannot open a WebSocket. */
   readonly mayRead?: (origin: string) => boolean;
   /** Whether a page was served by the cluster itself. It is accepted like one of `allowedOrigins`. */
@@ -33,6 +40,8 @@ export interface HttpRejection {
   readonly message: string;
   /** The JSON body of the response, for a client that does not understand `{ code, message }`. */
   readonly body?: object;
+  /** True if the `Host` or `Origin` header names something that the port does not know. */
+  readonly isUnknownName?: true;
 }
 
 /** Checks the headers of a plain HTTP request. Returns the rejection, or null if the request is accepted. */
@@ -40,10 +49,15 @@ export function checkRequestHeaders(
   headers: IncomingHttpHeaders,
   rules: HeaderRules,
   method = 'GET',
+  url = '/',
 ): HttpRejection | null {
   const mayRead = method === 'GET' || method === 'OPTIONS' ? rules.mayRead : undefined;
+  // A request with an `Origin` is never exempt, because `isConsole` trusts an origin that matches the `Host`.
+  const isExempt = headers.origin === undefined && rules.acceptsAnyHost?.({ method, url }) === true;
   return (
-    checkHost(headers.host, rules) ?? checkOrigin(headers, rules, mayRead) ?? checkCrossSiteEmbedding(headers)
+    (isExempt ? null : checkHost(headers.host, rules)) ??
+    checkOrigin(headers, rules, mayRead) ??
+    checkCrossSiteEmbedding(headers)
   );
 }
 
@@ -72,14 +86,19 @@ function checkHost(header: string | undefined, rules: HeaderRules): HttpRejectio
   if (header === undefined) return null;
   const host = hostOf(header);
   if (host !== null && (isIP(host) !== 0 || host === 'localhost' || allowsHost(rules, host))) return null;
-  const named = host === null || !/^[\w.-]{1,253}$/u.test(host) ? 'the name in the Host header' : `"${host}"`;
-  return {
-    status: 403,
-    code: 'INVALID_ARGUMENT',
-    message:
-      `${named} is neither an IP address nor an allowed host; ` +
+  return unknownNameRejection(
+    `${quote(host) ?? 'the name in the Host header'} is neither an IP address nor an allowed host; ` +
       'add the name to --allowed-hosts, or connect by IP address',
-  };
+  );
+}
+
+function unknownNameRejection(message: string): HttpRejection {
+  return { status: 403, code: 'INVALID_ARGUMENT', message, isUnknownName: true };
+}
+
+/** Quotes a header for a status line or a log. Returns null if it is missing, too long, or has unusual characters. */
+function quote(header: string | null | undefined): string | null {
+  return /^[\w.:/[\]-]{1,253}$/u.test(header ?? '') ? `"${header}"` : null;
 }
 
 function allowsHost(rules: HeaderRules, host: string): boolean {
@@ -108,12 +127,13 @@ function checkOrigin(
   const origins = [plain, old].flat().filter((each) => each !== undefined);
   const isAccepted = (origin: string): boolean =>
     allowedOrigins.includes(origin) || mayRead(origin) || isConsole(origin, headers.host);
-  if (origins.every(isAccepted)) return null;
-  return {
-    status: 403,
-    code: 'INVALID_ARGUMENT',
-    message: 'this Origin is not allowed; add it to the allowed origins if you trust it',
-  };
+  const rejected = origins.find((origin) => !isAccepted(origin));
+  if (rejected === undefined) return null;
+  return unknownNameRejection(
+    `the Origin ${quote(rejected) ?? 'header'} is not allowed for the Host ${quote(headers.host) ?? 'header'}; ` +
+      'a proxy must forward the Host header with its port (nginx: proxy_set_header Host $http_host), ' +
+      'and other trusted pages belong in --allowed-origins',
+  );
 }
 
 /**

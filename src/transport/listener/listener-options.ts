@@ -45,6 +45,8 @@ export interface ListenerOptions extends HeaderRules {
    * check. Its connection serves no further request, and does not take the place of a client with credentials.
    */
   readonly isAnonymous?: (request: AnyRequest) => boolean;
+  /** Called for each HTTP/1.1 request or WebSocket that is rejected for its `Host` or `Origin`. */
+  readonly onUnknownName?: (message: string) => void;
   readonly limits?: Partial<ListenerLimits>;
   readonly clock?: Clock;
 }

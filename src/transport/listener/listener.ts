@@ -331,7 +331,7 @@ export class Listener {
     const rejection =
       checkSingleHost(request.rawHeaders) ??
       checkHostPresent(request.httpVersion, request.headers) ??
-      checkRequestHeaders(request.headers, this.#options, request.method) ??
+      checkRequestHeaders(request.headers, this.#options, request.method, request.url) ??
       this.#checkServesHttp() ??
       this.#options.reject?.(request, 'response') ??
       this.#checkNotPipelined(request) ??
@@ -341,9 +341,14 @@ export class Listener {
   }
 
   #rejectRequest(request: IncomingMessage, response: ServerResponse, rejection: HttpRejection): void {
-    this.#rejected += 1;
+    this.#recordRejection(rejection);
     this.#ending.add(request.socket);
     sendRejection(response, rejection);
+  }
+
+  #recordRejection({ isUnknownName, message }: HttpRejection): void {
+    this.#rejected += 1;
+    if (isUnknownName) this.#options.onUnknownName?.(message);
   }
 
   #serveHttpRequest(request: IncomingMessage, response: ServerResponse): void {
@@ -428,7 +433,7 @@ export class Listener {
       );
       return;
     }
-    this.#rejected += 1;
+    this.#recordRejection(rejection);
     // If a browser fails authentication, accept its WebSocket and then close it with the reason. A web page can read a
     // close reason, but not the HTTP status of a rejected upgrade.
     if (rejection.status === 401 && request.headers.origin !== undefined) {

@@ -16,8 +16,12 @@ const QUIET = [
 /** The headline of three nodes that all serve. A busy machine may cause a warning, which takes "Healthy" away. */
 export const TOLERATES_ONE = /Healthy: tolerates one failure|Available: tolerates one more failure/u;
 
-export async function openBrowser(): Promise<Browser> {
-  return await chromium.launch({ executablePath: findProgram('chromium') ?? 'chromium', args: QUIET });
+/** `addresses` maps host names to the IP addresses that the browser resolves them to. */
+export async function openBrowser(addresses: Readonly<Record<string, string>> = {}): Promise<Browser> {
+  const rules = Object.entries(addresses).map(([name, address]) => `MAP ${name} ${address}`);
+  const args =
+    rules.length === 0 ? QUIET : [...QUIET, '--no-proxy-server', `--host-resolver-rules=${rules.join()}`];
+  return await chromium.launch({ executablePath: findProgram('chromium') ?? 'chromium', args });
 }
 
 /** Waits until the page shows the text. The page polls the nodes once a second. */

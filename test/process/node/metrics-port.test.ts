@@ -46,7 +46,8 @@ test('the metrics port serves only metrics and health checks, ignores credential
   expect(await statusOf('/readyz?maxLagMs=soon')).toBe(400);
   expect((await fetch(url, { method: 'POST' })).status).toBe(405);
   expect(await statusOf('/', { ...admin, ...UPGRADE })).toBe(400);
-  expect(await statusOf('/metrics', { host: 'rebound.example' })).toBe(403);
+  expect(await statusOf('/metrics', { host: 'etcd.default.svc' })).toBe(200);
+  expect(await statusOf('/metrics', { host: 'rebound.example', origin: 'http://rebound.example' })).toBe(403);
 
   const flood = Array.from({ length: 100 }, () =>
     connectTcp({ host: url.hostname, port: Number(url.port), localAddress: '127.0.0.9' }).on(

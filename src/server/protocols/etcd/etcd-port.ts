@@ -244,8 +244,3 @@ export class EtcdPort implements EtcdAdapterDeps {
 function loginClientOf(call: PasswordAuthContext, address: string): LoginClient {
   return { address, connection: call.link, hasLeft: () => call.signal.aborted };
 }
-
-/** Returns true for a request to etcd's JSON gateway. */
-export function isGatewayRequest({ url = '' }: Pick<IncomingMessage, 'url'>): boolean {
-  return url.startsWith('/v3/') || url.startsWith('/v3beta/');
-}

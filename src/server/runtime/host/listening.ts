@@ -71,6 +71,7 @@ export interface AuthenticationService {
   };
   readonly failures: {
     record(credential: CredentialKind, address: string, message: string): void;
+    recordUnknownName(message: string): void;
     logSummary(): void;
   };
   identify(presented: PresentedCredentials): ClientIdentity | string;
