@@ -47,7 +47,13 @@ const UNAUTHORIZED = 3000;
 const openSocket: OpenSocket = (url, subprotocol, events, credentials = null) => {
   const socket = new WebSocket(url, offeredSubprotocols(subprotocol, credentials));
   socket.binaryType = 'arraybuffer';
-  socket.addEventListener('open', () => events.opened());
+  // A browser tells a page nothing about a failed handshake, so the message can only list the usual causes.
+  let fallback =
+    'the WebSocket handshake failed: the node is down, rejects this origin, or a proxy is in the way';
+  socket.addEventListener('open', () => {
+    fallback = 'the connection was closed';
+    events.opened();
+  });
   socket.addEventListener('message', ({ data }) => {
     if (isBuffer(data)) events.frame(new Uint8Array(data));
     else events.malformed('unexpected text frame');
@@ -56,7 +62,7 @@ const openSocket: OpenSocket = (url, subprotocol, events, credentials = null) =>
   // because some WebSocket polyfills throw without one.
   socket.addEventListener('error', () => {});
   socket.addEventListener('close', ({ code, reason }) => {
-    const why = reason === '' ? `the connection was closed (${code})` : reason;
+    const why = reason === '' ? `${fallback} (${code})` : reason;
     events.closed(why, code === UNAUTHORIZED ? 'UNAUTHENTICATED' : 'UNAVAILABLE');
   });
   return {

@@ -1,5 +1,6 @@
 /** The SDK's entry point for Node.js. It uses the `ws` package for WebSockets. */
 /// <reference lib="esnext.disposable" preserve="true" />
+import type { IncomingMessage } from 'node:http';
 import type { Socket as TcpSocket } from 'node:net';
 import { hostname } from 'node:os';
 import { performance } from 'node:perf_hooks';
@@ -9,9 +10,10 @@ import { runInNewContext } from 'node:vm';
 import { type ClientOptions, WebSocket } from 'ws';
 
 import { MAX_SERVER_FRAME_BYTES } from '../wire/defaults.ts';
-import type { ErrorCode } from '../wire/errors.ts';
+import { type ErrorCode, isErrorCode } from '../wire/errors.ts';
 import { checkArgumentCount } from '../wire/extra-arguments.ts';
 import { isBytes } from '../wire/bytes/is-bytes.ts';
+import { errorFromProxyResponse } from '../wire/proxy-failures.ts';
 import { errorFromTlsFailure } from '../wire/tls-failures.ts';
 import { messageOf } from '../wire/thrown.ts';
 import { checkUrl, connectWithPlatform } from './connect.ts';
@@ -54,7 +56,7 @@ export function connect(options: ConnectOptions): Promise<Db>;
  * pass a URL, the SDK reads no environment variables, so the credentials of one cluster are never sent to another.
  *
  * @param url - `quorate://` followed by comma-separated `HOST:PORT` addresses, or `quorates://` for TLS. The default is
- *   `QUORATE_ENDPOINTS`. Browsers require a URL.
+ *   `QUORATE_ENDPOINTS`. Browsers require a URL. The address of a reverse proxy may end with a path prefix.
  * @param options - Credentials, the default timeout, and connection behavior.
  * @throws
  * - `UNAVAILABLE` if no node responds within `timeoutMs`.
@@ -147,27 +149,23 @@ function openWebSocket(
   socket.on('upgrade', ({ socket: tcp }) =>
     socket.once('open', () => tcp.prependListener('data', () => events.onBytes())),
   );
-  socket.on('unexpected-response', (_request, { statusCode = 0, statusMessage = '' }) => {
-    const rejection = REJECTIONS[statusCode];
-    end.record(
-      rejection === undefined ? `HTTP status ${statusCode}: ${statusMessage}` : statusMessage,
-      rejection,
-    );
+  const onRejected = async (response: IncomingMessage): Promise<void> => {
+    end.record(...(await readRejection(response)));
     socket.terminate();
-  });
+  };
+  socket.on('unexpected-response', (_request, response) => void onRejected(response));
   socket.on('open', () => events.opened());
   socket.on('message', (data: unknown, isBinary: boolean) => {
     if (isBinary && isBytes(data)) events.frame(data);
     else events.malformed('unexpected text frame');
   });
   // Only record the error here. `ws` always emits `close` afterwards, and the `close` handler reports the error.
-  let cause: Error | undefined;
   socket.on('error', (error) => {
     const failure = errorFromTlsFailure(error, tls.ca !== undefined);
-    if (failure !== null) cause = error;
-    end.record(failure?.message ?? describeSocketError(error), failure?.code);
+    if (failure === null) end.record(describeSocketError(error));
+    else end.record(failure.message, failure.code, error);
   });
-  socket.on('close', () => events.closed(end.reason, end.code, cause));
+  socket.on('close', () => events.closed(end.reason, end.code, end.cause));
   return new NodeSocket(socket);
 }
 
@@ -176,20 +174,48 @@ const REJECTIONS: Readonly<Record<number, ErrorCode>> = {
   401: 'UNAUTHENTICATED',
   // The node does not accept the host name in the URL as one of its own names.
   403: 'INVALID_ARGUMENT',
+  404: 'INVALID_ARGUMENT',
   426: 'PROTOCOL_MISMATCH',
 };
+
+/** Enough for the error of a node, and for the title of a proxy's error page. */
+const MAX_REJECTION_CHARACTERS = 4_096;
+
+/**
+ * Returns why the handshake was rejected, and never rejects. It reads the body, because many proxies replace the text of
+ * the status line. The timeout of the handshake limits the wait.
+ */
+async function readRejection(response: IncomingMessage): Promise<Parameters<SocketEvents['closed']>> {
+  const { statusCode = 0, headers } = response;
+  let body = '';
+  try {
+    for await (const piece of response) {
+      body += String(piece);
+      if (body.length > MAX_REJECTION_CHARACTERS) break;
+    }
+    const { code, message }: { readonly code?: unknown; readonly message?: unknown } = JSON.parse(body);
+    if (typeof code === 'string' && isErrorCode(code) && typeof message === 'string')
+      return [message, REJECTIONS[statusCode]];
+  } catch {
+    // The body is incomplete or not JSON, so only the status and the text so far can explain the rejection.
+  }
+  const error = errorFromProxyResponse(statusCode, body, headers.location);
+  return [error.message, error.code, error];
+}
 
 /** Records why a connection was closed. If several reasons are reported, the first is kept. */
 class CloseReason {
   reason = 'the connection was closed';
   code: ErrorCode = 'UNAVAILABLE';
+  cause: Error | undefined;
   #isKnown = false;
 
-  record(reason: string, code: ErrorCode = 'UNAVAILABLE'): void {
+  record(reason: string, code: ErrorCode = 'UNAVAILABLE', cause?: Error): void {
     if (this.#isKnown) return;
     this.#isKnown = true;
     this.reason = reason;
     this.code = code;
+    this.cause = cause;
   }
 }
 

@@ -65,6 +65,12 @@ export const PASSWORD_TOKEN_PREFIX = 'basic.';
  */
 export const ADMIN_REQUEST_HEADER = 'quorate-request';
 
+/**
+ * The value of the `Keep-Alive` header with which a client asks for interim responses (102 Processing). nginx takes such
+ * a response for the final one. Proxies do not forward this header, so a node sends them only to a direct client.
+ */
+export const WANTS_PROGRESS = 'progress';
+
 /** Returns the highest version that both sides support, or null if there is none. */
 export function negotiateVersion(own: VersionRange, other: VersionRange): number | null {
   const highest = Math.min(own.max, other.max);

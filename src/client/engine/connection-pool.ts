@@ -33,6 +33,7 @@ import { needsLeader, type RequestPayload } from './rules/request-payload.ts';
 import {
   ACTIVE_AFTER_REQUEST_MS,
   DISCOVERY_DELAY_MS,
+  LEADERLESS_REDIAL_DELAY_MS,
   MAX_DIAL_TIMEOUT_MS,
   MAX_ENDPOINTS,
   MEASURING_PING_INTERVAL_MS,
@@ -79,6 +80,8 @@ export class ConnectionPool {
   #nextConnection: ConnectionId = 1;
   #seedsMs = SEED_TIMEOUT_MS;
   #hasConflictingLeaders = false;
+  /** Since when the only connection has led through a proxy to a node without a leader; null if it does not. */
+  #strandedSince: Millis | null = null;
   /** Until when the client counts as active, and until when it measures its distance to all nodes. */
   #activeUntil: Millis = Number.NEGATIVE_INFINITY;
   #measuresUntil: Millis = Number.NEGATIVE_INFINITY;
@@ -314,6 +317,7 @@ export class ConnectionPool {
    * because the nodes' responses may be waiting unread in the sockets.
    */
   advance(now: Millis, isInGrace: boolean): void {
+    this.#leaveIfStranded(now);
     for (const endpoint of this.#endpoints.values()) {
       const { phase } = endpoint;
       switch (phase.kind) {
@@ -337,6 +341,19 @@ export class ConnectionPool {
     const isOver = now >= this.#settlesAt && !isInGrace;
     if (isOver || ![...this.#endpoints.values()].some(({ isPendingSeed }) => isPendingSeed))
       this.#settlesAt = null;
+  }
+
+  /**
+   * Gives up the only connection if its node has had no leader for a while, and was reached at another address than its
+   * own. That address may be a load balancer, which can lead the next connection to the other side of a partition.
+   */
+  #leaveIfStranded(now: Millis): void {
+    const link = this.#links.length === 1 ? this.#links[0] : undefined;
+    const isStranded =
+      link?.view.leader === null &&
+      !link.view.members.some(({ client }) => client === this.#reachedAt.get(link.nodeId));
+    this.#strandedSince = isStranded ? (this.#strandedSince ?? now) : null;
+    if (isStranded && now - (this.#strandedSince ?? now) >= LEADERLESS_REDIAL_DELAY_MS) link.leaving = true;
   }
 
   #dialDueEndpoints(now: Millis): void {

@@ -6,6 +6,7 @@ import type { ClientLimits } from '../../wire/messages/client-protocol.ts';
 import { MAX_SERVER_FRAME_BYTES } from '../../wire/defaults.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { parseWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
+import { isProxyError } from '../../wire/proxy-failures.ts';
 import { IS_DEFAULT_TIMEOUT, type TimeoutAndSignal } from '../arguments/checked-options.ts';
 import { IS_UNTRACED } from './untraced.ts';
 import { Engine, type EngineOptions, type EngineResults, type EngineStatus } from '../engine/engine.ts';
@@ -378,7 +379,8 @@ export class EngineDriver {
       malformed: (reason) => this.#dropMalformedConnection(connection, reason),
       closed: (reason, code = 'UNAVAILABLE', cause) => {
         this.#sockets.delete(connection);
-        this.#engine.lost(connection, new QuorateError(code, reason, { cause }), this.#platform.now());
+        const failure = isProxyError(cause) ? cause : new QuorateError(code, reason, { cause });
+        this.#engine.lost(connection, failure, this.#platform.now());
         this.flush();
         if (this.#sockets.size === 0) this.#lastSocketClosed?.();
       },

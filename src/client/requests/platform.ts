@@ -147,8 +147,10 @@ export function dial(
   address: string,
   events: SocketEvents,
 ): ClientSocket {
+  // A proxy that serves `/kv/` redirects `/kv`.
+  const target = address.includes('/') ? `${address}/` : address;
   if (credentials?.tls !== null || credentials.token === null)
-    return open(platform, credentials, address, events);
+    return open(platform, credentials, target, events);
   let isWanted = true;
   // A browser's probe opens, and the node then closes it with the rejection.
   let socket = open(platform, null, address + TLS_PROBE_TARGET, {
@@ -156,9 +158,9 @@ export function dial(
     onBytes: ignore,
     frame: ignore,
     malformed: ignore,
-    closed: (reason, code) => {
-      if (code !== 'UNAUTHENTICATED') events.closed(reason, code);
-      else if (isWanted) socket = open(platform, credentials, address, events);
+    closed: (reason, code, cause) => {
+      if (code !== 'UNAUTHENTICATED') events.closed(reason, code, cause);
+      else if (isWanted) socket = open(platform, credentials, target, events);
       else events.closed(reason);
     },
   });

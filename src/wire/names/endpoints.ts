@@ -4,6 +4,8 @@ import { errorWithHint, type QuorateError } from '../errors.ts';
 export interface Endpoint {
   readonly host: string;
   readonly port: number;
+  /** The path prefix under which a reverse proxy serves the node, such as `/kv`. It has no trailing slash. */
+  readonly path?: string;
 }
 
 const SCHEME = 'quorate://';
@@ -34,13 +36,17 @@ export function credentialsFromUrl(url: string): string | undefined {
   }
 }
 
+/** An address, a path that needs no escaping, and an optional trailing slash. */
+const WITH_PATH = /^([^/]+)((?:\/[\w.~%:+-]+)*)\/?$/u;
+
 /**
- * Parses a list of endpoints such as `quorate://a:7400,b,[::1]:7410`. The scheme is optional. Throws INVALID_ARGUMENT
- * with a message that names the invalid part, unless that may be a password. The caller removes a login first.
+ * Parses a list of endpoints such as `quorate://a:7400,b,[::1]:7410,proxy:80/kv`. The scheme is optional. Throws
+ * INVALID_ARGUMENT with a message that names the invalid part, unless that may be a password. The caller removes a login
+ * first.
  */
 export function parseEndpoints(url: string): readonly Endpoint[] {
   const scheme = [SCHEME, SECURE_SCHEME].find((each) => url.startsWith(each));
-  const list = scheme === undefined ? url : url.slice(scheme.length).replace(/\/$/, '');
+  const list = scheme === undefined ? url : url.slice(scheme.length);
   const [other] = /^[a-z]+:\/\//u.exec(list) ?? [];
   if (other !== undefined)
     throw invalidArgumentError(`unsupported URL scheme ${other}; use ${SCHEME}, or ${SECURE_SCHEME} for TLS`);
@@ -50,10 +56,11 @@ export function parseEndpoints(url: string): readonly Endpoint[] {
     );
   return list.split(',').map((part) => {
     if (part.trim() === '') throw invalidArgumentError(`an address is missing in "${url}"`);
-    const endpoint = parseEndpoint(part.trim());
+    const [, address = part.trim(), path = ''] = WITH_PATH.exec(part.trim()) ?? [];
+    const endpoint = { ...parseEndpoint(address), ...(path !== '' && { path }) };
     // Let the URL parser check the host: `10.0.0.256` and `foo^bar` look like host names, but WebSocket rejects them.
     if (URL.canParse(`ws://${formatEndpoint(endpoint)}`)) return endpoint;
-    throw invalidEndpointError(part.trim(), 'invalid host name or IP address');
+    throw invalidEndpointError(address, 'invalid host name or IP address');
   });
 }
 
@@ -67,9 +74,9 @@ export function parseEndpoint(text: string, defaultPort: number = DEFAULT_CLIENT
   return { host, port };
 }
 
-/** Returns `host:port`, with an IPv6 address in brackets. */
-export function formatEndpoint({ host, port }: Endpoint): string {
-  return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
+/** Returns `host:port` and the path, if any, with an IPv6 address in brackets. */
+export function formatEndpoint({ host, port, path = '' }: Endpoint): string {
+  return `${host.includes(':') ? `[${host}]` : host}:${port}${path}`;
 }
 
 function invalidEndpointError(text: string, rule: string): QuorateError {

@@ -15,6 +15,7 @@ describe('a quorate:// URL', () => {
     ['quorate://127.0.0.1:1,127.0.0.1:65535/', ['127.0.0.1:1', '127.0.0.1:65535']],
     ['quorate://[::1]:7410,[fe80::1]', ['[::1]:7410', '[fe80::1]:7400']],
     ['quorate://n1.orders.internal , n2', ['n1.orders.internal:7400', 'n2:7400']],
+    ['quorates://a:443/kv/,[::1]/n/2,c', ['a:443/kv', '[::1]:7400/n/2', 'c:7400']],
     ['127.0.0.1:7410,b', ['127.0.0.1:7410', 'b:7400']],
   ])('%s names its endpoints', (url, expected) => {
     expect(parseEndpoints(url).map(formatEndpoint)).toEqual(expected);
@@ -36,7 +37,10 @@ describe('a quorate:// URL', () => {
     'quorate://[::1',
     'quorate://[name]:1',
     'quorate://user@a',
-    'quorate://a/path',
+    'quorate://a//path',
+    'quorate://a/pa th',
+    'quorate://a/path#x',
+    'quorate:///path',
     'quorate://a?x=1',
     'quorate://a b',
     'quorate://10.0.0.256:7400',

@@ -89,6 +89,11 @@ export const QUIET_REDIAL_DELAY_MS = 10_000;
 export const REJECTED_REDIAL_DELAY_MS = 5_000;
 /** Delay before reconnecting to a node that has announced its shutdown. The node needs time to stop and restart. */
 export const SHUTDOWN_REDIAL_DELAY_MS = 300;
+/**
+ * How long a client stays with a node that has no leader, if its only connection may lead through a load balancer. The time
+ * outlasts an election. The client checks it whenever it wakes up, at the latest for its next ping.
+ */
+export const LEADERLESS_REDIAL_DELAY_MS = 4_000;
 /** A connection that has lasted this long resets the reconnect backoff to its minimum. */
 export const MIN_STABLE_CONNECTION_MS = 1_000;
 

@@ -8,6 +8,7 @@ import {
   errorWithHint,
 } from '../../../wire/errors.ts';
 import { describeFailures } from '../../../wire/names/endpoints.ts';
+import { isProxyError } from '../../../wire/proxy-failures.ts';
 import { type EndpointState, isPermanentRejection } from './endpoint.ts';
 import type { NodeConnection } from './node-connection.ts';
 import type { PendingRequest } from './request.ts';
@@ -226,7 +227,10 @@ export function noNodeReachableError(tried: readonly FailedEndpoint[]): QuorateE
     return new QuorateError(cause.code, message, { details: cause.details, cause });
   }
   const hint = 'check that the nodes are running and the client addresses are correct';
-  return new QuorateError('UNAVAILABLE', message, { cause, details: { hint } });
+  return new QuorateError('UNAVAILABLE', message, {
+    cause,
+    details: isProxyError(cause) ? cause.details : { hint },
+  });
 }
 
 /** Returns the error for a client whose addresses lead to its own cluster and to another one. */
