@@ -1,6 +1,6 @@
 /** Calls the routes of the table: chooses the node, repeats the request, and makes the error. */
 import * as v from 'valibot';
-import { globalTimers, sleep } from '../base/wait.ts';
+import { globalTimers, sleep, sleepUnlessAborted } from '../base/wait.ts';
 import { DEFAULT_TIMEOUT_MS } from '../wire/defaults.ts';
 import { QuorateError } from '../wire/errors.ts';
 import { messageOf } from '../wire/thrown.ts';
@@ -35,9 +35,12 @@ export interface HttpRequest {
  * Sends one request with the caller's login. If it knows whether a request that fails was sent, it rejects with a
  * `QuorateError` that has the outcome. After any other error the request may have arrived.
  */
-export type SendRequest = (
-  request: HttpRequest,
-) => Promise<{ readonly status: number; readonly body: AsyncIterable<Uint8Array> }>;
+export type SendRequest = (request: HttpRequest) => Promise<{
+  readonly status: number;
+  readonly body: AsyncIterable<Uint8Array>;
+  /** The target of a redirect, which is never followed. */
+  readonly location?: string | undefined;
+}>;
 
 export interface ClusterNodes {
   /** Returns the addresses to which a read may go. */
@@ -76,6 +79,10 @@ export type ArgumentsOf<Name extends RouteName> = ParamsInput<Routes[Name]['para
 /** A node times out a request at its `timeoutMs`. Its error, which has the reason, may take this much longer. */
 const RESPONSE_MARGIN_MS = 500;
 const RETRY_DELAY_MS = 200;
+/** Longer than the interval of a node's interim responses, and half the shortest idle timeout of a backup. */
+const LIVENESS_POLL_MS = 1_500;
+/** Ten minutes. A limit is needed because a load balancer may send the polls to another node than the download. */
+const MAX_LIVENESS_POLLS = 400;
 /** The largest response that is not a download is that with the access rules. */
 const MAX_BODY_BYTES = 8 * 1024 * 1024;
 
@@ -142,9 +149,18 @@ export class AdminClient {
   ): AsyncGenerator<Uint8Array> {
     signal?.throwIfAborted();
     const limit = new IdleLimit(timeoutMs, signal);
-    const request = { node, body: undefined, signal: limit.signal, onProgress: () => limit.restart() };
+    // A node may need minutes to prepare a snapshot, and its interim responses do not pass a proxy.
+    const polling = new AbortController();
+    if (name === 'snapshot') void this.#extendWhileAlive(node, limit, polling.signal);
+    const onProgress = (): void => {
+      polling.abort();
+      limit.restart();
+    };
+    const request = { node, body: undefined, signal: limit.signal, onProgress };
     try {
-      for await (const piece of await this.#open(ROUTES[name], params, request)) {
+      for await (const piece of await this.#open(ROUTES[name], params, request).finally(() =>
+        polling.abort(),
+      )) {
         limit.pause();
         yield piece;
         limit.restart();
@@ -156,6 +172,15 @@ export class AdminClient {
       throw new QuorateError('UNAVAILABLE', `the download from ${node} failed: ${why}`, { cause });
     } finally {
       limit.end();
+    }
+  }
+
+  /** Restarts the limit whenever the node passes its liveness check, until `signal` aborts. Never rejects. */
+  async #extendWhileAlive(node: string, limit: IdleLimit, signal: AbortSignal): Promise<void> {
+    for (let polls = 0; polls < MAX_LIVENESS_POLLS; polls += 1) {
+      if (!(await sleepUnlessAborted(globalTimers, LIVENESS_POLL_MS, signal))) return;
+      const [check] = await Promise.allSettled([this.#ask(ROUTES.live, {}, { node, signal })]);
+      if (check.status === 'fulfilled' && !signal.aborted) limit.restart();
     }
   }
 
@@ -226,13 +251,13 @@ export class AdminClient {
     request: Omit<HttpRequest, 'method' | 'target' | 'headers'>,
   ): Promise<AsyncIterable<Uint8Array>> {
     const query = formatQuery(params);
-    const { status, body } = await this.#send({
+    const { status, body, location } = await this.#send({
       ...request,
       method: route.method,
       target: query === '' ? route.path : `${route.path}?${query}`,
       headers: routeGroupOf(route) === 'Administer' ? { [ADMIN_REQUEST_HEADER]: '1' } : {},
     });
-    if (status !== 200) throw responseError(status, await readText(body));
+    if (status !== 200) throw responseError(status, await readText(body), location);
     return body;
   }
 }

@@ -7,6 +7,7 @@ import {
   type Outcome,
   QuorateError,
 } from '../wire/errors.ts';
+import { errorFromProxyResponse } from '../wire/proxy-failures.ts';
 import { messageOf } from '../wire/thrown.ts';
 import { fields } from './json.ts';
 
@@ -55,7 +56,7 @@ export function malformedResponseError(node: string, cause: unknown): QuorateErr
 }
 
 /** Returns the error in a response whose status is not 200. */
-export function responseError(status: number, body: string): QuorateError {
+export function responseError(status: number, body: string, location?: string): QuorateError {
   const parsed = v.safeParse(v.pipe(v.string(), v.parseJson(), errorSchema), body);
   // A proxy returns 502 or 504 if it has passed the request on and has lost the response.
   const mayBeFromProxy = status === 502 || status === 504;
@@ -63,13 +64,7 @@ export function responseError(status: number, body: string): QuorateError {
     const { code, message, details, outcome = mayBeFromProxy ? 'unknown' : 'not-applied' } = parsed.output;
     return new QuorateError(code, message, { outcome, details });
   }
-  return new QuorateError('UNAVAILABLE', `the node returned HTTP ${status}: ${body.trim()}`, {
-    outcome: status >= 500 ? 'unknown' : 'not-applied',
-    details:
-      status === 404
-        ? { hint: 'the node may be running an older version that does not support this path' }
-        : {},
-  });
+  return errorFromProxyResponse(status, body, location);
 }
 
 /** Returns the same error with another outcome, and with `hint` if one is given. */

@@ -18,7 +18,8 @@ export interface EtcdAddress {
 const AUTHENTICATE = ['Auth/Authenticate', AuthenticateRequest, AuthenticateResponse] as const;
 const RETRY_MS = 200;
 const RETRIED: ReadonlySet<number> = new Set([GRPC.UNAVAILABLE, GRPC.DEADLINE_EXCEEDED, GRPC.CANCELLED]);
-const UNREACHABLE_HINT = 'check the URLs and certificates with etcdctl endpoint health';
+const UNREACHABLE_HINT =
+  'check the URLs and certificates with etcdctl endpoint health; a proxy must support gRPC';
 const STALE_TOKEN = /invalid auth token|revision of auth store is old/u;
 
 export function isEtcdError(error: unknown, name: keyof typeof ETCD_ERRORS): boolean {

@@ -7,6 +7,7 @@ import { isConnectedTo, type MemberStatus } from '../../admin/status.ts';
 import { errorWithHint, QuorateError } from '../../wire/errors.ts';
 import { describeFailures, formatEndpoint, parseEndpoints } from '../../wire/names/endpoints.ts';
 import { type Lineage, findRecoveredCluster } from '../../wire/names/lineage.ts';
+import { isProxyError } from '../../wire/proxy-failures.ts';
 import { type ConnectionSettings, sendsPlaintextPassword } from './connection.ts';
 import { nodeClient } from './node-client.ts';
 
@@ -174,7 +175,8 @@ async function withNextStart(
 ): Promise<NodeReport> {
   if (node.status?.startProblems === undefined) return node;
   try {
-    const params = node.relayedBy === undefined ? {} : { node: node.id };
+    // The request names the node even at its own address, which may be that of a load balancer.
+    const params = { node: node.id };
     const options = { node: node.relayedBy ?? node.client, timeoutMs };
     const { problems } = await nodeClient(connection).call('nextStart', params, options);
     return { ...node, status: { ...node.status, startProblems: problems } };
@@ -222,7 +224,11 @@ export function buildReport(
       ' ',
     );
     const [cause] = unresponsive.flatMap(({ rejection }) => rejection ?? []);
-    throw new QuorateError(cause?.code ?? 'UNAVAILABLE', `no node responded (tried ${tried})`, { cause });
+    const details = isProxyError(cause) ? cause.details : {};
+    throw new QuorateError(cause?.code ?? 'UNAVAILABLE', `no node responded (tried ${tried})`, {
+      cause,
+      details,
+    });
   }
   const absent = buildMissingMemberReports(
     up,

@@ -7,7 +7,7 @@ import { lookup } from '../../client/dns-lookup.ts';
 import { readTlsDirectory } from '../../client/tls-directory.ts';
 import { type Outcome, QuorateError } from '../../wire/errors.ts';
 import { errorFromTlsFailure } from '../../wire/tls-failures.ts';
-import { TLS_PROBE_TARGET } from '../../wire/versions.ts';
+import { TLS_PROBE_TARGET, WANTS_PROGRESS } from '../../wire/versions.ts';
 import { markChangeSent } from '../terminal/interrupted-change.ts';
 import { type ConnectionSettings, isSecure, sendsPlaintextPassword } from './connection.ts';
 
@@ -43,7 +43,7 @@ function directSenderFor(
   connection: ConnectionSettings,
 ): (
   ...request: Parameters<SendRequest>
-) => Promise<{ readonly status: number; readonly body: IncomingMessage }> {
+) => Promise<Awaited<ReturnType<SendRequest>> & { readonly body: IncomingMessage }> {
   const { tls, accessToken, user, agent = false } = connection;
   const login = {
     ...(accessToken === undefined ? {} : { authorization: `Bearer ${accessToken}` }),
@@ -51,7 +51,8 @@ function directSenderFor(
   };
   return ({ node, method, target, headers, body, signal, onProgress }) =>
     new Promise((resolve, reject) => {
-      const options = { method, signal, headers: { ...headers, ...login }, lookup, agent };
+      const progress = onProgress === undefined ? {} : { 'keep-alive': WANTS_PROGRESS };
+      const options = { method, signal, headers: { ...headers, ...login, ...progress }, lookup, agent };
       const { ca, cert, key } = tls === undefined ? {} : readTlsDirectory(tls);
       const request = isSecure(connection)
         ? requestSecurely(`https://${node}${target}`, { ...options, ca, cert, key })
@@ -68,7 +69,9 @@ function directSenderFor(
         reject(rejection === null ? unreachableError(node, error, outcome) : withOutcome(rejection, outcome));
       });
       request.on('information', () => onProgress?.());
-      request.on('response', (response) => resolve({ status: response.statusCode ?? 0, body: response }));
+      request.on('response', (response) =>
+        resolve({ status: response.statusCode ?? 0, body: response, location: response.headers.location }),
+      );
       request.end(body);
     });
 }

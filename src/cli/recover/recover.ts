@@ -2,8 +2,9 @@
 import { systemClock } from '../../base/system-clock.ts';
 import { sleep } from '../../base/wait.ts';
 import { requestFailureKind } from '../../admin/failures.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import { invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import { formatEndpoint, parseEndpoints } from '../../wire/names/endpoints.ts';
+import { isProxyError } from '../../wire/proxy-failures.ts';
 import type { RecoveryAssessment } from '../../server/restore/recovery/assessment.ts';
 import { recover, type RecoveryOptions } from '../../server/restore/recovery/procedure.ts';
 import type { RecoveryRequest } from '../../server/restore/recovery/steps.ts';
@@ -27,11 +28,19 @@ export async function runRecover(
   options: Omit<RecoveryOptions, 'endpoints'>,
 ): Promise<void> {
   const endpoints = parseEndpoints(connection.endpoints).map(formatEndpoint);
+  const unchecked = new Set(endpoints);
   let before: RecoveryAssessment | null = null;
   const result = await recover(
     { ...options, endpoints },
     {
-      ask: (client, request, timeoutMs) => sendRecoveryRequest(connection, client, request, timeoutMs),
+      ask: async (client, request, timeoutMs) => {
+        const send = (): Promise<SurvivorReport | null> =>
+          sendRecoveryRequest(connection, client, request, timeoutMs);
+        const report = await send();
+        // The first request to an endpoint is a survey, which changes nothing and may be repeated.
+        if (report !== null && unchecked.delete(client)) await requireOneNode(client, report.id, send);
+        return report;
+      },
       sleep: (ms) => sleep(systemClock, ms),
       now: () => performance.now(),
       timeOfDayMs: () => Date.now(),
@@ -44,6 +53,26 @@ export async function runRecover(
   );
   const bump = options.bumpRevision === null ? '' : ` --bump-revision ${options.bumpRevision}`;
   await printResult({ out, repeatedFlags: `${bump}${connectionFlags}` }, result, before, Date.now());
+}
+
+/** How often an endpoint is asked again. Random balancing between two nodes then goes unnoticed once in 65,536 times. */
+const BALANCER_PROBES = 16;
+
+/**
+ * Throws if an address leads to several nodes. The recovery would overlook survivors, and send steps that cannot be undone
+ * to the wrong node. A path prefix is rejected too, because the nodes store the addresses of the survivors.
+ */
+async function requireOneNode(
+  client: string,
+  id: string,
+  survey: () => Promise<SurvivorReport | null>,
+): Promise<void> {
+  const reports = await Promise.all(Array.from({ length: BALANCER_PROBES }, survey));
+  if (!client.includes('/') && reports.every((report) => (report?.id ?? id) === id)) return;
+  throw invalidArgumentError(
+    `recover cannot work through the proxy or load balancer at ${client}`,
+    'set --endpoints to the client addresses of the surviving nodes',
+  );
 }
 
 /** Sends one step to a node. Resolves with null if no node responds there. */
@@ -59,8 +88,11 @@ export async function sendRecoveryRequest(
   } catch (error) {
     if (!QuorateError.is(error) || requestFailureKind(error) === 'malformed') throw error;
     // A node that rejects this principal, or whose certificate is not accepted, runs. It must not count as lost.
-    if (error.code === 'UNAVAILABLE') return null;
-    const { code, message, details, outcome } = error;
+    // Nor must a node whose proxy has responded without passing the request on.
+    const isIntercepted = isProxyError(error) && error.outcome === 'not-applied';
+    if (error.code === 'UNAVAILABLE' && !isIntercepted) return null;
+    const { message, details, outcome } = error;
+    const code = isIntercepted ? 'PROTOCOL_MISMATCH' : error.code;
     throw new QuorateError(code, `${client}: ${message}`, { details, outcome });
   }
 }

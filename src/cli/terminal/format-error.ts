@@ -2,6 +2,7 @@
 import { styleText } from 'node:util';
 import type { Logger } from 'pino';
 import { QuorateError } from '../../wire/errors.ts';
+import { isProxyError } from '../../wire/proxy-failures.ts';
 import { toPrintableJson, escapeKeepingNewlines } from './bytes-to-text.ts';
 import type { OutputStream } from './io.ts';
 
@@ -80,7 +81,7 @@ const HINTS: Partial<Record<QuorateError['code'], string>> = {
 
 /** Replaces the SDK's hint for UNAVAILABLE with one that names the flags of the command line. */
 export function withCliUnavailableHint(thrown: unknown): unknown {
-  if (!QuorateError.is(thrown) || thrown.code !== 'UNAVAILABLE') return thrown;
+  if (!QuorateError.is(thrown) || thrown.code !== 'UNAVAILABLE' || isProxyError(thrown)) return thrown;
   const { cause } = thrown;
   const runs = QuorateError.is(cause) && ['NO_QUORUM', 'NOT_BOOTSTRAPPED', 'REPAIRING'].includes(cause.code);
   return withHint(

@@ -35,24 +35,21 @@ export async function pollCluster(
   // Nodes do not relay metrics.
   const up = report.nodes.filter(({ status, relayedBy }) => status !== null && relayedBy === undefined);
   const counters = await Promise.all(
-    up.map(
-      async ({ id, client }) => [id, await fetchCounters(follower.connection, client, timeoutMs)] as const,
-    ),
+    up.map(({ client }) => fetchCounters(follower.connection, client, timeoutMs)),
   );
-  return {
-    report,
-    counters: new Map(counters.flatMap(([id, found]) => (found === null ? [] : [[id, found]]))),
-  };
+  return { report, counters: new Map(counters.filter((each) => each !== null)) };
 }
 
+/** Returns the counters with the ID of the node that has sent them, which a load balancer chooses anew for each request. */
 async function fetchCounters(
   connection: ConnectionSettings,
   client: string,
   timeoutMs: number,
-): Promise<NodeCounters | null> {
+): Promise<readonly [id: string, NodeCounters] | null> {
   try {
     const metrics = await nodeClient(connection).call('metrics', {}, { node: client, timeoutMs });
-    return parseCounters(metrics, performance.now());
+    const [, id = ''] = /^quorate_node_info\{id="([^"]*)"/mu.exec(metrics) ?? [];
+    return [id, parseCounters(metrics, performance.now())];
   } catch {
     // The metrics request failed, so show no metrics for this node. If the node is down, the next refresh shows that.
     return null;

@@ -97,7 +97,10 @@ async function pollRepeatedly(
     if (before !== null) shown += 1;
     if (shown < maxPolls)
       await sleep(systemClock, before === null ? Math.min(FIRST_RATES_MS, everyMs) : everyMs);
-    before = now;
+    // Earlier readings are kept, because a load balancer gives each poll the counters of another node.
+    const earlier: ClusterSample['counters'] = before?.counters ?? new Map();
+    const kept = [...earlier].filter(([id]) => now.report.nodes.some((node) => node.id === id));
+    before = { ...now, counters: new Map([...kept, ...now.counters]) };
   }
 }
 

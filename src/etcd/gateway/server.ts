@@ -145,7 +145,8 @@ async function writeStreamMessage(
   { link }: CallContext,
 ): Promise<void> {
   if (response.destroyed) return;
-  if (!response.headersSent) response.writeHead(200, HEADERS);
+  // Without this header, nginx holds back the events of a watch until its buffer is full.
+  if (!response.headersSent) response.writeHead(200, { ...HEADERS, 'x-accel-buffering': 'no' });
   // Send the message as a single HTTP chunk unless it is very large, because some clients parse each chunk separately.
   await link.writeResponseInOrder(
     response,

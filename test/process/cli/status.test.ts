@@ -42,7 +42,7 @@ test('status works with every port', async () => {
   });
   const { err } = await quorate(['status', '--endpoints', `quorate://${host}:${SHUNNED_PORT}`]);
   server.close();
-  expect(err).toContain('the node returned HTTP 418');
+  expect(err).toContain('HTTP 418');
 });
 
 test.each(['status', 'doctor'])(
@@ -57,6 +57,6 @@ test.each(['status', 'doctor'])(
     await once(server.listen(Number(port), host), 'listening');
     const { err } = await quorate([command, '--timeout', '60s', '--endpoints', address]);
     server.close();
-    expect(err).toContain('the node returned HTTP 418');
+    expect(err).toContain('HTTP 418');
   },
 );

@@ -26,6 +26,19 @@ test('a snapshot download succeeds although the node takes longer than --timeout
   expect(await text(downloadSnapshot(node, OPTIONS))).toBe('all');
 });
 
+test('without interim responses, a snapshot download waits only while the node is alive', {
+  tags: ['long'],
+}, async () => {
+  const [slow, frozen] = await Promise.all([
+    serve(({ url }, response) => void setTimeout(() => response.end('all'), url === '/livez' ? 0 : 5_000)),
+    serve(() => {}),
+  ]);
+  const failure = expect(text(downloadSnapshot(frozen, OPTIONS))).rejects.toThrow(
+    'no data received for 3000 ms',
+  );
+  expect((await Promise.all([text(downloadSnapshot(slow, OPTIONS)), failure]))[0]).toBe('all');
+});
+
 test('a download fails if the node stops responding', async () => {
   const node = await serve((_request, response) => void response.write('a part'));
   const failure = { code: 'UNAVAILABLE', message: expect.stringContaining('no data received for 50 ms') };

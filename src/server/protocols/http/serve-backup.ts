@@ -6,20 +6,22 @@
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { ROUTES } from '../../../admin/routes.ts';
+import { WANTS_PROGRESS } from '../../../wire/versions.ts';
 import { enforceMinRate, saveBackup } from '../../admin/backups.ts';
 import type { HttpExchange } from './exchange.ts';
 import { parseQuery } from '../../../admin/params.ts';
 
 /**
  * While the node writes the snapshot, it sends an interim response (102 Processing, RFC 2518) at this interval, to show
- * the client that the request is still in progress.
+ * a client that has asked for it that the request is still in progress.
  */
 const KEEP_ALIVE_MS = 1_000;
 
 export async function serveBackup({ response, url, admin, caller }: HttpExchange): Promise<void> {
   const { local, timeoutMs, everyMs = null, confirms } = parseQuery(ROUTES.snapshot.params, url.searchParams);
   const backup = { timeoutMs: local ? 'local' : timeoutMs, everyMs, confirms } as const;
-  const keepAlive = setInterval(() => response.writeProcessing(), KEEP_ALIVE_MS);
+  const wantsProgress = response.req.headers['keep-alive'] === WANTS_PROGRESS;
+  const keepAlive = wantsProgress ? setInterval(() => response.writeProcessing(), KEEP_ALIVE_MS) : undefined;
   const save = saveBackup({ admin, caller }, backup, async ({ id, bytes, pieces }) => {
     clearInterval(keepAlive);
     response.writeHead(200, {
