@@ -12,6 +12,7 @@ import { LoginForm } from './pages/login.tsx';
 import { QueuesPage } from './pages/queues.tsx';
 import { FeedbackArea } from './parts/feedback.tsx';
 import { SessionContext } from './parts/live.ts';
+import { OutageNotice } from './parts/outage-notice.tsx';
 import { EscapedName } from './parts/text.tsx';
 import { type PageAddress, linkTo, parseAddress } from './store/address.ts';
 import { openSession, type ConsoleSession } from './store/session.ts';
@@ -112,11 +113,7 @@ function Frame({
         </div>
       </header>
       <main>
-        {page !== '' && !hasService && (
-          <p class="notice warn" role="alert">
-            No leader is reachable. Data may be stale, and writes will fail.
-          </p>
-        )}
+        {!hasService && <OutageNotice showsHealth={page === ''} />}
         {current === undefined ? <p class="empty">Page not found.</p> : <current.View params={params} />}
       </main>
     </>

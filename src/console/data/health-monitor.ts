@@ -95,11 +95,13 @@ export class HealthMonitor {
     const now = performance.now();
     if ('failure' in response) return cluster.recordFailure(id ?? cluster.homeNodeId, response.failure, now);
     const { json: report, via } = response;
-    const isFirst = cluster.homeNodeId === null;
+    const formerHome = cluster.homeNodeId;
     if (id === null) cluster.recordHomeStatus(report, now, period);
     else cluster.recordStatus(id, report, now, period);
     // The first response names the other nodes, so poll them immediately.
-    if (isFirst) this.#pollAll();
+    if (formerHome === null) this.#pollAll();
+    // A load balancer has chosen another node, which this round polls by its ID anyway. The former one is still missing.
+    else if (id === null && formerHome !== report.id) return await this.#pollNode(formerHome);
     if (cluster.isOtherCluster(report) || report.id !== (id ?? report.id)) return;
     this.#via.set(report.id, via);
     await this.#pollEvents(report.id);

@@ -1,8 +1,10 @@
 /** Sends all HTTP requests of the page, with the login if the user has entered one. */
 import { AdminClient, type ArgumentsOf, type SendRequest } from '../../admin/client.ts';
-import { requestFailureKind } from '../../admin/failures.ts';
+import { requestFailureKind, responseError } from '../../admin/failures.ts';
 import { type ResponseOf, ROUTES, type RouteName } from '../../admin/routes.ts';
 import { QuorateError } from '../../wire/errors.ts';
+import { isProxyError } from '../../wire/proxy-failures.ts';
+import { CLIENT_SUBPROTOCOL, TLS_PROBE_TARGET } from '../../wire/versions.ts';
 import type { PollFailure } from './cluster-tracker.ts';
 import type { RequestTimes } from './events-report.ts';
 
@@ -56,6 +58,8 @@ export class NodeHttpClient {
       if (requestFailureKind(error) === 'late') return { failure: 'late' };
       if (requestFailureKind(error) === 'unreachable')
         return { failure: (await isReachable(node)) ? 'rejecting' : 'unreachable' };
+      // The response of a proxy shows neither that the node runs, nor that it rejects the login.
+      if (isProxyError(error)) return { failure: 'unreachable' };
       if (error.code === 'UNAUTHENTICATED' && node === ORIGIN_NODE) this.#onRejected();
       return { failure: AUTH_ERROR_CODES.has(error.code) ? 'locked' : 'rejecting' };
     }
@@ -69,11 +73,47 @@ function createRequestSender(login: LoginCredentials | null): SendRequest {
       method,
       signal,
       cache: 'no-store',
+      redirect: 'manual',
       headers: { ...headers, ...authorization },
       body: body?.slice() ?? null,
     });
-    return { status: response.status, body: piecesOf(response) };
+    return { status: statusOf(response), body: piecesOf(response) };
   };
+}
+
+/** A browser hides the status and the target of a redirect that it has not followed. */
+function statusOf({ type, status }: Response): number {
+  return type === 'opaqueredirect' ? 302 : status;
+}
+
+/**
+ * Returns why a WebSocket cannot get through to the node that served the page. Returns null if it can, or if nothing
+ * responds at all.
+ *
+ * A browser hides the response to a failed handshake. A POST carries the same `Origin` and `Host`, so it is rejected for
+ * the same reason, and its response is readable. A node that accepts both headers responds to the probe with 401.
+ */
+export async function findConnectionProblem(): Promise<string | null> {
+  const url = urlOf(ORIGIN_NODE, TLS_PROBE_TARGET);
+  try {
+    const signal = AbortSignal.timeout(TIMEOUT_MS);
+    const response = await fetch(url, { method: 'POST', redirect: 'manual', signal });
+    const error = responseError(statusOf(response), await response.text());
+    if (!response.ok && (isProxyError(error) || error.code !== 'UNAUTHENTICATED')) return error.message;
+  } catch {
+    return null;
+  }
+  if (await opensWebSocket(url.replace('http', 'ws'))) return null;
+  return 'HTTP requests reach the node, but WebSockets do not; a proxy must forward the Upgrade and Connection headers';
+}
+
+/** A node completes the handshake of a page's probe in every phase, and then closes the connection. */
+function opensWebSocket(url: string): Promise<boolean> {
+  return new Promise((resolve) => {
+    const socket = new WebSocket(url, CLIENT_SUBPROTOCOL);
+    socket.addEventListener('open', () => resolve(true));
+    socket.addEventListener('close', () => resolve(false));
+  });
 }
 
 /** Not every browser can iterate over a stream. */

@@ -27,13 +27,19 @@ export async function openSession(
   );
   if (first.isRejected) return null;
   const [scheme, port] = location.protocol === 'https:' ? ['quorates', '443'] : ['quorate', '80'];
-  const url = `${scheme}://${location.hostname}:${location.port || port}`;
+  // A proxy may serve the page under a path prefix. Characters such as `,` and `@` have a meaning in the SDK's URL.
+  const prefix = new URL('.', document.baseURI).pathname.replaceAll(/[^\w/.~%:+-]/gu, percentEncode);
+  const url = `${scheme}://${location.hostname}:${location.port || port}${prefix}`;
   const db = await connect(url, { ...login, lazy: true, clientName: CONSOLE_CLIENT_NAME });
   // A first call makes the client learn the other nodes while this one still runs. The views report failures.
   db.txn({ do: [] }).catch(() => {});
   const nodes = new NodeHttpClient(login, onEnded);
   const permissions = new LoginPermissions('json' in whoami ? whoami.json : undefined);
   return { login, permissions, db, nodes, health: new HealthMonitor(nodes) };
+}
+
+function percentEncode(character: string): string {
+  return `%${character.charCodeAt(0).toString(16)}`;
 }
 
 /** Returns the options of a read of keys. While the cluster has no leader, one node responds from its own state. */
