@@ -136,6 +136,11 @@ const TABLE = {
     onlyFull: true,
   },
   haproxy: { offers: 'a load balancer in front of the nodes', programs: [HAPROXY], onlyFull: true },
+  nginx: {
+    offers: 'a reverse proxy in front of the nodes',
+    programs: [{ program: 'nginx', packages: ['nginx'] }],
+    onlyFull: true,
+  },
   prometheus: {
     offers: 'the metrics and the alert rules',
     programs: [{ program: 'prometheus', packages: ['prometheus'] }],

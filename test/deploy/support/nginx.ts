@@ -1,0 +1,43 @@
+import { once } from 'node:events';
+import { mkdtemp, writeFile } from 'node:fs/promises';
+import { connect } from 'node:net';
+import path from 'node:path';
+import { onTestFailed } from 'vitest';
+
+import { parseEndpoint } from '../../../src/wire/names/endpoints.ts';
+import type { Cluster } from '../../support/cluster.ts';
+import { freeAddresses } from '../../support/harness/free-ports.mjs';
+import { waitFor } from '../../support/harness/wait-for.mjs';
+import { startProgram } from './program.ts';
+
+export interface Nginx extends AsyncDisposable {
+  /** HOST:PORT */
+  readonly address: string;
+}
+
+/** Starts nginx. `configure` returns the content of its `http` block, which must listen on `address`. */
+export async function startNginx(cluster: Cluster, configure: (address: string) => string): Promise<Nginx> {
+  const dir = await mkdtemp(path.join(cluster.backend.dir, 'nginx-'));
+  const [address = ''] = await freeAddresses(1);
+  const temporary = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map(
+    (name) => `${name}_temp_path ${name};`,
+  );
+  // Without a master process, nginx keeps the user of the test, and leaves no worker behind if it is killed.
+  const main = 'daemon off; master_process off; pid nginx.pid; events {}';
+  const file = path.join(dir, 'nginx.conf');
+  await writeFile(
+    file,
+    `${main}\nhttp {\naccess_log off; ${temporary.join(' ')}\n${configure(address)}\n}\n`,
+  );
+  const program = startProgram('nginx', ['-p', dir, '-c', file, '-e', 'stderr']);
+  onTestFailed(() => {
+    process.stderr.write(program.said());
+  });
+  await waitFor('nginx listens', async () => {
+    const socket = connect(parseEndpoint(address));
+    const [result] = await Promise.allSettled([once(socket, 'connect')]);
+    socket.destroy();
+    return result.status === 'fulfilled' || undefined;
+  });
+  return { address, [Symbol.asyncDispose]: () => program[Symbol.asyncDispose]() };
+}
