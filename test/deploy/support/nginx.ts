@@ -6,7 +6,7 @@ import { onTestFailed } from 'vitest';
 
 import { parseEndpoint } from '../../../src/wire/names/endpoints.ts';
 import type { Cluster } from '../../support/cluster.ts';
-import { freeAddresses } from '../../support/harness/free-ports.mjs';
+import { freePorts } from '../../support/harness/free-ports.mjs';
 import { waitFor } from '../../support/harness/wait-for.mjs';
 import { startProgram } from './program.ts';
 
@@ -18,7 +18,11 @@ export interface Nginx extends AsyncDisposable {
 /** Starts nginx. `configure` returns the content of its `http` block, which must listen on `address`. */
 export async function startNginx(cluster: Cluster, configure: (address: string) => string): Promise<Nginx> {
   const dir = await mkdtemp(path.join(cluster.backend.dir, 'nginx-'));
-  const [address = ''] = await freeAddresses(1);
+  // The certificates of the nodes are valid for this host. `freePorts` looks at 127.0.0.1, so it can return their ports.
+  const { host } = parseEndpoint(cluster.node('n1').client);
+  const taken = cluster.nodes.flatMap(({ client, addresses }) => [client, addresses.client, addresses.peer]);
+  const ports = await freePorts(taken.length + 1);
+  const address = ports.map((port) => `${host}:${port}`).find((each) => !taken.includes(each)) ?? '';
   const temporary = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map(
     (name) => `${name}_temp_path ${name};`,
   );
