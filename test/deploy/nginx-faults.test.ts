@@ -110,7 +110,7 @@ test('a prefix that is not stripped, a body limit and a port that needs TLS are 
     'unknown path /kv/v1/status',
   );
   const applied = await quorate(['access', 'apply', '-', '--yes', '--endpoints', nginx.address], {
-    input: 'user ann all',
+    input: 'auth off\nuser ann use app/*',
   });
   expect(applied.err).toMatch(/^error\[REQUEST_TOO_LARGE\].*the body size limit of a proxy/u);
   await expect(connect(`quorates://${nginx.address}`)).rejects.toThrow('the server does not use TLS');
