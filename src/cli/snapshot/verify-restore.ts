@@ -144,9 +144,11 @@ export async function restoreSnapshot(
     io.stderr.write('Do not repeat the restore on the other hosts: each run creates a different cluster.\n');
 }
 
-function describeAge({ ageMs, due }: NewCluster, { preserveTtls }: RestoreFlags): string {
+function describeAge({ ageMs, due, restored }: NewCluster, { preserveTtls }: RestoreFlags): string {
   const age =
-    ageMs === undefined ? 'The backup age is unknown' : `The backup is ${formatDuration(ageMs)} old`;
+    ageMs === undefined
+      ? 'The backup age is unknown'
+      : `The restored time is ${new Date(restored.stateAtMs ?? 0).toISOString()}. The backup is ${formatDuration(ageMs)} old`;
   if (ageMs === undefined || preserveTtls === true)
     return `${age}. Remaining TTLs and job delays are preserved.\n`;
   return (

@@ -71,6 +71,7 @@ test(
     await using job = new Running(['snapshot', 'save', dir, '--every', '1h', '--log', ...endpoints]);
     await job.logs(/the log archive is up to date/u);
     const db = await cluster.connect();
+    const writtenAtMs = Date.now();
     await db.put('short', 'x', { ttlMs: TTL_MS });
     await db.queue('mails').push('hello', { delayMs: TTL_MS });
     const { revision } = await db.put('long', 'x', { ttlMs: 3_600_000 });
@@ -93,6 +94,9 @@ test(
       const { restore, ...planned } = await planRestored(source, cluster, `restored-${place}`);
       await using fresh = planned.fresh;
       const { err } = await quorate([...restore, ...flags]);
+      const restoredAtMs = Date.parse(/The restored time is (\S+Z)/u.exec(err)?.[1] ?? '');
+      expect(restoredAtMs, err).toBeGreaterThanOrEqual(writtenAtMs);
+      expect(restoredAtMs, err).toBeLessThan(dueAtMs);
       await fresh.startAll();
       const next = await fresh.connect();
       const preserveTtls = flags.includes('--preserve-ttls');

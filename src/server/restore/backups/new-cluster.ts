@@ -53,8 +53,15 @@ export interface NewCluster extends RestoredCluster {
   readonly directories: readonly string[];
   /** The access rules of the restored state. */
   readonly access: AccessRules;
-  /** What the backup holds. The new cluster begins at a higher revision. */
-  readonly restored: { readonly revision: number; readonly keyCount: number };
+  /**
+   * What the backup holds. The new cluster begins at a higher revision. `stateAtMs` is the Unix time at which the original
+   * cluster had this state; undefined if it is unknown.
+   */
+  readonly restored: {
+    readonly revision: number;
+    readonly keyCount: number;
+    readonly stateAtMs: number | undefined;
+  };
 }
 
 /**
@@ -88,7 +95,7 @@ export async function restoreWithStateOptions(
     await staging.publish(names);
     return {
       ...made,
-      restored: { revision, keyCount },
+      restored: { revision, keyCount, stateAtMs: loaded.manifest.stateAtMs },
       access: loaded.machine.access.rules,
       directories: names.map((name) => path.join(output, name)),
     };
