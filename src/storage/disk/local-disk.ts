@@ -32,14 +32,15 @@ import { errorCodeOf } from '../../wire/thrown.ts';
 
 const PRIVATE_DIRECTORY_MODE = 0o700;
 /**
- * Directories that a file system keeps in the root of a volume: ext4, NetApp, Snapper and ZFS. They are ignored when a data
- * directory is listed.
+ * Directories that others keep in the root of a volume: ext4, NetApp, Snapper, ZFS, and the Helm chart's restore.sh, which
+ * has nowhere else to keep the old data. They are ignored when a data directory is listed.
  */
 const VOLUME_SYSTEM_DIRECTORIES: ReadonlySet<string> = new Set([
   'lost+found',
   '.snapshot',
   '.snapshots',
   '.zfs',
+  'before-restore',
 ]);
 
 class LocalDisk implements Disk {

@@ -350,7 +350,7 @@ test('a node uses a volume and an audit file that belong to another user and to 
 }, async () => {
   const there = await place();
   const audit = path.join(there.dir, 'audit');
-  for (const name of ['lost+found', '.snapshot'])
+  for (const name of ['lost+found', '.snapshot', 'before-restore'])
     await mkdir(path.join(there.data, name), { recursive: true });
   await writeFile(audit, '');
   for (const [file, mode] of [
