@@ -1,41 +1,132 @@
 #!/bin/sh
-# Restores a backup to a new volume for the first node of a stopped release, in kubectl's current namespace.
+# Restores a backup to the first node of a stopped release, in kubectl's current namespace. It deletes no data:
+#
+#   1  restore the backup into scratch space. --dry-run ends here, and also works while the release runs
+#   2  copy the result to the volume of the first node, next to its data
+#   3  on every volume, move the old data to /data/before-restore/TIME, which nodes ignore
+#   4  move the restored data into place
+#
+# Step 4 is last, so the original and the restored cluster can never both start. The script is safe to rerun.
 # See docs/operate/kubernetes.md for the steps before and after.
 set -eu
+
+USAGE='usage: restore.sh NAME /backups|- [--dry-run] [--revision N | --time TIME] [--history ID] [--preserve-ttls]
+NAME is the name of the StatefulSet. With -, a snapshot file is read from standard input.'
+GUIDE=docs/operate/kubernetes.md
+STAGING=/data/before-restore/.staging
+
+# Arguments: FROM TO. Creates TO, and durably moves the node's files there.
+MOVE='const [from, to] = process.argv.slice(1);
+  fs.mkdirSync(to, { recursive: true });
+  for (const name of fs.readdirSync(from))
+    if (!/^(\.|lost\+found$|before-restore$)/.test(name)) fs.renameSync(path.join(from, name), path.join(to, name));
+  for (const directory of [to, path.dirname(to), from]) fs.fsyncSync(fs.openSync(directory));'
+REMOVE='fs.rmSync(process.argv[1], { recursive: true, force: true })'
 
 fail() {
   echo "$*" >&2
   exit 1
 }
 
-[ $# -ge 2 ] || fail "usage: restore.sh RELEASE /backups|- [--revision N | --time TIME] [--history ID] [--preserve-ttls]"
-release=$1
+# config KEY: prints an entry of the release's ConfigMap.
+config() {
+  kubectl get "configmap/$name" --output="jsonpath={.data.$1}"
+}
+
+# run_in POD COMMAND...
+run_in() {
+  target=$1
+  shift
+  kubectl exec "$target" --container=restore -- "$@"
+}
+
+# await_pod POD HINT
+await_pod() {
+  kubectl wait --for=condition=Ready "pod/$1" --timeout=5m >/dev/null && return
+  kubectl get events --field-selector="involvedObject.name=$1" >&2
+  fail "The pod $1 did not start. $2"
+}
+
+require_stopped() {
+  replicas=$(kubectl get "statefulset/$name" --output='jsonpath={.spec.replicas}')
+  [ "$replicas" = 0 ] || fail "$name is not stopped. Upgrade the release with --set stopped=true."
+  kubectl wait --for=delete --timeout=2m $(seq -f "pod/$name-%g" 0 4) >/dev/null ||
+    fail "A node may still be running. If its worker is dead, see $GUIDE#replace-a-dead-worker."
+}
+
+is_dry_run=false
+for argument; do
+  shift
+  if [ "$argument" = --dry-run ]; then is_dry_run=true; else set -- "$@" "$argument"; fi
+done
+case ${2-} in
+  -) source=stdin ;;
+  /backups | /backups/*) source=backups ;;
+  *) fail "$USAGE" ;;
+esac
+name=$1
 shift
-pod=pod/$release-restore
+trial=$name-restore
+all_pods="$trial $(seq -f "$trial-%g" 0 4 | xargs)"
 
-replicas=$(kubectl get "statefulset/$release" --output='jsonpath={.spec.replicas}')
-[ "$replicas" = 0 ] || fail "Nothing was restored: release $release is not stopped. Upgrade it with --set stopped=true."
-
-# Nodes that kept their data could run the original cluster next to the restored one.
-claims=$(kubectl get pvc --ignore-not-found --output=name $(seq -f "data-$release-%g" 0 4))
-[ -z "$claims" ] || fail "Nothing was restored: these volumes may contain data. Save what you need, then delete them:
-$claims"
-
-manifest=$(kubectl get "configmap/$release" --output='jsonpath={.data.restore}')
-printf '%s\n' "$manifest" | kubectl create --filename=-
-trap 'kubectl delete "$pod"; fail "Nothing was restored. Inspect pvc/data-$release-0, and delete it before you rerun the command."' EXIT
+# The pods of another run must not be deleted, so this list is empty until the first pod is created.
+own_pods=
+outcome='Nothing was restored, and no data was changed.'
+trap '[ -z "$own_pods" ] || kubectl delete pod --ignore-not-found --timeout=1m $own_pods >/dev/null || true; echo "$outcome"' EXIT
 trap 'exit 1' HUP INT TERM
 
-peers=$(kubectl get "configmap/$release" --output='jsonpath={.data.peers}')
-kubectl wait --for=condition=Ready "$pod" --timeout=10m
+$is_dry_run || require_stopped
+peers=$(config peers)
+first_peer=${peers%%,*}
+manifest=$(config "$source-trial-pod")
+[ -n "$manifest" ] || fail "$name has no backup volume. Set backup.existingClaim, or restore a local file."
+printf '%s\n' "$manifest" | kubectl create --filename=- >/dev/null ||
+  fail "If an earlier run was killed, delete its pods: kubectl delete pod --ignore-not-found $all_pods"
+own_pods=$all_pods
+await_pod "$trial" 'It needs the resources of a node, and the backup volume if you restore from it. Stopping the release frees both.'
 
-# A new claim can bind to a pre-provisioned volume that has data. The script deletes the claim only if it was empty.
-files=$(kubectl exec "$pod" -- node --print 'fs.readdirSync("/data").filter((name) => name !== "lost+found" && name[0] !== ".").join(" ")')
-[ -z "$files" ] || fail "The new volume is not empty: $files"
-trap 'kubectl delete "$pod" "pvc/data-$release-0"; fail "Nothing was restored. Fix the cause and rerun the command."' EXIT
+report=$(kubectl exec --stdin "$trial" --container=restore -- \
+  quorate snapshot restore "$@" --data /data --cluster "$name" --peers "$first_peer" 2>&1 >/dev/null) ||
+  fail "$report
+The trial restore failed. If it was killed, raise resources.limits.memory, or free disk space on the worker."
+# The command's closing advice does not apply to scratch space.
+printf '%s\n' "$report" | sed '/^Start the node/d'
+if $is_dry_run; then
+  outcome='The trial restore succeeded. No data was changed.'
+  exit 0
+fi
 
-kubectl exec --stdin "$pod" -- quorate snapshot restore "$@" --data /data --cluster "$release" --peers "${peers%%,*}"
+# The first node is last: its volume may be new, and must then avoid the workers of the other volumes.
+indexes=
+manifest=$(config volume-pod)
+for index in 4 3 2 1 0; do
+  claim=$(kubectl get "pvc/data-$name-$index" --ignore-not-found --output=name)
+  if [ -z "$claim" ]; then
+    [ "$index" = 0 ] || continue
+    config first-claim | kubectl create --filename=-
+  fi
+  printf '%s\n' "$manifest" | sed "s/@INDEX@/$index/g" | kubectl create --filename=- >/dev/null
+  await_pod "$trial-$index" "If its volume is permanently lost, delete pvc/data-$name-$index and rerun the command."
+  indexes="$indexes $index"
+done
 
-trap - EXIT
-kubectl delete "$pod"
-echo "Restored $release-0. Upgrade the release with --set stopped=false, then run quorate member add for each other node."
+# One pod cannot mount volumes from several zones, so the state travels as a snapshot, which the receiver verifies.
+# The trial restore has already subtracted the age of the backup from the TTLs.
+run_in "$trial-0" node -e "$REMOVE" $STAGING
+report=$({
+  run_in "$trial" quorate snapshot save - --data /data |
+    kubectl exec --stdin "$trial-0" --container=restore -- \
+      quorate snapshot restore - --preserve-ttls --dir $STAGING --cluster "$name" --peers "$first_peer" >/dev/null
+} 2>&1) || fail "$report
+The copy to pvc/data-$name-0 failed. The volume needs space for both the old and the restored data."
+
+# A GitOps controller may have started the nodes in the meantime.
+require_stopped
+old=/data/before-restore/$(date -u +%Y%m%dT%H%M%SZ)
+outcome="The restore is incomplete: keep the release stopped, and rerun the command. Each volume has its old data in /data or $old."
+for index in $indexes; do
+  run_in "$trial-$index" node -e "$MOVE" /data "$old"
+done
+run_in "$trial-0" node -e "$MOVE" "$STAGING/$name-0" /data
+outcome="Restored $name-0. Each volume keeps its old data in $old.
+Upgrade the release with --set stopped=false, then run quorate member add for each other node."

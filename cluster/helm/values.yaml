@@ -1,7 +1,14 @@
 # See docs/operate/kubernetes.md.
+# For a parent chart, whose dependency has `condition: quorate.enabled`.
+enabled: true
+# Objects are named RELEASE-quorate, or RELEASE if that contains "quorate". Do not change the name after installation.
+nameOverride: ""
+fullnameOverride: ""
+
 image:
   repository: "" # Required. Build the image from cluster/Dockerfile.
   tag: "" # Defaults to the chart's appVersion.
+  pullPolicy: ""
   pullSecrets: [] # For example, [{ name: registry }].
 
 # 3 or 5. Changing it also requires `quorate member add` or `quorate member remove`.
@@ -15,9 +22,33 @@ storage: { size: 20Gi, className: "" }
 resources:
   requests: { cpu: "1", memory: 2Gi }
   limits: { memory: 2Gi }
+clusterDomain: cluster.local
+
+# "hard" requires one worker per node. With "soft", nodes can share a worker, whose failure then causes quorum loss.
+podAntiAffinityPreset: hard
+# Added to that rule. Its nodeAffinity also applies to the other pods.
+affinity: {}
+# Merged into the pod template of the nodes, whose container is named "quorate".
+podTemplate: {}
+
+# These apply to all pods.
 nodeSelector: {}
 tolerations: []
-clusterDomain: cluster.local
+podLabels: {}
+podAnnotations: {}
+serviceAccount: { create: false, name: "", annotations: {} }
+# On OpenShift, the three default IDs are omitted.
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 10001
+  runAsGroup: 10001
+  fsGroup: 10001
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: { type: RuntimeDefault }
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: { drop: [ALL] }
 
 certManager:
   # For example, { name: quorate-ca, kind: Issuer }. If empty, create the Secrets with `quorate certs`.
@@ -35,6 +66,8 @@ backup:
   resources:
     requests: { cpu: 100m, memory: 512Mi }
     limits: { memory: 2Gi }
+  # Merged into the pod template, whose container is named "backup". A sidecar can mount the volume "backups".
+  podTemplate: {}
 
 drill:
   enabled: false

@@ -1,6 +1,6 @@
 {{- with .Values.certManager.issuerRef }}
 {{- range $owner := concat (until (int $.Values.replicas)) (list "root" "backup" "drill") }}
-{{- $name := printf "%s-%v" $.Release.Name $owner }}
+{{- $name := printf "%s-%v" (include "quorate.fullname" $) $owner }}
 ---
 apiVersion: cert-manager.io/v1
 kind: Certificate

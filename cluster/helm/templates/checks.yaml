@@ -1,6 +1,12 @@
 {{- /* The name must be valid for a Service, and NAME-drill for a CronJob (52 characters). */}}
-{{- if not (regexMatch "^[a-z][a-z0-9-]{0,45}$" .Release.Name) }}
-{{- fail (printf "release name %q must start with a letter and have at most 46 letters, digits and dashes" .Release.Name) }}
+{{- $fullname := include "quorate.fullname" . }}
+{{- if not (regexMatch "^[a-z]([a-z0-9-]{0,44}[a-z0-9])?$" $fullname) }}
+{{- fail (printf "the name %q must start with a letter and have at most 46 letters, digits and dashes: change the release name, or set fullnameOverride" $fullname) }}
+{{- end }}
+
+{{- /* Helm does not render a subchart whose condition is false. */}}
+{{- if not .Values.enabled }}
+{{- fail (printf "enabled=false requires \"condition: %s.enabled\" in the dependencies of a parent chart. To stop the pods, set stopped=true" .Chart.Name) }}
 {{- end }}
 
 {{- if and .Values.metrics.podMonitor (not .Values.metrics.enabled) }}
@@ -13,7 +19,7 @@
 
 {{- /* With three of five voters left, the next restart would lose quorum. A removed member is not ready. */}}
 {{- range untilStep (int .Values.replicas) 5 1 }}
-{{- $name := printf "%s-%d" $.Release.Name . }}
+{{- $name := printf "%s-%d" $fullname . }}
 {{- range dig "status" "conditions" list (lookup "v1" "Pod" $.Release.Namespace $name) }}
 {{- if and (eq .type "Ready") (eq .status "True") }}
 {{- fail (printf "%s is still a member: set replicas=5, or first run quorate member remove %s" $name $name) }}

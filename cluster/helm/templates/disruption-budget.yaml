@@ -1,7 +1,8 @@
+{{- $name := include "quorate.fullname" . -}}
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: {{ quote .Release.Name }}
+  name: {{ quote $name }}
   namespace: {{ quote .Release.Namespace }}
   labels: {{ include "quorate.labels" (list . "node") }}
 spec:

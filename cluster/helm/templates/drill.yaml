@@ -1,8 +1,9 @@
+{{- $name := include "quorate.fullname" . -}}
 {{- if .Values.drill.enabled }}
 apiVersion: batch/v1
 kind: CronJob
 metadata:
-  name: {{ .Release.Name }}-drill
+  name: {{ $name }}-drill
   namespace: {{ quote .Release.Namespace }}
   labels: {{ include "quorate.labels" (list . "drill") }}
 spec:
@@ -18,9 +19,10 @@ spec:
       activeDeadlineSeconds: 300
       template:
         metadata:
-          labels: {{ include "quorate.labels" (list . "drill") }}
+          {{- include "quorate.podMetadata" (list . "drill") | nindent 10 }}
         spec:
           {{- include "quorate.pod" . | nindent 10 }}
+          affinity: {{ pick (.Values.affinity | default dict) "nodeAffinity" | toJson }}
           restartPolicy: Never
           containers:
             - name: drill
@@ -36,7 +38,7 @@ spec:
           volumes:
             - name: certs
               secret:
-                secretName: {{ .Release.Name }}-drill-tls
+                secretName: {{ $name }}-drill-tls
                 defaultMode: 0440
                 items: {{ include "quorate.tlsItems" "" }}
 {{- end }}

@@ -1,8 +1,9 @@
+{{- $name := include "quorate.fullname" . -}}
 {{- if .Values.metrics.podMonitor }}
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
-  name: {{ quote .Release.Name }}
+  name: {{ quote $name }}
   namespace: {{ quote .Release.Namespace }}
   labels: {{ toJson .Values.metrics.labels }}
 spec:
@@ -13,7 +14,7 @@ spec:
       interval: 15s
       relabelings:
         # The alerts expect one job per cluster, with a name that begins with "quorate".
-        - { action: replace, targetLabel: job, replacement: quorate/{{ .Release.Namespace }}/{{ .Release.Name }} }
+        - { action: replace, targetLabel: job, replacement: quorate/{{ .Release.Namespace }}/{{ $name }} }
         # Unlike its address, a pod's name survives a restart.
         - { action: replace, targetLabel: instance, sourceLabels: [__meta_kubernetes_pod_name] }
 {{- end }}
@@ -22,7 +23,7 @@ spec:
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
-  name: {{ quote .Release.Name }}
+  name: {{ quote $name }}
   namespace: {{ quote .Release.Namespace }}
   labels: {{ toJson .Values.metrics.labels }}
 spec:

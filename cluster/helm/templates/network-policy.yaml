@@ -1,9 +1,10 @@
+{{- $name := include "quorate.fullname" . -}}
 {{- if .Values.networkPolicy.enabled }}
 # Probes need no rule: Kubernetes always allows traffic from a pod's own host.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
-  name: {{ quote .Release.Name }}
+  name: {{ quote $name }}
   namespace: {{ quote .Release.Namespace }}
   labels: {{ include "quorate.labels" (list . "node") }}
 spec:
@@ -18,7 +19,7 @@ spec:
     - ports: [{ port: 7400 }]
       from:
         - podSelector:
-            matchLabels: { app.kubernetes.io/name: quorate, app.kubernetes.io/instance: {{ quote .Release.Name }} }
+            matchLabels: { app.kubernetes.io/name: {{ include "quorate.name" . | quote }}, app.kubernetes.io/instance: {{ quote .Release.Name }} }
         {{- range .Values.networkPolicy.clients }}
         - {{ toJson . }}
         {{- end }}

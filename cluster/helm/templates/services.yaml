@@ -1,8 +1,9 @@
+{{- $name := include "quorate.fullname" . -}}
 # Peers resolve each other's pod names before they are ready.
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ .Release.Name }}-peers
+  name: {{ $name }}-peers
   namespace: {{ quote .Release.Namespace }}
   labels: {{ include "quorate.labels" (list . "node") }}
 spec:
@@ -16,7 +17,7 @@ spec:
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ quote .Release.Name }}
+  name: {{ quote $name }}
   namespace: {{ quote .Release.Namespace }}
   labels: {{ include "quorate.labels" (list . "node") }}
 spec:

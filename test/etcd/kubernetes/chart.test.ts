@@ -12,6 +12,8 @@ import { readdir, readFile, writeFile } from 'node:fs/promises';
 
 import { afterAll, beforeAll, beforeEach, expect, onTestFailed, test } from 'vitest';
 
+import { linesOf } from '../../support/engine/command.mjs';
+import type { SupervisedProcess } from '../../support/harness/supervised-process.mjs';
 import { waitFor } from '../../support/harness/wait-for.mjs';
 import { milliseconds, report } from '../../support/report.ts';
 import type { ApiList, ApiObject } from './support/api.ts';
@@ -29,6 +31,7 @@ const PODS = '/api/v1/namespaces/store/pods';
 const TIMEOUT = `--timeout=${PATIENCE_MS}ms`;
 
 interface Pod extends ApiObject {
+  readonly spec: { readonly nodeName: string };
   readonly status: {
     readonly phase: string;
     readonly podIP: string;
@@ -52,13 +55,14 @@ afterAll(removeControlGroups);
 const network = networkOfFile();
 let plane: ControlPlane;
 let runbook: Runbook;
-/** The keys and values before the volumes were deleted. */
-let original: string;
+let machines: readonly SupervisedProcess[];
+/** The ID and the last keys and values of the cluster that was bootstrapped. */
+let original: { readonly clusterId: string; readonly keys: string };
 
 beforeAll(async () => {
   plane = await ControlPlane.plan(network());
   await plane.startApiServer(await Store.start(network(), { kind: 'quorate', nodes: 1 }));
-  await Promise.all([plane.startControllers(), startMachines(network(), plane, 5)]);
+  [machines] = await Promise.all([startMachines(network(), plane, 5), plane.startControllers()]);
   await kubectl('create', 'namespace', 'apps');
   await plane.untilUsable('apps');
   runbook = await Runbook.create(network(), plane);
@@ -74,13 +78,13 @@ beforeEach(() => {
 });
 
 test('three pods wait until quorate init, through a forwarded port, bootstraps the cluster', async () => {
-  await runbook.follow('Install', 1, 1);
+  await runbook.follow('Install', { last: 1 });
   await kubectl('label', 'namespace/store', 'pod-security.kubernetes.io/enforce=restricted');
-  await runbook.follow('Install', 2, 4);
+  await runbook.follow('Install', { first: 2, last: 4 });
   await untilPods(3, ({ status }) => status.phase === 'Running');
   await reserveProcessors(5);
 
-  await runbook.follow('Install', 5);
+  await runbook.follow('Install', { first: 5 });
 
   await createClientFiles();
   await startClient(['load/sdk-load.mjs']);
@@ -149,17 +153,47 @@ test('Prometheus scrapes every pod without credentials, and accepts every dashbo
   await prometheus.stop();
 });
 
-test('the cluster scales to five nodes and back without a restart, and no call fails', async () => {
+test('the cluster scales to five nodes without a restart, and no call fails', async () => {
   const before = await untilPods(3, isReady);
+
   await runbook.follow('Scale to five nodes');
+
   await untilWhole(5);
+  expect(uidsOf(await untilPods(5, isReady))).toEqual(expect.arrayContaining(uidsOf(before)));
+  await expectNoFailedCall();
+});
+
+test('after helm rollback has left five voters on three pods, an upgrade is rejected, and the repair works', async () => {
+  await runbook.shell('helm rollback quorate');
+  await untilPods(3, isReady);
+
+  await expect(runbook.follow('Upgrade or change settings')).rejects.toThrow('unhealthy');
+  await runbook.follow('Roll back a release');
+
+  await untilWhole(5);
+  await expectNoFailedCall();
+});
+
+test('scaling down deletes nothing if the members could not be removed', async () => {
+  // The port is not forwarded.
+  expect(await runbook.paste('Scale to three nodes', { first: 2 })).toContain('UNAVAILABLE');
+
+  await kubectl('get', 'secret/quorate-3-tls', 'secret/quorate-4-tls');
+  await expectBoundClaims(5);
+});
+
+test('the cluster scales back to three nodes without a restart, and no call fails', async () => {
+  const before = await untilPods(5, isReady);
   // Its removal is hardest while it leads.
   await quorate('transfer', '--to', 'quorate-3');
   await expectNoFailedCall();
 
   await expect(runbook.shell(`${UPGRADE} --set replicas=3`)).rejects.toThrow('quorate-3 is still a member');
   await runbook.follow('Scale to three nodes');
+  // The guide says that the step can be repeated.
+  await runbook.follow('Scale to three nodes');
 
+  await expectBoundClaims(3);
   await untilPods(3, (pod) => before.some(({ metadata }) => metadata.uid === pod.metadata.uid));
   await untilWhole(3);
   await expectNoFailedCall();
@@ -189,8 +223,6 @@ test('the drill succeeds, and no call fails', async () => {
 
 test('scheduled backups run under access rules, and old ones are deleted', async () => {
   for (const key of ['app/a', 'app/b']) await quorate('put', key, `value of ${key}`);
-  original = await quorate('scan', 'app/', '--output', 'json');
-  expect(original).toContain('app/b');
   const before = await listSnapshots();
   expect(before).not.toEqual([]);
 
@@ -204,37 +236,73 @@ test('scheduled backups run under access rules, and old ones are deleted', async
     },
     PATIENCE_MS,
   );
+  await runbook.shell(`${UPGRADE} --set backup.every=6h --set backup.keep=28`);
+  await kubectl('rollout', 'status', 'deployment/quorate-backup', TIMEOUT);
   await runbook.follow('Back up');
   await expectNoFailedCall();
 });
 
-test('no empty cluster appears after all data volumes are deleted, even after an upgrade', async () => {
+test('the original cluster resumes if the trial restore fails and the next steps are pasted', async () => {
   await plane.kubectl(['--namespace=apps', 'delete', 'pod/client', '--now']);
   await startClient(['-e', 'setInterval(() => {}, 60_000)']);
+  const [{ clusterId }, keys] = [await clusterStatus(), await scanKeys()];
+  expect(keys).toContain('app/b');
+  await expect(runbook.shell(`${RESTORE} /backups`)).rejects.toThrow('is not stopped');
 
+  const replace = ['quorate /backups', 'quorate /backups --time 2026-01-01T00:00:00Z'] as const;
+  const printed = await runbook.paste('Restore', { first: 2, last: 5, replace });
+
+  expect(printed).toMatch(
+    /does not contain the time.*no data was changed.*does not contain the time.*no data was changed/su,
+  );
+  await untilWhole(3);
+  expect([(await clusterStatus()).clusterId, await scanKeys()]).toEqual([clusterId, keys]);
+});
+
+test('a point-in-time restore succeeds after too little memory and a corrupt file, and keeps the old data', async () => {
+  const [keysAtTime, time] = [await scanKeys(), await untilArchived()];
+  await quorate('put', 'app/c', 'written after the restored time');
+  await untilArchived();
+  original = { clusterId: (await clusterStatus()).clusterId, keys: await scanKeys() };
+  const replace = ['quorate /backups', `quorate /backups --time ${time}`] as const;
+  const setMemory = (size: string): Promise<string> =>
+    runbook.shell(`${UPGRADE} --set resources.requests.memory=${size},resources.limits.memory=${size}`);
+
+  expect(await runbook.follow('Restore', { last: 3, replace })).toContain(`The restored time is ${time}`);
+  await setMemory('24Mi');
+  expect(await runbook.paste('Restore', { first: 4, last: 4 })).toMatch(
+    /exit code 137.*no data was changed/su,
+  );
+  await setMemory('2Gi');
+  await expect(runbook.shell(`head -c -9 backup-*.snapshot | ${RESTORE} -`)).rejects.toThrow('CORRUPT');
+  const printed = await runbook.follow('Restore', { first: 4, replace });
+
+  await untilWhole(3);
+  expect(await scanKeys()).toBe(keysAtTime);
+  // A later test restores this file.
+  const [directory = ''] = /\/data\/before-restore\/\w+/u.exec(printed) ?? [];
+  const undo = { replace: ['/data/before-restore/TIME', directory] } as const;
+  await runbook.follow('Undo a restore', undo);
+  await runbook.follow('Delete the old data after a restore');
+  expect(await runbook.paste('Undo a restore', undo)).not.toContain('saved rescued-');
+});
+
+test('no empty cluster appears after all data volumes are deleted, even after an upgrade', async () => {
   await kubectl('delete', 'pvc,pod', `--selector=${NODES}`);
   await runbook.shell(UPGRADE);
 
   await expectNotBootstrapped();
 });
 
-test('a restore is rejected while the release runs, or any data volume exists', async () => {
-  await expect(runbook.shell(`${RESTORE} /backups`)).rejects.toThrow('is not stopped');
-  await runbook.follow('Restore', 1, 2);
-  await kubectl('delete', 'pvc/data-quorate-0');
+test('a restore brings back the data after all volumes were lost, and backups continue', async () => {
+  const before = await listSnapshots();
 
-  await expect(runbook.shell(`${RESTORE} /backups`)).rejects.toThrow(/may contain data.*data-quorate-1/su);
-});
-
-test('a restore brings back the data after a failed attempt, and backups continue', async () => {
-  await runbook.follow('Restore', 3, 3);
-  await expect(runbook.shell(`head -c -9 backup.snapshot | ${RESTORE} -`)).rejects.toThrow('CORRUPT');
-
-  await runbook.follow('Restore', 4);
+  await runbook.follow('Restore', {
+    replace: ['quorate /backups', `quorate /backups --history ${original.clusterId}`],
+  });
 
   await untilWhole(3);
-  expect(await quorate('scan', 'app/', '--output', 'json')).toBe(original);
-  const before = await listSnapshots();
+  expect(await scanKeys()).toBe(original.keys);
   await waitFor(
     'a new snapshot',
     async () => (await listSnapshots()).find((name) => !before.includes(name)),
@@ -245,7 +313,7 @@ test('a restore brings back the data after a failed attempt, and backups continu
 test('backups survive helm uninstall, and reinstalling with the same values does not repeat the restore', async () => {
   const [oldest] = await listSnapshots();
   await runbook.shell('helm get values quorate --output yaml >values.yaml; helm uninstall quorate');
-  await runbook.follow('Restore', 3, 3);
+  await kubectl('delete', 'pvc', `--selector=${NODES}`);
 
   await runbook.shell('helm install quorate cluster/helm --values values.yaml');
 
@@ -253,14 +321,115 @@ test('backups survive helm uninstall, and reinstalling with the same values does
   expect(await listSnapshots()).toContain(oldest);
 });
 
-test('a local file is restored', async () => {
-  await runbook.follow('Restore', 2, 3);
+test('the old data that an earlier restore kept is restored from a local file, without any data volume', async () => {
+  await runbook.follow('Restore', { first: 3, last: 3 });
+  await kubectl('delete', 'pvc', `--selector=${NODES}`);
 
-  await runbook.shell(`${RESTORE} - <backup.snapshot`);
-  await runbook.follow('Restore', 5);
+  await runbook.follow('Restore', {
+    first: 2,
+    replace: ['quorate /backups', 'quorate - <rescued-*.snapshot'],
+  });
 
   await untilWhole(3);
-  expect(await quorate('scan', 'app/', '--output', 'json')).toBe(original);
+  expect(await scanKeys()).toBe(original.keys);
+});
+
+test('without quorum, a failed backup keeps the previous one, and the surviving volume is not deleted', async () => {
+  await quorate('transfer', '--to', 'quorate-2');
+  await quorate('put', 'app/d', 'in no local backup');
+  await kubectl('delete', 'pvc/data-quorate-0', 'pvc/data-quorate-1', 'pod/quorate-0', 'pod/quorate-1');
+  await untilPods(3, (pod) => pod.status.containerStatuses?.[0]?.started === true && !isReady(pod));
+  const backups = await runbook.shell('sha256sum backup-*.snapshot');
+
+  expect(await runbook.paste('Back up')).toContain('command terminated with exit code');
+  expect(await runbook.paste('Replace a volume', { replace: ['quorate-1', 'quorate-2'] })).toContain(
+    'timed out',
+  );
+
+  expect(await runbook.shell('sha256sum backup-*.snapshot')).toBe(backups);
+  await expectBoundClaims(3);
+});
+
+test('the only survivor recovers the cluster, even after an attempt that could not reach it', async () => {
+  const withoutSurvivor = ['0 1 2', '0 1'] as const;
+  const forwardTwo = runbook.follow('Recover from quorum loss', { last: 2, replace: withoutSurvivor });
+  await expect(forwardTwo).rejects.toThrow('RECOVERY_REJECTED');
+
+  await runbook.follow('Recover from quorum loss');
+
+  await untilWhole(3);
+  expect(await scanKeys()).toMatch(/app\/a.*app\/b.*app\/c.*app\/d/su);
+  await runbook.shell('quorate snapshot verify survivor-*.snapshot');
+});
+
+test('the pod of a dead worker moves to another worker, with its volume', async () => {
+  const client = await plane.api.get<Pod>('/api/v1/namespaces/apps/pods/client');
+  const workers = (await untilPods(3, isReady)).map(({ spec }) => spec.nodeName);
+  const worker = workers.find((name) => name !== client.spec.nodeName) ?? '';
+  const listVolumes = (): Promise<string> => kubectl('get', 'pvc', '--output=jsonpath={..volumeName}');
+  const volumes = await listVolumes();
+  const replace = ['WORKER', worker] as const;
+  expect(await runbook.paste('Replace a dead worker', { last: 1, replace })).not.toContain('tainted');
+  await machines.find(({ id }) => id === worker)?.kill9();
+  await kubectl('wait', 'statefulset/quorate', '--for=jsonpath={.status.readyReplicas}=2', TIMEOUT);
+
+  await runbook.follow('Replace a dead worker', { replace });
+
+  await untilPods(3, ({ spec }) => spec.nodeName !== worker);
+  await untilWhole(3);
+  expect(await listVolumes()).toBe(volumes);
+});
+
+test('a subchart runs on one worker with another user and a sidecar, and its notes bootstrap it with access rules', async () => {
+  const { spec } = await plane.api.get<Pod>('/api/v1/namespaces/apps/pods/client');
+  await kubectl('cordon', `--selector=kubernetes.io/hostname!=${spec.nodeName}`);
+  await runbook.shell(
+    'helm uninstall quorate; mv certs first-certs; mkdir -p shop/charts; cp -r cluster/helm shop/charts/quorate',
+  );
+  await plane.kubectl(['--namespace=apps', 'delete', 'pod/client', '--now']);
+  const dependencies = [{ name: 'quorate', version: '*', condition: 'quorate.enabled' }];
+  const sidecar = {
+    name: 'upload',
+    image: QUORATE_IMAGE,
+    command: ['node', '-e', 'setInterval(() => {}, 60_000)'],
+    volumeMounts: [{ name: 'backups', mountPath: '/backups', readOnly: true }],
+  };
+  const values = {
+    enabled: true,
+    image: { repository: 'registry.example.com/quorate' },
+    podAntiAffinityPreset: 'soft',
+    resources: { requests: { cpu: '100m' } },
+    podSecurityContext: { runAsUser: 1_000_680_000, runAsGroup: 0, fsGroup: 1_000_680_000 },
+    serviceAccount: { create: true },
+    backup: { enabled: true, podTemplate: { spec: { containers: [sidecar] } } },
+  };
+  await writeFile(
+    network().path('admin/shop/Chart.yaml'),
+    JSON.stringify({ apiVersion: 'v2', name: 'shop', version: '1.0.0', dependencies }),
+  );
+  await writeFile(network().path('admin/shop/values.yaml'), JSON.stringify({ quorate: values }));
+
+  const notes = await runbook.shell('helm install shop shop --namespace apps --render-subchart-notes');
+  const commands = notes.replaceAll(/(?<=[\\|])\n/gu, '\n\t').match(/^ {2}\S.*(?:\n\t.*)*/gmu) ?? [];
+  await runbook.run(commands.map((command) => ({ command, output: '' })));
+
+  const exec = (...args: readonly string[]): Promise<string> =>
+    plane.kubectl(['--namespace=apps', 'exec', 'deployment/shop-quorate-backup', ...args]);
+  const readBackups = async () =>
+    (await exec('--container=upload', '--', 'node', '--print', 'fs.readdirSync("/backups")')).match(
+      /\.snapshot'/u,
+    ) ?? undefined;
+  await plane.kubectl([
+    '--namespace=apps',
+    'wait',
+    'statefulset/shop-quorate',
+    '--for=jsonpath={.status.readyReplicas}=3',
+    TIMEOUT,
+  ]);
+  await waitFor('a snapshot in the sidecar', readBackups, PATIENCE_MS);
+  await expect(exec('--', 'quorate', 'put', 'app/a', 'from the backup user')).rejects.toThrow(
+    'PERMISSION_DENIED',
+  );
 });
 
 /** Returns the names of the snapshots on the backup volume, oldest first. */
@@ -294,9 +463,46 @@ async function quorate(...args: readonly string[]): Promise<string> {
 }
 
 async function leader(): Promise<string> {
+  return (await clusterStatus()).leader;
+}
+
+async function clusterStatus(): Promise<{ readonly leader: string; readonly clusterId: string }> {
   const [line = ''] = (await quorate('status', '--check', '--output', 'json')).split('\n');
-  const status: { readonly leader: string } = JSON.parse(line);
-  return status.leader;
+  return JSON.parse(line);
+}
+
+async function scanKeys(): Promise<string> {
+  return await quorate('scan', 'app/', '--output', 'json');
+}
+
+/** Returns the end of the newest range in the log archive. */
+async function archiveEnd(): Promise<{ readonly toRevision: number; readonly toTime: string }> {
+  const verify = ['quorate', 'snapshot', 'verify', '/backups', '--output', 'json'];
+  return JSON.parse(
+    linesOf(await kubectl('exec', 'deployment/quorate-backup', '--', ...verify)).at(-1) ?? '',
+  );
+}
+
+/** Waits until the log archive has every write so far, and returns its last time. */
+async function untilArchived(): Promise<string> {
+  const { revision }: { readonly revision: number } = JSON.parse(
+    await quorate('put', 'marker', '', '--output', 'json'),
+  );
+  const probe = async () => {
+    const { toRevision, toTime } = await archiveEnd();
+    return toRevision >= revision ? toTime : undefined;
+  };
+  return await waitFor(`revision ${revision} in the archive`, probe, PATIENCE_MS);
+}
+
+/** Asserts the number of data volumes, and that none is `Terminating`, as a deleted claim is until its pod stops. */
+async function expectBoundClaims(count: number): Promise<void> {
+  const claims = await kubectl('get', 'pvc', `--selector=${NODES}`, '--no-headers');
+  expect(linesOf(claims).map((line) => line.split(/ +/u)[1])).toEqual(Array(count).fill('Bound'));
+}
+
+function uidsOf(pods: readonly Pod[]): unknown[] {
+  return pods.map(({ metadata }) => metadata.uid);
 }
 
 function isReady({ status }: Pod): boolean {

@@ -24,6 +24,8 @@ export async function writeImages(dir: string): Promise<void> {
   const quorate = path.join(dir, 'quorate');
   const app = path.join(quorate, 'root/app');
   await copyFiles(await programFiles('node', process.execPath), path.join(quorate, 'root'));
+  // The guide uses this program of the base image.
+  await copyFiles(await programFiles('rm', findProgram('rm') ?? 'rm'), path.join(quorate, 'root'));
   // The `quorate` command, as in the Dockerfile, and the interpreter of its first line.
   await run('install', ['-D', '/usr/bin/env', path.join(quorate, 'root/usr/bin/env')]);
   await symlink('/app/dist/bin/quorate.js', path.join(quorate, 'root/usr/local/bin/quorate'));
@@ -39,7 +41,7 @@ async function configOfDockerfile(): Promise<object> {
       rest.split(' '),
     );
   return {
-    Env: ['PATH=/usr/local/bin', ...wordsOf('ENV')],
+    Env: ['PATH=/usr/local/bin:/usr/bin', ...wordsOf('ENV')],
     User: wordsOf('USER').join(' '),
     WorkingDir: wordsOf('WORKDIR').join(' '),
     Entrypoint: JSON.parse(wordsOf('ENTRYPOINT').join(' ')),

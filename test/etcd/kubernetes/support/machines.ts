@@ -4,6 +4,7 @@ import { mkdir, readdir, rmdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 
 import { CNI_PLUGINS } from '../../../support/engine/system-packages.mjs';
+import type { SupervisedProcess } from '../../../support/harness/supervised-process.mjs';
 import { waitFor } from '../../../support/harness/wait-for.mjs';
 import { CONTEXT, type ControlPlane, PATIENCE_MS, programOf } from './control-plane.ts';
 import { SANDBOX_IMAGE, writeImages } from './images.ts';
@@ -11,18 +12,23 @@ import type { Host, Network } from './network.ts';
 
 const BOOT = path.join(import.meta.dirname, 'boot.sh');
 const OWN_NAMESPACES = ['--mount', '--uts', '--pid', '--fork', '--mount-proc', '--kill-child'];
-const VOLUMES = 24;
+const VOLUMES = 32;
 const CGROUPS = '/sys/fs/cgroup';
 /** containerd puts the containers of a kubelet here, if the kubelet does not manage control groups. */
 const CGROUP = 'k8s.io';
 
-/** Resolves when Kubernetes can run pods on all machines. */
-export async function startMachines(network: Network, plane: ControlPlane, count: number): Promise<void> {
+/** Resolves when Kubernetes can run pods on all machines. Killing a returned process powers off the machine with its `id`. */
+export async function startMachines(
+  network: Network,
+  plane: ControlPlane,
+  count: number,
+): Promise<SupervisedProcess[]> {
   await writeImages(network.path('images'));
   await startDns(network, plane);
   await plane.apply(...(await createVolumes(network)));
   const hosts: Host[] = [];
   for (let number = 1; number <= count; number += 1) hosts.push(await network.addHost(`m${number}`));
+  const machines: SupervisedProcess[] = [];
   for (const host of hosts) {
     for (const other of hosts)
       if (other !== host) await other.ip(`route add ${podsOf(host)} via ${host.address}`);
@@ -30,7 +36,9 @@ export async function startMachines(network: Network, plane: ControlPlane, count
     const dir = network.path(host.name);
     await configure(dir, host, network.hub);
     const args = [host.name, host.address, dir, network.path('images'), plane.kubeconfig];
-    network.process(host.name).spawn({
+    const machine = network.process(host.name);
+    machines.push(machine);
+    machine.spawn({
       ...host.command('unshare', [...OWN_NAMESPACES, 'sh', BOOT, ...args]),
       env: { PATH: `${programOf('.')}:${process.env['PATH']}:/usr/sbin:/sbin` },
     });
@@ -38,6 +46,7 @@ export async function startMachines(network: Network, plane: ControlPlane, count
   for (const { name } of hosts)
     await waitFor(`the node ${name}`, () => plane.api.get(`/api/v1/nodes/${name}`), PATIENCE_MS);
   await plane.kubectl(['wait', '--for=condition=Ready', 'nodes', '--all', `--timeout=${PATIENCE_MS}ms`]);
+  return machines;
 }
 
 /**

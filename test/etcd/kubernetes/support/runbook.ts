@@ -4,6 +4,7 @@ import path from 'node:path';
 
 import { expect } from 'vitest';
 
+import { linesOf } from '../../../support/engine/command.mjs';
 import { MAIN } from '../../../support/harness/local-node.mjs';
 import type { SupervisedProcess } from '../../../support/harness/supervised-process.mjs';
 import { waitFor } from '../../../support/harness/wait-for.mjs';
@@ -14,13 +15,25 @@ import type { Network } from './network.ts';
 const ROOT = path.resolve(import.meta.dirname, '../../../..');
 const STEP = /```sh\n\s*(.*?)\s*```(?:\s+It prints `(.*?)`)?/gsu;
 
+interface Step {
+  readonly command: string;
+  /** A text that the command must print. */
+  readonly output: string;
+}
+
+/** Selects the code blocks `first` to `last` of a section, counted from 1. The default is all of them. */
+interface Selection {
+  readonly first?: number;
+  readonly last?: number;
+  /** A text that the administrator changes in each block, and its replacement. */
+  readonly replace?: readonly [string, string];
+}
+
 export class Runbook {
   readonly #network: Network;
-  readonly #plane: ControlPlane;
 
-  private constructor(network: Network, plane: ControlPlane) {
+  private constructor(network: Network) {
     this.#network = network;
-    this.#plane = plane;
   }
 
   /** Creates the administrator's home directory. */
@@ -31,39 +44,77 @@ export class Runbook {
     await symlink(MAIN, network.path('admin/bin/quorate'));
     await symlink(programOf('kubectl'), network.path('admin/bin/kubectl'));
     await symlink(path.join(await provideFromConda(HELM), 'helm'), network.path('admin/bin/helm'));
-    return new Runbook(network, plane);
+    return new Runbook(network);
   }
 
   /** Returns the standard output of a script. Rejects if any of its commands fails. */
   async shell(script: string): Promise<string> {
-    const cwd = this.#network.path('admin');
-    const env = { HOME: cwd, KUBECONFIG: `${cwd}/kubeconfig`, PATH: `${cwd}/bin:${process.env['PATH']}` };
-    const options = { cwd, env, timeoutMs: 2 * PATIENCE_MS };
+    const options = { ...this.#session(), timeoutMs: 2 * PATIENCE_MS };
     return await this.#network.hub.run('bash', ['--norc', '-eo', 'pipefail', '-c', script], options);
   }
 
-  /** Runs a section's steps `first` to `last`, counted from 1, and checks the output that the page promises. */
-  async follow(heading: string, first = 1, last?: number): Promise<void> {
-    const page = await readFile(path.join(ROOT, 'docs/operate/kubernetes.md'), 'utf8');
-    const section = page.split('\n## ').find((text) => text.startsWith(`${heading}\n`)) ?? '';
-    const steps = [...section.matchAll(STEP)].slice(first - 1, last);
-    expect(steps).not.toEqual([]);
+  /** Runs the steps of a section, checks the output that the page promises, and returns the output. */
+  async follow(heading: string, selection: Selection = {}): Promise<string> {
+    return await this.run(await readSteps(heading, selection));
+  }
+
+  /** Like `follow`, for any steps. A port-forward runs in a second terminal until the last step has ended. */
+  async run(steps: readonly Step[]): Promise<string> {
     const terminal = this.#network.process('kubectl port-forward');
+    let printed = '';
     try {
-      for (const [, command = '', output = ''] of steps) {
-        if (command.startsWith('kubectl port-forward')) await this.#forward(terminal, command, output);
-        else expect(await this.shell(command), command).toContain(output);
+      for (const step of steps) {
+        if (step.command.includes(' port-forward ')) {
+          await this.#forward(terminal, step);
+          continue;
+        }
+        const output = await this.shell(step.command);
+        expect(output, step.command).toContain(step.output);
+        printed += output;
       }
     } finally {
       if (terminal.alive) await terminal.stop();
     }
+    return printed;
   }
 
-  async #forward(terminal: SupervisedProcess, command: string, output: string): Promise<void> {
+  /** Pastes the steps as into an interactive shell, which continues after a failure. Returns both output streams. */
+  async paste(heading: string, selection: Selection = {}): Promise<string> {
+    const commands = (await readSteps(heading, selection)).map(({ command }) => command);
+    return await this.shell(['set +e +o pipefail', 'exec 2>&1', ...commands, 'true'].join('\n'));
+  }
+
+  #session(): { readonly cwd: string; readonly env: Record<string, string> } {
+    const cwd = this.#network.path('admin');
+    const env = { HOME: cwd, KUBECONFIG: `${cwd}/kubeconfig`, PATH: `${cwd}/bin:${process.env['PATH']}` };
+    return { cwd, env };
+  }
+
+  async #forward(terminal: SupervisedProcess, { command, output }: Step): Promise<void> {
+    // The shell prints the commands, so that this also works if xargs starts several.
+    const forwards = linesOf(await this.shell(command.replace('kubectl', 'echo kubectl')));
     // kubectl exits when a connection is refused, as it is while the node starts.
     const started = `--for=jsonpath='{.status.containerStatuses[0].started}'=true`;
-    await waitFor('quorate-0', () => this.shell(`kubectl wait pod/quorate-0 ${started}`), PATIENCE_MS);
-    terminal.spawn(this.#plane.kubectlCommand('--namespace=store', ...command.split(' ').slice(1)));
-    await terminal.untilReady(() => terminal.log.some((line) => line.includes(output)));
+    for (const forward of forwards) {
+      const wait = forward.replace(/port-forward (\S+).*/u, `wait pod/$1 ${started}`);
+      await waitFor(wait, () => this.shell(wait), PATIENCE_MS);
+    }
+    // Like a terminal, `timeout` passes a signal on to all processes of the command.
+    const shell = this.#network.hub.command('timeout', ['1h', 'bash', '--norc', '-c', command]);
+    terminal.spawn({ ...shell, ...this.#session() });
+    const countReady = (): number =>
+      terminal.log.filter((line) => line.includes(output) && line.includes('127.0.0.1')).length;
+    await terminal.untilReady(() => countReady() === forwards.length);
   }
+}
+
+async function readSteps(heading: string, { first = 1, last, replace }: Selection): Promise<readonly Step[]> {
+  const page = await readFile(path.join(ROOT, 'docs/operate/kubernetes.md'), 'utf8');
+  const section = page.split('\n## ').find((text) => text.startsWith(`${heading}\n`)) ?? '';
+  const blocks = [...section.matchAll(STEP)].slice(first - 1, last);
+  expect(blocks).not.toEqual([]);
+  return blocks.map(([, command = '', output = '']) => ({
+    command: replace === undefined ? command : command.replace(...replace),
+    output,
+  }));
 }
