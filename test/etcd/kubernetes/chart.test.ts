@@ -8,7 +8,7 @@
  * @module-tag helm
  * @module-tag prometheus
  */
-import { readdir, readFile, writeFile } from 'node:fs/promises';
+import { readdir, readFile, rm, writeFile } from 'node:fs/promises';
 
 import { afterAll, beforeAll, beforeEach, expect, onTestFailed, test } from 'vitest';
 
@@ -259,7 +259,7 @@ test('the original cluster resumes if the trial restore fails and the next steps
   expect([(await clusterStatus()).clusterId, await scanKeys()]).toEqual([clusterId, keys]);
 });
 
-test('a point-in-time restore succeeds after too little memory and a corrupt file, and keeps the old data', async () => {
+test('a point-in-time restore succeeds after three failed attempts, and keeps the old data', async () => {
   const [keysAtTime, time] = [await scanKeys(), await untilArchived()];
   await quorate('put', 'app/c', 'written after the restored time');
   await untilArchived();
@@ -275,12 +275,18 @@ test('a point-in-time restore succeeds after too little memory and a corrupt fil
   );
   await setMemory('2Gi');
   await expect(runbook.shell(`head -c -9 backup-*.snapshot | ${RESTORE} -`)).rejects.toThrow('CORRUPT');
-  const printed = await runbook.follow('Restore', { first: 4, replace });
+  // This file makes the script fail after it has moved the data of quorate-2.
+  const obstacle = `${await directoryOfClaim('data-quorate-1')}/before-restore`;
+  await writeFile(obstacle, '');
+  const printed = await runbook.paste('Restore', { first: 4, last: 4, replace });
+  expect(printed).toContain('The restore is incomplete');
+  await rm(obstacle);
+  await runbook.follow('Restore', { first: 4, replace });
 
   await untilWhole(3);
   expect(await scanKeys()).toBe(keysAtTime);
   // A later test restores this file.
-  const [directory = ''] = /\/data\/before-restore\/\w+/u.exec(printed) ?? [];
+  const [directory = ''] = /\/data\/before-restore\/\w+(?=\.\n$)/u.exec(printed) ?? [];
   const undo = { replace: ['/data/before-restore/TIME', directory] } as const;
   await runbook.follow('Undo a restore', undo);
   await runbook.follow('Delete the old data after a restore');
@@ -362,6 +368,20 @@ test('the only survivor recovers the cluster, even after an attempt that could n
   await runbook.shell('quorate snapshot verify survivor-*.snapshot');
 });
 
+test('the only survivor recovers the cluster while the other pods cannot start, and they join later', async () => {
+  await quorate('transfer', '--to', 'quorate-2');
+  await quorate('put', 'app/e', 'in no local backup');
+  const keys = await scanKeys();
+  await kubectl('cordon', '--selector=kubernetes.io/hostname');
+  await kubectl('delete', 'pvc/data-quorate-0', 'pvc/data-quorate-1', 'pod/quorate-0', 'pod/quorate-1');
+
+  await runbook.follow('Recover from quorum loss', { last: 4, replace: ['0 1 2', '2'] });
+  await kubectl('uncordon', '--selector=kubernetes.io/hostname');
+
+  await untilWhole(3);
+  expect(await scanKeys()).toBe(keys);
+});
+
 test('the pod of a dead worker moves to another worker, with its volume', async () => {
   const client = await plane.api.get<Pod>('/api/v1/namespaces/apps/pods/client');
   const workers = (await untilPods(3, isReady)).map(({ spec }) => spec.nodeName);
@@ -434,11 +454,15 @@ test('a subchart runs on one worker with another user and a sidecar, and its not
 
 /** Returns the names of the snapshots on the backup volume, oldest first. */
 async function listSnapshots(): Promise<string[]> {
-  const claim = await plane.api.get<{ spec: { volumeName: string } }>(
-    '/api/v1/namespaces/store/persistentvolumeclaims/quorate-backup',
-  );
-  const names = await readdir(network().path(claim.spec.volumeName));
+  const names = await readdir(await directoryOfClaim('quorate-backup'));
   return names.filter((name) => name.endsWith('.snapshot')).toSorted();
+}
+
+async function directoryOfClaim(name: string): Promise<string> {
+  const claim = await plane.api.get<{ spec: { volumeName: string } }>(
+    `/api/v1/namespaces/store/persistentvolumeclaims/${name}`,
+  );
+  return network().path(claim.spec.volumeName);
 }
 
 /** Asserts that all nodes are running, but that a write fails and no pod is ready. */
