@@ -200,6 +200,8 @@ test.each([{ tls: false }, { tls: true }])('status, backups and a new leader, TL
     const file = path.join(dir, 'saved.snapshot');
     await all({ ...target, nodes: [next] }, `snapshot save ${file}`);
     expect(await quorate(['snapshot', 'verify', file])).toMatchObject({ code: 0 });
+    // The migration guide warns of this: the command expects a bbolt file.
+    expect((await etcdctl(target, ['snapshot', 'status', file])).code).not.toBe(0);
   } finally {
     await rm(dir, { recursive: true });
   }

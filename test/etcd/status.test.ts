@@ -5,7 +5,7 @@ import { EtcdConnection } from '../support/etcd/connection.ts';
 import { DELETE, PUT, STATUS, TXN, WATCH } from '../support/etcd/methods.ts';
 import { keys, ops, put } from './support/requests.ts';
 
-test('the status has the fields of etcd 3.6, and the metrics count puts and watches', async () => {
+test('the status has the fields of etcd 3.6, and the metrics have the member ID and count puts and watches', async () => {
   await using cluster = await startCluster({ nodes: 1 });
   const { client } = await cluster.leader();
   using connection = new EtcdConnection(client);
@@ -21,6 +21,7 @@ test('the status has the fields of etcd 3.6, and the metrics count puts and watc
     .soft(metrics.match(/^etcd_\w*mvcc_(?:put|watcher)_total .*/gmu))
     .toEqual(['etcd_mvcc_put_total 3', 'etcd_debugging_mvcc_watcher_total 1']);
   const status = await connection.call(STATUS, {});
+  expect(metrics).toContain(`\netcd_server_id{server_id="${status.header?.member_id.toString(16)}"} 1\n`);
   expect(status).toMatchObject({ storageVersion: '3.5.0', downgradeInfo: { enabled: false } });
   expect(status.dbSizeQuota).toBeGreaterThan(status.dbSize);
 });

@@ -1,5 +1,6 @@
 /** The metrics that etcd's usual alerts and dashboards use. They show the node's own counters under etcd's names. */
 import { ETCD_VERSION } from '../../etcd/contract/version.ts';
+import { memberNumberOf } from '../cluster/members/member-numbers.ts';
 import { histogramSamples, type Labels, type MetricSample } from '../runtime/metrics/exposition.ts';
 import type { MethodMetrics } from '../runtime/metrics/grpc-metrics.ts';
 import type { PeerTraffic } from '../runtime/metrics/peer-metrics.ts';
@@ -59,6 +60,16 @@ const ALIASES: readonly Alias[] = [
 ];
 
 const DERIVED: readonly MetricDefinition[] = [
+  {
+    name: 'etcd_server_id',
+    type: 'gauge',
+    help: 'Always 1. The label is the member ID that etcdctl shows.',
+    // The ID is derived from the cluster ID, so a node has none until it joins.
+    value: ({ status }) =>
+      status.clusterId === null
+        ? []
+        : [{ value: 1, labels: { server_id: memberNumberOf(status.id, status) } }],
+  },
   {
     name: 'etcd_server_version',
     type: 'gauge',

@@ -1,4 +1,5 @@
 /** The table of all metrics of a node. docs/reference/metrics.md is generated from it. Metric names must stay stable. */
+import { SERVICE_ERROR_CODES } from '../../admin/activity.ts';
 import type { NodeStatus, TablesStatus } from '../../admin/status.ts';
 import { type MetricFamily, histogramSamples, type MetricSample } from '../runtime/metrics/exposition.ts';
 import { STAGES } from '../runtime/metrics/stage-timer.ts';
@@ -13,15 +14,6 @@ const PHASES: readonly NodeStatus['phase'][] = [
   'stalled',
   'serving',
   'stopping',
-];
-
-/**
- * Error codes whose counters are exported as 0 from the start. Prometheus cannot see the increase of a counter that
- * first appears with the value 1.
- */
-const PRESET_PROBLEM_COUNTS: readonly (readonly [string, number])[] = [
-  ['CORRUPT', 0],
-  ['REPAIRING', 0],
 ];
 
 export const NATIVE_METRICS: readonly MetricDefinition[] = [
@@ -142,7 +134,7 @@ export const NATIVE_METRICS: readonly MetricDefinition[] = [
     name: 'quorate_rejections_total',
     type: 'counter',
     help: 'Failed requests by error code. CONFLICT means that a precondition failed.',
-    value: ({ meters }) => [...meters.rejections].map(([code, value]) => ({ value, labels: { code } })),
+    value: ({ meters }) => samplesByCode(meters.rejections, SERVICE_ERROR_CODES),
   },
   {
     name: 'quorate_failed_writes_total',
@@ -287,11 +279,7 @@ export const NATIVE_METRICS: readonly MetricDefinition[] = [
     name: 'quorate_logged_problems_total',
     type: 'counter',
     help: 'Warnings and errors in the log, by error code. After CORRUPT and REPAIRING the node replaces its data.',
-    value: ({ problems }) =>
-      [...new Map([...PRESET_PROBLEM_COUNTS, ...problems])].map(([code, value]) => ({
-        value,
-        labels: { code },
-      })),
+    value: ({ problems }) => samplesByCode(problems, ['CORRUPT', 'REPAIRING']),
   },
   {
     name: 'quorate_last_backup_timestamp_seconds',
@@ -404,6 +392,18 @@ function tolerableVoterFailures({ members }: NodeStatus): number {
   return (
     voters.filter(({ linked, isStalled }) => linked && !isStalled).length - Math.floor(voters.length / 2) - 1
   );
+}
+
+/**
+ * Returns a counter for each error code. Those of `presetCodes` are exported as 0 from the start, because Prometheus
+ * cannot see the increase with which a counter first appears.
+ */
+function samplesByCode(
+  counts: ReadonlyMap<string, number>,
+  presetCodes: readonly string[],
+): readonly MetricSample[] {
+  const codes = new Set([...presetCodes, ...counts.keys()]);
+  return [...codes].map((code) => ({ value: counts.get(code) ?? 0, labels: { code } }));
 }
 
 function tableSamples(

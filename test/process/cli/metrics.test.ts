@@ -50,6 +50,7 @@ test('a node reports its work to Prometheus', async () => {
   expect(metrics.get('quorate_is_leader')).toBe(1);
   expect(metrics.get('quorate_keys')).toBe(1);
   expect(metrics.get('quorate_rejections_total{code="CONFLICT"}')).toBe(1);
+  expect(metrics.get('quorate_rejections_total{code="NO_QUORUM"}')).toBe(0);
   expect(metrics.get('quorate_rejections_total{code="FUTURE_REVISION"}')).toBe(1);
   expect(metrics.get('quorate_request_duration_seconds_count{kind="read"}')).toBeGreaterThanOrEqual(1);
   expect(metrics.get('quorate_request_duration_seconds_count{kind="write"}')).toBeGreaterThanOrEqual(2);
