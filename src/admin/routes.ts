@@ -95,7 +95,7 @@ export const ROUTES = {
     path: '/v1/ages',
     permission: 'any',
     to: 'node',
-    about: 'the age of each revision, excluding outages; null if unknown',
+    about: 'the age of each revision and the cluster time, excluding outages; null if unknown',
     params: {
       revisions: v.pipe(
         text('up to 100 comma-separated revisions'),
@@ -103,7 +103,10 @@ export const ROUTES = {
       ),
       node,
     },
-    response: fields({ ages: list(v.nullable(fields({ minMs: v.number(), maxMs: v.number() }))) }),
+    response: fields({
+      ages: list(v.nullable(fields({ minMs: v.number(), maxMs: v.number() }))),
+      clusterTimeMs: v.nullable(v.number()),
+    }),
   }),
   members: route({
     method: 'GET',

@@ -48,6 +48,8 @@ export const QUEUE_SUFFIX_BYTES = 30;
 /** The size limits of stored states. A larger state was written by a put, and is ignored. */
 export const MAX_STATE_BYTES = 4_096;
 export const MAX_WORKER_STATE_BYTES = 8_192;
+/** A job that was delayed or retried keeps the place of its push, so the first one need not have waited longest. */
+export const OLDEST_JOB_CANDIDATES = 16;
 /** About 17 years. */
 export const MAX_DELAY_MS: number = 2 ** 39;
 /** The longest texts in a state, in characters. */

@@ -1,12 +1,11 @@
 /** One queue: its jobs of one status, or one job with its last failure. */
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
-import { keyText } from '../../client/arguments/keys.ts';
 import type { JobInfo, JobStatus } from '../../client/exports.ts';
-import { waitQueuePrefix } from '../../wire/keys/wait-queue-keys.ts';
 import { formatCount, formatDuration } from '../data/format.ts';
 import { LoadingBoundary, useFeedback } from '../parts/feedback.tsx';
 import { useLiveQuery, useSession } from '../parts/live.ts';
+import { OldestJobAge, queuePrefixOf } from '../parts/oldest-job.tsx';
 import { Pager, Table } from '../parts/table.tsx';
 import { EscapedName, escapeHiddenCharacters } from '../parts/text.tsx';
 import { ValueView } from '../parts/value.tsx';
@@ -116,13 +115,18 @@ function JobList({
     // The time until a delayed job starts changes without a write, and waiting jobs are under two prefixes.
     status === 'delayed' || status === 'waiting'
       ? 'poll'
-      : { watch: { prefix: `${prefixOf(queue)}${status}/` } },
+      : { watch: { prefix: `${queuePrefixOf(queue)}${status}/` } },
     [queue, status, after ?? ''],
   );
   return (
     <LoadingBoundary live={live}>
       {({ items, more }) => (
         <>
+          {status === 'waiting' && items.length > 0 && (
+            <p class="quiet">
+              Oldest job age: <OldestJobAge queue={queue} />
+            </p>
+          )}
           <Table
             label="Jobs"
             rows={items}
@@ -244,7 +248,7 @@ function Actions({ queue, job: { id, status, value } }: OfQueue & { readonly job
       },
     });
   };
-  if (!permissions.mayWrite(`${prefixOf(queue)}${status}/`)) return null;
+  if (!permissions.mayWrite(`${queuePrefixOf(queue)}${status}/`)) return null;
   return (
     <span class="row end">
       {METHODS[status].map((method) => (
@@ -254,8 +258,4 @@ function Actions({ queue, job: { id, status, value } }: OfQueue & { readonly job
       ))}
     </span>
   );
-}
-
-function prefixOf(queue: string): string {
-  return keyText(waitQueuePrefix('queue', queue));
 }

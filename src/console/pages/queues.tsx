@@ -3,6 +3,7 @@ import type { VNode } from 'preact';
 import { formatCount } from '../data/format.ts';
 import { LoadingBoundary } from '../parts/feedback.tsx';
 import { useLiveQuery, useSession } from '../parts/live.ts';
+import { OldestJobAge } from '../parts/oldest-job.tsx';
 import { Pager, PrefixForm, Table } from '../parts/table.tsx';
 import { EscapedName } from '../parts/text.tsx';
 import { type PageAddress, linkTo } from '../store/address.ts';
@@ -45,6 +46,8 @@ function QueueList({ params }: Pick<PageAddress, 'params'>): VNode {
                     </strong>
                   ),
                   Waiting: ({ waiting }) => formatCount(waiting),
+                  'Oldest job age': ({ name, waiting }) =>
+                    waiting === 0 ? '–' : <OldestJobAge queue={name} />,
                   Delayed: ({ delayed }) => formatCount(delayed),
                   Running: ({ running }) => formatCount(running),
                   'Dead-letter': ({ name, dead }) =>

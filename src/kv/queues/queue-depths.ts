@@ -2,6 +2,7 @@
 import {
   type JobStatus,
   MAX_STATE_BYTES,
+  OLDEST_JOB_CANDIDATES,
   parseJobState,
   parseQueueKey,
   type QueueDirectory,
@@ -28,8 +29,6 @@ export interface QueueDepths {
 export const MAX_COUNTED_QUEUES = 1_000;
 /** Ends the count earlier if keys or states are very long. */
 const MAX_WORK_US = 40_000;
-/** A job that was delayed or retried keeps the place of its push, so the first one need not have waited longest. */
-export const OLDEST_JOB_CANDIDATES = 16;
 const ALL_QUEUES = prefixTextRange('~queue/');
 
 export function queueDepths(records: RecordTable, meter: WorkMeter, clusterTimeMs: number): QueueDepths {

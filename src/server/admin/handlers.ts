@@ -24,6 +24,7 @@ export const HANDLERS: { readonly [Name in HandledRouteName]: RouteHandler<Name>
   clients: (_params, { admin }) => sumUsage(admin.node.runtime()?.clientUsage() ?? []),
   ages: ({ revisions }, { admin }) => ({
     ages: revisions.split(',').map((revision) => admin.node.runtime()?.ageOf(Number(revision)) ?? null),
+    clusterTimeMs: admin.node.runtime()?.currentClusterTimeMs ?? null,
   }),
   permissions: handlePermissions,
   changeAccess: handleAccessChange,

@@ -67,6 +67,8 @@ interface AdminRuntime extends Pick<ActiveRuntime, 'post' | 'meters'> {
   clientUsage(): readonly ClientUsage[];
   /** Returns null if this node does not know when the revision was created. */
   ageOf(revision: Revision): RevisionAge | null;
+  /** Null while the node has no leader, because the rest of the cluster may have moved on. */
+  readonly currentClusterTimeMs: Millis | null;
   queueDepths(): QueueDepths;
   readonly putCount: number;
   readonly watchCount: number;

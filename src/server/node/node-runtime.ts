@@ -190,7 +190,7 @@ export class NodeRuntime implements ActiveRuntime {
   ageOf(revision: number): RevisionAge | null {
     const period = this.machine.periodOf(revision);
     if (period === null) return null;
-    const nowMs = Math.max(this.raft.clusterTimeMs, this.machine.clusterTimeMs);
+    const nowMs = this.#knownClusterTimeMs;
     return { minMs: nowMs - period.untilMs, maxMs: nowMs - period.fromMs };
   }
 
@@ -203,7 +203,15 @@ export class NodeRuntime implements ActiveRuntime {
   }
 
   queueDepths(): QueueDepths {
-    return this.machine.queueDepths(Math.max(this.raft.clusterTimeMs, this.machine.clusterTimeMs));
+    return this.machine.queueDepths(this.#knownClusterTimeMs);
+  }
+
+  get currentClusterTimeMs(): number | null {
+    return this.loop.view.leader === null ? null : this.#knownClusterTimeMs;
+  }
+
+  get #knownClusterTimeMs(): number {
+    return Math.max(this.raft.clusterTimeMs, this.machine.clusterTimeMs);
   }
 
   /** The last entry in the newest snapshot on disk; 0 without one. */

@@ -301,6 +301,24 @@ test('a user lists waiting jobs, finds one by its id, and removes only jobs that
   expect(await reports.counts()).toEqual({ waiting: 30, delayed: 0, running: 0, dead: 0 });
 });
 
+test('the age of the oldest job grows without workers, and excludes delays', async () => {
+  const exports = db.queue('exports');
+  await exports.push('next hour', { delayMs: 3_600_000 });
+  const page = await open('queues?prefix=exports');
+  const age = 'td[data-label="Oldest job age"]';
+  await reads(page, '–', age);
+  const pushedAt = performance.now();
+  await exports.push('now');
+  await reads(page, /^(?:[3-9]|\d\d) s$/u, age);
+  const seconds = Number.parseInt((await page.locator(age).textContent()) ?? '', 10);
+  expect(seconds).toBeLessThan((performance.now() - pushedAt) / 1_000 + 0.1);
+  await page.getByRole('link', { name: 'exports' }).click();
+  await reads(page, /Oldest job age: (?:[3-9]|\d\d) s/u);
+  await (await exports.take()).done();
+  await page.goBack();
+  await reads(page, '–', age);
+});
+
 test('the page of a follower transfers the leadership, and downloads a valid backup', async () => {
   const old = await cluster.leader();
   const follower = cluster.nodes.find((node) => node !== old);
@@ -386,6 +404,12 @@ test('a user logs in with a form, has only the permissions of the login, and eve
   await expect
     .poll(() => readFile(trail, 'utf8'))
     .toMatch(/"audit":"write","keys":\["app\/x"\],"principal":"user:ada"/u);
+
+  // The age of a job needs no permission to observe the cluster.
+  await using ada = await connect(secured.endpoints, { user: 'ada', password: 'secret-word' });
+  await ada.queue('app/mails').push('hello');
+  await page.evaluate(`location.hash = '#/queues?queue=app/mails'`);
+  await reads(page, /Oldest job age: \d+ s/u);
 
   await page.getByRole('link', { name: 'Locks' }).click();
   await reads(page, 'only these semaphores');

@@ -1,6 +1,7 @@
 import { ETCD_METRICS, NATIVE_METRICS } from '../../../src/server/status/metric-definitions.ts';
 import { markdownTable } from './markdown-table.ts';
-import { MAX_COUNTED_QUEUES, OLDEST_JOB_CANDIDATES } from '../../../src/kv/queues/queue-depths.ts';
+import { MAX_COUNTED_QUEUES } from '../../../src/kv/queues/queue-depths.ts';
+import { OLDEST_JOB_CANDIDATES } from '../../../src/ops/queue-records.ts';
 import { MAX_NAMED_QUEUES, MAX_QUEUE_LABEL_LENGTH } from '../../../src/server/status/queue-metrics.ts';
 
 /** Generates docs/reference/metrics.md. Its text is here, and its table comes from the code. */
@@ -29,7 +30,8 @@ Counters begin at 0 when a node starts, and when it continues from a fetched sna
 
 const ABOUT_QUEUES = `## Queues
 
-Every node reports the queues in its own state, so use \`max by (queue, status)\` over the nodes, and not their sum. A queue without
+Every node reports the queues in its own state, which is outdated on a partitioned node. Therefore select the node with the highest applied index,
+as the recording rules \`job_queue_status:quorate_queue_jobs:current\` and \`job_queue:quorate_queue_oldest_job_age_seconds:current\` do. A queue without
 jobs and workers may have no series. Ages are in cluster time, and the oldest job is sought among the next ${OLDEST_JOB_CANDIDATES}.
 
 The permission \`observe\` does not reveal the names of queues. A queue has its name in the label \`queue\` only if the caller may read its

@@ -34,6 +34,7 @@ function requests(
         readLog: () => expect.unreachable(),
         clientUsage: () => [],
         ageOf: () => null,
+        currentClusterTimeMs: null,
         putCount: 0,
         watchCount: 0,
         queueDepths: () => expect.unreachable(),

@@ -27,6 +27,7 @@ function adminOf({ machine }: Store, rules: string, parts: Partial<NodeAdminDeps
     takeSnapshot: () => expect.unreachable(),
     clientUsage: () => [],
     ageOf: () => null,
+    currentClusterTimeMs: null,
     putCount: 0,
     watchCount: 0,
     queueDepths: () => machine.queueDepths(NOW_MS),
