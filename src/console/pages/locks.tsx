@@ -63,7 +63,7 @@ function LocksOfKind({ kind, title, prefix, after }: KindProps): VNode {
       body: (
         <>
           <p>
-            <ClientLabel label={label} /> will no longer hold the {kind}, and{' '}
+            The {kind} will be taken from <ClientLabel label={label} />, and{' '}
             {waiting[0] === undefined ? (
               'it will become available'
             ) : (
