@@ -8,6 +8,16 @@ groups:
         expr: histogram_quantile(0.99, sum by (job, kind, le) (rate(quorate_request_duration_seconds_bucket[5m])))
       - record: instance:quorate_log_write_duration_seconds:p99
         expr: histogram_quantile(0.99, sum by (job, instance, le) (rate(quorate_log_write_duration_seconds_bucket[5m])))
+      # A partitioned node keeps reporting its old queues, so these two use only the node that has applied the most entries.
+      # The 0.5 breaks a tie in favor of a node that has a leader.
+      - record: job_queue_status:quorate_queue_jobs:current
+        expr: |
+          max by (job, queue, status) (quorate_queue_jobs
+          and on (job, instance) topk by (job) (1, quorate_applied_index + 0.5 * quorate_has_leader))
+      - record: job_queue:quorate_queue_oldest_job_age_seconds:current
+        expr: |
+          max by (job, queue) (quorate_queue_oldest_job_age_seconds
+          and on (job, instance) topk by (job) (1, quorate_applied_index + 0.5 * quorate_has_leader))
 
   - name: quorate-alerts
     rules:
@@ -57,19 +67,42 @@ groups:
           summary: "{{ $labels.instance }} reports diverged state or a duplicate node ID"
           runbook: docs/operate/troubleshoot.md#states-differ
 
-      # The second part finds a member that has no target, such as a pending pod.
+      # A cluster can have a leader and still commit too slowly, for example over a congested network.
+      - alert: QuorateWritesFailing
+        expr: sum by (job) (rate(quorate_failed_writes_total[2m])) > 0 and on (job) quorate_has_leader == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "writes to {{ $labels.job }} keep failing although it has a leader"
+          runbook: docs/operate/troubleshoot.md#writes-time-out
+
+      # The second part finds a member that the leader, or else every node, cannot reach: it is partitioned, or it has no
+      # target, like a pending pod. The last two lines omit a member whose target is down, or may be one that is down.
       - alert: QuorateNodeDown
         expr: |
           up{job=~".*quorate.*"} == 0
-          or (label_join(max by (job, member) (quorate_member_connected) == 0, "instance", "", "member") unless on (job) up == 0)
+          or label_join(
+            max by (job, member) (quorate_member_connected and on (job, instance) quorate_is_leader == 1) == 0
+            or max by (job, member) (quorate_member_connected) == 0, "instance", "", "member")
+          unless on (job, member) label_join(last_over_time(quorate_node_info[1d]) and on (job, instance) up == 0, "member", "", "id")
+          unless on (job) (up == 0 unless on (job, instance) last_over_time(quorate_node_info[1d]))
         for: 2m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} is unreachable"
           runbook: docs/operate/troubleshoot.md#a-node-is-down
 
+      # Each start of a node in a crash loop resets the timer of QuorateNodeDown.
+      - alert: QuorateNodeRestarting
+        expr: resets(quorate_uptime_seconds[15m]) >= 4
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} restarted {{ $value }} times in 15 minutes"
+          runbook: docs/operate/troubleshoot.md#a-node-keeps-failing
+
+      # After a split brain there are two leaders, and the healthy one must not hide the other.
       - alert: QuorateQuorumAtRisk
-        expr: max by (job) (quorate_spare_voters) <= 0
+        expr: min by (job) (quorate_spare_voters) <= 0
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -120,12 +153,15 @@ groups:
           summary: '{{ $labels.job }} had {{ $value | printf "%.0f" }} leader changes in 15 minutes'
           runbook: docs/operate/troubleshoot.md#the-leader-changes-often
 
+      # A write that never completes is not in the histogram.
       - alert: QuorateDiskSlow
-        expr: instance:quorate_log_write_duration_seconds:p99 > 0.25
+        expr: |
+          instance:quorate_log_write_duration_seconds:p99 > 0.25
+          or max by (job, instance) (quorate_phase{phase="stalled"}) == 1
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "p99 log write latency on {{ $labels.instance }} is {{ $value | humanizeDuration }}"
+          summary: "log writes on {{ $labels.instance }} are stalled, or their p99 latency exceeds 250 ms"
           runbook: docs/operate/troubleshoot.md#a-disk-is-slow
 
       - alert: QuorateEventLoopLag
@@ -221,6 +257,43 @@ groups:
         annotations:
           summary: "the backup directory of {{ $labels.job }} is unusable, or continuous archiving lags by more than a minute"
           runbook: docs/operate/troubleshoot.md#the-backup-job-fails
+
+      # The queues whose names Prometheus may not read share one series without the label `queue`.
+      - alert: QuorateQueueStalled
+        expr: |
+          job_queue:quorate_queue_oldest_job_age_seconds:current > 5
+          and on (job, queue) job_queue_status:quorate_queue_jobs:current{status="running"} == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ or $labels.queue "a queue" }} in {{ $labels.job }} has waiting jobs, but no worker is running any'
+          runbook: docs/operate/troubleshoot.md#jobs-are-not-processed
+
+      - alert: QuorateQueueBacklog
+        expr: |
+          job_queue:quorate_queue_oldest_job_age_seconds:current > 900
+          unless on (job, queue) ALERTS{alertname="QuorateQueueStalled", alertstate="firing"}
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'the oldest job of {{ or $labels.queue "a queue" }} in {{ $labels.job }} has waited {{ $value | humanizeDuration }}'
+          runbook: docs/operate/troubleshoot.md#jobs-are-not-processed
+
+      - alert: QuorateQueueDeadLetters
+        expr: job_queue_status:quorate_queue_jobs:current{status="dead"} > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ or $labels.queue "a queue" }} in {{ $labels.job }} has {{ $value }} dead-letter jobs'
+          runbook: docs/operate/troubleshoot.md#jobs-are-not-processed
+
+      - alert: QuorateQueueMetricsIncomplete
+        expr: max by (job) (quorate_queues_truncated) == 1
+        for: 15m
+        labels: { severity: info }
+        annotations:
+          summary: "{{ $labels.job }} has too many queues to count, so the queue alerts miss some of them"
+          runbook: docs/reference/metrics.md#queues
 
       - alert: QuorateDrillOverdue
         expr: time() - max by (job) (quorate_last_drill_timestamp_seconds) > 90 * 86400

@@ -130,6 +130,181 @@ tests:
           - { labels: '{alertname="QuorateQuorumAtRisk"}', value: 1 }
       - { expr: *firing, eval_time: 20m, exp_samples: [] }
 
+  - name: one target is down, and another member has no target
+    interval: 1m
+    input_series:
+      - series: 'up{job="quorate",instance="n1"}'
+        values: "1x40"
+      - series: 'up{job="quorate",instance="n2"}'
+        values: "1x5 0x10 1x20"
+      - series: 'quorate_node_info{job="quorate",instance="n2",id="n2"}'
+        values: "1x5 stale _x10 1x20"
+      - series: 'quorate_member_connected{job="quorate",instance="n1",member="n2"}'
+        values: "1x5 0x10 1x20"
+      - series: 'quorate_member_connected{job="quorate",instance="n1",member="n3"}'
+        values: "1x5 0x10 1x20"
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{alertname="QuorateNodeDown"}', value: 2 }
+      - { expr: *firing, eval_time: 20m, exp_samples: [] }
+
+  - name: a partitioned node still responds to Prometheus, and is connected to itself
+    interval: 1m
+    input_series:
+      - series: 'quorate_is_leader{job="quorate",instance="n1"}'
+        values: "1x40"
+      - series: 'quorate_member_connected{job="quorate",instance="n1",member="n2"}'
+        values: "1x5 0x10 1x20"
+      - series: 'quorate_member_connected{job="quorate",instance="n2",member="n2"}'
+        values: "1x40"
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{alertname="QuorateNodeDown"}', value: 1 }
+      - { expr: *firing, eval_time: 20m, exp_samples: [] }
+
+  - name: a node crashes every other minute
+    interval: 1m
+    input_series:
+      - series: 'up{job="quorate",instance="n1"}'
+        values: "1x60"
+      - series: 'up{job="quorate",instance="n2"}'
+        values: "1 0 1 0 1 0 1 0 1 0 1x50"
+      - series: 'quorate_uptime_seconds{job="quorate",instance="n2"}'
+        values: "900 _ 50 _ 40 _ 30 _ 20 _ 10+60x50"
+    promql_expr_test:
+      - { expr: *firing, eval_time: 7m, exp_samples: [] }
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{alertname="QuorateNodeRestarting"}', value: 1 }
+      - { expr: *firing, eval_time: 30m, exp_samples: [] }
+
+  - name: writes time out during one failover, and later for ten minutes
+    interval: 1m
+    input_series:
+      - series: 'quorate_has_leader{job="quorate",instance="n1"}'
+        values: "1x60"
+      - series: 'quorate_failed_writes_total{job="quorate",instance="n1"}'
+        values: "0x2 50x12 60+10x10 160x30"
+    promql_expr_test:
+      - { expr: *firing, eval_time: 4m, exp_samples: [] }
+      - { expr: *firing, eval_time: 9m, exp_samples: [] }
+      - expr: *firing
+        eval_time: 24m
+        exp_samples:
+          - { labels: '{alertname="QuorateWritesFailing"}', value: 1 }
+      - { expr: *firing, eval_time: 35m, exp_samples: [] }
+
+  - name: one side of a split brain tolerates no failure
+    interval: 1m
+    input_series:
+      - series: 'quorate_spare_voters{job="quorate",instance="n1"}'
+        values: "1x40"
+      - series: 'quorate_spare_voters{job="quorate",instance="n4"}'
+        values: "0x10 stale"
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{alertname="QuorateQuorumAtRisk"}', value: 1 }
+      - { expr: *firing, eval_time: 20m, exp_samples: [] }
+
+  - name: a disk completes no write
+    interval: 1m
+    input_series:
+      - series: 'quorate_phase{job="quorate",instance="n1",phase="stalled"}'
+        values: "0x5 1x10 0x20"
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 12m
+        exp_samples:
+          - { labels: '{alertname="QuorateDiskSlow"}', value: 1 }
+      - { expr: *firing, eval_time: 20m, exp_samples: [] }
+
+  - name: a named and an unnamed queue have no workers, until they are started
+    interval: 1m
+    input_series:
+      - series: 'quorate_applied_index{job="quorate",instance="n1"}'
+        values: "9x60"
+      - series: 'quorate_has_leader{job="quorate",instance="n1"}'
+        values: "1x60"
+      - series: 'quorate_queue_oldest_job_age_seconds{job="quorate",instance="n1",queue="mails"}'
+        values: "0+60x30 0x30"
+      - series: 'quorate_queue_jobs{job="quorate",instance="n1",queue="mails",status="running"}'
+        values: "0x60"
+      - series: 'quorate_queue_oldest_job_age_seconds{job="quorate",instance="n1"}'
+        values: "0+60x30 0x30"
+      - series: 'quorate_queue_jobs{job="quorate",instance="n1",status="running"}'
+        values: "0x60"
+    promql_expr_test:
+      - { expr: *firing, eval_time: 4m, exp_samples: [] }
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{alertname="QuorateQueueStalled"}', value: 2 }
+      - expr: *firing
+        eval_time: 28m
+        exp_samples:
+          - { labels: '{alertname="QuorateQueueStalled"}', value: 2 }
+      - { expr: *firing, eval_time: 35m, exp_samples: [] }
+
+  - name: the workers of a queue hang, and then recover
+    interval: 1m
+    input_series:
+      - series: 'quorate_applied_index{job="quorate",instance="n1"}'
+        values: "9x60"
+      - series: 'quorate_has_leader{job="quorate",instance="n1"}'
+        values: "1x60"
+      - series: 'quorate_queue_oldest_job_age_seconds{job="quorate",instance="n1",queue="mails"}'
+        values: "0+60x30 0x30"
+      - series: 'quorate_queue_jobs{job="quorate",instance="n1",queue="mails",status="running"}'
+        values: "4x60"
+    promql_expr_test:
+      - { expr: *firing, eval_time: 15m, exp_samples: [] }
+      - expr: *firing
+        eval_time: 25m
+        exp_samples:
+          - { labels: '{alertname="QuorateQueueBacklog"}', value: 1 }
+      - { expr: *firing, eval_time: 35m, exp_samples: [] }
+
+  - name: dead-letter jobs are retried, while a partitioned node still reports them
+    interval: 1m
+    input_series:
+      - series: 'quorate_applied_index{job="quorate",instance="n1"}'
+        values: "9x60"
+      - series: 'quorate_has_leader{job="quorate",instance="n1"}'
+        values: "1x60"
+      - series: 'quorate_queue_jobs{job="quorate",instance="n1",queue="mails",status="dead"}'
+        values: "2x10 0x50"
+      - series: 'quorate_applied_index{job="quorate",instance="n2"}'
+        values: "9x10 5x50"
+      - series: 'quorate_has_leader{job="quorate",instance="n2"}'
+        values: "1x10 0x50"
+      - series: 'quorate_queue_jobs{job="quorate",instance="n2",queue="mails",status="dead"}'
+        values: "2x60"
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{alertname="QuorateQueueDeadLetters"}', value: 1 }
+      - { expr: *firing, eval_time: 15m, exp_samples: [] }
+
+  - name: there are too many queues to count
+    interval: 1m
+    input_series:
+      - series: 'quorate_queues_truncated{job="quorate",instance="n1"}'
+        values: "1x20 0x20"
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="QuorateQueueMetricsIncomplete"}', value: 1 }
+      - { expr: *firing, eval_time: 25m, exp_samples: [] }
+
   - name: a replica is stale for ten minutes
     interval: 1m
     input_series:

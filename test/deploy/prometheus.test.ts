@@ -94,7 +94,7 @@ test('Prometheus scrapes both ports of a secured cluster, evaluates every rule a
     const found = await Promise.all(
       queries.map(async (query) => ((await ask(query)).length > 0 ? [] : [query])),
     );
-    const empty = found.flat().filter((query) => !query.includes('ALERTS') && !query.includes('rejections'));
+    const empty = found.flat().filter((query) => !query.includes('ALERTS'));
     if (empty.length > 0) throw new Error(`no data for ${empty.join('\n')}`);
     return true;
   });

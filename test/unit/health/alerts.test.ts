@@ -23,14 +23,16 @@ const EXPLAINED_BY: Readonly<Record<string, readonly FindingCause[]>> = {
   ImportUnfinished: ['importing'],
   HistoryForked: ['history-forked'],
   StateDiverged: ['state-diverged', 'node-duplicate'],
-  NodeDown: ['node-down', 'node-unresponsive', 'node-unreachable'],
+  WritesFailing: ['writes-stalled', 'commits-slow', 'node-isolated'],
+  NodeDown: ['node-down', 'node-unresponsive', 'node-unreachable', 'node-isolated'],
+  NodeRestarting: ['node-restarts'],
   QuorumAtRisk: ['quorum-at-risk', 'two-nodes', 'single-node'],
   ReplicationLag: ['replication-lag', 'node-isolated', 'node-starting', 'node-repairing'],
   StateStale: ['replica-stale'],
   NodeRepaired: ['disk-corrupt', 'node-repairing', 'node-repaired'],
   NodeWiped: ['node-wiped'],
   FrequentLeaderChanges: ['elections-frequent', 'transfers-frequent'],
-  DiskSlow: ['disk-slow', 'disk-pauses'],
+  DiskSlow: ['disk-slow', 'disk-pauses', 'disk-stalled'],
   EventLoopLag: ['event-loop-lag', 'capacity-low'],
   CapacityLow: ['capacity-low'],
   DiskFilling: ['disk-filling', 'disk-low'],
@@ -45,8 +47,13 @@ const EXPLAINED_BY: Readonly<Record<string, readonly FindingCause[]>> = {
   VersionSkew: ['version-skew'],
 };
 
-test('every alert is listed with the findings that explain it', () => {
-  expect([...ALERTS.keys()]).toEqual(Object.keys(EXPLAINED_BY));
+/** These report problems of applications, whereas `quorate doctor` checks the cluster. */
+const QUEUE_ALERTS = ['QueueStalled', 'QueueBacklog', 'QueueDeadLetters', 'QueueMetricsIncomplete'];
+
+test('every alert about the cluster is listed with the findings that explain it', () => {
+  expect([...ALERTS.keys()].filter((name) => !QUEUE_ALERTS.includes(name))).toEqual(
+    Object.keys(EXPLAINED_BY),
+  );
   expect(Object.values(EXPLAINED_BY)).not.toContainEqual([]);
 });
 
@@ -76,6 +83,7 @@ test.each([
   ],
   ['FrequentLeaderChanges', `[15m])) > ${threshold('leaderChanges')}\n`],
   ['EventLoopLag', `[5m]) > ${threshold('saturatedUtilization')}\n`],
+  ['NodeRestarting', `[15m]) >= ${threshold('restarts')}\n`],
   ['MemoryHigh', `> ${threshold('heapShare')}\n`],
   ['DrillOverdue', `> ${threshold('drillMs') / DAY_MS} * 86400`],
   ['ClockSkew', `> ${threshold('clockSkewMs') / 1_000}\n`],
