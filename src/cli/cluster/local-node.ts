@@ -19,15 +19,19 @@ const TLS_FLAG =
  * sets, and which `docker exec` and `kubectl exec` pass on to a command. The node's `--client` flag overrides it.
  */
 export async function containerNodeAddress(variable: string): Promise<string> {
-  const read = (file: string): Promise<string> => readFile(`/proc/${file}`, 'utf8').catch(() => '');
   for (const pid of await readdir('/proc').catch(() => [])) {
-    const flag = /\0start\0(?:.*\0)?--client[=\0]([^\0]+)/u.exec(await read(`${pid}/cmdline`))?.[1];
+    const flag = /\0start\0(?:.*\0)?--client[=\0]([^\0]+)/u.exec(await readProcessFile(pid, 'cmdline'))?.[1];
     if (flag === undefined) continue;
     // Outside a container, the nodes of other clusters are visible too. They do not share this environment.
-    const environment = (await read(`${pid}/environ`)).split('\0');
+    const environment = (await readProcessFile(pid, 'environ')).split('\0');
     if (environment.includes(`QUORATE_CLIENT=${variable}`)) return toDialAddress(flag);
   }
   return toDialAddress(variable);
+}
+
+/** Returns an empty string if the process has exited, or belongs to another user. */
+function readProcessFile(pid: string, name: string): Promise<string> {
+  return readFile(`/proc/${pid}/${name}`, 'utf8').catch(() => '');
 }
 
 function toDialAddress(listenAddress: string): string {

@@ -359,7 +359,7 @@ test('without quorum, a failed backup keeps the previous one, and the surviving 
 test('the only survivor recovers the cluster, even after an attempt that could not reach it', async () => {
   const withoutSurvivor = ['0 1 2', '0 1'] as const;
   const forwardTwo = runbook.follow('Recover from quorum loss', { last: 2, replace: withoutSurvivor });
-  await expect(forwardTwo).rejects.toThrow('RECOVERY_REJECTED');
+  await expect(forwardTwo).rejects.toThrow(/RECOVERY_REJECTED.*quorate-2/su);
 
   await runbook.follow('Recover from quorum loss');
 

@@ -136,8 +136,8 @@ test.for(['flag', 'variable'])(
     const env = { QUORATE_CLIENT: source === 'flag' ? peer : wildcard };
     const flags = `--id n1 --cluster c --peers n1=${peer} --insecure`.split(' ');
     const clientFlags = source === 'flag' ? ['--client', wildcard] : [];
-    await using _node = new Running(['start', '--data', dataDir, ...flags, ...clientFlags], env);
-    await waiting(cluster.nodes);
+    await using node = new Running(['start', '--data', dataDir, ...flags, ...clientFlags], env);
+    await Promise.race([waiting(cluster.nodes), node.ended]);
     expect(await quorate(['init'], { env })).toMatchObject({ code: 0, err: '' });
     expect(await quorate(['put', 'k', 'v'], { env })).toMatchObject({ code: 0, err: '' });
     expect((await at(cluster.nodes, 'get', 'k')).out).toContain('v');
