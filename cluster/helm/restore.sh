@@ -72,6 +72,10 @@ all_pods="$trial $(seq -f "$trial-%g" 0 4 | xargs)"
 # The pods of another run must not be deleted, so this list is empty until the first pod is created.
 own_pods=
 outcome='Nothing was restored, and no data was changed.'
+# An interrupted run may have emptied some volumes. Starting the nodes would then look like the loss of those volumes.
+incomplete='The restore is incomplete: keep the release stopped, and rerun the command.'
+marker=$(kubectl get "statefulset/$name" --output='jsonpath={.metadata.annotations.incomplete-restore}')
+[ -z "$marker" ] || outcome="$incomplete An earlier run has moved old data to $marker."
 trap '[ -z "$own_pods" ] || kubectl delete pod --ignore-not-found --timeout=1m $own_pods >/dev/null || true; echo "$outcome"' EXIT
 trap 'exit 1' HUP INT TERM
 
@@ -92,7 +96,7 @@ The trial restore failed. If it was killed, raise resources.limits.memory, or fr
 # The command's closing advice does not apply to scratch space.
 printf '%s\n' "$report" | sed '/^Start the node/d'
 if $is_dry_run; then
-  outcome='The trial restore succeeded. No data was changed.'
+  outcome="The trial restore succeeded. No data was changed.${marker:+ $incomplete}"
   exit 0
 fi
 
@@ -123,10 +127,12 @@ The copy to pvc/data-$name-0 failed. The volume needs space for both the old and
 # A GitOps controller may have started the nodes in the meantime.
 require_stopped
 old=/data/before-restore/$(date -u +%Y%m%dT%H%M%SZ)
-outcome="The restore is incomplete: keep the release stopped, and rerun the command. Each volume has its old data in /data or $old."
+kubectl annotate --overwrite "statefulset/$name" "incomplete-restore=${marker:-$old}" >/dev/null
+outcome="$incomplete Each volume has its old data in /data or $old."
 for index in $indexes; do
   run_in "$trial-$index" node -e "$MOVE" /data "$old"
 done
 run_in "$trial-0" node -e "$MOVE" "$STAGING/$name-0" /data
+kubectl annotate "statefulset/$name" incomplete-restore- >/dev/null
 outcome="Restored $name-0. Each volume keeps its old data in $old.
 Upgrade the release with --set stopped=false, then run quorate member add for each other node."

@@ -281,6 +281,8 @@ test('a point-in-time restore succeeds after three failed attempts, and keeps th
   const printed = await runbook.paste('Restore', { first: 4, last: 4, replace });
   expect(printed).toContain('The restore is incomplete');
   await rm(obstacle);
+  const failedRerun = await runbook.shell(`head -c -9 backup-*.snapshot | ${RESTORE} - || true`);
+  expect(failedRerun, 'the nodes must still not be started').toContain('The restore is incomplete');
   await runbook.follow('Restore', { first: 4, replace });
 
   await untilWhole(3);
