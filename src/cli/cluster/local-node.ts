@@ -1,5 +1,5 @@
 /** Finds the node that runs in this container, or that is installed on this host. */
-import { readdir, readFile } from 'node:fs/promises';
+import { readdir, readFile, stat } from 'node:fs/promises';
 import * as v from 'valibot';
 import { errorCodeOf } from '../../wire/thrown.ts';
 import type { Io } from '../terminal/io.ts';
@@ -16,17 +16,22 @@ const TLS_FLAG =
 
 /**
  * Returns the client address of the node in this container. `variable` is the value of QUORATE_CLIENT, which the image
- * sets, and which `docker exec` and `kubectl exec` pass on to a command. The node's `--client` flag overrides it.
+ * sets, and which `docker exec` and `kubectl exec` pass on to a command. If exactly one node runs with this
+ * environment, its `--client` flag overrides the variable.
  */
 export async function containerNodeAddress(variable: string): Promise<string> {
+  const addresses: string[] = [];
   for (const pid of await readdir('/proc').catch(() => [])) {
-    const flag = /\0start\0(?:.*\0)?--client[=\0]([^\0]+)/u.exec(await readProcessFile(pid, 'cmdline'))?.[1];
-    if (flag === undefined) continue;
-    // Outside a container, the nodes of other clusters are visible too. They do not share this environment.
+    const line = await readProcessFile(pid, 'cmdline');
+    if (!/^\d+$/u.test(pid) || !/^[^\0]*node\0.*quorate(?:\.js)?\0start\0/u.test(line)) continue;
+    // Outside a container, other clusters are visible too, and another user's process must not attract our logins.
+    const owner = await stat(`/proc/${pid}`).catch(() => null);
     const environment = (await readProcessFile(pid, 'environ')).split('\0');
-    if (environment.includes(`QUORATE_CLIENT=${variable}`)) return toDialAddress(flag);
+    if (owner?.uid !== process.getuid?.() || !environment.includes(`QUORATE_CLIENT=${variable}`)) continue;
+    addresses.push(/\0--client[=\0]([^\0]+)/u.exec(line)?.[1] ?? variable);
   }
-  return toDialAddress(variable);
+  const [only = variable] = addresses.length === 1 ? addresses : [];
+  return toDialAddress(only);
 }
 
 /** Returns an empty string if the process has exited, or belongs to another user. */

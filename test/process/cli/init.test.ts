@@ -131,7 +131,7 @@ test.for(['flag', 'variable'])(
   async (source) => {
     await using cluster = await planCluster({ nodes: 1 });
     const { client, peer, dataDir } = cluster.node('n1');
-    const wildcard = client.replace('127.0.0.1', '0.0.0.0');
+    const wildcard = client.replace(/^[^:]+/u, '0.0.0.0');
     // With a flag, the variable has the image's default. Another port keeps other tests' nodes out of this one.
     const env = { QUORATE_CLIENT: source === 'flag' ? peer : wildcard };
     const flags = `--id n1 --cluster c --peers n1=${peer} --insecure`.split(' ');
@@ -141,6 +141,18 @@ test.for(['flag', 'variable'])(
     expect(await quorate(['init'], { env })).toMatchObject({ code: 0, err: '' });
     expect(await quorate(['put', 'k', 'v'], { env })).toMatchObject({ code: 0, err: '' });
     expect((await at(cluster.nodes, 'get', 'k')).out).toContain('v');
+    if (source === 'flag') return;
+
+    const [other = ''] = await freeAddresses(1);
+    await using sibling = new Running(
+      ['start', '--standalone', '--data', `${dataDir}-2`, '--client', other],
+      env,
+    );
+    const put = quorate(['put', 'k', 'other', '--endpoints', other, '--timeout', '60s']);
+    expect(await Promise.race([put, sibling.ended])).toMatchObject({ code: 0 });
+    expect((await quorate(['get', 'k'], { env })).out.trim(), 'another cluster is not mistaken for it').toBe(
+      'v',
+    );
   },
 );
 
