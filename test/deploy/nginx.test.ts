@@ -120,3 +120,21 @@ test.for(['', '/kv'])(
     }
   },
 );
+
+test('status relays through a proxy whose CA is the only one that the client trusts', async () => {
+  await using cluster = await planCluster({ tls: true, args: NO_SPONTANEOUS_ELECTION });
+  const { dir, peers } = cluster.backend;
+  await quorate(['certs', '--dir', `${dir}/certs`, '--peers', peers, '--names', NAME]);
+  await quorate(['certs', '--dir', `${dir}/public`, '--peers', peers]);
+  await cluster.startAll();
+  await cluster.fullyRecovered();
+  const direct = ['--endpoints', cluster.node('n1').client, '--tls', `${dir}/certs/root`];
+  const token = (await quorate(['access', 'token', 'add', 'root', ...direct])).out.trim();
+  await using nginx = await startNginx(cluster, (address) =>
+    exampleFor(cluster, address, '').replaceAll('certs/n1/tls.', 'public/n1/tls.'),
+  );
+  const env = { QUORATE_ACCESS_TOKEN: token, QUORATE_TLS: `${dir}/public/client`, QUORATE_TIMEOUT: '30s' };
+  expect(await quorate(['status', '--check', '--endpoints', nginx.address], { env })).toMatchObject({
+    code: 0,
+  });
+});

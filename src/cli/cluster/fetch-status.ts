@@ -205,7 +205,14 @@ export async function fetchAllStatuses(
     const named = responses.flatMap(({ status }) => status?.members ?? []).map(({ client }) => client);
     next = named.filter((client) => client !== '' && !asked.has(client));
   }
-  return [...asked.values()];
+  const results = [...asked.values()];
+  // If a node has responded although its own certificate is not trusted, a proxy terminates TLS. The members' own
+  // addresses then count as unreachable, so that their statuses are relayed.
+  const isBehindProxy = results.some(({ status }) => {
+    const own = status?.members.find(({ id }) => id === status.id);
+    return asked.get(own?.client ?? '')?.isUntrusted === true;
+  });
+  return isBehindProxy ? results.map((result) => ({ ...result, isUntrusted: false })) : results;
 }
 
 /**
