@@ -58,7 +58,8 @@ export function addImportKeysCommand(parent: Command, io: Io, run: RunWithClient
 
 const LOST_HELP = `
 With --lost, FILE lists the lost puts, deletes and jobs in order, one revision per line, next to each key's current
-value. --prefix selects whole revisions. FILE must not exist, and the node does not need to be stopped.
+value. --prefix selects whole revisions by key or queue name. FILE must not exist, and the
+node does not need to be stopped.
 quorate import rejects this file, because only the application knows which writes are still valid:
 see docs/operate/disaster-recovery.md#review-lost-writes.`;
 

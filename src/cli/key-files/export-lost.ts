@@ -15,6 +15,7 @@ import path from 'node:path';
 import { jobIdFromKey } from '../../client/arguments/job-ids.ts';
 import type { Db } from '../../client/index.ts';
 import type { KeyChange } from '../../kv/records/change-log.ts';
+import { IDENTITY_FILE } from '../../storage/directory/identity.ts';
 import { shellQuote } from '../../wire/bytes/printable.ts';
 import { errorWithHint, invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import {
@@ -52,6 +53,7 @@ export async function exportLostKeys(
   { lost: dir, prefix = '' }: { readonly lost: string; readonly prefix?: string },
 ): Promise<void> {
   if (file !== '-') requireNewFile(file);
+  rejectParentDirectory(dir);
   // The client learns the id of the cluster with its first request.
   await db.txn({ do: [] });
   using state = await readLostState(dir, db.status().clusterId).catch((error: unknown) =>
@@ -59,13 +61,15 @@ export async function exportLostKeys(
   );
   const { clusterId, sharedRevision, revision, corruption } = state;
   const latin1Prefix = Buffer.from(prefix).toString('latin1');
+  const isSelected = ({ text }: LostChange): boolean =>
+    text.startsWith(latin1Prefix) || queueOf(text)?.startsWith(prefix) === true;
   const counts = { exported: 0, ungrouped: 0 };
   async function* pieces(): AsyncGenerator<string> {
     yield `${toPrintableJson({ format: 'quorate-lost-1', clusterId, sharedRevision, revision, corruption })}\n`;
     for await (const group of readLostRevisions(db, state)) {
       const changes = group.changes.filter(({ text }) => isExported(text));
       // A prefix selects whole revisions, so that the file never shows half of a transaction.
-      if (!changes.some(({ text }) => text.startsWith(latin1Prefix))) continue;
+      if (!changes.some(isSelected)) continue;
       counts.exported += changes.length;
       if (group.revision === null) counts.ungrouped += changes.length;
       // The deletion of a range can exceed the maximum length of a string, so each change is a piece of its own.
@@ -82,7 +86,7 @@ export async function exportLostKeys(
   if (file === '-') for await (const piece of pieces()) await out.write(piece);
   else await replaceFile(file, pieces());
   printNotice(
-    `locks, job attempts and access rules are not exported; quorate snapshot save FILE --data ${shellQuote(dir)} saves everything`,
+    `locks, job attempts and retries, and access rules are not exported; quorate snapshot save FILE --data ${shellQuote(dir)} saves everything`,
   );
   const { exported, ungrouped } = counts;
   if (!state.hasAllChanges)
@@ -118,9 +122,14 @@ function isExported(text: string): boolean {
   return parseQueueKey(text)?.dir === 'item' || parseWaitQueue(text) === null;
 }
 
+/** Returns the name of the queue to which an exported key belongs; undefined for an ordinary key. */
+function queueOf(text: string): string | undefined {
+  return parseWaitQueue(Buffer.from(text, 'latin1').toString())?.name;
+}
+
 async function describeChange(db: Db, state: LostState, change: LostChange): Promise<object> {
   const key = Buffer.from(change.text, 'latin1');
-  const queue = parseWaitQueue(key.toString())?.name;
+  const queue = queueOf(change.text);
   const record = change.after();
   const before = change.before?.();
   const current = await db.get(key);
@@ -164,6 +173,13 @@ function requireNewFile(name: string): void {
   const hint =
     'specify a different FILE or move the existing one, which may contain writes exported from another directory';
   throw invalidArgumentError(`${name} already exists`, hint);
+}
+
+/** A directory that has only `lost/` would otherwise be exported as a corrupt data directory without any writes. */
+function rejectParentDirectory(dir: string): void {
+  const lost = path.join(dir, 'lost');
+  if (existsSync(path.join(dir, IDENTITY_FILE)) || !existsSync(lost)) return;
+  throw invalidArgumentError(`${dir} is not a data directory`, `use --lost ${shellQuote(lost)}`);
 }
 
 /** Replaces the hints that are meant for the data directory of a stopped node. */

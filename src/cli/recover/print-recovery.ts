@@ -15,7 +15,7 @@ const ABSENCES: Readonly<Record<NonParticipationReason, string>> = {
   excluded: 'running, but excluded by --without',
   'peers-only': 'running, but reachable only by its peers: add its address to --endpoints',
   'no-response': 'no response',
-  'not-contacted': 'not contacted: client address unknown; add it to --endpoints',
+  'not-contacted': 'not reached: its client address is missing from --endpoints, or did not respond',
 };
 
 export async function printAssessment(

@@ -126,16 +126,19 @@ test('the export lists each lost revision in order with the current values, and 
   ]);
   expect(lines[1]?.revision).toBe(Number(lines[0]?.revision) + 1);
 
-  const selected = await run(
-    'export',
-    '--lost',
-    path.join(cluster.node('n1').dataDir, 'lost'),
-    '--prefix',
-    'bob',
-  );
+  const lost = path.join(cluster.node('n1').dataDir, 'lost');
+  const selected = await run('export', '--lost', lost, '--prefix', 'bob');
   expect(selected.out.trim().split('\n').slice(1, -1), 'the whole revision').toEqual([
     JSON.stringify(lines[0]),
   ]);
+  const jobs = await run('export', '--lost', lost, '--prefix', 'mail');
+  expect(jobs.out.match(/"queue":"mails"/gu), 'a prefix also selects queues').toHaveLength(2);
+  const parent = path.join(cluster.backend.dir, 'copy');
+  await mkdir(path.join(parent, 'lost'), { recursive: true });
+  expect(await run('export', '--lost', parent)).toMatchObject({
+    code: 2,
+    err: expect.stringContaining(`use --lost ${parent}/lost`),
+  });
   expect(await run('import', file)).toMatchObject({
     code: 2,
     err: expect.stringContaining('is an export of lost writes'),
