@@ -7,7 +7,7 @@ import type { Io } from '../terminal/io.ts';
 const EQUIVALENTS: readonly (readonly [pattern: string, advice: string])[] = [
   ['name', 'use --id'],
   ['data-dir|wal-dir', 'use --data with a new directory; quorate import etcd copies the keys'],
-  ['config-file', 'use --config with a JSON file; quorate config print lists its keys'],
+  ['config-file|conf-file', 'use --config with a JSON file; quorate config print lists its keys'],
   ['listen-client(-http)?-urls', 'use --client HOST:PORT'],
   ['advertise-client-urls', 'use --advertise HOST:PORT'],
   ['listen-peer-urls', 'use --peer HOST:PORT'],
@@ -62,7 +62,7 @@ const EQUIVALENTS: readonly (readonly [pattern: string, advice: string])[] = [
   // The remaining variables belong to Bitnami's image.
   [
     'root-password(-file)?',
-    'authentication is off until you run etcdctl user add root and etcdctl auth enable, or quorate access apply',
+    'authentication is off until you run quorate access password root, and then quorate access apply FILE or etcdctl auth enable',
   ],
   ['start-from-snapshot|init-snapshot(s-dir|-filename)', 'use quorate snapshot restore'],
 ];
@@ -96,7 +96,9 @@ export function rejectEtcdVariables(env: Io['env']): void {
   });
   if (hints.length === 0) return;
   const message = 'the environment has etcd settings, which Quorate does not read; replace or unset them';
-  throw errorWithHint('CONFIG_INVALID', message, hints.toSorted().join('\n'));
+  const advice =
+    'Each flag has a variable, such as QUORATE_DATA for --data. For a single node, use --standalone';
+  throw errorWithHint('CONFIG_INVALID', message, [...hints.toSorted(), advice].join('\n'));
 }
 
 /** Returns the end of a sentence about a setting of etcd; null if etcd has no such setting. */
