@@ -261,6 +261,7 @@ async function investigate(operator: Operator): Promise<void> {
   expect(await operator.follow('Read the logs')).toMatch(/n\d is the leader/u);
   // The leader rejects a transfer while the other nodes are behind, which they can be on a busy machine.
   await waitFor('a transfer', async () => await operator.follow('A disk is slow'));
+  await operator.follow('Jobs are not processed');
 }
 
 function echoScripts(code: string): string {
