@@ -11,7 +11,9 @@ interface BufferClass {
 
 /** Read when the module loads, as msgpackr does. Fake timers replace the global class later. */
 const OwnDate = Date;
-const OwnBuffer: BufferClass | undefined = Reflect.get(globalThis, 'Buffer');
+/** A bundler may supply `Buffer` without making it a property of `globalThis`, as Next.js does for its edge runtime. */
+// oxlint-disable-next-line no-restricted-globals -- it is used only if it exists
+const OwnBuffer: BufferClass | undefined = typeof Buffer === 'undefined' ? undefined : Buffer;
 const TypedArray: new () => object = Object.getPrototypeOf(Uint8Array);
 
 const SCALAR_TAGS = new Set(['Date', 'ArrayBuffer']);
