@@ -38,6 +38,8 @@ function exampleFor(cluster: Cluster, address: string, prefix: string): string {
 
 test.for(['', '/kv'])(
   'the SDK, the CLI and the console work behind the example, at "%s/"',
+  // Three restarts with an open browser take over a minute.
+  { timeout: 300_000 },
   async (prefix) => {
     await using cluster = await planCluster({ tls: true, args: ARGS });
     const { dir } = cluster.backend;
