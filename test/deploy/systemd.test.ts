@@ -35,8 +35,19 @@ beforeAll(async () => {
 afterAll(() => site?.[Symbol.asyncDispose]());
 
 async function follow(heading: string, answers = ''): Promise<string> {
-  // Later blocks use the variables of earlier ones.
-  return await site.type(codeBelow(PAGES, heading, 'sh').join(''), answers);
+  let out = '';
+  for (const code of codeBelow(PAGES, heading, 'sh')) out += await site.type(code, answers);
+  return out;
+}
+
+/**
+ * Fetches the backups, and returns the command that restores them. The two blocks run in separate shells, because the
+ * ssh of the first would read the confirmation that is meant for the second.
+ */
+async function fetchBackups(): Promise<string> {
+  const [fetch = '', restore = ''] = codeBelow(PAGES, 'Restore with systemd', 'sh');
+  const backups = (await site.type(`${fetch}echo $backups`)).trim();
+  return `backups=${backups}; ${restore.trim()}`;
 }
 
 async function property(address: string, name: string, unit = 'quorate'): Promise<string> {
@@ -132,7 +143,7 @@ test('a restore stops no node without a valid backup, all hosts, and the name of
 test('a restore brings back the last write after all disks are lost, and the backup job follows', async () => {
   await putAndArchive('app/last', 'yes');
   for (const address of NODES) await site.on(address, 'systemctl stop quorate; rm -r /var/lib/quorate/*');
-  await follow('Restore with systemd', 'prod\n');
+  await site.type(await fetchBackups(), 'prod\n');
   expect(await site.type('quorate get app/last --tls certs/app')).toBe('yes');
   await expect(site.type('quorate put other no --tls certs/app')).rejects.toThrow('PERMISSION_DENIED');
   await putAndArchive('app/restored', 'yes');
@@ -142,9 +153,7 @@ test('a restore of an earlier revision that fails halfway can be repeated, and k
   const revision = await putAndArchive('app/config', 'right');
   await putAndArchive('app/config', 'wrong');
   await waitFor('the write on n1', () => site.on(N1, 'grep -r wrong /var/lib/quorate'));
-  const [fetch = '', restore = ''] = codeBelow(PAGES, 'Restore with systemd', 'sh');
-  const backups = (await site.type(`${fetch}echo $backups`)).trim();
-  const earlier = `backups=${backups}; ${restore.trim()} --revision ${revision}`;
+  const earlier = `${await fetchBackups()} --revision ${revision}`;
   await site.on(N2, 'systemctl stop quorate; mount -o remount,bind,ro /var/lib/quorate');
   await expect(site.type(`${earlier} >printed`, 'prod\n')).rejects.toThrow('The restore is incomplete');
   await site.on(N2, 'mount -o remount,bind,rw /var/lib/quorate');
