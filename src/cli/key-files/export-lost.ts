@@ -15,7 +15,6 @@ import path from 'node:path';
 import { jobIdFromKey } from '../../client/arguments/job-ids.ts';
 import type { Db } from '../../client/index.ts';
 import type { KeyChange } from '../../kv/records/change-log.ts';
-import { IDENTITY_FILE } from '../../storage/directory/identity.ts';
 import { shellQuote } from '../../wire/bytes/printable.ts';
 import { errorWithHint, invalidArgumentError, QuorateError } from '../../wire/errors.ts';
 import {
@@ -53,7 +52,7 @@ export async function exportLostKeys(
   { lost: dir, prefix = '' }: { readonly lost: string; readonly prefix?: string },
 ): Promise<void> {
   if (file !== '-') requireNewFile(file);
-  rejectParentDirectory(dir);
+  await rejectParentDirectory(dir);
   // The client learns the id of the cluster with its first request.
   await db.txn({ do: [] });
   using state = await readLostState(dir, db.status().clusterId).catch((error: unknown) =>
@@ -176,9 +175,10 @@ function requireNewFile(name: string): void {
 }
 
 /** A directory that has only `lost/` would otherwise be exported as a corrupt data directory without any writes. */
-function rejectParentDirectory(dir: string): void {
+async function rejectParentDirectory(dir: string): Promise<void> {
+  const names = await readdir(dir).catch(() => []);
+  if (names.length !== 1 || names[0] !== 'lost') return;
   const lost = path.join(dir, 'lost');
-  if (existsSync(path.join(dir, IDENTITY_FILE)) || !existsSync(lost)) return;
   throw invalidArgumentError(`${dir} is not a data directory`, `use --lost ${shellQuote(lost)}`);
 }
 
