@@ -102,6 +102,8 @@ type May = (method: string, path: string) => boolean;
 const everything: May = () => true;
 const nothing: May = () => false;
 const health: May = (_method, where) => where in OPEN;
+/** The health checks and /version, which accept any host name (SECURITY.md). */
+const probes: May = (_method, where) => /^\/(livez|readyz|startupz|leader|health|version)(\/|$)/u.test(where);
 const withoutHeader: May = (method, where) => !ORDERS.includes(`${method} ${where}`);
 const reading: May = (method, where) => method === 'GET' && withoutHeader(method, where);
 
@@ -128,7 +130,12 @@ const WITHOUT_TLS: readonly Principal[] = [
   { who: 'a foreign page', headers: { origin: FOREIGN }, may: nothing },
   { who: 'a page without an address', headers: { origin: 'null' }, may: nothing },
   { who: 'what a foreign page embeds', headers: EMBEDDED, may: nothing },
-  { who: 'a page whose name now points here', headers: { host: 'foreign.test' }, may: nothing },
+  { who: 'a page whose name now points here', headers: { host: 'foreign.test' }, may: probes },
+  {
+    who: 'that page, when it sends its origin',
+    headers: { host: 'foreign.test', origin: 'http://foreign.test' },
+    may: nothing,
+  },
 ];
 const WITH_TLS: readonly Principal[] = [
   { who: 'a program without anything', headers: {}, may: health },
