@@ -34,9 +34,9 @@ beforeAll(async () => {
 });
 afterAll(() => site?.[Symbol.asyncDispose]());
 
-async function follow(heading: string, answers = ''): Promise<string> {
+async function follow(heading: string): Promise<string> {
   let out = '';
-  for (const code of codeBelow(PAGES, heading, 'sh')) out += await site.type(code, answers);
+  for (const code of codeBelow(PAGES, heading, 'sh')) out += await site.type(code);
   return out;
 }
 

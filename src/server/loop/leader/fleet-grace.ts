@@ -23,6 +23,7 @@ export const RECONNECT_WINDOW_MS = 300_000;
 /**
  * Every flap of a peer link opens a new window. So all grace periods share a budget of this size, which only the time
  * between them refills. However links and clients flap, cluster time then advances at least half of the time.
+ * The budget is not persisted, so a node that restarts has all of it again.
  */
 const MAX_BUDGET_MS = 300_000;
 
