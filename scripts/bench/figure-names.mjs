@@ -94,6 +94,7 @@ function isFigureName(name) {
 /** The compared figures for which less is better, and what each measures. @type {Partial<Record<FigureName, string>>} */
 export const COSTS = {
   killMs: 'time',
+  freezeMs: 'time',
   finalP50Ms: 'time',
   caughtUpMs: 'time',
   loadSeconds: 'time',

@@ -30,8 +30,8 @@ export async function* measure(turn, workloads) {
 
 /** @param {Turn} turn @param {readonly Workload[]} workloads @returns {AsyncGenerator<Sample>} */
 async function* measureOnOneCluster({ repeat, ...settings }, workloads) {
-  const { nodes = 3, canDelayFsync = false } = workloads[0] ?? {};
-  const started = settings.contender.start(nodes, { canDelayFsync });
+  const { nodes = 3, canDelayFsync = false, hasQuorateTimeouts = false } = workloads[0] ?? {};
+  const started = settings.contender.start(nodes, { canDelayFsync, hasQuorateTimeouts });
   const generator = new WarmGenerator(settings.name);
   /** @type {Promise<void> | undefined} */
   let filled;

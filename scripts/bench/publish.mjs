@@ -60,13 +60,14 @@ Three nodes and the load generator share one machine and communicate over loopba
 benchmark alternates between the two systems, and divides Quorate's result by etcd's for each pair of runs. It reports the median of these ratios,
 which can differ from the ratio of the two medians.
 
-Both systems use their default settings; shorter timeouts would speed up etcd's failover. Gets are linearizable, and values are 256 bytes long unless
-the row gives a size. The workloads start from different states:
+Both systems use their default settings. Quorate's election timeout is 300 ms and etcd's is 1,000 ms, so failover is also measured with etcd set to
+Quorate's timeouts. Gets are linearizable, and values are 256 bytes long unless the row gives a size. The workloads start from different states:
 
 - **Gets and small puts** run one after another on a cluster with 100,000 keys, unless the row says "new cluster". The figures for their first seconds
   therefore show how running nodes respond to a new load.
 - **Idle usage** is measured on that cluster immediately after the gets.
 - **Large puts, jobs and the lock** each start on a new cluster.
+- **Quiet clients** each have their own connections, keep one key registered with a 10 s TTL, and watch one shared key.
 - **The million-key and 1 GiB workloads** use a single node with no other clients. etcd's Go client loads scattered keys with random values, using 8
   concurrent transactions of up to 100 puts or 512 KiB each.
 

@@ -23,6 +23,7 @@
  * @property {number} [nodes] of the cluster, if not three
  * @property {Partial<import('./load.mjs').Order>} [order] of a steady one
  * @property {true} [canDelayFsync] its servers run under contenders/delay-fsync.c
+ * @property {true} [hasQuorateTimeouts] etcd runs with Quorate's default heartbeat interval and election timeout
  * @property {true} [onlyQuorate]
  * @property {string} [forEtcd] the workload that measures the same for etcd, and is not run a second time
  * @property {true} [isRunOnce] its figure does not depend on speed, so all contenders run it together, and only once
@@ -66,6 +67,12 @@ const W2 = steady('W2', '64 concurrent puts', { outstanding: 64 });
 const W3 = steady('W3', '1,000 concurrent puts', { outstanding: 1_000 });
 const R1 = steady('R1', 'sequential gets', { operation: 'get', outstanding: 1 });
 const R2 = steady('R2', '256 concurrent gets', { operation: 'get', outstanding: 256 });
+/** @type {Workload} */
+const F1 = {
+  ...onEmptyCluster('F1', 'leader failover', 'killMs', failover),
+  compared: ['killMs', 'freezeMs'],
+};
+const N2000 = ofFleet(2_000);
 
 /** What `npm run bench` measures by default, in the order of the report. @type {readonly Workload[]} */
 export const DEFAULT_WORKLOADS = [
@@ -91,9 +98,13 @@ export const DEFAULT_WORKLOADS = [
     run: idle,
   },
   onEmptyCluster('S1', 'follower catch-up, 100,000 puts', 'caughtUpMs', catchUp),
+  { ...F1, cluster: 'S1' },
   {
-    ...onEmptyCluster('F1', 'leader failover', 'killMs', failover),
-    cluster: 'S1',
+    ...F1,
+    name: 'F1t',
+    about: "leader failover, etcd with Quorate's timeouts",
+    cluster: 'F1t',
+    hasQuorateTimeouts: true,
   },
   {
     name: 'S2',
@@ -112,6 +123,7 @@ export const DEFAULT_WORKLOADS = [
     cluster: 'K1',
     phase: 'first load',
   },
+  N2000,
 ];
 
 /** @type {readonly Workload[]} */
@@ -196,7 +208,11 @@ export const WORKLOADS = [
   ...[W1, W2, W3, R1, R2].map(onFiveNodes),
   onEmptyCluster('B1', 'growth to a million keys, 256 concurrent puts', 'lastPerSecond', growth),
   onEmptyCluster('O1', '5x overload, 1 s timeout', 'goodputPercent', overload),
-  ...[200, 2_000, 5_000].flatMap(ofFleet),
+  ...[200, 5_000].map(ofFleet),
+  ...[ofFleet(200), N2000, ofFleet(5_000)].map((fleet) => ({
+    ...withGoClient(fleet),
+    cluster: `${fleet.name}go`,
+  })),
 ];
 
 /** @param {string} name @param {string} about @param {Parameters<typeof requests>[0]} order @returns {Workload} */
@@ -218,11 +234,10 @@ function ofLargeStore(name, about, size) {
   return { name, about, compared, cluster: name, nodes: 1, phase: 'new', run: largeStore(size) };
 }
 
-/** Returns the workload with each client. Its faults leave a node down, so each has its own cluster. @param {number} clients @returns {Workload[]} */
+/** Its faults leave a node down, so each fleet needs its own cluster. @param {number} clients @returns {Workload} */
 function ofFleet(clients) {
   const name = `N${clients}`;
-  /** @type {Workload} */
-  const workload = {
+  return {
     name,
     about: `${clients.toLocaleString('en-US')} quiet clients`,
     compared: [
@@ -237,7 +252,6 @@ function ofFleet(clients) {
     phase: 'new',
     run: quietFleet(clients),
   };
-  return [workload, { ...withGoClient(workload), cluster: `${name}go` }];
 }
 
 /** @param {string} name @param {number} delayMs @returns {Workload} */

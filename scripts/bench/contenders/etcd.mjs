@@ -9,6 +9,8 @@ import { COMMAND_TIMEOUT_MS, launchServers } from './servers.mjs';
 
 const SOURCE = fileURLToPath(new URL('../drivers/etcd-load.go', import.meta.url));
 const READY_MS = 30_000;
+/** Quorate's defaults, in milliseconds. Like Quorate, etcd then picks each election timeout between 300 and 600 ms. */
+const QUORATE_TIMEOUTS = { 'heartbeat-interval': 50, 'election-timeout': 300 };
 
 /** @type {string | null} */
 let built = null;
@@ -21,7 +23,7 @@ export async function etcdGenerator() {
 }
 
 /** @param {string} program @param {number} nodes @returns {Promise<import('./list.mjs').Instance>} */
-export async function startEtcd(program, nodes, { canDelayFsync = false } = {}) {
+export async function startEtcd(program, nodes, { canDelayFsync = false, hasQuorateTimeouts = false } = {}) {
   const etcdctl = await newestEtcdctl().catch(() => 'etcdctl');
   const layout = { servers: nodes, portsEach: 2, canDelayFsync };
   const cluster = await launchServers(layout, ({ id, dataDir, ports }, all) => {
@@ -35,6 +37,7 @@ export async function startEtcd(program, nodes, { canDelayFsync = false } = {}) 
       'initial-advertise-peer-urls': peer,
       'initial-cluster': all.map((each) => `${each.id}=http://127.0.0.1:${each.ports[1]}`).join(','),
       'log-level': 'error',
+      ...(hasQuorateTimeouts ? QUORATE_TIMEOUTS : {}),
     };
     return { program, args: Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`) };
   });

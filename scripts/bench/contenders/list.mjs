@@ -29,7 +29,7 @@
  * @property {string} about
  * @property {readonly Requirement[]} requires
  * @property {readonly string[] | 'all'} workloads that make sense for it
- * @property {(nodes: number, options?: { canDelayFsync: boolean }) => Promise<Instance>} start so many nodes; a contender with a list of workloads always has its usual number
+ * @property {(nodes: number, options?: { canDelayFsync: boolean, hasQuorateTimeouts: boolean }) => Promise<Instance>} start so many nodes; a contender with a list of workloads always has its usual number
  * @property {string} [checkout] of Quorate, whose SDK and command line are used
  * @property {true} [isBound] no store to choose, but a bound on what any could do; measured empty
  * @property {() => Promise<readonly string[]>} [generator] the command of a load generator of its own, instead of load.mjs

@@ -1,43 +1,65 @@
 /**
- * Sends a put to the followers every 5 ms, without waiting for responses. The leader is first killed, and later stopped
- * gracefully.
+ * Sends a put to the followers every 5 ms, without waiting for responses. The leader is first killed, then frozen, and
+ * finally stopped gracefully. Only the frozen leader keeps its connections open, as after a power failure.
  */
 import { waitFor } from '../../../test/support/harness/wait-for.mjs';
 import { epochMs, generate } from '../generator.mjs';
 import { keyOf } from '../keys.mjs';
 
+/**
+ * @typedef {import('../contenders/list.mjs').Server} Server
+ * @typedef {object} Fault
+ * @property {(leader: Server) => Promise<unknown>} inject
+ * @property {(leader: Server) => void} repair
+ * @property {number} firstKey differs between the faults, so that a node has a key only after it has caught up
+ */
+
 const PER_SECOND = 200;
 const WAIT_TIMEOUT_MS = 60_000;
 /** How long puts are measured after the stopped leader has ended. */
 const AFTERWARDS_MS = 500;
-const FIRST_KEY = 1_000_000;
+
+/** @type {Fault} */
+const KILL = { inject: (leader) => leader.kill9(), repair: (leader) => leader.launch(), firstKey: 1_000_000 };
+/** @type {Fault} */
+const FREEZE = {
+  inject: async (leader) => leader.pause(),
+  repair: (leader) => leader.resume(),
+  firstKey: 2_000_000,
+};
+const FIRST_KEY_OF_STOP = 3_000_000;
 
 /** @type {import('../workloads.mjs').Workload['run']} */
 export async function failover(trial) {
-  const killMs = await afterKill(trial);
-  return { killMs, stopMs: await afterStop(trial) };
+  const killMs = await afterFault(trial, KILL);
+  const freezeMs = await afterFault(trial, FREEZE);
+  return { killMs, freezeMs, stopMs: await afterStop(trial) };
 }
 
-/** @param {import('../workloads.mjs').Trial} trial */
-async function afterKill(trial) {
-  const { leader, writer } = await begin(trial);
-  const killedAt = epochMs();
-  const gone = leader.kill9();
-  const ack = await writer.firstAck(killedAt, WAIT_TIMEOUT_MS);
-  await gone;
-  leader.launch();
+/**
+ * Returns the time from a fault until the first later put is acknowledged. Waits until the node has caught up again.
+ * @param {import('../workloads.mjs').Trial} trial
+ * @param {Fault} fault
+ */
+async function afterFault(trial, { inject, repair, firstKey }) {
+  const { leader, writer } = await begin(trial, firstKey);
+  const failedAt = epochMs();
+  const injected = inject(leader);
+  const ack = await writer.firstAck(failedAt, WAIT_TIMEOUT_MS);
+  await injected;
+  repair(leader);
   await waitFor(
-    'the killed node back',
+    'the failed node back',
     async () => ((await trial.instance.holds(leader, keyOf(ack.key))) ? true : undefined),
     WAIT_TIMEOUT_MS,
   );
   await writer.end();
-  return ack.answeredAt - killedAt;
+  return ack.answeredAt - failedAt;
 }
 
 /** Returns the longest time without a response after the signal. @param {import('../workloads.mjs').Trial} trial */
 async function afterStop(trial) {
-  const { leader, writer } = await begin(trial);
+  const { leader, writer } = await begin(trial, FIRST_KEY_OF_STOP);
   const stoppedAt = epochMs();
   await leader.stop();
   await writer.firstAck(epochMs() + AFTERWARDS_MS, WAIT_TIMEOUT_MS);
@@ -47,15 +69,15 @@ async function afterStop(trial) {
   return Math.max(...times.slice(1).map((at, index) => at - (times[index] ?? at)));
 }
 
-/** @param {import('../workloads.mjs').Trial} trial */
-async function begin({ contender, name, instance }) {
+/** @param {import('../workloads.mjs').Trial} trial @param {number} firstKey */
+async function begin({ contender, name, instance }, firstKey) {
   const leader = await instance.leader();
   const followers = instance.servers.filter((server) => server.id !== leader.id);
   const targets = followers.map((server) => instance.addressOf(server));
   const order = /** @type {const} */ ({
     perSecond: PER_SECOND,
     keys: 'sequential',
-    firstKey: FIRST_KEY,
+    firstKey,
     tellAcks: true,
   });
   const writer = await generate(contender, name, targets, order);
