@@ -104,6 +104,16 @@ test('the pod of the leader is deleted, and no call fails', async () => {
   await expectNoFailedCall();
 });
 
+test('the guide does not replace two of three volumes at once', async () => {
+  const volumes = (): Promise<string> => kubectl('get', 'pvc', '--output=jsonpath={..volumeName}');
+  const before = await volumes();
+
+  const output = await runbook.paste('Replace a volume', { replace: ['quorate-1', 'quorate-1,quorate-2'] });
+
+  expect(output).toContain('the other pods are not a majority');
+  expect(await volumes()).toBe(before);
+});
+
 test('the leader loses its volume, and no call fails', async () => {
   const pod = 'quorate-1';
   if ((await leader()) !== pod) await quorate('transfer', '--to', pod);
