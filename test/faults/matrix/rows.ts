@@ -80,11 +80,11 @@ export type Row =
   | ScenarioRow
   | { readonly type: 'waits'; readonly row: number; readonly name: string; readonly waitsFor: string };
 
-const LATE = 'a packet filter holds nothing back';
-const PEER_PORTS = 'the ports of peers are inside';
-const BESIDE = 'each host runs one node';
-const MEMORY = 'the memory of a node is inside';
-const OWN_FILES = 'the files of a node are inside';
+const LATE = 'a packet filter cannot delay frames';
+const PEER_PORTS = 'the test cannot reach the peer ports';
+const BESIDE = 'each container runs only one node';
+const MEMORY = "the test cannot access a node's memory";
+const OWN_FILES = "the test cannot access a node's files";
 
 export const ROWS: readonly Row[] = [
   both(followerKilled),
