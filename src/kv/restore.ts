@@ -7,7 +7,7 @@
  */
 import { invariant, unreachable } from '../base/assert.ts';
 import { ALL_IN_MEMORY, type MemoryOptions } from './rows/memory-options.ts';
-import { IdMap } from './tables/id-map.ts';
+import { IdMap } from '../base/id-map.ts';
 import { keyToLatin1 } from './tables/key-text.ts';
 import { NO_LEASE } from '../ops/records.ts';
 import type { Revision } from './contract/operation-and-query-types.ts';

@@ -17,6 +17,7 @@ const REJECTED: readonly Example[] = [
   ['src/raft', `import { b } from 'node:crypto';`, IMPORTS],
   ['src/base', `import type { B } from '../wire/b.ts';`, IMPORTS],
   ['src/raft', `import { b } from '../base/wait.ts';`, IMPORTS],
+  ['src/kv', `import { b } from '../base/deferred.ts';`, IMPORTS],
   ['src/client', `import { b } from '../base/system-clock.ts';`, IMPORTS],
   ['src/kv/rows', `export { b } from '../../raft/deep/b.ts';`, IMPORTS],
   ['src/kv', `import('level');`, IMPORTS],

@@ -1,4 +1,4 @@
-import { Deferred } from '../../server/runtime/host/deferred.ts';
+import { Deferred } from '../../base/deferred.ts';
 import { EXIT } from './exit-codes.ts';
 import { isRunByNpm, unwatchNpmParent } from './npm-parent.ts';
 

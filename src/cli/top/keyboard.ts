@@ -1,6 +1,6 @@
 /** Reads key presses for `quorate top`. The terminal is in raw mode, so it echoes nothing and Ctrl-C is a character. */
 import type { Io } from '../terminal/io.ts';
-import { Deferred } from '../../server/runtime/host/deferred.ts';
+import { Deferred } from '../../base/deferred.ts';
 
 const CTRL_C = '\u0003';
 const CTRL_Z = '\u001a';

@@ -7,7 +7,7 @@ import { PrincipalQuotas, type QuotaUsage } from '../tables/principal-quotas.ts'
 import type { Principal } from '../contract/principal.ts';
 import { type CopyOnWriteRow, CopyOnWriteRows } from '../tables/copy-on-write-rows.ts';
 import { DeadlineHeap } from '../tables/deadline-heap.ts';
-import { IdMap } from '../tables/id-map.ts';
+import { IdMap } from '../../base/id-map.ts';
 import { OrderedKeys, type ReadonlyOrderedKeys } from '../tables/ordered-keys.ts';
 import { DEFAULT_MAX_LEASES } from '../../ops/leases.ts';
 import { keyWeight, NO_LEASE } from '../../ops/records.ts';

@@ -4,7 +4,7 @@
  * costs only one push. The heap is rebuilt when over half of its entries are stale.
  */
 import { invariant } from '../../base/assert.ts';
-import { IdMap } from './id-map.ts';
+import { IdMap } from '../../base/id-map.ts';
 
 interface DeadlineEntry {
   readonly deadlineMs: number;

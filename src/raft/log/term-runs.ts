@@ -1,4 +1,5 @@
 import { invariant } from '../../base/assert.ts';
+import { partitionPoint } from '../../base/binary-search.ts';
 import { type Entry, termRunFrom } from '../contract/entry.ts';
 import type { LogIndex, LogPosition, Term, TermRun } from '../contract/types.ts';
 
@@ -86,10 +87,9 @@ export class TermRuns {
   lastWithTermAtMost(index: LogIndex, term: Term): LogPosition | null {
     const bounded = Math.min(index, this.#lastIndex);
     if (bounded < this.#baseIndex) return null;
-    const end = this.#positionOfRunContaining(bounded);
-    const run = this.#runs[end];
+    const run = this.#runs[this.#positionOfRunContaining(bounded)];
     if (run !== undefined && run.term <= term) return { index: bounded, term: run.term };
-    const at = findLastRun(this.#runs, end, (each) => each.term <= term);
+    const at = partitionPoint(this.#runs, (each) => each.term <= term) - 1;
     const last = this.#runAtPosition(at + 1).from - 1;
     return last < this.#baseIndex ? null : { index: last, term: this.#runAtPosition(at).term };
   }
@@ -141,23 +141,6 @@ export class TermRuns {
    */
   #positionOfRunContaining(index: LogIndex): number {
     if (index >= this.last.from) return this.#runs.length - 1;
-    return findLastRun(this.#runs, this.#runs.length - 1, (run) => run.from <= index);
+    return partitionPoint(this.#runs, (run) => run.from <= index) - 1;
   }
-}
-
-/**
- * Returns the array position of the last run before `end` that satisfies `holds`; -1 for none. This is a binary search,
- * so the runs that satisfy `holds` must all come first.
- */
-function findLastRun(runs: readonly TermRun[], end: number, holds: (run: TermRun) => boolean): number {
-  let low = -1;
-  let high = end;
-  while (high - low > 1) {
-    const middle = (low + high) >> 1;
-    const run = runs[middle];
-    invariant(run !== undefined, 'term range index out of bounds');
-    if (holds(run)) low = middle;
-    else high = middle;
-  }
-  return low;
 }

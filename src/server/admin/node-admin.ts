@@ -20,7 +20,7 @@ import { BackupJobs } from '../runtime/events/backup-jobs.ts';
 import { nextBackupSchedule } from '../runtime/events/backup-schedule.ts';
 import { writeToEventLog } from '../runtime/events/event-log.ts';
 import { errorFromFailure } from '../../wire/failure-to-error.ts';
-import { Deferred } from '../runtime/host/deferred.ts';
+import { Deferred } from '../../base/deferred.ts';
 import type { HostClock } from '../runtime/host/node-host.ts';
 import { type DrillTarget, Drills } from './drills.ts';
 import type { AccessPermission } from '../../kv/access/required-permissions.ts';

@@ -13,7 +13,7 @@ import {
   type AdminResult,
 } from '../../wire/messages/peer-protocol.ts';
 import { nodeNameOf } from '../../wire/names/member-id.ts';
-import { Deferred } from '../runtime/host/deferred.ts';
+import { Deferred } from '../../base/deferred.ts';
 import type { HostClock } from '../runtime/host/node-host.ts';
 import { failureToError, errorToFailure } from './members/leader-requests.ts';
 

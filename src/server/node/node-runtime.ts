@@ -19,7 +19,7 @@ import { runtimeTuning, stallTimeoutMs } from '../config/runtime-tuning.ts';
 import type { ClientUsage } from '../../admin/activity.ts';
 import type { RevisionAge } from '../admin/node-admin.ts';
 import type { ActiveRuntime } from '../runtime/contract/active-runtime.ts';
-import { Deferred } from '../runtime/host/deferred.ts';
+import { Deferred } from '../../base/deferred.ts';
 import { toLoopError, createInternalErrorLogger } from './node-errors.ts';
 import { type HostClock, type LoopObserver, type NodeHost, randomUint32 } from '../runtime/host/node-host.ts';
 import { createDecisionLogger, type Logger } from '../runtime/host/logger.ts';

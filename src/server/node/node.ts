@@ -23,7 +23,7 @@ import { openNodeDirectory } from '../cluster/node-directory.ts';
 import { Peers } from '../cluster/peers.ts';
 import { withBoundPorts } from '../config/bound-ports.ts';
 import type { NodeSettings } from '../config/settings.ts';
-import { Deferred } from '../runtime/host/deferred.ts';
+import { Deferred } from '../../base/deferred.ts';
 import { AsyncWorkMeter } from '../scheduling/async-work-meter.ts';
 import { asQuorateError, interruptionError, missingTlsError } from './node-errors.ts';
 import type { NodeDirectory, NodeHost, RunningNodeInfo } from '../runtime/host/node-host.ts';

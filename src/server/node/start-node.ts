@@ -8,7 +8,7 @@ import { FREE_PORT, withBoundPorts } from '../config/bound-ports.ts';
 import { resolveForHost } from '../config/host-memory.ts';
 import type { NodeSettingOptions } from '../config/setting-options.ts';
 import type { NodeSettings } from '../config/settings.ts';
-import { Deferred } from '../runtime/host/deferred.ts';
+import { Deferred } from '../../base/deferred.ts';
 import type { Logger } from '../runtime/host/logger.ts';
 import type { RunningNode } from '../node/node.ts';
 import { openNode } from '../node/open-node.ts';

@@ -2,7 +2,7 @@
 import type { Millis } from '../../base/clock.ts';
 import type { StartProblem } from '../../admin/status.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { Deferred } from '../runtime/host/deferred.ts';
+import { Deferred } from '../../base/deferred.ts';
 import type { HostClock } from '../runtime/host/node-host.ts';
 
 type Problems = readonly StartProblem[];

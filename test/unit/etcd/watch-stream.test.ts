@@ -9,7 +9,7 @@ import { CallWriteTracker } from '../../../src/etcd/contract/call-write-tracker.
 import { LeaderPresence } from '../../../src/etcd/contract/leader-presence.ts';
 import { NodeLink } from '../../../src/etcd/link/node-link.ts';
 import { WatchRequest } from '../../../src/etcd/schema/watch.ts';
-import { Deferred } from '../../../src/server/runtime/host/deferred.ts';
+import { Deferred } from '../../../src/base/deferred.ts';
 import { clientPort } from '../../support/client-port.ts';
 import { DEFAULT_LIMITS } from '../../../src/wire/node-defaults.ts';
 

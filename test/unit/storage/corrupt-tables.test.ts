@@ -15,7 +15,7 @@ import path from 'node:path';
 import { Level } from 'level';
 import { expect, test } from 'vitest';
 
-import { Deferred } from '../../../src/server/runtime/host/deferred.ts';
+import { Deferred } from '../../../src/base/deferred.ts';
 import {
   openOfflineDirectory,
   checkNodeCanStart,

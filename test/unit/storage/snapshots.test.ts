@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Deferred } from '../../../src/server/runtime/host/deferred.ts';
+import { Deferred } from '../../../src/base/deferred.ts';
 import { writeChecksumHeader } from '../../../src/storage/contract/checksum-header.ts';
 import { encodeManifest } from '../../../src/storage/snapshots/manifest.ts';
 import type { SnapshotFiles } from '../../../src/storage/snapshots/snapshot-files.ts';

@@ -16,7 +16,7 @@ import type { Millis, Cancel, Clock } from '../../../base/clock.ts';
 import { errorWithHint } from '../../../wire/errors.ts';
 import { messageOf } from '../../../wire/thrown.ts';
 import type { AuditRecord } from '../../runtime/host/audit.ts';
-import { Deferred } from '../../runtime/host/deferred.ts';
+import { Deferred } from '../../../base/deferred.ts';
 import type { Logger } from '../../runtime/host/logger.ts';
 import { withoutPool } from '../../../wire/bytes/unpooled.ts';
 import { counterKeyFor } from './counter-key.ts';

@@ -7,7 +7,7 @@ import type { Millis, Cancel, Clock } from '../../../base/clock.ts';
 import type { IdentityRecord } from '../../../storage/index.ts';
 import { INIT_MIN_UPTIME_MS } from '../../../wire/defaults.ts';
 import { errorWithHint, invalidArgumentError, QuorateError } from '../../../wire/errors.ts';
-import { Deferred } from '../../runtime/host/deferred.ts';
+import { Deferred } from '../../../base/deferred.ts';
 import type { BootstrapRunner, InitFailureReason } from './bootstrap-runner.ts';
 
 /** Options of `node.init`. */

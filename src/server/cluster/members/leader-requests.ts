@@ -23,7 +23,7 @@ import {
   MAX_ROUTE_TEXT_LENGTH,
   type RouteCall,
 } from '../../../wire/messages/peer-protocol.ts';
-import { Deferred } from '../../runtime/host/deferred.ts';
+import { Deferred } from '../../../base/deferred.ts';
 import type { HostClock } from '../../runtime/host/node-host.ts';
 import type { LeaderView } from '../../runtime/contract/leader-view.ts';
 import { checkMemberChange, isChangeApplied } from './member-change-plans.ts';

@@ -11,7 +11,7 @@
  * from the current state.
  */
 import type { Millis } from '../../../base/clock.ts';
-import { SequenceMap } from '../../../kv/tables/sequence-map.ts';
+import { SequenceMap } from '../../../base/sequence-map.ts';
 import type { Raft } from '../../../raft/raft.ts';
 import type { RaftResult } from '../../../raft/contract/io.ts';
 import type { LogIndex, MemberId, RequestRef } from '../../../raft/contract/types.ts';

@@ -13,8 +13,8 @@ import type {
   KeyRange,
   ReadStep,
 } from '../../../kv/contract/operation-and-query-types.ts';
-import { IdleMapLimiter } from '../../../kv/tables/idle-map-limiter.ts';
-import { SequenceMap } from '../../../kv/tables/sequence-map.ts';
+import { IdleMapLimiter } from '../../../base/idle-map-limiter.ts';
+import { SequenceMap } from '../../../base/sequence-map.ts';
 import type {
   ClientMessage,
   ReceivedWrite,

@@ -9,7 +9,7 @@
  * message, and is rescheduled to 5,700.
  */
 import type { Millis } from '../../../base/clock.ts';
-import { IdMap } from '../../../kv/tables/id-map.ts';
+import { IdMap } from '../../../base/id-map.ts';
 import type { ServerWatch } from './watch-types.ts';
 import { NEVER, type Timer } from '../../scheduling/timer-queue.ts';
 

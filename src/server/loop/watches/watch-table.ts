@@ -1,4 +1,4 @@
-import { IdMap } from '../../../kv/tables/id-map.ts';
+import { IdMap } from '../../../base/id-map.ts';
 import type { RequestId } from '../../../wire/messages/client-protocol.ts';
 import type { ConnectionId } from '../../runtime/contract/loop-types.ts';
 import type { ServerWatch } from './watch-types.ts';

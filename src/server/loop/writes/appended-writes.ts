@@ -9,7 +9,7 @@
  *   commits, and a node with the older entry may still be elected (Raft paper, section 5.4.2 and figure 8).
  */
 import type { OperationResponse } from '../../../kv/contract/operation-and-query-types.ts';
-import { SequenceMap } from '../../../kv/tables/sequence-map.ts';
+import { SequenceMap } from '../../../base/sequence-map.ts';
 import type { LogIndex, MemberId, LogPosition, Term } from '../../../raft/contract/types.ts';
 import type { WriteRequest } from '../requests/request-table.ts';
 import { MIN_SWEEP_LENGTH } from '../requests/request-queue.ts';

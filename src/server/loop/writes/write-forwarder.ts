@@ -3,7 +3,7 @@
  * are in the log. The bytes of pending batches are limited, because heartbeats and votes use the same connection.
  */
 import { quotaWeightOf } from '../../../kv/contract/principal.ts';
-import { SequenceMap } from '../../../kv/tables/sequence-map.ts';
+import { SequenceMap } from '../../../base/sequence-map.ts';
 import type { MemberId } from '../../../raft/contract/types.ts';
 import { isSheddable } from '../../../wire/operations/write-priority.ts';
 import { FairQueue } from '../../scheduling/fair-queue.ts';

@@ -13,7 +13,7 @@ import type { Millis } from '../../../base/clock.ts';
 import type { Raft } from '../../../raft/raft.ts';
 import { quotaWeightOf } from '../../../kv/contract/principal.ts';
 import type { Operation } from '../../../kv/contract/operation-and-query-types.ts';
-import { SequenceMap } from '../../../kv/tables/sequence-map.ts';
+import { SequenceMap } from '../../../base/sequence-map.ts';
 import type { RaftResult } from '../../../raft/contract/io.ts';
 import type { LogIndex, MemberId, RequestRef, Term } from '../../../raft/contract/types.ts';
 import type { EncodedRequest } from '../../../wire/log/envelope.ts';

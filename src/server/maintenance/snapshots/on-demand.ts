@@ -9,7 +9,7 @@ import type { LogIndex } from '../../../raft/contract/types.ts';
 import type { SnapshotStore } from '../../../storage/index.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import type { SnapshotManifest } from '../../../wire/messages/peer-protocol.ts';
-import { Deferred } from '../../runtime/host/deferred.ts';
+import { Deferred } from '../../../base/deferred.ts';
 import type { HostClock } from '../../runtime/host/node-host.ts';
 import type { TransferPacer } from '../../scheduling/transfer-pacer.ts';
 

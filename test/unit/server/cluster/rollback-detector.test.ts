@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { Deferred } from '../../../../src/server/runtime/host/deferred.ts';
+import { Deferred } from '../../../../src/base/deferred.ts';
 import { RollbackDetector } from '../../../../src/server/cluster/divergence/rollback-detector.ts';
 import type { LoopEvent } from '../../../../src/server/runtime/contract/loop-types.ts';
 import type { PeerMessage } from '../../../../src/wire/messages/peer-protocol.ts';

@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import { createStateMachine } from '../../../../../src/kv/index.ts';
-import { SequenceMap } from '../../../../../src/kv/tables/sequence-map.ts';
+import { SequenceMap } from '../../../../../src/base/sequence-map.ts';
 import { WriteForwarder } from '../../../../../src/server/loop/writes/write-forwarder.ts';
 import { asMemberId } from '../../../../../src/wire/names/member-id.ts';
 import { LeaderView } from '../../../../../src/server/runtime/contract/leader-view.ts';

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 
-import { SequenceMap } from '../../../src/kv/tables/sequence-map.ts';
+import { SequenceMap } from '../../../src/base/sequence-map.ts';
 import { runs } from '../../support/runs.ts';
 
 interface Item {
