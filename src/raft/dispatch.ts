@@ -93,7 +93,11 @@ export function dispatchMessage(core: RaftState, message: Message, now: Millis):
     core.malformed += 1;
     return;
   }
-  if (message.term > core.currentTerm && !handleHigherTerm(core, message, now)) return;
+  if (message.term > core.currentTerm) {
+    const reason = reasonToIgnoreCandidate(core, message, now);
+    if (reason !== null) return logIgnoredCandidate(core, message, reason);
+    handleHigherTerm(core, message, now);
+  }
   const handlers = HANDLERS[core.role.kind];
   switch (message.type) {
     case 'preVote':
@@ -120,38 +124,26 @@ export function dispatchMessage(core: RaftState, message: Message, now: Millis):
 }
 
 /**
- * Handles a message with a higher term than this node's. Returns true if the message should be processed. Normally this
- * node adopts the higher term (Raft §5.1). There are two exceptions:
- *
- * - A pre-vote request or grant leaves the term unchanged, because its term is only a proposal.
- * - While this node hears from its leader, it ignores requests for votes and for entries (`pull`), and returns false. A
- *   vote request that is part of a leadership transfer is never ignored.
+ * Adopts the higher term of a message and becomes a follower (Raft §5.1). A pre-vote request or grant is the
+ * exception: its term is only a proposal, so this node keeps its own.
  */
-function handleHigherTerm(core: RaftState, message: Message, now: Millis): boolean {
+function handleHigherTerm(core: RaftState, message: Message, now: Millis): void {
   switch (message.type) {
     case 'preVote':
-      return true;
+      return;
     case 'preVoteResponse':
       if (!message.granted) becomeFollowerInNewTerm(core, message, null, now);
-      return true;
-    case 'vote':
-      if (message.reason === 'election' && shouldIgnoreCandidate(core, message, now)) return false;
-      becomeFollowerInNewTerm(core, message, null, now);
-      return true;
+      return;
     case 'append':
     case 'installSnapshot':
     case 'timeoutNow':
-      becomeFollowerInNewTerm(core, message, message.from, now);
-      return true;
+      return becomeFollowerInNewTerm(core, message, message.from, now);
+    case 'vote':
     case 'pull':
-      if (shouldIgnoreCandidate(core, message, now)) return false;
-      becomeFollowerInNewTerm(core, message, null, now);
-      return true;
     case 'voteResponse':
     case 'appendResponse':
     case 'pullResponse':
-      becomeFollowerInNewTerm(core, message, null, now);
-      return true;
+      return becomeFollowerInNewTerm(core, message, null, now);
     default:
       return unreachable(message);
   }
@@ -172,14 +164,21 @@ function becomeFollowerInNewTerm(
   becomeFollower(core, term, leader, now);
 }
 
-function shouldIgnoreCandidate(core: RaftState, { type, term, from: peer }: Message, now: Millis): boolean {
-  const reason = voteRejectionReason(core, peer, now);
-  if (reason === null) return false;
+/**
+ * Returns why this node ignores a message with a higher term, or null if it does not. While it hears from its
+ * leader, it ignores requests for votes and for entries (`pull`), because adopting their term would depose
+ * that leader (thesis §4.2.3). It never ignores a vote request that is part of a leadership transfer.
+ */
+function reasonToIgnoreCandidate(core: RaftState, message: Message, now: Millis): string | null {
+  const isCampaigning = message.type === 'pull' || (message.type === 'vote' && message.reason === 'election');
+  return isCampaigning ? voteRejectionReason(core, message.from, now) : null;
+}
+
+function logIgnoredCandidate(core: RaftState, { type, term, from: peer }: Message, reason: string): void {
   core.options.explain?.(
     { about: 'election', term, peer },
     `${type === 'vote' ? 'vote request' : 'log pull request'} ignored: ${reason}`,
   );
-  return true;
 }
 
 /** Rejects a request from an older term. The rejection carries the current term, which the sender then adopts. */

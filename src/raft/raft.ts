@@ -243,6 +243,7 @@ export class Raft {
   commitWaitMs(now: Millis): Millis | null {
     const { role, options } = this.#core;
     if (role.kind !== 'leader') return null;
+    // An idle leader expects no response until it sends the next heartbeat, so the wait begins then.
     const askedAt = this.quorumContactAt(now) + options.heartbeatMs;
     return now - Math.min(role.uncommitted.oldestSince ?? now, askedAt);
   }
@@ -265,7 +266,9 @@ function checkDeadlines(core: RaftState, now: Millis): void {
 function handleInput(core: RaftState, input: RaftInput, now: Millis): void {
   switch (input.type) {
     case 'wake':
-      return core.role.kind === 'leader' ? undefined : onElectionTimer(core, now);
+      // A leader has no election timer, and `step` has already checked its deadlines.
+      if (core.role.kind !== 'leader') onElectionTimer(core, now);
+      return;
     case 'paused':
       return; // `step` has handled it before it checked the leader's timeouts.
     case 'message':
@@ -356,8 +359,9 @@ function takePendingLogWrite(core: RaftState, now: Millis): LogWrite | null {
   if (!hasChanged && !isProbe && !core.log.hasUnwritten()) return null;
   const hardState = hasChanged ? { term: core.currentTerm, votedFor: core.votedFor } : lastHardState;
   const { truncateFrom, append } = core.log.takeUnwritten();
+  const seq = core.writes.recordIssuedWrite(hardState, core.log.lastIndex, now);
   return {
-    seq: core.writes.recordIssuedWrite(hardState, core.log.lastIndex, now),
+    seq,
     hardState: hasChanged || isProbe ? hardState : null,
     truncateFrom,
     append,

@@ -40,11 +40,11 @@ export function startElectionTimer(core: RaftState, now: Millis): void {
  */
 export function campaignDueAt(core: RaftState, now: Millis): Millis {
   const { campaign, log, id } = core;
-  const isOnTime =
+  const needsNoDelay =
     (hasCaughtUp(core) && !core.diskLatency.isDegraded) ||
     core.leaderlessRounds > 0 ||
     isQuorum(log.membership, (voter) => voter === id);
-  if (isOnTime) return campaign.at;
+  if (needsNoDelay) return campaign.at;
   const [, maxTimeoutMs] = followerTimeoutRange(core, now);
   return campaign.at + maxTimeoutMs;
 }
@@ -102,9 +102,11 @@ export function onPeerConnectedAtStartup(core: RaftState, peer: MemberId, now: M
   if (timeout.reason !== 'firstTimeout') return;
   const { membership } = core.log;
   timeout.connected.add(peer);
-  const turn = votersOf(membership).indexOf(core.id);
-  const areEnough = isQuorum(membership, (id) => id === core.id || timeout.connected.has(id));
-  if (turn >= 0 && areEnough) scheduleEarlyCampaign(core, 'startup', EARLY_CAMPAIGN_HEARTBEATS + turn, now);
+  const position = votersOf(membership).indexOf(core.id);
+  const hasQuorum = isQuorum(membership, (id) => id === core.id || timeout.connected.has(id));
+  if (position >= 0 && hasQuorum) {
+    scheduleEarlyCampaign(core, 'startup', EARLY_CAMPAIGN_HEARTBEATS + position, now);
+  }
 }
 
 /**

@@ -54,20 +54,20 @@ import type { MemberId, LogPosition } from '../contract/types.ts';
 const MIN_LEADERLESS_ROUNDS = 2;
 
 /**
- * Starts to fetch missing entries from a voter if they would let this node win the election. Returns true while entries
- * are being fetched; the caller must then not treat the pre-vote as lost.
+ * Starts to fetch missing entries from a voter if they would let this node win the election. `role.catchUp`
+ * is set while the entries are being fetched.
  */
-export function tryPullMissingEntries(core: RaftState, role: PreCandidate): boolean {
-  if (role.catchUp !== null) return true;
-  if (core.leaderlessRounds < MIN_LEADERLESS_ROUNDS || !wouldWinAfterCatchUp(core, role)) return false;
-  const [from, goal] = mostUpToDateVoter(role.ahead) ?? [];
-  if (from === undefined || goal === undefined) return false;
+export function startCatchUpIfNeeded(core: RaftState, role: PreCandidate): void {
+  if (role.catchUp !== null) return;
+  if (core.leaderlessRounds < MIN_LEADERLESS_ROUNDS || !wouldWinAfterCatchUp(core, role)) return;
+  const voter = mostUpToDateVoter(role.ahead);
+  if (voter === null) return;
+  const [from, goal] = voter;
   core.options.explain?.(
     { about: 'election', term: core.currentTerm, peer: from },
     'pulling entries from peer: only this node can reach a quorum, but its log is out of date',
   );
   sendPull(core, { from, goal, after: core.log.last, pulled: [] });
-  return true;
 }
 
 function wouldWinAfterCatchUp(core: RaftState, role: PreCandidate): boolean {
@@ -93,12 +93,14 @@ export function onPullResponse(core: RaftState, message: PullResponse, now: Mill
   if (catchUp === null || message.from !== catchUp.from || !isSamePosition(message.after, catchUp.after))
     return;
   const { prevLog, entries } = message;
-  if (entries.length === 0 && prevLog.index === 0) return pullFromAnotherVoter(core, message.from);
+  const isCompacted = entries.length === 0 && prevLog.index === 0;
+  if (isCompacted) return pullFromAnotherVoter(core, message.from);
   if (!isSamePosition(prevLog, catchUp.after) && core.log.termAt(prevLog.index) !== prevLog.term) {
     // This node's log differs from the voter's log at `prevLog`. Ask again from the last earlier position at which the
     // logs can match.
     const after = core.log.lastWithTermAtMost(prevLog.index, prevLog.term);
-    return after === null ? abortCatchUp(core) : sendPull(core, { ...catchUp, after, pulled: [] });
+    if (after === null) return abortCatchUp(core);
+    return sendPull(core, { ...catchUp, after, pulled: [] });
   }
   const last = entries[entries.length - 1];
   if (last === undefined) return abortCatchUp(core);
@@ -127,7 +129,9 @@ export function storePulledEntries(core: RaftState, entries: readonly Entry[], n
   const truncates = entries.some(({ index, term }) => (core.log.termAt(index) ?? term) !== term);
   if (truncates) {
     becomeFollower(core, core.currentTerm + 1, null, now);
-    becomePreCandidate(core, now).hasSentRequests = true;
+    const role = becomePreCandidate(core, now);
+    // Request no pre-votes yet. The caller starts a new round once it has fetched all missing entries.
+    role.hasSentRequests = true;
   }
   // Late votes were cast for the old log, whose membership may differ.
   core.overdueCandidacy = null;
@@ -155,7 +159,7 @@ function pullFromAnotherVoter(core: RaftState, previous: MemberId): void {
   if (core.role.kind !== 'preCandidate') return;
   core.role.ahead.set(previous, null);
   core.role.catchUp = null;
-  tryPullMissingEntries(core, core.role);
+  startCatchUpIfNeeded(core, core.role);
 }
 
 /** Stops fetching entries, for example because the voter has no more. The next pre-vote round starts over. */

@@ -6,7 +6,7 @@ import {
   rescheduleDueCampaign,
   deferCampaignToOtherNode,
 } from './campaign-timer.ts';
-import { tryPullMissingEntries } from './catch-up.ts';
+import { startCatchUpIfNeeded } from './catch-up.ts';
 import { recordClusterTime } from '../state/cluster-time.ts';
 import type { Campaign, Candidate, RaftState } from '../state/raft-state.ts';
 import type { PreVote, PreVoteResponse, TimeoutNow, RequestVote, VoteResponse } from '../contract/message.ts';
@@ -37,7 +37,8 @@ export function onElectionTimer(core: RaftState, now: Millis): void {
   if (obstacle !== null) {
     // A voter forgets a silent leader when it campaigns. A learner may stay one for good, so it forgets the leader here.
     if (peer !== null && !mayBeVoter(core)) becomeFollower(core, currentTerm, null, now);
-    return explain?.({ about: 'election', term: currentTerm, peer }, `cannot start election: ${obstacle}`);
+    explain?.({ about: 'election', term: currentTerm, peer }, `cannot start election: ${obstacle}`);
+    return;
   }
   explain?.(
     { about: 'election', term: currentTerm, peer },
@@ -183,7 +184,8 @@ export function onPreVoteResponse(core: RaftState, message: PreVoteResponse, now
   // A grant carries the proposed term, and a rejection the sender's own term. Ignore responses to a round for another
   // term.
   if (message.granted !== (message.term === core.currentTerm + 1)) return;
-  if (message.ahead !== null && core.log.isAtLeastAsNewAs(message.ahead)) return; // Stale rejection: we have caught up.
+  // The voter rejected an older log than this node has by now, so the rejection no longer applies.
+  if (message.ahead !== null && core.log.isAtLeastAsNewAs(message.ahead)) return;
   logVoteResponse(core, message, 'pre-vote');
   core.role.votes.set(message.from, message.granted);
   if (message.ahead !== null) core.role.ahead.set(message.from, message.ahead);
@@ -271,7 +273,10 @@ export function onTimeoutNow(core: RaftState, message: TimeoutNow, now: Millis):
   const { index, term } = message.lastLog;
   if (core.leader !== message.from || index !== core.log.lastIndex || term !== core.log.lastTerm) return;
   const obstacle = reasonNotToCampaign(core, now);
-  if (obstacle === null) return void becomeCandidate(core, 'transfer', now);
+  if (obstacle === null) {
+    becomeCandidate(core, 'transfer', now);
+    return;
+  }
   core.options.explain?.(
     { about: 'election', term: core.currentTerm, peer: message.from },
     `leadership transfer ignored: ${obstacle}`,
@@ -306,9 +311,13 @@ function advanceOnPreVoteTally(core: RaftState, now: Millis): void {
   if (core.role.kind !== 'preCandidate') return;
   const { votes } = core.role;
   const result = tallyVotes(core.log.membership, votes);
-  if (result === 'won') becomeCandidate(core, 'election', now);
-  else if (tryPullMissingEntries(core, core.role)) return;
-  else if (result === 'lost') {
+  if (result === 'won') {
+    becomeCandidate(core, 'election', now);
+    return;
+  }
+  startCatchUpIfNeeded(core, core.role);
+  // While this node fetches missing entries the pre-vote is not lost, because a newer log would win it.
+  if (result === 'lost' && core.role.catchUp === null) {
     core.options.explain?.(
       { about: 'election', term: core.currentTerm },
       'pre-vote lost: too many rejections',

@@ -13,7 +13,7 @@ export interface PreviousState {
   readonly commitIndex: LogIndex;
   readonly committedTerm: Term | null;
   readonly base: LogIndex;
-  readonly handedOut: LogIndex;
+  readonly applying: LogIndex;
   readonly applied: LogIndex;
   readonly lastIndex: LogIndex;
   readonly lastTerm: Term;
@@ -28,7 +28,7 @@ export function captureState(core: RaftState): PreviousState {
     commitIndex: core.commitIndex,
     committedTerm: core.log.termAt(core.commitIndex),
     base: core.log.baseIndex,
-    handedOut: core.applying,
+    applying: core.applying,
     applied: core.lastApplied,
     lastIndex: core.log.lastIndex,
     lastTerm: core.log.lastTerm,
@@ -43,7 +43,7 @@ export function checkTransition(before: PreviousState, core: RaftState): void {
   invariant(core.currentTerm >= before.term, 'the term must not decrease');
   invariant(core.commitIndex >= before.commitIndex, 'the commit index must not decrease');
   invariant(core.log.baseIndex >= before.base, 'the last compacted index must not decrease');
-  invariant(core.applying >= before.handedOut, 'an entry must not be passed to the state machine twice');
+  invariant(core.applying >= before.applying, 'an entry must not be passed to the state machine twice');
   invariant(core.lastApplied >= before.applied, 'the applied index must not decrease');
   invariant(
     core.log.termAt(before.commitIndex) === before.committedTerm,

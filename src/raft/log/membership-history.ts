@@ -69,7 +69,7 @@ export class MembershipHistory {
 
   /** Drops the memberships that are older than the membership in effect at index `base`. */
   compact(base: LogIndex): void {
-    const inForce = this.#stack.findLastIndex((each) => each.index <= base);
-    this.#stack.splice(0, inForce);
+    const inEffect = this.#stack.findLastIndex((each) => each.index <= base);
+    this.#stack.splice(0, inEffect);
   }
 }

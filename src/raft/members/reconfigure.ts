@@ -70,10 +70,10 @@ function appendMembership(core: RaftState, leader: Leader, membership: Membershi
 
 /** Returns the current membership if it changed or became committed since the last call; otherwise null. */
 export function takeMembershipChange(core: RaftState): EffectiveMembership | null {
-  const { commitIndex, log, announcedMembers: told } = core;
+  const { commitIndex, log, announcedMembers: announced } = core;
   const { membership, membershipIndex: index } = log;
   const isCommitted = commitIndex >= index;
-  if (told?.membership === membership && told.isCommitted === isCommitted) return null;
+  if (announced?.membership === membership && announced.isCommitted === isCommitted) return null;
   core.announcedMembers = { membership, index, isCommitted };
   return core.announcedMembers;
 }

@@ -86,7 +86,8 @@ function recordLeaderSendTime(core: RaftState, follower: Follower, sentAt: Milli
   core.leaderSentAt = Math.max(core.leaderSentAt, sentAt);
   const { lastOnTime } = follower;
   const sinceMs = now - lastOnTime.receivedAt;
-  if (2 * (core.leaderSentAt - lastOnTime.sentAt) < sinceMs && sinceMs < MAX_LATENESS_MS) return;
+  const isLate = 2 * (core.leaderSentAt - lastOnTime.sentAt) < sinceMs;
+  if (isLate && sinceMs < MAX_LATENESS_MS) return;
   follower.lastOnTime = { sentAt: core.leaderSentAt, receivedAt: now };
 }
 
@@ -154,10 +155,10 @@ function rejectAppend(core: RaftState, message: AppendEntries, now: Millis): voi
  * two heartbeat intervals.
  */
 function canDeferResponse(core: RaftState, follower: Follower, message: AppendEntries, now: Millis): boolean {
-  const barrier = message.readSeq > follower.readSeq;
-  const overdue = now - follower.ackedAt >= MAX_SILENT_HEARTBEATS * core.options.heartbeatMs;
+  const confirmsRead = message.readSeq > follower.readSeq;
+  const isOverdue = now - follower.ackedAt >= MAX_SILENT_HEARTBEATS * core.options.heartbeatMs;
   const matched = message.prevLog.index + message.entries.length;
-  return message.entries.length > 0 && matched > core.writes.durable.index && !barrier && !overdue;
+  return message.entries.length > 0 && matched > core.writes.durable.index && !confirmsRead && !isOverdue;
 }
 
 /**

@@ -58,7 +58,10 @@ export function onAppendResponse(core: RaftState, message: AppendResponse, now: 
     role.quorumMatch = 0;
     role.progressAt = now;
   }
-  if (peer.hasLogRegressed) return void core.regressedPeers.push(peer.id);
+  if (peer.hasLogRegressed) {
+    core.regressedPeers.push(peer.id);
+    return;
+  }
   // Record when the acknowledged append was sent, not when the response arrived. A response that waited in a queue while
   // this process was paused does not prove that the peer is alive now.
   peer.ackedSentAt = Math.max(peer.ackedSentAt, Math.min(message.sentAt, now));
@@ -111,9 +114,9 @@ function hasLostEntries(peer: Progress, { prevLogIndex }: AppendRejected, sentAt
  */
 function onAppendRejected(core: RaftState, peer: Progress, rejection: AppendRejected): void {
   if (peer.isStaleRejection(rejection.prevLogIndex)) return;
-  const below = Math.min(rejection.hint.index, rejection.prevLogIndex - 1);
-  const meeting = core.log.lastWithTermAtMost(below, rejection.hint.term);
-  peer.becomeProbe((meeting?.index ?? 0) + 1);
+  const maxIndex = Math.min(rejection.hint.index, rejection.prevLogIndex - 1);
+  const possibleMatch = core.log.lastWithTermAtMost(maxIndex, rejection.hint.term);
+  peer.becomeProbe((possibleMatch?.index ?? 0) + 1);
 }
 
 /**

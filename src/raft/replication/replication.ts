@@ -34,7 +34,8 @@ export function replicate(core: RaftState, leader: Leader, now: Millis): void {
     const isCompacted = log.isCompacted(peer.nextIndex);
     if (!isCompacted && peer.nextIndex <= log.lastIndex) {
       batches ??= new Map();
-      if (sendEntries(core, leader, peer, batches, now)) continue;
+      const hasSentEntries = sendEntries(core, leader, peer, batches, now);
+      if (hasSentEntries) continue;
     }
     const needsHeartbeat =
       now - peer.sentAt >= maxSilentMs ||
@@ -137,13 +138,9 @@ function nextBatch(core: RaftState, peer: Progress, batches: SharedBatches): Ent
   if (nextIndex < log.tailFirst) {
     // Read from disk only once the logs are known to match. In the probe state the peer will probably reject the
     // append, so the leader sends it without entries.
-    if (peer.state === 'replicate')
-      peer.fetch ??= requestFetch(core, {
-        purpose: 'peer',
-        from: nextIndex,
-        to: log.tailFirst - 1,
-        maxBytes,
-      });
+    if (peer.state === 'replicate' && peer.fetch === null) {
+      peer.fetch = requestFetch(core, { purpose: 'peer', from: nextIndex, to: log.tailFirst - 1, maxBytes });
+    }
     return null;
   }
   const batch = batches.get(nextIndex) ?? toEntryBatch(log.slice(nextIndex, log.lastIndex, maxBytes));

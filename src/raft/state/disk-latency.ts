@@ -126,9 +126,11 @@ export class DiskLatencyEstimator {
       return;
     }
     this.#evidenceMs += Math.min(elapsedMs, SUSTAINED_MS / 4);
-    if (this.#evidenceMs < SUSTAINED_MS && !(isSlow && diskMs >= this.stallTimeoutMs)) return;
-    this.#isDegraded = isSlow;
-    this.#evidenceMs = 0;
+    const hasStalled = isSlow && diskMs >= this.stallTimeoutMs;
+    if (hasStalled || this.#evidenceMs >= SUSTAINED_MS) {
+      this.#isDegraded = isSlow;
+      this.#evidenceMs = 0;
+    }
   }
 
   /**

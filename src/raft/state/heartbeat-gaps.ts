@@ -59,8 +59,8 @@ export class HeartbeatGaps {
    * Returns the factor, from 1 to 3, by which election timeouts are multiplied. Must be cheap: each append calls it.
    */
   timeoutMultiplier(now: Millis): number {
-    let remembered = 0;
-    for (const at of this.#ends) if (now - at < GAP_WINDOW_MS) remembered += 1;
-    return Math.max(1, remembered);
+    let recentGaps = 0;
+    for (const at of this.#ends) if (now - at < GAP_WINDOW_MS) recentGaps += 1;
+    return Math.max(1, recentGaps);
   }
 }

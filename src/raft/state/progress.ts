@@ -125,7 +125,7 @@ export class Progress {
   /** Returns this peer's state without times and pending reads, so that the simulator can compare states. */
   fingerprint(): unknown {
     const { id, matchIndex, nextIndex, state, readSeq, readSeqSent, awaitedIndex } = this;
-    const becomeProbe = [this.#probed, this.#probedThrough, this.#hasLogRegressed];
+    const probe = [this.#probed, this.#probedThrough, this.#hasLogRegressed];
     return [
       id,
       matchIndex,
@@ -134,7 +134,7 @@ export class Progress {
       readSeq,
       readSeqSent,
       awaitedIndex,
-      becomeProbe,
+      probe,
       this.#window.fingerprint(),
     ];
   }

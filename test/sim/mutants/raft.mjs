@@ -104,8 +104,8 @@ export const RAFT = [
     effect:
       'A leader whose log begins after the last entry that it shares with a follower keeps probing at the beginning of its log. The follower is never offered a snapshot, and never catches up.',
     file: 'src/raft/replication/leader.ts',
-    find: 'peer.becomeProbe((meeting?.index ?? 0) + 1);',
-    replace: 'peer.becomeProbe((meeting?.index ?? core.log.baseIndex) + 1);',
+    find: 'peer.becomeProbe((possibleMatch?.index ?? 0) + 1);',
+    replace: 'peer.becomeProbe((possibleMatch?.index ?? core.log.baseIndex) + 1);',
     detector: { firstSeed: 2, simulator: { watches: 'never', load: 'light' } },
   },
   {
@@ -210,8 +210,8 @@ export const RAFT = [
     effect:
       'A pre-vote raises the terms of its receivers, so candidates are always rejected, and no leader is elected any more.',
     file: 'src/raft/dispatch.ts',
-    find: "case 'preVote': return true;",
-    replace: "case 'preVote': becomeFollower(core, message.term, null, now); return true;",
+    find: "case 'preVote': return;",
+    replace: "case 'preVote': becomeFollower(core, message.term, null, now); return;",
     detector: { simulator: { snapshots: 'never' } },
   },
   {
@@ -219,9 +219,9 @@ export const RAFT = [
     effect:
       'A node waits for the pre-votes of all others. With one node down there is no leader, although there is a majority.',
     file: 'src/raft/elections/election.ts',
-    find: "if (result === 'won') becomeCandidate(core, 'election', now);",
+    find: "if (result === 'won') { becomeCandidate(core, 'election', now);",
     replace: `const haveAll = votes.size >= votersOf(core.log.membership).length;
-  if (result === 'won' && haveAll) becomeCandidate(core, 'election', now);`,
+  if (result === 'won' && haveAll) { becomeCandidate(core, 'election', now);`,
     detector: { firstSeed: 3, simulator: { extras: 'never', load: 'light' } },
   },
   {
@@ -427,8 +427,9 @@ export const RAFT = [
     name: 'raft-response-term-ignored',
     effect: 'A leader ignores the higher term of a response. The node with that term never rejoins.',
     file: 'src/raft/dispatch.ts',
-    find: "case 'pullResponse': becomeFollowerInNewTerm(core, message, null, now); return true;",
-    replace: "case 'pullResponse': return false;",
+    find: 'if (message.term > core.currentTerm) {',
+    replace: `if (message.term > core.currentTerm) {
+    if (['voteResponse', 'appendResponse', 'pullResponse'].includes(message.type)) return;`,
     detector: { test: 'test/unit/raft/pre-vote.test.ts' },
   },
   {
@@ -689,7 +690,7 @@ export const RAFT = [
     name: 'raft-rejection-hint-ignored',
     effect: 'The leader ignores the hint of a rejection. Log repair takes one round trip per entry.',
     file: 'src/raft/replication/leader.ts',
-    find: 'core.log.lastWithTermAtMost(below, rejection.hint.term)',
+    find: 'core.log.lastWithTermAtMost(maxIndex, rejection.hint.term)',
     replace: 'core.log.lastWithTermAtMost(rejection.prevLogIndex - 1, core.currentTerm)',
     detector: { test: 'test/unit/raft/log-repair.test.ts' },
   },
@@ -697,7 +698,7 @@ export const RAFT = [
     name: 'raft-vote-request-deposes',
     effect: 'A vote request of a removed or isolated node deposes a healthy leader.',
     file: 'src/raft/dispatch.ts',
-    find: "if (message.reason === 'election' && shouldIgnoreCandidate(core, message, now)) return false;",
+    find: "|| (message.type === 'vote' && message.reason === 'election')",
     replace: '',
     detector: { test: 'test/unit/raft/unexpected-messages.test.ts' },
   },
