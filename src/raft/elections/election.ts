@@ -1,3 +1,4 @@
+import { invariant } from '../../base/assert.ts';
 import type { Millis } from '../../base/clock.ts';
 import {
   campaignDueAt,
@@ -208,6 +209,7 @@ function reasonCandidateLogIsStale({ log }: RaftState, theirs: LogPosition): str
 export function onVote(core: RaftState, message: RequestVote, now: Millis): void {
   const { role } = core;
   const { term, from: peer } = message;
+  invariant(term === core.currentTerm, 'only a vote request of the current term may be handled');
   if (message.reason === 'transfer') core.transferTerm = term;
   // Compare the logs for a repeated request too: this node's log may have grown since it first granted the vote.
   const rejection = reasonVoteIsUnavailable(core, peer) ?? reasonCandidateLogIsStale(core, message.lastLog);

@@ -1,3 +1,4 @@
+import { invariant } from '../../base/assert.ts';
 import type { Millis } from '../../base/clock.ts';
 import { deferCampaignToOtherNode } from './campaign-timer.ts';
 import type { RaftState, Leader } from '../state/raft-state.ts';
@@ -33,6 +34,7 @@ export function transferLeadership(core: RaftState, ref: RequestRef, to: MemberI
 }
 
 function beginTransfer(core: RaftState, to: MemberId, refs: RequestRef[], now: Millis): void {
+  invariant(core.transfer === null, 'only one transfer may be in progress');
   core.options.explain?.(
     { about: 'election', term: core.currentTerm, peer: to },
     'starting leadership transfer: writes are paused until it completes',
@@ -89,7 +91,8 @@ export function endTransferIfDecided(core: RaftState, now: Millis): void {
 }
 
 function endTransfer(core: RaftState, ok: boolean): void {
-  const { to: peer = null, refs = [] } = core.transfer ?? {};
+  invariant(core.transfer !== null, 'a transfer must be in progress');
+  const { to: peer, refs } = core.transfer;
   core.options.explain?.(
     { about: 'election', term: core.currentTerm, peer },
     ok ? 'leadership transfer completed' : 'leadership transfer failed: target did not become leader',

@@ -168,7 +168,12 @@ export class RaftLog {
     return this.#tail.slice(from, to, maxBytes);
   }
 
+  /**
+   * Evicts the oldest entries from memory until at most `maxBytes` remain, but none after index `through`.
+   * The entries up to `through` must have been handed to storage, because memory has the only copy until then.
+   */
   evictCachedEntries(through: LogIndex, maxBytes: number): void {
+    invariant(through <= this.#written, 'an unwritten entry must not be evicted');
     if (this.#tail.bytes > maxBytes) this.#tail.evict(through, maxBytes);
   }
 

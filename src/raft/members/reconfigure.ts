@@ -59,6 +59,7 @@ export function advanceMembershipChange(core: RaftState, leader: Leader, now: Mi
  */
 function appendMembership(core: RaftState, leader: Leader, membership: Membership, now: Millis): void {
   invariant(membership.voters.length > 0, 'a membership must have at least one voter');
+  invariant(core.log.membershipIndex <= core.commitIndex, 'the previous membership must be committed');
   const index = core.log.lastIndex + 1;
   core.log.append({ kind: 'membership', index, term: core.currentTerm, membership });
   leader.uncommitted.add(index, 0, now);

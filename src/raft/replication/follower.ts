@@ -1,3 +1,4 @@
+import { invariant } from '../../base/assert.ts';
 import type { Millis } from '../../base/clock.ts';
 import type { RaftState, Follower } from '../state/raft-state.ts';
 import { recordLeaderContact } from '../elections/leader-contact.ts';
@@ -23,6 +24,8 @@ const MAX_LATENESS_MS = 10_000;
 
 /** Handles an append from this term's leader: checks `prevLog`, stores new entries and schedules the response. */
 export function onAppend(core: RaftState, message: AppendEntries, now: Millis): void {
+  // `dispatchMessage` has rejected a lower term or adopted a higher one, so a peer cannot violate this.
+  invariant(message.term === core.currentTerm, 'only an append of the current term may be handled');
   if (isStaleLeaderMessage(core, message.sentAt)) return;
   const follower = recordLeaderContact(core, message.from, now);
   if (follower === null) return;

@@ -1,3 +1,4 @@
+import { invariant } from '../../base/assert.ts';
 import type { Millis } from '../../base/clock.ts';
 import type { Entry } from '../contract/entry.ts';
 import { EMPTY_LIST } from '../contract/io.ts';
@@ -164,7 +165,10 @@ export function onEntriesFetchedForPeer(core: RaftState, fetch: number, entries:
     if (peer.fetch !== fetch) continue;
     // An empty result means that storage is compacting these entries. Leave the fetch pending, because retrying would
     // fail in a loop. `cancelCompactedFetches` clears the fetch when the compaction is reported.
-    if (entries.length === 0) return;
+    const [first] = entries;
+    if (first === undefined) return;
+    const lastIndex = first.index + entries.length - 1;
+    invariant(entries.at(-1)?.index === lastIndex, 'storage must return contiguous entries');
     peer.fetch = null;
     peer.fetched = entries;
   }

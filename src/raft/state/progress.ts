@@ -1,3 +1,4 @@
+import { invariant } from '../../base/assert.ts';
 import type { Millis } from '../../base/clock.ts';
 import type { Entry } from '../contract/entry.ts';
 import { HEALTHY, type NodeHealth } from '../contract/message.ts';
@@ -143,9 +144,15 @@ export class Progress {
     return this.#state === 'probe' ? !this.#probed : !this.#window.isFull;
   }
 
-  /** Notes that entries from `nextIndex` to `last` were sent. */
+  /**
+   * Records an append with the entries from `nextIndex` to `last`. An append without entries passes
+   * `nextIndex - 1`, and may be sent at any time. One with entries requires `canSendEntries`.
+   */
   recordSent(last: LogIndex, bytes: number): void {
-    if (last >= this.#nextIndex) this.#window.add(last, bytes);
+    if (last >= this.#nextIndex) {
+      invariant(this.canSendEntries, 'sent entries must fit in the window');
+      this.#window.add(last, bytes);
+    }
     if (this.#state === 'replicate') {
       this.#nextIndex = last + 1;
       return;

@@ -1,6 +1,7 @@
 /** The assertions that guard Raft's safety rules in production, where the whole state is not checked. */
 import { expect, test } from 'vitest';
 import { storePulledEntries } from '../../../src/raft/elections/catch-up.ts';
+import { onVote } from '../../../src/raft/elections/election.ts';
 import {
   becomeCandidate,
   becomeFollower,
@@ -9,6 +10,7 @@ import {
 } from '../../../src/raft/elections/role-transitions.ts';
 import { type Entry, Raft } from '../../../src/raft/index.ts';
 import { createRaftState } from '../../../src/raft/raft.ts';
+import { Progress } from '../../../src/raft/state/progress.ts';
 import { commitThrough } from '../../../src/raft/state/commit.ts';
 import type { RaftState } from '../../../src/raft/state/raft-state.ts';
 import { storeEntries, truncateFrom } from '../../../src/raft/state/store-entries.ts';
@@ -73,6 +75,29 @@ test('a committed entry is never truncated, and no entry has a later term than i
 
 test('entries that were pulled from a voter never make the log less up to date', () => {
   expect(() => storePulledEntries(follower(), [entry(2, 1)], 0)).toThrow('the log must not regress');
+});
+
+test('a vote request never reaches its handler before its term is adopted', () => {
+  const core = follower();
+  const head = { from: nodeId('B'), to: core.id, term: 3 };
+  expect(() =>
+    onVote(core, { type: 'vote', ...head, lastLog: core.log.last, reason: 'election' }, 0),
+  ).toThrow('of the current term');
+});
+
+test('an entry stays in memory until it is handed to storage', () => {
+  const { log } = follower();
+  expect(() => log.evictCachedEntries(1, 0)).toThrow('must not be evicted');
+  log.takeUnwritten();
+  log.evictCachedEntries(1, 0);
+  expect(log.tailFirst).toBe(2);
+});
+
+test('a peer with an unanswered probe is sent heartbeats, but no further entries', () => {
+  const peer = new Progress(nodeId('B'), 4, OPTIONS, 0);
+  peer.recordSent(4, 10);
+  peer.recordSent(3, 0);
+  expect(() => peer.recordSent(4, 10)).toThrow('must fit in the window');
 });
 
 test('the state machine cannot report an entry as applied that it never received', () => {
