@@ -1,10 +1,12 @@
+/**
+ * Describes messages and events in one line, for logs, traces and tests. A position is written `index@term`.
+ */
 import { unreachable } from '../base/assert.ts';
 import type { Entry } from './contract/entry.ts';
 import type { LeadershipStatus, RaftResult, LogWrite } from './contract/io.ts';
 import type { Message } from './contract/message.ts';
 import type { MemberId, LogPosition } from './contract/types.ts';
 
-/** Describes messages and events in one line, for logs, traces and tests. A position is written `index@term`. */
 export function describePosition(position: LogPosition): string {
   return `${position.index}@${position.term}`;
 }

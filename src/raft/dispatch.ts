@@ -83,6 +83,10 @@ const HANDLERS: { readonly [R in Role]: MessageHandlers } = {
   },
 };
 
+/**
+ * Validates a message from a peer, checks its term (Raft §5.1), and passes it to the handler for this node's
+ * role. Invalid messages are dropped and counted in `core.malformed`.
+ */
 export function dispatchMessage(core: RaftState, message: Message, now: Millis): void {
   if (!isWellFormed(message, core.id)) {
     core.malformed += 1;
@@ -159,7 +163,8 @@ function becomeFollowerInNewTerm(
     { about: 'election', term, peer },
     `leaving term ${core.currentTerm}${core.role.kind === 'leader' ? ' and stepping down' : ''}: peer has higher term ${term} (${type})`,
   );
-  // A rejected pre-vote tells of an old election, not of a split vote. It is no reason to yield once more (election.ts).
+  // A node yields to another pre-candidate once per term (election.ts). This term change comes from an
+  // earlier election, not a new split vote, so carry the marker forward to avoid yielding again.
   if (type === 'preVoteResponse' && core.yieldedInTerm === core.currentTerm) core.yieldedInTerm = term;
   becomeFollower(core, term, leader, now);
 }
@@ -240,9 +245,12 @@ function areEntriesContiguous(message: AppendEntries | PullResponse): boolean {
 }
 
 /**
- * Whether the sender has another entry where this node has a committed one. The caller drops the message, because its
- * later entries continue another history. A leader of this or a later term has such an entry only if voters have lost
- * data (Leader Completeness, Raft §5.4.3). A voter that responds to a `pull` may have one from a deposed leader.
+ * Whether the message conflicts with an entry that this node has committed. The caller drops such a message,
+ * because its later entries belong to a different history.
+ *
+ * A leader of this or a later term can send one only if voters have lost data (Leader Completeness, Raft
+ * §5.4.3). A voter that responds to a `pull` can send one without any data loss, because its log may still
+ * have uncommitted entries of a deposed leader.
  */
 function contradictsCommitted({ log, commitIndex }: RaftState, message: Message): boolean {
   const differs = ({ index, term }: LogPosition): boolean =>

@@ -61,7 +61,7 @@ import { WriteQueue } from './log/write-queue.ts';
  */
 export class Raft {
   readonly #core: RaftState;
-  /** Null in production. */
+  /** Checks the invariants of the whole state after each step. Null in production. */
   readonly #checker: StepChecker | null;
   #needsDrain = true;
 
@@ -96,13 +96,15 @@ export class Raft {
     const core = this.#core;
     this.#checker?.beforeStep();
     if (input.type === 'paused') onProcessPaused(core, input.forMs, now);
-    // Deadlines come before the input, so that a leader whose process was paused steps down before it confirms a read.
+    // Check the deadlines before handling the input. A leader whose process was paused for too long then
+    // steps down before it can confirm a read.
     const isDue = now >= core.wakeAt;
     if (isDue) checkDeadlines(core, now);
     const wasCaughtUp = hasCaughtUp(core);
     handleInput(core, input, now);
     if (!wasCaughtUp && hasCaughtUp(core)) {
-      // Tell the leader immediately, or end the delay of a campaign.
+      // The node is now ready to lead (health.ts). A follower reports that to its leader in an extra
+      // response. The drain also recomputes `wakeAt`, because the node no longer delays its campaign.
       if (core.role.kind === 'follower' && core.role.acked > 0) core.role.ackOwed = true;
       this.#needsDrain = true;
     }
@@ -149,8 +151,8 @@ export class Raft {
   }
 
   /**
-   * The newest cluster time that this node has counted as the leader, or heard from a leader or a voter; 0 if it knows
-   * none. A new leader must continue from at least this value (state/cluster-time.ts).
+   * The newest cluster time that this node has measured as the leader, or received from a leader or a voter;
+   * 0 if it knows none. A new leader must continue from at least this value (state/cluster-time.ts).
    */
   get clusterTimeMs(): Millis {
     return knownClusterTimeMs(this.#core);
@@ -162,7 +164,10 @@ export class Raft {
     if (core.role.kind === 'leader') recordClusterTime(core, core.currentTerm, ms);
   }
 
-  /** The newest membership in the log. This getter and the next five are fields of `status()`, without its copying. */
+  /**
+   * The newest membership in the log. This getter and the next five return single fields of `status()`, and
+   * avoid the cost of building the whole object.
+   */
   get membership(): Membership {
     return this.#core.log.membership;
   }
@@ -192,7 +197,10 @@ export class Raft {
     return this.#core.diskLatency.isDegraded;
   }
 
-  /** Returns the membership that was in effect at `index`. The entry at `index` must already be applied. */
+  /**
+   * Returns the membership that is in effect at `index`, which must not precede the last compacted entry. The
+   * result is final only if `index` is committed.
+   */
   membershipAt(index: LogIndex): MembershipAt {
     return this.#core.log.membershipAt(index);
   }
@@ -202,11 +210,15 @@ export class Raft {
     return this.#core.log.termsThrough(index);
   }
 
-  /** The run of the log's last entry. It is the same object for as long as the terms of the outline stay the same. */
+  /**
+   * The term run that contains the log's last entry. It is the same object until a run is added or removed,
+   * so the caller can compare it by identity to learn whether the terms in `outline()` have changed.
+   */
   get lastRun(): TermRun {
     return this.#core.log.lastRun;
   }
 
+  /** Returns a summary of the log, which peers compare with their own to detect a forked history. */
   outline(now: Millis): LogOutline {
     const { currentTerm, log, commitIndex, role, leader, leaderContactAt, options } = this.#core;
     const contactAt = role.kind === 'leader' ? this.quorumContactAt(now) : leaderContactAt;
@@ -256,7 +268,10 @@ export class Raft {
   }
 }
 
-/** Aborts a leadership transfer that has taken too long, and makes a leader step down that must no longer lead. */
+/**
+ * Aborts a leadership transfer that has timed out. Makes a leader give up leadership if it has lost its
+ * quorum, was removed from the cluster, or is stalled.
+ */
 function checkDeadlines(core: RaftState, now: Millis): void {
   endTransferIfDecided(core, now);
   if (core.role.kind === 'leader') checkQuorum(core, core.role, now);
@@ -270,7 +285,7 @@ function handleInput(core: RaftState, input: RaftInput, now: Millis): void {
       if (core.role.kind !== 'leader') onElectionTimer(core, now);
       return;
     case 'paused':
-      return; // `step` has handled it before it checked the leader's timeouts.
+      return; // `step` has already handled the pause, before it checked the deadlines.
     case 'message':
       dispatchMessage(core, input.message, now);
       return endTransferIfDecided(core, now);
@@ -348,8 +363,11 @@ function takeAll<T>(queue: T[]): readonly T[] {
 }
 
 /**
- * Returns the unwritten changes to the term, vote and log as one atomic write. Returns null if nothing has changed, or
- * if too many writes are in flight. A latency probe rewrites the unchanged term and vote.
+ * Returns the unwritten changes to the term, vote and log as one atomic write. Returns null if nothing has
+ * changed, or if too many writes are in flight.
+ *
+ * An idle node whose disk was slow needs a write to learn whether the disk has recovered. For that probe it
+ * rewrites the unchanged term and vote.
  */
 function takePendingLogWrite(core: RaftState, now: Millis): LogWrite | null {
   if (core.writes.inFlight >= core.options.maxWritesInFlight) return null;

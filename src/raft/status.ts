@@ -56,7 +56,10 @@ export interface PeerStatus {
   readonly inFlight: number;
   /** When the peer was last known to be alive. */
   readonly contactAt: Millis;
-  /** When the peer last responded with nothing left to store, stored entries, or was given some after a pause. */
+  /**
+   * When replication to the peer last made progress. If no entries are in flight, this is `contactAt`.
+   * Otherwise it is when `matchIndex` last grew, or when the leader resumed sending entries if that is later.
+   */
   readonly progressAt: Millis;
   readonly linkUp: boolean;
   readonly health: NodeHealth;
@@ -92,6 +95,11 @@ export function raftStatusOf(core: RaftState): RaftStatus {
   };
 }
 
+/**
+ * Returns the leader's commit index, or null if it may be outdated. A new leader's commit index is outdated
+ * until it reaches an entry of the current term (thesis §6.4). An index beyond this node's log cannot be
+ * checked, and is returned as it is.
+ */
 function leaderCommit({ role, commitIndex, log, currentTerm }: RaftState): LogIndex | null {
   const reported = role.kind === 'follower' ? role.leaderCommit : commitIndex;
   if (reported === null) return null;

@@ -26,19 +26,19 @@ import type {
  * 2. Send `messages`. Any of them may be lost.
  * 3. Apply the entries in `apply` in order. Then pass an `applied` input.
  * 4. Read each range in `fetches` from storage, and pass the entries in a `fetched` input.
- * 5. Once the `wakeAt` of the last drain has come, pass a `wake` input before the next drain. Everything that depends
- *    on time is covered by `wakeAt`, so an earlier `wake` is harmless but never needed. If the process was paused, pass
- *    a `paused` input before any other.
- * 6. Drain again while `raft.needsDrain` is true. Every input sets it, except an `applied` input before `wakeAt` after
- *    which no entry waits to be applied, and which does not make the node caught up.
+ * 5. Once the time `wakeAt` is reached, pass a `wake` input before the next drain. `wakeAt` covers all of the
+ *    core's timers, so an earlier `wake` is harmless but never needed. If the process was paused, pass a
+ *    `paused` input before any other.
+ * 6. Drain again while `raft.needsDrain` is true. Every input sets it, except an `applied` input that gives
+ *    the core nothing new to do.
  *
  * Log indexes are ordered: base (the last compacted index) ≤ lastApplied ≤ commitIndex ≤ last, and durable ≤ last.
  */
 export type RaftInput =
   | { readonly type: 'wake' }
   /**
-   * Reports that this process runs `forMs` later than it should, so that messages may be waiting unread. The core may
-   * then ignore its timeouts for a short time. Raft's safety never depends on this input.
+   * Reports that this process was paused or blocked for `forMs`, so messages may be waiting unread. The core
+   * may then ignore its timeouts for a short time. Raft's safety never depends on this input.
    */
   | { readonly type: 'paused'; readonly forMs: Millis }
   | { readonly type: 'message'; readonly message: Message }
@@ -72,9 +72,9 @@ export type RaftInput =
    */
   | { readonly type: 'transfer'; readonly ref: RequestRef; readonly to: MemberId | null }
   /**
-   * Asks the leader to change the voters and learners. Leave `membership.outgoing` (the old voters during joint
-   * consensus) empty, because the core fills it in. The result is reported in `RaftOutput.members`. The input is
-   * ignored if `status().mayReconfigure` is false.
+   * Asks the leader to change the voters and learners. The core ignores `membership.outgoing` (the old voters
+   * during joint consensus) and computes it itself. The result is reported in `RaftOutput.members`. The input
+   * is ignored if `status().mayReconfigure` is false.
    */
   | { readonly type: 'reconfigure'; readonly membership: Membership }
   /**
@@ -143,6 +143,9 @@ export interface LogWrite {
   readonly commitHint: LogIndex;
 }
 
+/**
+ * A request to read a range of the log from storage. `fetch` is its id, which the `fetched` input repeats.
+ */
 export interface LogFetch {
   readonly fetch: number;
   /**
@@ -190,7 +193,7 @@ export type RaftResult =
 
 export type ProposalRejectionReason =
   | 'not-leader'
-  /** This node is transferring leadership. The caller should propose again at the successor. */
+  /** This node is transferring leadership. The caller should propose again at the new leader. */
   | 'transferring'
   /** The proposal would raise the size of the leader's uncommitted entries above `maxUncommittedBytes`. */
   | 'overloaded';
@@ -224,8 +227,8 @@ export interface DurableState {
   /** The index and term of the last entry; equal to `base` if the log is empty. */
   readonly last: LogPosition;
   /**
-   * The terms of all entries in the log, run-length encoded in index order. They may be preceded by the runs of
-   * compacted entries, up to the one that contains `base`.
+   * The terms of all entries in the log, run-length encoded in index order. The list may begin earlier, with
+   * the runs of compacted entries.
    */
   readonly terms: readonly TermRun[];
   /**
@@ -262,6 +265,7 @@ export interface RaftOptions {
   readonly readHedgeMs?: Millis;
   /** Maximum number of unacknowledged appends to one peer. */
   readonly windowMessages: number;
+  /** The leader sends a peer no further entries while this many bytes are unacknowledged. */
   readonly windowBytes: number;
   /**
    * Maximum total size of the entries in one append, in bytes. A single larger entry is sent in an append of its own.
@@ -281,17 +285,21 @@ export interface RaftOptions {
   /** Returns a uniformly distributed 32-bit unsigned integer. The caller seeds it. */
   readonly random: () => number;
   /**
-   * The id of every term that this instance leads. The caller draws it at random for each instance.
+   * The `TermId` that this instance writes into the no-op of each term that it leads. The caller draws it at
+   * random for each instance.
    * @default 0
    */
   readonly termId?: TermId;
   /**
-   * Which invariants of the whole state are checked after every step (invariants/README.md). Production uses `none`.
-   * `all` also scans every entry in memory.
+   * Which invariants of the whole state are checked after every step (invariants/step-checker.ts). Production
+   * uses `none`. `all` also scans every entry in memory.
    * @default 'cheap'
    */
   readonly checkInvariants?: 'all' | 'cheap' | 'none';
-  /** Ranks the targets of a transfer that the core chooses itself; lower is better. Must be a pure function. */
+  /**
+   * Ranks a voter as the target of a leadership transfer; lower is better. The core uses the rank when it
+   * chooses the target itself. Must be a pure function.
+   */
   readonly leaderRankOf?: (membership: Membership, id: MemberId) => number;
   /** Called during a step with the reason of each decision about elections and leadership. */
   readonly explain?: DecisionLogger | undefined;

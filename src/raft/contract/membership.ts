@@ -22,22 +22,31 @@ export interface Membership {
    * `roster` is set. Raft does not use this field.
    */
   readonly level?: number;
-  /** Absent unless zones decide which members vote. It is only set if `roster` is set. Raft does not use this field. */
+  /**
+   * The policy that assigns votes to zones. Absent if the cluster has none, and only set if `roster` is set.
+   * Raft does not use this field.
+   */
   readonly placement?: Placement;
-  /** Sorted by number; absent if empty. It is only set if `roster` is set. Raft does not use this field. */
+  /**
+   * The members' registrations, sorted by `number`. Absent if there are none, and only set if `roster` is
+   * set. Raft does not use this field.
+   */
   readonly registrations?: readonly Registration[];
 }
 
 /**
- * What an operator has said about a member apart from its name: where it runs, or that it must not vote yet. It lasts
- * until the member is removed, also if the node loses its data. A member that was added only by its name has none.
+ * The settings that an operator gave when adding or updating a member: its peer URLs, and whether it is a
+ * replica (a learner that is not promoted automatically). A registration lasts until the member is removed,
+ * even if the node loses its data. A member that was added only by name has none.
  */
 export interface Registration {
-  /** The member's id for clients of etcd: 64 bits in hex, without leading zeros. */
+  /** The member id that the etcd API reports: 64 bits in hex, without leading zeros. */
   readonly number: string;
-  /** null until a node with the address of one of `peerUrls` joins, and thereby claims the registration. */
+  /**
+   * The member's node name. Null until a node joins from one of the `peerUrls` and claims the registration.
+   */
   readonly name: string | null;
-  /** As the operator gave them, such as `http://10.0.0.4:2380`. */
+  /** The member's peer URLs as the operator entered them, such as `http://10.0.0.4:2380`. */
   readonly peerUrls: readonly string[];
   /** True if the member stays a replica until it is promoted, or until a placement gives it a vote. */
   readonly isReplica: boolean;
@@ -49,7 +58,7 @@ export interface Placement {
   readonly voters: readonly ZoneCount[];
   /** The zones in which the leader should be, the most preferred first. All other zones come after them. */
   readonly leaderZones: readonly string[];
-  /** A replica takes the vote of a voter in its zone that has been silent for this long. */
+  /** How long a voter may be unresponsive before a replica in the same zone replaces it as a voter. */
   readonly replaceAfterMs: Millis;
 }
 

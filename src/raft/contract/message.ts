@@ -57,7 +57,10 @@ export interface RequestVote extends MessageHeader {
 export interface VoteResponse extends MessageHeader {
   readonly type: 'voteResponse';
   readonly granted: boolean;
-  /** In a grant, the newest cluster time that the voter knows. The candidate may have missed it, or restarted. */
+  /**
+   * The newest cluster time that the voter knows (state/cluster-time.ts); null in a rejection or if it knows
+   * none. The candidate needs it if it has restarted, or has missed the last leader's final appends.
+   */
   readonly clusterTime: ClusterTimeReading | null;
 }
 
@@ -76,7 +79,7 @@ export interface AppendEntries extends MessageHeader {
    * clock.
    */
   readonly sentAt: Millis;
-  /** The leader's cluster time, from which its successor continues (state/cluster-time.ts). */
+  /** The leader's cluster time. The next leader continues counting from it (state/cluster-time.ts). */
   readonly clusterTimeMs: Millis;
   /** How long a quorum needs to store an entry. The follower compares its own disk with it (elections/health.ts). */
   readonly quorumWriteLatencyMs: Millis;
@@ -84,9 +87,9 @@ export interface AppendEntries extends MessageHeader {
 
 /** Describes how well a node could serve as the leader. Raft's safety never depends on it. */
 export interface NodeHealth {
-  /** The node has applied, not only stored, what was committed a moment ago (state/apply-progress.ts). */
+  /** Whether the node has applied all entries but the most recently committed (state/apply-progress.ts). */
   readonly isCaughtUp: boolean;
-  /** The node's disk is persistently much slower than those of a quorum (state/disk-latency.ts). */
+  /** Whether the node's disk is persistently much slower than those of a quorum (state/disk-latency.ts). */
   readonly isDiskDegraded: boolean;
   /** The recent latency of the node's log writes, in whole milliseconds from 0 to 5,000. */
   readonly writeLatencyMs: Millis;
@@ -160,7 +163,7 @@ export interface PullRequest extends MessageHeader {
  */
 export interface PullResponse extends MessageHeader {
   readonly type: 'pullResponse';
-  /** The `after` position of the `PullRequest` request that this response belongs to. */
+  /** The `after` position of the request that this response belongs to. */
   readonly after: LogPosition;
   readonly prevLog: LogPosition;
   readonly entries: readonly Entry[];

@@ -49,9 +49,11 @@ export interface HardState {
 }
 
 /**
- * A random 32-bit number that a leader writes into the first entry of its term; 0 if it is unknown. Raft has one leader
- * in a term only while voters keep their votes. Voters on older copies of their data can elect a second one, and then
- * only this id tells the entries of the two leaders apart.
+ * A random 32-bit number that a leader writes into the first entry of its term; 0 if it is unknown.
+ *
+ * Raft guarantees one leader per term only if voters remember their votes. Voters that restart from older
+ * copies of their data directories have forgotten them, and can elect a second leader for the same term. The
+ * entries of the two leaders can then have the same index and term, and only this id tells them apart.
  */
 export type TermId = number;
 
@@ -72,13 +74,19 @@ export interface LogOutline {
   readonly commitIndex: LogIndex;
   /** The voters of the newest committed membership. */
   readonly voters: readonly MemberId[];
-  /** The log index at which `voters` took effect; 0 for the initial members. It may be too high if that entry is compacted. */
+  /**
+   * The log index at which `voters` took effect; 0 for the initial members. If that entry is compacted, the
+   * value may be a later index.
+   */
   readonly votersIndex: LogIndex;
-  /** Whether the node leads or follows, and has heard from its majority or its leader within an election timeout. */
+  /**
+   * Whether the node has a working leader. A follower must have heard from its leader within an election
+   * timeout, and a leader from a quorum.
+   */
   readonly hasLeader: boolean;
 }
 
-/** The cluster time that the leader of `term` has read from its clock (state/cluster-time.ts). */
+/** A value of the cluster time, and the term of the leader that measured it (state/cluster-time.ts). */
 export interface ClusterTimeReading {
   readonly term: Term;
   readonly ms: Millis;

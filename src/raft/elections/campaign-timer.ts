@@ -1,16 +1,18 @@
 /**
- * Decides when this node next campaigns, that is, asks for pre-votes. There is one such time, `core.campaign`, and only
- * this file changes it. H is the heartbeat interval, and T a random election timeout:
+ * Decides when this node next campaigns, that is, asks for pre-votes. `core.campaign` holds the time and its
+ * reason, and only this file changes it.
+ *
+ * H is the heartbeat interval, and T a random election timeout:
  *
  *   reason          set when this node                                  due after
  *   firstTimeout    starts                                              T; immediately if it is the only voter
  *   timeout         hears its leader, votes, campaigns or steps down    T
  *   yielded         lets another node go first                          the longest election timeout, plus T
- *   startup         has just started, and is connected to a quorum      2 to 3 H, plus H for each voter before it
+ *   startup         has just started, and is connected to a quorum      2 to 3 H, plus H per lower voter id
  *   disconnected    loses its connection to the leader                  up to H; 2 to 3 H if it still hears the leader
  *
  * The last two are early campaigns. An early campaign is never later than the timeout that it replaces, and that
- * timeout applies again if the campaign is cancelled. A pause of the process postpones a timeout, but not an early
+ * timeout applies again if the campaign is canceled. A pause of the process postpones a timeout, but not an early
  * campaign.
  */
 import type { Millis } from '../../base/clock.ts';
@@ -35,8 +37,9 @@ export function startElectionTimer(core: RaftState, now: Millis): void {
 }
 
 /**
- * Returns when the next campaign starts. A node that is not ready to lead delays its first attempt until the timeout of
- * every other node has passed, or until it is ready. It votes as usual meanwhile.
+ * Returns when the next campaign starts. A node that is not ready to lead (health.ts) delays its campaign by
+ * the longest election timeout, so that a ready node can win first. It still votes meanwhile. The delay ends
+ * when the node becomes ready. It applies only to the first attempt, and not if this node alone is a quorum.
  */
 export function campaignDueAt(core: RaftState, now: Millis): Millis {
   const { campaign, log, id } = core;
@@ -110,9 +113,9 @@ export function onPeerConnectedAtStartup(core: RaftState, peer: MemberId, now: M
 }
 
 /**
- * Schedules the campaign after the one that is due, and returns the reason for the due one. An early campaign at
- * startup leaves the election timeout as it is: if the peers are not ready to vote yet, the regular campaign should
- * still happen on time.
+ * Returns the reason for the campaign that is due now, and schedules the next one. Normally that restarts the
+ * election timer. An early campaign at startup keeps the original timeout instead: the peers may not be ready
+ * to vote yet, and the regular campaign should then still happen on time.
  */
 export function rescheduleDueCampaign(core: RaftState, now: Millis): Campaign['reason'] {
   const { reason } = core.campaign;

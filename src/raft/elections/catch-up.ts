@@ -88,6 +88,10 @@ function isMoreUpToDate(left: LogPosition, right: LogPosition): boolean {
   return left.term === right.term ? left.index > right.index : left.term > right.term;
 }
 
+/**
+ * Handles a voter's response with missing entries. Stores the entries if they make this log more up to date.
+ * Then requests more, or starts a new pre-vote round if the log has reached the voter's.
+ */
 export function onPullResponse(core: RaftState, message: PullResponse, now: Millis): void {
   const catchUp = core.role.kind === 'preCandidate' ? core.role.catchUp : null;
   if (catchUp === null || message.from !== catchUp.from || !isSamePosition(message.after, catchUp.after))
@@ -124,6 +128,10 @@ function bufferAndPullMore(core: RaftState, catchUp: CatchUpState): void {
   sendPull(core, catchUp);
 }
 
+/**
+ * Stores entries that were fetched from a voter. If that removes conflicting entries, this node first starts
+ * a new term (point 3 of the safety argument above).
+ */
 export function storePulledEntries(core: RaftState, entries: readonly Entry[], now: Millis): void {
   const { last } = core.log;
   const truncates = entries.some(({ index, term }) => (core.log.termAt(index) ?? term) !== term);
@@ -133,7 +141,8 @@ export function storePulledEntries(core: RaftState, entries: readonly Entry[], n
     // Request no pre-votes yet. The caller starts a new round once it has fetched all missing entries.
     role.hasSentRequests = true;
   }
-  // Late votes were cast for the old log, whose membership may differ.
+  // Stop counting late votes for an earlier candidacy. They were cast for the old log, and the new entries
+  // may change the membership by which they would be counted.
   core.overdueCandidacy = null;
   storeEntries(core, entries);
   invariant(

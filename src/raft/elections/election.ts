@@ -36,7 +36,8 @@ export function onElectionTimer(core: RaftState, now: Millis): void {
   const { currentTerm, leader: peer } = core;
   const obstacle = reasonNotToCampaign(core, now) ?? reasonToAwaitVoteWrite(core);
   if (obstacle !== null) {
-    // A voter forgets a silent leader when it campaigns. A learner may stay one for good, so it forgets the leader here.
+    // The leader has been silent, so stop reporting it as the leader. A voter does that when it campaigns,
+    // but a learner never campaigns.
     if (peer !== null && !mayBeVoter(core)) becomeFollower(core, currentTerm, null, now);
     explain?.({ about: 'election', term: currentTerm, peer }, `cannot start election: ${obstacle}`);
     return;
@@ -98,8 +99,9 @@ function reasonToAwaitVoteWrite(core: RaftState): string | null {
 }
 
 /**
- * Whether a whole term has passed without a leader, as far as this node knows. Pre-votes do not raise the term, so a
- * partitioned node never gets here.
+ * Whether a whole term has passed without a leader, as far as this node knows: the current term is at least
+ * two above the last term that had one. A partition alone does not cause this, because failed pre-votes do
+ * not raise the term.
  */
 export function hasVoteRoundFailed({ currentTerm, leaderContactTerm, log }: RaftState): boolean {
   return currentTerm > Math.max(leaderContactTerm, log.lastTerm) + 1;
@@ -137,9 +139,9 @@ export function onPreVote(core: RaftState, message: PreVote, now: Millis): void 
     term > core.currentTerm
       ? (voteRejectionReason(core, peer, now) ?? reasonToAwaitVoteWrite(core))
       : `already in term ${core.currentTerm}`;
-  const mayHelp = obstacle === null;
   const rejection = obstacle ?? reasonCandidateLogIsStale(core, message.lastLog);
   const granted = rejection === null;
+  const isRejectedOnlyForLog = obstacle === null && !granted;
   core.options.explain?.(
     { about: 'election', term, peer },
     granted ? 'pre-vote granted' : `pre-vote rejected: ${rejection}`,
@@ -151,11 +153,11 @@ export function onPreVote(core: RaftState, message: PreVote, now: Millis): void 
     to: message.from,
     term: granted ? message.term : core.currentTerm,
     granted,
-    ahead: mayHelp && !granted ? core.log.last : null,
+    ahead: isRejectedOnlyForLog ? core.log.last : null,
   });
   // If this node is a pre-candidate too and has the newer log, the sender would grant it a pre-vote. Ask the sender now
   // instead of in the next round, because the sender may have missed this round's first request.
-  if (mayHelp && !granted && core.role.kind === 'preCandidate') requestPreVote(core, message.from);
+  if (isRejectedOnlyForLog && core.role.kind === 'preCandidate') requestPreVote(core, message.from);
   if (!granted || !shouldAbandonPreVoteFor(core, peer)) return;
   core.options.explain?.({ about: 'election', term, peer }, 'pre-vote withdrawn: peer has priority');
   becomeFollower(core, core.currentTerm, null, now);
@@ -201,10 +203,9 @@ function reasonCandidateLogIsStale({ log }: RaftState, theirs: LogPosition): str
 }
 
 /**
- * Responds to a vote request. Grants at most one vote per term, to the first candidate whose log is at least as up to date
- * as this node's log (Raft §5.2, §5.4.1): its last entry has a higher term, or the same term and at least the same
- * index. dispatch.ts has already adopted the request's term. `sendElectionMessages` sends the grant once the vote is
- * durable.
+ * Responds to a vote request. Grants at most one vote per term, to the first candidate whose log is at least
+ * as up to date as this node's log (Raft §5.2, §5.4.1). `sendElectionMessages` sends the grant once the vote
+ * is durable. `dispatchMessage` has already rejected a lower term or adopted a higher one.
  */
 export function onVote(core: RaftState, message: RequestVote, now: Millis): void {
   const { role } = core;
@@ -268,7 +269,7 @@ function logVoteResponse(
 }
 
 /**
- * Starts an election without a pre-vote, because the leader chose this node as its successor (thesis §3.10). Ignores
+ * Starts an election without a pre-vote, because the leader chose this node to take over (thesis §3.10). Ignores
  * the message if it is not from the current leader, or if this node's log does not end at `message.lastLog`.
  */
 export function onTimeoutNow(core: RaftState, message: TimeoutNow, now: Millis): void {
@@ -293,7 +294,8 @@ export function onTimeoutNow(core: RaftState, message: TimeoutNow, now: Millis):
 export function onVoteDurable(core: RaftState, now: Millis): void {
   const { role } = core;
   if (role.kind === 'follower' && role.voteOwedTo !== null && isVoteDurable(core, role.voteOwedTo)) {
-    // The winner may have been heard and lost again while the vote was being written. Keep the early campaign then.
+    // While the vote was being written, the winner may have contacted this node and then disconnected. That
+    // schedules an early campaign, which restarting the timer would cancel.
     if (core.campaign.reason !== 'disconnected') restartElectionTimer(core, now);
     return;
   }
@@ -335,6 +337,7 @@ function advanceOnVoteTally(core: RaftState, role: Candidate, now: Millis): void
     { about: 'election', term: core.currentTerm },
     result === 'won' ? 'election won' : 'election lost: too many rejections',
   );
+  // If the lost candidacy had already timed out (`overdueCandidacy`), this node keeps its present role.
   if (result === 'won') becomeLeader(core, role, now);
   else if (role === core.role) becomeFollower(core, core.currentTerm, null, now);
 }

@@ -1,4 +1,7 @@
-/** Tells which nodes could serve clients as the leader. This affects who is elected, but never who may be elected. */
+/**
+ * Decides which nodes are ready to lead: they have caught up with the committed entries, and their disks are
+ * not degraded. Ready nodes are preferred in elections and transfers, but any voter can still be elected.
+ */
 import type { Millis } from '../../base/clock.ts';
 import type { NodeHealth } from '../contract/message.ts';
 import { highestQuorumValue } from '../members/quorum.ts';
@@ -26,7 +29,10 @@ export function isResponsive({ linksDown, options }: RaftState, peer: Progress, 
   return !linksDown.has(peer.id) && now - peer.contactAt < options.minElectionTimeoutMs;
 }
 
-/** Updates the latency with which every node compares its disk. It changes slowly, so once per heartbeat is enough. */
+/**
+ * Recomputes the write latency of a quorum. The leader sends it in every append, and each node compares its
+ * own disk with it. The value changes slowly, so one update per heartbeat interval is enough.
+ */
 export function refreshQuorumLatency(core: RaftState, leader: Leader, now: Millis): void {
   if (now < leader.quorumLatencyAt + core.options.heartbeatMs) return;
   leader.quorumLatencyAt = now;
@@ -35,7 +41,7 @@ export function refreshQuorumLatency(core: RaftState, leader: Leader, now: Milli
 
 /**
  * Returns how long the fastest quorum needs to receive and store an entry. No other leader could commit much sooner.
- * Voters that have not responded count as `unresponsiveMs`, by default as equal to the leader.
+ * An unresponsive voter is assumed to need `unresponsiveMs`, or by default as long as the leader.
  *
  *   leader   followers    result
  *   200      5, 8         8         the followers can commit without the leader's disk
@@ -54,5 +60,6 @@ export function quorumWriteLatencyMs(
     if (peer.roundTripMs === Infinity || !isResponsive(core, peer, now)) return unresponsiveMs ?? ownMs;
     return peer.health.writeLatencyMs + Math.floor(peer.roundTripMs / 2);
   };
+  // Negating the latencies turns the highest value that a quorum has reached into the lowest.
   return -highestQuorumValue(core.log.membership, (id) => -latencyMsOf(leader.peers.get(id)));
 }

@@ -48,8 +48,9 @@ function beginTransfer(core: RaftState, to: MemberId, refs: RequestRef[], now: M
 }
 
 /**
- * Returns the responsive voter that is best suited to lead: by readiness, then by zone, then by log length. In a
- * tie, the voter that comes first in `leader.peers` wins.
+ * Returns the responsive voter that is best suited to lead. Prefers voters that are ready to lead
+ * (health.ts), then the best `leaderRankOf` (the operator's preferred zones), then the highest match index.
+ * In a tie, the voter that comes first in `leader.peers` wins.
  */
 function bestTransferTarget(core: RaftState, leader: Leader, now: Millis): Progress | undefined {
   const rank = ({ id }: Progress): number => core.options.leaderRankOf?.(core.log.membership, id) ?? 0;
@@ -110,7 +111,8 @@ function reportTransferResult(core: RaftState, refs: readonly RequestRef[], ok: 
  * heartbeats, but a disk write does not finish or its oldest entry does not commit. The leader first tries a leadership
  * transfer. If the transfer fails, it steps down and delays its own next election by one election timeout.
  *
- * A leader with a degraded disk still serves, so it only transfers to a better node, and stays if that fails.
+ * A leader whose disk is only degraded can still serve clients. So it transfers leadership only to a voter
+ * that is ready to lead, and remains the leader if the transfer fails.
  */
 export function stepDownIfRemovedOrStalled(core: RaftState, leader: Leader, now: Millis): void {
   if (isRemovalCommitted(core)) return transferOrStepDown(core, leader, now, 'removed from the cluster');
@@ -134,14 +136,18 @@ function transferToFasterNode(core: RaftState, leader: Leader, now: Millis): voi
   beginTransfer(core, target.id, [], now);
 }
 
+/**
+ * Starts a leadership transfer. Steps down instead if there is no target, or if a transfer has already
+ * failed.
+ */
 function transferOrStepDown(core: RaftState, leader: Leader, now: Millis, reason: string): void {
   if (core.transfer !== null) return;
   core.options.warn?.({ about: 'election', term: core.currentTerm }, `stepping down: ${reason}`);
-  const successor = leader.isSteppingDown ? undefined : bestTransferTarget(core, leader, now);
-  if (successor === undefined) {
+  const target = leader.isSteppingDown ? undefined : bestTransferTarget(core, leader, now);
+  if (target === undefined) {
     becomeFollower(core, core.currentTerm, null, now);
     return deferCampaignToOtherNode(core, now);
   }
   leader.isSteppingDown = true;
-  beginTransfer(core, successor.id, [], now);
+  beginTransfer(core, target.id, [], now);
 }

@@ -27,6 +27,7 @@ export function onProcessPaused(core: RaftState, pausedMs: Millis, now: Millis):
   if (pausedMs < heartbeatMs) return;
   if (core.role.kind === 'leader' && pausedMs >= maxElectionTimeoutMs) return;
   const graceMs = GRACE_HEARTBEATS * heartbeatMs;
+  // `graceUntil - graceMs` is when the previous grace period began.
   const hadContactSince = core.leaderContactAt > core.graceUntil - graceMs;
   if (!hadContactSince && now - core.graceUntil < maxElectionTimeoutMs) return;
   core.graceUntil = now + graceMs;

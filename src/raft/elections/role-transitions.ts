@@ -43,7 +43,8 @@ export function newFollower(now: Millis): Follower {
  */
 export function becomeFollower(core: RaftState, term: Term, leader: MemberId | null, now: Millis): Follower {
   invariant(term >= core.currentTerm, 'the term must not decrease');
-  // A leader can learn of its successor's term from a response, before the request for its vote says why the term began.
+  // Record that the new term comes from this leader's transfer. The target's vote request would say so too,
+  // but a response with the new term can arrive before it.
   const hasSentTimeoutNow = (core.transfer?.timeoutNowSentAt ?? -Infinity) > -Infinity;
   if (core.role.kind === 'leader' && hasSentTimeoutNow && term === core.currentTerm + 1)
     core.transferTerm = term;
@@ -136,7 +137,8 @@ export function becomeLeader(core: RaftState, candidacy: Candidate, now: Millis)
     term: core.currentTerm,
     termId: core.options.termId ?? 0,
   });
-  // The entries after the no-op make readings of earlier terms unusable, so this term needs one of its own.
+  // Record the inherited cluster time under the new term. A reading from an earlier term becomes unusable as
+  // soon as this leader appends an entry after its no-op (cluster-time.ts).
   recordClusterTime(core, core.currentTerm, inheritedMs);
   const role: Leader = {
     kind: 'leader',

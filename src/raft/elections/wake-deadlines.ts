@@ -6,9 +6,12 @@ import { quorumWriteLatencyMs } from './health.ts';
 import { campaignDueAt } from './campaign-timer.ts';
 
 /**
- * Returns when the next timer expires, so that the caller can pass a `wake` input then. The result is at most one
- * election timeout from now. So the caller never has to handle "no timer", and `step` need not check any deadline
- * before that time: a deadline for a quorum, a stall or a transfer that is set later lies at least as far ahead.
+ * Returns when the next timer expires, so that the caller can pass a `wake` input then.
+ *
+ * The result is at most one election timeout from now, so the caller never has to handle "no timer". The
+ * limit also lets `step` skip the deadlines for CheckQuorum, stalls and transfers until then. Each of them
+ * lies at least one election timeout ahead when it is set, so none that is set after this call can expire
+ * earlier.
  */
 export function nextWakeAt(core: RaftState, now: Millis): Millis {
   const { maxElectionTimeoutMs, heartbeatMs } = core.options;
@@ -50,18 +53,19 @@ export function readIndexBroadcastDeadline({ options }: RaftState, leader: Leade
 }
 
 /**
- * Returns the earliest time at which this leader may count as stalled, because a disk write is unfinished or its
- * uncommitted entries make no progress. The deadline is later if every reachable quorum has a slow disk, because another
- * leader would do no better. That extension is limited, because another leader may reach voters that this one cannot.
- * Returns Infinity for a leader without peers.
+ * Returns the earliest time at which this leader may count as stalled, because a disk write is unfinished or
+ * its uncommitted entries make no progress. Returns Infinity for a leader without peers.
+ *
+ * If every reachable quorum includes a slow disk, another leader would do no better, so the deadline is
+ * extended. The extension is capped, because another leader may reach voters that this one cannot.
  */
 export function leaderStallDeadline(core: RaftState, leader: Leader, now: Millis): Millis {
   if (leader.peers.size === 0) return Infinity;
   const write = core.writes.oldestIssuedAt ?? Infinity;
   const entry = Math.max(leader.uncommitted.oldestSince ?? Infinity, leader.progressAt);
   const earliest = Math.min(write, entry) + core.diskLatency.stallTimeoutMs;
-  // A healthy leader never reaches the earliest deadline, so it need not look at the other disks.
+  // A healthy leader never reaches this time, so it avoids the cost of computing the extension.
   if (now < earliest) return earliest;
-  // A write may first have to wait for the write before it.
+  // Allow for two writes, because an entry may have to wait for the previous write to finish.
   return earliest + 2 * Math.min(quorumWriteLatencyMs(core, leader, now, Infinity), MAX_WRITE_LATENCY_MS);
 }

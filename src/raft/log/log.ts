@@ -131,7 +131,7 @@ export class RaftLog {
     return other.index >= this.lastIndex;
   }
 
-  /** Whether the end of this log is at least as new as `other`. */
+  /** Whether this log is at least as up to date as a log that ends at `other` (Raft §5.4.1). */
   isAtLeastAsNewAs(other: LogPosition): boolean {
     if (other.term !== this.lastTerm) return other.term < this.lastTerm;
     return other.index <= this.lastIndex;
@@ -170,7 +170,8 @@ export class RaftLog {
 
   /**
    * Evicts the oldest entries from memory until at most `maxBytes` remain, but none after index `through`.
-   * The entries up to `through` must have been handed to storage, because memory has the only copy until then.
+   * The entries up to `through` must have been handed to storage, because memory has the only copy until
+   * then.
    */
   evictCachedEntries(through: LogIndex, maxBytes: number): void {
     invariant(through <= this.#written, 'an unwritten entry must not be evicted');

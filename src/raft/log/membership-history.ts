@@ -41,7 +41,10 @@ export class MembershipHistory {
     return { index: this.latestIndex, membership: this.#latest };
   }
 
-  /** Returns the index of the oldest membership in the unbroken series that has the voters in effect at `index`. */
+  /**
+   * Returns the log index at which the voters in effect at `index` were established. Later memberships that
+   * kept the same voters, such as one that adds a learner, do not count.
+   */
   indexOfLastVoterChange(index: LogIndex): LogIndex {
     const voters = this.at(index).membership.voters.join();
     const other = this.#stack.findLastIndex(

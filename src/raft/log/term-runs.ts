@@ -4,8 +4,9 @@ import { type Entry, termRunFrom } from '../contract/entry.ts';
 import type { LogIndex, LogPosition, Term, TermRun } from '../contract/types.ts';
 
 /**
- * How many runs are kept beyond compaction, stored in a snapshot and shown to a peer. Two nodes cannot compare their
- * histories if one of them has seen more leaders than this since they parted.
+ * How many term runs a node keeps for compacted entries, stores in a snapshot, and sends to a peer. Nodes
+ * compare these runs to detect a forked history. They cannot if one of them has seen more leaders than this
+ * since their logs diverged.
  */
 export const MAX_TERM_RUNS = 256;
 
@@ -117,7 +118,7 @@ export class TermRuns {
     while (this.last.from >= index) this.#runs.pop();
   }
 
-  /** Moves the base to index `base`, and discards the runs before it that exceed `MAX_TERM_RUNS`. */
+  /** Moves the base to index `base`. Of the runs up to the base, only the newest `MAX_TERM_RUNS` are kept. */
   compact(base: LogIndex): void {
     invariant(this.termAt(base) !== null, 'the compaction index must be in the log');
     this.#baseIndex = base;

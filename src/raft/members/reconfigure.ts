@@ -20,9 +20,10 @@ type ReconfigureInput = Extract<RaftInput, { type: 'reconfigure' }>;
  * A membership takes effect as soon as it is appended, so a new leader can finish the change from its own log. A change
  * that affects only learners needs a single entry, because it changes no majority.
  *
- * Only one change runs at a time, and only after this leader has committed an entry of its own term. Single-server
- * changes are unsafe without the latter (Ongaro, raft-dev, 2015). Here it is defense in depth, because competing joint
- * memberships share their outgoing voters.
+ * Only one change runs at a time, and only after this leader has committed an entry of its own term. Without
+ * the second condition, single-server changes by two successive leaders can have disjoint majorities (Ongaro,
+ * raft-dev, 2015). Here it is only defense in depth: two competing joint memberships both need a majority of
+ * the same old voters, so their quorums overlap.
  */
 export function reconfigure(core: RaftState, { membership }: ReconfigureInput, now: Millis): void {
   if (core.role.kind !== 'leader' || !mayReconfigure(core)) return;

@@ -16,8 +16,8 @@ const APPLY_FETCH_SIZE_FACTOR = 8;
  */
 export function takeEntriesToApply(core: RaftState): readonly Entry[] {
   if (!hasEntriesToApply(core)) return EMPTY_LIST;
-  // Storage reads the next range while this one is applied. All earlier ranges must be applied by then, so that
-  // replaying a long log needs little memory.
+  // Let storage read the next range while the state machine applies this one, but only if all earlier ranges
+  // are applied. That limits the read-ahead, so replaying a long log needs little memory.
   const mayFetch = core.lastApplied >= core.applying;
   const ready = takeAvailableEntries(core);
   if (mayFetch && hasEntriesToApply(core)) fetchEntriesToApply(core);

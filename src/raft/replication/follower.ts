@@ -67,8 +67,9 @@ export function onInstallSnapshot(core: RaftState, message: InstallSnapshot, now
 }
 
 /**
- * Whether the leader sent a message more than an election timeout before one that this follower has accepted. The
- * follower drops such a message, so that old copies of a dead leader's messages do not restart the election timer.
+ * Whether a message is stale: the leader sent it more than an election timeout before the newest message that
+ * this follower has accepted. The follower drops it, so that delayed copies of a dead leader's messages do
+ * not keep restarting the election timer.
  */
 function isStaleLeaderMessage(core: RaftState, sentAt: Millis): boolean {
   return (

@@ -15,9 +15,11 @@ type ProposeInput = Extract<RaftInput, { type: 'propose' }>;
 type ReadInput = Extract<RaftInput, { type: 'read' }>;
 
 /**
- * Steps down if the leader has not heard from a quorum for an election timeout (CheckQuorum, thesis §6.2). The timeout
- * is up to three times as long if responses were often delayed recently (heartbeat-gaps.ts). The deadline is renewed
- * along with the last heartbeat before it, so that a healthy leader needs no wake-up for it.
+ * Steps down if the leader has not heard from a quorum for an election timeout (CheckQuorum, thesis §6.2).
+ * The timeout is up to three times as long if responses were often delayed recently (heartbeat-gaps.ts).
+ *
+ * The leader extends the deadline up to one heartbeat interval before it expires. It wakes up in that
+ * interval anyway to send heartbeats, so a healthy leader needs no separate wake-up for this check.
  */
 export function checkQuorum(core: RaftState, leader: Leader, now: Millis): void {
   const { heartbeatMs, maxElectionTimeoutMs } = core.options;
@@ -39,6 +41,10 @@ export function lastQuorumContactAt(core: RaftState, leader: Leader, now: Millis
   );
 }
 
+/**
+ * Handles a follower's response to an append or a snapshot offer. Updates the follower's progress, and then
+ * commits the entries and releases the reads that now have a quorum.
+ */
 export function onAppendResponse(core: RaftState, message: AppendResponse, now: Millis): void {
   const { role } = core;
   if (role.kind !== 'leader') return;
@@ -47,7 +53,8 @@ export function onAppendResponse(core: RaftState, message: AppendResponse, now: 
   const { result } = message;
   const index = result.accepted ? result.matchIndex : result.prevLogIndex;
   if (message.readSeq > role.reads.latest || index > core.log.lastIndex) {
-    core.malformed += 1; // Echoes a barrier or index that this leader never sent.
+    // The response refers to a read barrier or an index that this leader never sent.
+    core.malformed += 1;
     return;
   }
   if (!result.accepted && hasLostEntries(peer, result, message.sentAt)) {
@@ -138,7 +145,8 @@ export function advanceCommit(core: RaftState, leader: Leader, now: Millis): voi
   leader.uncommitted.commit(index);
   scheduleCommitNotices(core, leader, previous, now);
   releaseConfirmedReads(core, leader);
-  // Only the first commit of the term, or that of a membership entry, can continue a membership change.
+  // A membership change can continue only when this term's no-op or the newest membership entry commits. If
+  // both were committed before, there is nothing to do.
   if (previous >= Math.max(leader.noopIndex, core.log.membershipIndex)) return;
   advanceMembershipChange(core, leader, now);
   stepDownIfRemovedOrStalled(core, leader, now);
@@ -161,6 +169,10 @@ function scheduleCommitNotices(
   }
 }
 
+/**
+ * Appends one command entry per payload to the leader's log, or rejects the whole proposal. The next `drain`
+ * writes the entries to disk and sends them to the followers.
+ */
 export function propose(core: RaftState, { ref, payloads, awaitedBy = [] }: ProposeInput, now: Millis): void {
   const { role } = core;
   invariant(payloads.length > 0, 'a proposal must have at least one payload');
@@ -203,11 +215,14 @@ export function startReadIndex(core: RaftState, { ref, awaitedBy = null }: ReadI
     return;
   }
   role.reads.add(ref, Math.max(core.commitIndex, role.noopIndex));
+  // A peer can serve the read only once it knows that the read index is committed. So if a commit
+  // notification for that peer is being delayed, send it now.
   const peer = awaitedBy === null ? undefined : role.peers.get(awaitedBy);
   if (peer !== undefined && peer.commitNotificationDueAt !== Infinity) peer.commitNotificationDueAt = now;
   releaseConfirmedReads(core, role);
 }
 
+/** Reports each read as `readable` once a quorum has echoed its read barrier and its index is committed. */
 function releaseConfirmedReads(core: RaftState, leader: Leader): void {
   if (leader.reads.pending === 0) return;
   const confirmed = highestQuorumValue(core.log.membership, (id) =>

@@ -54,8 +54,9 @@ export function replicate(core: RaftState, leader: Leader, now: Millis): void {
 }
 
 /**
- * Returns for how long the leader must have sent a peer nothing, for that peer to get a heartbeat now. While one peer
- * is due, the others get their heartbeats up to half an interval early. So an idle leader wakes once for all peers.
+ * Returns the idle time after which a peer gets a heartbeat in this drain. Normally that is one heartbeat
+ * interval. If any peer is due, it is half an interval, so that the other peers get their heartbeats early.
+ * This aligns the heartbeats, and an idle leader wakes up once for all peers.
  */
 function heartbeatThresholdMs({ options: { heartbeatMs } }: RaftState, leader: Leader, now: Millis): Millis {
   for (const peer of leader.peers.values()) if (now - peer.sentAt >= heartbeatMs) return heartbeatMs / 2;
@@ -193,7 +194,10 @@ function shouldConfirmRead(core: RaftState, leader: Leader, peer: Progress, now:
   return leader.reads.hasUnsent && isInMostResponsiveQuorum(core, leader, peer);
 }
 
-/** Whether the peer is a voter without which this leader and the more responsive peers are not a quorum. */
+/**
+ * Whether the peer belongs to the smallest quorum of the most responsive voters. It does if it is a voter,
+ * and this leader and the peers that are more responsive than it do not form a quorum yet.
+ */
 function isInMostResponsiveQuorum(core: RaftState, leader: Leader, peer: Progress): boolean {
   const { membership } = core.log;
   const isPreferred = (id: MemberId): boolean => {
@@ -204,8 +208,9 @@ function isInMostResponsiveQuorum(core: RaftState, leader: Leader, peer: Progres
 }
 
 /**
- * Orders peers by their latest response, and disconnected peers last. In a tie, the peer that confirmed the newer
- * ReadIndex round comes first, and then the one with the lower id.
+ * Whether `one` is more responsive than `other`: it has acknowledged a more recent append. Disconnected peers
+ * come last. In a tie, the peer that confirmed the newer ReadIndex round comes first, and then the one with
+ * the lower id.
  */
 function isMoreResponsive({ linksDown }: RaftState, one: Progress, other: Progress): boolean {
   const oneAt = linksDown.has(one.id) ? -Infinity : one.ackedSentAt;

@@ -2,11 +2,13 @@ import type { Millis } from '../../base/clock.ts';
 import type { LogIndex } from '../contract/types.ts';
 
 /**
- * Defines "caught up": a node has applied everything that it knew to be committed about one interval ago. Lag is measured
- * in time, as in thesis §4.2.1, because applying one entry can take microseconds or seconds.
+ * Decides whether this node is caught up, which means that it has applied every entry that was committed
+ * about one interval ago. Lag is measured in time, as in thesis §4.2.1, because applying one entry can take
+ * microseconds or seconds.
  *
- * A node that has just started, or has not heard from a leader for an interval, cannot know how old the commit index is.
- * It must apply all of it.
+ * The node samples the leader's commit index once per interval, and each sample becomes the required index
+ * when the next one is taken. A node that has just started, or has missed a whole interval, has no recent
+ * sample. It must apply everything up to the current commit index.
  */
 export class ApplyProgress {
   readonly #intervalMs: Millis;

@@ -1,21 +1,27 @@
 /**
- * Carries cluster time from one leader to the next without a write to disk. The caller counts the time while this node
- * leads (server/loop/leader/cluster-clock.ts). Every append carries the leader's newest reading, followers keep it in
- * memory, and voters pass theirs to the candidate. No decision of Raft depends on it.
+ * Passes cluster time from one leader to the next without a write to disk. Cluster time is the clock by which
+ * leases expire, and the leader stamps each command entry with it. No decision of Raft depends on it.
  *
- * A lease must not end early. So for every entry in its log, a leader's clock must keep this bound:
+ * The caller advances the clock while this node leads (server/loop/leader/cluster-clock.ts). A "reading" is a
+ * value of that clock, together with the leader's term. Every append carries the leader's newest reading,
+ * followers keep it in memory, and voters send theirs to the candidate.
+ *
+ * A lease must not expire early. So a leader's clock must satisfy this bound for every entry in its log:
  *
  *   clock − timestamp of the entry  ≤  real time since the entry got its timestamp
  *
- * A new leader therefore uses a reading only if its log has an entry of the reading's term, and only no-ops of later
- * terms, which have no timestamp. All its entries with a timestamp are then in the log of that term's leader (Log
- * Matching, Raft §5.3). Entries from before the reading keep the bound by induction, and entries from after it have a
- * timestamp that is at least the reading. Any other reading may come from a clock that never saw the newest entries:
+ * A reading can break the bound if it comes from a leader that never saw the newest entries:
  *
- *   real time   term 1, partitioned   term 2
+ *   real time   leader of term 1, partitioned   leader of term 2
  *   0           5,000
- *   400         5,400             elected, continues from 5,000, and grants a lease
- *   600         5,600             fails at 5,200. Continuing from 5,600 would end the lease 400 ms early
+ *   400         5,400                           is elected, continues from 5,000, and grants a lease
+ *   600         5,600                           fails at 5,200
+ *
+ * If the next leader continued from 5,600, the lease would expire 400 ms early. So a new leader uses a
+ * reading only if its log has an entry of the reading's term, and nothing from later terms except no-ops,
+ * which have no timestamp. Every timestamped entry in its log is then also in the log of the leader that took
+ * the reading (Log Matching, Raft §5.3). For entries stamped before the reading, that leader kept the bound,
+ * by induction. Entries stamped afterward have a timestamp of at least the reading.
  */
 import type { Millis } from '../../base/clock.ts';
 import type { Term } from '../contract/types.ts';
@@ -24,14 +30,18 @@ import type { RaftState } from './raft-state.ts';
 
 type ClusterTimeState = Pick<RaftState, 'clusterTime' | 'log'>;
 
-/** Returns the known reading if this node could continue from it; otherwise 0, where cluster time begins. */
+/**
+ * Returns the stored reading if this node could continue from it as the leader. Otherwise returns 0, the
+ * initial cluster time.
+ */
 export function knownClusterTimeMs({ clusterTime, log }: ClusterTimeState): Millis {
   return clusterTime !== null && canContinueFrom(log, clusterTime.term) ? clusterTime.ms : 0;
 }
 
 /**
- * Keeps a reading of the leader of `term`, if this node could continue from it and knows no higher one. Of two equal
- * readings it keeps that of the later term, which stays usable when that term's leader writes.
+ * Stores a reading from the leader of `term`, if this node could continue from it and knows no higher one. Of
+ * two equal readings it keeps the one from the later term, because the other becomes unusable as soon as the
+ * log has a command of that term.
  */
 export function recordClusterTime(core: ClusterTimeState, term: Term, ms: Millis): void {
   if (ms === 0 || !canContinueFrom(core.log, term)) return;
@@ -40,7 +50,10 @@ export function recordClusterTime(core: ClusterTimeState, term: Term, ms: Millis
     core.clusterTime = { term, ms };
 }
 
-/** Whether the log has an entry of `term`, and of each later term at most the first entry, which is its no-op. */
+/**
+ * Whether the log has an entry of `term`, and no entries of later terms except their no-ops. A term's first
+ * entry is its no-op, so it is enough to check that each later term has only one entry.
+ */
 function canContinueFrom(log: RaftLog, term: Term): boolean {
   let index = log.lastIndex;
   let entryTerm = log.lastTerm;

@@ -13,14 +13,21 @@ const DECAY_PER_MS = 0.1;
  * a stalled leader would block the cluster for a long time.
  */
 const STALL_ELECTION_TIMEOUTS = 3;
-/** A write is slow if it takes this many times as long as on a quorum, and more than `SLOW_HEARTBEATS` intervals. */
+/**
+ * A write is slow if it takes more than `SLOW_FACTOR` times the write latency of a quorum, and also more than
+ * `SLOW_HEARTBEATS` heartbeat intervals.
+ */
 const SLOW_FACTOR = 3;
 const SLOW_HEARTBEATS = 2;
-/** A disk becomes degraded, or recovers, after this much evidence. One write contributes at most a quarter. */
+/**
+ * How much evidence (see `DiskLatencyEstimator`) makes a disk degraded, or healthy again. One write adds at
+ * most a quarter of it, so that a single slow write after an idle period is not enough.
+ */
 const SUSTAINED_MS = 5_000;
 /**
- * How fast writes that agree with the disk's current state cancel the evidence against it, per unit of time. A disk
- * becomes degraded if it is slow for more than 3/7 of the time, and recovers if it is slow for less than 1/3.
+ * How many milliseconds of evidence are canceled by each millisecond in which the disk behaves as its current
+ * state predicts. With these rates, a healthy disk becomes degraded if it is slow for more than 3/7 of the
+ * time, and a degraded disk recovers if it is slow for less than 1/3 of the time.
  */
 const CANCEL_WHILE_HEALTHY = 0.75;
 const CANCEL_WHILE_DEGRADED = 2;
@@ -33,13 +40,18 @@ const PROBE_INTERVAL_MS = 1_000;
 /**
  * Measures the latency of this node's log writes, for two purposes.
  *
- * **Leadership.** The disk is degraded after one stalled write, or while its writes are persistently much slower than
- * those of a quorum (health.ts). The evidence is measured in time, not in writes, because one stalled write delays as
- * many requests as hundreds of fast writes serve. So frequent stalls add up, and occasional ones do not. Time in which the process was paused or busy does not count: that load would follow
- * leadership to the next node.
+ * **Leadership.** A node avoids leadership while its disk is degraded (health.ts). The disk becomes degraded
+ * after one stalled write, or when its writes are persistently much slower than those of a quorum.
  *
- * **Election timeouts** are extended on slow disks, by a slowly decaying maximum of the time from issuing a write until
- * its completion is reported, including event-loop lag.
+ * To decide what is persistent, the estimator collects "evidence" that the current state is wrong. A slow
+ * write on a healthy disk, or a fast write on a degraded one, adds the time since the previous write. Other
+ * writes reduce the evidence. It is measured in time, not in writes, because one stalled write delays as many
+ * requests as hundreds of fast writes serve. So frequent stalls add up, and occasional ones do not. Time in
+ * which the process was paused or busy does not make a write slow, because a new leader would inherit that
+ * load.
+ *
+ * **Election timeouts** are extended on slow disks. For this the estimator keeps a slowly decaying maximum of
+ * the time from issuing a write until its completion is reported, including event-loop lag.
  *
  * An election needs one sync on the candidate and then one on the voters. If these syncs take too long, a rival
  * times out before the candidate has won, and the election may repeat forever. So the timeout range [min, max) becomes
@@ -51,8 +63,9 @@ const PROBE_INTERVAL_MS = 1_000;
  *   very long               capped at max      1,500 to 3,000 ms
  *   5 s, in a second term   4,950 ms           10,200 to 20,400 ms
  *
- * Without the cap, a disk that was stuck once would keep its node out of elections long after it has recovered. The cap
- * rises to 5 s only for writes that complete after a vote round has failed, and the first write under a leader resets it.
+ * Without the cap, a disk that was stuck once would keep its node out of elections long after it has
+ * recovered. But the capped timeout may be too short for very slow disks. So once a whole term has passed
+ * without a leader, the cap rises to 5 s. The first write under a new leader lowers it again.
  *
  * The longer timeouts apply only while no leader is known, so they do not delay the detection of a failed leader.
  */
@@ -61,14 +74,16 @@ export class DiskLatencyEstimator {
   readonly #maxPeakMs: Millis;
   #peakMs: Millis = 0;
   #observedAt: Millis = 0;
-  /** After how long a write or commit is stalled, if a quorum has fast disks. */
+  /**
+   * How long a write or commit may take before it counts as stalled, provided that a quorum has fast disks.
+   */
   readonly stallTimeoutMs: Millis;
   #averageMs: Millis = 0;
   #lastWriteAt: Millis = -Infinity;
   /** How long the process was paused during the oldest pending write. */
   #pausedMs: Millis = 0;
   #isDegraded = false;
-  /** The evidence against `#isDegraded`. */
+  /** The evidence, in milliseconds, that `#isDegraded` is wrong and should be flipped. */
   #evidenceMs: Millis = 0;
   #wasLastWriteSlow = false;
   /** The write latency of a quorum, as last computed by a leader; Infinity until then. */
@@ -84,7 +99,10 @@ export class DiskLatencyEstimator {
     return this.#isDegraded;
   }
 
-  /** Whether the disk is degraded, and neither its latest writes nor a slower quorum suggest that this is ending. */
+  /**
+   * Whether the disk is degraded and shows no sign of recovery: there is little evidence of fast writes, and
+   * the average latency is still slow compared with the current latency of a quorum.
+   */
   get remainsDegraded(): boolean {
     return this.#isDegraded && this.#evidenceMs < SUSTAINED_MS / 4 && this.#isSlow(this.#averageMs);
   }
@@ -105,12 +123,14 @@ export class DiskLatencyEstimator {
     return (this.#isDegraded || this.#wasLastWriteSlow) && now - this.#lastWriteAt >= PROBE_INTERVAL_MS;
   }
 
-  /** Excludes a pause of the process from the pending write. */
+  /** Records a pause of the process, so that it does not count toward the duration of the pending write. */
   excludePause(pausedMs: Millis): void {
     this.#pausedMs += pausedMs;
   }
 
-  /** Records a write that has just completed. */
+  /**
+   * Records a write that has just completed. Updates the average latency and whether the disk is degraded.
+   */
   recordWrite(issuedAt: Millis, now: Millis): void {
     const elapsedMs = now - this.#lastWriteAt;
     const weight = Math.min(0.5, elapsedMs / AVERAGE_WINDOW_MS);
@@ -140,7 +160,10 @@ export class DiskLatencyEstimator {
     return Math.max(0, Math.floor(this.#decayedPeakMs(now) - this.#toleratedMs));
   }
 
-  /** Records a write's duration for the election timeouts. `round` is `retry` if a vote round has failed since the last leader. */
+  /**
+   * Records a write's duration for the election timeouts. `round` is `retry` if a whole term has passed
+   * without a leader, which raises the cap on the recorded duration.
+   */
   recordPeak(tookMs: Millis, round: 'first' | 'retry', now: Millis): void {
     const capMs = Math.max(this.#maxPeakMs, round === 'retry' ? MAX_WRITE_LATENCY_MS : 0);
     this.#peakMs = Math.min(Math.max(tookMs, this.#decayedPeakMs(now)), capMs);

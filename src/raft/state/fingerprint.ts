@@ -7,9 +7,9 @@ import type { Campaign, RaftState, Leader, LeadershipTransfer, RoleState } from 
  * already visited. Two nodes with equal fingerprints, logs and options react identically to all further inputs, as long
  * as no disk loses data. Times are relative to `now`, and ages are capped where they no longer affect any decision.
  *
- * The outbox and the unwritten entries are left out. They are empty directly after `drain`, which is when fingerprints
- * are taken. Cluster time is left out too, because no decision depends on it. So is health (health.ts): it only changes
- * when a node campaigns or steps down, which the model checker chooses freely.
+ * The outbox is left out, because it is empty directly after `drain`, which is when fingerprints are taken.
+ * Cluster time is left out, because no decision depends on it. Health (health.ts) is left out, because it
+ * affects only the time at which a node campaigns or steps down, and the model checker chooses that freely.
  */
 export function fingerprintOf(core: RaftState, now: Millis): string {
   const age = createCappedAgeOf(core, now);
@@ -100,7 +100,7 @@ function leaderFingerprint(role: Leader, age: CappedAgeOfTimestamp): unknown {
     age(peer.ackedSentAt),
     peer.roundTripMs,
     age(peer.sentAt),
-    // A notice that is overdue is sent as soon as possible, however long it has waited.
+    // All overdue commit notifications are equivalent, because the leader sends each as soon as it can.
     Math.min(age(peer.commitNotificationDueAt), 0),
   ]);
   const backlog = [role.uncommitted.bytes, age(role.uncommitted.oldestSince ?? Infinity)];

@@ -38,7 +38,9 @@ export class Progress {
   /** The last index in the append that probes where the logs match. Used only in the probe state. */
   #probedThrough: LogIndex = 0;
 
-  /** What the peer last reported. A new leader assumes the best until the first response. */
+  /**
+   * The health that the peer last reported. Until its first response, the leader assumes that it is healthy.
+   */
   health: NodeHealth = HEALTHY;
   /** Send time, by the leader's clock, of the newest append that the peer has acknowledged. */
   ackedSentAt: Millis = -Infinity;
@@ -54,14 +56,17 @@ export class Progress {
    * `prevLog` index up to `matchIndex`.
    */
   matchedAt: Millis = -Infinity;
-  /** When the leader last sent entries while none were unacknowledged. */
+  /** When the leader last sent an append while no entries were in flight to this peer. */
   busySince: Millis = -Infinity;
   /** When the leader last sent this peer an append or a snapshot offer. */
   sentAt: Millis = -Infinity;
   /** The newest ReadIndex round that the peer has confirmed. `readSeqSent` is the newest round sent to the peer. */
   readSeq: ReadSeq = 0;
   readSeqSent: ReadSeq = 0;
-  /** When the leader must tell the peer the commit index; Infinity if the last append has carried it. */
+  /**
+   * When the leader must send the peer the commit index; Infinity if the peer was already sent the current
+   * one.
+   */
   commitNotificationDueAt: Millis = Infinity;
   /**
    * Clients of this peer wait for the entries up to this index, so the leader notifies the peer as soon as those
@@ -161,6 +166,9 @@ export class Progress {
     this.#probedThrough = Math.max(this.#probedThrough, last);
   }
 
+  /**
+   * Records that the peer has acknowledged the log up to `matchIndex`. A successful probe starts pipelining.
+   */
   recordAccepted(matchIndex: LogIndex, now: Millis): void {
     if (matchIndex > this.#matchIndex) this.matchedAt = now;
     this.#matchIndex = Math.max(this.#matchIndex, matchIndex);

@@ -50,6 +50,7 @@ export interface RaftState {
   commitIndex: LogIndex;
   applying: LogIndex;
   lastApplied: LogIndex;
+  /** When this node last heard from a leader; -Infinity if it has not since it started. */
   leaderContactAt: Millis;
   /** The term in which `leaderContactAt` was set. */
   leaderContactTerm: Term;
@@ -58,24 +59,32 @@ export interface RaftState {
    * it.
    */
   leaderSentAt: Millis;
-  /** The newest cluster time that this node has counted or heard. It is not stored on disk (cluster-time.ts). */
+  /**
+   * The newest cluster time that this node has measured or received (cluster-time.ts). It is not stored on
+   * disk, so it is null after a restart.
+   */
   clusterTime: ClusterTimeReading | null;
-  /** When this node next asks for pre-votes unless it leads, and why. */
+  /** The time and reason of this node's next campaign (request for pre-votes). Unused while it leads. */
   campaign: Campaign;
   /** Election and quorum timeouts are ignored until this time, because this process was paused (process-pause.ts). */
   graceUntil: Millis;
   /**
-   * This node's vote round in the current term, if it has timed out undecided; otherwise null. Votes that arrive late
-   * still count (election.ts). It is not stored on disk, because a restarted node may already have led the term.
+   * This node's candidacy in the current term, if its election timed out without a result; otherwise null. It
+   * is kept so that votes which arrive late can still elect this node (election.ts). It is not stored on
+   * disk: a restarted node may already have led the term, and must not lead it again.
    */
   overdueCandidacy: Candidate | null;
   /** Pre-vote rounds that this node has started since it last heard a leader. */
   leaderlessRounds: number;
   /** The last term in which this node abandoned its pre-vote in favor of another node (election.ts). */
   yieldedInTerm: Term | null;
+  /** The peers whose connection has closed and not opened again. */
   readonly linksDown: Set<MemberId>;
   transfer: LeadershipTransfer | null;
-  /** The earliest time for the next transfer because of a degraded disk. It outlasts the term. */
+  /**
+   * The earliest time at which this node may again transfer leadership because its disk is degraded. It is
+   * not part of the leader's state, so that the limit still applies if this node is elected again.
+   */
   nextDegradedTransferAt: Millis;
   /** The newest term that began with a leadership transfer (thesis §3.10). */
   transferTerm: Term | null;
@@ -87,7 +96,10 @@ export interface RaftState {
   readonly results: RaftResult[];
   /** Peers that have lost entries which they had acknowledged; reported at the next drain. */
   readonly regressedPeers: MemberId[];
-  /** The `wakeAt` of the last drain. No deadline expires earlier, not even one that was set since (wake-deadlines.ts). */
+  /**
+   * The `wakeAt` of the last drain. `step` skips the leader's deadlines before this time (`nextWakeAt`
+   * explains why that is correct).
+   */
   wakeAt: Millis;
   /** The term, leader and role that `drain` last reported to the caller. */
   announced: LeadershipStatus;
@@ -104,10 +116,11 @@ export type ElectionTimeout =
   /** `connected` holds the peers that have connected since startup. */
   | { readonly reason: 'firstTimeout'; at: Millis; readonly connected: Set<MemberId> };
 
+/** A campaign that starts before the election timeout, because a connection has opened or closed. */
 export interface EarlyCampaign {
   readonly reason: 'startup' | 'disconnected';
   readonly at: Millis;
-  /** The election timeout that applies again if this campaign is cancelled. */
+  /** The election timeout that applies again if this campaign is canceled. */
   readonly timeout: ElectionTimeout;
 }
 
@@ -202,7 +215,9 @@ export interface Candidate {
 
 export interface Leader {
   readonly kind: 'leader';
-  /** Index of this term's first entry. Entries below it are never committed by counting copies (Raft §5.4.2). */
+  /**
+   * Index of this term's first entry. Earlier entries are never committed by counting replicas (Raft §5.4.2).
+   */
   readonly noopIndex: LogIndex;
   /** Replication state of every other member, including removed members until their removal is committed. */
   readonly peers: Map<MemberId, Progress>;
@@ -216,7 +231,7 @@ export interface Leader {
    */
   quorumMatch: LogIndex;
   progressAt: Millis;
-  /** When the write latency of a quorum was last computed (elections/health.ts). */
+  /** When this leader last computed the write latency of a quorum (elections/health.ts). */
   quorumLatencyAt: Millis;
   /**
    * True once this leader has started a leadership transfer because it is stuck or was removed from the cluster. If the
