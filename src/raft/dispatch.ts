@@ -83,6 +83,10 @@ const HANDLERS: { readonly [R in Role]: MessageHandlers } = {
   },
 };
 
+/**
+ * Validates a message from a peer, checks its term (Raft §5.1), and passes it to the handler for this node's
+ * role. Invalid messages are dropped and counted in `core.malformed`.
+ */
 export function dispatchMessage(core: RaftState, message: Message, now: Millis): void {
   if (!isWellFormed(message, core.id)) {
     core.malformed += 1;
@@ -93,7 +97,11 @@ export function dispatchMessage(core: RaftState, message: Message, now: Millis):
     core.malformed += 1;
     return;
   }
-  if (message.term > core.currentTerm && !handleHigherTerm(core, message, now)) return;
+  if (message.term > core.currentTerm) {
+    const reason = reasonToIgnoreCandidate(core, message, now);
+    if (reason !== null) return logIgnoredCandidate(core, message, reason);
+    handleHigherTerm(core, message, now);
+  }
   const handlers = HANDLERS[core.role.kind];
   switch (message.type) {
     case 'preVote':
@@ -120,38 +128,26 @@ export function dispatchMessage(core: RaftState, message: Message, now: Millis):
 }
 
 /**
- * Handles a message with a higher term than this node's. Returns true if the message should be processed. Normally this
- * node adopts the higher term (Raft §5.1). There are two exceptions:
- *
- * - A pre-vote request or grant leaves the term unchanged, because its term is only a proposal.
- * - While this node hears from its leader, it ignores requests for votes and for entries (`pull`), and returns false. A
- *   vote request that is part of a leadership transfer is never ignored.
+ * Adopts the higher term of a message and becomes a follower (Raft §5.1). A pre-vote request or grant is the
+ * exception: its term is only a proposal, so this node keeps its own.
  */
-function handleHigherTerm(core: RaftState, message: Message, now: Millis): boolean {
+function handleHigherTerm(core: RaftState, message: Message, now: Millis): void {
   switch (message.type) {
     case 'preVote':
-      return true;
+      return;
     case 'preVoteResponse':
       if (!message.granted) becomeFollowerInNewTerm(core, message, null, now);
-      return true;
-    case 'vote':
-      if (message.reason === 'election' && shouldIgnoreCandidate(core, message, now)) return false;
-      becomeFollowerInNewTerm(core, message, null, now);
-      return true;
+      return;
     case 'append':
     case 'installSnapshot':
     case 'timeoutNow':
-      becomeFollowerInNewTerm(core, message, message.from, now);
-      return true;
+      return becomeFollowerInNewTerm(core, message, message.from, now);
+    case 'vote':
     case 'pull':
-      if (shouldIgnoreCandidate(core, message, now)) return false;
-      becomeFollowerInNewTerm(core, message, null, now);
-      return true;
     case 'voteResponse':
     case 'appendResponse':
     case 'pullResponse':
-      becomeFollowerInNewTerm(core, message, null, now);
-      return true;
+      return becomeFollowerInNewTerm(core, message, null, now);
     default:
       return unreachable(message);
   }
@@ -167,19 +163,27 @@ function becomeFollowerInNewTerm(
     { about: 'election', term, peer },
     `leaving term ${core.currentTerm}${core.role.kind === 'leader' ? ' and stepping down' : ''}: peer has higher term ${term} (${type})`,
   );
-  // A rejected pre-vote tells of an old election, not of a split vote. It is no reason to yield once more (election.ts).
+  // A node yields to another pre-candidate once per term (election.ts). This term change comes from an
+  // earlier election, not a new split vote, so carry the marker forward to avoid yielding again.
   if (type === 'preVoteResponse' && core.yieldedInTerm === core.currentTerm) core.yieldedInTerm = term;
   becomeFollower(core, term, leader, now);
 }
 
-function shouldIgnoreCandidate(core: RaftState, { type, term, from: peer }: Message, now: Millis): boolean {
-  const reason = voteRejectionReason(core, peer, now);
-  if (reason === null) return false;
+/**
+ * Returns why this node ignores a message with a higher term, or null if it does not. While it hears from its
+ * leader, it ignores requests for votes and for entries (`pull`), because adopting their term would depose
+ * that leader (thesis §4.2.3). It never ignores a vote request that is part of a leadership transfer.
+ */
+function reasonToIgnoreCandidate(core: RaftState, message: Message, now: Millis): string | null {
+  const isCampaigning = message.type === 'pull' || (message.type === 'vote' && message.reason === 'election');
+  return isCampaigning ? voteRejectionReason(core, message.from, now) : null;
+}
+
+function logIgnoredCandidate(core: RaftState, { type, term, from: peer }: Message, reason: string): void {
   core.options.explain?.(
     { about: 'election', term, peer },
     `${type === 'vote' ? 'vote request' : 'log pull request'} ignored: ${reason}`,
   );
-  return true;
 }
 
 /** Rejects a request from an older term. The rejection carries the current term, which the sender then adopts. */
@@ -241,9 +245,12 @@ function areEntriesContiguous(message: AppendEntries | PullResponse): boolean {
 }
 
 /**
- * Whether the sender has another entry where this node has a committed one. The caller drops the message, because its
- * later entries continue another history. A leader of this or a later term has such an entry only if voters have lost
- * data (Leader Completeness, Raft §5.4.3). A voter that responds to a `pull` may have one from a deposed leader.
+ * Whether the message conflicts with an entry that this node has committed. The caller drops such a message,
+ * because its later entries belong to a different history.
+ *
+ * A leader of this or a later term can send one only if voters have lost data (Leader Completeness, Raft
+ * §5.4.3). A voter that responds to a `pull` can send one without any data loss, because its log may still
+ * have uncommitted entries of a deposed leader.
  */
 function contradictsCommitted({ log, commitIndex }: RaftState, message: Message): boolean {
   const differs = ({ index, term }: LogPosition): boolean =>

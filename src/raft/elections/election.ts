@@ -1,3 +1,4 @@
+import { invariant } from '../../base/assert.ts';
 import type { Millis } from '../../base/clock.ts';
 import {
   campaignDueAt,
@@ -6,7 +7,7 @@ import {
   rescheduleDueCampaign,
   deferCampaignToOtherNode,
 } from './campaign-timer.ts';
-import { tryPullMissingEntries } from './catch-up.ts';
+import { startCatchUpIfNeeded } from './catch-up.ts';
 import { recordClusterTime } from '../state/cluster-time.ts';
 import type { Campaign, Candidate, RaftState } from '../state/raft-state.ts';
 import type { PreVote, PreVoteResponse, TimeoutNow, RequestVote, VoteResponse } from '../contract/message.ts';
@@ -35,9 +36,11 @@ export function onElectionTimer(core: RaftState, now: Millis): void {
   const { currentTerm, leader: peer } = core;
   const obstacle = reasonNotToCampaign(core, now) ?? reasonToAwaitVoteWrite(core);
   if (obstacle !== null) {
-    // A voter forgets a silent leader when it campaigns. A learner may stay one for good, so it forgets the leader here.
+    // The leader has been silent, so stop reporting it as the leader. A voter does that when it campaigns,
+    // but a learner never campaigns.
     if (peer !== null && !mayBeVoter(core)) becomeFollower(core, currentTerm, null, now);
-    return explain?.({ about: 'election', term: currentTerm, peer }, `cannot start election: ${obstacle}`);
+    explain?.({ about: 'election', term: currentTerm, peer }, `cannot start election: ${obstacle}`);
+    return;
   }
   explain?.(
     { about: 'election', term: currentTerm, peer },
@@ -96,8 +99,9 @@ function reasonToAwaitVoteWrite(core: RaftState): string | null {
 }
 
 /**
- * Whether a whole term has passed without a leader, as far as this node knows. Pre-votes do not raise the term, so a
- * partitioned node never gets here.
+ * Whether a whole term has passed without a leader, as far as this node knows: the current term is at least
+ * two above the last term that had one. A partition alone does not cause this, because failed pre-votes do
+ * not raise the term.
  */
 export function hasVoteRoundFailed({ currentTerm, leaderContactTerm, log }: RaftState): boolean {
   return currentTerm > Math.max(leaderContactTerm, log.lastTerm) + 1;
@@ -135,9 +139,9 @@ export function onPreVote(core: RaftState, message: PreVote, now: Millis): void 
     term > core.currentTerm
       ? (voteRejectionReason(core, peer, now) ?? reasonToAwaitVoteWrite(core))
       : `already in term ${core.currentTerm}`;
-  const mayHelp = obstacle === null;
   const rejection = obstacle ?? reasonCandidateLogIsStale(core, message.lastLog);
   const granted = rejection === null;
+  const isRejectedOnlyForLog = obstacle === null && !granted;
   core.options.explain?.(
     { about: 'election', term, peer },
     granted ? 'pre-vote granted' : `pre-vote rejected: ${rejection}`,
@@ -149,11 +153,11 @@ export function onPreVote(core: RaftState, message: PreVote, now: Millis): void 
     to: message.from,
     term: granted ? message.term : core.currentTerm,
     granted,
-    ahead: mayHelp && !granted ? core.log.last : null,
+    ahead: isRejectedOnlyForLog ? core.log.last : null,
   });
   // If this node is a pre-candidate too and has the newer log, the sender would grant it a pre-vote. Ask the sender now
   // instead of in the next round, because the sender may have missed this round's first request.
-  if (mayHelp && !granted && core.role.kind === 'preCandidate') requestPreVote(core, message.from);
+  if (isRejectedOnlyForLog && core.role.kind === 'preCandidate') requestPreVote(core, message.from);
   if (!granted || !shouldAbandonPreVoteFor(core, peer)) return;
   core.options.explain?.({ about: 'election', term, peer }, 'pre-vote withdrawn: peer has priority');
   becomeFollower(core, core.currentTerm, null, now);
@@ -183,7 +187,8 @@ export function onPreVoteResponse(core: RaftState, message: PreVoteResponse, now
   // A grant carries the proposed term, and a rejection the sender's own term. Ignore responses to a round for another
   // term.
   if (message.granted !== (message.term === core.currentTerm + 1)) return;
-  if (message.ahead !== null && core.log.isAtLeastAsNewAs(message.ahead)) return; // Stale rejection: we have caught up.
+  // The voter rejected an older log than this node has by now, so the rejection no longer applies.
+  if (message.ahead !== null && core.log.isAtLeastAsNewAs(message.ahead)) return;
   logVoteResponse(core, message, 'pre-vote');
   core.role.votes.set(message.from, message.granted);
   if (message.ahead !== null) core.role.ahead.set(message.from, message.ahead);
@@ -198,14 +203,14 @@ function reasonCandidateLogIsStale({ log }: RaftState, theirs: LogPosition): str
 }
 
 /**
- * Responds to a vote request. Grants at most one vote per term, to the first candidate whose log is at least as up to date
- * as this node's log (Raft §5.2, §5.4.1): its last entry has a higher term, or the same term and at least the same
- * index. dispatch.ts has already adopted the request's term. `sendElectionMessages` sends the grant once the vote is
- * durable.
+ * Responds to a vote request. Grants at most one vote per term, to the first candidate whose log is at least
+ * as up to date as this node's log (Raft §5.2, §5.4.1). `sendElectionMessages` sends the grant once the vote
+ * is durable. `dispatchMessage` has already rejected a lower term or adopted a higher one.
  */
 export function onVote(core: RaftState, message: RequestVote, now: Millis): void {
   const { role } = core;
   const { term, from: peer } = message;
+  invariant(term === core.currentTerm, 'only a vote request of the current term may be handled');
   if (message.reason === 'transfer') core.transferTerm = term;
   // Compare the logs for a repeated request too: this node's log may have grown since it first granted the vote.
   const rejection = reasonVoteIsUnavailable(core, peer) ?? reasonCandidateLogIsStale(core, message.lastLog);
@@ -264,14 +269,17 @@ function logVoteResponse(
 }
 
 /**
- * Starts an election without a pre-vote, because the leader chose this node as its successor (thesis §3.10). Ignores
+ * Starts an election without a pre-vote, because the leader chose this node to take over (thesis §3.10). Ignores
  * the message if it is not from the current leader, or if this node's log does not end at `message.lastLog`.
  */
 export function onTimeoutNow(core: RaftState, message: TimeoutNow, now: Millis): void {
   const { index, term } = message.lastLog;
   if (core.leader !== message.from || index !== core.log.lastIndex || term !== core.log.lastTerm) return;
   const obstacle = reasonNotToCampaign(core, now);
-  if (obstacle === null) return void becomeCandidate(core, 'transfer', now);
+  if (obstacle === null) {
+    becomeCandidate(core, 'transfer', now);
+    return;
+  }
   core.options.explain?.(
     { about: 'election', term: core.currentTerm, peer: message.from },
     `leadership transfer ignored: ${obstacle}`,
@@ -286,7 +294,8 @@ export function onTimeoutNow(core: RaftState, message: TimeoutNow, now: Millis):
 export function onVoteDurable(core: RaftState, now: Millis): void {
   const { role } = core;
   if (role.kind === 'follower' && role.voteOwedTo !== null && isVoteDurable(core, role.voteOwedTo)) {
-    // The winner may have been heard and lost again while the vote was being written. Keep the early campaign then.
+    // While the vote was being written, the winner may have contacted this node and then disconnected. That
+    // schedules an early campaign, which restarting the timer would cancel.
     if (core.campaign.reason !== 'disconnected') restartElectionTimer(core, now);
     return;
   }
@@ -306,9 +315,13 @@ function advanceOnPreVoteTally(core: RaftState, now: Millis): void {
   if (core.role.kind !== 'preCandidate') return;
   const { votes } = core.role;
   const result = tallyVotes(core.log.membership, votes);
-  if (result === 'won') becomeCandidate(core, 'election', now);
-  else if (tryPullMissingEntries(core, core.role)) return;
-  else if (result === 'lost') {
+  if (result === 'won') {
+    becomeCandidate(core, 'election', now);
+    return;
+  }
+  startCatchUpIfNeeded(core, core.role);
+  // While this node fetches missing entries the pre-vote is not lost, because a newer log would win it.
+  if (result === 'lost' && core.role.catchUp === null) {
     core.options.explain?.(
       { about: 'election', term: core.currentTerm },
       'pre-vote lost: too many rejections',
@@ -324,6 +337,7 @@ function advanceOnVoteTally(core: RaftState, role: Candidate, now: Millis): void
     { about: 'election', term: core.currentTerm },
     result === 'won' ? 'election won' : 'election lost: too many rejections',
   );
+  // If the lost candidacy had already timed out (`overdueCandidacy`), this node keeps its present role.
   if (result === 'won') becomeLeader(core, role, now);
   else if (role === core.role) becomeFollower(core, core.currentTerm, null, now);
 }

@@ -41,7 +41,10 @@ export class MembershipHistory {
     return { index: this.latestIndex, membership: this.#latest };
   }
 
-  /** Returns the index of the oldest membership in the unbroken series that has the voters in effect at `index`. */
+  /**
+   * Returns the log index at which the voters in effect at `index` were established. Later memberships that
+   * kept the same voters, such as one that adds a learner, do not count.
+   */
   indexOfLastVoterChange(index: LogIndex): LogIndex {
     const voters = this.at(index).membership.voters.join();
     const other = this.#stack.findLastIndex(
@@ -69,7 +72,7 @@ export class MembershipHistory {
 
   /** Drops the memberships that are older than the membership in effect at index `base`. */
   compact(base: LogIndex): void {
-    const inForce = this.#stack.findLastIndex((each) => each.index <= base);
-    this.#stack.splice(0, inForce);
+    const inEffect = this.#stack.findLastIndex((each) => each.index <= base);
+    this.#stack.splice(0, inEffect);
   }
 }

@@ -1,10 +1,12 @@
 import { invariant } from '../../base/assert.ts';
+import { partitionPoint } from '../../base/binary-search.ts';
 import { type Entry, termRunFrom } from '../contract/entry.ts';
 import type { LogIndex, LogPosition, Term, TermRun } from '../contract/types.ts';
 
 /**
- * How many runs are kept beyond compaction, stored in a snapshot and shown to a peer. Two nodes cannot compare their
- * histories if one of them has seen more leaders than this since they parted.
+ * How many term runs a node keeps for compacted entries, stores in a snapshot, and sends to a peer. Nodes
+ * compare these runs to detect a forked history. They cannot if one of them has seen more leaders than this
+ * since their logs diverged.
  */
 export const MAX_TERM_RUNS = 256;
 
@@ -86,10 +88,9 @@ export class TermRuns {
   lastWithTermAtMost(index: LogIndex, term: Term): LogPosition | null {
     const bounded = Math.min(index, this.#lastIndex);
     if (bounded < this.#baseIndex) return null;
-    const end = this.#positionOfRunContaining(bounded);
-    const run = this.#runs[end];
+    const run = this.#runs[this.#positionOfRunContaining(bounded)];
     if (run !== undefined && run.term <= term) return { index: bounded, term: run.term };
-    const at = findLastRun(this.#runs, end, (each) => each.term <= term);
+    const at = partitionPoint(this.#runs, (each) => each.term <= term) - 1;
     const last = this.#runAtPosition(at + 1).from - 1;
     return last < this.#baseIndex ? null : { index: last, term: this.#runAtPosition(at).term };
   }
@@ -117,7 +118,7 @@ export class TermRuns {
     while (this.last.from >= index) this.#runs.pop();
   }
 
-  /** Moves the base to index `base`, and discards the runs before it that exceed `MAX_TERM_RUNS`. */
+  /** Moves the base to index `base`. Of the runs up to the base, only the newest `MAX_TERM_RUNS` are kept. */
   compact(base: LogIndex): void {
     invariant(this.termAt(base) !== null, 'the compaction index must be in the log');
     this.#baseIndex = base;
@@ -141,23 +142,6 @@ export class TermRuns {
    */
   #positionOfRunContaining(index: LogIndex): number {
     if (index >= this.last.from) return this.#runs.length - 1;
-    return findLastRun(this.#runs, this.#runs.length - 1, (run) => run.from <= index);
+    return partitionPoint(this.#runs, (run) => run.from <= index) - 1;
   }
-}
-
-/**
- * Returns the array position of the last run before `end` that satisfies `holds`; -1 for none. This is a binary search,
- * so the runs that satisfy `holds` must all come first.
- */
-function findLastRun(runs: readonly TermRun[], end: number, holds: (run: TermRun) => boolean): number {
-  let low = -1;
-  let high = end;
-  while (high - low > 1) {
-    const middle = (low + high) >> 1;
-    const run = runs[middle];
-    invariant(run !== undefined, 'term range index out of bounds');
-    if (holds(run)) low = middle;
-    else high = middle;
-  }
-  return low;
 }

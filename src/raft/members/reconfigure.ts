@@ -20,9 +20,10 @@ type ReconfigureInput = Extract<RaftInput, { type: 'reconfigure' }>;
  * A membership takes effect as soon as it is appended, so a new leader can finish the change from its own log. A change
  * that affects only learners needs a single entry, because it changes no majority.
  *
- * Only one change runs at a time, and only after this leader has committed an entry of its own term. Single-server
- * changes are unsafe without the latter (Ongaro, raft-dev, 2015). Here it is defense in depth, because competing joint
- * memberships share their outgoing voters.
+ * Only one change runs at a time, and only after this leader has committed an entry of its own term. Without
+ * the second condition, single-server changes by two successive leaders can have disjoint majorities (Ongaro,
+ * raft-dev, 2015). Here it is only defense in depth: two competing joint memberships both need a majority of
+ * the same old voters, so their quorums overlap.
  */
 export function reconfigure(core: RaftState, { membership }: ReconfigureInput, now: Millis): void {
   if (core.role.kind !== 'leader' || !mayReconfigure(core)) return;
@@ -59,6 +60,7 @@ export function advanceMembershipChange(core: RaftState, leader: Leader, now: Mi
  */
 function appendMembership(core: RaftState, leader: Leader, membership: Membership, now: Millis): void {
   invariant(membership.voters.length > 0, 'a membership must have at least one voter');
+  invariant(core.log.membershipIndex <= core.commitIndex, 'the previous membership must be committed');
   const index = core.log.lastIndex + 1;
   core.log.append({ kind: 'membership', index, term: core.currentTerm, membership });
   leader.uncommitted.add(index, 0, now);
@@ -70,10 +72,10 @@ function appendMembership(core: RaftState, leader: Leader, membership: Membershi
 
 /** Returns the current membership if it changed or became committed since the last call; otherwise null. */
 export function takeMembershipChange(core: RaftState): EffectiveMembership | null {
-  const { commitIndex, log, announcedMembers: told } = core;
+  const { commitIndex, log, announcedMembers: announced } = core;
   const { membership, membershipIndex: index } = log;
   const isCommitted = commitIndex >= index;
-  if (told?.membership === membership && told.isCommitted === isCommitted) return null;
+  if (announced?.membership === membership && announced.isCommitted === isCommitted) return null;
   core.announcedMembers = { membership, index, isCommitted };
   return core.announcedMembers;
 }

@@ -1,3 +1,4 @@
+import { invariant } from '../../base/assert.ts';
 import type { Millis } from '../../base/clock.ts';
 import type { RaftState, Follower } from '../state/raft-state.ts';
 import { recordLeaderContact } from '../elections/leader-contact.ts';
@@ -23,6 +24,8 @@ const MAX_LATENESS_MS = 10_000;
 
 /** Handles an append from this term's leader: checks `prevLog`, stores new entries and schedules the response. */
 export function onAppend(core: RaftState, message: AppendEntries, now: Millis): void {
+  // `dispatchMessage` has rejected a lower term or adopted a higher one, so a peer cannot violate this.
+  invariant(message.term === core.currentTerm, 'only an append of the current term may be handled');
   if (isStaleLeaderMessage(core, message.sentAt)) return;
   const follower = recordLeaderContact(core, message.from, now);
   if (follower === null) return;
@@ -64,8 +67,9 @@ export function onInstallSnapshot(core: RaftState, message: InstallSnapshot, now
 }
 
 /**
- * Whether the leader sent a message more than an election timeout before one that this follower has accepted. The
- * follower drops such a message, so that old copies of a dead leader's messages do not restart the election timer.
+ * Whether a message is stale: the leader sent it more than an election timeout before the newest message that
+ * this follower has accepted. The follower drops it, so that delayed copies of a dead leader's messages do
+ * not keep restarting the election timer.
  */
 function isStaleLeaderMessage(core: RaftState, sentAt: Millis): boolean {
   return (
@@ -86,7 +90,8 @@ function recordLeaderSendTime(core: RaftState, follower: Follower, sentAt: Milli
   core.leaderSentAt = Math.max(core.leaderSentAt, sentAt);
   const { lastOnTime } = follower;
   const sinceMs = now - lastOnTime.receivedAt;
-  if (2 * (core.leaderSentAt - lastOnTime.sentAt) < sinceMs && sinceMs < MAX_LATENESS_MS) return;
+  const isLate = 2 * (core.leaderSentAt - lastOnTime.sentAt) < sinceMs;
+  if (isLate && sinceMs < MAX_LATENESS_MS) return;
   follower.lastOnTime = { sentAt: core.leaderSentAt, receivedAt: now };
 }
 
@@ -154,10 +159,10 @@ function rejectAppend(core: RaftState, message: AppendEntries, now: Millis): voi
  * two heartbeat intervals.
  */
 function canDeferResponse(core: RaftState, follower: Follower, message: AppendEntries, now: Millis): boolean {
-  const barrier = message.readSeq > follower.readSeq;
-  const overdue = now - follower.ackedAt >= MAX_SILENT_HEARTBEATS * core.options.heartbeatMs;
+  const confirmsRead = message.readSeq > follower.readSeq;
+  const isOverdue = now - follower.ackedAt >= MAX_SILENT_HEARTBEATS * core.options.heartbeatMs;
   const matched = message.prevLog.index + message.entries.length;
-  return message.entries.length > 0 && matched > core.writes.durable.index && !barrier && !overdue;
+  return message.entries.length > 0 && matched > core.writes.durable.index && !confirmsRead && !isOverdue;
 }
 
 /**

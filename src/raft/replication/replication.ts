@@ -1,3 +1,4 @@
+import { invariant } from '../../base/assert.ts';
 import type { Millis } from '../../base/clock.ts';
 import type { Entry } from '../contract/entry.ts';
 import { EMPTY_LIST } from '../contract/io.ts';
@@ -34,7 +35,8 @@ export function replicate(core: RaftState, leader: Leader, now: Millis): void {
     const isCompacted = log.isCompacted(peer.nextIndex);
     if (!isCompacted && peer.nextIndex <= log.lastIndex) {
       batches ??= new Map();
-      if (sendEntries(core, leader, peer, batches, now)) continue;
+      const hasSentEntries = sendEntries(core, leader, peer, batches, now);
+      if (hasSentEntries) continue;
     }
     const needsHeartbeat =
       now - peer.sentAt >= maxSilentMs ||
@@ -52,8 +54,9 @@ export function replicate(core: RaftState, leader: Leader, now: Millis): void {
 }
 
 /**
- * Returns for how long the leader must have sent a peer nothing, for that peer to get a heartbeat now. While one peer
- * is due, the others get their heartbeats up to half an interval early. So an idle leader wakes once for all peers.
+ * Returns the idle time after which a peer gets a heartbeat in this drain. Normally that is one heartbeat
+ * interval. If any peer is due, it is half an interval, so that the other peers get their heartbeats early.
+ * This aligns the heartbeats, and an idle leader wakes up once for all peers.
  */
 function heartbeatThresholdMs({ options: { heartbeatMs } }: RaftState, leader: Leader, now: Millis): Millis {
   for (const peer of leader.peers.values()) if (now - peer.sentAt >= heartbeatMs) return heartbeatMs / 2;
@@ -137,13 +140,9 @@ function nextBatch(core: RaftState, peer: Progress, batches: SharedBatches): Ent
   if (nextIndex < log.tailFirst) {
     // Read from disk only once the logs are known to match. In the probe state the peer will probably reject the
     // append, so the leader sends it without entries.
-    if (peer.state === 'replicate')
-      peer.fetch ??= requestFetch(core, {
-        purpose: 'peer',
-        from: nextIndex,
-        to: log.tailFirst - 1,
-        maxBytes,
-      });
+    if (peer.state === 'replicate' && peer.fetch === null) {
+      peer.fetch = requestFetch(core, { purpose: 'peer', from: nextIndex, to: log.tailFirst - 1, maxBytes });
+    }
     return null;
   }
   const batch = batches.get(nextIndex) ?? toEntryBatch(log.slice(nextIndex, log.lastIndex, maxBytes));
@@ -167,7 +166,10 @@ export function onEntriesFetchedForPeer(core: RaftState, fetch: number, entries:
     if (peer.fetch !== fetch) continue;
     // An empty result means that storage is compacting these entries. Leave the fetch pending, because retrying would
     // fail in a loop. `cancelCompactedFetches` clears the fetch when the compaction is reported.
-    if (entries.length === 0) return;
+    const [first] = entries;
+    if (first === undefined) return;
+    const lastIndex = first.index + entries.length - 1;
+    invariant(entries.at(-1)?.index === lastIndex, 'storage must return contiguous entries');
     peer.fetch = null;
     peer.fetched = entries;
   }
@@ -192,7 +194,10 @@ function shouldConfirmRead(core: RaftState, leader: Leader, peer: Progress, now:
   return leader.reads.hasUnsent && isInMostResponsiveQuorum(core, leader, peer);
 }
 
-/** Whether the peer is a voter without which this leader and the more responsive peers are not a quorum. */
+/**
+ * Whether the peer belongs to the smallest quorum of the most responsive voters. It does if it is a voter,
+ * and this leader and the peers that are more responsive than it do not form a quorum yet.
+ */
 function isInMostResponsiveQuorum(core: RaftState, leader: Leader, peer: Progress): boolean {
   const { membership } = core.log;
   const isPreferred = (id: MemberId): boolean => {
@@ -203,8 +208,9 @@ function isInMostResponsiveQuorum(core: RaftState, leader: Leader, peer: Progres
 }
 
 /**
- * Orders peers by their latest response, and disconnected peers last. In a tie, the peer that confirmed the newer
- * ReadIndex round comes first, and then the one with the lower id.
+ * Whether `one` is more responsive than `other`: it has acknowledged a more recent append. Disconnected peers
+ * come last. In a tie, the peer that confirmed the newer ReadIndex round comes first, and then the one with
+ * the lower id.
  */
 function isMoreResponsive({ linksDown }: RaftState, one: Progress, other: Progress): boolean {
   const oneAt = linksDown.has(one.id) ? -Infinity : one.ackedSentAt;
