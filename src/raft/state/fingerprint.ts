@@ -66,7 +66,7 @@ function roleFingerprint(role: RoleState, age: CappedAgeOfTimestamp): unknown {
         ...role,
         leaderCommit: 0,
         ackedAt: age(role.ackedAt),
-        inTime: [age(role.lastOnTime.sentAt), age(role.lastOnTime.receivedAt)],
+        lastOnTime: [age(role.lastOnTime.sentAt), age(role.lastOnTime.receivedAt)],
       };
     case 'preCandidate':
       return [
