@@ -56,7 +56,7 @@ async function openMachineHost(
   };
 }
 
-/** Only warns, because a node serves well-behaved clients without its guards. */
+/** Only warns, because a node still serves most clients without its hooks (docs/internals/node-apis.md). */
 async function checkHooks(log: Logger): Promise<readonly string[]> {
   try {
     const broken = await findBrokenHooks(systemClock);

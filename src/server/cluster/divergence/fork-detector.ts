@@ -63,7 +63,7 @@ interface PeerHistory {
   received: LogHistoryMessage | null;
   /** The last run of the outline that was last sent on this link. */
   lastSentRun: TermRun | null;
-  receiveAndCheckFork: boolean;
+  isForked: boolean;
 }
 
 interface ForkAlarm {
@@ -111,7 +111,7 @@ export class ForkDetector {
       name: nodeNameOf(peer),
       received: null,
       lastSentRun: null,
-      receiveAndCheckFork: false,
+      isForked: false,
     });
     this.#sendReport(peer);
   }
@@ -134,13 +134,13 @@ export class ForkDetector {
     const report = messages.findLast(isHistoryReport);
     link.received = report ?? link.received;
     if (link.received === null) return false;
-    const wasForked = link.receiveAndCheckFork;
+    const wasForked = link.isForked;
     // This node's own log changes too, so an earlier report is compared again.
-    link.receiveAndCheckFork = this.#detectFork(link.name, link.received, report !== undefined);
-    if (link.receiveAndCheckFork && !wasForked) this.#sendReport(peer);
-    if (!link.receiveAndCheckFork && report !== undefined && this.#options.raft() !== null)
+    link.isForked = this.#detectFork(link.name, link.received, report !== undefined);
+    if (link.isForked && !wasForked) this.#sendReport(peer);
+    if (!link.isForked && report !== undefined && this.#options.raft() !== null)
       this.#alarms.delete(link.name);
-    return link.receiveAndCheckFork;
+    return link.isForked;
   }
 
   /**
@@ -186,9 +186,9 @@ export class ForkDetector {
    * Also clears the alarms that are over. Call it periodically.
    */
   poll(): void {
-    for (const [peer, { receiveAndCheckFork: isForked }] of this.#links) if (isForked) this.#sendReport(peer);
+    for (const [peer, { isForked }] of this.#links) if (isForked) this.#sendReport(peer);
     const agreeing = [...this.#links.values()].flatMap((link) =>
-      link.received === null || link.receiveAndCheckFork ? [] : link.name,
+      link.received === null || link.isForked ? [] : link.name,
     );
     const now = this.#options.clock.now();
     for (const [name, { lastContactAt }] of this.#alarms) {

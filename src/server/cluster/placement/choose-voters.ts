@@ -54,9 +54,9 @@ export function nextMembership(
   conditionOf: (id: MemberId) => MemberCondition,
 ): MembershipStep | null {
   const { voters, learners, placement } = membership;
-  const originalClusterOf = (learner: MemberId): MemberId | undefined => voters.find(hasNameOf(learner));
+  const voterWithSameName = (learner: MemberId): MemberId | undefined => voters.find(hasNameOf(learner));
   const unneeded = learners.find((id) => {
-    const voter = originalClusterOf(id);
+    const voter = voterWithSameName(id);
     return voter !== undefined && conditionOf(voter).isConnected;
   });
   if (unneeded !== undefined)
@@ -67,17 +67,17 @@ export function nextMembership(
   const promoted = learners.find(
     (id) =>
       conditionOf(id).isCaughtUp &&
-      (!canRemainNonVoter(membership, id) || originalClusterOf(id) !== undefined),
+      (!canRemainNonVoter(membership, id) || voterWithSameName(id) !== undefined),
   );
   if (promoted !== undefined) {
-    const others = voters.filter((id) => id !== originalClusterOf(promoted));
+    const others = voters.filter((id) => id !== voterWithSameName(promoted));
     return {
       membership: withVoters(membership, [...others, promoted]),
       reason: 'promoting a learner that has caught up',
     };
   }
   if (placement === undefined) return null;
-  const candidates = [...voters, ...learners.filter((id) => originalClusterOf(id) === undefined)].flatMap(
+  const candidates = [...voters, ...learners.filter((id) => voterWithSameName(id) === undefined)].flatMap(
     (id) => {
       const condition = conditionOf(id);
       const rank = id === leader ? 'leader' : rankOf(condition, { isVoter: voters.includes(id) });
