@@ -320,19 +320,20 @@ export class Engine {
       return this.#logInAgain(link, message, now);
     switch (message.type) {
       case 'writeResponse':
-      case 'readResponse':
-        if (this.#requests.onResponse(link, message, now)) {
-          if (this.#history.fork !== null) this.close(this.#history.fork);
-          return;
+      case 'readResponse': {
+        const matchesRequest = this.#requests.onResponse(link, message, now);
+        if (!matchesRequest) {
+          const violation = failures.protocolViolation(link, 'sent a response without a request');
+          return this.#connections.drop(connection, violation, now);
         }
-        return this.#connections.drop(
-          connection,
-          failures.protocolViolation(link, 'sent a response without a request'),
-          now,
-        );
-      case 'failed':
-        if (!this.watches.failed(link, message, now)) this.#requests.rejected(link, message, now);
+        if (this.#history.fork !== null) this.close(this.#history.fork);
         return;
+      }
+      case 'failed': {
+        const wasWatch = this.watches.failed(link, message, now);
+        if (!wasWatch) this.#requests.rejected(link, message, now);
+        return;
+      }
       case 'topology':
         return this.#connections.topologyChanged(link, message.topology, now);
       case 'goodbye':

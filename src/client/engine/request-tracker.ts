@@ -104,13 +104,14 @@ export class RequestTracker {
   ): number {
     const id = this.#ids.take(this.#open);
     const { waiting } = this;
-    const isOwn = typeof receiver === 'function';
-    if (
-      !isOwn &&
-      !(bypassesOverloadCheck(payload)
+    // The engine's own requests, such as session renewals, have a callback as their receiver. A full queue
+    // does not reject them.
+    const isAdmitted =
+      typeof receiver === 'function' ||
+      (bypassesOverloadCheck(payload)
         ? waiting.canAccept(payload)
-        : waiting.admits(timeoutMs, now, timeoutKind))
-    ) {
+        : waiting.admits(timeoutMs, now, timeoutKind));
+    if (!isAdmitted) {
       this.#settled.push({ id, receiver, ok: false, error: failures.queueFullError() });
       return id;
     }
@@ -154,7 +155,8 @@ export class RequestTracker {
     const request = inFlight ?? (message.type === 'readResponse' ? this.#open.get(message.id) : undefined);
     if (request === undefined) return true;
     if (!matchesRequest(request, message)) return false;
-    if (!this.#history.admits(request, message, link.nodeId)) return true;
+    const isConsistent = this.#history.admits(request, message, link.nodeId);
+    if (!isConsistent) return true;
     if (inFlight === undefined) this.#outbox.cancel(request);
     else link.onResponse(request, now);
     const action = message.type === 'writeResponse' ? decideRetry(request, message, this.sessions) : 'final';
@@ -194,9 +196,9 @@ export class RequestTracker {
     // A node that reports TIMEOUT has usually used up nearly all of the caller's time, so a retry is pointless. Retry
     // only if time is left, which happens when the node has capped a long timeout at its own maximum.
     const isOver = error.code === 'TIMEOUT' && request.deadline - now < MIN_RESEND_DELAY_MS;
-    const mayGoOn = this.#retry && safe && error.retryable && !isOver;
+    const mayRetry = this.#retry && safe && error.retryable && !isOver;
     if (!error.retryable) this.waiting.answered(request, now);
-    if (!mayGoOn) return this.#fail(request, failures.finalError(request, error));
+    if (!mayRetry) return this.#fail(request, failures.finalError(request, error));
     link.release(request);
     if (error.outcome === 'not-applied') this.#staleRetries.rejected(request);
     else this.#markOutcomeUnknown(request);
@@ -307,7 +309,9 @@ export class RequestTracker {
     for (const request of this.#open.dueBy(now)) {
       if (request.phase.at !== 'inFlight') continue;
       const { link } = request.phase;
-      if (!canResendToOtherNode(request, link, routes) || !(request.skipsBudget || this.#budget.take(now))) {
+      const mayResend =
+        canResendToOtherNode(request, link, routes) && (request.skipsBudget || this.#budget.take(now));
+      if (!mayResend) {
         this.#open.setTimer(request, now + MIN_RESEND_DELAY_MS);
         continue;
       }
@@ -416,7 +420,8 @@ export class RequestTracker {
   }
 
   #succeed(request: PendingRequest, response: ResponseMessage): void {
-    if (!this.#remove(request)) return;
+    if (request.phase.at === 'settled') return;
+    this.#remove(request);
     if (response.type === 'writeResponse' && response.response.type !== 'failure')
       this.#staleRetries.markMaybeApplied(request);
     if (request.attempts > 1) this.#budget.refund();
@@ -432,7 +437,8 @@ export class RequestTracker {
 
   #fail(request: PendingRequest, error: QuorateError): void {
     const known = failures.withAmbiguousOutcome(request, error);
-    if (!this.#remove(request)) return;
+    if (request.phase.at === 'settled') return;
+    this.#remove(request);
     if (known.outcome === 'unknown') this.#staleRetries.markMaybeApplied(request);
     const { id, receiver, node } = request;
     this.#deliverResult(request, {
@@ -449,16 +455,15 @@ export class RequestTracker {
     else this.#settled.push(settlement);
   }
 
-  /** Removes the request from all queues and tables. Returns false if it has already succeeded or failed. */
-  #remove(request: PendingRequest): boolean {
+  /** Removes a pending request from all queues and tables. */
+  #remove(request: PendingRequest): void {
     const { phase } = request;
-    if (phase.at === 'settled') return false;
     if (phase.at === 'inFlight') phase.link.release(request);
-    else if (!this.#connectCalls.delete(request)) this.waiting.remove(request);
+    else if (this.#connectCalls.has(request)) this.#connectCalls.delete(request);
+    else this.waiting.remove(request);
     request.phase = SETTLED;
     this.waiting.order.unblock(request);
     this.#staleRetries.settled(request);
     this.#open.delete(request);
-    return true;
   }
 }

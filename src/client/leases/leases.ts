@@ -169,10 +169,12 @@ export class Leases {
   async #revokeEventually(lease: bigint): Promise<void> {
     const { driver } = this.#calls;
     const { clusterId } = driver.status();
-    do {
+    let shouldRetry = true;
+    while (shouldRetry) {
       await this.#calls.pause(REVOKE_RETRY_DELAY_MS, { timeoutMs: REVOKE_RETRY_DELAY_MS, signal: undefined });
       if (this.isClosing || driver.status().clusterId !== clusterId) return;
-    } while (await this.revoke(lease, untraced(NO_OPTIONS)).then(() => false, isTransient));
+      shouldRetry = await this.revoke(lease, untraced(NO_OPTIONS)).then(() => false, isTransient);
+    }
   }
 
   /** Lets each lease compare its clocks. One timer serves all leases. */

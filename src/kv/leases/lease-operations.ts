@@ -120,7 +120,9 @@ function* expireLeases(
   const { leases } = state.tables;
   const expired: bigint[] = [];
   let deleted = 0;
-  for (const id of term === state.term ? ids : []) {
+  // A leader's decision that a lease is due holds only in its own term (ops/leases.ts).
+  const candidates = term === state.term ? ids : [];
+  for (const id of candidates) {
     yield;
     const rest = state.takeDeferredWork();
     if (rest !== null) yield* rest;
@@ -184,8 +186,11 @@ function withoutHiddenOwner(info: LeaseInfo, { principal, permissions }: LeaseCl
 /** Returns the first keys, up to the one that reaches `maxBytes`. */
 function firstPage(texts: readonly string[], maxBytes: number): readonly string[] {
   let bytes = 0;
-  const last = texts.findIndex(({ length }) => (bytes += length) >= maxBytes);
-  return last === -1 ? texts : texts.slice(0, last + 1);
+  for (const [at, { length }] of texts.entries()) {
+    bytes += length;
+    if (bytes >= maxBytes) return texts.slice(0, at + 1);
+  }
+  return texts;
 }
 
 function toLeaseInfo({ id, ttlMs, deadlineMs, owner, keys }: StoredLease, nowMs: number): LeaseInfo {

@@ -14,9 +14,9 @@ export const NEXT_VERSION: readonly Edit[] = [
   },
   {
     file: 'src/server/loop/clients/connections.ts',
-    find: "if (this.#isDraining) this.#deps.clients.send(connection, { type: 'goodbye' });",
+    find: 'this.#completeHandshake(client, message, now);',
     replace: `if (response.protocol >= 2) this.#deps.clients.send(connection, { type: 'invented' });
-    if (this.#isDraining) this.#deps.clients.send(connection, { type: 'goodbye' });`,
+    this.#completeHandshake(client, message, now);`,
   },
   {
     file: 'src/wire/messages/client-codec.ts',

@@ -384,8 +384,25 @@ export const SERVER = [
     name: 'server-loop-responds-twice',
     effect: 'A request that has timed out is answered again when its result arrives.',
     file: 'src/server/loop/clients/connections.ts',
-    find: 'if (!this.#requests.settle(request)) return false;',
-    replace: 'this.#requests.settle(request);',
+    find: 'if (request.settled) return 0;',
+    replace: '',
+    also: [
+      {
+        file: 'src/server/loop/clients/connections.ts',
+        find: 'response: OperationResponse): void { if (request.settled) return;',
+        replace: 'response: OperationResponse): void {',
+      },
+      {
+        file: 'src/server/loop/clients/connections.ts',
+        find: 'fail(request: ClientRequest, ...failure: RequestFailure): void { if (request.settled) return;',
+        replace: 'fail(request: ClientRequest, ...failure: RequestFailure): void {',
+      },
+      {
+        file: 'src/server/loop/clients/connections.ts',
+        find: 'this.#requests.settle(request);',
+        replace: 'if (!request.settled) this.#requests.settle(request);',
+      },
+    ],
     detector: { simulator: { load: 'light' } },
   },
   {

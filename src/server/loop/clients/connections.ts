@@ -321,12 +321,13 @@ export class ClientConnections {
       }
       this.#tap?.requested(connection, message);
       switch (message.type) {
-        case 'hello':
-          if (!this.#handleHello(connection, message)) return;
-          client.isHandshakeDone = true;
-          client.name = message.client;
-          if (message.isReconnecting === true) this.#onReconnected(now);
+        case 'hello': {
+          const response = respondToHello(message, this.members, this.#identity, this.#limits);
+          if (!('type' in response)) return this.#closeWithError(connection, ...response);
+          this.#deps.clients.send(connection, { ...response, revision: this.#machine.revision });
+          this.#completeHandshake(client, message, now);
           break;
+        }
         case 'write':
           client.writes += 1;
           this.#handleWrite(client, message, leaderless, now);
@@ -336,14 +337,18 @@ export class ClientConnections {
           this.#handleRead(client, message, leaderless, now);
           break;
         case 'invalid':
-          if (!this.#closeUnlessIdUnused(connection, message.id)) return;
+          if (this.#isInFlight(connection, message.id))
+            return this.#closeForDuplicateId(connection, message.id);
           this.#sendFailure(connection, message.id, message.code, message.message, 'not-applied');
           break;
-        case 'cancel':
-          if (!this.watches.cancel(connection, message.id)) this.#requests.cancel(connection, message.id);
+        case 'cancel': {
+          const wasWatch = this.watches.cancel(connection, message.id);
+          if (!wasWatch) this.#requests.cancel(connection, message.id);
           break;
+        }
         case 'watch':
-          if (!this.#closeUnlessIdUnused(connection, message.id)) return;
+          if (this.#isInFlight(connection, message.id))
+            return this.#closeForDuplicateId(connection, message.id);
           this.watches.open(client, message, leaderless, now);
           if (this.watches.has(connection, message.id)) this.#audit?.recordWatch(client, message.range);
           break;
@@ -364,15 +369,15 @@ export class ClientConnections {
     }
   }
 
-  #handleHello(connection: ConnectionId, hello: Extract<ClientMessage, { type: 'hello' }>): boolean {
-    const response = respondToHello(hello, this.members, this.#identity, this.#limits);
-    if (!('type' in response)) {
-      this.#closeWithError(connection, ...response);
-      return false;
-    }
-    this.#deps.clients.send(connection, { ...response, revision: this.#machine.revision });
-    if (this.#isDraining) this.#deps.clients.send(connection, { type: 'goodbye' });
-    return true;
+  #completeHandshake(
+    client: ConnectedClient,
+    hello: Extract<ClientMessage, { type: 'hello' }>,
+    now: Millis,
+  ): void {
+    if (this.#isDraining) this.#deps.clients.send(client.connection, { type: 'goodbye' });
+    client.isHandshakeDone = true;
+    client.name = hello.client;
+    if (hello.isReconnecting === true) this.#onReconnected(now);
   }
 
   #closeWithError(connection: ConnectionId, code: ErrorCode, message: string, more?: ErrorDetails): void {
@@ -382,9 +387,11 @@ export class ClientConnections {
 
   #handleWrite(sender: ConnectedClient, message: WriteMessage, leaderless: string | null, now: Millis): void {
     const { connection } = sender;
-    if (!this.#closeUnlessIdUnused(connection, message.id)) return;
-    const full = this.#admission.checkWrite(sender, message.operation);
-    if (full !== null) return this.#sendFailure(connection, message.id, 'OVERLOADED', full, 'not-applied');
+    if (this.#isInFlight(connection, message.id)) return this.#closeForDuplicateId(connection, message.id);
+    const overload = this.#admission.checkWrite(sender, message.operation);
+    if (overload !== null) {
+      return this.#sendFailure(connection, message.id, 'OVERLOADED', overload, 'not-applied');
+    }
     // Rules that may be outdated could reject a permission that was just granted, so the leader checks most writes. This node
     // must check an administrative write, because its record takes room in the audit log.
     const isCheckedLocally =
@@ -400,18 +407,22 @@ export class ClientConnections {
       return this.#sendFailure(connection, message.id, 'NO_QUORUM', leaderless, 'not-applied');
     }
     const request = toWriteRequest(sender, message, now, allowedDelayMs(sender, message, now));
-    if (this.#audit?.trackWrite(request, sender) === false)
+    const hasAuditRoom = this.#audit?.trackWrite(request, sender) ?? true;
+    if (!hasAuditRoom) {
       return this.#sendFailure(connection, message.id, 'OVERLOADED', AUDIT_BACKLOG_MESSAGE, 'not-applied');
+    }
     this.#addOpenRequest(request);
     this.#writes.route(request);
   }
 
   #handleRead(sender: ConnectedClient, message: ReadMessage, leaderless: string | null, now: Millis): void {
     const { connection } = sender;
-    if (!this.#closeUnlessIdUnused(connection, message.id)) return;
+    if (this.#isInFlight(connection, message.id)) return this.#closeForDuplicateId(connection, message.id);
     const request = toReadRequest(sender, message, now);
-    const full = this.#admission.checkRead(sender, request.bytes);
-    if (full !== null) return this.#sendFailure(connection, message.id, 'OVERLOADED', full, 'not-applied');
+    const overload = this.#admission.checkRead(sender, request.bytes);
+    if (overload !== null) {
+      return this.#sendFailure(connection, message.id, 'OVERLOADED', overload, 'not-applied');
+    }
     const rejection = this.#runCheckCatchingBugs(() => checkQuery(message.query, this.#limits));
     if (rejection !== null) return this.#reject(sender, message.id, message.query.type, rejection);
     if (leaderless !== null && isLinearizable(message.level)) {
@@ -449,15 +460,19 @@ export class ClientConnections {
     this.#sendFailure(sender.connection, id, code, message, 'not-applied', details);
   }
 
-  #closeUnlessIdUnused(connection: ConnectionId, id: number): boolean {
-    if (!this.#requests.has(connection, id) && !this.watches.has(connection, id)) return true;
+  /** Whether an open request or watch of the connection has this id. */
+  #isInFlight(connection: ConnectionId, id: number): boolean {
+    return this.#requests.has(connection, id) || this.watches.has(connection, id);
+  }
+
+  #closeForDuplicateId(connection: ConnectionId, id: number): void {
     this.#closeWithError(connection, 'FRAME_INVALID', `request ${id} is already in flight`);
-    return false;
   }
 
   /** Sends the result of a read to its client. Returns the cost of the response, or 0 if it was not sent. */
   respondToRead(request: ReadRequest, level: ReadLevel, ageMs: Millis, result: AnyQueryResult): Micros {
-    if (!this.#settle(request)) return 0;
+    if (request.settled) return 0;
+    this.#settle(request);
     if (result.type === 'failure') this.#meters.recordFailure(result.failure);
     this.#admission.recordLatency(request);
     const { connection, id } = request;
@@ -468,27 +483,28 @@ export class ClientConnections {
     return this.#reads.throttle.charge(request.principal, responseBytes(result));
   }
 
-  /** Checks a read by the rules of the state that it is about to read. Fails it and returns false if they forbid it. */
-  authorizeRead(request: ReadRequest): boolean {
+  /**
+   * Fails a read that the access rules or an unfinished import forbid, and records the read for the audit log.
+   * Called right before the query runs, so that the rules come from the same state as the result.
+   */
+  failReadIfForbidden(request: ReadRequest): void {
     const importing = checkImportForQuery(request.query, this.#machine.lastImport);
     const permissions = this.#machine.access.permissionsOf(request);
-    if (importing === null && permissions === null && this.#audit?.recordsReads !== true) return true;
+    if (importing === null && permissions === null && this.#audit?.recordsReads !== true) return;
     const rejection = this.#runCheckCatchingBugs(
       () =>
         describeDenial(request, permissions?.check(requiredPermissionsForQuery(request.query)) ?? null) ??
         importing,
     );
     const sender = this.#clients.get(request.connection) ?? request;
-    if (rejection === null) this.#audit?.recordRead(sender, request.query);
-    else {
-      this.#audit?.recordRejection(sender, request.query.type, rejection);
-      this.fail(request, rejection.code, rejection.message, 'not-applied', rejection.details);
-    }
-    return rejection === null;
+    if (rejection === null) return this.#audit?.recordRead(sender, request.query);
+    this.#audit?.recordRejection(sender, request.query.type, rejection);
+    this.fail(request, rejection.code, rejection.message, 'not-applied', rejection.details);
   }
 
   respondToWrite(request: WriteRequest, term: Term, response: OperationResponse): void {
-    if (!this.#settle(request)) return;
+    if (request.settled) return;
+    this.#settle(request);
     this.#admission.recordLatency(request);
     const client = this.#clients.get(request.connection);
     if (response.type === 'leaseRenew' && client !== undefined) client.renewedAt = this.#requests.now;
@@ -498,7 +514,8 @@ export class ClientConnections {
   }
 
   fail(request: ClientRequest, ...failure: RequestFailure): void {
-    if (!this.#settle(request)) return;
+    if (request.settled) return;
+    this.#settle(request);
     // The leader sends no details with its rejection of a forwarded write.
     const [code, message, outcome, details = code === 'PERMISSION_DENIED' ? DENIAL_DETAILS : undefined] =
       failure;
@@ -509,14 +526,13 @@ export class ClientConnections {
     this.#sendFailure(request.connection, request.id, code, message, outcome, details);
   }
 
-  /** Closes a request and records its latency. Returns false if it was closed already and must not get a response. */
-  #settle(request: ClientRequest): boolean {
-    if (!this.#requests.settle(request)) return false;
+  /** Closes an open request and records its latency. The caller must then send the response. */
+  #settle(request: ClientRequest): void {
+    this.#requests.settle(request);
     // The deliberate delay of a renewal must not look like a slow write.
     if (request.kind === 'read' || request.maxDelayMs === 0) {
       this.#meters.recordResponse(request.kind, this.#requests.now - request.receivedAt);
     }
-    return true;
   }
 
   #sendFailure(connection: ConnectionId, id: number, ...failure: RequestFailure): void {

@@ -25,7 +25,8 @@ export function createReadResponses(
         clients().failReadWithBug(request, error);
         return NOT_SENT;
       };
-      if (!clients().authorizeRead(request)) return NOT_SENT;
+      clients().failReadIfForbidden(request);
+      if (request.settled) return NOT_SENT;
       const { access } = machine;
       // A query changes nothing, and the caller has finished the last entry. So the state survives an exception here.
       let work: Resumable<AnyQueryResult>;
@@ -36,7 +37,8 @@ export function createReadResponses(
       }
       // A long read may wait for its turn, and entries are applied meanwhile.
       const start = (): boolean => {
-        if (machine.access !== access && !clients().authorizeRead(request)) return false;
+        if (machine.access !== access) clients().failReadIfForbidden(request);
+        if (request.settled) return false;
         tap?.read(level, ageMs);
         return true;
       };

@@ -104,8 +104,8 @@ export class Expirer {
   /** Called after entries were applied. They may have set an earlier deadline, or completed an expiry. */
   onApplied(now: Millis, appliedIndex: LogIndex): void {
     if (this.#term === null) return;
-    const continues = !this.#hasSkipped && this.#tasks.some((task) => task.isDone(appliedIndex));
-    this.#timer.runBy(continues ? now : now + EXPIRY_CHECK_INTERVAL_MS);
+    const mayProposeNext = !this.#hasSkipped && this.#tasks.some((task) => task.isDone(appliedIndex));
+    this.#timer.runBy(mayProposeNext ? now : now + EXPIRY_CHECK_INTERVAL_MS);
   }
 
   /** Proposes the expiry of keys, leases and sessions that are due. */
@@ -115,16 +115,16 @@ export class Expirer {
     if (term === null) return;
     // Postpone the check for expired leases while a large log entry is being applied.
     if (machine.isUnfinished) return this.#timer.runBy(now);
-    const due = now >= this.#nextCheckAt;
-    if (due) {
+    const isCheckDue = now >= this.#nextCheckAt;
+    if (isCheckDue) {
       this.#nextCheckAt = now + EXPIRY_CHECK_INTERVAL_MS;
       this.#hasSkipped = pausedMs >= EXPIRY_CHECK_INTERVAL_MS && !this.#hasSkipped;
     }
     if (this.#hasSkipped) return this.#timer.runBy(this.#nextCheckAt);
     const timeMs = clock.stamp(now);
-    if (due) this.#checkedTimeMs = timeMs;
+    if (isCheckDue) this.#checkedTimeMs = timeMs;
     for (const task of this.#tasks) {
-      if (task.isDone(machine.appliedIndex) || (due && task.isIdle)) task.run(timeMs, term, propose);
+      if (task.isDone(machine.appliedIndex) || (isCheckDue && task.isIdle)) task.run(timeMs, term, propose);
     }
     // A pause is measured from the time at which the loop should have run. Leases and keys must not age in it, so
     // a leader without heartbeats keeps running.

@@ -3,6 +3,7 @@
  * settled exactly once: it succeeds, fails or is abandoned. Queues elsewhere may still hold a settled request, and
  * drop it when they next see it.
  */
+import { invariant } from '../../../base/assert.ts';
 import type { Millis } from '../../../base/clock.ts';
 import { sumBy } from '../../../base/sum.ts';
 import { type Principal, type PrincipalWeights, quotaWeightOf } from '../../../kv/contract/principal.ts';
@@ -214,18 +215,17 @@ export class RequestTable {
     this.#nextDeadline = Math.min(this.#nextDeadline, request.deadline);
   }
 
-  /** Closes a request. Returns true if the request was still open; the code that calls this must then respond to it. */
-  settle(request: ClientRequest): boolean {
-    if (request.settled) return false;
+  /** Closes a request, which must be open, and releases its memory. */
+  settle(request: ClientRequest): void {
+    invariant(!request.settled, 'a request must be settled only once');
     request.settled = true;
     const requests = this.#open.get(request.connection);
     requests?.delete(request.id);
     this.#counts[loadKindOf(request)] -= 1;
     const account = this.memory.accountOf(request.principal);
-    if (account === undefined) return true;
+    if (account === undefined) return;
     this.memory.reserve(account, -requestMemoryBytes(request));
     if (requests?.size === 0) this.memory.close(account);
-    return true;
   }
 
   /** Closes a request without a response, because its client has cancelled it. */
@@ -235,7 +235,9 @@ export class RequestTable {
   }
 
   #abandon(request: ClientRequest): void {
-    if (this.settle(request)) this.#abandoned(request);
+    if (request.settled) return;
+    this.settle(request);
+    this.#abandoned(request);
   }
 
   /** Abandons all open requests of a closed connection, without responding to them. */

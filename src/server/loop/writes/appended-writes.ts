@@ -125,10 +125,11 @@ export class AppendedWrites {
   /** Called when the current entry is applied and acknowledged. Reports the writes that this entry proves to be lost. */
   endEntry(): void {
     const { index, term } = this.#current;
-    const isFirst = term > this.#appliedTerm;
+    const isFirstOfTerm = term > this.#appliedTerm;
     this.#appliedTerm = term;
-    const lost = [...this.#takeOverwrittenAt(index, term), ...(isFirst ? this.#takeOlderThan(term) : [])];
-    if (isFirst || lost.length > 0) this.#callbacks.lost(lost);
+    const overwritten = this.#takeOverwrittenAt(index, term);
+    const ofOlderTerms = isFirstOfTerm ? this.#takeOlderThan(term) : [];
+    if (isFirstOfTerm || overwritten.length > 0) this.#callbacks.lost([...overwritten, ...ofOlderTerms]);
   }
 
   #takeOverwrittenAt(index: LogIndex, term: Term): readonly WriteRequest[] {

@@ -138,8 +138,13 @@ export class Applier {
       spentUs += this.#machine.workUs - workUs;
       this.#deliverResponses();
       if (this.#machine.isUnfinished) break;
-      if (this.#isEntryOpen && this.#endEntryAndCheckDigestDue())
-        digest = { at: this.#applied, digest: this.#machine.digest() };
+      if (this.#isEntryOpen) {
+        this.#endEntry();
+        if (this.#entrySecond > this.#lastDigestSecond) {
+          this.#lastDigestSecond = this.#entrySecond;
+          digest = { at: this.#applied, digest: this.#machine.digest() };
+        }
+      }
       if (taken === 0 && isResuming) resumed?.();
       const entry = waiting[taken];
       const limitUs = taken < waiting.length * MIN_BACKLOG_FRACTION ? MAX_BACKLOG_US : maxUs;
@@ -186,11 +191,8 @@ export class Applier {
     this.#writes.endEntry();
   }
 
-  /**
-   * Reports that the current entry is fully applied. Returns true if it is the first entry in a new second of cluster
-   * time; the nodes compare their state digests at these entries.
-   */
-  #endEntryAndCheckDigestDue(): boolean {
+  /** Reports that the current entry is fully applied, and adds its cost to the estimated replay time. */
+  #endEntry(): void {
     this.#isEntryOpen = false;
     const { writes, readBytes } = this.#machine.appliedTally;
     const start = this.#entryStart;
@@ -199,9 +201,6 @@ export class Applier {
       REPLAY_MS_PER_WRITE * Math.max(start.requestCount, writes - start.writes) +
       REPLAY_MS_PER_READ_BYTE * (readBytes - start.readBytes);
     this.#deps.applied();
-    const isFirst = this.#entrySecond > this.#lastDigestSecond;
-    this.#lastDigestSecond = Math.max(this.#lastDigestSecond, this.#entrySecond);
-    return isFirst;
   }
 }
 

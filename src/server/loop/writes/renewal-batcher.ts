@@ -17,7 +17,7 @@ import type { Millis } from '../../../base/clock.ts';
 import type { StateMachine } from '../../../kv/state-machine.ts';
 import { NO_SIZE_LIMITS } from '../../../wire/log/envelope.ts';
 import { decodeOperationWithAck } from '../../../wire/operations/acknowledged-operation.ts';
-import { isRenewal, maxRenewalDelayMs } from '../../../wire/operations/write-priority.ts';
+import { maxRenewalDelayMs } from '../../../wire/operations/write-priority.ts';
 import { NEVER, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';
 import type { ClusterClock } from '../leader/cluster-clock.ts';
 import type { Proposal } from './proposal.ts';
@@ -61,14 +61,12 @@ export class RenewalBatcher {
     return this.#batch.length;
   }
 
-  /** Holds the proposal back if it is a renewal, for at most `maxDelayMs` or 50 ms. Returns true if it did. */
-  addIfRenewal(proposal: Proposal, maxDelayMs: Millis): boolean {
+  /** Adds a renewal to the batch. It waits there for at most `maxDelayMs` or 50 ms, whichever is longer. */
+  add(proposal: Proposal, maxDelayMs: Millis): void {
     const { operation } = proposal.encoded;
-    if (!isRenewal(operation)) return false;
     this.#batch.push(proposal);
     const isFull = this.#batch.length >= FULL_BATCH_SIZE;
     this.#timer.runBy(this.#previousBatchAt + this.#allowedDelayMs(operation, isFull ? 0 : maxDelayMs));
-    return true;
   }
 
   /** Returns how long a renewal may wait, given the real time that its holders have left. */

@@ -20,7 +20,7 @@ import type { EncodedRequest } from '../../../wire/log/envelope.ts';
 import type { ErrorCode } from '../../../wire/errors.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
 import type { ForwardResult } from '../../../wire/messages/peer-protocol.ts';
-import { isExpiry } from '../../../wire/operations/write-priority.ts';
+import { isExpiry, isRenewal } from '../../../wire/operations/write-priority.ts';
 import type { ClusterClock } from '../leader/cluster-clock.ts';
 import { FairQueue } from '../../scheduling/fair-queue.ts';
 import { WriteForwarder } from './write-forwarder.ts';
@@ -156,18 +156,18 @@ export class WritePath {
   proposeInternal(operation: Operation, onAppended: (index: LogIndex | null) => void = () => {}): void {
     const encoded = batches.toInternalRequest(operation);
     if (isExpiry(encoded.operation)) this.#renewals.release();
-    const isLast = mayAffectManyKeys(encoded.operation);
     this.#proposals.push({
       origin: { type: 'own', onAppended },
       encoded,
-      mayTakeLong: isLast,
+      mayTakeLong: mayAffectManyKeys(encoded.operation),
       keys: 0,
       hasPriority: true,
     });
   }
 
   #enqueueProposal(proposal: Proposal, maxDelayMs: Millis): void {
-    if (!this.#renewals.addIfRenewal(proposal, maxDelayMs)) this.#proposals.push(proposal);
+    if (isRenewal(proposal.encoded.operation)) this.#renewals.add(proposal, maxDelayMs);
+    else this.#proposals.push(proposal);
   }
 
   /** Routes the held writes again, including the renewals that this node has batched as the leader. */
@@ -313,7 +313,8 @@ export class WritePath {
 
   /** Handles the leader's response to a batch that this node has forwarded. */
   onForwardResponse(peer: MemberId, batch: number, results: readonly ForwardResult[], now: Millis): void {
-    this.#forwarding.completeBatch(peer, batch)?.forEach((request, slot) => {
+    const requests = this.#forwarding.completeBatch(peer, batch);
+    requests?.forEach((request, slot) => {
       if (request.settled) return;
       const result = results[slot];
       if (result === undefined)

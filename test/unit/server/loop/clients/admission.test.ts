@@ -88,7 +88,8 @@ class BusyNode {
       for (let count = 0; count < offeredPerMs; count += 1) this.offer();
       if (this.renewsEveryMs > 0 && this.now % this.renewsEveryMs === 0) this.#renew();
       for (const request of this.queue.splice(0, SERVED_PER_MS)) {
-        if (!this.table.settle(request)) continue;
+        if (request.settled) continue;
+        this.table.settle(request);
         this.admission.recordLatency(request);
         this.inTime += 1;
       }
