@@ -61,6 +61,10 @@ export class EventDriver {
     this.#scheduleTurn();
   }
 
+  get isHalted(): boolean {
+    return this.#halted;
+  }
+
   /** The loop does not run again after this call. */
   halt(): void {
     this.#halted = true;

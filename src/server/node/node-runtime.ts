@@ -2,6 +2,7 @@
  * The consensus part of a running node, created once it has joined a cluster. It connects log, Raft core, state machine
  * and loop, and turns results of disk operations into events.
  */
+import { invariant } from '../../base/assert.ts';
 import { leaderRankOf } from '../../wire/names/zones.ts';
 import type { Millis } from '../../base/clock.ts';
 import type { Principal } from '../../kv/contract/principal.ts';
@@ -388,6 +389,7 @@ export class NodeRuntime implements ActiveRuntime {
    * closed.
    */
   async waitUntilIdle(): Promise<void> {
+    invariant(this.#driver.isHalted, 'the loop must be halted, or it could start another write');
     await this.#writing;
     await this.#snapshotStore.idle();
   }
@@ -397,6 +399,7 @@ export class NodeRuntime implements ActiveRuntime {
    * and notices a leader that lacks them. A failure to store it loses nothing else, and is ignored.
    */
   async storeCommitIndex(): Promise<void> {
+    invariant(this.#driver.isHalted, 'the loop must be halted, or two writes could overlap');
     await this.#writing;
     const { term, durableTerm, durableIndex, commitIndex } = this.raft.status();
     const commitHint = Math.min(commitIndex, durableIndex);

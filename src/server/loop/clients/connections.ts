@@ -2,6 +2,7 @@
  * Handles client connections inside the node's event loop: admission, limits and responses. A connection is only a
  * numeric id here, and may stand for a WebSocket, an etcd client or a single HTTP request.
  */
+import { invariant } from '../../../base/assert.ts';
 import type { Millis } from '../../../base/clock.ts';
 import type { AccessState } from '../../../kv/access/access-state.ts';
 import type { AnyQueryResult, OperationResponse } from '../../../kv/contract/operation-and-query-types.ts';
@@ -254,8 +255,9 @@ export class ClientConnections {
       this.#closeWithError(connection, ...notMemberRejection(this.#identity.self));
   }
 
-  /** Called after entries were applied, while none is partly applied. Cancels the watches that new rules forbid. */
+  /** Called after entries were applied. Cancels the watches that new access rules forbid. */
   onApplied(): void {
+    invariant(!this.#machine.isUnfinished, 'watches must not see a partly applied entry');
     const { access } = this.#machine;
     if (access !== this.#watchAccess) this.watches.recheckPermissions();
     this.#watchAccess = access;

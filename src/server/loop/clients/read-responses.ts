@@ -1,4 +1,5 @@
 /** Sends the results or errors of reads to clients. */
+import { invariant } from '../../../base/assert.ts';
 import type { AnyQueryResult } from '../../../kv/contract/operation-and-query-types.ts';
 import type { Resumable } from '../../../kv/entry/partially-applied-entry.ts';
 import type { StateMachine } from '../../../kv/state-machine.ts';
@@ -28,7 +29,9 @@ export function createReadResponses(
       clients().failReadIfForbidden(request);
       if (request.settled) return NOT_SENT;
       const { access } = machine;
-      // A query changes nothing, and the caller has finished the last entry. So the state survives an exception here.
+      // A query changes nothing, so an exception in it leaves the state intact and fails only this read. That
+      // would not hold during a partly applied entry, because the query would first apply the rest of it.
+      invariant(!machine.isUnfinished, 'a read must not run during a partly applied entry');
       let work: Resumable<AnyQueryResult>;
       try {
         work = machine.queryInSteps(request.query, limits, raft.clusterTimeMs, request);

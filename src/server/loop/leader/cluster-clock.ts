@@ -1,3 +1,4 @@
+import { invariant } from '../../../base/assert.ts';
 import type { Millis } from '../../../base/clock.ts';
 import type { LogWrite } from '../../../raft/contract/io.ts';
 import type { LogIndex } from '../../../raft/contract/types.ts';
@@ -103,8 +104,7 @@ export class ClusterClock {
 
   /** Returns the cluster time for an entry or a heartbeat of this leader. It is never lower than any in the log. */
   stamp(now: Millis): Millis {
-    if (this.#anchor === null)
-      throw new Error('cluster time was requested for a new entry, but this node is not the leader');
+    invariant(this.#anchor !== null, 'cluster time was requested, but this node is not the leader');
     const elapsed = Math.max(0, Math.floor(now - this.#anchor.at));
     this.#last = Math.max(this.#last, this.#anchor.stamp + elapsed);
     return this.#last;

@@ -10,6 +10,7 @@
  * `bounded` reads use the same requests to prove how recent the state is (bounded-reads.ts). `local` reads are served
  * from the current state.
  */
+import { invariant } from '../../../base/assert.ts';
 import type { Millis } from '../../../base/clock.ts';
 import { SequenceMap } from '../../../kv/tables/sequence-map.ts';
 import type { Raft } from '../../../raft/raft.ts';
@@ -177,8 +178,7 @@ export class ReadPath {
   /** Handles the Raft core's response to a request for a read index. */
   onReadIndexSettled(settled: Extract<RaftResult, { type: 'readable' | 'unreadable' }>, now: Millis): void {
     const requester = this.#requesters.get(settled.ref);
-    if (requester === undefined)
-      throw new Error(`the Raft core returned a result for unknown read ${settled.ref}`);
+    invariant(requester !== undefined, 'the Raft core must settle each read exactly once');
     this.#requesters.delete(settled.ref);
     const index = settled.type === 'readable' ? settled.index : null;
     this.#updateBoundedReads(requester.requestedAt, index, now);

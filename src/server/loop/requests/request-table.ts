@@ -205,9 +205,11 @@ export class RequestTable {
     return this.#open.get(connection)?.has(id) ?? false;
   }
 
+  /** Adds a request of an open connection. The caller must have rejected an id that is already in use. */
   add(request: ClientRequest): void {
     const requests = this.#open.get(request.connection);
-    if (requests === undefined) throw new Error(`request on unknown connection ${request.connection}`);
+    invariant(requests !== undefined, 'the connection of a new request must be open');
+    invariant(!requests.has(request.id), 'the id of a new request must be unused');
     const account = requests.size === 0 ? undefined : this.memory.accountOf(request.principal);
     this.memory.reserve(account ?? this.memory.open(request.principal), requestMemoryBytes(request));
     requests.set(request.id, request);

@@ -1,3 +1,4 @@
+import { invariant } from '../../../base/assert.ts';
 import type { Millis } from '../../../base/clock.ts';
 import type { Entry } from '../../../raft/contract/entry.ts';
 import type { OperationResponse } from '../../../kv/contract/operation-and-query-types.ts';
@@ -193,6 +194,7 @@ export class Applier {
 
   /** Reports that the current entry is fully applied, and adds its cost to the estimated replay time. */
   #endEntry(): void {
+    invariant(this.#inProgress === null, 'every request of an applied entry must have a response');
     this.#isEntryOpen = false;
     const { writes, readBytes } = this.#machine.appliedTally;
     const start = this.#entryStart;

@@ -2,6 +2,7 @@
  * Rules for ordering writes and for grouping them into log entries and into batches forwarded to the leader. Also
  * defines the options of `WritePath`.
  */
+import { invariant } from '../../../base/assert.ts';
 import type { Millis } from '../../../base/clock.ts';
 import type { Principal, PrincipalWeights } from '../../../kv/contract/principal.ts';
 import type { Operation, OperationResponse } from '../../../kv/contract/operation-and-query-types.ts';
@@ -74,6 +75,7 @@ export function recordResult(
   slot: number,
   result: ForwardResult,
 ): ForwardResult[] | null {
+  invariant(inbound.results[slot] === undefined, 'a forwarded write must get only one result');
   inbound.results[slot] = result;
   inbound.missing -= 1;
   return inbound.missing > 0 ? null : inbound.results.filter((each) => each !== undefined);

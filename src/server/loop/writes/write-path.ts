@@ -9,6 +9,7 @@
  * If the leader disconnects before it reports a position, the write may or may not be in the log, and the client gets
  * the outcome `unknown` (Raft dissertation, section 6.3).
  */
+import { invariant } from '../../../base/assert.ts';
 import type { Millis } from '../../../base/clock.ts';
 import type { Raft } from '../../../raft/raft.ts';
 import { quotaWeightOf } from '../../../kv/contract/principal.ts';
@@ -115,10 +116,12 @@ export class WritePath {
   }
 
   /**
-   * Queues the write as a proposal if this node leads, forwards it to the leader, or holds it until either is possible.
+   * Queues the write as a proposal if this node leads, forwards it to the leader, or holds it until either is
+   * possible. No earlier attempt of the write may still take effect, or the write could be applied twice.
    */
   route(request: WriteRequest): void {
     if (request.settled) return;
+    invariant(!request.mayApply, 'a write that may still take effect must not be routed again');
     if (this.#hasOlderTermWrites) {
       this.#holdWrite(request, 'a write accepted by a previous leader may need to be retried first');
     } else if (this.#view.isLeader) {
@@ -263,8 +266,7 @@ export class WritePath {
   /** Handles the Raft core's response to a proposal: its position in the log, or a rejection. */
   onProposalSettled(settled: Extract<RaftResult, { type: 'proposed' | 'rejected' }>, now: Millis): void {
     const groups = this.#proposed.get(settled.ref);
-    if (groups === undefined)
-      throw new Error(`the Raft core returned a result for unknown proposal ${settled.ref}`);
+    invariant(groups !== undefined, 'the Raft core must settle each proposal exactly once');
     this.#proposed.delete(settled.ref);
     groups.forEach((group, offset) => {
       if (settled.type === 'proposed')
