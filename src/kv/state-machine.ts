@@ -190,7 +190,7 @@ export class StateMachine {
   }
 
   /**
-   * The estimated processor time of all work so far, in microseconds (cost/meter.ts). The cost of any call is the
+   * The estimated CPU time of all work so far, in microseconds (cost/meter.ts). The cost of any call is the
    * difference that it makes here.
    */
   get workUs(): number {

@@ -48,7 +48,10 @@ export interface EngineOutput extends EngineResults {
   readonly dials: readonly DialRequest[];
   readonly frames: readonly OutgoingFrame[];
   readonly closes: readonly ConnectionId[];
-  /** Set once, when a client that has begun to work meets a second cluster. It keeps to its own. */
+  /**
+   * Set once, if a client that already uses one cluster reaches a node of another. The client ignores that
+   * cluster.
+   */
   readonly warning: QuorateError | null;
   /** When to call `drain` again if no event arrives earlier; Infinity if no timer is needed. */
   readonly wakeAt: Millis;
@@ -128,7 +131,10 @@ export class Engine {
     return this.#requests.openCount;
   }
 
-  /** Returns for how long after `since` the cluster has worked off the requests that were queued then. */
+  /**
+   * Returns for how long after `since` the cluster kept completing the requests that were queued at that
+   * time.
+   */
   queueMovedMs(since: Millis): Millis {
     return Math.max(0, this.#requests.waiting.movedAt(since) - since);
   }
@@ -231,8 +237,9 @@ export class Engine {
   }
 
   /**
-   * Dispatches the new requests and takes their frames ahead of `drain`, which must still follow. Returns none if a timer
-   * is due, or in a long loop of calls, during which no response can be read.
+   * Dispatches the new requests and takes their frames ahead of `drain`, which must still follow. Returns no
+   * frames if a timer is due. Also returns none once the application has been submitting calls for a long
+   * time without yielding, because no response can be read until it yields.
    */
   takeFrames(now: Millis): EngineOutput['frames'] {
     const isLate = now >= this.#wakeAt || now - this.#firstSubmitAt >= PROCESS_PAUSE_THRESHOLD_MS;
@@ -243,7 +250,8 @@ export class Engine {
 
   drain(now: Millis): EngineOutput {
     this.#handleProcessPause(now);
-    // A loop that makes very many calls takes seconds, in which none of them can complete.
+    // A synchronous loop that makes very many calls can take seconds, in which none of them can complete.
+    // That time must not count toward their default timeouts.
     if (now - this.#firstSubmitAt >= PROCESS_PAUSE_THRESHOLD_MS)
       this.#requests.restartTimeouts(this.#firstSubmitAt, now);
     this.#firstSubmitAt = Infinity;
@@ -265,8 +273,8 @@ export class Engine {
   }
 
   /**
-   * Advances the connections. If they lead to two clusters, closes a new client, or returns the warning for an older
-   * one.
+   * Advances the connections, and checks whether they lead to two clusters. A client that was still choosing
+   * its cluster is then closed. One that already uses a cluster keeps it, and this method returns a warning.
    */
   #advanceConnections(now: Millis): QuorateError | null {
     const wasSettled = this.#connections.isSettled;
@@ -352,8 +360,9 @@ export class Engine {
   }
 
   /**
-   * Handles the end of the credential with which a connection was opened. The client may have a newer one by now, such as
-   * a renewed certificate. So it reconnects and retries, and only a rejected handshake fails calls with UNAUTHENTICATED.
+   * Handles the expiry or revocation of the credential with which a connection was opened. The client may
+   * have a newer one by now, such as a renewed certificate. So it reconnects and retries, and only a rejected
+   * handshake fails calls with UNAUTHENTICATED.
    */
   #logInAgain(link: NodeConnection, { type, id }: FailedMessage | WriteResponseMessage, now: Millis): void {
     link.leaving = true;
@@ -395,7 +404,8 @@ export class Engine {
     this.#requests.dispatch(routes, now);
     this.#requests.waiting.measureRate(now);
     this.watches.dispatch(links, routes, now);
-    // A watch has no deadline. It would wait for ever for a cluster that another one has replaced.
+    // If only another cluster responds, fail the waiting watches. They have no deadline, and would wait
+    // forever.
     const conflict = links.length === 0 ? this.#connections.conflict() : null;
     if (conflict !== null) this.watches.failWaiting(conflict);
   }

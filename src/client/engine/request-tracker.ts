@@ -177,8 +177,9 @@ export class RequestTracker {
   }
 
   /**
-   * Ends the retry delay of the session's oldest write. Writes that may have been applied keep their numbers, and a
-   * full session admits them only in order. With a random delay before each, most of them would time out.
+   * Retries the session's oldest write without delay. A write with an unknown outcome keeps its sequence
+   * number, and a session that is full accepts such writes only in order. If each waited for its random retry
+   * delay, the delays would add up and most of the writes would time out.
    */
   #retryOldestWrite(now: Millis): void {
     this.waiting.endDelaysOf(now, (request) => {

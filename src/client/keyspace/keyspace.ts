@@ -356,7 +356,8 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
    * ```
    */
   scan(range: Range, options: ScanOptions = NO_OPTIONS): AsyncIterable<Entry<Out>> {
-    // `map` passes an index and the array. A number alone was meant as a limit, and is rejected.
+    // As a callback of `Array.map`, this method gets an index and the array, so ignore the index. A number
+    // without a third argument was probably meant as a limit, and is rejected.
     const given = arguments.length > 2 ? withoutIndex(options) : options;
     const entries = (): AsyncIterator<Entry<Out>> =>
       iterateScanEntries(() => {
@@ -406,7 +407,8 @@ export class Keyspace<In = Value, Out = DecodedValue<In>> {
       throw invalidArgumentError(
         'watch does not accept a listener; use for await (const batch of db.watch(…))',
       );
-    // `map` passes an index and the array. A number alone was meant as the start revision, and is rejected.
+    // As a callback of `Array.map`, this method gets an index and the array, so ignore the index. A number
+    // without a third argument was probably meant as the start revision, and is rejected.
     const given = arguments.length > 2 ? withoutIndex(options) : options;
     return new Watch(this.#calls, this.#view, target, given);
   }

@@ -19,7 +19,10 @@ export interface LeaseContext {
   revokeLater(lease: bigint): void;
   /** Called when the client has stopped renewing the lease. */
   ended(lease: Lease): void;
-  /** Calls the listeners of `lost`. They do not belong to the `transact` function that happens to notice the loss. */
+  /**
+   * Runs the listeners of `lost` outside any `transact`. If a transaction's function notices the loss, the
+   * listeners would otherwise count as part of it, and their calls would be rejected.
+   */
   notify(run: () => void): void;
 }
 
@@ -126,7 +129,7 @@ export class Lease implements AsyncDisposable {
     return this.#overdue;
   }
 
-  /** Does what the timer has missed while the machine slept, which is to abort `lost` or to renew. @internal */
+  /** Aborts `lost` or renews if either is overdue, because timers stop while the machine sleeps. @internal */
   catchUp(): void {
     if (this.checkLost() || this.#ended || this.#isRenewing || this.#failure !== null) return;
     if (this.#untilRenewalMs > 0) return;

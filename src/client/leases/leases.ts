@@ -61,7 +61,8 @@ export interface LeaseLimit {
 
 const NO_OPTIONS = {};
 /**
- * Timers stand still while the machine sleeps. So `lost` aborts this long after the machine has woken, at the latest.
+ * How often each lease checks the clocks. Timers stop while the machine sleeps, so the renewal timer alone
+ * would notice a loss too late. With this check, `lost` aborts at most this long after the machine wakes.
  */
 const CHECK_INTERVAL_MS = 250;
 /** Replaces that interval while the client has only registrations, which promise no mutual exclusion. */
@@ -148,7 +149,8 @@ export class Leases {
         notify: (run) => this.#calls.outsideTransact(run),
         renew: (...call) => this.renew(...call),
         revoke: (...call) => this.#trackPending(this.revoke(...call)),
-        // An ID that the application has chosen may be granted again before a late revocation arrives.
+        // Do not revoke later if the application chose the ID. It may grant that ID again, and the late
+        // revocation would then delete the new lease.
         revokeLater: options.id === undefined ? (ended) => void this.#revokeEventually(ended) : () => {},
         ended: (ended) => {
           this.#renewing.delete(ended);
@@ -163,8 +165,9 @@ export class Leases {
   }
 
   /**
-   * Repeats a revocation that has failed during an outage. A lease does not expire meanwhile, so a released lock would
-   * otherwise block all other clients for up to a TTL after the outage.
+   * Retries a revocation that has failed during an outage. Cluster time pauses during the outage, so the
+   * lease survives it. Without the retry, a released lock would block other clients for up to a TTL
+   * afterwards.
    */
   async #revokeEventually(lease: bigint): Promise<void> {
     const { driver } = this.#calls;
@@ -177,7 +180,7 @@ export class Leases {
     }
   }
 
-  /** Lets each lease compare its clocks. One timer serves all leases. */
+  /** Schedules the next check of the clocks (`CHECK_INTERVAL_MS`). One timer serves all leases. */
   #scheduleClockCheck(intervalMs: number): void {
     this.#cancelCheck?.();
     this.#checkIntervalMs = intervalMs;

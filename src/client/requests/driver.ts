@@ -38,8 +38,9 @@ import { throwIfRejected } from './responses.ts';
 import { rateLimitedWarnings } from './warnings.ts';
 
 /**
- * So many reads are sent without waiting for the end of the turn, so that the node responds to them while the client makes
- * the next ones. Writes do not count, because those of one frame share a sync of the log.
+ * Once this many reads are queued, they are sent without waiting for the end of the turn. The node can then
+ * serve them while the application makes further calls. Writes do not count: they gain from sharing a frame,
+ * because they then share a sync of the log.
  */
 const READS_PER_SEND = 64;
 
@@ -332,7 +333,8 @@ export class EngineDriver {
     if (warning !== null) this.warn(warning);
     const { failure, clusterId } = this.#engine;
     if (failure !== null) this.onLeasesLost(failure);
-    // A recovered cluster renews no old lease and accepts no old token. Holders learn that before any of its responses.
+    // A recovered cluster rejects the leases and fencing tokens of the original cluster. Report the leases as
+    // lost before any response of the new cluster is delivered.
     if (clusterId !== this.#clusterId) {
       this.#clusterId = clusterId;
       this.onLeasesLost(clusterReplacedError('LEASE_NOT_FOUND'));

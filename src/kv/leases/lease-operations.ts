@@ -79,7 +79,11 @@ function grantLease(
   return { type: 'leaseGrant', revision: state.revision, lease, ttlMs };
 }
 
-/** Renews no lease if the client lacks the permissions to one of them. */
+/**
+ * Moves the deadline of each lease to a full TTL after the entry's timestamp, even if the old deadline has
+ * passed. Reports a TTL of 0 for a lease that does not exist. Renews none if the client may not use one of
+ * the leases.
+ */
 function* renewLeases(
   state: LeaseTableState,
   { ids }: OperationOf<'leaseRenew'>,
@@ -102,7 +106,8 @@ function* renewLeases(
 function revokeLease(state: LeaseTableState, id: bigint): HandlerResult<'leaseRevoke'> {
   const lease = findLease(state, id);
   if ('code' in lease) return failureResponse(state, lease);
-  // Otherwise a user without any permission could end each new shared lease before it gets its first key.
+  // The permissions for a shared lease are those for its keys, so a lease without keys is open to everyone.
+  // Require some write permission, or any user could revoke each new lease before it gets its first key.
   if (state.principal !== lease.owner.principal && state.permissions?.check([{ permission: 'someWrite' }]))
     return failureResponse(state, DENIED);
   const deleted = removeLease(state, lease);
@@ -124,6 +129,7 @@ function* expireLeases(
   const candidates = term === state.term ? ids : [];
   for (const id of candidates) {
     yield;
+    // Finish deleting the keys of the previous lease, because each lease expires in a revision of its own.
     const rest = state.takeDeferredWork();
     if (rest !== null) yield* rest;
     if (state.isStopped) break;
@@ -155,7 +161,8 @@ export function inspectLease(
   const lease = state.tables.leases.find(query.id);
   if (lease === null || !canViewLease(client, lease)) return { type: 'leaseInspect', lease: null, keys: [] };
   const info = withoutHiddenOwner(toLeaseInfo(lease, nowMs), client);
-  // All keys decide, and not those of the page: a client could otherwise find a name by trying values of `after`.
+  // Check the permission for all keys of the lease, not only for this page. Otherwise a client could discover
+  // the name of a forbidden key by trying values of `after`.
   if (!hasPermissionToAllKeys(client, 'read', lease))
     return { type: 'leaseInspect', lease: { ...info, keyCount: 0 }, keys: null };
   const start = query.after === null ? '' : keyAfter(keyToLatin1(query.after));
@@ -177,7 +184,7 @@ export function listLeases(
   return { type: 'leaseList', leases: infos, more: ids.length > max };
 }
 
-/** The names of other principals need the permission `observe`. */
+/** Hides the owner of another principal's lease, unless the client has the permission `observe`. */
 function withoutHiddenOwner(info: LeaseInfo, { principal, permissions }: LeaseClient): LeaseInfo {
   const isHidden = principal !== info.principal && permissions?.check([{ permission: 'observe' }]);
   return isHidden ? { ...info, principal: UNKNOWN_LEASE_OWNER } : info;

@@ -85,14 +85,18 @@ export function* executeEntryRequests(
       request,
       permissions,
     );
-    // An operation on sessions stores no response, but it may carry an acknowledgement.
+    // An operation on sessions, such as a renewal, is not deduplicated. But it may acknowledge earlier
+    // responses, which the session can then drop.
     if (session !== 0n && !isInSession) applyAcknowledgement(state, request);
+    // A number means that the request is new, and is the room for its response in bytes. Anything else is the
+    // response itself: the stored one of an earlier attempt, or the session's rejection.
     const admitted = isInSession ? admitToSession(state, request) : Number.POSITIVE_INFINITY;
     let response: OperationResponse;
     let bytes: number;
     if (typeof admitted === 'number') {
       const start = state.savepoint();
-      // This follows the session's check: a repeated write that was applied must not be reported as denied.
+      // Check permissions only after deduplication. The retry of an applied write must get its stored
+      // response, even if the client has lost the permission since.
       const denial = permissions?.check(requiredPermissions(operation)) ?? null;
       const done =
         denial === null
@@ -113,7 +117,8 @@ export function* executeEntryRequests(
       bytes = responseBytes(response);
     }
     state.meter.charge(COST_US.row + COST_US.responseByte * bytes);
-    // The server encodes a response as soon as it appears. For a large one, that must not add to storing it.
+    // The server encodes a response as soon as it is pushed. Yield before a large one, so that producing it
+    // and encoding it do not add up to one long step.
     if (COST_US.responseByte * bytes >= YIELD_THRESHOLD_US) yield;
     responses.push(response);
     const rest = state.takeDeferredWork();
@@ -132,8 +137,9 @@ function mayReadRange({ tables }: KvState, operation: Operation): boolean {
 }
 
 /**
- * Only changes of records can be undone. The other operations have responses that fit into the reserve of a session
- * (test/property/kv/costs), or that are never stored.
+ * Whether the operation can be rolled back if its response is too large. Only changes of records can. Other
+ * operations need no rollback: their responses either fit into the space that a session reserves for them
+ * (test/property/kv/costs), or are never stored.
  */
 function canBeUndone({ type }: OperationResponse): boolean {
   return type === 'failure' || OPS[type].permission === 'keys';
@@ -231,7 +237,8 @@ function readCurrentRecord(
  * this uses `get` rather than `read`: only `get` moves frequently read values from disk back into memory.
  */
 function conflictResponse(state: KvState, row: RowNumber | undefined, key: Bytes): FailureResponse {
-  // A sequential put can conflict although it needs no permission to read.
+  // Omit the record if the client may not read it. That can happen with a sequential put, which can conflict
+  // but needs no read permission.
   const denial = state.permissions?.check([
     { permission: 'read', keys: toLatin1Range({ start: key, end: null }) },
   ]);

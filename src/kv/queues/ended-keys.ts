@@ -4,7 +4,10 @@ import { MAX_JOBS_PER_TAKE } from '../../ops/queues.ts';
 import type { StateWithTables } from '../entry/apply-progress.ts';
 import { type QueueTables, StoredQueue } from './stored-queue.ts';
 
-/** Creates the revision, and defers the work. All the keys must exist. */
+/**
+ * Deletes the keys, which must exist, in one revision. The deletion runs in steps, as deferred work of
+ * `state`.
+ */
 export function deleteExpiredKeys(state: StateWithTables<QueueTables>, texts: readonly string[]): void {
   const { records } = state.tables;
   // `endDedupWindow` handles `dedup/`. The keys of a lease have no TTL, and can be too many to filter in one step.

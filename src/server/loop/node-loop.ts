@@ -81,8 +81,11 @@ export class NodeLoop {
   readonly #compactor: AutoCompactor;
   readonly #expirer: Expirer;
   readonly #accessReconciler: AccessReconciler;
-  /** What this node knew to be committed when the loop began. */
+  /**
+   * The commit index when the loop was created. The node is replaying its log until that entry is applied.
+   */
   readonly #committedAtStart: LogIndex;
+  /** True once the state is complete enough to serve clients (see `access`). */
   #hasState = false;
   readonly #stability: PeerStability;
   readonly #placement: PlacementReconciler;
@@ -112,7 +115,8 @@ export class NodeLoop {
     this.#tap = options.tap;
     this.#view = new LeaderView(options.identity.self, now);
     this.#clock = new ClusterClock(options.clusterTimeMs, raft.status().last.index);
-    // Each SDK client that writes has a session, which counts it even while it is not connected to this node.
+    // The number of connections omits clients that are disconnected at present. The number of sessions
+    // includes them, because each SDK client that writes has a session.
     const countClients = (): number =>
       machine.leaseCount === 0 ? 0 : Math.max(machine.sessionCount, this.clients.connectionCount);
     this.#grace = new FleetGrace(countClients, now);
@@ -156,7 +160,8 @@ export class NodeLoop {
       },
     });
     this.#applier = new Applier({ machine, writes: this.#writes.appended, deps, options });
-    // Before the clients, whose timers then run later: a bounded read fails as too stale, and not with a timeout.
+    // Timers that are due together run in the order of their creation. Create the read path before the client
+    // connections, so that a bounded read fails at its deadline with TOO_STALE instead of TIMEOUT.
     this.#reads = new ReadPath({
       raft,
       view: this.#view,
@@ -260,7 +265,10 @@ export class NodeLoop {
     return appliedIndex - (isUnfinished ? 1 : 0) < this.#committedAtStart;
   }
 
-  /** Returns the access rules if this node leads and has applied all that is committed; otherwise null. */
+  /**
+   * Returns the access rules if they are known to be the newest, because this node leads and has applied
+   * every committed entry. Otherwise returns null.
+   */
   readonly #newestAccess = (): AccessState | null => {
     const { index, term } = this.#applier.applied;
     const isCurrent = this.#view.isLeader && term === this.#view.term && index >= this.#raft.commitIndex;
@@ -389,10 +397,13 @@ export class NodeLoop {
     const pausedMs = this.#pausedMs;
     this.#pausedMs = 0;
     if (this.isReplaying) this.#grace.onReplaying(now);
+    // Update cluster time first, because the heartbeats, entries and expiry checks of this turn use it.
     this.#outages.excludeStall(now);
     if (this.#view.isLeader) this.#raft.advanceClusterTime(this.#clock.stamp(now));
     this.clients.beginTurn(now);
     scheduler.beginTurn(now, pausedMs);
+    // Continue with the committed entries that earlier turns had no time for. `#drainRaft` applies the new
+    // ones.
     if (this.#applier.isBehind)
       this.#apply([], now, () => this.#serveReadsAndWatches(now, { hasApplied: true }));
     this.timers.runDue(now, pausedMs);
@@ -418,6 +429,7 @@ export class NodeLoop {
       this.#writes.flush(now);
       this.#reads.flush(now);
       if (!this.#raft.needsDrain) return;
+      // Leave the remaining output to the next turn, so that the sockets are read in between.
       if (round === MAX_ROUNDS || (round > 0 && this.#applier.isBehind))
         return this.#raftTimer.runBy(IMMEDIATELY);
       const output = this.#raft.drain(now);
@@ -478,7 +490,7 @@ export class NodeLoop {
     this.#placement.onLeadershipChanged(now);
     this.#reads.requeuePendingReads();
     this.#writes.onLeadershipChanged();
-    // Clients are not told of each round of an election.
+    // Tell clients of a new leader or the loss of the old one, but not of each further round of an election.
     if (this.#view.leader !== null) this.clients.publishTopology();
     else if (leader !== null) this.clients.publishLeaderLoss(now);
   }
@@ -499,8 +511,9 @@ export class NodeLoop {
   }
 
   /**
-   * Does the work that needs a whole state: serves watches and waiting reads, and frees compacted history. With a
-   * backlog of transactions every turn ends in the middle of an entry, so it also runs between two entries.
+   * Serves watches and waiting reads, and frees compacted history. None of this may run while an entry is
+   * partly applied. It usually runs at the end of a turn. But with a backlog of long entries, every turn may
+   * end in the middle of one, so the applier also calls this between two entries.
    */
   #serveReadsAndWatches(now: Millis, { hasApplied }: { readonly hasApplied: boolean }): void {
     const { watches } = this.clients;
@@ -509,6 +522,10 @@ export class NodeLoop {
     if (hasApplied) this.#compactor.onApplied(now, this.#applier.bytes);
   }
 
+  /**
+   * Applies committed entries, or queues them during a long read. Then notifies the components that wait for
+   * them.
+   */
   #apply(entries: readonly Entry[], now: Millis, resumed?: () => void): void {
     const before = this.#meters.stages.enter('apply');
     if (this.#reads.long.blocksApply) this.#applier.enqueue(entries);

@@ -5,8 +5,8 @@ const MIN_PAUSE_MS = 10;
 
 /**
  * Detects that this process was paused, for example by SIGSTOP, a long garbage collection, an overloaded machine or its
- * own work. The event driver asks it before each event and each turn, and posts a `paused` event first. So no part of
- * the loop sees the time after a pause before it knows of the pause. Each part decides how long a pause matters to it:
+ * own work. The event driver asks it before each event and each turn, and posts a `paused` event first.
+ * So each part of the loop knows of a pause before it checks its timeouts. Each has its own threshold:
  *
  *   part               a pause of at least     makes it
  *   bounded reads      10 ms                   wait one turn before it rejects a read as too stale

@@ -85,7 +85,10 @@ export class NodeRuntime implements ActiveRuntime {
   #isStalled = false;
   /** The commit index in the last write to the log. */
   #commitHint: LogIndex;
-  /** The leader's count of ReadIndex rounds. It tells a follower that reads depend on its responses. */
+  /**
+   * The leader's count of ReadIndex rounds, from its last append. While it grows, the leader's reads wait for
+   * this follower's responses, so `#pacer` counts it as client activity.
+   */
   #leaderReadSeq = 0;
 
   constructor({ settings, genesis, stores, node, owner, host, logger }: NodeRuntimeParts) {
@@ -143,7 +146,8 @@ export class NodeRuntime implements ActiveRuntime {
       failed: (error) => this.#diskFailed(error),
     });
     this.#snapshots = this.#openSnapshots(settings, genesis, stores, host, logger);
-    // Pins are not persistent, so give an archiver time to renew its pin.
+    // An archiver pins the log to keep its unarchived entries from being compacted. A restart loses that pin,
+    // so pin the whole log to give the archiver time to renew it.
     if (hasLogArchive(this.machine.eventLog.backup.at(-1))) this.pinLog(0);
     this.scrubber = new Scrubber({
       clock: host.clock,
@@ -274,7 +278,10 @@ export class NodeRuntime implements ActiveRuntime {
     return this.#isStalled;
   }
 
-  /** Called after each turn. A follower has one for each heartbeat, so this needs no timer. */
+  /**
+   * Updates `isStalled` after each turn. It needs no timer, because each heartbeat causes a turn on a
+   * follower.
+   */
   #checkWriteStall(): void {
     let isStalled = this.#writeBegunAt !== null && this.#clock.now() - this.#writeBegunAt >= this.#stallMs;
     if (isStalled && !this.#isStalled) {
@@ -425,6 +432,9 @@ export class NodeRuntime implements ActiveRuntime {
     this.meters.stages.enter(before);
   }
 
+  /**
+   * Starts a write to the log. Once it is synced, a `persisted` event tells the Raft core that it is durable.
+   */
   #persist(write: LogWrite): void {
     const written = new Deferred<void>();
     this.#writing = written.promise;

@@ -39,8 +39,8 @@ export async function openLevelEngine(location: string, options: OpenEngineOptio
     keyEncoding: 'view',
     valueEncoding: 'view',
     createIfMissing: options.createIfMissing,
-    // Measured with 4,000 blocks of 30 kB of JSON-like values, compression costs no extra processor time and reduces
-    // the bytes written from 356 MB to 156 MB.
+    // Measured with 4,000 blocks of 30 kB of JSON-like values, compression costs no extra CPU time and
+    // reduces the bytes written from 356 MB to 156 MB.
     compression: true,
   });
   try {
@@ -54,7 +54,8 @@ export async function openLevelEngine(location: string, options: OpenEngineOptio
 
 /**
  * Rejects with DATA_LOCKED if the database is open, even in this process, where a POSIX lock reports no conflict.
- * Creates the lock file if it is missing. With these options LevelDB always gives up right after it has taken the lock.
+ * The two options contradict each other, so LevelDB takes the lock and then fails without opening the
+ * database. Creates the lock file if it is missing.
  */
 export async function assertNotOpen(location: string): Promise<void> {
   await new Level(location, { createIfMissing: false, errorIfExists: true })

@@ -19,9 +19,9 @@ import type { ConnectionId } from '../../runtime/contract/loop-types.ts';
 import type { ClientRequest, RequestTable, RequestOrigin } from '../requests/request-table.ts';
 
 /**
- * The maximum size of a small request. Small requests may exceed the memory limit for requests (`maxOpenRequestBytes`)
- * by the
- * fraction `SMALL_REQUEST_HEADROOM`, so that large requests cannot crowd them out.
+ * The maximum size of a small request. Small requests may exceed the memory limit for requests
+ * (`maxOpenRequestBytes`) by the fraction `SMALL_REQUEST_HEADROOM`, so that large requests cannot crowd them
+ * out.
  */
 const SMALL_BYTES = 4 * 1024;
 const SMALL_REQUEST_HEADROOM = 1 / 4;

@@ -52,7 +52,9 @@ interface ClientPortParts {
   readonly limits: NodeLimits;
   readonly clock: HostClock;
   readonly memory: ClientMemory;
-  /** Tells the scheduler of the requests of etcd and HTTP clients. `FrameReceiver` does that for frames. */
+  /**
+   * Tells the scheduler that an etcd or HTTP client has sent a request. For WebSockets, `FrameReceiver` does.
+   */
   readonly recordArrival?: (principal: Principal) => void;
 }
 
@@ -256,7 +258,7 @@ export class ClientPort {
   }
 }
 
-/** Passes a client's queued messages to its adapter, until that holds more than `maxUnsentBytes`. */
+/** Passes a client's queued messages to its adapter, until the adapter holds more than `maxUnsentBytes`. */
 function deliver({ adapter, outbox }: PortClient, maxUnsentBytes: number): void {
   while (outbox.length > 0 && adapter.unsentBytes <= maxUnsentBytes) {
     let count = 0;

@@ -66,9 +66,13 @@ import type { LoopObserver } from '../../runtime/host/node-host.ts';
 /** Clients send something at least every few seconds. A client that sends nothing for this long is disconnected. */
 const IDLE_TIMEOUT_MS = 30_000;
 
-/** A lease renewal that arrives this soon after the response to another one may have been waiting for that response. */
+/**
+ * A lease renewal that arrives this soon after the response to another one is treated as urgent. Its client
+ * may be renewing several leases one after another, so the delays of batching would add up.
+ */
 const BACK_TO_BACK_MS = 1_000;
 
+/** See `publishLeaderLoss`. */
 const LEADER_LOSS_DELAY_PER_CLIENT_MS = 0.5;
 const MAX_LEADER_LOSS_DELAY_MS = 1_000;
 
@@ -109,7 +113,10 @@ interface ClientConnectionsParts {
 
 interface ConnectedClient extends RequestOrigin {
   lastReceivedAt: Millis;
-  /** When this node last responded to a lease renewal here, or else when the connection opened, perhaps for one call. */
+  /**
+   * When this node last responded to a lease renewal on this connection (`BACK_TO_BACK_MS`). It starts at the
+   * time of opening, because a client may open a new connection for each renewal.
+   */
   renewedAt: Millis;
   isHandshakeDone: boolean;
   name: string;
@@ -143,7 +150,7 @@ export class ClientConnections {
   #isDraining = false;
   readonly #newestAccess: () => AccessState | null;
   readonly #onReconnected: (now: Millis) => void;
-  /** The rules by which the open watches were last checked. */
+  /** The access rules against which the open watches were last checked. */
   #watchAccess: AccessState;
 
   constructor({
@@ -198,7 +205,7 @@ export class ClientConnections {
     return this.#requests.count;
   }
 
-  /** The number of open requests that are renewals which the leader may hold back. */
+  /** The number of open renewals that the leader may delay for batching. */
   get openRenewals(): number {
     return this.#requests.countOf('renewal');
   }
@@ -221,7 +228,7 @@ export class ClientConnections {
     );
   }
 
-  /** Sets the time by which the latency of the requests that end in this turn is measured. */
+  /** Records `now` as the completion time of the requests that finish in this turn, for their latency. */
   beginTurn(now: Millis): void {
     this.#requests.now = now;
   }
@@ -303,6 +310,10 @@ export class ClientConnections {
     this.#reads.throttle.setSlow(client, isSlow);
   }
 
+  /**
+   * Handles a client's messages in order. `leaderless` is null while requests may wait for a leader. After
+   * too long without one, it is the error message for the requests that need a leader (no-leader-timeout.ts).
+   */
   receive(
     connection: ConnectionId,
     messages: readonly ReceivedMessage[],
@@ -339,8 +350,9 @@ export class ClientConnections {
           this.#handleRead(client, message, leaderless, now);
           break;
         case 'invalid':
-          if (this.#isInFlight(connection, message.id))
+          if (this.#isInFlight(connection, message.id)) {
             return this.#closeForDuplicateId(connection, message.id);
+          }
           this.#sendFailure(connection, message.id, message.code, message.message, 'not-applied');
           break;
         case 'cancel': {
@@ -349,8 +361,9 @@ export class ClientConnections {
           break;
         }
         case 'watch':
-          if (this.#isInFlight(connection, message.id))
+          if (this.#isInFlight(connection, message.id)) {
             return this.#closeForDuplicateId(connection, message.id);
+          }
           this.watches.open(client, message, leaderless, now);
           if (this.watches.has(connection, message.id)) this.#audit?.recordWatch(client, message.range);
           break;
@@ -394,8 +407,9 @@ export class ClientConnections {
     if (overload !== null) {
       return this.#sendFailure(connection, message.id, 'OVERLOADED', overload, 'not-applied');
     }
-    // Rules that may be outdated could reject a permission that was just granted, so the leader checks most writes. This node
-    // must check an administrative write, because its record takes room in the audit log.
+    // Outdated access rules could deny a permission that was just granted. So unless this node knows that its
+    // rules are the newest, it leaves the check to the leader and the state machine. It uses its own rules
+    // anyway if there is no leader, or for an administrative write, which takes room in its audit log.
     const isCheckedLocally =
       leaderless !== null || peekOperationSpec(message.operation)?.permission === 'admin';
     const access = isCheckedLocally ? this.#machine.access : this.#newestAccess();
@@ -486,8 +500,8 @@ export class ClientConnections {
   }
 
   /**
-   * Fails a read that the access rules or an unfinished import forbid, and records the read for the audit log.
-   * Called right before the query runs, so that the rules come from the same state as the result.
+   * Fails a read that the access rules or an unfinished import forbid, and records the read for the audit
+   * log. Called right before the query runs, so that the rules come from the same state as the result.
    */
   failReadIfForbidden(request: ReadRequest): void {
     const importing = checkImportForQuery(request.query, this.#machine.lastImport);
@@ -574,8 +588,9 @@ export class ClientConnections {
   }
 
   /**
-   * Announces that the leader is gone, unless its successor is announced first. A node with many clients waits longer,
-   * because thousands of messages would delay the election, and then each client's recovery.
+   * Tells clients that the leader is gone, after a delay that grows with their number. Sending thousands of
+   * messages at once would slow down the election. If a new leader is known by then, clients hear only of
+   * that.
    */
   publishLeaderLoss(now: Millis): void {
     const delayMs = Math.min(

@@ -38,7 +38,8 @@ export function createReadResponses(
       } catch (error) {
         return fail(error);
       }
-      // A long read may wait for its turn, and entries are applied meanwhile.
+      // A long read may be queued before it starts. If the access rules have changed meanwhile, check it
+      // again.
       const start = (): boolean => {
         if (machine.access !== access) clients().failReadIfForbidden(request);
         if (request.settled) return false;

@@ -26,10 +26,18 @@ export class ClusterClock {
   #stored: { readonly stamp: Millis; readonly through: LogIndex } | null;
   /** The cluster time (`stamp`) of each entry that is not applied yet, in log order. */
   #tail: { readonly index: LogIndex; readonly stamp: Millis }[] = [];
+  /** The cluster time of the state machine. */
   #applied: Millis = 0;
+  /**
+   * The clock counts from the cluster time `stamp` at the local time `at`. Null while this node does not
+   * lead.
+   */
   #anchor: { readonly stamp: Millis; readonly at: Millis } | null = null;
+  /** The highest cluster time that this leader has reached. The clock never goes back below it. */
   #last: Millis = 0;
-  /** After this cluster time, this leader's clock has run without a pause. */
+  /**
+   * The cluster time at which this leader's clock started or last paused. It has followed real time since.
+   */
   #continuousAfter: Millis = 0;
 
   /** `highestInLog` is the highest cluster time in the log at startup, and `through` is that log's last index. */
@@ -102,7 +110,10 @@ export class ClusterClock {
     return stamp > this.#continuousAfter ? this.#last - stamp : null;
   }
 
-  /** Returns the cluster time for an entry or a heartbeat of this leader. It is never lower than any in the log. */
+  /**
+   * Returns the cluster time for an entry or a heartbeat, which is never lower than a timestamp in the log.
+   * This node must be the leader.
+   */
   stamp(now: Millis): Millis {
     invariant(this.#anchor !== null, 'cluster time was requested, but this node is not the leader');
     const elapsed = Math.max(0, Math.floor(now - this.#anchor.at));

@@ -1,8 +1,10 @@
 /**
- * Expires keys, leases and sessions. The leader sleeps until the earliest deadline is near, then compares the deadlines
- * with the current cluster time, and proposes an entry that expires those that are due. At most one entry of each of
- * the three kinds is in progress, and each has a size limit. So other writes are still served, and leases still expire
- * on time, while a million keys expire together.
+ * Expires leases, sessions and keys with a TTL. Only the leader runs this, and it deletes nothing itself: it
+ * compares the deadlines with the current cluster time (cluster-clock.ts), and proposes a `leaseExpire`,
+ * `sessionExpire` or `keyExpire` operation for those that are due. Every node then applies that operation.
+ *
+ * At most one operation of each kind is in progress, and each has a size limit. So even while a million keys
+ * expire together, other writes are served and leases expire on time.
  *
  *   check ─► nothing due: check again 50 ms before the earliest deadline, and from then on every 50 ms
  *         ├► the process was paused: check again in 50 ms
@@ -32,8 +34,8 @@ export const MAX_KEYS_PER_EXPIRY = 8_192;
 const MAX_SESSIONS_PER_EXPIRY = 256;
 /**
  * While there are leases or keys that expire, the leader writes the cluster time to the log at least this often.
- * Heartbeats carry the time in between, but only in memory. So a restart of all nodes prolongs each of them by the time
- * since the last entry.
+ * Heartbeats carry the time in between, but nodes keep that only in memory. After a restart of all nodes,
+ * cluster time continues from the last entry, so this interval limits how much the restart extends each TTL.
  */
 export const TIME_CHECKPOINT_INTERVAL_MS = 10_000;
 
@@ -59,11 +61,13 @@ export class Expirer {
   readonly #parts: ExpirerParts;
   readonly #timer: Timer;
   readonly #tasks: readonly RecurringProposal[];
+  /** The term in which this node leads; null while it does not lead. */
   #term: Term | null = null;
   #nextCheckAt: Millis = 0;
   /**
-   * The cluster time of the last check. Only keys that were due then lead to an entry. Otherwise a stable stream of
-   * deadlines would make the leader write one small entry after the other.
+   * The cluster time of the last periodic check. A `keyExpire` is proposed only if a key was already due at
+   * that time. Otherwise, with a steady stream of deadlines, a few more keys would be due whenever an expiry
+   * is applied, and the leader would write one small entry after another.
    */
   #checkedTimeMs: Millis = 0;
   /**
@@ -113,7 +117,8 @@ export class Expirer {
     const { machine, clock, propose, hasPeers } = this.#parts;
     const term = this.#term;
     if (term === null) return;
-    // Postpone the check for expired leases while a large log entry is being applied.
+    // Looking for due leases would first finish a partly applied entry, which could block the loop for
+    // seconds.
     if (machine.isUnfinished) return this.#timer.runBy(now);
     const isCheckDue = now >= this.#nextCheckAt;
     if (isCheckDue) {
@@ -126,11 +131,13 @@ export class Expirer {
     for (const task of this.#tasks) {
       if (task.isDone(machine.appliedIndex) || (isCheckDue && task.isIdle)) task.run(timeMs, term, propose);
     }
-    // A pause is measured from the time at which the loop should have run. Leases and keys must not age in it, so
-    // a leader without heartbeats keeps running.
+    // Leases and keys must not age while the process is paused, but the loop detects a pause only by waking
+    // up late (pause-detector.ts). Heartbeats wake a leader with peers often enough; one without needs this
+    // timer.
     if (this.#hasAgingData && !hasPeers()) this.#timer.runBy(this.#nextCheckAt);
-    // Cluster time never runs faster than this node's clock, so the timer is never late. It is one interval early, so
-    // that a pause around the deadline is long enough to be noticed.
+    // Sleep until one interval before the next deadline. Cluster time never runs faster than this node's
+    // clock, so the deadline cannot come sooner. Because the timer is early, a pause that lasts beyond the
+    // deadline delays it by at least one interval, which is enough to skip a check (`#hasSkipped`).
     const dueMs = Math.min(machine.earliestDeadlineMs, this.#timeCheckpointDueMs);
     this.#timer.runBy(Math.max(this.#nextCheckAt, now + dueMs - timeMs - EXPIRY_CHECK_INTERVAL_MS));
   }
@@ -163,6 +170,7 @@ function toExpiryOperation(
 /** One recurring task of the leader, such as expiring leases. It has at most one log entry in progress. */
 class RecurringProposal {
   readonly #findDue: FindDueOperation;
+  /** The index of the operation in progress, or 'proposed' until it is appended. Null if there is none. */
   #entry: LogIndex | 'proposed' | null = null;
   /** Incremented by `reset`, so that the callback of a forgotten proposal is ignored. */
   #round = 0;

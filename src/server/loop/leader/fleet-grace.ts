@@ -1,6 +1,7 @@
 /**
- * Estimates until when a fleet of clients may be unable to renew its leases after a restart or a failover. Cluster time
- * pauses until then (outage-tracker.ts). A fleet falls behind in two ways:
+ * Computes the grace period after a restart or a failover, in which a fleet (`MIN_FLEET_SIZE` or more
+ * clients) may be unable to renew its leases. Cluster time pauses during that period (outage-tracker.ts). A
+ * fleet's renewals are delayed for two reasons:
  *
  * - All clients lose a node at once, and move their requests and watches. This takes CPU time in proportion to their
  *   number, and their renewals wait behind that work.
@@ -21,9 +22,10 @@ const MAX_GRACE_AFTER_RECONNECT_MS = 3_000;
 /** Only clients that arrive this soon after a restart count. Otherwise any client could stop cluster time at will. */
 export const RECONNECT_WINDOW_MS = 300_000;
 /**
- * Every flap of a peer link opens a new window. So all grace periods share a budget of this size, which only the time
- * between them refills. However links and clients flap, cluster time then advances at least half of the time.
- * The budget is not persisted, so a node that restarts has all of it again.
+ * A peer link that flaps restarts that window each time, and could keep cluster time paused. So all grace
+ * periods draw on one budget of this size, which refills only outside grace periods. Once the budget is used
+ * up, cluster time therefore advances at least half of the time. The budget is not persisted, so a node that
+ * restarts has all of it again.
  */
 const MAX_BUDGET_MS = 300_000;
 
@@ -68,7 +70,8 @@ export class FleetGrace {
   onNodeLost(now: Millis): void {
     this.#openReconnectWindow(now);
     const clientCount = this.#countClients();
-    // Grant at most the time since the previous such period, so that leases still expire while a node keeps crashing.
+    // A grace period lasts at most as long as the time since the previous one ended. Otherwise no lease would
+    // expire while a node keeps crashing.
     const earnedMs = now - this.#failoverGraceUntil;
     if (clientCount < MIN_FLEET_SIZE || earnedMs <= 0) return;
     const graceMs = Math.min(clientCount * FAILOVER_GRACE_PER_CLIENT_MS, MAX_FAILOVER_GRACE_MS, earnedMs);
@@ -78,7 +81,8 @@ export class FleetGrace {
 
   /** Called for each client that had lost all its connections. A follower counts them too, because it may be elected. */
   onClientReconnected(connectionCount: number, now: Millis): void {
-    // A returning fleet adds connections. A client that keeps losing its connection does not, and must not stop the time.
+    // Count a reconnect only if the number of connections reaches a new peak, as it does while a fleet
+    // returns. Otherwise one client that keeps losing its connection could keep cluster time paused.
     if (connectionCount <= this.#peakConnectionCount) return;
     this.#peakConnectionCount = connectionCount;
     if (this.#countClients() < MIN_FLEET_SIZE || now - this.#restartSeenAt > RECONNECT_WINDOW_MS) return;

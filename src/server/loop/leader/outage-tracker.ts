@@ -64,12 +64,15 @@ export class OutageTracker {
     const { raft, machine, clock, grace, maxElectionTimeoutMs } = this.#parts;
     const since = this.#accountedUntil;
     this.#accountedUntil = now;
-    // Entries are proposed and applied during a turn, so both indexes have had these values since the last turn.
+    // Entries are proposed and applied only during a turn. So a leader with nothing to apply has been idle
+    // until now, and any change of the applied index dates from the previous turn.
     const { appliedIndex } = machine;
     if (appliedIndex === raft.lastIndex) this.#progressAt = now;
     else if (appliedIndex !== this.#appliedIndex) this.#progressAt = since;
     this.#appliedIndex = appliedIndex;
     if (now - this.#quorumContactAt > maxElectionTimeoutMs) this.#quorumContactAt = raft.quorumContactAt(now);
+    // Of the time since the last turn, only the part from `countsFrom` to `countsUntil` advances cluster
+    // time.
     const countsUntil = Math.min(this.#quorumContactAt, this.#progressAt) + maxElectionTimeoutMs;
     const countsFrom = Math.max(since, grace.until);
     if (countsFrom === since && countsUntil >= now) return;

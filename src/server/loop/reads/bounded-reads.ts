@@ -10,7 +10,7 @@
  *
  * Every linearizable read on this node also provides a proof. The node asks for an extra proof only if a bounded read
  * arrives and the last request is older than half of that read's maximum age, or if a waiting read needs a newer proof.
- * In a cluster with a placement it also asks regularly, so that it always knows the age of its state.
+ * In a cluster that may have replicas, it also asks regularly, so that it can always report its staleness.
  */
 import type { Millis } from '../../../base/clock.ts';
 import type { LogIndex } from '../../../raft/contract/types.ts';
@@ -48,6 +48,10 @@ export class BoundedReads {
   /** Set while the node measures the age of its state. */
   readonly #measureTimer: Timer;
   #isMeasuring = false;
+  /**
+   * When the newest applied proof was requested. The state is at least that recent. Null before the first
+   * one.
+   */
   #provenAt: Millis | null = null;
   /** Read indexes from the leader that are not applied yet. At most two are kept: the oldest and the newest. */
   #unappliedProofs: readonly FreshnessProof[] = [];

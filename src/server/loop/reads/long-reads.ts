@@ -82,18 +82,16 @@ export class LongReads {
   }
 
   /**
-   * True while `runWithinBudget` resubmits a read that it has removed from the queue. The read comes back through
-   * `submit`, which
-   * must then start it instead of queueing it again.
+   * True while `runWithinBudget` resubmits a read that it has removed from the queue. The read comes back
+   * through `submit`, which must then start it instead of queueing it again.
    */
   get isResubmitting(): boolean {
     return this.#isResubmitting;
   }
 
   /**
-   * Serves a short read immediately, even while a long read is in progress. Queues any other read. When `runWithinBudget`
-   * later
-   * resubmits a queued read through this method, that read becomes the current long read.
+   * Serves a short read immediately, even while a long read is in progress. Queues any other read. When
+   * `runWithinBudget` later resubmits a queued read through this method, it becomes the current long read.
    */
   submit(read: LongRead): void {
     if (this.#isResubmitting) {

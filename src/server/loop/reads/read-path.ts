@@ -29,6 +29,7 @@ import { NEVER, type Timer, type TimerQueue } from '../../scheduling/timer-queue
 
 const UNKNOWN_AGE = -1;
 
+/** Who waits for a read index from this node's Raft core: its own clients, or a follower. */
 type ReadIndexRequester = { readonly requestedAt: Millis } & (
   | { readonly type: 'clients'; readonly requests: readonly ReadRequest[] }
   | { readonly type: 'peer'; readonly peer: MemberId; readonly link: number | null; readonly batch: number }
@@ -79,7 +80,10 @@ export class ReadPath {
   readonly #requesters = new SequenceMap<ReadIndexRequester>();
   #nextRef: RequestRef = 1;
   #nextBatch: number;
-  /** Set after a request for a read index was rejected. No new request is made until it is due. */
+  /**
+   * Runs for one heartbeat interval after a request for a read index was rejected, and delays the next
+   * request.
+   */
   readonly #backoffTimer: Timer;
 
   constructor({ raft, view, deps, machine, responses, timers, options }: ReadPathParts) {
@@ -227,6 +231,7 @@ export class ReadPath {
     this.#state.respond(request, readLevelName(request.level), ageMs);
   }
 
+  /** Returns when bounded reads stop waiting for the leader, unless this node hears from it again. */
   #leaderTimeoutAt(): Millis {
     if (this.#view.isLeader) return Number.POSITIVE_INFINITY;
     if (this.#view.reachableLeader === null) return Number.NEGATIVE_INFINITY;

@@ -20,7 +20,10 @@ export class ReadQueues {
     this.#serve = serve;
   }
 
-  /** A connection that has not been served since it began to wait goes ahead of its principal's other connections. */
+  /**
+   * Queues a read. A connection that has just begun to wait is served before its principal's other
+   * connections.
+   */
   push(request: ReadRequest): void {
     const queue = this.#queueOf(request);
     queue.requests.push(request);

@@ -131,7 +131,10 @@ const EXPIRY_SCAN_INTERVAL_MS = 5;
 /** The estimated memory of a request in bytes, excluding its encoded write operation or its query. */
 const REQUEST_OVERHEAD_BYTES = 256;
 
-/** One principal may hold three times the request memory that is free, so three quarters if it is alone. */
+/**
+ * A principal's requests may use this multiple of the request memory that is still free. So a single
+ * principal can fill at most three quarters of the memory.
+ */
 const FREE_MEMORY_MULTIPLE = 3;
 
 export class RequestTable {
@@ -159,7 +162,10 @@ export class RequestTable {
     return this.#counts.write + this.#counts.read + this.#counts.renewal;
   }
 
-  /** Renewals that may be held back are counted separately, because they are open without being a load. */
+  /**
+   * Returns the number of open requests of one kind. Renewals that the leader may delay for batching are not
+   * counted as writes, because they stay open for long without causing load.
+   */
   countOf(kind: LoadKind): number {
     return this.#counts[kind];
   }

@@ -71,6 +71,7 @@ export class AppendedWrites {
     return this.#byIndex.size > 0 && this.#oldestTerm < term;
   }
 
+  /** Makes a write wait for its entry, unless the entries that are already applied decide its outcome. */
   add(request: WriteRequest, term: Term, index: LogIndex, ordinal: number, by: MemberId | null): void {
     if (index <= this.#current.index) return this.#callbacks.missed(request);
     if (term < this.#current.term) return this.#callbacks.lost([request]);
@@ -91,9 +92,9 @@ export class AppendedWrites {
 
   #sweepSettled(): void {
     let open = 0;
-    for (const [index, places] of this.#byIndex.entries()) {
-      for (const { waiters } of places) removeSettled(waiters);
-      const left = places.reduce((sum, { waiters }) => sum + waiters.size, 0);
+    for (const [index, groups] of this.#byIndex.entries()) {
+      for (const { waiters } of groups) removeSettled(waiters);
+      const left = groups.reduce((sum, { waiters }) => sum + waiters.size, 0);
       if (left === 0) this.#byIndex.delete(index);
       open += left;
     }
@@ -122,7 +123,7 @@ export class AppendedWrites {
     this.#callbacks.respond(request, this.#current.term, response);
   }
 
-  /** Called when the current entry is applied and acknowledged. Reports the writes that this entry proves to be lost. */
+  /** Called once all responses of the current entry are delivered. Reports the writes that it proves lost. */
   endEntry(): void {
     const { index, term } = this.#current;
     const isFirstOfTerm = term > this.#appliedTerm;
@@ -132,6 +133,10 @@ export class AppendedWrites {
     if (isFirstOfTerm || overwritten.length > 0) this.#callbacks.lost([...overwritten, ...ofOlderTerms]);
   }
 
+  /**
+   * Removes all writes that still wait at an applied index, and returns those of other terms. A write of the
+   * applied term can be left only if its reported ordinal was wrong, because `respond` removes all others.
+   */
   #takeOverwrittenAt(index: LogIndex, term: Term): readonly WriteRequest[] {
     const groups = this.#byIndex.get(index);
     if (groups === undefined) return [];
@@ -146,9 +151,9 @@ export class AppendedWrites {
 
   #takeOlderThan(term: Term): readonly WriteRequest[] {
     const older: EntryWaiters[] = [];
-    for (const [index, places] of this.#byIndex.entries()) {
-      const left = places.filter((group) => group.term >= term);
-      older.push(...places.filter((group) => group.term < term));
+    for (const [index, groups] of this.#byIndex.entries()) {
+      const left = groups.filter((group) => group.term >= term);
+      older.push(...groups.filter((group) => group.term < term));
       if (left.length === 0) this.#byIndex.delete(index);
       else this.#byIndex.set(index, left);
     }

@@ -17,9 +17,9 @@ export interface ApplierOptions {
 }
 
 /**
- * The estimated time that a restart needs to replay one entry, each write in it, and each byte that it reads (Node 20,
- * docs/reference/limits.md). These are constants and not measurements, so that all nodes of a cluster make their snapshots at the
- * same entries.
+ * The estimated time that a restart needs to replay one entry, each write in it, and each byte that it reads
+ * (Node 20, docs/reference/limits.md). The estimate is one trigger for snapshots. It uses constants instead
+ * of measurements, so that all nodes of a cluster take their snapshots at the same entries.
  */
 const REPLAY_MS_PER_ENTRY = 0.025;
 const REPLAY_MS_PER_WRITE = 0.007;
@@ -30,7 +30,10 @@ const REPLAY_MS_PER_READ_BYTE = 0.000_004;
  * window of entries per turn. With a backlog of eight windows, it also applies one window per turn.
  */
 const MIN_BACKLOG_FRACTION = 1 / 8;
-/** A turn ends after this much work even so, because a small entry can be expensive. It covers a window of small puts. */
+/**
+ * Limits the work that a turn does to reach that fraction, because even a small entry can be expensive. The
+ * limit is enough for one replication window of small puts.
+ */
 const MAX_BACKLOG_US: Micros = 40_000;
 /**
  * The interval at which nodes compare hashes of their states, measured by the timestamps in log entries. Each node
@@ -72,8 +75,9 @@ export class Applier {
   #isEntryOpen = false;
   #bytes = 0;
   #replayMs = 0;
-  /** The requests of the current entry, and the state machine's tally before them. */
+  /** The number of requests in the current entry, and the state machine's counters when the entry began. */
   #entryStart = { requestCount: 0, writes: 0, readBytes: 0 };
+  /** The second of cluster time in which the state was last hashed (`DIGEST_INTERVAL_MS`). */
   #lastDigestSecond: number;
   /**
    * The cluster time of the current entry, in whole seconds. It is read from the entry and not from the state machine,
@@ -121,11 +125,13 @@ export class Applier {
   }
 
   /**
-   * Applies committed entries within the budget of the lane `apply`, beginning with those left over from earlier calls.
-   * Calls `resumed` when it has completed an entry that an earlier call began, before it begins the next one.
+   * Applies committed entries within this turn's work budget (the scheduler's lane `apply`), beginning with
+   * those left over from earlier calls. If an earlier call left an entry partly applied, `resumed` is called
+   * between that entry and the next one, when the state is consistent and may be read.
    */
   apply(entries: readonly Entry[], resumed?: () => void): void {
-    // Not `machine.isUnfinished`: a snapshot in progress may have done the rest of the entry between two turns.
+    // `machine.isUnfinished` cannot tell this, because a snapshot may have finished the entry between two
+    // turns.
     const isResuming = this.#isEntryOpen;
     const waiting = this.#waiting.length === 0 ? entries : [...this.#waiting, ...entries];
     let digest: { readonly at: LogPosition; readonly digest: string } | null = null;
@@ -134,6 +140,7 @@ export class Applier {
     let spentUs = 0;
     let { workUs } = this.#machine;
     let taken = 0;
+    // Each iteration continues the current entry, if there is one, and begins the next once it is complete.
     for (; ; taken += 1) {
       this.#machine.advance(maxUs - spentUs - (this.#machine.workUs - workUs));
       spentUs += this.#machine.workUs - workUs;
@@ -150,7 +157,7 @@ export class Applier {
       const entry = waiting[taken];
       const limitUs = taken < waiting.length * MIN_BACKLOG_FRACTION ? MAX_BACKLOG_US : maxUs;
       if (entry === undefined || spentUs >= limitUs) break;
-      // The reads that `resumed` has served belong to other lanes.
+      // Measure from here, so that the reads that `resumed` has served do not count toward this budget.
       ({ workUs } = this.#machine);
       this.#beginEntry(entry);
     }

@@ -84,7 +84,10 @@ export class LongWrites {
   readonly #view: LeaderView;
   /** The entries with estimated work that this leader has appended but not applied. */
   #unapplied: { term: Term; index: LogIndex; keys: number; isLong: boolean }[] = [];
-  /** The work of these entries at the last `budgetBytes`, plus that of the writes that have arrived since. */
+  /**
+   * The estimated work ahead of a new write, in keys: that of `#unapplied` at the last call of `budgetBytes`,
+   * plus that of the writes that have arrived since.
+   */
   #pendingKeys = 0;
 
   constructor(machine: StateMachine, view: LeaderView) {
@@ -103,7 +106,10 @@ export class LongWrites {
     return { origin, encoded, mayTakeLong, keys, hasPriority };
   }
 
-  /** Returns the cost of a queued write. Re-estimates a revocation, because the takes ahead of it add claims. */
+  /**
+   * Returns the cost of a queued write. A lease revocation is estimated again, because its lease may have
+   * gained keys while it waited: each job that a queue worker takes adds a key to the worker's lease.
+   */
   costBytes(proposal: Proposal): number {
     if (proposal.mayTakeLong && peekOperationType(proposal.encoded.operation) === 'leaseRevoke')
       proposal.keys = estimateRequestKeyCount(this.#machine, proposal.encoded);

@@ -11,7 +11,7 @@ export interface Proposal {
   readonly mayTakeLong: boolean;
   /** The estimated work beyond the request's size (`StateMachine.estimateKeyCount`). */
   keys: number;
-  /** Whether the write is appended even if the log has no room for other writes. */
+  /** Whether the write is proposed even while other writes wait for the backlog of the log to shrink. */
   readonly hasPriority: boolean;
 }
 
@@ -33,6 +33,8 @@ export interface InboundBatch {
    */
   readonly link: number | null;
   readonly batch: number;
+  /** The result of each write, by its position (slot) in the batch; undefined until it is known. */
   readonly results: (ForwardResult | undefined)[];
+  /** The number of writes without a result. */
   missing: number;
 }

@@ -1,8 +1,11 @@
 /**
- * Batches renewals of leases and sessions, so that thousands of quiet clients cause about two log entries per second.
- * A batch is due once the previous batch is as old as the shortest delay that one of its renewals allows:
+ * Batches renewals of leases and sessions on the leader. Every renewal is a write to the log, and batching
+ * lets thousands of otherwise idle clients share about two entries per second.
  *
- *   renewal                                                   allows
+ * Each renewal allows a delay, which is shorter the less time its lease has left. The batch is proposed when
+ * the shortest of these delays has passed, counted from the previous batch:
+ *
+ *   renewal                                                   allowed delay
  *   of a 10 s lease, after a third of its TTL                 500 ms
  *   of a lease with 4 s left                                  250 ms
  *   of a lease with 2 s left or less                          50 ms
@@ -22,7 +25,7 @@ import { NEVER, type Timer, type TimerQueue } from '../../scheduling/timer-queue
 import type { ClusterClock } from '../leader/cluster-clock.ts';
 import type { Proposal } from './proposal.ts';
 
-/** Urgent renewals cause at most one log entry in this time. */
+/** The delay of an urgent renewal. It is not 0, so that many urgent renewals still share one entry. */
 const URGENT_INTERVAL_MS = 50;
 /**
  * Shortens that interval for a TTL under 400 ms. A holder counts its TTL from when it sent the previous renewal, so two
@@ -33,7 +36,10 @@ const MAX_FRACTION_OF_TTL = 1 / 8;
 const FULL_BATCH_SIZE = 512;
 /** A larger request renews many leases. It is not decoded, and counts as urgent. */
 const MAX_INSPECTED_BYTES = 128;
-/** A renewal waits for at most this fraction of the time since the previous one, so that a renewal loop stays fast. */
+/**
+ * A renewal waits for at most this fraction of the time since its lease was last renewed. Otherwise a client
+ * that renews in a tight loop would wait for the full delay each time.
+ */
 const MAX_FRACTION_OF_AGE = 1 / 4;
 
 interface RenewalBatcherParts {
@@ -69,7 +75,10 @@ export class RenewalBatcher {
     this.#timer.runBy(this.#previousBatchAt + this.#allowedDelayMs(operation, isFull ? 0 : maxDelayMs));
   }
 
-  /** Returns how long a renewal may wait, given the real time that its holders have left. */
+  /**
+   * Returns how long a renewal may wait. A holder measures its TTL in real time, even while cluster time is
+   * paused. So if the real time since the last renewal is unknown, the renewal counts as urgent.
+   */
   #allowedDelayMs(encoded: Uint8Array, maxDelayMs: Millis): Millis {
     const decoded =
       encoded.length > MAX_INSPECTED_BYTES ? null : decodeOperationWithAck(encoded, NO_SIZE_LIMITS);

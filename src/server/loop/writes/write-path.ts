@@ -5,6 +5,10 @@
  *             ├─ another node leads ─────► forwarded ─► appended                            overwritten: routed again
  *             └─ no reachable leader ────► waiting ───► routed again when that changes
  *
+ * One entry holds many writes, and a write's ordinal is its position within the entry. Nothing here waits for
+ * the commit: the Raft core releases only committed entries to applier.ts, which passes each response to the
+ * write that waits at that position (appended-writes.ts).
+ *
  * If an entry of another term took the write's position, the write is known to be lost, and routing it again is safe.
  * If the leader disconnects before it reports a position, the write may or may not be in the log, and the client gets
  * the outcome `unknown` (Raft dissertation, section 6.3).
@@ -59,6 +63,7 @@ export class WritePath {
   readonly #responses: WriteResponses;
   readonly #options: WritePathOptions;
 
+  /** The writes that this node, as the leader, has yet to pass to the Raft core. */
   readonly #proposals = new FairQueue<Proposal>({
     principalOf: ({ encoded }) => batches.queuePrincipalOf(encoded),
     weightOf: ({ encoded }) => quotaWeightOf(this.#options.weights, encoded.principal),
@@ -69,9 +74,13 @@ export class WritePath {
     staysWith: batches.areInSameBatch,
   });
   readonly #renewals: RenewalBatcher;
+  /** The held writes, which can be neither proposed nor forwarded at present. */
   readonly #waiting = new RequestQueue<WriteRequest>();
   readonly #retryTimer: Timer;
   #nextRef: RequestRef = 1;
+  /**
+   * The proposals that the Raft core has not appended or rejected yet, by `ref`, as one list for each entry.
+   */
   readonly #proposed = new SequenceMap<readonly (readonly Proposal[])[]>();
   readonly #longWrites: LongWrites;
   readonly #forwarding: WriteForwarder;
@@ -117,7 +126,7 @@ export class WritePath {
 
   /**
    * Queues the write as a proposal if this node leads, forwards it to the leader, or holds it until either is
-   * possible. No earlier attempt of the write may still take effect, or the write could be applied twice.
+   * possible. Every earlier attempt must be known to have failed, or the write could be applied twice.
    */
   route(request: WriteRequest): void {
     if (request.settled) return;
@@ -158,6 +167,7 @@ export class WritePath {
    */
   proposeInternal(operation: Operation, onAppended: (index: LogIndex | null) => void = () => {}): void {
     const encoded = batches.toInternalRequest(operation);
+    // Renewals that have already arrived must precede the expiry in the log, so that their leases survive it.
     if (isExpiry(encoded.operation)) this.#renewals.release();
     this.#proposals.push({
       origin: { type: 'own', onAppended },
@@ -209,7 +219,8 @@ export class WritePath {
       if (!this.#view.isLeader) return this.#recordForwardResult(inbound, slot, batches.notLeaderResult());
       proposals.push(this.#longWrites.toProposal({ type: 'peer', batch: inbound, slot }, request));
     });
-    // The batch is acknowledged in one message, so all of its writes wait if one does.
+    // The leader reports the positions of a batch in one message, so its writes must enter the log together.
+    // They get priority only if all of them have it.
     const hasPriority = proposals.every((proposal) => proposal.hasPriority);
     for (const proposal of proposals) this.#enqueueProposal({ ...proposal, hasPriority }, maxDelayMs);
   }
@@ -247,10 +258,14 @@ export class WritePath {
     this.#raft.step({ type: 'propose', ref, payloads, awaitedBy: batches.forwardingPeersOf(proposals) }, now);
   }
 
-  /** Dequeues the next writes. Checks for space only now, so that a backlog cannot overfill the store. */
+  /**
+   * Dequeues the next writes, and rejects those for which disk space or memory is too low. If space were
+   * checked on arrival instead, a long queue of accepted writes could overfill the store.
+   */
   #takeProposals(budgetBytes: number): readonly Proposal[] {
     const accepted: Proposal[] = [];
-    // If all writes are rejected, no commit follows that would trigger the next flush.
+    // Continue until a write is accepted. If none is proposed, no commit triggers the next flush, and the
+    // rest of the queue would keep waiting.
     while (accepted.length === 0) {
       const taken = this.#proposals.take(budgetBytes);
       if (taken.length === 0) break;
@@ -289,6 +304,7 @@ export class WritePath {
     else this.#recordForwardResult(origin.batch, origin.slot, { accepted: true, term, index, ordinal });
   }
 
+  /** Makes a write wait for its entry. `by` is the leader that reported the position; null for this node. */
   #trackAppendedWrite(
     request: WriteRequest,
     term: Term,
@@ -324,6 +340,8 @@ export class WritePath {
       if (result.accepted)
         return this.#trackAppendedWrite(request, result.term, result.index, result.ordinal, peer);
       request.mayApply = result.outcome === 'unknown';
+      // NO_QUORUM means that the peer does not lead or is transferring leadership, so a later attempt may
+      // succeed.
       if (result.code === 'NO_QUORUM' && !request.mayApply) this.#retryLater(request, now, result.message);
       else this.#responses.failed(request, result.code, result.message, result.outcome);
     });
@@ -386,6 +404,11 @@ export class WritePath {
     this.#responses.failed(request, code, message, 'unknown');
   }
 
+  /**
+   * Records the result of one forwarded write, and responds to the peer once its whole batch has results. If
+   * the connection has closed since the batch arrived, the peer no longer waits for the response
+   * (`peerDown`).
+   */
   #recordForwardResult(inbound: InboundBatch, slot: number, result: ForwardResult): void {
     const { peer, link, batch } = inbound;
     const results = batches.recordResult(inbound, slot, result);

@@ -45,7 +45,8 @@ export function serveWebSocket(
     socket.on('unfinished', (bytes) => {
       if (bytes > MAX_REJECTED_BYTES) socket.terminate();
     });
-    // The protocol has no `reason`, and a client that already has a cluster must recognize an empty node.
+    // The protocol does not transmit `details.reason`. So use a separate code, by which a client can tell a
+    // node that awaits bootstrap from other unavailable nodes.
     const code = error.details.reason === AWAITS_INIT ? 'NOT_BOOTSTRAPPED' : error.code;
     reject(socket, code, error.message, error.details);
   }
@@ -113,7 +114,8 @@ class WebSocketAdapter implements ProtocolAdapter, FrameSource {
 
   deliver(responses: readonly ApiResponse[]): void {
     this.#unsentFrames += 1;
-    // A frame behind another one may wait for minutes, and so may the header that `ws` allocates for it.
+    // A frame behind another one may wait for minutes. If the frame or its header came from Node's buffer
+    // pool, it would keep a whole slab of the pool in memory for that long.
     if (this.#unsentFrames > 1) withoutPool(() => this.#send(responses));
     else this.#send(responses);
   }
