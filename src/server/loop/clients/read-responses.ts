@@ -1,4 +1,5 @@
 /** Sends the results or errors of reads to clients. */
+import { invariant } from '../../../base/assert.ts';
 import type { AnyQueryResult } from '../../../kv/contract/operation-and-query-types.ts';
 import type { Resumable } from '../../../kv/entry/partially-applied-entry.ts';
 import type { StateMachine } from '../../../kv/state-machine.ts';
@@ -25,18 +26,23 @@ export function createReadResponses(
         clients().failReadWithBug(request, error);
         return NOT_SENT;
       };
-      if (!clients().authorizeRead(request)) return NOT_SENT;
+      clients().failReadIfForbidden(request);
+      if (request.settled) return NOT_SENT;
       const { access } = machine;
-      // A query changes nothing, and the caller has finished the last entry. So the state survives an exception here.
+      // A query changes nothing, so an exception in it leaves the state intact and fails only this read. That
+      // would not hold during a partly applied entry, because the query would first apply the rest of it.
+      invariant(!machine.isUnfinished, 'a read must not run during a partly applied entry');
       let work: Resumable<AnyQueryResult>;
       try {
         work = machine.queryInSteps(request.query, limits, raft.clusterTimeMs, request);
       } catch (error) {
         return fail(error);
       }
-      // A long read may wait for its turn, and entries are applied meanwhile.
+      // A long read may be queued before it starts. If the access rules have changed meanwhile, check it
+      // again.
       const start = (): boolean => {
-        if (machine.access !== access && !clients().authorizeRead(request)) return false;
+        if (machine.access !== access) clients().failReadIfForbidden(request);
+        if (request.settled) return false;
         tap?.read(level, ageMs);
         return true;
       };

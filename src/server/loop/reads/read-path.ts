@@ -10,6 +10,7 @@
  * `bounded` reads use the same requests to prove how recent the state is (bounded-reads.ts). `local` reads are served
  * from the current state.
  */
+import { invariant } from '../../../base/assert.ts';
 import type { Millis } from '../../../base/clock.ts';
 import { SequenceMap } from '../../../base/sequence-map.ts';
 import type { Raft } from '../../../raft/raft.ts';
@@ -28,6 +29,7 @@ import { NEVER, type Timer, type TimerQueue } from '../../scheduling/timer-queue
 
 const UNKNOWN_AGE = -1;
 
+/** Who waits for a read index from this node's Raft core: its own clients, or a follower. */
 type ReadIndexRequester = { readonly requestedAt: Millis } & (
   | { readonly type: 'clients'; readonly requests: readonly ReadRequest[] }
   | { readonly type: 'peer'; readonly peer: MemberId; readonly link: number | null; readonly batch: number }
@@ -78,7 +80,10 @@ export class ReadPath {
   readonly #requesters = new SequenceMap<ReadIndexRequester>();
   #nextRef: RequestRef = 1;
   #nextBatch: number;
-  /** Set after a request for a read index was rejected. No new request is made until it is due. */
+  /**
+   * Runs for one heartbeat interval after a request for a read index was rejected, and delays the next
+   * request.
+   */
   readonly #backoffTimer: Timer;
 
   constructor({ raft, view, deps, machine, responses, timers, options }: ReadPathParts) {
@@ -177,8 +182,7 @@ export class ReadPath {
   /** Handles the Raft core's response to a request for a read index. */
   onReadIndexSettled(settled: Extract<RaftResult, { type: 'readable' | 'unreadable' }>, now: Millis): void {
     const requester = this.#requesters.get(settled.ref);
-    if (requester === undefined)
-      throw new Error(`the Raft core returned a result for unknown read ${settled.ref}`);
+    invariant(requester !== undefined, 'the Raft core must settle each read exactly once');
     this.#requesters.delete(settled.ref);
     const index = settled.type === 'readable' ? settled.index : null;
     this.#updateBoundedReads(requester.requestedAt, index, now);
@@ -227,6 +231,7 @@ export class ReadPath {
     this.#state.respond(request, readLevelName(request.level), ageMs);
   }
 
+  /** Returns when bounded reads stop waiting for the leader, unless this node hears from it again. */
   #leaderTimeoutAt(): Millis {
     if (this.#view.isLeader) return Number.POSITIVE_INFINITY;
     if (this.#view.reachableLeader === null) return Number.NEGATIVE_INFINITY;

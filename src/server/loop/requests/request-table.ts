@@ -3,6 +3,7 @@
  * settled exactly once: it succeeds, fails or is abandoned. Queues elsewhere may still hold a settled request, and
  * drop it when they next see it.
  */
+import { invariant } from '../../../base/assert.ts';
 import type { Millis } from '../../../base/clock.ts';
 import { sumBy } from '../../../base/sum.ts';
 import { type Principal, type PrincipalWeights, quotaWeightOf } from '../../../kv/contract/principal.ts';
@@ -130,7 +131,10 @@ const EXPIRY_SCAN_INTERVAL_MS = 5;
 /** The estimated memory of a request in bytes, excluding its encoded write operation or its query. */
 const REQUEST_OVERHEAD_BYTES = 256;
 
-/** One principal may hold three times the request memory that is free, so three quarters if it is alone. */
+/**
+ * A principal's requests may use this multiple of the request memory that is still free. So a single
+ * principal can fill at most three quarters of the memory.
+ */
 const FREE_MEMORY_MULTIPLE = 3;
 
 export class RequestTable {
@@ -158,7 +162,10 @@ export class RequestTable {
     return this.#counts.write + this.#counts.read + this.#counts.renewal;
   }
 
-  /** Renewals that may be held back are counted separately, because they are open without being a load. */
+  /**
+   * Returns the number of open requests of one kind. Renewals that the leader may delay for batching are not
+   * counted as writes, because they stay open for long without causing load.
+   */
   countOf(kind: LoadKind): number {
     return this.#counts[kind];
   }
@@ -204,9 +211,11 @@ export class RequestTable {
     return this.#open.get(connection)?.has(id) ?? false;
   }
 
+  /** Adds a request of an open connection. The caller must have rejected an id that is already in use. */
   add(request: ClientRequest): void {
     const requests = this.#open.get(request.connection);
-    if (requests === undefined) throw new Error(`request on unknown connection ${request.connection}`);
+    invariant(requests !== undefined, 'the connection of a new request must be open');
+    invariant(!requests.has(request.id), 'the id of a new request must be unused');
     const account = requests.size === 0 ? undefined : this.memory.accountOf(request.principal);
     this.memory.reserve(account ?? this.memory.open(request.principal), requestMemoryBytes(request));
     requests.set(request.id, request);
@@ -214,18 +223,17 @@ export class RequestTable {
     this.#nextDeadline = Math.min(this.#nextDeadline, request.deadline);
   }
 
-  /** Closes a request. Returns true if the request was still open; the code that calls this must then respond to it. */
-  settle(request: ClientRequest): boolean {
-    if (request.settled) return false;
+  /** Closes a request, which must be open, and releases its memory. */
+  settle(request: ClientRequest): void {
+    invariant(!request.settled, 'a request must be settled only once');
     request.settled = true;
     const requests = this.#open.get(request.connection);
     requests?.delete(request.id);
     this.#counts[loadKindOf(request)] -= 1;
     const account = this.memory.accountOf(request.principal);
-    if (account === undefined) return true;
+    if (account === undefined) return;
     this.memory.reserve(account, -requestMemoryBytes(request));
     if (requests?.size === 0) this.memory.close(account);
-    return true;
   }
 
   /** Closes a request without a response, because its client has cancelled it. */
@@ -235,7 +243,9 @@ export class RequestTable {
   }
 
   #abandon(request: ClientRequest): void {
-    if (this.settle(request)) this.#abandoned(request);
+    if (request.settled) return;
+    this.settle(request);
+    this.#abandoned(request);
   }
 
   /** Abandons all open requests of a closed connection, without responding to them. */

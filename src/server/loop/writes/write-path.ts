@@ -5,10 +5,15 @@
  *             ├─ another node leads ─────► forwarded ─► appended                            overwritten: routed again
  *             └─ no reachable leader ────► waiting ───► routed again when that changes
  *
+ * One entry holds many writes, and a write's ordinal is its position within the entry. Nothing here waits for
+ * the commit: the Raft core releases only committed entries to applier.ts, which passes each response to the
+ * write that waits at that position (appended-writes.ts).
+ *
  * If an entry of another term took the write's position, the write is known to be lost, and routing it again is safe.
  * If the leader disconnects before it reports a position, the write may or may not be in the log, and the client gets
  * the outcome `unknown` (Raft dissertation, section 6.3).
  */
+import { invariant } from '../../../base/assert.ts';
 import type { Millis } from '../../../base/clock.ts';
 import type { Raft } from '../../../raft/raft.ts';
 import { quotaWeightOf } from '../../../kv/contract/principal.ts';
@@ -20,7 +25,7 @@ import type { EncodedRequest } from '../../../wire/log/envelope.ts';
 import type { ErrorCode } from '../../../wire/errors.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
 import type { ForwardResult } from '../../../wire/messages/peer-protocol.ts';
-import { isExpiry } from '../../../wire/operations/write-priority.ts';
+import { isExpiry, isRenewal } from '../../../wire/operations/write-priority.ts';
 import type { ClusterClock } from '../leader/cluster-clock.ts';
 import { FairQueue } from '../../scheduling/fair-queue.ts';
 import { WriteForwarder } from './write-forwarder.ts';
@@ -58,6 +63,7 @@ export class WritePath {
   readonly #responses: WriteResponses;
   readonly #options: WritePathOptions;
 
+  /** The writes that this node, as the leader, has yet to pass to the Raft core. */
   readonly #proposals = new FairQueue<Proposal>({
     principalOf: ({ encoded }) => batches.queuePrincipalOf(encoded),
     weightOf: ({ encoded }) => quotaWeightOf(this.#options.weights, encoded.principal),
@@ -68,9 +74,13 @@ export class WritePath {
     staysWith: batches.areInSameBatch,
   });
   readonly #renewals: RenewalBatcher;
+  /** The held writes, which can be neither proposed nor forwarded at present. */
   readonly #waiting = new RequestQueue<WriteRequest>();
   readonly #retryTimer: Timer;
   #nextRef: RequestRef = 1;
+  /**
+   * The proposals that the Raft core has not appended or rejected yet, by `ref`, as one list for each entry.
+   */
   readonly #proposed = new SequenceMap<readonly (readonly Proposal[])[]>();
   readonly #longWrites: LongWrites;
   readonly #forwarding: WriteForwarder;
@@ -115,10 +125,12 @@ export class WritePath {
   }
 
   /**
-   * Queues the write as a proposal if this node leads, forwards it to the leader, or holds it until either is possible.
+   * Queues the write as a proposal if this node leads, forwards it to the leader, or holds it until either is
+   * possible. Every earlier attempt must be known to have failed, or the write could be applied twice.
    */
   route(request: WriteRequest): void {
     if (request.settled) return;
+    invariant(!request.mayApply, 'a write that may still take effect must not be routed again');
     if (this.#hasOlderTermWrites) {
       this.#holdWrite(request, 'a write accepted by a previous leader may need to be retried first');
     } else if (this.#view.isLeader) {
@@ -155,19 +167,20 @@ export class WritePath {
    */
   proposeInternal(operation: Operation, onAppended: (index: LogIndex | null) => void = () => {}): void {
     const encoded = batches.toInternalRequest(operation);
+    // Renewals that have already arrived must precede the expiry in the log, so that their leases survive it.
     if (isExpiry(encoded.operation)) this.#renewals.release();
-    const isLast = mayAffectManyKeys(encoded.operation);
     this.#proposals.push({
       origin: { type: 'own', onAppended },
       encoded,
-      mayTakeLong: isLast,
+      mayTakeLong: mayAffectManyKeys(encoded.operation),
       keys: 0,
       hasPriority: true,
     });
   }
 
   #enqueueProposal(proposal: Proposal, maxDelayMs: Millis): void {
-    if (!this.#renewals.addIfRenewal(proposal, maxDelayMs)) this.#proposals.push(proposal);
+    if (isRenewal(proposal.encoded.operation)) this.#renewals.add(proposal, maxDelayMs);
+    else this.#proposals.push(proposal);
   }
 
   /** Routes the held writes again, including the renewals that this node has batched as the leader. */
@@ -206,7 +219,8 @@ export class WritePath {
       if (!this.#view.isLeader) return this.#recordForwardResult(inbound, slot, batches.notLeaderResult());
       proposals.push(this.#longWrites.toProposal({ type: 'peer', batch: inbound, slot }, request));
     });
-    // The batch is acknowledged in one message, so all of its writes wait if one does.
+    // The leader reports the positions of a batch in one message, so its writes must enter the log together.
+    // They get priority only if all of them have it.
     const hasPriority = proposals.every((proposal) => proposal.hasPriority);
     for (const proposal of proposals) this.#enqueueProposal({ ...proposal, hasPriority }, maxDelayMs);
   }
@@ -244,10 +258,14 @@ export class WritePath {
     this.#raft.step({ type: 'propose', ref, payloads, awaitedBy: batches.forwardingPeersOf(proposals) }, now);
   }
 
-  /** Dequeues the next writes. Checks for space only now, so that a backlog cannot overfill the store. */
+  /**
+   * Dequeues the next writes, and rejects those for which disk space or memory is too low. If space were
+   * checked on arrival instead, a long queue of accepted writes could overfill the store.
+   */
   #takeProposals(budgetBytes: number): readonly Proposal[] {
     const accepted: Proposal[] = [];
-    // If all writes are rejected, no commit follows that would trigger the next flush.
+    // Continue until a write is accepted. If none is proposed, no commit triggers the next flush, and the
+    // rest of the queue would keep waiting.
     while (accepted.length === 0) {
       const taken = this.#proposals.take(budgetBytes);
       if (taken.length === 0) break;
@@ -263,8 +281,7 @@ export class WritePath {
   /** Handles the Raft core's response to a proposal: its position in the log, or a rejection. */
   onProposalSettled(settled: Extract<RaftResult, { type: 'proposed' | 'rejected' }>, now: Millis): void {
     const groups = this.#proposed.get(settled.ref);
-    if (groups === undefined)
-      throw new Error(`the Raft core returned a result for unknown proposal ${settled.ref}`);
+    invariant(groups !== undefined, 'the Raft core must settle each proposal exactly once');
     this.#proposed.delete(settled.ref);
     groups.forEach((group, offset) => {
       if (settled.type === 'proposed')
@@ -287,6 +304,7 @@ export class WritePath {
     else this.#recordForwardResult(origin.batch, origin.slot, { accepted: true, term, index, ordinal });
   }
 
+  /** Makes a write wait for its entry. `by` is the leader that reported the position; null for this node. */
   #trackAppendedWrite(
     request: WriteRequest,
     term: Term,
@@ -313,7 +331,8 @@ export class WritePath {
 
   /** Handles the leader's response to a batch that this node has forwarded. */
   onForwardResponse(peer: MemberId, batch: number, results: readonly ForwardResult[], now: Millis): void {
-    this.#forwarding.completeBatch(peer, batch)?.forEach((request, slot) => {
+    const requests = this.#forwarding.completeBatch(peer, batch);
+    requests?.forEach((request, slot) => {
       if (request.settled) return;
       const result = results[slot];
       if (result === undefined)
@@ -321,6 +340,8 @@ export class WritePath {
       if (result.accepted)
         return this.#trackAppendedWrite(request, result.term, result.index, result.ordinal, peer);
       request.mayApply = result.outcome === 'unknown';
+      // NO_QUORUM means that the peer does not lead or is transferring leadership, so a later attempt may
+      // succeed.
       if (result.code === 'NO_QUORUM' && !request.mayApply) this.#retryLater(request, now, result.message);
       else this.#responses.failed(request, result.code, result.message, result.outcome);
     });
@@ -383,6 +404,11 @@ export class WritePath {
     this.#responses.failed(request, code, message, 'unknown');
   }
 
+  /**
+   * Records the result of one forwarded write, and responds to the peer once its whole batch has results. If
+   * the connection has closed since the batch arrived, the peer no longer waits for the response
+   * (`peerDown`).
+   */
   #recordForwardResult(inbound: InboundBatch, slot: number, result: ForwardResult): void {
     const { peer, link, batch } = inbound;
     const results = batches.recordResult(inbound, slot, result);
