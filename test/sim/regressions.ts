@@ -3,104 +3,99 @@ export interface Regression {
   readonly minutes: number;
   readonly size?: number;
   readonly load?: 'light' | 'heavy';
-  /** For seeds that are older than snapshots. */
+  /** `never` for seeds that were found before the simulator had snapshots. */
   readonly snapshots?: 'never';
   readonly watches?: 'never';
-  /** `never` for seeds that are older than locks. */
+  /** `never` for seeds that were found before the simulator had locks. */
   readonly locks?: 'often' | 'never';
-  /** `never` for seeds that are older than the faults of generate-extra-faults.ts. */
+  /** `never` for seeds that were found before the faults of generate-extra-faults.ts existed. */
   readonly extras?: 'often' | 'never';
   readonly reads?: 'every';
   readonly protocols?: 'all';
   readonly expiry?: 'often';
-  /** The kinds as `quorate sim` names them. */
+  /** Limits the run to these kinds of faults, named as on the simulator's command line. */
   readonly kinds?: readonly string[];
   /**
-   * What the seed found in the product or the simulator, so that a new violation can be distinguished from the old one.
+   * The bug that the seed exposed, in the product or in the simulator. It is part of the test title, so that
+   * a new failure of the seed can be compared with the original one.
    */
   readonly found: string;
 }
 
 /**
- * Seeds that once violated an invariant. When the simulator changes, a seed gives another history. It then stays as
- * an additional test.
+ * Seeds that once violated an invariant. After a change to the simulator, a seed may produce a different
+ * history that no longer reaches its bug. The seed then stays as an ordinary test.
  */
 export const REGRESSIONS: readonly Regression[] = [
   {
     seed: 23,
     minutes: 2,
     snapshots: 'never',
-    found: 'a disk that could not be read for a moment ended the node with CORRUPT, as one to be replaced',
+    found: 'a transient read error crashed the node with CORRUPT instead of IO_FAILED',
   },
   {
     seed: 1022,
     minutes: 0.5,
     snapshots: 'never',
-    found: 'a page of the past inside a transaction went on at another key where clean-up had not been yet',
+    found: 'a historical scan in a transaction returned a different next key on nodes with pending cleanup',
   },
   {
     seed: 21,
     minutes: 2,
     snapshots: 'never',
-    found: 'a process that died in the middle of a turn went on to speak, of a state that it had no more',
+    found: 'the simulator observed a process after it had crashed mid-turn, and saw an empty state digest',
   },
   {
     seed: 200_000_007,
     minutes: 2,
     snapshots: 'never',
     load: 'light',
-    found:
-      'nobody wrote, because all principals happened to be readers, and that was taken for a lack of progress',
+    found: 'the simulator reported a lack of progress in a run whose clients were all read-only',
   },
   {
     seed: 860_626_862,
     minutes: 0.5,
     snapshots: 'never',
-    found: 'a clog outlasted the trouble: an old hello came through long after, and closed a healthy link',
+    found: 'a clog fault held a hello beyond the fault phase, and its late delivery closed a healthy link',
   },
   {
     seed: 40_571_272,
     minutes: 0.5,
     snapshots: 'never',
-    found:
-      'a leader that stopped was elected again, as its successor had not come through, and led to its end',
+    found: 'a stopping leader was reelected after a failed leadership transfer, and did not transfer again',
   },
   {
     seed: 791_451_391,
     minutes: 0.5,
     snapshots: 'never',
-    found:
-      'a stop that began in trouble ended after it, which was taken for a leader that lost its followers',
+    found: 'the simulator expected a stable leader while a graceful stop from the fault phase was under way',
   },
   {
     seed: 247_528_175,
     minutes: 0.5,
     snapshots: 'never',
-    found:
-      'a lease ended late because its end had to go through slow disks, which was taken for a leader asleep',
+    found: 'the lease checker reported a late expiry, although slow disks had delayed its commit',
   },
   {
     seed: 1_034,
     minutes: 2,
     snapshots: 'never',
     load: 'light',
-    found:
-      'the disk of a node failed at the very end of its orderly stop, and the simulator heard nothing of it',
+    found: 'the simulator missed a disk failure at the very end of a graceful stop',
   },
   {
     seed: 900_971,
     minutes: 2,
     snapshots: 'never',
     load: 'light',
-    found:
-      'a leader compacted by itself to where a client wanted it later, and that was taken for the client’s, too early',
+    found: 'the checker attributed an automatic compaction to a later client request for the same revision',
   },
   {
     seed: 376_341_774,
     minutes: 0.5,
     locks: 'never',
     kinds: ['stop', 'slow-disk'],
-    found: 'a node kept a snapshot of a term that its disk did not have yet',
+    found: 'a node saved a snapshot before its term was durable, and restarted in an older term',
   },
   {
     seed: 3_000,
@@ -108,56 +103,53 @@ export const REGRESSIONS: readonly Regression[] = [
     extras: 'never',
     reads: 'every',
     kinds: ['flap', 'stale-leader', 'isolate'],
-    found:
-      'a node whose clock ran at a twentieth of the speed was taken for one that lied about the age of its state',
+    found: 'the staleness check of bounded reads allowed too little for a clock at 5% of the normal speed',
   },
   {
     seed: 888_002,
     minutes: 0.5,
     extras: 'never',
-    found:
-      'a client that had not noticed yet that its connection was dead was taken for a node that does not serve',
+    found: 'the simulator reported a node as unavailable because its probe used a dead connection',
   },
   {
     seed: 496_118_821,
     minutes: 2,
     extras: 'never',
-    found: 'a snapshot had finished a long deletion, and the node never applied what waited behind it',
+    found: 'a snapshot completed a long deletion, and the node never applied the writes queued behind it',
   },
   {
     seed: 308,
     minutes: 0.25,
     kinds: ['other-members', 'crash-at-step', 'partition', 'left-behind', 'sleep', 'clog'],
     found:
-      'a node that was taken out and let in at once stood twice among the members, and no node could read its log any more',
+      'a node that was removed and added at once was listed twice as a member, making the log unreadable',
   },
   {
     seed: 820_000_095,
     minutes: 2,
     size: 5,
     load: 'light',
-    found:
-      'of two equal requests at one revision the checker gave a client the response of the other: its fence was removed already',
+    found: 'the checker confused two identical fence removals at one revision that had different responses',
   },
   {
     seed: 910_000_004,
     minutes: 0.5,
     load: 'light',
-    found: 'a restarted node did not find the cluster time in its log, whose entries had a new format',
+    found:
+      'a restarted node read the cluster time in its log as 0, because it expected an older entry format',
   },
   {
     seed: 140_000_019,
     minutes: 2,
     load: 'light',
-    found:
-      'a directory put back from before its last replacement was no corruption to the simulator, and got no time',
+    found: 'the simulator allowed no time to replace a node whose directory was restored from an older copy',
   },
   {
     seed: 7200,
     minutes: 2,
     load: 'light',
     found:
-      'A directory was destroyed while another node was being removed. No majority of the remaining nodes was left.',
+      'the simulator caused quorum loss by destroying the data of one voter during the removal of another',
   },
   {
     seed: 122_512_015,
@@ -166,7 +158,7 @@ export const REGRESSIONS: readonly Regression[] = [
     load: 'light',
     watches: 'never',
     found:
-      'a disk that failed while an old snapshot was deleted ended its node with INTERNAL instead of IO_FAILED',
+      'a disk failure while deleting an old snapshot crashed the node with INTERNAL instead of IO_FAILED',
   },
   {
     seed: 122_511_053,
@@ -192,7 +184,8 @@ export const REGRESSIONS: readonly Regression[] = [
     minutes: 4,
     load: 'light',
     watches: 'never',
-    found: 'a node took a slow connect for a long round trip, and waited 28 s for the hello of a dead peer',
+    found:
+      'a slow connect inflated the handshake timeout, so a node waited 28 s for the hello of a dead peer',
   },
   {
     seed: 3_261_226_000,
@@ -214,7 +207,7 @@ export const REGRESSIONS: readonly Regression[] = [
       'flood',
       'emptied-directories',
     ],
-    found: 'the simulator expected a response from a cluster whose only directory it had emptied',
+    found: 'the simulator expected a response after it had wiped the only data directory of the cluster',
   },
   {
     seed: 387_147_618,
@@ -224,7 +217,7 @@ export const REGRESSIONS: readonly Regression[] = [
     locks: 'never',
     extras: 'often',
     found:
-      'a node whose idle log had failed ended with INTERNAL, not IO_FAILED, when it installed a snapshot',
+      'installing a snapshot after the idle log had failed crashed the node with INTERNAL, not IO_FAILED',
   },
   ...[388_086_360, 238_603_876, 3_861_451_632].map(
     (seed): Regression => ({
@@ -246,13 +239,15 @@ export const REGRESSIONS: readonly Regression[] = [
         'stop',
         'corruption',
       ],
-      found: 'two corruptions of one directory together lost batches without a trace in the watermark file',
+      found:
+        'the simulator dropped log batches and also corrupted the record that would have revealed the loss',
     }),
   ),
   {
     seed: 2,
     minutes: 0.5,
-    found: 'a lying disk lost writes of a directory that was already replaced, and brought its snapshot back',
+    found:
+      'a disk that ignored syncs undid writes to a replaced directory, which restored a deleted snapshot',
   },
   {
     seed: 1_673_673_609,
@@ -262,7 +257,7 @@ export const REGRESSIONS: readonly Regression[] = [
     locks: 'never',
     extras: 'often',
     found:
-      'the checker gave a revision to the later of two increments by 0, although the earlier had created the key',
+      'the checker credited the creation of a key to the second of two increments by 0, not to the first',
   },
   {
     seed: 461_420_393,
@@ -277,7 +272,7 @@ export const REGRESSIONS: readonly Regression[] = [
       minutes: 5,
       size: 3,
       load: 'light',
-      found: 'the simulator gave a distant zone a replication window that was smaller than the load',
+      found: 'the simulator chose a replication window too small for the load, so a distant replica lagged',
     }),
   ),
   ...[248_238_309, 248_238_317].map(
@@ -285,7 +280,7 @@ export const REGRESSIONS: readonly Regression[] = [
       seed,
       minutes: 3,
       load: 'light',
-      found: 'the simulated network sent a client its own frame in place of the reset of a dead connection',
+      found: 'the simulated network echoed a frame to its client instead of resetting the dead connection',
     }),
   ),
   ...[670_049, 670_068].map(
@@ -293,14 +288,14 @@ export const REGRESSIONS: readonly Regression[] = [
       seed,
       minutes: 2,
       load: 'light',
-      found: 'a node that lost power four times in two seconds was reported as two processes',
+      found: 'four power failures in two seconds made one node look like two processes with the same id',
     }),
   ),
   ...(
     [
-      [2_912_116, 'an archive was called corrupt when it had kept the files of a forked history'],
-      [2_912_130, 'the simulator restored from a named snapshot beyond the last mark of the log'],
-      [3_012_300, 'the simulator gave the last step of a repair no time'],
+      [2_912_116, 'archive verification mistook the retained files of a forked history for corruption'],
+      [2_912_130, 'the simulator expected a restore from a named snapshot to pass the last log mark'],
+      [3_012_300, 'the simulator allowed no time for the membership change that completes a repair'],
       [3_012_326, 'the simulator expected service for a client that was pinned to a removed node'],
     ] as const
   ).map(
@@ -321,7 +316,7 @@ export const REGRESSIONS: readonly Regression[] = [
   },
   ...(
     [
-      [14, 'cluster time ran on while all disks hung'],
+      [14, 'cluster time kept advancing while all disks hung'],
       [20, 'a single node deleted a live registration after its disk had hung'],
       [27, 'a live registration was deleted after all disks had hung for 15 s'],
       [30, 'three disks with syncs of 4 s never elected a leader'],
