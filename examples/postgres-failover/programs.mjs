@@ -26,7 +26,7 @@ export class Programs {
   constructor(dir, user) {
     this.dir = dir;
     this.#user = user;
-    this.#leftovers.dir(dir);
+    this.#leftovers.addDirectory(dir);
   }
 
   static async prepare() {
@@ -45,8 +45,8 @@ export class Programs {
       cwd: this.dir,
       env: { PATH: process.env['PATH'], HOME: this.dir, ...env },
     });
-    this.#leftovers.born(child.pid);
-    child.once('exit', () => this.#leftovers.gone(child.pid));
+    this.#leftovers.addProcess(child.pid);
+    child.once('exit', () => this.#leftovers.removeProcess(child.pid));
     child.stderr.on('data', (text) => {
       this.#printed.set(name, `${this.#printed.get(name) ?? ''}${text}`.slice(-MAX_PRINTED));
     });

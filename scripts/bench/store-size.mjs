@@ -82,7 +82,7 @@ try {
   throw error;
 } finally {
   await cluster.dispose();
-  await limit?.lift();
+  await limit?.remove();
   await rm(turns, { recursive: true });
 }
 
@@ -167,7 +167,7 @@ async function catchUp() {
   const leader = await cluster.leader();
   if (follower === undefined) await quorate('member', 'add', 'n2', '--endpoints', cluster.endpoints);
   else await cluster.wipe(follower);
-  const node = follower ?? (await cluster.backend.newcomer('n2'));
+  const node = follower ?? (await cluster.backend.addNode('n2'));
   const { commitIndex } = await leader.status();
   await measure('catch-up', async () => {
     await startUntilApplied(node, commitIndex);

@@ -13,7 +13,7 @@ import { parseArgs } from 'node:util';
 import {
   attackNamed,
   attackNames,
-  faultsOf,
+  violationsOf,
   missesOf,
   runAnonymously,
   runAttack,
@@ -28,7 +28,7 @@ const change = values.seconds === undefined ? {} : { forMs: 1_000 * numberOf('--
 for (const name of positionals.length > 0 ? positionals : await attackNames()) {
   const outcome = await (values.anonymous ? runAnonymously([name], 'full') : runAttack(name, 'full', change));
   const faults = [
-    ...faultsOf(outcome),
+    ...violationsOf(outcome),
     ...missesOf(outcome, values.anonymous ? {} : await attackNamed(name)),
   ];
   if (faults.length > 0) process.exitCode = 1;

@@ -33,7 +33,7 @@ try {
   }
   process.stderr.write('\n');
   const late = [...taken.values()].flat().filter((tookMs) => tookMs > LIMIT_MS);
-  const complaints = await trial.complaints();
+  const violations = await trial.violations();
   const rows = [...taken].map(([title, all]) => [
     title,
     `${all.length}`,
@@ -43,9 +43,9 @@ try {
   process.stdout.write(
     `a hundred candidates, three nodes, leases of ${TTL_MS} ms\n\n${table([head, ...rows])}\n\n`,
   );
-  process.stdout.write(`${late.length} later than ${LIMIT_MS} ms; ${complaints.length} complaints\n`);
-  for (const complaint of complaints) process.stdout.write(`  ${complaint}\n`);
-  process.exitCode = late.length + complaints.length === 0 ? 0 : 1;
+  process.stdout.write(`${late.length} later than ${LIMIT_MS} ms; ${violations.length} violations\n`);
+  for (const violation of violations) process.stdout.write(`  ${violation}\n`);
+  process.exitCode = late.length + violations.length === 0 ? 0 : 1;
 } catch (error) {
   process.stderr.write(`\n${cluster.nodes.map((node) => node.tail()).join('\n\n')}\n`);
   throw error;

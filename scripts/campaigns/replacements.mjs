@@ -44,7 +44,7 @@ try {
     const until = writer.acknowledged.size + WRITES_BETWEEN;
     await waitFor('more writes', () => (writer.acknowledged.size >= until ? true : undefined));
   };
-  for (const id of ['n4', 'n5', 'n6']) await timed('added', await cluster.backend.newcomer(id), join);
+  for (const id of ['n4', 'n5', 'n6']) await timed('added', await cluster.backend.addNode(id), join);
   await quorate('member', 'remove', 'n1');
   await cluster.node('n1').kill9();
   const members = ['n2', 'n3', 'n4', 'n5', 'n6'].map((id) => cluster.node(id));

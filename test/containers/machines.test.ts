@@ -33,7 +33,7 @@ test('a node with a full disk exits and restarts when there is space, and a wipe
     return proof.state === 'down' ? proof : undefined;
   });
   expect(exitCode).toBe(EXIT_UNHEALTHY);
-  expect((await cluster.said(victim)).join('\n')).toMatch(
+  expect((await cluster.logLines(victim)).join('\n')).toMatch(
     /No space left on device|stopping this node before the disk fills up/u,
   );
   await waitFor('the others go on', async () => await db.put('during', 'two'));

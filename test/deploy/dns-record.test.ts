@@ -7,7 +7,7 @@ import { expect, test } from 'vitest';
 
 import { MAIN } from '../support/harness/local-node.mjs';
 import { waitFor } from '../support/harness/wait-for.mjs';
-import { Running } from '../process/cli/cli-process.ts';
+import { RunningCommand } from '../process/cli/cli-process.ts';
 import { startCluster } from '../support/cluster.ts';
 
 const SCRIPT = fileURLToPath(new URL('../../examples/dns-record/publish-name.sh', import.meta.url));
@@ -18,8 +18,8 @@ test('the record that CoreDNS reads names the leader, and expires with the last 
   const { dir } = cluster.backend;
   await symlink(MAIN, path.join(dir, 'quorate'));
   const env = { PATH: `${dir}:${process.env['PATH']}`, QUORATE_ENDPOINTS: cluster.endpoints };
-  const candidate = (host: string): Running =>
-    new Running(['elect', 'db', '--', SCRIPT, 'DB.example.test', host], env);
+  const candidate = (host: string): RunningCommand =>
+    new RunningCommand(['elect', 'db', '--', SCRIPT, 'DB.example.test', host], env);
   const record = async (): Promise<unknown> => (await db.get('/skydns/test/example/db'))?.json();
 
   await using first = candidate('192.0.2.1');
@@ -41,14 +41,14 @@ test('the record survives a leader crash, and a restarted candidate publishes it
   const args = ['elect', 'db', '--ttl', '6s', '--', SCRIPT, 'db.test', '192.0.2.1'];
   const revision = async (): Promise<number> => (await db.get('/skydns/test/db'))?.modRevision ?? 0;
 
-  await using first = new Running(args, env);
+  await using first = new RunningCommand(args, env);
   const published = await waitFor('a record', async () => (await revision()) || undefined);
   const crashed = await cluster.leader();
   await cluster.kill9(crashed);
   expect(await revision()).toBe(published);
   await cluster.kill9(await cluster.leader());
   expect((await first.ended).code).toBe(8);
-  await using _ = new Running(args, env);
+  await using _ = new RunningCommand(args, env);
   await cluster.restart(crashed);
   await waitFor('a new record', async () => (await revision()) > published || undefined);
 });

@@ -37,7 +37,7 @@ test(
     const { program, any, leader } = await startProxy(cluster);
     await using _ = program;
     onTestFailed(() => {
-      process.stderr.write(program.said());
+      process.stderr.write(program.output());
     });
     const tls = cluster.backend.clientKeys ?? expect.unreachable('there is TLS');
     const ca = await readFile(path.join(tls, 'ca.crt'));

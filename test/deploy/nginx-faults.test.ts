@@ -11,7 +11,7 @@ import { describe, expect, test } from 'vitest';
 
 import { connect } from '../../src/client/index.ts';
 import { quorate } from '../process/cli/cli-process.ts';
-import { openBrowser, reads, TOLERATES_ONE } from '../process/console/browser.ts';
+import { openBrowser, waitForText, TOLERATES_ONE } from '../process/console/browser.ts';
 import { type Cluster, NO_SPONTANEOUS_ELECTION, startCluster } from '../support/cluster.ts';
 import { withFaults } from '../support/faults/with-faults.ts';
 import { waitFor } from '../support/harness/wait-for.mjs';
@@ -232,7 +232,7 @@ describe('the console', { tags: ['chromium'] }, () => {
     const page = await browser.newPage();
     for (const view of ['keys', '']) {
       await page.goto(`http://${nginx.address}/#/${view}`);
-      await reads(page, cause, '.notice.warn');
+      await waitForText(page, cause, '.notice.warn');
       expect(await page.locator('body').innerText()).not.toMatch(
         /No leader is reachable|This node rejected/u,
       );
@@ -252,8 +252,8 @@ describe('the console', { tags: ['chromium'] }, () => {
     await using browser = await openBrowser();
     const page = await browser.newPage({ httpCredentials: { username: 'ann', password: 'secret' } });
     await page.goto(`http://${nginx.address}/#/keys?key=greeting`);
-    await reads(page, 'hello', '.value');
-    await reads(page, 'Single node', 'header');
+    await waitForText(page, 'hello', '.value');
+    await waitForText(page, 'Single node', 'header');
   });
 
   test('works under a prefix with unusual characters, and asks for the trailing slash if a proxy omits it', async () => {
@@ -267,9 +267,9 @@ describe('the console', { tags: ['chromium'] }, () => {
     await using browser = await openBrowser();
     const page = await browser.newPage();
     await page.goto(`http://${nginx.address}/ann@example/http:kv/`);
-    await reads(page, TOLERATES_ONE, '.headline');
+    await waitForText(page, TOLERATES_ONE, '.headline');
     await page.evaluate(`location.hash = '#/keys?key=greeting'`);
-    await reads(page, 'hello', '.value');
+    await waitForText(page, 'hello', '.value');
     expect(await page.getByText('must end with a slash').isVisible()).toBe(false);
     await page.goto(`http://${nginx.address}/bare`);
     await page.getByText('must end with a slash').waitFor();

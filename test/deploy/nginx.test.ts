@@ -13,7 +13,7 @@ import { expect, test } from 'vitest';
 
 import { connect } from '../../src/client/index.ts';
 import { quorate } from '../process/cli/cli-process.ts';
-import { click, openBrowser, reads, TOLERATES_ONE } from '../process/console/browser.ts';
+import { click, openBrowser, waitForText, TOLERATES_ONE } from '../process/console/browser.ts';
 import { type Cluster, NO_SPONTANEOUS_ELECTION, planCluster } from '../support/cluster.ts';
 import { readText } from '../tidy/repository.ts';
 import { startNginx } from './support/nginx.ts';
@@ -101,13 +101,13 @@ test.for(['', '/kv'])(
     await page.goto(`https://${NAME}:${port}${prefix}`);
     await page.fill('#token', accessToken);
     await page.keyboard.press('Enter');
-    await reads(page, TOLERATES_ONE, '.headline');
+    await waitForText(page, TOLERATES_ONE, '.headline');
     await click(page, 'Back up');
     await Promise.all([page.waitForEvent('download'), click(page, 'Download', 'dialog')]);
     await page.evaluate(`location.hash = '#/keys?key=greeting&tab=edit'`);
     await page.locator('textarea').fill('from the console');
     await click(page, 'Save');
-    await reads(page, 'from the console', '.value');
+    await waitForText(page, 'from the console', '.value');
     expect(await page.locator('.notice.warn').count()).toBe(0);
     expect((await changes.next()).done).toBe(false);
 
@@ -116,7 +116,7 @@ test.for(['', '/kv'])(
       await node.kill9();
       await db.put('greeting', `without ${node.id}`);
       expect((await changes.next()).done).toBe(false);
-      await reads(page, `without ${node.id}`, '.value');
+      await waitForText(page, `without ${node.id}`, '.value');
       await node.start();
       await cluster.fullyRecovered();
     }

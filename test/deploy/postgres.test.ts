@@ -11,7 +11,7 @@ import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 
 import { waitFor } from '../support/harness/wait-for.mjs';
-import { Running } from '../process/cli/cli-process.ts';
+import { RunningCommand } from '../process/cli/cli-process.ts';
 
 const EXAMPLE = fileURLToPath(new URL('../../examples/postgres-failover/main.mjs', import.meta.url));
 
@@ -24,7 +24,7 @@ async function ownTemporaryDirectory(): Promise<string> {
 
 test('a standby of PostgreSQL takes over with every committed row, and the example cleans up', async () => {
   const dir = await ownTemporaryDirectory();
-  await using example = new Running([], { TMPDIR: dir }, EXAMPLE);
+  await using example = new RunningCommand([], { TMPDIR: dir }, EXAMPLE);
   const { code, out } = await example.ended;
   expect(out).toMatch(/pg\d becomes the primary\n.* the next row is committed\n/u);
   expect(out).toMatch(/\nRTO \d+\.\d s.*\nRPO 0 of \d+ committed rows lost\n$/u);
@@ -35,7 +35,7 @@ test('a standby of PostgreSQL takes over with every committed row, and the examp
 
 test('the example also cleans up when it is interrupted', async () => {
   const dir = await ownTemporaryDirectory();
-  await using example = new Running([], { TMPDIR: dir }, EXAMPLE);
+  await using example = new RunningCommand([], { TMPDIR: dir }, EXAMPLE);
   await waitFor('PostgreSQL creates its files', async () => {
     const [postgres = ''] = (await readdir(dir)).filter((name) => name.startsWith('quorate-postgres-'));
     const servers = ['pg1', 'pg2', 'pg3'].map((name) => path.join(dir, postgres, name));

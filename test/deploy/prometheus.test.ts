@@ -80,7 +80,7 @@ test('Prometheus scrapes both ports of a secured cluster, evaluates every rule a
   };
   await waitFor('all targets are scraped', async () => {
     const up = await ask('up == 1').catch((cause: unknown) => {
-      throw new Error(prometheus.said().slice(-2_000), { cause });
+      throw new Error(prometheus.output().slice(-2_000), { cause });
     });
     return up.length === 6 ? true : undefined;
   });

@@ -39,7 +39,7 @@ test('etcdctl manages users and roles, and has the permissions of its user', asy
   expect(await etcdctl(nodes, APP, 'put', 'app/a', '1')).toBe('OK\n');
   expect(await etcdctl(nodes, APP, 'lock', 'app/lock', 'echo', 'held')).toBe('held\n');
   using watch = new RunningEtcdctl(nodes, APP, 'watch', '--rev=1', 'app/a');
-  await watch.says('PUT\napp/a\n1\n');
+  await watch.waitForOutput('PUT\napp/a\n1\n');
   await etcdctl(nodes, APP, 'endpoint', 'health');
   await etcdctl(nodes, ROOT, 'endpoint', 'status');
   expect(await etcdctl(nodes, ROOT, 'user', 'list')).toBe('app\nroot\n');

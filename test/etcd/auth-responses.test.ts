@@ -31,7 +31,7 @@ describe.each(['gRPC', 'JSON'] as const)('over %s', (via) => {
 
   beforeAll(async () => {
     servers = await Comparison.start(await etcdToCompareAccess());
-    await servers.level();
+    await servers.alignRevisions();
     both = new UserComparison(servers.servers, via);
   });
   afterAll(async () => await servers[Symbol.asyncDispose]());

@@ -15,7 +15,7 @@ test('etcdctl watches, holds a lock, leads an election and keeps a lease', async
   using watch = new RunningEtcdctl(nodes, 'watch', '--prefix', 'a', '--rev=1', '--prev-kv');
   await etcdctl(nodes, 'put', 'a', '1');
   await etcdctl(nodes, 'del', 'a');
-  await watch.says('PUT\na\n1\nDELETE\na\n1\na\n\n');
+  await watch.waitForOutput('PUT\na\n1\nDELETE\na\n1\na\n\n');
 
   using holder = new RunningEtcdctl(nodes, 'lock', 'l');
   await waitFor('the lock', () => (holder.output.startsWith('l/') ? true : undefined));
@@ -23,7 +23,7 @@ test('etcdctl watches, holds a lock, leads an election and keeps a lease', async
   await waitFor('two in the wait queue', async () => ((await linesOf('l/')) === 2 ? true : undefined));
   expect(waiting.output).toBe('');
   holder.interrupt();
-  await waiting.says('locked\n');
+  await waiting.waitForOutput('locked\n');
 
   using leader = new RunningEtcdctl(nodes, 'elect', 'e', 'one');
   await waitFor('the leader', () => (leader.output.endsWith('one\n') ? true : undefined));

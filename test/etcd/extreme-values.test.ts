@@ -11,7 +11,7 @@ import { encodeOperation } from '../../src/wire/operations/operation-codec.ts';
 import { ADMIN_REQUEST_HEADER } from '../../src/wire/versions.ts';
 import { EtcdConnection } from '../support/etcd/connection.ts';
 import { MEMBER_ADD, PUT, RANGE, type Rpc, TXN, WATCH } from '../support/etcd/methods.ts';
-import { greetedSocket } from '../support/wire-client.ts';
+import { openSocketWithHello } from '../support/wire-client.ts';
 import { exact, type Fields } from './fuzz/requests.ts';
 import { responseOf } from './fuzz/transports.ts';
 import { bytes, keys, ops, put } from './support/requests.ts';
@@ -149,7 +149,7 @@ test('over a WebSocket, a request with an invalid field fails, and the others of
     [WRITE, 7, 2 ** 31, 0, 0, writes],
     [WATCHES, 8, [key, null], 0, 0, false, 0, 1],
   ];
-  const socket = await greetedSocket(address);
+  const socket = await openSocketWithHello(address);
   const heard = new Map<number, string>();
   socket.on('message', (data: Buffer) => {
     const frame = decodeServerFrame(data, { maxFrameBytes: MAX_SERVER_FRAME_BYTES });

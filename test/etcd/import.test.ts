@@ -13,7 +13,7 @@ import { expect, test } from 'vitest';
 import { etcdToCompareAccess } from '../support/programs/newest-etcd.mjs';
 import { freePorts } from '../support/harness/free-ports.mjs';
 import { waitFor } from '../support/harness/wait-for.mjs';
-import { type Ended, quorate, Running } from '../process/cli/cli-process.ts';
+import { type CommandResult, quorate, RunningCommand } from '../process/cli/cli-process.ts';
 import { type Cluster, startCluster } from '../support/cluster.ts';
 import { EtcdProcess } from './support/etcd-process.ts';
 import { type Alterations, EtcdProxy, withLists } from './support/etcd-proxy.ts';
@@ -32,7 +32,7 @@ function argsOf({ nodes }: Cluster, words: string): readonly string[] {
   return [...words.split(' '), '--endpoints', nodes.map(({ client }) => client).join(',')];
 }
 
-async function run(cluster: Cluster, words: string): Promise<Ended> {
+async function run(cluster: Cluster, words: string): Promise<CommandResult> {
   return await quorate(argsOf(cluster, words));
 }
 
@@ -98,8 +98,8 @@ test('an import follows a running etcd through a compaction and the loss of the 
   await using etcd = await EtcdProcess.start(await etcdToCompareAccess());
   await using cluster = await startCluster();
   const source = await fill(etcd);
-  await using command = new Running(argsOf(cluster, `import etcd --from ${etcd.client}`));
-  await command.logs(/Stop the writers/u);
+  await using command = new RunningCommand(argsOf(cluster, `import etcd --from ${etcd.client}`));
+  await command.waitForStderr(/Stop the writers/u);
   expect(await run(cluster, 'get a --timeout 1s')).toMatchObject({
     code: 5,
     err: expect.stringContaining('IMPORTING'),
@@ -115,7 +115,7 @@ test('an import follows a running etcd through a compaction and the loss of the 
   const leader = await cluster.leader();
   await leader.kill9();
   command.signal('SIGCONT');
-  await command.logs(/has compacted/u);
+  await command.waitForStderr(/has compacted/u);
   await leader.start();
   for (const words of ['put new 2', 'del a']) await source(words);
   command.end('\n');
@@ -131,8 +131,8 @@ test('an import follows a running etcd through a compaction and the loss of the 
   await expect(target('get a --rev=18')).rejects.toThrow('compacted');
   expect(await target('put a 4 -w fields')).toContain('"Revision" : 20');
   expect(await target('get new --rev=19')).toBe('new\n2\n');
-  await using watch = new Running(argsOf(cluster, 'watch a --from 19 -o json'));
-  await watch.prints(/"value":"4"/u);
+  await using watch = new RunningCommand(argsOf(cluster, 'watch a --from 19 -o json'));
+  await watch.waitForStdout(/"value":"4"/u);
   expect(await run(cluster, `import etcd --from ${etcd.client} --idle-timeout 1s`)).toMatchObject({
     code: 4,
     err: expect.stringMatching(/IMPORT_REJECTED.*is not empty/u),
@@ -147,8 +147,8 @@ test('an interrupted import rejects clients after a restart, and can be given up
   const from = `import etcd --from ${etcd.client}`;
   expect((await run(cluster, from)).err).toMatch(/UNAUTHENTICATED[^]*--from-user/u);
   expect((await run(cluster, `${from} --from-user app:pw`)).err).toContain('PERMISSION_DENIED');
-  await using interrupted = new Running(argsOf(cluster, from), { QUORATE_FROM_USER: 'root:pw' });
-  await interrupted.logs(/Stop the writers/u);
+  await using interrupted = new RunningCommand(argsOf(cluster, from), { QUORATE_FROM_USER: 'root:pw' });
+  await interrupted.waitForStderr(/Stop the writers/u);
   interrupted.signal('SIGINT');
   expect(await interrupted.ended).toMatchObject({
     code: 130,
@@ -190,7 +190,7 @@ test('a snapshot keeps the revision of a deletion that was compacted, and a corr
 
 test('the file of a member is rejected if etcd was killed, and imported if it was stopped', async () => {
   await using cluster = await startCluster({ nodes: 1 });
-  const importAfter = async (end: 'kill9' | 'stop'): Promise<Ended> => {
+  const importAfter = async (end: 'kill9' | 'stop'): Promise<CommandResult> => {
     const data = path.join(cluster.backend.dir, end);
     await using etcd = await EtcdProcess.start(await etcdToCompareAccess(), { 'data-dir': data });
     await post(etcd, 'kv/put', { key: btoa('last'), value: btoa('1') });
@@ -258,10 +258,10 @@ test.each<[string, Alterations, string[], string]>([
 test('a role that cannot be imported aborts the import when it is added, without Enter', async () => {
   await using etcd = await EtcdProcess.start(await etcdToCompareAccess());
   await using cluster = await startCluster({ nodes: 1 });
-  await using command = new Running(argsOf(cluster, `import etcd --from ${etcd.client}`));
-  await command.logs(/Stop the writers/u);
+  await using command = new RunningCommand(argsOf(cluster, `import etcd --from ${etcd.client}`));
+  await command.waitForStderr(/Stop the writers/u);
   await post(etcd, 'auth/role/add', { name: 'r'.repeat(1_000) });
-  await command.logs(/too long/u);
+  await command.waitForStderr(/too long/u);
   expect(await command.ended).toMatchObject({ code: 4 });
 });
 
@@ -273,8 +273,10 @@ test.each([
   await using cluster = await startCluster({ nodes: 1 });
   const source = ctlOf(etcd.client);
   await enableAuth(source);
-  await using command = new Running(argsOf(cluster, `import etcd --from ${etcd.client} --from-user root:pw`));
-  await command.logs(/Stop the writers/u);
+  await using command = new RunningCommand(
+    argsOf(cluster, `import etcd --from ${etcd.client} --from-user root:pw`),
+  );
+  await command.waitForStderr(/Stop the writers/u);
   const { token } = JSON.parse(await post(etcd, 'auth/authenticate', { name: 'root', password: 'pw' }));
   await post(etcd, 'auth/user/changepw', { name: 'app', password: 'new' }, token);
   await source('--user=root:pw role grant-permission app read app/ --prefix');
@@ -290,8 +292,10 @@ test.each([
 test('an import that has a password goes on through auth enable, and carries it over', async () => {
   await using etcd = await EtcdProcess.start(await etcdToCompareAccess());
   await using cluster = await startCluster({ nodes: 1 });
-  await using command = new Running(argsOf(cluster, `import etcd --from ${etcd.client} --from-user root:pw`));
-  await command.logs(/Stop the writers/u);
+  await using command = new RunningCommand(
+    argsOf(cluster, `import etcd --from ${etcd.client} --from-user root:pw`),
+  );
+  await command.waitForStderr(/Stop the writers/u);
   await enableAuth(ctlOf(etcd.client));
   command.end('\n');
   expect(await command.ended).toMatchObject({ code: 0 });
@@ -302,8 +306,8 @@ test('a lease that is granted anew during the import gets its new time to live',
   await using etcd = await EtcdProcess.start(await etcdToCompareAccess());
   await using cluster = await startCluster({ nodes: 1 });
   await post(etcd, 'lease/grant', { ID: 7, TTL: 600 });
-  await using command = new Running(argsOf(cluster, `import etcd --from ${etcd.client}`));
-  await command.logs(/Stop the writers/u);
+  await using command = new RunningCommand(argsOf(cluster, `import etcd --from ${etcd.client}`));
+  await command.waitForStderr(/Stop the writers/u);
   await post(etcd, 'lease/revoke', { ID: 7 });
   await post(etcd, 'lease/grant', { ID: 7, TTL: 3_000 });
   await post(etcd, 'kv/put', { key: btoa('held'), lease: 7 });
@@ -335,8 +339,10 @@ test('a write to etcd just after the import makes the command fail and name the 
   expect((await run(cluster, `import etcd --from ${etcd.client}`)).err).toMatch(
     /standard input was closed[^]*--idle-timeout/u,
   );
-  await using command = new Running(argsOf(cluster, `import etcd --from ${etcd.client} --idle-timeout 1s`));
-  await command.logs(/is serving clients/u);
+  await using command = new RunningCommand(
+    argsOf(cluster, `import etcd --from ${etcd.client} --idle-timeout 1s`),
+  );
+  await command.waitForStderr(/is serving clients/u);
   await post(etcd, 'kv/put', { key: btoa('late') });
   expect(await command.ended).toMatchObject({
     code: 4,
@@ -405,7 +411,7 @@ test('both ways work with TLS and passwords, and a certificate must fit the addr
   const own = `--tls ${certs}/root`;
   const login = (side: string, password = 'pw'): string =>
     `${own} --${side}-ca ${certs}/client/ca.crt --${side}-cert ${certs}/client/tls.crt --${side}-key ${certs}/client/tls.key --${side}-user root:${password}`;
-  const importFrom = (words: string): Promise<Ended> =>
+  const importFrom = (words: string): Promise<CommandResult> =>
     run(cluster, `import etcd --idle-timeout 1s --from ${words}`);
 
   expect((await importFrom(`${from} ${own}`)).err).toMatch(/unable to verify|self-signed/u);

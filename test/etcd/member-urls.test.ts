@@ -21,7 +21,7 @@ test('a member that is down keeps its client URL on a node that restarts, and on
   expect.soft(await urlsOfN3(n1)).toEqual([`http://${n3.client}`]);
   expect.soft((await quorate(['member', 'list', '--endpoints', n1.client])).out).toContain(n3.client);
 
-  const n4 = await cluster.backend.newcomer('n4');
+  const n4 = await cluster.backend.addNode('n4');
   await Promise.all([n4.start(), quorate(['member', 'add', 'n4', '--endpoints', n1.client])]);
   expect(await urlsOfN3(n4)).toEqual([`http://${n3.client}`]);
 });

@@ -241,7 +241,7 @@ test('members are added, listed, updated, promoted and removed as in etcd', {
   timeout: 180_000,
 }, async () => {
   await using cluster = await startCluster({ args: NO_SPONTANEOUS_ELECTION });
-  const newcomer = await cluster.backend.newcomer('n4');
+  const newcomer = await cluster.backend.addNode('n4');
   const group = await ProcessGroup.create();
   try {
     const [etcd, quorate] = await Promise.all([

@@ -40,7 +40,7 @@ afterAll(async () => {
 });
 beforeEach(async () => {
   await both.ask(DELETE, { key: FIRST, range_end: FIRST });
-  revision = await both.level();
+  revision = await both.alignRevisions();
   both.differences.length = 0;
 });
 
@@ -334,7 +334,7 @@ test('leases', async () => {
 test('requests in JSON that are written in other ways, or wrongly', async () => {
   // Debian builds etcd 3.5 with a newer gateway, which accepts more than that of etcd's own releases.
   await using older = await Comparison.start();
-  await older.level();
+  await older.alignRevisions();
   const key = bytes('a').toString('base64');
   for (const body of [
     `{"key":"${key}","value":"${key}"}`,
@@ -426,7 +426,7 @@ test('responses that differ from etcd', async () => {
       both.ask(TXN, { success: [ops.put('new'), ops.range('new', '', { revision: revision + 1 })] }),
   };
   for (const [reason, ask] of Object.entries(reasons)) {
-    revision = await both.level();
+    revision = await both.alignRevisions();
     both.differences.length = 0;
     await ask();
     expect(both.differences, reason).toHaveLength(1);

@@ -7,7 +7,7 @@ import { expect, test } from 'vitest';
 import {
   attackNamed,
   attackNames,
-  faultsOf,
+  violationsOf,
   missesOf,
   runAnonymously,
   runAttack,
@@ -23,7 +23,7 @@ for (const name of await attackNames()) {
   const options = { tags: ['linux'], timeout: TIMEOUT_MS };
   testOverTrials(`neither a node nor an honest client fails by ${attack.title}`, options, async (bound) => {
     const outcome = await runAttack(name, 'small');
-    expect(faultsOf(outcome)).toEqual([]);
+    expect(violationsOf(outcome)).toEqual([]);
     for (const miss of missesOf(outcome, attack)) bound(() => expect.fail(miss));
   });
 }
@@ -33,6 +33,6 @@ test('no attack crashes a node with TLS when it is made without credentials', {
   timeout: TIMEOUT_MS,
 }, async () => {
   const outcome = await runAnonymously(await attackNames(), 'small');
-  expect(faultsOf(outcome)).toEqual([]);
+  expect(violationsOf(outcome)).toEqual([]);
   expect(outcome.unauthenticated, 'the attacks reached the nodes').toBeGreaterThan(0);
 });

@@ -7,13 +7,13 @@ import { expect, onTestFinished, test } from 'vitest';
 import { runCli } from '../../src/cli/program.ts';
 import { MachineRoom, type Rack } from '../support/powercuts/disks.mjs';
 import { fakeIo } from '../unit/cli/fake-io.ts';
-import { survivor } from '../unit/server/restore/inspection/survivor.ts';
+import { survivorDirectory } from '../unit/server/restore/inspection/survivor.ts';
 
 const on = ({ disks }: Rack, name: string): string => `${disks[0]?.dir}/${name}`;
 
 async function snapshot(...args: readonly string[]): Promise<void> {
   const io = fakeIo();
-  expect(await runCli(['snapshot', ...args], io), io.said.err()).toBe(0);
+  expect(await runCli(['snapshot', ...args], io), io.captured.err()).toBe(0);
 }
 
 test.each(['ext4', 'xfs'] as const)(
@@ -22,7 +22,7 @@ test.each(['ext4', 'xfs'] as const)(
     const room = await MachineRoom.open(fileSystem);
     onTestFinished(() => room.close());
     let rack = await room.newRack(1);
-    await snapshot('save', on(rack, 'saved'), '--data', await survivor());
+    await snapshot('save', on(rack, 'saved'), '--data', await survivorDirectory());
     rack = await room.afterPowerCut(rack);
     await snapshot('restore', on(rack, 'saved'), '--dir', on(rack, 'new'), '--peers', 'n1=127.0.0.1:7401');
     rack = await room.afterPowerCut(rack);

@@ -27,7 +27,7 @@ testOverTrials(
       report(
         `from the end of one leader to the first write of the next: ${tookMs.map(milliseconds).join(', ')}`,
       );
-      expect(await trial.complaints()).toEqual([]);
+      expect(await trial.violations()).toEqual([]);
       for (const each of tookMs) bound(() => expect(each).toBeLessThan(TTL_MS + FAILOVER_MS));
     } finally {
       await trial.end();

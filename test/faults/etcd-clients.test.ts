@@ -72,9 +72,9 @@ test('every response to clients of etcd is possible while leaders fail, and a wa
   const last = Math.max(...changed);
   await waitFor('the watch has reported everything', () => (followed.revision >= last ? true : undefined));
   expect(changed.filter((revision) => !followed.reported.has(revision))).toEqual([]);
-  expect(followed.complaints).toEqual([]);
+  expect(followed.violations).toEqual([]);
   followed[Symbol.dispose]();
-  expect(await complaintsOfLogs(cluster, history())).toEqual([]);
+  expect(await violationsInLogs(cluster, history())).toEqual([]);
   const unknown = history().filter(({ outcome }) => outcome.type === 'unknown').length;
   report(`${history().length} calls, ${unknown} without a response, ${followed.reopened} times a new watch`);
   for (const client of clients) client[Symbol.dispose]();
@@ -115,7 +115,7 @@ function isMutation({ outcome }: ClientOperation): boolean {
   );
 }
 
-async function complaintsOfLogs(
+async function violationsInLogs(
   cluster: Cluster,
   history: readonly ClientOperation[],
 ): Promise<readonly string[]> {
@@ -126,6 +126,6 @@ async function complaintsOfLogs(
     await node.kill9();
     logs.push(await readStoredLog(node.id, node.dataDir));
   }
-  const { log, complaints } = auditLogs(logs, committed, cluster.nodes.length);
-  return [...complaints, ...verifyHistory(history, log)];
+  const { log, violations } = auditLogs(logs, committed, cluster.nodes.length);
+  return [...violations, ...verifyHistory(history, log)];
 }

@@ -16,7 +16,7 @@ const READS = 200;
 /** Makes clients reach the node with a round trip of 80 ms. */
 async function farAway({ id, client }: LocalNode): Promise<LinkProxy> {
   const [forth, back] = [new Lane('client', id), new Lane(id, 'client')];
-  for (const lane of [forth, back]) lane.become({ kind: 'delay', ms: 40, jitterMs: 0 });
+  for (const lane of [forth, back]) lane.setCondition({ kind: 'delay', ms: 40, jitterMs: 0 });
   return await LinkProxy.listen(parseEndpoint(client), forth, back);
 }
 

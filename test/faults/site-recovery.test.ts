@@ -75,7 +75,7 @@ testOverTrials(
     while (oldWrites.size < 100) await writeInA();
 
     const cutAtMs = Date.now();
-    sites.cut('a');
+    sites.isolate('a');
     await writeInA();
     expect(await sites.quorate('recover')).toMatchObject({
       code: 4,
@@ -182,7 +182,7 @@ test.for(['without a kill', 'with a kill at each step'])(
     await waitFor('some load', () => load.writes.length > 100 || undefined);
 
     const { clusterId } = await (await sites.leaderIn('a')).status();
-    sites.cut('a');
+    sites.isolate('a');
     const cutOff = inA.put('cut-off', 'x', { timeoutMs: 5_000 }).catch((error: unknown) => error);
     if (variant === 'with a kill at each step') {
       for (const step of ['retire', 'choose'] as const)

@@ -9,7 +9,7 @@ import { endpointsOf } from '../support/harness/cluster.mjs';
 import { waitFor } from '../support/harness/wait-for.mjs';
 import { sendRecoveryRequest } from '../../src/cli/recover/recover.ts';
 import type { RecoveryStep } from '../../src/server/restore/recovery/steps.ts';
-import { type Ended, quorate } from '../process/cli/cli-process.ts';
+import { type CommandResult, quorate } from '../process/cli/cli-process.ts';
 import { caughtUp, stateOf } from '../support/agreement.ts';
 import { type LocalNode, startCluster } from '../support/cluster.ts';
 import { startZones } from '../support/zones.ts';
@@ -18,7 +18,7 @@ const SLOW = { timeout: 180_000 };
 const NOT_NEEDED = { code: 4, err: expect.stringContaining('the cluster does not need recovery') };
 
 /** Runs a command at the nodes' own addresses, which no cut affects. */
-function run(nodes: readonly LocalNode[], ...args: readonly string[]): Promise<Ended> {
+function run(nodes: readonly LocalNode[], ...args: readonly string[]): Promise<CommandResult> {
   return quorate([...args, '--endpoints', endpointsOf(nodes.map(({ addresses }) => addresses))]);
 }
 
@@ -83,7 +83,7 @@ test(
     await using sites = await startZones('aab', { roundTripMs: 0 });
     const n3 = sites.cluster.node('n3');
     await caughtUp(sites.cluster);
-    sites.cut('b');
+    sites.isolate('b');
     await n3.kill9();
     n3.launch();
     await waitFor('n3 runs', async () => (await n3.status()).phase === 'serving' || undefined);
@@ -99,7 +99,7 @@ test('two recovered clusters raise an alarm on both sides, until a person has ch
   const [a, b] = [sites.nodesIn('a'), sites.nodesIn('b')];
   await sites.place('--voters', 'a=2,b=2');
   await caughtUp(sites.cluster);
-  sites.cut('a');
+  sites.isolate('a');
   await sites.kill('b');
   expect(await run(a, 'recover', '--without', 'n3,n4')).toMatchObject({ code: 0 });
   for (const node of b) node.launch();

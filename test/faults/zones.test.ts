@@ -57,7 +57,7 @@ for (const fault of ['kill', 'cut'] as const) {
 
         const lostAtMs = performance.now();
         if (fault === 'kill') await sites.kill(lost);
-        else sites.cut(lost);
+        else sites.isolate(lost);
         const outageMs = (await load.firstWriteSentAfter(performance.now())).acknowledgedAtMs - lostAtMs;
         const observer = await sites.leaderIn(lost === 'a' ? 'b' : 'a');
         await waitFor('the loss of the connections', async () =>

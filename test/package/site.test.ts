@@ -10,7 +10,7 @@ import { promisify } from 'node:util';
 import type { Page } from 'playwright-core';
 import { beforeAll, expect, test } from 'vitest';
 
-import { look, openBrowser } from '../process/console/browser.ts';
+import { checkLayout, openBrowser } from '../process/console/browser.ts';
 import { ENTRY_POINTS } from '../tidy/manifest.ts';
 import { paths, readText, ROOT } from '../tidy/repository.ts';
 
@@ -112,7 +112,7 @@ test.each([
 
 test('search ranks API pages after the guides, and omits the internals', async () => {
   const results = await search('startTestCluster');
-  await look(page, 'site-search');
+  await checkLayout(page, 'site-search');
   expect(results[0]).toMatch(/^\/docs\/guide\//u);
   expect(results).toContain('/api/quorate/testing/functions/startTestCluster.html');
   expect((await search('Raft')).join('\n')).not.toContain('/internals/');
@@ -126,7 +126,7 @@ test.each([
   for (const width of [390, 1440]) {
     await page.setViewportSize({ width, height: 900 });
     expect((await page.goto(url))?.status()).toBe(200);
-    await look(page, `site-${name}-${width}`);
+    await checkLayout(page, `site-${name}-${width}`);
   }
   expect(await page.pageErrors()).toEqual([]);
 });

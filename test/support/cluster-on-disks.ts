@@ -22,7 +22,7 @@ export class ClusterOnDisks implements AsyncDisposable {
   static async start(...args: readonly string[]): Promise<ClusterOnDisks> {
     const dir = await mkdtemp(path.join(tmpdir(), 'quorate-disks-'));
     const leftovers = new Leftovers();
-    leftovers.dir(dir);
+    leftovers.addDirectory(dir);
     const disks = await SmallDisk.mountAll(['n1', 'n2', 'n3'], dir);
     if (typeof disks === 'string') {
       await leftovers.close();

@@ -18,12 +18,12 @@ export async function startCluster(options?: ProcessOptions): Promise<Cluster> {
   return await (await planCluster(options)).startOrDispose();
 }
 
-/** Does the same without starting the nodes. */
+/** Like `startCluster`, but does not start the nodes. */
 export async function planCluster(options?: ProcessOptions): Promise<Cluster> {
   return clusterOfTest(await Processes.plan(options));
 }
 
-/** Does the same with any back end. */
+/** Wraps a back end in a cluster that prints the nodes' logs if the current test fails. */
 export function clusterOfTest<B extends Backend>(backend: B): Cluster<B> {
   const cluster = new Cluster(backend);
   onTestFailed(() => {
@@ -33,8 +33,9 @@ export function clusterOfTest<B extends Backend>(backend: B): Cluster<B> {
 }
 
 /**
- * Arguments for a test that relies on who leads: a stall of the machine then causes no election. A killed leader is
- * still replaced at once, because its connections close.
+ * Node arguments for tests that need a stable leader. The election timeouts are long enough that a brief
+ * stall of the machine causes no election. A killed leader is still replaced at once, because its connections
+ * close.
  */
 export const NO_SPONTANEOUS_ELECTION = [
   '--min-election-timeout-ms',

@@ -14,7 +14,7 @@ const at = fc.nat({ max: 4_095 });
 const count = fc.integer({ min: 1, max: 12 });
 
 /** MessagePack's type bytes and numbers at the limits of their encodings. Random bytes rarely include them. */
-const telling = fc.constantFrom(
+const boundaryByte = fc.constantFrom(
   0x00,
   0x7f,
   0x80,
@@ -32,7 +32,7 @@ const telling = fc.constantFrom(
   0xdf,
   0xff,
 );
-const byte = fc.oneof(telling, fc.integer({ min: 0, max: 255 }));
+const byte = fc.oneof(boundaryByte, fc.integer({ min: 0, max: 255 }));
 
 const corruption: Arbitrary<Corruption> = fc.oneof(
   fc.record({ type: fc.constant('flip' as const), at, bit: fc.integer({ min: 0, max: 7 }) }),

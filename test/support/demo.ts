@@ -19,14 +19,14 @@ export async function startDemo(quorate: string, cwd: string, firstPort?: number
     cwd,
     stdio: ['ignore', 'pipe', 'pipe'],
   });
-  leftovers.born(child.pid);
-  const said: string[] = [];
-  createInterface({ input: child.stderr }).on('line', (line) => said.push(line));
+  leftovers.addProcess(child.pid);
+  const stderrLines: string[] = [];
+  createInterface({ input: child.stderr }).on('line', (line) => stderrLines.push(line));
   const exit = new Promise<void>((resolve) => child.once('close', () => resolve()));
   const stop = async (): Promise<void> => {
     child.kill('SIGTERM');
     await exit;
-    leftovers.gone(child.pid);
+    leftovers.removeProcess(child.pid);
     await leftovers.close();
   };
   for await (const line of createInterface({ input: child.stdout })) {
@@ -36,7 +36,7 @@ export async function startDemo(quorate: string, cwd: string, firstPort?: number
     return { endpoints, [Symbol.asyncDispose]: stop };
   }
   await stop();
-  throw new Error(`demo ended before it was ready:\n${said.join('\n')}`);
+  throw new Error(`demo ended before it was ready:\n${stderrLines.join('\n')}`);
 }
 
 /** Node i uses port + 10 i for clients, and the next port for peers. */

@@ -60,26 +60,26 @@ export async function loadRecords(
 
 /** Compares the store with the acknowledged writes. Returns one line for each difference. */
 export async function differences(db: Database, load: LoadResult): Promise<readonly string[]> {
-  const complaints: string[] = [];
+  const lines: string[] = [];
   const found = new Set<string>();
   const holders = new Map<number, string>();
   for await (const entry of db.scan({ prefix: MIME_PREFIX })) {
     const { key } = entry;
-    const promised = load.revisions.get(key);
+    const acknowledged = load.revisions.get(key);
     found.add(key);
-    if (promised !== entry.modRevision) {
-      complaints.push(`${key}: at revision ${entry.modRevision}, acknowledged at ${promised}`);
+    if (acknowledged !== entry.modRevision) {
+      lines.push(`${key}: at revision ${entry.modRevision}, acknowledged at ${acknowledged}`);
     }
     if (entry.createRevision !== entry.modRevision || entry.version !== 1) {
-      complaints.push(`${key}: written ${entry.version} times`);
+      lines.push(`${key}: written ${entry.version} times`);
     }
-    if (entry.text() !== MIME_RECORDS.get(key)) complaints.push(`${key}: holds another value`);
+    if (entry.text() !== MIME_RECORDS.get(key)) lines.push(`${key}: holds another value`);
     const holder = holders.get(entry.modRevision);
-    if (holder !== undefined) complaints.push(`${key}: shares revision ${entry.modRevision} with ${holder}`);
+    if (holder !== undefined) lines.push(`${key}: shares revision ${entry.modRevision} with ${holder}`);
     holders.set(entry.modRevision, key);
   }
-  for (const key of load.revisions.keys()) if (!found.has(key)) complaints.push(`${key}: lost`);
-  return complaints;
+  for (const key of load.revisions.keys()) if (!found.has(key)) lines.push(`${key}: lost`);
+  return lines;
 }
 
 function mimeRecords(): ReadonlyMap<string, string> {

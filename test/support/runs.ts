@@ -1,4 +1,4 @@
-/** How many random cases the tests try, and which. The same code always gets the same cases, unless a seed is given. */
+/** The number and the seeds of random test cases. Runs are repeatable unless `QUORATE_SEED` changes. */
 
 /** `QUORATE_SEED`, which the nightly job sets to a new number. Null if the usual seeds are wanted. */
 export const FRESH_SEED =

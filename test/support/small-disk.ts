@@ -18,7 +18,8 @@ export class SmallDisk {
   }
 
   /**
-   * Creates one disk per name in `dir`, which the leftovers clean up. Returns the reason if that is not possible.
+   * Mounts one disk per name in `dir`, or returns the reason why that is not possible. `Leftovers` unmounts
+   * them when it removes `dir`.
    */
   static async mountAll(
     names: readonly string[],
@@ -36,7 +37,7 @@ export class SmallDisk {
   }
 
   /** Resizes the disk so that this amount of space is free. */
-  async leave(bytes: number): Promise<void> {
+  async leaveFree(bytes: number): Promise<void> {
     // A disk cannot be smaller than its content, so this fails and is repeated if a process has written in the
     // meantime.
     await waitFor(`a disk with ${bytes} bytes left`, async () => {
@@ -47,7 +48,7 @@ export class SmallDisk {
   }
 
   async free(): Promise<void> {
-    await this.leave(ROOMY_BYTES);
+    await this.leaveFree(ROOMY_BYTES);
   }
 }
 

@@ -16,11 +16,11 @@ export class TestAuthority {
   readonly #hosts: readonly string[];
   readonly #own: CertificateWithKey;
 
-  constructor(hosts: readonly string[] = ['127.0.0.1', 'localhost'], livesMs = 90 * DAY_MS) {
+  constructor(hosts: readonly string[] = ['127.0.0.1', 'localhost'], validForMs = 90 * DAY_MS) {
     this.#hosts = hosts;
     const now = Date.now();
     this.#own = issueCertificate(
-      { name: 'test CA', use: 'authority', hosts: [], expiresAt: now + livesMs },
+      { name: 'test CA', use: 'authority', hosts: [], expiresAt: now + validForMs },
       now,
     );
   }

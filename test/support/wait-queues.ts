@@ -14,7 +14,7 @@ export async function waitForContenders(db: Db, prefix: string, count: number): 
 }
 
 /** Everything that locks and elections have left in the store: keys and leases. */
-export async function traces(db: Db): Promise<readonly string[]> {
+export async function leftoverKeysAndLeases(db: Db): Promise<readonly string[]> {
   const found: string[] = [];
   for await (const { key } of db.scan({ prefix: '~' })) found.push(key);
   for await (const { id } of db.leases.list()) found.push(`lease ${id}`);

@@ -19,7 +19,7 @@ const HANDSHAKE_MS = 2_000;
 type Settle = (message: Written | Response | QuorateError) => void;
 
 /** Resolves when the connection is open and the hello is sent. `address` is HOST:PORT for clients. */
-export async function greetedSocket(address: string): Promise<WebSocket> {
+export async function openSocketWithHello(address: string): Promise<WebSocket> {
   const socket = new WebSocket(`ws://${address}`, CLIENT_SUBPROTOCOL, {
     perMessageDeflate: false,
     handshakeTimeout: HANDSHAKE_MS,
@@ -51,7 +51,7 @@ export class WireClient {
   }
 
   static async open(node: LocalNode): Promise<WireClient> {
-    return new WireClient(node, await greetedSocket(node.client));
+    return new WireClient(node, await openSocketWithHello(node.client));
   }
 
   get open(): boolean {
@@ -116,7 +116,7 @@ export class WireClient {
 
   #received(data: Buffer): void {
     const frame = decodeServerFrame(data, { maxFrameBytes: MAX_SERVER_FRAME_BYTES });
-    if (!frame.ok) throw new Error(`${this.node.id} sent what is no frame: ${frame.reason}`);
+    if (!frame.ok) throw new Error(`${this.node.id} sent an invalid frame: ${frame.reason}`);
     for (const message of frame.value) {
       if (message.type === 'writeResponse' || message.type === 'readResponse')
         this.#settle(message.id, message);

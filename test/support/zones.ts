@@ -3,13 +3,13 @@
  *
  *   await using sites = await startZones('aabbc', { clientZone: 'b' });      n1 and n2 in a, n3 and n4 in b, n5 in c
  *   await sites.place('--voters', 'a=2,b=2,c=1', '--leader', 'a,b');
- *   sites.cut('a');
+ *   sites.isolate('a');
  */
 import { expect } from 'vitest';
 
 import { endpointsOf } from './harness/cluster.mjs';
 import { waitFor } from './harness/wait-for.mjs';
-import { type Ended, quorate } from '../process/cli/cli-process.ts';
+import { type CommandResult, quorate } from '../process/cli/cli-process.ts';
 import { type Cluster, type LocalNode, startCluster } from './cluster.ts';
 import { type Condition, HOLD, PASS } from './faults/lane.ts';
 import { CLIENTS, PeerNetwork } from './faults/peer-network.ts';
@@ -66,11 +66,11 @@ export class Zones implements AsyncDisposable {
   }
 
   /** Blocks all links between this zone and the others, also those of the clients. No connection is closed. */
-  cut(zone: string): void {
+  isolate(zone: string): void {
     this.#shape(zone);
   }
 
-  /** Ends the cut. The delays stay. */
+  /** Ends the partition. The delays stay. */
   heal(): void {
     this.#shape(null);
   }
@@ -80,7 +80,7 @@ export class Zones implements AsyncDisposable {
   }
 
   /** Runs a command with the nodes of the clients' zone as its endpoints. */
-  async quorate(...args: readonly string[]): Promise<Ended> {
+  async quorate(...args: readonly string[]): Promise<CommandResult> {
     return await quorate([...args, '--endpoints', endpointsOf(this.nodesIn(this.#clientZone))]);
   }
 
@@ -101,13 +101,13 @@ export class Zones implements AsyncDisposable {
     await this.cluster.dispose();
   }
 
-  #shape(isolateZone: string | null): void {
+  #shape(isolatedZone: string | null): void {
     for (const [from, one] of this.#zones) {
       for (const [to, other] of this.#zones) {
         if (one !== other)
           this.#network
             .lane(from, to)
-            .become(one === isolateZone || other === isolateZone ? HOLD : this.#delay);
+            .setCondition(one === isolatedZone || other === isolatedZone ? HOLD : this.#delay);
       }
     }
   }

@@ -1,29 +1,31 @@
-import { able, unable } from '../../support/faults/faultable-cluster.ts';
+import { SUPPORTED, unsupported } from '../../support/faults/faultable-cluster.ts';
 import type { Capabilities, Capability } from '../../support/faults/faultable-cluster.ts';
 
 /** `machine` tells whether faults of the machine can be simulated, and `fillDisk` whether disks can become full. */
-export function containerCapabilities(machine: Capability, fillDisk: Capability = able): Capabilities {
+export function containerCapabilities(machine: Capability, fillDisk: Capability = SUPPORTED): Capabilities {
   return {
-    isolate: able,
-    partition: able,
-    oneWay: able,
-    bridge: able,
-    ring: able,
-    chain: able,
-    flap: able,
-    lose: able,
-    throttle: able,
-    delay: unable('no netem: many kernels are built without it; processes behind link proxies have delays'),
-    halfOpen: able,
-    cut: able,
-    loseResponses: able,
-    pause: able,
-    resume: able,
-    busyLoop: able,
-    kill9: able,
-    stop: able,
-    restart: able,
-    wipe: able,
+    isolate: SUPPORTED,
+    partition: SUPPORTED,
+    oneWay: SUPPORTED,
+    bridge: SUPPORTED,
+    ring: SUPPORTED,
+    chain: SUPPORTED,
+    flap: SUPPORTED,
+    lose: SUPPORTED,
+    throttle: SUPPORTED,
+    delay: unsupported(
+      'no netem: many kernels are built without it; processes behind link proxies have delays',
+    ),
+    halfOpen: SUPPORTED,
+    cut: SUPPORTED,
+    loseResponses: SUPPORTED,
+    pause: SUPPORTED,
+    resume: SUPPORTED,
+    busyLoop: SUPPORTED,
+    kill9: SUPPORTED,
+    stop: SUPPORTED,
+    restart: SUPPORTED,
+    wipe: SUPPORTED,
     clockJump: machine,
     clockDrift: machine,
     crashAtSync: machine,

@@ -10,7 +10,7 @@ import type { Backend, Faults } from '../../support/harness/backend.ts';
 import { Cluster } from '../../support/harness/cluster.mjs';
 import { initWhile, readStatus, STATUS_UNDER_FAULTS_TIMEOUT_MS } from '../../support/harness/status.mjs';
 import { clusterOfTest, type Status } from '../../support/cluster.ts';
-import { able, type FaultNode, unable } from '../../support/faults/faultable-cluster.ts';
+import { SUPPORTED, type FaultNode, unsupported } from '../../support/faults/faultable-cluster.ts';
 import { containerCapabilities } from './capabilities.ts';
 import { diskOptions } from './disk.ts';
 import { ContainerHost } from './host.ts';
@@ -68,8 +68,8 @@ export class Containers implements Backend {
         const built = buildMachineFaults(dir);
         const library = 'library' in built ? built.library : null;
         const capabilities = containerCapabilities(
-          'library' in built ? able : unable(built.why),
-          ownDisks ? able : unable('the cluster was started without `ownDisks`'),
+          'library' in built ? SUPPORTED : unsupported(built.why),
+          ownDisks ? SUPPORTED : unsupported('the cluster was started without `ownDisks`'),
         );
         const containers = new Containers(deployment, capabilities, (id, pod) => {
           const zone = zones[ids.indexOf(id)];

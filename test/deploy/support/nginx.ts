@@ -35,7 +35,7 @@ export async function startNginx(cluster: Cluster, configure: (address: string) 
   );
   const program = startProgram('nginx', ['-p', dir, '-c', file, '-e', 'stderr']);
   onTestFailed(() => {
-    process.stderr.write(program.said());
+    process.stderr.write(program.output());
   });
   await waitFor('nginx listens', async () => {
     const socket = connect(parseEndpoint(address));

@@ -7,22 +7,22 @@ import { Leftovers } from '../../support/harness/leftovers.mjs';
 /** A program that runs until it is disposed of. */
 export interface Program extends AsyncDisposable {
   /** What it has printed so far. */
-  readonly said: () => string;
+  readonly output: () => string;
 }
 
 export function startProgram(name: string, args: readonly string[]): Program {
   const leftovers = new Leftovers();
   const child = spawn(findProgram(name) ?? name, args, { stdio: ['ignore', 'pipe', 'pipe'] });
-  leftovers.born(child.pid);
+  leftovers.addProcess(child.pid);
   const ended = once(child, 'close');
-  let said = '';
-  for (const stream of [child.stdout, child.stderr]) stream.on('data', (text) => (said += String(text)));
+  let output = '';
+  for (const stream of [child.stdout, child.stderr]) stream.on('data', (text) => (output += String(text)));
   return {
-    said: () => said,
+    output: () => output,
     [Symbol.asyncDispose]: async () => {
       child.kill('SIGTERM');
       await ended;
-      leftovers.gone(child.pid);
+      leftovers.removeProcess(child.pid);
       await leftovers.close();
     },
   };

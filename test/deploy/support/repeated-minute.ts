@@ -52,7 +52,7 @@ export async function firingAlerts(
     return [];
   } catch (error) {
     // promtool tells the result of a query only where it is not the expected one.
-    const [, got] = (error instanceof CommandFailed ? /\bgot: (.*)/u.exec(error.said) : null) ?? [];
+    const [, got] = (error instanceof CommandFailed ? /\bgot: (.*)/u.exec(error.stderr) : null) ?? [];
     if (got === undefined) throw error;
     return Array.from(got.matchAll(/alertname="(\w+)"/gu), ([, name = '']) => name).toSorted();
   }

@@ -110,7 +110,7 @@ export class Fuzzer {
 
   /** Runs epochs until there were `calls` calls, or `MAX_DIFFERENCES` differences. */
   async run(calls: number): Promise<void> {
-    this.#requests.revision = await this.#both.level();
+    this.#requests.revision = await this.#both.alignRevisions();
     for (let epoch = 0; this.callCount < calls && this.differences.length < MAX_DIFFERENCES; epoch += 1) {
       await this.#watched(async () => {
         for (let round = 0; round < ROUNDS_PER_EPOCH; round += 1) await this.#round();

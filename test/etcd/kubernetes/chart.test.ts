@@ -17,7 +17,7 @@ import type { SupervisedProcess } from '../../support/harness/supervised-process
 import { waitFor } from '../../support/harness/wait-for.mjs';
 import { milliseconds, report } from '../../support/report.ts';
 import type { ApiList, ApiObject } from './support/api.ts';
-import { ControlPlane, PATIENCE_MS } from './support/control-plane.ts';
+import { ControlPlane, WAIT_TIMEOUT_MS } from './support/control-plane.ts';
 import { QUORATE_IMAGE } from './support/images.ts';
 import { removeControlGroups, reserveProcessors, startMachines } from './support/machines.ts';
 import { networkOfFile } from './support/network.ts';
@@ -28,7 +28,7 @@ const NODES = 'app.kubernetes.io/component=node';
 const UPGRADE = 'helm upgrade quorate cluster/helm --reset-then-reuse-values';
 const RESTORE = 'sh cluster/helm/restore.sh quorate';
 const PODS = '/api/v1/namespaces/store/pods';
-const TIMEOUT = `--timeout=${PATIENCE_MS}ms`;
+const TIMEOUT = `--timeout=${WAIT_TIMEOUT_MS}ms`;
 
 interface Pod extends ApiObject {
   readonly spec: { readonly nodeName: string };
@@ -152,7 +152,7 @@ test('Prometheus scrapes every pod without credentials, and accepts every dashbo
   await waitFor(
     'three scraped nodes',
     async () => (await query('sum(quorate_has_leader)')).match(/=> 3 /u) ?? undefined,
-    PATIENCE_MS,
+    WAIT_TIMEOUT_MS,
   );
 
   const dashboard = await readFile(network().path('admin/cluster/prometheus/dashboard.json'), 'utf8');
@@ -215,7 +215,7 @@ test('the nodes serve renewed certificates without a restart, and no call fails'
   for (const { metadata, status } of await untilPods(3, isReady)) {
     const served = `openssl s_client -connect ${status.podIP}:7400 | openssl x509`;
     const compare = `cmp <(${served}) <(openssl x509 -in certs/${metadata.name}/tls.crt)`;
-    await waitFor(`the new certificate of ${metadata.name}`, () => runbook.shell(compare), PATIENCE_MS);
+    await waitFor(`the new certificate of ${metadata.name}`, () => runbook.shell(compare), WAIT_TIMEOUT_MS);
   }
   await untilWhole(3);
   await expectNoFailedCall();
@@ -244,7 +244,7 @@ test('scheduled backups run under access rules, and old ones are deleted', async
       const names = await listSnapshots();
       return names.length === 2 && names.every((name) => !before.includes(name)) ? names : undefined;
     },
-    PATIENCE_MS,
+    WAIT_TIMEOUT_MS,
   );
   await runbook.shell(`${UPGRADE} --set backup.every=6h --set backup.keep=28`);
   await kubectl('rollout', 'status', 'deployment/quorate-backup', TIMEOUT);
@@ -324,7 +324,7 @@ test('a restore brings back the data after all volumes were lost, and backups co
   await waitFor(
     'a new snapshot',
     async () => (await listSnapshots()).find((name) => !before.includes(name)),
-    PATIENCE_MS,
+    WAIT_TIMEOUT_MS,
   );
 });
 
@@ -458,7 +458,7 @@ test('a subchart runs on one worker with another user and a sidecar, and its not
     '--for=jsonpath={.status.readyReplicas}=3',
     TIMEOUT,
   ]);
-  await waitFor('a snapshot in the sidecar', readBackups, PATIENCE_MS);
+  await waitFor('a snapshot in the sidecar', readBackups, WAIT_TIMEOUT_MS);
   await expect(exec('--', 'quorate', 'put', 'app/a', 'from the backup user')).rejects.toThrow(
     'PERMISSION_DENIED',
   );
@@ -495,7 +495,7 @@ async function kubectl(...args: readonly string[]): Promise<string> {
 /** Runs the command line in the pod of the client until it succeeds. It gives a node only two seconds to answer. */
 async function quorate(...args: readonly string[]): Promise<string> {
   const exec = ['--namespace=apps', 'exec', 'client', '--', 'quorate', ...args];
-  return await waitFor(`quorate ${args.join(' ')}`, () => plane.kubectl(exec), PATIENCE_MS);
+  return await waitFor(`quorate ${args.join(' ')}`, () => plane.kubectl(exec), WAIT_TIMEOUT_MS);
 }
 
 async function leader(): Promise<string> {
@@ -528,7 +528,7 @@ async function untilArchived(): Promise<string> {
     const { toRevision, toTime } = await archiveEnd();
     return toRevision >= revision ? toTime : undefined;
   };
-  return await waitFor(`revision ${revision} in the archive`, probe, PATIENCE_MS);
+  return await waitFor(`revision ${revision} in the archive`, probe, WAIT_TIMEOUT_MS);
 }
 
 /** Asserts the number of data volumes, and that none is `Terminating`, as a deleted claim is until its pod stops. */
@@ -550,7 +550,7 @@ async function untilPods(count: number, holds: (pod: Pod) => boolean): Promise<r
     const { items } = await plane.api.get<ApiList<Pod>>(`${PODS}?labelSelector=${encodeURIComponent(NODES)}`);
     return items.length === count && items.every(holds) ? items : undefined;
   };
-  return await waitFor(`${count} pods`, probe, PATIENCE_MS);
+  return await waitFor(`${count} pods`, probe, WAIT_TIMEOUT_MS);
 }
 
 /** Waits until all nodes are ready and vote, and asserts that no container has crashed. */
@@ -610,7 +610,7 @@ async function readTotals(): Promise<Totals> {
 
 /** Waits for further calls of the client, and asserts that none has failed since its start, and that its watch is complete. */
 async function expectNoFailedCall(): Promise<void> {
-  const { counted } = await waitFor('the totals of the client', readTotals, PATIENCE_MS);
+  const { counted } = await waitFor('the totals of the client', readTotals, WAIT_TIMEOUT_MS);
   const totals = await waitFor('further calls, and their events', async () => {
     const now = await readTotals();
     return now.failures.length > 0 || (now.counted > counted + 10 && now.watched === now.counted)

@@ -17,7 +17,7 @@ import { waitFor } from '../../support/harness/wait-for.mjs';
 import { milliseconds, report } from '../../support/report.ts';
 import { ApiLoad } from './support/api-load.ts';
 import type { ApiList, ApiObject } from './support/api.ts';
-import { ControlPlane, PATIENCE_MS } from './support/control-plane.ts';
+import { ControlPlane, WAIT_TIMEOUT_MS } from './support/control-plane.ts';
 import { flags, networkOfFile } from './support/network.ts';
 import { peerUrlOf, Store } from './support/store.ts';
 
@@ -158,7 +158,7 @@ async function expectWorkAndExpiry(event: string): Promise<void> {
     const { items } = await plane.api.get<ApiList>(`${EVENTS}?fieldSelector=metadata.name%3D${event}`);
     return items.length === 0 ? true : undefined;
   };
-  await waitFor(`the expiry of the event ${event}`, isGone, PATIENCE_MS);
+  await waitFor(`the expiry of the event ${event}`, isGone, WAIT_TIMEOUT_MS);
 }
 
 function versionOf({ metadata }: ApiObject | ApiList): number {

@@ -71,7 +71,7 @@ const FAULTS: readonly Fault[] = [
     maxFailures: 16,
     inflict: async (leader) => {
       const others = store.members.filter((member) => member !== leader).map(({ host }) => host);
-      const mend = await network().cut(leader.host, others);
+      const mend = await network().partition(leader.host, others);
       await pause(CUT_OFF_MS);
       await mend();
     },

@@ -1,4 +1,4 @@
-/** Asks etcd and Quorate the same, and collects the differences between their responses. */
+/** Sends the same requests to etcd and Quorate, and collects the differences between their responses. */
 import { Cluster } from '../../support/harness/cluster.mjs';
 import type { PartialMessage } from '../../../src/etcd/protobuf/message.ts';
 import type { Json } from '../../../src/etcd/protobuf/types.ts';
@@ -39,7 +39,10 @@ export class Comparison implements AsyncDisposable {
     this.#servers = addresses.map((address) => ({ address, grpc: new EtcdConnection(address) }));
   }
 
-  /** Quorate has one node, because several keep records of their failovers among the keys. */
+  /**
+   * Starts etcd and a single Quorate node. A larger cluster would store records of its failovers among the
+   * keys.
+   */
   static async start(program?: string): Promise<Comparison> {
     const [etcd, cluster] = await Promise.all([EtcdProcess.start(program), Cluster.start({ nodes: 1 })]);
     return new Comparison(etcd, cluster);
@@ -57,8 +60,8 @@ export class Comparison implements AsyncDisposable {
   }
 
   /**
-   * Asks over gRPC and as JSON by turns, unless `via` chooses. Returns the response of etcd. With `anyError`, two different
-   * errors are no difference.
+   * Sends a request to both servers, and returns the response of etcd. Requests alternate between gRPC and
+   * JSON, unless `via` is given. With `anyError`, any two errors count as equal.
    */
   async ask<Request, Response>(
     rpc: Rpc<Request, Response>,
@@ -119,7 +122,7 @@ export class Comparison implements AsyncDisposable {
   }
 
   /** Raises the revision of both servers to the same one, which is returned, and leaves no key behind. */
-  async level(): Promise<number> {
+  async alignRevisions(): Promise<number> {
     const servers = this.#servers.map(({ grpc }) => grpc);
     const revisions = await Promise.all(servers.map(putFiller));
     const highest = Math.max(...revisions);
@@ -206,7 +209,7 @@ function isList(json: Json): json is readonly Json[] {
   return Array.isArray(json);
 }
 
-/** With bytes as text, and the beginning of what is long. */
+/** Formats JSON for a report: decodes the base64 fields, and truncates long output. */
 export function readable(json: Json): string {
   const text = JSON.stringify(json, (name, value: unknown) =>
     BYTES.has(name) && typeof value === 'string' ? Buffer.from(value, 'base64').toString('latin1') : value,

@@ -38,7 +38,7 @@ export class RunningEtcdctl implements Disposable {
   }
 
   /** Waits until it has printed exactly this. */
-  async says(text: string): Promise<void> {
+  async waitForOutput(text: string): Promise<void> {
     await waitFor(JSON.stringify(text), () => {
       if (this.output === text) return true;
       throw new Error(`it has printed ${JSON.stringify(this.output)}`);

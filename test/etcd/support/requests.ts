@@ -1,4 +1,4 @@
-/** Requests to etcd in short. Keys and values are Latin-1. */
+/** Shorthands for etcd requests. Keys and values are Latin-1. */
 import type { PartialMessage } from '../../../src/etcd/protobuf/message.ts';
 import type { Compare, PutRequest, RangeRequest, RequestOp } from '../../../src/etcd/schema/kv.ts';
 
@@ -27,7 +27,7 @@ export const ops = {
   delete: (key: string, end = '', prev_kv = false): PartialMessage<RequestOp> => ({
     request_delete_range: { key: bytes(key), range_end: bytes(end), prev_kv },
   }),
-  /** A transaction that chooses by whether the key exists. */
+  /** A nested transaction that branches on whether the key exists. */
   ifExists: (
     key: string,
     success: PartialMessage<RequestOp>[],

@@ -5,7 +5,7 @@ import { containerCapabilities } from '../../containers/support/capabilities.ts'
 import { startInContainers } from '../../containers/support/cluster.ts';
 import { processCapabilities } from '../../support/faults/process-capabilities.ts';
 import { withFaults } from '../../support/faults/with-faults.ts';
-import { able } from '../../support/faults/faultable-cluster.ts';
+import { SUPPORTED } from '../../support/faults/faultable-cluster.ts';
 import type { Capabilities } from '../../support/faults/faultable-cluster.ts';
 import { publishMatrix } from '../../support/scenarios/publish.ts';
 import type { RunnableRow } from '../../support/scenarios/publish.ts';
@@ -21,8 +21,8 @@ const START: Readonly<Record<ClusterKind, StartCluster>> = {
   containers: startInContainers,
 };
 const CAPABILITIES: Readonly<Record<ClusterKind, Capabilities>> = {
-  processes: processCapabilities(able, able),
-  containers: containerCapabilities(able),
+  processes: processCapabilities(SUPPORTED, SUPPORTED),
+  containers: containerCapabilities(SUPPORTED),
 };
 
 const kind = clusterKind(process.env['QUORATE_CLUSTER'] ?? 'processes');
@@ -50,7 +50,7 @@ function playableOf({ scenario, only }: ScenarioRow): RunnableRow {
   const reasons = CLUSTERS.flatMap((each) => {
     const missing = scenario.needs.flatMap((word) => {
       const capability = CAPABILITIES[each][word];
-      return capability.able ? [] : [`${word}: ${capability.why}`];
+      return capability.isSupported ? [] : [`${word}: ${capability.why}`];
     });
     const why = only !== undefined && only.on !== each ? only.why : missing[0];
     return why === undefined ? [] : [[each, why] as const];

@@ -7,14 +7,14 @@ import { startInContainers } from '../../containers/support/cluster.ts';
 import { containerCapabilities } from '../../containers/support/capabilities.ts';
 import { processCapabilities } from '../../support/faults/process-capabilities.ts';
 import { withFaults } from '../../support/faults/with-faults.ts';
-import { able } from '../../support/faults/faultable-cluster.ts';
+import { SUPPORTED } from '../../support/faults/faultable-cluster.ts';
 import { reportLines } from '../../support/scenarios/report-lines.ts';
 import { runScenario } from '../../support/scenarios/run-scenario.ts';
 import type { StartCluster } from '../../support/scenarios/scenario.ts';
 import { soakResultOf } from '../../support/soak/soak-result.ts';
 import { generatePlan, planLines } from '../../support/soak/plan.ts';
 import { soakScenario } from '../../support/soak/soak-scenario.ts';
-import { faultsIn } from '../../support/scenarios/scenario.ts';
+import { failuresIn } from '../../support/scenarios/scenario.ts';
 
 /** The options of a lane, set by scripts/campaigns/soak.mjs. */
 interface Lane {
@@ -30,11 +30,11 @@ interface Lane {
 
 const CLUSTERS = {
   processes: {
-    capabilities: processCapabilities(able),
+    capabilities: processCapabilities(SUPPORTED),
     start: (plan) => Cluster.start(withFaults(plan)),
   },
   containers: {
-    capabilities: containerCapabilities(able),
+    capabilities: containerCapabilities(SUPPORTED),
     start: (plan) => startInContainers({ ...plan, ownDisks: true }),
   },
 } as const satisfies Record<
@@ -53,7 +53,7 @@ test('acknowledged writes survive all generated faults', { timeout: 24 * 3_600_0
     const report = await runScenario(soak.scenario, start);
     if (report.type === 'skipped') throw new Error(report.why);
     await appendFile(lane.file, `${JSON.stringify(soakResultOf(plan, lane.cluster, soak, report))}\n`);
-    if (faultsIn(report).length > 0) broken.push(reportLines(report));
+    if (failuresIn(report).length > 0) broken.push(reportLines(report));
   }
   expect(broken, broken.join('\n')).toEqual([]);
 });

@@ -10,7 +10,7 @@ import { afterEach, beforeAll, expect, test, vi } from 'vitest';
 import { WebSocket } from 'ws';
 
 import type { connect } from '../../../src/client/index.browser.ts';
-import { found, record, ScriptedNode, written } from '../../unit/client/scripted-node.ts';
+import { getResponse, record, ScriptedNode, putResponse } from '../../unit/client/scripted-node.ts';
 
 /** A page loads this before it can show anything, so an increase must be a deliberate decision. */
 const MAX_GZIP_KIB = 81;
@@ -91,15 +91,15 @@ test('the bundle is small enough for a page', () => {
 test('the bundle reads and writes with the WebSocket of a browser', async () => {
   vi.stubGlobal('WebSocket', WebSocket);
   await using node = await ScriptedNode.start({
-    write: (message, to) => to.say(written(message.id, 7)),
-    read: (message, to) => to.say(found(message, [record('a', 'b')])),
+    write: (message, to) => to.send(putResponse(message.id, 7)),
+    read: (message, to) => to.send(getResponse(message, [record('a', 'b')])),
   });
   const sdk = await loaded();
   await using db = await sdk.connect(node.url);
   expect(await db.put('a', 'b')).toMatchObject({ revision: 7 });
   const [first, second] = await Promise.all([db.get('a'), db.get('a')]);
   expect([first?.text(), second?.key]).toEqual(['b', 'a']);
-  expect(node.conversations[0]?.frames.map((frame) => frame.length)).toEqual([1, 1, 2]);
+  expect(node.connections[0]?.frames.map((frame) => frame.length)).toEqual([1, 1, 2]);
   await expect(sdk.connect('quorate://127.0.0.1:1', { timeoutMs: 200 })).rejects.toMatchObject({
     code: 'UNAVAILABLE',
   });
@@ -128,8 +128,8 @@ test('a page sends its token as a subprotocol and only over TLS, and gets a clos
 
 test('the bundle reads and writes in Jest with jsdom, which has no TextDecoder', async () => {
   await using node = await ScriptedNode.start({
-    write: (message, to) => to.say(written(message.id, 7)),
-    read: (message, to) => to.say(found(message, [record('a', 'Grüße')])),
+    write: (message, to) => to.send(putResponse(message.id, 7)),
+    read: (message, to) => to.send(getResponse(message, [record('a', 'Grüße')])),
   });
   const { code: commonJs } = await transform(code, { format: 'cjs' });
   const simulated = createContext({ ...JSDOM_GLOBALS, WebSocket, module: {} });

@@ -267,14 +267,14 @@ async function serve(name: string, args: readonly string[], port: number | undef
     env,
     stdio: ['ignore', 'ignore', 'inherit'],
   });
-  leftovers.born(child.pid);
+  leftovers.addProcess(child.pid);
   const exit = once(child, 'exit');
   const server: Server = {
     get: async (target) => await (await fetch(`http://127.0.0.1:${port}${target}`)).text(),
     async [Symbol.asyncDispose]() {
       child.kill('SIGKILL');
       await exit;
-      leftovers.gone(child.pid);
+      leftovers.removeProcess(child.pid);
       await leftovers.close();
     },
   };

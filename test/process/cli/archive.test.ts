@@ -21,7 +21,7 @@ import { report } from '../../support/report.ts';
 import { testOverTrials } from '../../support/trials/trials.ts';
 import { startZones } from '../../support/zones.ts';
 import { ALL, Store, text } from '../../unit/kv/store.ts';
-import { quorate, Running } from './cli-process.ts';
+import { quorate, RunningCommand } from './cli-process.ts';
 import { planRestored } from './restored-cluster.ts';
 
 const ONE_NODE = ['--peers', 'n1=127.0.0.1:7401'];
@@ -88,8 +88,8 @@ test('a deletion is undone by a restore to the revision before it', async () => 
   await using cluster = await startCluster({ nodes: 1 });
   const dir = await newDirectory(cluster);
   const db = await cluster.connect();
-  await using job = new Running(jobArguments(dir, cluster));
-  await job.logs(/the log archive is up to date/u);
+  await using job = new RunningCommand(jobArguments(dir, cluster));
+  await job.waitForStderr(/the log archive is up to date/u);
   const { revision } = await db.put('app/config', 'precious');
   await db.delete('app/config');
   const statusOf = async (query: string, headers: Record<string, string> = { 'quorate-request': '1' }) =>
@@ -108,8 +108,8 @@ test('a restarted node still misses an archive that has stopped, until a backup 
   await using cluster = await startCluster({ nodes: 1 });
   const [dir, node] = [await newDirectory(cluster), cluster.node('n1')];
   {
-    await using job = new Running(jobArguments(dir, cluster));
-    await job.logs(/the log archive is up to date/u);
+    await using job = new RunningCommand(jobArguments(dir, cluster));
+    await job.waitForStderr(/the log archive is up to date/u);
   }
   await node.stop();
   await node.start();
@@ -176,8 +176,8 @@ testOverTrials(
     await using load = new MixedLoad(db);
     await using _ = await db.lock('held');
     for (const role of ['leader', 'follower', 'leader'] as const) {
-      await using job = new Running(jobArguments(dir, cluster, '5s'));
-      await job.logs(/the log archive is up to date/u);
+      await using job = new RunningCommand(jobArguments(dir, cluster, '5s'));
+      await job.waitForStderr(/the log archive is up to date/u);
       const from = load.acknowledged.length;
       await load.advance(200);
       // The job reads from the first follower.
@@ -195,7 +195,7 @@ testOverTrials(
     }
     await load[Symbol.asyncDispose]();
     const { revision: last } = await db.put('app/last', 'write');
-    await using job = new Running(jobArguments(dir, cluster));
+    await using job = new RunningCommand(jobArguments(dir, cluster));
     await archived(dir, last);
     job.signal('SIGTERM');
     await job.ended;
@@ -244,8 +244,8 @@ test('a second job is rejected, and the directory is free again after a kill', {
 }, async () => {
   await using cluster = await startCluster({ nodes: 1 });
   const args = jobArguments(await newDirectory(cluster), cluster);
-  await using first = new Running(args);
-  await first.logs(/the log archive is up to date/u);
+  await using first = new RunningCommand(args);
+  await first.waitForStderr(/the log archive is up to date/u);
   const rejected = {
     code: 1,
     out: '',
@@ -255,8 +255,8 @@ test('a second job is rejected, and the directory is free again after a kill', {
   expect(await quorate(args.filter((word) => word !== '--log'))).toMatchObject(rejected);
   first.signal('SIGKILL');
   await first.ended;
-  await using second = new Running(args);
-  await second.logs(/the log archive is up to date/u);
+  await using second = new RunningCommand(args);
+  await second.waitForStderr(/the log archive is up to date/u);
 });
 
 test('a node retains the log for a lagging job, across snapshots and a restart', {
@@ -280,8 +280,8 @@ test('a node retains the log for a lagging job, across snapshots and a restart',
   // The job clears this failure after its first heartbeat.
   for (const { client } of cluster.nodes)
     expect((await fetch(`http://${client}/v1/backup?outcome=IO_FAILED`, post)).status).toBe(200);
-  await using job = new Running(jobArguments(dir, cluster));
-  await job.logs(/the log archive is up to date/u);
+  await using job = new RunningCommand(jobArguments(dir, cluster));
+  await job.waitForStderr(/the log archive is up to date/u);
   for (const node of cluster.nodes)
     await waitFor('a heartbeat', async () => (await node.status()).backupFailure === null || undefined);
   const { lastIndex } = await (await cluster.leader()).status();
@@ -306,8 +306,8 @@ test('the job reports a gap after compaction and after a restore, and a target i
   const dir = await newDirectory(cluster);
   const db = await cluster.connect();
   const runJob = async (on: Cluster): Promise<string> => {
-    await using job = new Running(jobArguments(dir, on));
-    await job.logs(/the log archive is up to date/u);
+    await using job = new RunningCommand(jobArguments(dir, on));
+    await job.waitForStderr(/the log archive is up to date/u);
     job.signal('SIGTERM');
     return (await job.ended).err;
   };
@@ -361,8 +361,8 @@ test('the job follows a recovery, and both clusters can be restored', { tags: ['
   await using cluster = await startCluster();
   const dir = await newDirectory(cluster);
   const db = await cluster.connect();
-  await using job = new Running(jobArguments(dir, cluster));
-  await job.logs(/the log archive is up to date/u);
+  await using job = new RunningCommand(jobArguments(dir, cluster));
+  await job.waitForStderr(/the log archive is up to date/u);
   const { revision } = await db.put('app/a', 'before');
   const before = await recordsOf(db);
   await archived(dir, revision);
@@ -371,7 +371,7 @@ test('the job follows a recovery, and both clusters can be restored', { tags: ['
     const { code } = await quorate(['recover', '--accept-loss', '--endpoints', cluster.endpoints]);
     return code === 0 || undefined;
   });
-  await job.logs(/"code":"WRONG_CLUSTER".*the cluster ID changed/u);
+  await job.waitForStderr(/"code":"WRONG_CLUSTER".*the cluster ID changed/u);
   const recoveredCluster = await cluster.connect({ only: cluster.nodes.slice(0, 1) });
   await archived(dir, (await recoveredCluster.put('app/b', 'after')).revision);
   expect(await restoredRecords(dir, '--revision', String(revision))).toEqual(before);

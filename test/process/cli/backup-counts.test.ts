@@ -8,7 +8,7 @@ import { expect, test } from 'vitest';
 
 import { waitFor } from '../../support/harness/wait-for.mjs';
 import { startCluster } from '../../support/cluster.ts';
-import { quorate, Running } from './cli-process.ts';
+import { quorate, RunningCommand } from './cli-process.ts';
 import { planRestored } from './restored-cluster.ts';
 
 const SLOW = { timeout: 150_000 };
@@ -36,11 +36,11 @@ test.each([
         return ended.out.includes('backup-failing') === warns ? ended : undefined;
       });
     const args = ['snapshot', 'save', dir, '--every', '1h', ...flags, ...endpoints];
-    await using job = new Running(args);
+    await using job = new RunningCommand(args);
     await restorable();
     for (const name of await readdir(dir)) await rm(path.join(dir, name));
     await restorable();
-    await job.logs(/"code":"CORRUPT"/u);
+    await job.waitForStderr(/"code":"CORRUPT"/u);
 
     await rm(dir, { recursive: true, maxRetries: 3 });
     expect((await doctor(true)).code).not.toBe(0);
@@ -50,7 +50,7 @@ test.each([
     job.signal('SIGTERM');
     await job.ended;
     await mkdir(dir);
-    await using _ = new Running(args);
+    await using _ = new RunningCommand(args);
     await doctor(false);
     await restorable();
   },
@@ -68,8 +68,8 @@ test(
     );
     await mkdir(dir);
     const endpoints = ['--endpoints', cluster.endpoints];
-    await using job = new Running(['snapshot', 'save', dir, '--every', '1h', '--log', ...endpoints]);
-    await job.logs(/the log archive is up to date/u);
+    await using job = new RunningCommand(['snapshot', 'save', dir, '--every', '1h', '--log', ...endpoints]);
+    await job.waitForStderr(/the log archive is up to date/u);
     const db = await cluster.connect();
     const writtenAtMs = Date.now();
     await db.put('short', 'x', { ttlMs: TTL_MS });

@@ -14,7 +14,7 @@ import { ADMIN_REQUEST_HEADER } from '../../../src/wire/versions.ts';
 import { startCluster } from '../../support/cluster.ts';
 import { lostPuts, PutLoad } from '../../support/put-load.ts';
 import { differences, loadRecords, MIME_RECORDS } from '../../support/record-load.ts';
-import { quorate, Running } from './cli-process.ts';
+import { quorate, RunningCommand } from './cli-process.ts';
 import { planRestored } from './restored-cluster.ts';
 
 const FLIPS = 200;
@@ -84,10 +84,10 @@ test('a backup schedule continues after an outage, keeps other files, and its ne
   await writeFile(path.join(dir, corrupt), 'made by something else');
   const db = await old.connect();
   const flags = ['--every', '1s', '--keep', '2', '--endpoints', old.endpoints, '-o', 'json'];
-  await using schedule = new Running(['snapshot', 'save', dir, ...flags]);
-  await schedule.prints(/(?:clusterId[^]*){3}/u);
+  await using schedule = new RunningCommand(['snapshot', 'save', dir, ...flags]);
+  await schedule.waitForStdout(/(?:clusterId[^]*){3}/u);
   await Promise.all(old.nodes.map((node) => old.kill9(node)));
-  await schedule.logs(/"code":"UNAVAILABLE"/u);
+  await schedule.waitForStderr(/"code":"UNAVAILABLE"/u);
   await old.startAll();
   await db.put('after', 'the outage');
   const before = schedule.out.length;

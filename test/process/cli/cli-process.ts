@@ -9,11 +9,11 @@ import { waitFor } from '../../support/harness/wait-for.mjs';
 
 export const MAIN = fileURLToPath(new URL('../../../dist/bin/quorate.js', import.meta.url));
 
-/** Cleans up after tests that were ended by their timeout. */
+/** Kills the commands of tests that timed out. */
 const leftovers = new Leftovers();
 afterAll(() => leftovers.close());
 
-export interface Ended {
+export interface CommandResult {
   readonly code: number | null;
   readonly signal: NodeJS.Signals | null;
   readonly out: string;
@@ -24,41 +24,41 @@ export interface Ended {
 export async function quorate(
   args: readonly string[],
   options: { readonly input?: string | Uint8Array; readonly env?: Record<string, string> } = {},
-): Promise<Ended> {
-  await using command = new Running(args, options.env);
+): Promise<CommandResult> {
+  await using command = new RunningCommand(args, options.env);
   command.end(options.input);
   return await command.ended;
 }
 
 /** A command that keeps running. It is killed at the end of the test at the latest. */
-export class Running implements AsyncDisposable {
-  readonly ended: Promise<Ended>;
+export class RunningCommand implements AsyncDisposable {
+  readonly ended: Promise<CommandResult>;
   readonly #child: ChildProcessWithoutNullStreams;
   #out: Buffer[] = [];
   #err: Buffer[] = [];
   #alive = true;
 
   /**
-   * `program` is another program to run instead of the command line. `through` is a command that executes Node.js in its
-   * own process, such as `prlimit`.
+   * `program` replaces the `quorate` CLI. `wrapper` is a command that replaces itself with Node.js, such as
+   * `prlimit`.
    */
   constructor(
     args: readonly string[],
     env: Record<string, string> = {},
     program: string = MAIN,
-    through: readonly string[] = [],
+    wrapper: readonly string[] = [],
   ) {
-    const [command = '', ...words] = [...through, process.execPath, program, ...args];
-    const child = spawn(command, words, { env: { ...withoutOurs(), ...NO_CONTEXTS, ...env } });
+    const [command = '', ...words] = [...wrapper, process.execPath, program, ...args];
+    const child = spawn(command, words, { env: { ...envWithoutQuorateVariables(), ...NO_CONTEXTS, ...env } });
     this.#child = child;
-    leftovers.born(child.pid);
+    leftovers.addProcess(child.pid);
     child.stdout.on('data', (chunk: Buffer) => this.#out.push(chunk));
     child.stderr.on('data', (chunk: Buffer) => this.#err.push(chunk));
     // The command can end before it has read its input.
     child.stdin.on('error', () => {});
     this.ended = new Promise((resolve) => {
       child.once('close', (code, signal) => {
-        leftovers.gone(child.pid);
+        leftovers.removeProcess(child.pid);
         this.#alive = false;
         resolve({ code, signal, out: this.out, err: this.err });
       });
@@ -85,7 +85,7 @@ export class Running implements AsyncDisposable {
    * Waits until the input has been accepted. If it is larger than a pipe's buffer, this proves that the command reads
    * it.
    */
-  async feed(input: Uint8Array): Promise<void> {
+  async writeInput(input: Uint8Array): Promise<void> {
     await new Promise((resolve) => {
       this.#child.stdin.write(input, resolve);
     });
@@ -105,19 +105,19 @@ export class Running implements AsyncDisposable {
   }
 
   /** Waits until standard output matches. Fails at once if the command ends without a match. */
-  async prints(pattern: RegExp): Promise<RegExpExecArray> {
-    return await this.#matches(pattern, () => this.out);
+  async waitForStdout(pattern: RegExp): Promise<RegExpExecArray> {
+    return await this.#waitForMatch(pattern, () => this.out);
   }
 
   /**
-   * The same for standard error. The two streams arrive in any order, so a test waits for each line on the stream that it
-   * reads.
+   * Waits until standard error matches. The two streams are not ordered relative to each other, so a test
+   * must wait on the stream whose output it checks.
    */
-  async logs(pattern: RegExp): Promise<RegExpExecArray> {
-    return await this.#matches(pattern, () => this.err);
+  async waitForStderr(pattern: RegExp): Promise<RegExpExecArray> {
+    return await this.#waitForMatch(pattern, () => this.err);
   }
 
-  async #matches(pattern: RegExp, stream: () => string): Promise<RegExpExecArray> {
+  async #waitForMatch(pattern: RegExp, stream: () => string): Promise<RegExpExecArray> {
     const found = await waitFor(
       String(pattern),
       () => pattern.exec(stream()) ?? (this.#alive ? undefined : null),
@@ -135,7 +135,7 @@ export class Running implements AsyncDisposable {
 /** A developer's current context must not direct a test to a real cluster. */
 const NO_CONTEXTS = { XDG_CONFIG_HOME: '/nonexistent' };
 
-/** The environment of the test run must not affect the tests. */
-function withoutOurs(): NodeJS.ProcessEnv {
+/** Returns the environment without `QUORATE_*`, so that the developer's settings do not affect the tests. */
+function envWithoutQuorateVariables(): NodeJS.ProcessEnv {
   return Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('QUORATE_')));
 }

@@ -14,7 +14,7 @@ import { freeAddresses } from '../../support/harness/free-ports.mjs';
 import { waitFor } from '../../support/harness/wait-for.mjs';
 
 const MAIN = fileURLToPath(new URL('../../../dist/bin/quorate.js', import.meta.url));
-const PATIENCE_MS = 30_000;
+const WAIT_TIMEOUT_MS = 30_000;
 
 // Guarantees: ENV-30
 test('a node whose terminal closes stops gracefully, without an abort at the end', async () => {
@@ -39,7 +39,7 @@ test('a node whose terminal closes stops gracefully, without an abort at the end
         const told = await readFile(ending, 'utf8').catch(() => '');
         return told === '' ? undefined : told;
       },
-      PATIENCE_MS,
+      WAIT_TIMEOUT_MS,
     );
     expect(code).toBe('0\n');
   } finally {

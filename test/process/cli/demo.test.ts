@@ -11,7 +11,7 @@ import { connect } from '../../../src/client/index.ts';
 import { attempt } from '../../support/engine/command.mjs';
 import { findProgram } from '../../support/engine/system-packages.mjs';
 import { readText, ROOT } from '../../tidy/repository.ts';
-import { MAIN, quorate, Running } from './cli-process.ts';
+import { MAIN, quorate, RunningCommand } from './cli-process.ts';
 
 const CTRL_C = '\u0003';
 
@@ -39,8 +39,8 @@ async function freeBase(nodes = 3): Promise<number> {
   });
 }
 
-async function readyLine(demo: Running): Promise<Ready> {
-  const [line = ''] = await demo.prints(/^\{"event":"ready".*\}$/m);
+async function readyLine(demo: RunningCommand): Promise<Ready> {
+  const [line = ''] = await demo.waitForStdout(/^\{"event":"ready".*\}$/m);
   return JSON.parse(line);
 }
 
@@ -59,7 +59,7 @@ describe('demo --no-shell', () => {
     tags: ['long'],
   }, async () => {
     const port = await freeBase(5);
-    await using demo = new Running(['demo', '--nodes', '5', '--no-shell', '--port', String(port)]);
+    await using demo = new RunningCommand(['demo', '--nodes', '5', '--no-shell', '--port', String(port)]);
     const ready = await readyLine(demo);
     expect(ready.nodes.map(({ id, client, peer }) => [id, client, peer])).toEqual(
       [0, 1, 2, 3, 4].map((index) => [
@@ -70,7 +70,7 @@ describe('demo --no-shell', () => {
     );
     expect(ready.endpoints).toEqual(ready.nodes.map(({ client }) => client));
     expect((await fetch(ready.console)).status).toBe(200);
-    await demo.logs(/Starting 5 nodes/);
+    await demo.waitForStderr(/Starting 5 nodes/);
     const db = await connect(`quorate://${ready.endpoints.join(',')}`);
     await db.put('a', '1');
     await db.close();
@@ -87,12 +87,12 @@ describe('demo --no-shell', () => {
     tags: ['long'],
   }, async () => {
     const port = await freeBase();
-    await using demo = new Running(['demo', '--no-shell', '--port', String(port)]);
+    await using demo = new RunningCommand(['demo', '--no-shell', '--port', String(port)]);
     const ready = await readyLine(demo);
     const [victim, ...others] = ready.nodes;
     if (victim === undefined) throw new Error('three nodes');
     process.kill(victim.pid, 'SIGKILL');
-    await demo.logs(new RegExp(`${victim.id} has stopped \\(SIGKILL\\)`));
+    await demo.waitForStderr(new RegExp(`${victim.id} has stopped \\(SIGKILL\\)`));
     const db = await connect(`quorate://${others.map(({ client }) => client).join(',')}`);
     await db.put('after', 'death');
     await db.close();
@@ -103,7 +103,7 @@ describe('demo --no-shell', () => {
   });
 
   test('terminates its nodes when it is killed itself', { tags: ['long'] }, async () => {
-    await using demo = new Running(['demo', '--no-shell', '--port', String(await freeBase())]);
+    await using demo = new RunningCommand(['demo', '--no-shell', '--port', String(await freeBase())]);
     const ready = await readyLine(demo);
     demo.signal('SIGKILL');
     await demo.ended;
@@ -113,12 +113,12 @@ describe('demo --no-shell', () => {
 
   test('leaves nothing behind when its terminal closes', { tags: ['long'] }, async () => {
     const port = await freeBase(1);
-    await using demo = new Running(['demo', '--nodes', '1', '--no-shell', '--port', String(port)]);
+    await using demo = new RunningCommand(['demo', '--nodes', '1', '--no-shell', '--port', String(port)]);
     const ready = await readyLine(demo);
     // The paused node delays the stop until the second signal has been sent.
     for (const { pid } of ready.nodes) process.kill(pid, 'SIGSTOP');
     demo.signal('SIGHUP');
-    await demo.logs(/Stopping the nodes/);
+    await demo.waitForStderr(/Stopping the nodes/);
     demo.signal('SIGHUP');
     for (const { pid } of ready.nodes) process.kill(pid, 'SIGCONT');
     expect(await demo.ended).toMatchObject({ code: 0 });
@@ -127,12 +127,12 @@ describe('demo --no-shell', () => {
   });
 
   test('stops immediately after a second signal', { tags: ['long'] }, async () => {
-    await using demo = new Running(['demo', '--no-shell', '--port', String(await freeBase())]);
+    await using demo = new RunningCommand(['demo', '--no-shell', '--port', String(await freeBase())]);
     const ready = await readyLine(demo);
     // A paused node would delay a graceful stop.
     for (const { pid } of ready.nodes) process.kill(pid, 'SIGSTOP');
     demo.signal('SIGTERM');
-    await demo.logs(/Stopping the nodes/);
+    await demo.waitForStderr(/Stopping the nodes/);
     demo.signal('SIGTERM');
     expect(await demo.ended).toMatchObject({ code: 130 });
     expect(existsSync(ready.data)).toBe(false);
@@ -156,7 +156,7 @@ describe('demo --no-shell', () => {
     );
     expect({ code, out }).toEqual({ code: 1, out: '' });
     const [, offered = ''] = /try quorate demo --port (\d+)/.exec(err) ?? [];
-    await using demo = new Running(['demo', '--nodes', '1', '--no-shell', '--port', offered]);
+    await using demo = new RunningCommand(['demo', '--nodes', '1', '--no-shell', '--port', offered]);
     expect((await readyLine(demo)).endpoints[0]).toBe(`127.0.0.1:${offered}`);
     demo.signal('SIGTERM');
     await demo.ended;
@@ -285,13 +285,13 @@ describe('the shell, from a pipe', () => {
   );
 
   test('restart kills a frozen node, and stops waiting for a frozen quorum', { tags: ['long'] }, async () => {
-    await using demo = new Running(['demo', '--nodes', '2', '--port', String(await freeBase(2))]);
-    const pids = (await demo.logs(/pid (\d+)\n.*pid (\d+)\n/u)).slice(1).map(Number);
+    await using demo = new RunningCommand(['demo', '--nodes', '2', '--port', String(await freeBase(2))]);
+    const pids = (await demo.waitForStderr(/pid (\d+)\n.*pid (\d+)\n/u)).slice(1).map(Number);
     for (const pid of pids) process.kill(pid, 'SIGSTOP');
     try {
       demo.end('restart n1\nkill n2');
-      await demo.logs(/killed n1 after the shutdown timeout/u);
-      await demo.logs(/n1 is running, but not ready yet; run doctor/u);
+      await demo.waitForStderr(/killed n1 after the shutdown timeout/u);
+      await demo.waitForStderr(/n1 is running, but not ready yet; run doctor/u);
       expect(await demo.ended).toMatchObject({ code: 0 });
     } catch (error) {
       await attempt('kill', ['-CONT', ...pids.map(String)]);
@@ -300,16 +300,16 @@ describe('the shell, from a pipe', () => {
   });
 
   test('exits gracefully when its output is closed', { tags: ['long'] }, async () => {
-    await using demo = new Running(['demo', '--nodes', '1', '--port', String(await freeBase(1))]);
-    const [, data = ''] = await demo.logs(/data, logs (\S+)/);
+    await using demo = new RunningCommand(['demo', '--nodes', '1', '--port', String(await freeBase(1))]);
+    const [, data = ''] = await demo.waitForStderr(/data, logs (\S+)/);
     demo.stopReading();
-    await demo.feed(Buffer.from('put a 1\n'));
+    await demo.writeInput(Buffer.from('put a 1\n'));
     expect(await demo.ended).toMatchObject({ code: 0, err: expect.stringContaining('data removed') });
     expect(existsSync(data)).toBe(false);
   });
 
   test('without input runs like --no-shell instead of ending', { tags: ['long'] }, async () => {
-    await using demo = new Running(['demo', '--nodes', '1', '--port', String(await freeBase(1))]);
+    await using demo = new RunningCommand(['demo', '--nodes', '1', '--port', String(await freeBase(1))]);
     demo.end();
     const ready = await readyLine(demo);
     demo.signal('SIGTERM');
@@ -322,12 +322,12 @@ test('on a terminal, Ctrl-C cancels the running command, and stops the demo only
   tags: ['long', 'linux'],
 }, async () => {
   const args = ['demo', '--nodes', '1', '--port', String(await freeBase(1))];
-  await using demo = new Running(args, {}, path.join(import.meta.dirname, 'terminal.mjs'));
+  await using demo = new RunningCommand(args, {}, path.join(import.meta.dirname, 'terminal.mjs'));
   const type = async (keys: string, expected: RegExp): Promise<void> => {
-    await demo.feed(Buffer.from(keys));
-    await demo.prints(expected);
+    await demo.writeInput(Buffer.from(keys));
+    await demo.waitForStdout(expected);
   };
-  await demo.prints(/quorate> /u);
+  await demo.waitForStdout(/quorate> /u);
   // Ctrl-C cancels a command that has not started yet.
   await type(`increment a 1000\r${CTRL_C}`, /1000.*quorate> /su);
   await type('increment a 40\rtypo', /revision.*quorate> typo/su);
@@ -335,7 +335,7 @@ test('on a terminal, Ctrl-C cancels the running command, and stops the demo only
   await type('\u0015watch --snapshot --limit 1\r', /is +a +40/u);
   await type(`typo${CTRL_C}`, /canceled.*quorate> /su);
   await type('kill n1\r', /(?:n1 killed|unknown command).*quorate> /su);
-  expect(await demo.prints(/n1 killed|unknown command/u)).toContain('n1 killed');
+  expect(await demo.waitForStdout(/n1 killed|unknown command/u)).toContain('n1 killed');
   // Ctrl-C also discards the queued `exit`.
   await type('increment a 100\rexit\r', /increment a 100\s+exit\s/u);
   await type(CTRL_C, /canceled.*canceled/su);
@@ -348,20 +348,20 @@ test('on a terminal, Ctrl-C cancels the running command, and stops the demo only
 
 test('Ctrl-C during restart does not leave the node stopped', { tags: ['long', 'linux'] }, async () => {
   const args = ['demo', '--nodes', '1', '--port', String(await freeBase(1))];
-  await using demo = new Running(args, {}, path.join(import.meta.dirname, 'terminal.mjs'));
-  await demo.prints(/quorate> /u);
-  const pid = Number((await demo.prints(/pid (\d+)/u))[1]);
+  await using demo = new RunningCommand(args, {}, path.join(import.meta.dirname, 'terminal.mjs'));
+  await demo.waitForStdout(/quorate> /u);
+  const pid = Number((await demo.waitForStdout(/pid (\d+)/u))[1]);
 
   // A paused node cannot shut down, so Ctrl-C arrives between the two halves of the restart.
   process.kill(pid, 'SIGSTOP');
-  await demo.feed(Buffer.from('restart n1\r'));
-  await demo.prints(/restart n1\s/u);
-  await demo.feed(Buffer.from(CTRL_C));
-  await demo.prints(/canceled/u);
+  await demo.writeInput(Buffer.from('restart n1\r'));
+  await demo.waitForStdout(/restart n1\s/u);
+  await demo.writeInput(Buffer.from(CTRL_C));
+  await demo.waitForStdout(/canceled/u);
   process.kill(pid, 'SIGCONT');
 
-  await demo.prints(/n1 is running again/u);
-  await demo.feed(Buffer.from('exit\r'));
+  await demo.waitForStdout(/n1 is running again/u);
+  await demo.writeInput(Buffer.from('exit\r'));
   expect(await demo.ended).toMatchObject({ code: 0 });
 });
 
@@ -390,8 +390,8 @@ test('bootstraps no second cluster in a directory whose nodes have lost their da
     const args = ['demo', '--data', dir, '--nodes', '1', '--port', String(await freeBase(1))];
     expect(await quorate(args, { input: 'put kept value' })).toMatchObject({ code: 0 });
     await rm(path.join(dir, 'n1'), { recursive: true });
-    await using demo = new Running([...args, '--no-shell']);
-    await demo.logs(/n1: this node has no data/);
+    await using demo = new RunningCommand([...args, '--no-shell']);
+    await demo.waitForStderr(/n1: this node has no data/);
     demo.signal('SIGTERM');
     expect(await demo.ended).toMatchObject({ code: 0, out: '' });
   } finally {
@@ -432,12 +432,12 @@ test.each([
       '--port',
       String(await freeBase(1)),
     ];
-    await using npm = new Running(args, {}, findProgram('npm') ?? 'npm', ['setsid']);
+    await using npm = new RunningCommand(args, {}, findProgram('npm') ?? 'npm', ['setsid']);
     try {
       npm.end();
       const ready = await readyLine(npm);
       process.kill(to === 'npm' ? npm.pid : -npm.pid, signal);
-      await npm.logs(/Stopped; data removed/);
+      await npm.waitForStderr(/Stopped; data removed/);
       await gone(ready);
     } catch (error) {
       await attempt('kill', ['--', String(-npm.pid)]);

@@ -11,7 +11,7 @@ import { link } from '../../support/faults/faultable-cluster.ts';
 import { PutLoad } from '../../support/put-load.ts';
 import { quorate } from './cli-process.ts';
 
-const PATIENCE_MS = 60_000;
+const WAIT_TIMEOUT_MS = 60_000;
 const STALL_MS = 500;
 /** Tests run on a busy machine and on any supported Node.js, so these findings are expected and ignored. */
 const OF_THIS_MACHINE = /^(?:event-loop-lag|node-pauses|disk-pauses|capacity-low|nodejs-outdated)/u;
@@ -45,7 +45,7 @@ async function toldOf(cluster: Addressed, cause: string): Promise<Told> {
       const told = await doctor(cluster);
       return told.causes.includes(cause) ? told : undefined;
     },
-    PATIENCE_MS,
+    WAIT_TIMEOUT_MS,
   );
 }
 
@@ -61,7 +61,7 @@ test('the doctor names faults between processes, and nothing after their repair'
   await waitFor(
     'all well',
     async () => ((await doctor(cluster)).causes.length === 1 ? true : undefined),
-    PATIENCE_MS,
+    WAIT_TIMEOUT_MS,
   );
 
   await cluster.pause(n2);
@@ -88,7 +88,7 @@ test('under load, the doctor names a slow disk and a wrong clock', { tags: ['cc'
 });
 
 async function logged(node: LocalNode, text: string): Promise<void> {
-  await waitFor(text, () => node.log.find((line) => line.includes(text)), PATIENCE_MS);
+  await waitFor(text, () => node.log.find((line) => line.includes(text)), WAIT_TIMEOUT_MS);
 }
 
 test('a copy of a node that no node dials is told so, and the doctor names it until it stops', async () => {
@@ -109,7 +109,7 @@ test('a copy of a node that no node dials is told so, and the doctor names it un
   await waitFor(
     'no copy',
     async () => !(await doctor(cluster)).causes.includes('node-duplicate n3') || undefined,
-    PATIENCE_MS,
+    WAIT_TIMEOUT_MS,
   );
 });
 

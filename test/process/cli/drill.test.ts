@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { waitFor } from '../../support/harness/wait-for.mjs';
 import { startCluster, type Cluster } from '../../support/cluster.ts';
 import { eventLogOf } from '../../support/event-log.ts';
-import { quorate, Running } from './cli-process.ts';
+import { quorate, RunningCommand } from './cli-process.ts';
 
 const ALLOWED = { env: { QUORATE_DRILLS: 'true' } };
 const PROBES = { prefix: '~drill-probe/' };
@@ -80,7 +80,7 @@ test('a cluster of one node has no drill, because it cannot lose a node', async 
 test('a lost acknowledged write is detected, and the command exits with 7', async () => {
   await using cluster = await startCluster(ALLOWED);
   const db = await cluster.connect();
-  await using running = new Running([
+  await using running = new RunningCommand([
     'drill',
     'leader-isolate',
     '-o',
@@ -110,8 +110,8 @@ test('a command that is killed during a drill leaves a cluster that recovers by 
   await using cluster = await startCluster(ALLOWED);
   const db = await cluster.connect();
   const args = ['drill', 'leader-isolate', '--for', '3s', '--endpoints', cluster.endpoints];
-  await using running = new Running(args);
-  const [, id = ''] = await running.logs(/^starting in 1 s: the leader (\S+) /mu);
+  await using running = new RunningCommand(args);
+  const [, id = ''] = await running.waitForStderr(/^starting in 1 s: the leader (\S+) /mu);
   const struck = cluster.node(id);
   await waitFor('it is cut off', async () => {
     const { members } = await struck.status();

@@ -162,7 +162,7 @@ test('a sync that fails terminates the node with IO_FAILED', { tags: ['cc'] }, a
   await cluster.failSync(node);
   await failureOf(db.put('a', 'b', { timeoutMs: 1_000 }));
   await waitFor('the node says why', async () => {
-    const said = await cluster.said(node);
+    const said = await cluster.logLines(node);
     return said.some((line) => line.includes('IO_FAILED')) ? true : undefined;
   });
 });

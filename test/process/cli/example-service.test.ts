@@ -9,7 +9,7 @@ import { beforeAll, expect, test } from 'vitest';
 import { startCluster, type Cluster, type Database } from '../../support/cluster.ts';
 import { waitFor } from '../../support/harness/wait-for.mjs';
 import { ROOT } from '../../tidy/repository.ts';
-import { Running } from './cli-process.ts';
+import { RunningCommand } from './cli-process.ts';
 
 const ORDER = '{"cents":1000}';
 
@@ -20,12 +20,12 @@ beforeAll(async () => {
 test('the example service invoices each order once, through a leader crash and a long outage', async () => {
   await using cluster = await startCluster({ nodes: 3 });
   const db = await cluster.connect();
-  await using service = new Running(
+  await using service = new RunningCommand(
     [cluster.endpoints],
     { PORT: '0' },
     path.join(ROOT, 'examples/service/dist/main.js'),
   );
-  const url = `http://127.0.0.1:${(await service.prints(/"port":(\d+)\}/u))[1]}`;
+  const url = `http://127.0.0.1:${(await service.waitForStdout(/"port":(\d+)\}/u))[1]}`;
 
   await followsConfiguration(url, db, service);
   expect([await put(url, 'bad', '{"cents":-1}'), await put(url, 'bad', '{')]).toEqual([400, 400]);
@@ -53,13 +53,13 @@ test('the example service invoices each order once, through a leader crash and a
   expect(service.out).not.toContain('leaseRenew');
 }, 180_000);
 
-async function followsConfiguration(url: string, db: Database, service: Running): Promise<void> {
+async function followsConfiguration(url: string, db: Database, service: RunningCommand): Promise<void> {
   await waitForBody(`${url}/health`, 503, { available: true, config: null });
   expect([await put(url, 'first'), await put(url, 'first')]).toEqual([201, 409]);
   await db.put('shop/config', '{"taxPercent":20}');
   await waitForBody(`${url}/invoices/first`, 200, { totalCents: 1_200 });
   await db.put('shop/config', '{"taxPercent":"high"}');
-  await service.logs(/taxPercent/u);
+  await service.waitForStderr(/taxPercent/u);
   await waitForBody(`${url}/health`, 200, { available: true, config: { taxPercent: 20 } });
 }
 
@@ -79,12 +79,12 @@ async function survivesOutage(url: string, db: Database, cluster: Cluster): Prom
   await place(url, 'outage');
 }
 
-async function finishesRequestOnShutdown(url: string, service: Running): Promise<void> {
+async function finishesRequestOnShutdown(url: string, service: RunningCommand): Promise<void> {
   const headers = { 'content-length': ORDER.length, expect: '100-continue' };
   const pending = request(`${url}/orders/last`, { method: 'PUT', headers });
   await once(pending, 'continue');
   service.signal('SIGTERM');
-  await service.prints(/shutting down/u);
+  await service.waitForStdout(/shutting down/u);
   expect(await once(pending.end(ORDER), 'response')).toMatchObject([{ statusCode: 201 }]);
   expect((await service.ended).code).toBe(0);
 }

@@ -7,7 +7,7 @@ import { expect, onTestFinished, test } from 'vitest';
 
 import { startCluster } from '../../support/cluster.ts';
 import { waitFor } from '../../support/harness/wait-for.mjs';
-import { Running } from './cli-process.ts';
+import { RunningCommand } from './cli-process.ts';
 
 /** What each example prints while it works. The registry prints its list when the test writes `probe`. */
 const EXAMPLES = {
@@ -26,7 +26,7 @@ test('the examples work after a leader crash, a quorum loss, and the expiry of t
   const db = await cluster.connect();
   const examples = Object.entries(EXAMPLES).map(([name, pattern]) => {
     const main = fileURLToPath(new URL(`../../../examples/${name}/main.mjs`, import.meta.url));
-    const program = new Running([cluster.endpoints], {}, main);
+    const program = new RunningCommand([cluster.endpoints], {}, main);
     onTestFinished(() => program[Symbol.asyncDispose]());
     return { name, pattern, program };
   });

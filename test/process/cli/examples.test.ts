@@ -3,12 +3,12 @@ import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 
 import { startCluster, type Cluster } from '../../support/cluster.ts';
-import { Running } from './cli-process.ts';
+import { RunningCommand } from './cli-process.ts';
 
 /** Starts one copy of an example as its README does. */
-function example(name: string, cluster: Cluster, ...args: readonly string[]): Running {
+function example(name: string, cluster: Cluster, ...args: readonly string[]): RunningCommand {
   const program = fileURLToPath(new URL(`../../../examples/${name}/main.mjs`, import.meta.url));
-  return new Running([cluster.endpoints, ...args], {}, program);
+  return new RunningCommand([cluster.endpoints, ...args], {}, program);
 }
 
 test('every example does what its README describes', async () => {
@@ -18,32 +18,32 @@ test('every example does what its README describes', async () => {
 
 async function worksOneAtATime(cluster: Cluster): Promise<void> {
   await using first = example('elected-worker', cluster);
-  const [, last] = await first.prints(/count (2)\n/u);
+  const [, last] = await first.waitForStdout(/count (2)\n/u);
   await using second = example('elected-worker', cluster);
-  await second.prints(/standing by\n/u);
+  await second.waitForStdout(/standing by\n/u);
   first.signal('SIGSTOP');
-  const [, next] = await second.prints(/leading with token \d+\ncount (\d+)\n/u);
+  const [, next] = await second.waitForStdout(/leading with token \d+\ncount (\d+)\n/u);
   expect(Number(next)).toBeGreaterThan(Number(last));
   first.signal('SIGCONT');
-  await first.prints(/standing by again\n/u);
+  await first.waitForStdout(/standing by again\n/u);
   second.signal('SIGKILL');
-  await first.prints(/standing by again\nleading with token \d+\ncount \d+\n/u);
+  await first.waitForStdout(/standing by again\nleading with token \d+\ncount \d+\n/u);
 }
 
 async function limitsTheRate(cluster: Cluster): Promise<void> {
   await using program = example('rate-limiter', cluster);
   // One whole window, in which exactly five requests pass, and the beginning of the next one.
-  await program.prints(/(?:^|rejected\n)(?:passed\n){5}(?:rejected\n)+passed\n/u);
+  await program.waitForStdout(/(?:^|rejected\n)(?:passed\n){5}(?:rejected\n)+passed\n/u);
 }
 
 async function knowsWhoServes(cluster: Cluster): Promise<void> {
   await using first = example('service-registry', cluster, '10.0.0.1:80');
-  await first.prints(/: 10\.0\.0\.1:80\n/u);
+  await first.waitForStdout(/: 10\.0\.0\.1:80\n/u);
   await using second = example('service-registry', cluster, '10.0.0.2:80');
-  await first.prints(/: 10\.0\.0\.1:80 10\.0\.0\.2:80\n/u);
+  await first.waitForStdout(/: 10\.0\.0\.1:80 10\.0\.0\.2:80\n/u);
   // From here on the program handles Ctrl-C.
-  await second.prints(/10\.0\.0\.2:80\n/u);
+  await second.waitForStdout(/10\.0\.0\.2:80\n/u);
   second.signal('SIGINT');
   expect((await second.ended).code).toBe(0);
-  await first.prints(/10\.0\.0\.2:80\n\d+: 10\.0\.0\.1:80\n/u);
+  await first.waitForStdout(/10\.0\.0\.2:80\n\d+: 10\.0\.0\.1:80\n/u);
 }

@@ -12,7 +12,7 @@ import { waitFor } from '../../support/harness/wait-for.mjs';
 import { connect } from '../../../src/client/index.ts';
 import { caughtUp } from '../../support/agreement.ts';
 import { startZones, type Zones } from '../../support/zones.ts';
-import { quorate, Running } from './cli-process.ts';
+import { quorate, RunningCommand } from './cli-process.ts';
 
 const SLOW = { timeout: 120_000 };
 
@@ -29,7 +29,7 @@ function direct(sites: Zones, ...zones: readonly string[]): string {
 
 async function recoverStandby(sites: Zones): Promise<void> {
   await caughtUp(sites.cluster);
-  sites.cut('a');
+  sites.isolate('a');
   await waitFor(
     'the recovery',
     async () => (await sites.quorate('recover', '--accept-loss')).code === 0 || undefined,
@@ -56,7 +56,7 @@ test.each([
     direct(sites, ...zones),
   ];
   const verify = async (): Promise<string> => (await quorate(['snapshot', 'verify', dir])).out;
-  await using job = new Running([...args, ...flags]);
+  await using job = new RunningCommand([...args, ...flags]);
   await waitFor('a snapshot', async () => (await verify()) || undefined);
   await recoverStandby(sites);
   await using db = await connect(direct(sites, 'b'));
@@ -75,8 +75,8 @@ test.each([
   job.signal('SIGTERM');
   await job.ended;
   await sites.kill('b');
-  await using restarted = new Running([...args, '--log']);
-  await restarted.logs(/superseded by recovered cluster/u);
+  await using restarted = new RunningCommand([...args, '--log']);
+  await restarted.waitForStderr(/superseded by recovered cluster/u);
 
   const restore = ['snapshot', 'restore', dir, '--peers', 'n1=127.0.0.1:7401', '--dir', `${dir}.new`];
   expect(await quorate(restore)).toMatchObject({

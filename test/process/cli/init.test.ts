@@ -14,11 +14,11 @@ import { startArgs } from '../../support/harness/local-node.mjs';
 import { waitFor } from '../../support/harness/wait-for.mjs';
 import { type Cluster, type LocalNode, planCluster } from '../../support/cluster.ts';
 import { withFaults } from '../../support/faults/with-faults.ts';
-import { type Ended, quorate, Running } from './cli-process.ts';
+import { type CommandResult, quorate, RunningCommand } from './cli-process.ts';
 
 const BOTH_CASES = /For a new cluster, run quorate init once\. After data loss, do not run init/;
 
-async function at(nodes: readonly LocalNode[], ...line: readonly string[]): Promise<Ended> {
+async function at(nodes: readonly LocalNode[], ...line: readonly string[]): Promise<CommandResult> {
   return await quorate([...line, '--endpoints', nodes.map(({ client }) => client).join()]);
 }
 
@@ -115,7 +115,7 @@ test('init names a node that is missing or has another list of peers, and bootst
 
 test('init waits for a single node that starts after it', async () => {
   await using cluster = await planCluster({ nodes: 1 });
-  await using init = new Running(['init', '--endpoints', cluster.endpoints]);
+  await using init = new RunningCommand(['init', '--endpoints', cluster.endpoints]);
   cluster.node('n1').launch();
   expect(await init.ended).toMatchObject({
     code: 0,
@@ -136,7 +136,7 @@ test.for(['flag', 'variable'])(
     const env = { QUORATE_CLIENT: source === 'flag' ? peer : wildcard };
     const flags = `--id n1 --cluster c --peers n1=${peer} --insecure`.split(' ');
     const clientFlags = source === 'flag' ? ['--client', wildcard] : [];
-    await using node = new Running(['start', '--data', dataDir, ...flags, ...clientFlags], env);
+    await using node = new RunningCommand(['start', '--data', dataDir, ...flags, ...clientFlags], env);
     await Promise.race([waiting(cluster.nodes), node.ended]);
     expect(await quorate(['init'], { env })).toMatchObject({ code: 0, err: '' });
     expect(await quorate(['put', 'k', 'v'], { env })).toMatchObject({ code: 0, err: '' });
@@ -144,7 +144,7 @@ test.for(['flag', 'variable'])(
     if (source === 'flag') return;
 
     const [other = ''] = await freeAddresses(1);
-    await using sibling = new Running(
+    await using sibling = new RunningCommand(
       ['start', '--standalone', '--data', `${dataDir}-2`, '--client', other],
       env,
     );
@@ -185,7 +185,7 @@ test('with TLS, init needs a certificate, takes the first rules, and is in the a
   for (const node of nodes) node.launch([...node.args, ...(node === asked ? ['--audit-file', trail] : [])]);
   await waiting(nodes);
   const as = (name: string): readonly string[] => ['--tls', path.join(certs, name)];
-  const init = async (name: string): Promise<Ended> =>
+  const init = async (name: string): Promise<CommandResult> =>
     await at([asked], 'init', '--access', rules, ...as(name));
 
   expect((await init('root')).err).toMatch(/INVALID_ARGUMENT.*ENOENT/);
@@ -287,7 +287,7 @@ test('the outcome of init is unknown if another node crashes while storing the c
   await using cluster = await planCluster(withFaults({ nodes: 3 }));
   const [n1, n2] = [cluster.node('n1'), cluster.node('n2')];
   await launchWithSlowDisk(cluster, 2_000);
-  await using init = new Running(['init', '--timeout', '8s', '--endpoints', n2.client]);
+  await using init = new RunningCommand(['init', '--timeout', '8s', '--endpoints', n2.client]);
   await waitFor('n1 writes the genesis record', async () => !(await n1.status()).awaitsInit || undefined);
   await n1.kill9();
   expect(await init.ended).toMatchObject({

@@ -13,7 +13,7 @@ import { initWhile } from '../../support/harness/status.mjs';
 import { freeAddresses, freePorts } from '../../support/harness/free-ports.mjs';
 import { startCluster } from '../../support/cluster.ts';
 import { knownStatus } from '../../support/known-status.ts';
-import { Running } from './cli-process.ts';
+import { RunningCommand } from './cli-process.ts';
 
 const MAIN = fileURLToPath(new URL('../../../dist/bin/quorate.js', import.meta.url));
 const MORE_THAN_A_PIPE_HOLDS = 768 * 1024;
@@ -25,7 +25,7 @@ test('Ctrl-C terminates a command that waits for an unresponsive server, immedia
     server.listen(port, '127.0.0.1', resolve);
   });
   try {
-    await using command = new Running([
+    await using command = new RunningCommand([
       'get',
       'k',
       '--endpoints',
@@ -52,10 +52,10 @@ test('Ctrl-C terminates a put that waits for its value, and nothing is written',
   try {
     const [client = '', peer = ''] = await freeAddresses(2);
     const args = ['--id', 'n1', '--data', dir, '--cluster', 'c', '--peers', `n1=${peer}`];
-    await using node = new Running(['start', ...args, '--client', client]);
-    await initWhile({ client }, node.prints(/"event":"ready"/));
-    await using command = new Running(['put', 'k', '--endpoints', `quorate://${client}`]);
-    await command.feed(new Uint8Array(MORE_THAN_A_PIPE_HOLDS));
+    await using node = new RunningCommand(['start', ...args, '--client', client]);
+    await initWhile({ client }, node.waitForStdout(/"event":"ready"/));
+    await using command = new RunningCommand(['put', 'k', '--endpoints', `quorate://${client}`]);
+    await command.writeInput(new Uint8Array(MORE_THAN_A_PIPE_HOLDS));
     command.signal('SIGINT');
     expect(await command.ended).toMatchObject({ code: 130, out: '' });
     expect(await keyCount(client)).toBe(0);
@@ -65,8 +65,8 @@ test('Ctrl-C terminates a put that waits for its value, and nothing is written',
 });
 
 test('Ctrl-C lets a simulation complete the current seed, and prints that', async () => {
-  await using command = new Running(['sim', '--seeds', '9', '--minutes', '0.1', '--trace']);
-  await command.logs(/n1 starts/u);
+  await using command = new RunningCommand(['sim', '--seeds', '9', '--minutes', '0.1', '--trace']);
+  await command.waitForStderr(/n1 starts/u);
   command.signal('SIGINT');
   expect(await command.ended).toMatchObject({
     code: 130,
@@ -78,15 +78,15 @@ test('Ctrl-C lets a simulation complete the current seed, and prints that', asyn
 test('a watch prints changes immediately, and exits on Ctrl-C or when its output is closed', async () => {
   await using cluster = await startCluster({ nodes: 1 });
   const db = await cluster.connect();
-  await using watching = new Running(['watch', 'a/', '--snapshot', '--endpoints', cluster.endpoints]);
-  await watching.prints(/"isLast":true/u);
+  await using watching = new RunningCommand(['watch', 'a/', '--snapshot', '--endpoints', cluster.endpoints]);
+  await watching.waitForStdout(/"isLast":true/u);
   await db.put('a/1', 'one');
-  await watching.prints(/"type":"put","key":"a\/1","value":"one"/u);
+  await watching.waitForStdout(/"type":"put","key":"a\/1","value":"one"/u);
   watching.signal('SIGINT');
   expect(await watching.ended).toMatchObject({ code: 130, err: '' });
 
-  await using unread = new Running(['watch', 'a/', '--from', '1', '--endpoints', cluster.endpoints]);
-  await unread.prints(/"key":"a\/1"/u);
+  await using unread = new RunningCommand(['watch', 'a/', '--from', '1', '--endpoints', cluster.endpoints]);
+  await unread.waitForStdout(/"key":"a\/1"/u);
   unread.stopReading();
   await db.put('a/2', 'two');
   expect(await unread.ended).toMatchObject({ code: 0, err: '' });
@@ -96,7 +96,7 @@ test('a closed output does not change the exit code', async () => {
   await using cluster = await startCluster({ nodes: 1 });
   const at = ['--endpoints', cluster.endpoints];
   const txn = { when: [{ key: 'k', operator: '>', version: 0 }], do: [] };
-  await using conflict = new Running(['txn', ...at]);
+  await using conflict = new RunningCommand(['txn', ...at]);
   conflict.stopReading();
   conflict.end(JSON.stringify(txn));
   expect(await conflict.ended).toMatchObject({ code: 4, err: expect.stringContaining('error[CONFLICT]') });
@@ -129,7 +129,7 @@ test.for([
     else command.signal('SIGINT');
   });
   await once(server.listen(port, '127.0.0.1'), 'listening');
-  await using command = new Running(`${line} --endpoints 127.0.0.1:${port} --timeout 60s`.split(' '));
+  await using command = new RunningCommand(`${line} --endpoints 127.0.0.1:${port} --timeout 60s`.split(' '));
   expect(await command.ended).toMatchObject({
     code: 130,
     err: expect.stringContaining(`the outcome of the operation is unknown\nhint: ${hint}`),

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 
 import { startCluster, type Cluster } from '../../support/cluster.ts';
-import { Running } from './cli-process.ts';
+import { RunningCommand } from './cli-process.ts';
 
 /** A renewal may be two seconds late before the lease ends. */
 const TTL_MS = 3_000;
@@ -14,7 +14,7 @@ const lines = (ttlMs: number, count: number): RegExp => new RegExp(`^(?:${ttlMs}
 
 interface Kept extends AsyncDisposable {
   readonly id: bigint;
-  readonly command: Running;
+  readonly command: RunningCommand;
 }
 
 /** Grants a lease with the key `held`. It is renewed only by the command after that has printed its first line. */
@@ -23,8 +23,8 @@ async function keptAlive(cluster: Cluster, ttlMs: number, ...flags: readonly str
   const { id } = await program.leases.grant({ ttlMs });
   await program.put('held', 'yes', { lease: id });
   const args = ['lease', 'keep-alive', String(id), '--endpoints', cluster.endpoints, ...flags];
-  const command = new Running(args);
-  const begun = command.prints(/\n/);
+  const command = new RunningCommand(args);
+  const begun = command.waitForStdout(/\n/);
   while (typeof (await Promise.race([begun, program.leases.renew(id)])) === 'number');
   await program.close();
   return { id, command, [Symbol.asyncDispose]: () => command[Symbol.asyncDispose]() };
@@ -34,7 +34,7 @@ test('keep-alive keeps a lease for many times its TTL until Ctrl-C, which is not
   await using cluster = await startCluster({ nodes: 1 });
   const db = await cluster.connect();
   await using kept = await keptAlive(cluster, TTL_MS);
-  await kept.command.prints(lines(TTL_MS, RENEWALS));
+  await kept.command.waitForStdout(lines(TTL_MS, RENEWALS));
   expect((await db.get('held'))?.lease).toBe(kept.id);
   kept.command.signal('SIGINT');
   expect(await kept.command.ended).toMatchObject({ code: 0, signal: null, err: '' });
@@ -70,7 +70,7 @@ test('keep-alive waits while there is no quorum, and continues with the next lea
   await Promise.all([cluster.kill9(await cluster.leader()), cluster.kill9(follower)]);
   const heard = kept.command.out.split('\n').length;
   await cluster.startAll();
-  await kept.command.prints(lines(TTL_MS, heard + 2));
+  await kept.command.waitForStdout(lines(TTL_MS, heard + 2));
   const db = await cluster.connect();
   expect((await db.get('held'))?.lease).toBe(kept.id);
   kept.command.signal('SIGINT');

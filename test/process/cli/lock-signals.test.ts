@@ -13,7 +13,7 @@ import { waitFor } from '../../support/harness/wait-for.mjs';
 import { startCluster, type Cluster, type Database } from '../../support/cluster.ts';
 import { CLIENTS } from '../../support/faults/peer-network.ts';
 import { withFaults } from '../../support/faults/with-faults.ts';
-import { MAIN, quorate, Running } from './cli-process.ts';
+import { MAIN, quorate, RunningCommand } from './cli-process.ts';
 
 const TERMINAL = fileURLToPath(new URL('terminal.mjs', import.meta.url));
 const CTRL_C = '\u0003';
@@ -69,28 +69,32 @@ async function gone(pid: string | undefined): Promise<void> {
 }
 
 /** The shell has ended, but its child process still runs. So no other client may get the lock yet. */
-async function holdsUntilTheLastHasEnded(command: Running, db: Database, tell: () => void): Promise<void> {
-  const [, , shell] = await command.prints(/pid (\d+) of (\d+)/u);
+async function holdsUntilTheLastHasEnded(
+  command: RunningCommand,
+  db: Database,
+  tell: () => void,
+): Promise<void> {
+  const [, , shell] = await command.waitForStdout(/pid (\d+) of (\d+)/u);
   tell();
-  await command.prints(/got SIGTERM/u);
+  await command.waitForStdout(/got SIGTERM/u);
   await gone(shell);
   expect(await isHeld(db)).toBe(true);
-  await command.feed(Buffer.from('\n'));
+  await command.writeInput(Buffer.from('\n'));
   expect(await command.ended).toMatchObject({ code: 128 + 15, err: '' });
   expect(await isHeld(db)).toBe(false);
 }
 
 test('a lock is released only when all processes of the command have exited', async () => {
   await withCluster(async (_, db, lock) => {
-    await using command = new Running([...lock, ...behindShell(hears('SIGTERM'))]);
+    await using command = new RunningCommand([...lock, ...behindShell(hears('SIGTERM'))]);
     await holdsUntilTheLastHasEnded(command, db, () => command.signal('SIGTERM'));
   });
 });
 
 test('when a lock is lost, all processes of the command are terminated, whether or not they handle signals', async () => {
   await withCluster(async (cluster, _, lock) => {
-    await using command = new Running([...lock, '--ttl', '2s', ...behindShell(hears('SIGTERM'))]);
-    const [, program] = await command.prints(/pid (\d+)/u);
+    await using command = new RunningCommand([...lock, '--ttl', '2s', ...behindShell(hears('SIGTERM'))]);
+    const [, program] = await command.waitForStdout(/pid (\d+)/u);
     for (const node of cluster.nodes) node.pause();
     expect(await command.ended).toMatchObject({
       code: 8,
@@ -114,8 +118,12 @@ test.each([
   ['in a terminal', TERMINAL],
 ])('%s, the command of a paused holder has exited before the next holder runs', async (_, program) => {
   await withCluster(async (__, ___, lock) => {
-    await using first = new Running([...lock, '--ttl', '3s', ...behindShell(SIGNAL_IGNORED)], {}, program);
-    const [, pid, shell] = await first.prints(/pid (\d+) of (\d+)/u);
+    await using first = new RunningCommand(
+      [...lock, '--ttl', '3s', ...behindShell(SIGNAL_IGNORED)],
+      {},
+      program,
+    );
+    const [, pid, shell] = await first.waitForStdout(/pid (\d+) of (\d+)/u);
     const holder = await parentOf(shell);
     process.kill(holder, 'SIGSTOP');
     const seen = await seenByNextHolder(lock, pid);
@@ -130,8 +138,8 @@ test.each(['SIGSTOP', 'SIGTERM', 'SIGKILL'] as const)(
   'after %s to the holder, a process in another process group has exited before the next holder runs',
   async (signal) => {
     await withCluster(async (_, __, lock) => {
-      await using first = new Running([...lock, '--ttl', '3s', ...inOtherGroup(SIGNAL_IGNORED)]);
-      const [, pid] = await first.prints(/pid (\d+)/u);
+      await using first = new RunningCommand([...lock, '--ttl', '3s', ...inOtherGroup(SIGNAL_IGNORED)]);
+      const [, pid] = await first.waitForStdout(/pid (\d+)/u);
       first.signal(signal);
       const seen = await seenByNextHolder(lock, pid);
       first.signal('SIGCONT');
@@ -143,8 +151,8 @@ test.each(['SIGSTOP', 'SIGTERM', 'SIGKILL'] as const)(
 test('the command of a holder that is paused as it starts the command has exited before the next holder runs', async () => {
   await withCluster(async (_, __, lock) => {
     const pausesItsHolder = 'kill -STOP $PPID; echo "pid $$ of $PPID"; exec sleep 60';
-    await using first = new Running([...lock, '--ttl', '3s', '--', 'sh', '-c', pausesItsHolder]);
-    const [, pid, holder] = await first.prints(/pid (\d+) of (\d+)/u);
+    await using first = new RunningCommand([...lock, '--ttl', '3s', '--', 'sh', '-c', pausesItsHolder]);
+    const [, pid, holder] = await first.waitForStdout(/pid (\d+) of (\d+)/u);
     const seen = await seenByNextHolder(lock, pid);
     process.kill(Number(holder), 'SIGCONT');
     expect(seen).toBe('ended\n');
@@ -156,8 +164,8 @@ test('the command of a holder that is partitioned has exited before the next hol
   await using cluster = await AnyCluster.start(withFaults({ nodes: 1 }));
   const node = await cluster.leader();
   const through = ['lock', 'jobs', '--endpoints', cluster.endpoints, '--ttl', '3s'];
-  await using first = new Running([...through, ...behindShell(SIGNAL_IGNORED)]);
-  const [, pid] = await first.prints(/pid (\d+)/u);
+  await using first = new RunningCommand([...through, ...behindShell(SIGNAL_IGNORED)]);
+  const [, pid] = await first.waitForStdout(/pid (\d+)/u);
   await cluster.halfOpen({ one: node, other: { id: CLIENTS, client: node.client } });
   const pastTheProxy = ['lock', 'jobs', '--endpoints', node.addresses.client];
   expect(await seenByNextHolder(pastTheProxy, pid)).toBe('ended\n');
@@ -172,8 +180,8 @@ test('a command runs for many times the time to live while the lease is renewed'
 
 test('if the holder is killed, all processes of its command end too', async () => {
   await withCluster(async (_, __, lock) => {
-    await using command = new Running([...lock, ...behindShell(hears('SIGTERM'))]);
-    const [, program, shell] = await command.prints(/pid (\d+) of (\d+)/u);
+    await using command = new RunningCommand([...lock, ...behindShell(hears('SIGTERM'))]);
+    const [, program, shell] = await command.waitForStdout(/pid (\d+) of (\d+)/u);
     command.signal('SIGKILL');
     await gone(program);
     await gone(shell);
@@ -192,26 +200,26 @@ test('without any executables on the PATH, a command that cannot be run is a usa
 
 test('signals without a standard meaning are passed to the command', async () => {
   await withCluster(async (_, __, lock) => {
-    await using command = new Running([...lock, ...alone(hears('SIGUSR1', 'SIGUSR2'))]);
-    await command.prints(/pid/u);
+    await using command = new RunningCommand([...lock, ...alone(hears('SIGUSR1', 'SIGUSR2'))]);
+    await command.waitForStdout(/pid/u);
     command.signal('SIGUSR1');
-    await command.prints(/got SIGUSR1/u);
+    await command.waitForStdout(/got SIGUSR1/u);
     command.signal('SIGUSR2');
-    await command.prints(/got SIGUSR2/u);
-    await command.feed(Buffer.from('\n'));
+    await command.waitForStdout(/got SIGUSR2/u);
+    await command.writeInput(Buffer.from('\n'));
     expect(await command.ended).toMatchObject({ code: 3, err: '' });
   });
 });
 
 test('in a terminal, the command receives Ctrl-C once, and other signals through the holder', async () => {
   await withCluster(async (_, __, lock) => {
-    await using command = new Running([...lock, ...alone(hears('SIGINT', 'SIGUSR1'))], {}, TERMINAL);
-    const [, , holder] = await command.prints(/pid (\d+) of (\d+)/u);
-    await command.feed(Buffer.from(CTRL_C));
-    await command.prints(/got SIGINT/u);
+    await using command = new RunningCommand([...lock, ...alone(hears('SIGINT', 'SIGUSR1'))], {}, TERMINAL);
+    const [, , holder] = await command.waitForStdout(/pid (\d+) of (\d+)/u);
+    await command.writeInput(Buffer.from(CTRL_C));
+    await command.waitForStdout(/got SIGINT/u);
     process.kill(Number(holder), 'SIGUSR1');
-    await command.prints(/got SIGUSR1/u);
-    await command.feed(Buffer.from('\n'));
+    await command.waitForStdout(/got SIGUSR1/u);
+    await command.writeInput(Buffer.from('\n'));
     const { code, out } = await command.ended;
     expect(code).toBe(3);
     expect(out.match(/got SIGINT/gu)).toHaveLength(1);
@@ -220,8 +228,8 @@ test('in a terminal, the command receives Ctrl-C once, and other signals through
 
 test('in a terminal too, all processes of the command end before the lock is free', async () => {
   await withCluster(async (_, db, lock) => {
-    await using command = new Running([...lock, ...behindShell(hears('SIGTERM'))], {}, TERMINAL);
-    await command.prints(/pid/u);
+    await using command = new RunningCommand([...lock, ...behindShell(hears('SIGTERM'))], {}, TERMINAL);
+    await command.waitForStdout(/pid/u);
     const holder = await parentOf(/pid \d+ of (\d+)/u.exec(command.out)?.[1]);
     await holdsUntilTheLastHasEnded(command, db, () => void process.kill(holder, 'SIGTERM'));
   });
@@ -231,8 +239,8 @@ test('in a terminal too, all processes of the command end if the holder is kille
   await withCluster(async (_, __, lock) => {
     // The terminal ends with the holder, and its SIGHUP must not be what ends the program.
     const ignoresHangup = `process.on('SIGHUP', () => {}); ${hears('SIGTERM')}`;
-    await using command = new Running([...lock, ...behindShell(ignoresHangup)], {}, TERMINAL);
-    const [, program, shell] = await command.prints(/pid (\d+) of (\d+)/u);
+    await using command = new RunningCommand([...lock, ...behindShell(ignoresHangup)], {}, TERMINAL);
+    const [, program, shell] = await command.waitForStdout(/pid (\d+) of (\d+)/u);
     process.kill(await parentOf(shell), 'SIGKILL');
     await gone(program);
   });

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 
 import { planCluster, startCluster, type Database } from '../../support/cluster.ts';
 import { waitForContenders } from '../../support/wait-queues.ts';
-import { quorate, Running } from './cli-process.ts';
+import { quorate, RunningCommand } from './cli-process.ts';
 
 const SAYS_WHAT_IT_IS = `
   const { QUORATE_LOCK, QUORATE_ELECTION, QUORATE_TOKEN } = process.env;
@@ -42,10 +42,10 @@ test('a signal reaches the command, and the next waiting client gets the lock im
   tags: ['long'],
 }, async () => {
   await withCluster(async (db, at) => {
-    await using first = new Running(['lock', 'jobs', ...at, ...node(SAYS_WHAT_IT_IS + WAITS)]);
-    await first.prints(/"name":"jobs"/u);
-    await using second = new Running(['lock', 'jobs', ...at, ...node(SAYS_WHAT_IT_IS)]);
-    await using third = new Running(['lock', 'jobs', ...at, ...node(SAYS_WHAT_IT_IS)]);
+    await using first = new RunningCommand(['lock', 'jobs', ...at, ...node(SAYS_WHAT_IT_IS + WAITS)]);
+    await first.waitForStdout(/"name":"jobs"/u);
+    await using second = new RunningCommand(['lock', 'jobs', ...at, ...node(SAYS_WHAT_IT_IS)]);
+    await using third = new RunningCommand(['lock', 'jobs', ...at, ...node(SAYS_WHAT_IT_IS)]);
     await waitForContenders(db, '~lock/jobs#', 3);
     third.signal('SIGINT');
     expect(await third.ended).toMatchObject({
@@ -65,8 +65,8 @@ test('a command is terminated when all keys are deleted, because another client 
   tags: ['long'],
 }, async () => {
   await withCluster(async (db, at) => {
-    await using holder = new Running(['lock', 'jobs', ...at, ...node(SAYS_WHAT_IT_IS + WAITS)]);
-    await holder.prints(/"name":"jobs"/u);
+    await using holder = new RunningCommand(['lock', 'jobs', ...at, ...node(SAYS_WHAT_IT_IS + WAITS)]);
+    await holder.waitForStdout(/"name":"jobs"/u);
     await db.delete({ prefix: '', includeInternal: true });
     expect(await holder.ended).toMatchObject({ code: 8, err: expect.stringContaining('error[LOCK_LOST]') });
   });
@@ -107,9 +107,9 @@ test('the output shows which process has the lock and which ones wait for it', {
   await withCluster(async (db, at) => {
     const show = async (format: string) => await quorate(['locks', '--name', 'jobs', '-o', format, ...at]);
     expect(await show('table')).toEqual({ code: 0, signal: null, out: '', err: '' });
-    await using holder = new Running(['lock', 'jobs', ...at, ...node(SAYS_WHAT_IT_IS + WAITS)]);
-    await holder.prints(/"name":"jobs"/u);
-    await using second = new Running([
+    await using holder = new RunningCommand(['lock', 'jobs', ...at, ...node(SAYS_WHAT_IT_IS + WAITS)]);
+    await holder.waitForStdout(/"name":"jobs"/u);
+    await using second = new RunningCommand([
       'lock',
       'jobs',
       '--label',
@@ -145,10 +145,10 @@ test('without a cluster the command waits for the given time, and prints the rea
 }, async () => {
   await using cluster = await planCluster({ nodes: 1 });
   const at = ['--endpoints', cluster.endpoints];
-  await using patient = new Running(['lock', 'jobs', ...at, ...node(SAYS_WHAT_IT_IS)]);
+  await using patient = new RunningCommand(['lock', 'jobs', ...at, ...node(SAYS_WHAT_IT_IS)]);
   const late = await quorate(['lock', 'jobs', '--timeout', '1s', ...at, ...node(SAYS_WHAT_IT_IS)]);
   expect(late).toMatchObject({ code: 5, out: '', err: expect.stringContaining('error[UNAVAILABLE]') });
-  await patient.logs(/waiting for/u);
+  await patient.waitForStderr(/waiting for/u);
   await cluster.startAll();
   const { code, err } = await patient.ended;
   expect(code).toBe(0);
@@ -158,8 +158,8 @@ test('without a cluster the command waits for the given time, and prints the rea
 test('all clients see the leader of an election while its command runs', { tags: ['long'] }, async () => {
   await withCluster(async (db, at) => {
     const args = ['elect', 'primary', '--value', '10.0.0.1', ...at, ...node(SAYS_WHAT_IT_IS + WAITS)];
-    await using command = new Running(args);
-    await command.prints(/"name":"primary"/u);
+    await using command = new RunningCommand(args);
+    await command.waitForStdout(/"name":"primary"/u);
     expect((await db.election('primary').leader())?.text()).toBe('10.0.0.1');
     command.signal('SIGTERM');
     await command.ended;

@@ -8,7 +8,7 @@ import { EXIT } from '../../../src/cli/terminal/exit-codes.ts';
 import { type Cluster, type Database, planCluster, startCluster } from '../../support/cluster.ts';
 import { freeAddresses } from '../../support/harness/free-ports.mjs';
 import { fakeIo } from '../../unit/cli/fake-io.ts';
-import { quorate, type Ended } from './cli-process.ts';
+import { quorate, type CommandResult } from './cli-process.ts';
 import { GRPC_MARK, startLossyProxy } from './lossy-proxy.ts';
 
 /** Which responses are lost: the first to each kind of change, or every one. */
@@ -21,7 +21,7 @@ interface Scene {
   readonly connect: () => Promise<Database>;
   /** Runs a command that must succeed, and returns its output. */
   readonly run: (line: string) => Promise<string>;
-  readonly runLosing: (loss: Loss, line: string) => Promise<Ended>;
+  readonly runLosing: (loss: Loss, line: string) => Promise<CommandResult>;
 }
 
 interface Case {
@@ -163,7 +163,7 @@ async function runCase(loss: Loss, command: string, { nodes = 1, given = [], arg
     expect(code, `${line}: ${err}`).toBe(EXIT.ok);
     return out.trim();
   };
-  const runLosing = async (which: Loss, line: string): Promise<Ended> => {
+  const runLosing = async (which: Loss, line: string): Promise<CommandResult> => {
     // A command that repeats its request in vain ends only at its timeout.
     const timeout = which === 'every' ? { QUORATE_TIMEOUT: '3s' } : {};
     losing = which;
@@ -186,7 +186,7 @@ async function loseMajority({ cluster }: Scene): Promise<string> {
 }
 
 async function addReplica({ cluster, run }: Scene): Promise<string> {
-  const node = await cluster.backend.newcomer('n2');
+  const node = await cluster.backend.addNode('n2');
   await Promise.all([node.start(), run('member add n2 --replica')]);
   return node.id;
 }

@@ -11,11 +11,11 @@ import { endpointsOf } from '../../support/harness/cluster.mjs';
 import { waitFor } from '../../support/harness/wait-for.mjs';
 import { caughtUp } from '../../support/agreement.ts';
 import { type LocalNode, startCluster } from '../../support/cluster.ts';
-import { type Ended, quorate } from './cli-process.ts';
+import { type CommandResult, quorate } from './cli-process.ts';
 
 const PATIENT = { timeoutMs: 30_000 };
 
-function run(node: LocalNode, ...args: readonly string[]): Promise<Ended> {
+function run(node: LocalNode, ...args: readonly string[]): Promise<CommandResult> {
   return quorate([...args, '--endpoints', endpointsOf([node])]);
 }
 

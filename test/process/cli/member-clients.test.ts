@@ -17,7 +17,7 @@ test('a client keeps its connection while the first node is replaced and another
     expect(ended).toMatchObject({ code: 0 });
   };
   const add = async (id: string): Promise<void> => {
-    const node = await cluster.backend.newcomer(id);
+    const node = await cluster.backend.addNode(id);
     node.launch();
     await waitFor(`${id} to ask`, async () =>
       (await node.status()).waitingFor.includes('quorate member add') ? true : undefined,

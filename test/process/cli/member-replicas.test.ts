@@ -6,7 +6,7 @@ import { expect, test } from 'vitest';
 
 import { waitFor } from '../../support/harness/wait-for.mjs';
 import { startCluster } from '../../support/cluster.ts';
-import { type Ended, quorate } from './cli-process.ts';
+import { type CommandResult, quorate } from './cli-process.ts';
 
 test.each([{ tls: false }, { tls: true }])(
   'a replica that was added by its address keeps its number, and votes only after promote, TLS: $tls',
@@ -15,14 +15,14 @@ test.each([{ tls: false }, { tls: true }])(
     await using cluster = await startCluster({ nodes: 2, tls });
     const { clientKeys } = cluster.backend;
     const leader = await cluster.leader();
-    const run = (line: string): Promise<Ended> =>
+    const run = (line: string): Promise<CommandResult> =>
       quorate([
         ...line.split(' '),
         '--endpoints',
         leader.client,
         ...(clientKeys === null ? [] : ['--tls', clientKeys]),
       ]);
-    const n3 = await cluster.backend.newcomer('n3');
+    const n3 = await cluster.backend.addNode('n3');
     const id = (await run('member add --peer 127.0.0.1:1 --replica')).out.trim();
     expect((await run('member list')).out).toContain(`${id}\tinvited-replica\t127.0.0.1:1`);
     expect((await run('doctor')).out).toContain(`quorate member remove ${id}`);

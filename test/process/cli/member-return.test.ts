@@ -6,10 +6,10 @@ import { expect, test } from 'vitest';
 import { startArgs } from '../../support/harness/local-node.mjs';
 import { waitFor } from '../../support/harness/wait-for.mjs';
 import { startCluster, type Cluster, type LocalNode } from '../../support/cluster.ts';
-import { quorate, type Ended } from './cli-process.ts';
+import { quorate, type CommandResult } from './cli-process.ts';
 
 /** Runs a command with the current endpoints of the cluster. */
-async function typed({ endpoints }: Cluster, line: string): Promise<Ended> {
+async function typed({ endpoints }: Cluster, line: string): Promise<CommandResult> {
   return await quorate([...line.split(' '), '--endpoints', endpoints]);
 }
 
@@ -24,7 +24,7 @@ test('a returning node finds a leader that it did not know, and a node that was 
   const [away, asked] = await cluster.followers();
   if (away === undefined || asked === undefined) throw new Error('there are two');
   await away.kill9();
-  const n4 = await cluster.backend.newcomer('n4');
+  const n4 = await cluster.backend.addNode('n4');
   // The request reaches the leader nevertheless.
   n4.launch(startArgs(n4, 'test', `${asked.id}=${asked.peer},n4=${n4.peer}`));
   await asksToJoin(n4);
@@ -64,7 +64,7 @@ test('one node becomes three, which all return after a restart, also a later one
   const db = await cluster.connect();
   await db.put('first', 'alone');
   for (const id of ['n2', 'n3']) {
-    const node = await cluster.backend.newcomer(id);
+    const node = await cluster.backend.addNode(id);
     node.launch();
     await asksToJoin(node);
     expect(await typed(cluster, `member add ${id}`)).toMatchObject({ code: 0, err: '' });

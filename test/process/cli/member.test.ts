@@ -16,7 +16,7 @@ test('a new host replaces a failed one, the leader is removed too, and no call f
 
   // The node is allowed to join before it is started, and gets a vote later.
   expect(await member('add', 'n4')).toMatchObject({ code: 0, out: 'n1,n2,n3\n' });
-  const n4 = await cluster.backend.newcomer('n4');
+  const n4 = await cluster.backend.addNode('n4');
   await n4.start();
   expect(await member('add', 'n4')).toMatchObject({ code: 0, out: 'n1,n2,n3,n4\n' });
 

@@ -3,11 +3,11 @@ import { expect, test } from 'vitest';
 
 import { waitFor } from '../../support/harness/wait-for.mjs';
 import { startCluster } from '../../support/cluster.ts';
-import { type Ended, quorate } from './cli-process.ts';
+import { type CommandResult, quorate } from './cli-process.ts';
 
 test('a placement is checked, set, kept through changes of members, and cleared', async () => {
   await using cluster = await startCluster({ nodes: 4, zones: ['a', 'a', 'b', 'b'] });
-  const run = (line: string): Promise<Ended> =>
+  const run = (line: string): Promise<CommandResult> =>
     quorate([...line.split(' '), '--endpoints', cluster.endpoints]);
 
   const rejected = {
@@ -33,7 +33,7 @@ test('a placement is checked, set, kept through changes of members, and cleared'
     err: expect.stringContaining('placement policy a=2'),
   });
 
-  const n5 = await cluster.backend.newcomer('n5');
+  const n5 = await cluster.backend.addNode('n5');
   n5.launch([...n5.args, '--zone', 'a']);
   expect(await run('member add n5')).toMatchObject({ code: 0 });
   await n5.ready();

@@ -55,7 +55,7 @@ async function printed(node: LocalNode, pattern: RegExp): Promise<string> {
 test('for every problem that prevents a node from joining, the printed command repairs the cluster, also with TLS', async () => {
   await using cluster = await planCluster();
   const { backend } = cluster;
-  const n4 = await backend.newcomer('n4');
+  const n4 = await backend.addNode('n4');
   const shell = await Shell.beside(cluster);
   const argsOf = (node: LocalNode): readonly string[] => [
     ...node.args,

@@ -12,7 +12,7 @@ import { waitFor } from '../../support/harness/wait-for.mjs';
 import { PutLoad } from '../../support/put-load.ts';
 import { quorate } from './cli-process.ts';
 
-const PATIENCE_MS = 60_000;
+const WAIT_TIMEOUT_MS = 60_000;
 
 function run({ endpoints }: Cluster, ...args: readonly string[]) {
   return quorate([...args, '--endpoints', endpoints]);
@@ -22,7 +22,7 @@ async function untilCheckPasses(cluster: Cluster): Promise<void> {
   await waitFor(
     'status --check',
     async () => (await run(cluster, 'status', '--check')).code === 0 || undefined,
-    PATIENCE_MS,
+    WAIT_TIMEOUT_MS,
   );
 }
 
@@ -32,7 +32,7 @@ async function untilTold(cluster: Cluster, text: string, fault = async () => {})
     await fault();
     return (await run(cluster, 'doctor')).out.includes(text) || undefined;
   };
-  await waitFor(text, isTold, PATIENCE_MS);
+  await waitFor(text, isTold, WAIT_TIMEOUT_MS);
 }
 
 async function restartOneByOne(cluster: Cluster): Promise<void> {

@@ -10,9 +10,9 @@ import { waitFor } from '../../support/harness/wait-for.mjs';
 import { caughtUp, stateOf } from '../../support/agreement.ts';
 import { type Cluster, type LocalNode, planCluster, startCluster } from '../../support/cluster.ts';
 import { lostPuts, PutLoad } from '../../support/put-load.ts';
-import { type Ended, quorate } from './cli-process.ts';
+import { type CommandResult, quorate } from './cli-process.ts';
 
-function run(nodes: readonly LocalNode[], ...args: readonly string[]): Promise<Ended> {
+function run(nodes: readonly LocalNode[], ...args: readonly string[]): Promise<CommandResult> {
   return quorate([...args, '--endpoints', endpointsOf(nodes)]);
 }
 

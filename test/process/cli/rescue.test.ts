@@ -39,7 +39,7 @@ beforeEach(async () => {
     mode: 0o755,
   });
   const leftovers = new Leftovers();
-  leftovers.dir(cwd);
+  leftovers.addDirectory(cwd);
   onTestFinished(() => leftovers.close());
 });
 

@@ -9,7 +9,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 
 import { PACKAGE_VERSION } from '../../../src/server/runtime/host/package-files.ts';
 import { freeAddresses } from '../../support/harness/free-ports.mjs';
-import { MAIN, quorate, Running } from './cli-process.ts';
+import { MAIN, quorate, RunningCommand } from './cli-process.ts';
 
 const FAULTS = `process.on('SIGWINCH', () => {
   process.emitWarning('a warning');
@@ -54,22 +54,22 @@ const WARNING = { level: 'warn', msg: 'a warning' };
 const CRASH = { level: 'error', msg: 'crashed: a bug', stack: expect.stringContaining('    at ') };
 
 test('a node and a backup job log their startup, warnings, fatal errors and crashes in one format', async () => {
-  await using node = new Running(startArgs(), ENV);
-  const [, client = ''] = await node.prints(/"client":"(.+?)"/u);
+  await using node = new RunningCommand(startArgs(), ENV);
+  const [, client = ''] = await node.waitForStdout(/"client":"(.+?)"/u);
   const second = await quorate(startArgs(), { env: ENV });
   expectLog(second.err, {
     level: 'error',
     code: 'DATA_LOCKED',
     hint: expect.stringContaining('data directory'),
   });
-  await using job = new Running(
+  await using job = new RunningCommand(
     ['snapshot', 'save', dir, '--every', '1h', '--log', '--endpoints', client],
     ENV,
   );
-  await job.logs(/up to date/u);
+  await job.waitForStderr(/up to date/u);
   for (const each of [job, node]) {
     each.signal('SIGUSR1');
-    await each.logs(/SIGUSR1 ignored|[Dd]ebugger|inspector/u);
+    await each.waitForStderr(/SIGUSR1 ignored|[Dd]ebugger|inspector/u);
     each.signal('SIGWINCH');
     expect(await each.ended).toMatchObject({ code: 1 });
     expectLog(each.out + each.err, { version: PACKAGE_VERSION }, WARNING, CRASH);
@@ -80,8 +80,8 @@ test('a node and a backup job log their startup, warnings, fatal errors and cras
 });
 
 test('a crash reaches a log file', { tags: ['long'] }, async () => {
-  await using node = new Running(startArgs(), ENV, MAIN, ['sh', '-c', `exec "$@" 2>${dir}/log`, 'sh']);
-  await node.prints(/"event":"ready"/u);
+  await using node = new RunningCommand(startArgs(), ENV, MAIN, ['sh', '-c', `exec "$@" 2>${dir}/log`, 'sh']);
+  await node.waitForStdout(/"event":"ready"/u);
   node.signal('SIGWINCH');
   await node.ended;
   expectLog(await readFile(`${dir}/log`, 'utf8'), WARNING, CRASH);
@@ -92,8 +92,8 @@ test('a node warns if the host name that it listens on resolves to loopback', as
   // The resolver expands this name to 127.0.1.1, to which Debian maps the host name.
   const host = '0x7f000101';
   const flags = `--id n1 --cluster c --insecure --client ${host}:${client} --peers n1=${host}:${peer},n2=192.0.2.2:7401`;
-  await using node = new Running(['start', '--data', dir, ...flags.split(' ')], {});
-  await node.logs(/"listening"/u);
+  await using node = new RunningCommand(['start', '--data', dir, ...flags.split(' ')], {});
+  await node.waitForStderr(/"listening"/u);
   for (const flag of [`--client 0.0.0.0:${client}`, `--peer 0.0.0.0:${peer}`])
     expectLog(node.err, {
       level: 'warn',

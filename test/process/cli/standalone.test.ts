@@ -15,7 +15,7 @@ import {
 } from '../../../src/storage/directory/identity.ts';
 import { freeAddresses, freePorts, isFree } from '../../support/harness/free-ports.mjs';
 import { waitFor } from '../../support/harness/wait-for.mjs';
-import { type Ended, quorate, Running } from './cli-process.ts';
+import { type CommandResult, quorate, RunningCommand } from './cli-process.ts';
 
 const NEW_CLUSTER = /bootstrapping a new standalone cluster with a new ID.*fencing tokens are unrelated/u;
 const EMBEDDED = { cluster: 'standalone', port: 0, logLevel: 'silent' } as const;
@@ -33,12 +33,12 @@ afterEach(async () => {
 });
 
 /** Starts a standalone node, each time on another port. */
-function start(...more: readonly string[]): Running {
-  return new Running(['start', '--standalone', '--data', data, '--client', '127.0.0.1:0', ...more]);
+function start(...more: readonly string[]): RunningCommand {
+  return new RunningCommand(['start', '--standalone', '--data', data, '--client', '127.0.0.1:0', ...more]);
 }
 
-async function addressOf(node: Running): Promise<string> {
-  const [, client = ''] = await node.prints(/"event":"ready".*"client":"(.+)","peer":null/u);
+async function addressOf(node: RunningCommand): Promise<string> {
+  const [, client = ''] = await node.waitForStdout(/"event":"ready".*"client":"(.+)","peer":null/u);
   return client;
 }
 
@@ -50,9 +50,9 @@ async function countOnce(): Promise<{ readonly count: number; readonly log: stri
   return { count: Number(out), log: (await node.ended).err };
 }
 
-async function failedStart(...more: readonly string[]): Promise<Ended> {
+async function failedStart(...more: readonly string[]): Promise<CommandResult> {
   await using node = start(...more);
-  await node.logs(/^error\[|"level":"error".*"code":/u);
+  await node.waitForStderr(/^error\[|"level":"error".*"code":/u);
   return await node.ended;
 }
 

@@ -6,7 +6,7 @@ import { describe, expect, test } from 'vitest';
 
 import { initWhile } from '../../support/harness/status.mjs';
 import { freeAddresses } from '../../support/harness/free-ports.mjs';
-import { quorate, Running } from './cli-process.ts';
+import { quorate, RunningCommand } from './cli-process.ts';
 
 interface Place extends AsyncDisposable {
   readonly dir: string;
@@ -40,8 +40,8 @@ async function place(): Promise<Place> {
 // Guarantees: ENV-29
 test('a node prints one line on standard output when it is ready, logs to standard error, and stops with 0', async () => {
   await using there = await place();
-  await using node = new Running(there.args);
-  await initWhile(there, node.prints(/"event":"ready"/));
+  await using node = new RunningCommand(there.args);
+  await initWhile(there, node.waitForStdout(/"event":"ready"/));
   expect(
     node.out
       .trimEnd()
@@ -68,12 +68,12 @@ test('all settings can be in a file or in variables, and a node with log level s
     client: there.client,
   };
   await writeFile(file, JSON.stringify(settings));
-  await using node = new Running(['start'], {
+  await using node = new RunningCommand(['start'], {
     QUORATE_CONFIG: file,
     QUORATE_ID: 'n1',
     QUORATE_LOG_LEVEL: 'silent',
   });
-  await initWhile(there, node.prints(/"event":"ready"/));
+  await initWhile(there, node.waitForStdout(/"event":"ready"/));
   node.signal('SIGINT');
   expect(await node.ended).toMatchObject({ code: 0, err: '' });
 });
@@ -82,8 +82,8 @@ test('a node that waits for others names them, and also stops with 0', async () 
   await using there = await place();
   const [other] = await freeAddresses(1);
   const peers = `n1=${there.peer},n2=${other}`;
-  await using node = new Running([...there.args, '--peers', peers]);
-  await node.logs(/run quorate init once.*After data loss, do not run init.*Not connected: n2/);
+  await using node = new RunningCommand([...there.args, '--peers', peers]);
+  await node.waitForStderr(/run quorate init once.*After data loss, do not run init.*Not connected: n2/);
   node.signal('SIGTERM');
   expect(await node.ended).toMatchObject({ code: 0, out: '' });
 });
@@ -91,9 +91,9 @@ test('a node that waits for others names them, and also stops with 0', async () 
 // Guarantees: ENV-28
 test('a node continues if its ready line cannot be written', async () => {
   await using there = await place();
-  await using node = new Running(there.args);
+  await using node = new RunningCommand(there.args);
   node.stopReading();
-  await initWhile(there, node.logs(/EPIPE.*failed to write the ready line/));
+  await initWhile(there, node.waitForStderr(/EPIPE.*failed to write the ready line/));
   node.signal('SIGTERM');
   expect(await node.ended).toMatchObject({ code: 0, err: expect.stringContaining('"signal":"SIGTERM"') });
 });
@@ -101,10 +101,10 @@ test('a node continues if its ready line cannot be written', async () => {
 // Guarantees: ENV-30
 test('without a terminal, as with nohup, a hangup does not stop a node', async () => {
   await using there = await place();
-  await using node = new Running(there.args);
-  await initWhile(there, node.prints(/"event":"ready"/));
+  await using node = new RunningCommand(there.args);
+  await initWhile(there, node.waitForStdout(/"event":"ready"/));
   node.signal('SIGHUP');
-  await node.logs(/SIGHUP ignored/);
+  await node.waitForStderr(/SIGHUP ignored/);
   node.signal('SIGTERM');
   expect(await node.ended).toMatchObject({ code: 0, err: expect.stringContaining('"signal":"SIGTERM"') });
 });
@@ -131,8 +131,8 @@ describe('invalid input fails with a code, an error message and a hint, and chan
   // Guarantees: ENV-19
   test('a second process on the same data directory', { tags: ['long'] }, async () => {
     await using there = await place();
-    await using node = new Running(there.args);
-    await initWhile(there, node.prints(/"event":"ready"/));
+    await using node = new RunningCommand(there.args);
+    await initWhile(there, node.waitForStdout(/"event":"ready"/));
     const [client = '', peer = ''] = await freeAddresses(2);
     const second = await quorate([...there.args, '--client', client, '--peers', `n1=${peer}`]);
     expect(second.err).toMatch(/"code":"DATA_LOCKED","hint":/);
@@ -163,8 +163,8 @@ describe('invalid input fails with a code, an error message and a hint, and chan
 
   test('the data directory of another node', async () => {
     await using there = await place();
-    await using node = new Running(there.args);
-    await initWhile(there, node.prints(/"event":"ready"/));
+    await using node = new RunningCommand(there.args);
+    await initWhile(there, node.waitForStdout(/"event":"ready"/));
     node.signal('SIGTERM');
     await node.ended;
     const args = there.args.map((word) => (word === 'n1' ? 'n9' : word.replace(/^n1=/, 'n9=')));
@@ -177,19 +177,19 @@ describe('invalid input fails with a code, an error message and a hint, and chan
     tags: ['long'],
   }, async () => {
     await using there = await place();
-    await using initialMember = new Running(there.args);
-    await initWhile(there, initialMember.prints(/"event":"ready"/));
+    await using initialMember = new RunningCommand(there.args);
+    await initWhile(there, initialMember.waitForStdout(/"event":"ready"/));
     initialMember.signal('SIGTERM');
     await initialMember.ended;
     const [moved = '', other = ''] = await freeAddresses(2);
-    await using again = new Running([...there.args, '--peers', `n2=${other},n1=${moved}`]);
-    await again.prints(/"event":"ready"/);
+    await using again = new RunningCommand([...there.args, '--peers', `n2=${other},n1=${moved}`]);
+    await again.waitForStdout(/"event":"ready"/);
   });
 
   test('the data of another cluster', { tags: ['long'] }, async () => {
     await using there = await place();
-    await using initialMember = new Running(there.args);
-    await initWhile(there, initialMember.prints(/"event":"ready"/));
+    await using initialMember = new RunningCommand(there.args);
+    await initWhile(there, initialMember.waitForStdout(/"event":"ready"/));
     initialMember.signal('SIGTERM');
     await initialMember.ended;
     const { code, out, err } = await quorate([...there.args, '--cluster', 'staging']);

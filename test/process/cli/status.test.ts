@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import { freeAddresses } from '../../support/harness/free-ports.mjs';
 import { STATUS_TIMEOUT_MS } from '../../../src/wire/defaults.ts';
 import { startCluster } from '../../support/cluster.ts';
-import { quorate, Running } from './cli-process.ts';
+import { quorate, RunningCommand } from './cli-process.ts';
 
 /** Browsers and `fetch` reject this port, but a node can use it. */
 const SHUNNED_PORT = 6_000;
@@ -28,7 +28,7 @@ test('status --check knows all members, with any endpoints', { tags: ['long'] },
   const { code, out, err } = await check(one);
   expect({ code, err }).toEqual({ code: 7, err: expect.stringContaining(`${last.id} is not reachable`) });
   expect(out).toContain(`${last.id}\tdown\t`);
-  await using unread = new Running(['status', '--check', '--endpoints', one]);
+  await using unread = new RunningCommand(['status', '--check', '--endpoints', one]);
   unread.stopReading();
   expect(await unread.ended, 'whether somebody reads the table or not').toMatchObject({ code: 7 });
 });

@@ -8,7 +8,7 @@ import { expect, test } from 'vitest';
 
 import { initWhile } from '../../support/harness/status.mjs';
 import { freeAddresses } from '../../support/harness/free-ports.mjs';
-import { quorate, Running } from './cli-process.ts';
+import { quorate, RunningCommand } from './cli-process.ts';
 
 interface Place extends AsyncDisposable {
   readonly dir: string;
@@ -45,8 +45,11 @@ test('two commands create all certificates for a cluster and its clients, and wi
   const data = path.join(there.dir, 'data');
   const args = ['start', '--id', 'n1', '--data', data, '--cluster', 'one', '--peers', there.peers];
   const secured = ['--client', there.client, '--tls', path.join(certs, 'n1')];
-  await using node = new Running([...args, ...secured]);
-  await initWhile({ client: there.client, tls: path.join(certs, 'root') }, node.prints(/"event":"ready"/));
+  await using node = new RunningCommand([...args, ...secured]);
+  await initWhile(
+    { client: there.client, tls: path.join(certs, 'root') },
+    node.waitForStdout(/"event":"ready"/),
+  );
   const endpoints = ['--endpoints', there.client];
   const tls = ['--tls', path.join(certs, 'client')];
   expect(await quorate(['put', 'a', 'b', ...endpoints, ...tls])).toMatchObject({ code: 0 });

@@ -7,7 +7,7 @@ import { expect, test } from 'vitest';
 
 import { startCluster } from '../../support/cluster.ts';
 import { PutLoad } from '../../support/put-load.ts';
-import { quorate, Running } from './cli-process.ts';
+import { quorate, RunningCommand } from './cli-process.ts';
 
 const TERMINAL = fileURLToPath(new URL('terminal.mjs', import.meta.url));
 const ENTERED = '\u001b[?1049h';
@@ -21,19 +21,19 @@ test('top updates the screen, shows a failed node, and restores the terminal how
     ['Ctrl-C', '\u0003', 130],
   ];
   for (const [name, typed, code] of ways) {
-    await using top = new Running(args, {}, TERMINAL);
-    await top.prints(/3 of 3 nodes up/u);
-    await top.feed(Buffer.from(typed));
+    await using top = new RunningCommand(args, {}, TERMINAL);
+    await top.waitForStdout(/3 of 3 nodes up/u);
+    await top.writeInput(Buffer.from(typed));
     const { out, ...ended } = await top.ended;
     expect(ended, name).toMatchObject({ code });
     expect([out.split(ENTERED).length, out.split(LEFT).length], name).toEqual([2, 2]);
   }
-  await using top = new Running([...args, '--limit', '400'], { NO_COLOR: '1' }, TERMINAL);
-  await top.prints(/3 of 3 nodes up/u);
+  await using top = new RunningCommand([...args, '--limit', '400'], { NO_COLOR: '1' }, TERMINAL);
+  await top.waitForStdout(/3 of 3 nodes up/u);
   const [follower] = await cluster.followers();
   await follower?.kill9();
-  await top.prints(new RegExp(`${follower?.id} +down`, 'u'));
-  await top.feed(Buffer.from('q'));
+  await top.waitForStdout(new RegExp(`${follower?.id} +down`, 'u'));
+  await top.writeInput(Buffer.from('q'));
   // oxlint-disable-next-line no-control-regex -- colors are what is looked for
   expect((await top.ended).out).not.toMatch(/\u001b\[\d+m/u);
 });

@@ -13,7 +13,10 @@ const QUIET = [
   '--disable-sync',
 ];
 
-/** The headline of three nodes that all serve. A busy machine may cause a warning, which takes "Healthy" away. */
+/**
+ * Matches the headline for three available nodes. On a busy machine a warning may appear, and the headline
+ * then says "Available" instead of "Healthy".
+ */
 export const TOLERATES_ONE = /Healthy: tolerates one failure|Available: tolerates one more failure/u;
 
 /** `addresses` maps host names to the IP addresses that the browser resolves them to. */
@@ -25,12 +28,15 @@ export async function openBrowser(addresses: Readonly<Record<string, string>> = 
 }
 
 /** Waits until the page shows the text. The page polls the nodes once a second. */
-export async function reads(page: Page, text: string | RegExp, within = 'main'): Promise<void> {
+export async function waitForText(page: Page, text: string | RegExp, within = 'main'): Promise<void> {
   await page.locator(within, { hasText: text }).first().waitFor();
 }
 
-/** Saves a picture if CONSOLE_PICTURES names a directory, and checks that the page is not wider than the window. */
-export async function look(page: Page, name: string): Promise<void> {
+/**
+ * Checks that the page is not wider than the window. Saves a screenshot if CONSOLE_PICTURES names a
+ * directory.
+ */
+export async function checkLayout(page: Page, name: string): Promise<void> {
   const dir = process.env['CONSOLE_PICTURES'];
   if (dir !== undefined) await page.screenshot({ path: path.join(dir, `${name}.png`) });
   expect(await page.evaluate('document.documentElement.scrollWidth - innerWidth'), name).toBe(0);

@@ -10,7 +10,7 @@ import { Cluster } from '../../support/harness/cluster.mjs';
 import { connect, type Db } from '../../../src/client/index.ts';
 import { quorate } from '../cli/cli-process.ts';
 import { planCluster } from '../../support/cluster.ts';
-import { click, look, openBrowser, reads } from './browser.ts';
+import { click, checkLayout, openBrowser, waitForText } from './browser.ts';
 
 const MANY_KEYS = 100_000;
 const KEYS_IN_TXN = 100;
@@ -69,15 +69,15 @@ test('with the keyboard alone, a user finds when a key changed and what it was, 
   await choose(page, 'Keys');
   await choose(page, 'config/');
   await choose(page, 'db');
-  await reads(page, '"id": 9007199254740993', '.value');
-  await look(page, 'value');
+  await waitForText(page, '"id": 9007199254740993', '.value');
+  await checkLayout(page, 'value');
   await choose(page, 'History');
-  await reads(page, /Modified about \d+ s ago/u, '.versions');
-  await reads(page, '"pool": 20,', '.removed');
-  await look(page, 'history');
+  await waitForText(page, /Modified about \d+ s ago/u, '.versions');
+  await waitForText(page, '"pool": 20,', '.removed');
+  await checkLayout(page, 'history');
   await choose(page, 'Revert to this version');
   await choose(page, 'Revert');
-  await reads(page, 'reverted to revision', '.toast');
+  await waitForText(page, 'reverted to revision', '.toast');
   expect((await db.get('config/db'))?.text()).toBe(CONFIG);
 });
 
@@ -89,13 +89,13 @@ test('an edit or a deletion does not overwrite a change that the user has not se
   await page.getByRole('link', { name: 'Edit' }).click();
   await page.locator('textarea').fill('mine');
   await db.put('draft', 'theirs', { ttlMs: 3_600_000 });
-  await reads(page, 'Another client has changed this key');
+  await waitForText(page, 'Another client has changed this key');
   await click(page, 'Save');
-  await reads(page, 'Nothing was written');
-  await look(page, 'conflict');
+  await waitForText(page, 'Nothing was written');
+  await checkLayout(page, 'conflict');
   await click(page, 'Overwrite with my value');
   await click(page, 'Save');
-  await reads(page, 'mine', '.value');
+  await waitForText(page, 'mine', '.value');
   expect((await db.get('draft'))?.remainingMs).toBeGreaterThan(0);
   await page.getByRole('link', { name: 'Edit' }).click();
   await page.locator('textarea').fill('lasting');
@@ -104,28 +104,28 @@ test('an edit or a deletion does not overwrite a change that the user has not se
   await page.getByText('it must be a duration').waitFor();
   await page.getByLabel('TTL').fill('0');
   await click(page, 'Save');
-  await reads(page, 'lasting', '.value');
+  await waitForText(page, 'lasting', '.value');
   expect((await db.get('draft'))?.remainingMs).toBeUndefined();
 
   await click(page, 'Delete');
   await db.put('draft', 'newer');
-  await reads(page, 'newer', '.value');
+  await waitForText(page, 'newer', '.value');
   await click(page, 'Delete', 'dialog');
-  await reads(page, 'Nothing was written', 'dialog');
+  await waitForText(page, 'Nothing was written', 'dialog');
   await page.keyboard.press('Escape');
   await click(page, 'Delete');
   await click(page, 'Delete', 'dialog');
-  await reads(page, 'This key does not exist');
+  await waitForText(page, 'This key does not exist');
 
   await page.getByRole('link', { name: 'Recent changes' }).click();
-  await reads(page, /draftDeletedabout/u);
-  await look(page, 'changes');
+  await waitForText(page, /draftDeletedabout/u);
+  await checkLayout(page, 'changes');
   await db.compact((await db.get('config/db'))?.modRevision ?? 1);
   await page.reload();
   await page.locator('.list').getByRole('link', { name: 'draft' }).first().click();
   await click(page, 'Revert to this version');
   await click(page, 'Revert', 'dialog');
-  await reads(page, 'Current');
+  await waitForText(page, 'Current');
   expect((await db.get('draft'))?.text()).toBe('newer');
 });
 
@@ -135,20 +135,20 @@ test('markup, hidden characters, binary keys and large values are shown as what 
   await db.put('evil/deep', `${'['.repeat(400_000)}${']'.repeat(400_000)}`);
   const page = await open('keys?prefix=evil/');
   await page.getByRole('link', { name: String.raw`a\u{202e}txt\x0a` }).click();
-  await reads(page, String.raw`<img src=x onerror="document.title = 1">\x1b[2J`, '.value');
+  await waitForText(page, String.raw`<img src=x onerror="document.title = 1">\x1b[2J`, '.value');
   expect(await page.locator('main img').count()).toBe(0);
-  await look(page, 'hostile');
+  await checkLayout(page, 'hostile');
   await page.getByRole('link', { name: String.raw`\xff` }).click();
   await page.reload();
-  await reads(page, '00 01 ff', '.value.binary');
+  await waitForText(page, '00 01 ff', '.value.binary');
   await page.getByRole('link', { name: 'deep' }).click();
-  await reads(page, 'Only the first 20,000 characters are shown');
+  await waitForText(page, 'Only the first 20,000 characters are shown');
 });
 
 test('keys that differ only in spaces look different', async () => {
   for (const name of [' ', 'a', 'a ', 'a b', 'a\u00A0b']) await db.put(`spaces/${name}`, '');
   const page = await open('keys?prefix=spaces/');
-  await reads(page, 'a b', '.tree');
+  await waitForText(page, 'a b', '.tree');
   const names = await page.locator('.tree .key').allTextContents();
   expect(names.join('|')).toBe(String.raw`\x20|a|a\x20|a b|a\u{a0}b`);
 });
@@ -163,14 +163,14 @@ test('the history shows a change at the end of a long line', async () => {
 test('an old version can be read whole, and its time is not called unknown while it loads', async () => {
   for (const value of [CONFIG, '{}']) await db.put('whole', value);
   const page = await open('keys?key=whole');
-  await reads(page, 'ago', '.facts');
+  await waitForText(page, 'ago', '.facts');
   await page.route('**/v1/ages*', () => {});
   await page.getByRole('link', { name: 'History' }).click();
   expect.soft(await page.locator('.versions').textContent()).not.toContain('time unknown');
   await page.getByRole('button', { name: 'Show full value' }).last().click();
-  await reads(page, '"pool": 20', '.value');
-  await look(page, 'whole');
-  await reads(page, 'time unknown');
+  await waitForText(page, '"pool": 20', '.value');
+  await checkLayout(page, 'whole');
+  await waitForText(page, 'time unknown');
 });
 
 test('recent changes reach back past the writes to other keys, and their pages leave out nothing', async () => {
@@ -207,7 +207,7 @@ test('a new key does not replace one that exists, and neither a link nor Back di
   expect(await page.locator('textarea').inputValue()).toBe('mine');
   await page.getByRole('link', { name: 'Locks' }).click();
   await click(page, 'Discard', 'dialog');
-  await reads(page, 'Semaphores');
+  await waitForText(page, 'Semaphores');
 });
 
 test('an action that fails after its dialog was closed is still reported', async () => {
@@ -220,7 +220,7 @@ test('an action that fails after its dialog was closed is still reported', async
   expect.soft(await page.locator('dialog').textContent()).not.toContain('Cancel');
   await page.keyboard.press('Escape');
   await held[0]?.abort();
-  await reads(page, 'Request failed', '.toast');
+  await waitForText(page, 'Request failed', '.toast');
 });
 
 test('on a phone, a user frees a stuck lock, retries a dead-letter job, and sees leases and clients', async () => {
@@ -230,25 +230,25 @@ test('on a phone, a user frees a stuck lock, retries a dead-letter job, and sees
   const { id } = await mails.push('{"to":"ada@example.org"}');
   await (await mails.take()).fail(new Error('the mailbox is full', { cause: new Error('SMTP 552') }));
   const page = await open('locks', { ...PHONE, colorScheme: 'dark' });
-  await reads(page, new RegExp(`worker-1${stuck.token}about .* ago.*worker-2`, 'u'));
-  await look(page, 'phone-locks');
+  await waitForText(page, new RegExp(`worker-1${stuck.token}about .* ago.*worker-2`, 'u'));
+  await checkLayout(page, 'phone-locks');
   await click(page, 'Release');
-  await look(page, 'phone-release');
+  await checkLayout(page, 'phone-release');
   await click(page, 'Release', 'dialog');
   expect((await next).token).toBeGreaterThan(stuck.token);
 
   await page.getByRole('link', { name: 'Queues' }).click();
   await page.getByRole('link', { name: '1 dead-letter' }).click();
-  await reads(page, 'the mailbox is full');
-  await look(page, 'phone-queues');
+  await waitForText(page, 'the mailbox is full');
+  await checkLayout(page, 'phone-queues');
   await page.getByRole('link', { name: id, exact: true }).click();
-  await reads(page, /Time.*\d:\d\d.*the mailbox is fullCause.*SMTP 552.*console\.test\.ts/su);
-  await look(page, 'phone-job');
+  await waitForText(page, /Time.*\d:\d\d.*the mailbox is fullCause.*SMTP 552.*console\.test\.ts/su);
+  await checkLayout(page, 'phone-job');
   await page.goBack();
-  await reads(page, 'Last error');
+  await waitForText(page, 'Last error');
   await click(page, 'Retry job');
   await click(page, 'Retry job', 'dialog');
-  await reads(page, 'This queue has no dead-letter jobs');
+  await waitForText(page, 'This queue has no dead-letter jobs');
   expect(await mails.counts()).toMatchObject({ waiting: 1, dead: 0 });
 
   for (const [view, text] of [
@@ -258,8 +258,8 @@ test('on a phone, a user frees a stuck lock, retries a dead-letter job, and sees
     ['', 'Nodes'],
   ] as const) {
     await page.evaluate(`location.hash = '#/${view}'`);
-    await reads(page, text);
-    await look(page, `phone-${text}`);
+    await waitForText(page, text);
+    await checkLayout(page, `phone-${text}`);
   }
 });
 
@@ -268,36 +268,36 @@ test('a user lists waiting jobs, finds one by its id, and removes only jobs that
   for (let number = 1; number <= 31; number += 1) await reports.push(`report ${number}.`, { type: 'pdf' });
   const later = await reports.push('yearly report', { delayMs: 7_200_000 });
   const page = await open('queues');
-  await reads(page, 'reports');
-  await look(page, 'queues');
+  await waitForText(page, 'reports');
+  await checkLayout(page, 'queues');
   await page.getByRole('link', { name: 'reports' }).click();
-  await reads(page, 'report 30.');
-  await reads(page, 'Waiting 31Delayed 1', '.tabs');
-  await look(page, 'jobs');
+  await waitForText(page, 'report 30.');
+  await waitForText(page, 'Waiting 31Delayed 1', '.tabs');
+  await checkLayout(page, 'jobs');
   await click(page, 'Remove job');
-  await look(page, 'remove-job');
+  await checkLayout(page, 'remove-job');
   const started = await reports.take();
   await click(page, 'Remove job', 'dialog');
-  await reads(page, 'the job is running or no longer exists', 'dialog');
+  await waitForText(page, 'the job is running or no longer exists', 'dialog');
   await click(page, 'Go back', 'dialog');
   await started.done();
 
   const last = await reports.push('last report');
-  await reads(page, /report 31\..*Next page/su);
+  await waitForText(page, /report 31\..*Next page/su);
   await page.getByRole('link', { name: 'Next page' }).click();
-  await reads(page, 'last report');
+  await waitForText(page, 'last report');
   await click(page, 'Remove job');
   await click(page, 'Remove job', 'dialog');
-  await reads(page, 'no more waiting jobs');
+  await waitForText(page, 'no more waiting jobs');
   expect(await reports.get(last.id)).toBeUndefined();
 
   await page.getByLabel('Job ID').fill(later.id);
   await click(page, 'Find');
-  await reads(page, /delayedStarts in[12] h.*yearly report/su);
-  await look(page, 'job');
+  await waitForText(page, /delayedStarts in[12] h.*yearly report/su);
+  await checkLayout(page, 'job');
   await click(page, 'Remove job');
   await click(page, 'Remove job', 'dialog');
-  await reads(page, `Job ${later.id} not found`);
+  await waitForText(page, `Job ${later.id} not found`);
   expect(await reports.counts()).toEqual({ waiting: 30, delayed: 0, running: 0, dead: 0 });
 });
 
@@ -306,17 +306,17 @@ test('the age of the oldest job grows without workers, and excludes delays', asy
   await exports.push('next hour', { delayMs: 3_600_000 });
   const page = await open('queues?prefix=exports');
   const age = 'td[data-label="Oldest job age"]';
-  await reads(page, '–', age);
+  await waitForText(page, '–', age);
   const pushedAt = performance.now();
   await exports.push('now');
-  await reads(page, /^(?:[3-9]|\d\d) s$/u, age);
+  await waitForText(page, /^(?:[3-9]|\d\d) s$/u, age);
   const seconds = Number.parseInt((await page.locator(age).textContent()) ?? '', 10);
   expect(seconds).toBeLessThan((performance.now() - pushedAt) / 1_000 + 0.1);
   await page.getByRole('link', { name: 'exports' }).click();
-  await reads(page, /Oldest job age: (?:[3-9]|\d\d) s/u);
+  await waitForText(page, /Oldest job age: (?:[3-9]|\d\d) s/u);
   await (await exports.take()).done();
   await page.goBack();
-  await reads(page, '–', age);
+  await waitForText(page, '–', age);
 });
 
 test('the page of a follower transfers the leadership, and downloads a valid backup', async () => {
@@ -326,7 +326,7 @@ test('the page of a follower transfers the leadership, and downloads a valid bac
   await click(page, 'Transfer leadership');
   await page.getByLabel('New leader').selectOption({ label: follower?.id ?? '' });
   await click(page, 'Transfer', 'dialog');
-  await reads(page, `${follower?.id} is now the leader`, '.toast');
+  await waitForText(page, `${follower?.id} is now the leader`, '.toast');
   await click(page, 'Back up');
   const [backup] = await Promise.all([page.waitForEvent('download'), click(page, 'Download', 'dialog')]);
   expect(await quorate(['snapshot', 'verify', await backup.path()])).toMatchObject({ code: 0 });
@@ -345,15 +345,15 @@ test('100,000 keys are paged, searched and updated live', { timeout: 120_000 }, 
   const page = await open('keys');
   await click(page, 'users/');
   await page.getByRole('link', { name: 'Next page' }).click();
-  await reads(page, 'Keys 100,000');
-  await reads(page, '000199', '.tree');
+  await waitForText(page, 'Keys 100,000');
+  await waitForText(page, '000199', '.tree');
   expect(await page.locator('.tree .key').count()).toBe(100);
   await db.put('users/000100-new', '1');
-  await reads(page, '000100-new', '.tree');
-  await look(page, 'many');
+  await waitForText(page, '000100-new', '.tree');
+  await checkLayout(page, 'many');
   await page.fill('#search', '99999');
   await page.keyboard.press('Enter');
-  await reads(page, 'users/099999', '.tree');
+  await waitForText(page, 'users/099999', '.tree');
 });
 
 test('the page writes after its own node was killed, and still shows keys without a quorum', async () => {
@@ -363,12 +363,12 @@ test('the page writes after its own node was killed, and still shows keys withou
   await page.locator('textarea').fill('new');
   await home?.kill9();
   await click(page, 'Save');
-  await reads(page, 'new', '.value');
+  await waitForText(page, 'new', '.value');
   await second?.kill9();
-  await reads(page, 'No leader is reachable');
+  await waitForText(page, 'No leader is reachable');
   await page.evaluate(`location.hash = '#/keys?key=config/db'`);
-  await reads(page, 'db1.internal', '.value');
-  await look(page, 'no-majority');
+  await waitForText(page, 'db1.internal', '.value');
+  await checkLayout(page, 'no-majority');
 });
 
 test('a user logs in with a form, has only the permissions of the login, and every write is audited', async () => {
@@ -391,16 +391,16 @@ test('a user logs in with a form, has only the permissions of the login, and eve
   await page.getByLabel('User').fill('ada');
   await page.getByLabel('Password').fill('wrong');
   await page.keyboard.press('Enter');
-  await reads(page, 'Invalid credentials');
-  await look(page, 'login');
+  await waitForText(page, 'Invalid credentials');
+  await checkLayout(page, 'login');
   await page.getByLabel('Password').fill('secret-word');
   await page.keyboard.press('Enter');
   await page.getByLabel('Key', { exact: true }).fill('other');
   await click(page, 'Save');
-  await reads(page, 'Permission denied');
+  await waitForText(page, 'Permission denied');
   await page.getByLabel('Key', { exact: true }).fill('app/x');
   await click(page, 'Save');
-  await reads(page, 'x', '.tree .key');
+  await waitForText(page, 'x', '.tree .key');
   await expect
     .poll(() => readFile(trail, 'utf8'))
     .toMatch(/"audit":"write","keys":\["app\/x"\],"principal":"user:ada"/u);
@@ -409,18 +409,18 @@ test('a user logs in with a form, has only the permissions of the login, and eve
   await using ada = await connect(secured.endpoints, { user: 'ada', password: 'secret-word' });
   await ada.queue('app/mails').push('hello');
   await page.evaluate(`location.hash = '#/queues?queue=app/mails'`);
-  await reads(page, /Oldest job age: \d+ s/u);
+  await waitForText(page, /Oldest job age: \d+ s/u);
 
   await page.getByRole('link', { name: 'Locks' }).click();
-  await reads(page, 'only these semaphores');
-  await look(page, 'few-locks');
+  await waitForText(page, 'only these semaphores');
+  await checkLayout(page, 'few-locks');
   await page.getByRole('link', { name: 'app/*' }).first().click();
-  await reads(page, 'No active locks');
+  await waitForText(page, 'No active locks');
   await page.getByRole('link', { name: 'Keys' }).click();
   await page.getByRole('link', { name: 'shared' }).click();
-  await reads(page, 'for all', '.value');
+  await waitForText(page, 'for all', '.value');
   expect(await page.locator('.details .heading').textContent()).toBe('sharedRead only');
-  await look(page, 'few-keys');
+  await checkLayout(page, 'few-keys');
   // Times go on although this login may not poll the nodes.
   const facts = await page.locator('.facts', { hasText: 'ago' }).textContent();
   await page.locator('.facts', { hasNotText: facts ?? '' }).waitFor();

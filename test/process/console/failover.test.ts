@@ -9,7 +9,7 @@ import { CLIENT_SUBPROTOCOL } from '../../../src/wire/versions.ts';
 import { quorate } from '../cli/cli-process.ts';
 import { planCluster } from '../../support/cluster.ts';
 import { TestAuthority, writeKeys } from '../../support/test-authority.ts';
-import { openBrowser, reads, TOLERATES_ONE } from './browser.ts';
+import { openBrowser, waitForText, TOLERATES_ONE } from './browser.ts';
 
 let browser: Browser;
 /** For all tests that need no special cluster. The last one of them kills its leader. */
@@ -48,12 +48,12 @@ test('charts show the values at the cursor, and a period can be selected by drag
   tags: ['long'],
 }, async () => {
   const { page, complaints } = await open(`http://${cluster.nodes[0]?.client}/`);
-  await reads(page, /has been leader for (?:[1-9]\d s|\d+ min)/u, '.leads');
+  await waitForText(page, /has been leader for (?:[1-9]\d s|\d+ min)/u, '.leads');
   const chart = page.locator('.u-over').first();
   await chart.scrollIntoViewIfNeeded();
   const { x, y, width } = (await chart.boundingBox()) ?? { x: 0, y: 0, width: 0 };
   await page.mouse.move(x + 0.95 * width, y + 20);
-  await reads(page, /Requests per second\s*\d+:\d\d:\d\d.*reads\s*\d/su, '.u-legend');
+  await waitForText(page, /Requests per second\s*\d+:\d\d:\d\d.*reads\s*\d/su, '.u-legend');
   await page.mouse.down();
   await page.mouse.move(x + 0.99 * width, y + 20);
   await page.mouse.up();
@@ -88,27 +88,27 @@ test('a page of another origin cannot read from a node', async () => {
 test('when the node that served the page is killed, the page shows the next leader, and the old node when it returns', async () => {
   const old = await cluster.leader();
   const { page, complaints } = await open(`http://${old.client}/`);
-  await reads(page, TOLERATES_ONE, '.headline');
+  await waitForText(page, TOLERATES_ONE, '.headline');
   // On a busy machine, opening a page can delay the leader for long enough to cause an election.
   if ((await cluster.leader()) !== old) {
     const back = await quorate(['transfer', '--to', old.id, '--endpoints', cluster.endpoints]);
     expect(back).toMatchObject({ code: 0 });
   }
-  await reads(page, `${old.id} has been leader for`, '.leads');
+  await waitForText(page, `${old.id} has been leader for`, '.leads');
 
   await old.kill9();
-  await reads(page, 'Degraded: 2 of 3 nodes available', '.headline');
+  await waitForText(page, 'Degraded: 2 of 3 nodes available', '.headline');
   const next = await cluster.leader();
-  await reads(page, `${next.id} has been leader for`, '.leads');
-  await reads(page, `${old.id} is not reachable`, '#findings');
-  await reads(page, new RegExp(`${next.id} elected leader after .* without a leader`, 'u'), '#events');
+  await waitForText(page, `${next.id} has been leader for`, '.leads');
+  await waitForText(page, `${old.id} is not reachable`, '#findings');
+  await waitForText(page, new RegExp(`${next.id} elected leader after .* without a leader`, 'u'), '#events');
 
   await old.start();
-  await reads(page, TOLERATES_ONE, '.headline');
+  await waitForText(page, TOLERATES_ONE, '.headline');
 
   // A page that is opened now must also show earlier events.
   const late = await open(`http://${next.client}/`);
-  await reads(late.page, `Lost contact with leader ${old.id}`, '#events');
+  await waitForText(late.page, `Lost contact with leader ${old.id}`, '#events');
   expect([...complaints, ...late.complaints]).toEqual([]);
 });
 
@@ -137,16 +137,16 @@ test('with TLS, the page asks for a token, sends it to every node, and continues
   const token = (await quorate(['access', 'token', 'add', 'reader', ...asClient])).out.trim();
   const page = await browser.newPage({ ignoreHTTPSErrors: true });
   await page.goto(`https://${nodes[0]?.client}/`);
-  await reads(page, 'Log in to Quorate');
+  await waitForText(page, 'Log in to Quorate');
   await page.fill('#token', token);
   await page.keyboard.press('Enter');
-  await reads(page, TOLERATES_ONE, '.headline');
+  await waitForText(page, TOLERATES_ONE, '.headline');
   expect(await page.isVisible('#token')).toBe(false);
   await nodes[0]?.kill9();
-  await reads(page, 'Degraded: 2 of 3 nodes available', '.headline');
+  await waitForText(page, 'Degraded: 2 of 3 nodes available', '.headline');
   await page.evaluate(`location.hash = '#/keys?key=secret&tab=edit'`);
   await page.locator('textarea').fill('over TLS');
   await page.getByRole('button', { name: 'Save' }).click();
-  await reads(page, 'over TLS', '.value');
+  await waitForText(page, 'over TLS', '.value');
   await page.close();
 });

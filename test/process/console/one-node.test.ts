@@ -13,7 +13,7 @@ import { parseEndpoint } from '../../../src/wire/names/endpoints.ts';
 import { NO_SPONTANEOUS_ELECTION, startCluster } from '../../support/cluster.ts';
 import { withFaults } from '../../support/faults/with-faults.ts';
 import { quorate } from '../cli/cli-process.ts';
-import { click, look, openBrowser, reads, TOLERATES_ONE } from './browser.ts';
+import { click, checkLayout, openBrowser, waitForText, TOLERATES_ONE } from './browser.ts';
 
 let browser: Browser;
 
@@ -68,10 +68,10 @@ test.for(['its own port', 'a tunnel'])(
     await page.fill('#token', token);
     expect.soft((await cluster.status(home))?.unauthenticated).toEqual({});
     await page.keyboard.press('Enter');
-    await reads(page, /(?:\d+ MiB resident *heap [\d.]+ MiB of [\d.]+ [MG]iB.*){3}/u, '#nodes');
-    await reads(page, TOLERATES_ONE, '.headline');
-    await reads(page, 'Logged in as ada', 'header');
-    await reads(page, (await cluster.status(home))?.version ?? 'no version', '#nodes');
+    await waitForText(page, /(?:\d+ MiB resident *heap [\d.]+ MiB of [\d.]+ [MG]iB.*){3}/u, '#nodes');
+    await waitForText(page, TOLERATES_ONE, '.headline');
+    await waitForText(page, 'Logged in as ada', 'header');
+    await waitForText(page, (await cluster.status(home))?.version ?? 'no version', '#nodes');
     const writes = page.locator('.u-legend', { hasText: /writes\s*[1-9]\d/u });
     while (!(await writes.isVisible())) await Promise.all(['a', 'b', 'c'].map((key) => db.put(key, '')));
 
@@ -79,47 +79,47 @@ test.for(['its own port', 'a tunnel'])(
     await click(page, 'Transfer leadership');
     await page.getByLabel('New leader').selectOption({ label: other.id });
     await click(page, 'Transfer', 'dialog');
-    await reads(page, `${other.id} has been leader for`, '.leads');
-    await reads(page, 'No backup yet');
+    await waitForText(page, `${other.id} has been leader for`, '.leads');
+    await waitForText(page, 'No backup yet');
     await click(page, 'Back up');
     await Promise.all([page.waitForEvent('download'), click(page, 'Download', 'dialog')]);
-    await reads(page, /Last backup \d+ s ago/u);
-    await reads(page, other.id, '#leaders');
-    await look(page, 'single-node');
+    await waitForText(page, /Last backup \d+ s ago/u);
+    await waitForText(page, other.id, '#leaders');
+    await checkLayout(page, 'single-node');
     expect(await page.evaluate('[...warnings]')).toEqual([]);
 
     await goTo(page, 'clients');
-    await reads(page, new RegExp(`billing.*${leader.id}`, 'u'), 'tr');
-    await look(page, 'one-node-clients');
+    await waitForText(page, new RegExp(`billing.*${leader.id}`, 'u'), 'tr');
+    await checkLayout(page, 'one-node-clients');
     await goTo(page, 'keys?key=a&tab=edit');
     await page.locator('textarea').fill('through one node');
     await click(page, 'Save');
-    await reads(page, 'through one node', '.value');
-    await reads(page, 'ago', '.facts');
+    await waitForText(page, 'through one node', '.value');
+    await waitForText(page, 'ago', '.facts');
     await db.queue('mails').push('hello');
     await goTo(page, 'queues?queue=mails');
     await click(page, 'Remove job');
     await click(page, 'Remove job', 'dialog');
-    await reads(page, 'no waiting jobs');
+    await waitForText(page, 'no waiting jobs');
     await db.lock('nightly');
     await goTo(page, 'leases');
-    await reads(page, 'Revoke');
+    await waitForText(page, 'Revoke');
     await home.kill9();
     await home.start();
     await goTo(page, 'locks');
     await click(page, 'Release');
     await click(page, 'Release', 'dialog');
-    await reads(page, 'No active locks');
+    await waitForText(page, 'No active locks');
     await db.close();
 
     await goTo(page, '');
     await other.kill9();
-    await reads(page, 'Degraded: 2 of 3 nodes available', '.headline');
-    await reads(page, new RegExp(`${other.id} *Down`, 'u'), '#nodes');
+    await waitForText(page, 'Degraded: 2 of 3 nodes available', '.headline');
+    await waitForText(page, new RegExp(`${other.id} *Down`, 'u'), '#nodes');
     await leader.kill9();
-    await reads(page, 'may still be serving', '#findings');
+    await waitForText(page, 'may still be serving', '#findings');
     await page.setViewportSize({ width: 375, height: 1_400 });
-    await look(page, 'one-node-alone');
+    await checkLayout(page, 'one-node-alone');
   },
 );
 
@@ -128,23 +128,23 @@ test('a page whose node is partitioned shows both sides, and acts on the side of
   const home = await cluster.leader();
   const page = await newPage();
   await page.goto(`http://${home.client}/`);
-  await reads(page, TOLERATES_ONE, '.headline');
+  await waitForText(page, TOLERATES_ONE, '.headline');
   await cluster.isolate(home);
   const majority = cluster.nodes.flatMap(({ id }) => (id === home.id ? [] : id)).join(', ');
   const headline = `Network partition between (${majority}) and (${home.id}): (${majority}) has quorum`;
-  await reads(page, headline, '.headline');
+  await waitForText(page, headline, '.headline');
   // A new page and a command know only this node, and must still find the other side.
   await page.reload();
-  await reads(page, headline, '.headline');
+  await waitForText(page, headline, '.headline');
   expect((await quorate(['status', '--endpoints', home.client])).err).toContain(`(${majority}) has quorum`);
-  await reads(page, 'Partition', '.partition');
-  await reads(page, `and (${home.id}) are running but cannot reach each other`, '#findings');
+  await waitForText(page, 'Partition', '.partition');
+  await waitForText(page, `and (${home.id}) are running but cannot reach each other`, '#findings');
   await expect.poll(() => page.locator('#links .broken').count(), { timeout: 30_000 }).toBe(4);
-  await look(page, 'partition');
+  await checkLayout(page, 'partition');
   await click(page, 'Back up');
   await Promise.all([page.waitForEvent('download'), click(page, 'Download', 'dialog')]);
   await cluster.heal();
-  await reads(page, TOLERATES_ONE, '.headline');
+  await waitForText(page, TOLERATES_ONE, '.headline');
   await page.reload();
   await page.getByTitle(`between ${home.id} and ${majority}`).waitFor();
 });
@@ -154,10 +154,10 @@ test('a page whose node is paused shows the next leader', async () => {
   const home = await cluster.leader();
   const page = await newPage();
   await page.goto(`http://${home.client}/`);
-  await reads(page, TOLERATES_ONE, '.headline');
+  await waitForText(page, TOLERATES_ONE, '.headline');
   await cluster.pause(home);
-  await reads(page, `${home.id} is not responding`, '#findings');
-  await reads(page, `${(await cluster.leader()).id} has been leader for`, '.leads');
+  await waitForText(page, `${home.id} is not responding`, '#findings');
+  await waitForText(page, `${(await cluster.leader()).id} has been leader for`, '.leads');
 });
 
 test("without TLS, a password is not sent to a process that took over a stopped member's address", async () => {
@@ -186,6 +186,6 @@ test("without TLS, a password is not sent to a process that took over a stopped 
   await page.getByLabel('User').fill('root');
   await page.getByLabel('Password').fill('secret-word');
   await page.keyboard.press('Enter');
-  await reads(page, 'Degraded: 2 of 3 nodes available', '.headline');
+  await waitForText(page, 'Degraded: 2 of 3 nodes available', '.headline');
   expect(credentials, 'sent by the console').toEqual([]);
 });

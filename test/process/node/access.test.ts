@@ -7,7 +7,7 @@ import path from 'node:path';
 import { expect, test } from 'vitest';
 import { waitFor } from '../../support/harness/wait-for.mjs';
 import { connect, type ConnectOptions, QuorateError } from '../../../src/client/index.ts';
-import { quorate, Running } from '../cli/cli-process.ts';
+import { quorate, RunningCommand } from '../cli/cli-process.ts';
 import { type Cluster, type LocalNode, startCluster } from '../../support/cluster.ts';
 
 const RULES = `
@@ -158,7 +158,7 @@ test('every node rejects what is revoked, also alone after a crash, and a forgot
 
   for (const node of cluster.nodes) {
     const withoutTls = node.args.toSpliced(node.args.indexOf('--tls'), 2);
-    await using stopped = new Running(['start', ...withoutTls]);
+    await using stopped = new RunningCommand(['start', ...withoutTls]);
     expect(await stopped.ended).toMatchObject({ err: expect.stringContaining('this cluster uses TLS') });
     node.launch([...withoutTls, '--insecure']);
     await waitFor(

@@ -22,7 +22,7 @@ const ROOM_BYTES = 64 * 1_024;
 test('a line that a full disk has truncated is written again, and no record is missing', async () => {
   const dir = await mkdtemp(path.join(tmpdir(), 'quorate-audit-'));
   const leftovers = new Leftovers();
-  leftovers.dir(dir);
+  leftovers.addDirectory(dir);
   try {
     const disks = await SmallDisk.mountAll(['audit'], dir);
     if (typeof disks === 'string') throw new Error(disks);
@@ -32,7 +32,7 @@ test('a line that a full disk has truncated is written again, and no record is m
     const log = { error: note, warn: note, info: note, debug: note };
     const file = path.join(disk.path, 'audit.log');
     const trail = await AuditFile.open(file, { clock: systemClock, log, wallNow: () => 0, node: 'n1' });
-    await disk.leave(ROOM_BYTES);
+    await disk.leaveFree(ROOM_BYTES);
     for (let place = 0; place < RECORDS; place += 1) trail.write({ place, text: 'x'.repeat(100) });
     await waitFor('the disk is full', () => (logs.join().includes('ENOSPC') ? true : undefined));
     const cut = (await readFile(file, 'utf8')).split('\n').at(-1) ?? '';

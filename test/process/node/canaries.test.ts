@@ -60,5 +60,5 @@ async function complaintsOf(
   const start: StartCluster = (plan) => Cluster.start(withFaults({ ...plan, ...options }));
   const report = await runScenario(scenario, start, { ...run, evidence: false });
   if (report.type === 'skipped') return context.skip(report.why);
-  return report.complaints.join('\n');
+  return report.violations.join('\n');
 }

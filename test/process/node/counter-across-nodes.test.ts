@@ -12,7 +12,7 @@ import { get, increment, valueIn } from '../../support/wire-requests.ts';
 const ROUNDS = 10_000;
 const LANES = 64;
 const KEY = 'hits';
-const PATIENCE_MS = 20_000;
+const WAIT_TIMEOUT_MS = 20_000;
 
 // Guarantees: SAFETY-1, READ-1
 test('after each of ten thousand acknowledged increments, a linearizable get through another node returns the new value', async () => {
@@ -30,7 +30,7 @@ test('after each of ten thousand acknowledged increments, a linearizable get thr
   const incrementOnce = async (
     round: number,
   ): Promise<{ readonly value: number; readonly through: number }> => {
-    const deadline = performance.now() + PATIENCE_MS;
+    const deadline = performance.now() + WAIT_TIMEOUT_MS;
     for (let through = round; ; through += 1) {
       try {
         const { response } = await (await nodes.connection(through)).write(increment(KEY));
@@ -44,7 +44,7 @@ test('after each of ten thousand acknowledged increments, a linearizable get thr
   };
 
   const readThroughAnother = async (writer: number): Promise<number> => {
-    const deadline = performance.now() + PATIENCE_MS;
+    const deadline = performance.now() + WAIT_TIMEOUT_MS;
     for (let attempt = 0; ; attempt += 1) {
       try {
         const reader = await nodes.connection(writer + 1 + (attempt % (cluster.nodes.length - 1)));

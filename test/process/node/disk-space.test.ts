@@ -38,7 +38,7 @@ const BACK_MS = 10_000;
 test('on small disks, the history of a large value is compacted before a write is rejected', async () => {
   await using disks = await ClusterOnDisks.start('--disk-reserve-bytes', String(RESERVE));
   const { cluster } = disks;
-  for (const node of cluster.nodes) await disks.diskOf(node).leave(RESERVE + 128 * MIB);
+  for (const node of cluster.nodes) await disks.diskOf(node).leaveFree(RESERVE + 128 * MIB);
   const db = await cluster.connect();
   const { revision } = await db.put('large', 'first');
   // That is three times an eighth of the room, and far below `historyRetentionBytes`.
@@ -59,14 +59,14 @@ testOverTrials(
     await morePuts(load);
 
     const first = await cluster.leader();
-    await disks.diskOf(first).leave(SHORT);
+    await disks.diskOf(first).leaveFree(SHORT);
     await waitFor('another leads', async () => ((await cluster.leader()) === first ? undefined : true));
     await morePuts(load);
     expect(load.failures).not.toContain('NO_SPACE');
 
     const others = cluster.nodes.filter((node) => node !== first);
     for (const [place, node] of others.entries()) {
-      await disks.diskOf(node).leave(SHORT);
+      await disks.diskOf(node).leaveFree(SHORT);
       await waitFor('all know who is short', async () => {
         const statuses = await Promise.all(cluster.nodes.map((each) => cluster.status(each)));
         return statuses.every(({ lowDiskMembers }) => lowDiskMembers.length === place + 2) ? true : undefined;
@@ -95,7 +95,7 @@ test('deleting data frees disk space, also if that data has filled the disks', a
   const { cluster } = disks;
   const db = await cluster.connect();
   await db.put('kept', 'whole');
-  for (const node of cluster.nodes) await disks.diskOf(node).leave(RESERVE + 24 * MIB);
+  for (const node of cluster.nodes) await disks.diskOf(node).leaveFree(RESERVE + 24 * MIB);
   const value = randomBytes(512 * 1_024);
   for (let at = 0; ; at += 1) {
     const failure = await db.put(`fill/${at}`, value).then(
@@ -126,7 +126,7 @@ test.for<readonly [string, number]>([
     for (let at = 0; at < 320; at += 1) await db.put(`fill/${at}`, valueOf(at));
     for (let at = 0; at < kept; at += 1) await db.put(`kept/${at}`, valueOf(at));
     await caughtUp(cluster);
-    for (const node of cluster.nodes) await disks.diskOf(node).leave(RESERVE / 4);
+    for (const node of cluster.nodes) await disks.diskOf(node).leaveFree(RESERVE / 4);
     await rejectsPuts(cluster, db);
 
     const { revision } = await db.delete({ prefix: 'fill/' });
@@ -160,7 +160,7 @@ test.for<readonly [string, boolean]>([
     // A node that is behind still has to write up to 40 MiB. With so little free space it would stop, which is
     // correct.
     await caughtUp(cluster);
-    for (const node of cluster.nodes.slice(1)) await disks.diskOf(node).leave(12 * MIB);
+    for (const node of cluster.nodes.slice(1)) await disks.diskOf(node).leaveFree(12 * MIB);
     await rejectsPuts(cluster, db);
     await db.delete({ prefix: 'fill/' });
     const deletedAt = performance.now();
@@ -192,7 +192,7 @@ test('a node stops before its disk is full, waits when it is started again, and 
   const load = new PutLoad(db);
   await morePuts(load);
   const node = await cluster.leader();
-  await disks.diskOf(node).leave(NEARLY_FULL);
+  await disks.diskOf(node).leaveFree(NEARLY_FULL);
   expect(await node.exit).toEqual({ code: EXIT_UNHEALTHY, signal: null });
   expect(node.tail(5)).toMatch(
     /"code":"IO_FAILED".*"msg":"only \d+ MiB of disk space left: stopping this node before the disk fills up/u,
@@ -220,10 +220,10 @@ test('without monitoring, disks fill up completely: the first failed write termi
   await morePuts(load);
   const [first, ...others] = cluster.nodes;
   if (first === undefined) throw new Error('a cluster of three');
-  await disks.diskOf(first).leave(0);
+  await disks.diskOf(first).leaveFree(0);
   await expectFullDiskToEnd(first);
   await morePuts(load);
-  for (const node of others) await disks.diskOf(node).leave(0);
+  for (const node of others) await disks.diskOf(node).leaveFree(0);
   // The last node may be without a quorum before its own disk fails. Then it gets no more writes.
   await Promise.race(others.map(expectFullDiskToEnd));
   await load.stop();

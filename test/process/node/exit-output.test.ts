@@ -101,7 +101,7 @@ class Place implements AsyncDisposable {
   static async make(): Promise<Place> {
     const dir = await mkdtemp(path.join(tmpdir(), 'quorate-words-'));
     const leftovers = new Leftovers();
-    leftovers.dir(dir);
+    leftovers.addDirectory(dir);
     return new Place(dir, await freeAddresses(2), leftovers);
   }
 
@@ -115,7 +115,7 @@ class Place implements AsyncDisposable {
     const options = { env: { ...process.env, ...env }, detached: true };
     const child = spawn('sh', ['-c', script, 'sh', process.execPath, MAIN, ...args], options);
     // Registers the process group, which contains the shell, the node and the reader.
-    if (child.pid !== undefined) this.#leftovers.born(-child.pid);
+    if (child.pid !== undefined) this.#leftovers.addProcess(-child.pid);
     return child;
   }
 

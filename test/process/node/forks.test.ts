@@ -80,7 +80,7 @@ test.each(['a1', 'z1'])(
   async (name) => {
     await using cluster = await startCluster({ nodes: 1 });
     const initialMember = await copiedInitialMember(cluster);
-    const others = [await cluster.backend.newcomer(name), await cluster.backend.newcomer(`${name}2`)];
+    const others = [await cluster.backend.addNode(name), await cluster.backend.addNode(`${name}2`)];
     for (const node of others) {
       node.launch();
       expect((await quorate(['member', 'add', node.id, '--endpoints', initialMember.client])).code).toBe(0);
@@ -103,7 +103,7 @@ test.each(['a1', 'z1'])(
 test('an old copy of the initial member stops beside a single other member, and the newer directory serves again', async () => {
   await using cluster = await startCluster({ nodes: 1 });
   const initialMember = await copiedInitialMember(cluster);
-  const second = await cluster.backend.newcomer('n2');
+  const second = await cluster.backend.addNode('n2');
   second.launch();
   expect((await quorate(['member', 'add', second.id, '--endpoints', initialMember.client])).code).toBe(0);
   await putKeys([second], 'later', 5);
@@ -125,7 +125,7 @@ test('an old copy of the initial member stops beside a single other member, and 
 test('no client or command chooses between a cluster and the old copy of a removed initial member, which no node dials', async () => {
   await using cluster = await startCluster({ nodes: 1 });
   const initialMember = await copiedInitialMember(cluster);
-  const heir = await cluster.backend.newcomer('n2');
+  const heir = await cluster.backend.addNode('n2');
   heir.launch();
   expect((await quorate(['member', 'add', heir.id, '--endpoints', initialMember.client])).code).toBe(0);
   expect((await quorate(['member', 'remove', initialMember.id, '--endpoints', heir.client])).code).toBe(0);

@@ -28,11 +28,11 @@ import { freeAddresses } from '../../support/harness/free-ports.mjs';
 import { compileLibrary } from '../../support/faults/compile-library.ts';
 import { waitFor } from '../../support/harness/wait-for.mjs';
 import { ADMIN_REQUEST_HEADER } from '../../../src/wire/versions.ts';
-import { MAIN, Running } from '../cli/cli-process.ts';
+import { MAIN, RunningCommand } from '../cli/cli-process.ts';
 import { EtcdConnection } from '../../support/etcd/connection.ts';
 import { RANGE } from '../../support/etcd/methods.ts';
 import { TestAuthority, writeKeys } from '../../support/test-authority.ts';
-import { greetedSocket } from '../../support/wire-client.ts';
+import { openSocketWithHello } from '../../support/wire-client.ts';
 
 const ROOT = path.resolve(MAIN, '../../..');
 const READY = /"event":"ready"/u;
@@ -76,7 +76,7 @@ function shell(script: string): readonly string[] {
   return ['sh', '-c', script, 'sh'];
 }
 
-async function descriptorsOf({ pid }: Running): Promise<number> {
+async function descriptorsOf({ pid }: RunningCommand): Promise<number> {
   return (await readdir(`/proc/${pid}/fd`)).length;
 }
 
@@ -84,7 +84,7 @@ async function descriptorsOf({ pid }: Running): Promise<number> {
 async function crowd(client: string, kind: 'silent' | 'HTTP' | 'WebSocket', count: number): Promise<void> {
   const [host, port] = client.split(':');
   const open = async (): Promise<Pick<Socket, 'destroy'> | { terminate(): void }> => {
-    if (kind === 'WebSocket') return await greetedSocket(client);
+    if (kind === 'WebSocket') return await openSocketWithHello(client);
     const socket = connect(Number(port), host).on('error', () => {});
     await once(socket, 'connect');
     if (kind === 'silent') return socket;
@@ -104,8 +104,8 @@ test('connections of every kind leave descriptors for files, and metrics and the
   tags: ['long', 'linux'],
 }, async () => {
   const there = await place();
-  await using node = new Running(there.args, {}, MAIN, ['prlimit', '--nofile=256']);
-  await initWhile(there, node.prints(READY));
+  await using node = new RunningCommand(there.args, {}, MAIN, ['prlimit', '--nofile=256']);
+  await initWhile(there, node.waitForStdout(READY));
   const idle = await descriptorsOf(node);
   for (const kind of ['HTTP', 'WebSocket', 'HTTP', 'silent'] as const) {
     await crowd(there.client, kind, 150);
@@ -113,8 +113,8 @@ test('connections of every kind leave descriptors for files, and metrics and the
     expect(await descriptorsOf(node), kind).toBeLessThan(idle + 128 + 8);
   }
   await takesWrite(there.client);
-  await node.logs(/the limit of 256 open files allows only 96 client connections/u);
-  await node.logs(/client connection limit reached/u);
+  await node.waitForStderr(/the limit of 256 open files allows only 96 client connections/u);
+  await node.waitForStderr(/client connection limit reached/u);
   const metrics = await (await fetch(`http://${there.client}/metrics`)).text();
   expect(metrics).toMatch(/^process_max_fds 256$/mu);
   expect(metrics).toMatch(/^quorate_max_connections 96$/mu);
@@ -126,14 +126,14 @@ test('a node follows a limit of open files that is lowered below its connections
   tags: ['linux', 'long'],
 }, async () => {
   const there = await place();
-  await using node = new Running(there.args, {}, MAIN, ['prlimit', '--nofile=1024']);
-  await initWhile(there, node.prints(READY));
+  await using node = new RunningCommand(there.args, {}, MAIN, ['prlimit', '--nofile=1024']);
+  await initWhile(there, node.waitForStdout(READY));
   await crowd(there.client, 'WebSocket', 400);
   await run('prlimit', ['--pid', String(node.pid), '--nofile=256:1024']);
-  await node.logs(/the limit of 256 open files/u);
+  await node.waitForStderr(/the limit of 256 open files/u);
   await takesWrite(there.client);
   await run('prlimit', ['--pid', String(node.pid), '--nofile=1000:1024']);
-  await node.logs(/the limit of 1000 open files allows only 558 client connections/u);
+  await node.waitForStderr(/the limit of 1000 open files allows only 558 client connections/u);
 });
 
 // Guarantees: ENV-3
@@ -146,8 +146,8 @@ test.for([
   { tags: ['linux', 'long'] },
   async ([, flags]) => {
     const there = await place();
-    await using node = new Running([...there.args, ...flags], {}, MAIN, ['prlimit', '--nofile=1024']);
-    await initWhile(there, node.prints(READY));
+    await using node = new RunningCommand([...there.args, ...flags], {}, MAIN, ['prlimit', '--nofile=1024']);
+    await initWhile(there, node.waitForStdout(READY));
     // All requests use one connection, because the node cannot accept another.
     const agent = new Agent({ keepAlive: true, maxSockets: 1 });
     onTestFinished(() => agent.destroy());
@@ -196,9 +196,9 @@ test.for([
     const peers = plans.map(({ id, peer }) => `${id}=${id}.quorate.test:${peer.split(':')[1]}`).join();
     const planOf = (id: string): (typeof plans)[number] =>
       plans.find((plan) => plan.id === id) ?? expect.unreachable();
-    const start = (id: string): Running => {
+    const start = (id: string): RunningCommand => {
       const flags = { ...planOf(id), data: path.join(dir, id), cluster: 'names', peers };
-      const node = new Running(
+      const node = new RunningCommand(
         ['start', ...Object.entries(flags).flatMap(([flag, value]) => [`--${flag}`, value])],
         env,
       );
@@ -206,7 +206,7 @@ test.for([
       return node;
     };
     const nodes = new Map(plans.map(({ id }) => [id, start(id)]));
-    await initWhile(planOf('n1'), Promise.all([...nodes.values()].map((node) => node.prints(READY))));
+    await initWhile(planOf('n1'), Promise.all([...nodes.values()].map((node) => node.waitForStdout(READY))));
     await writeFile(path.join(dir, `${down}.quorate.test.silent`), '');
     await nodes.get(down)?.[Symbol.asyncDispose]();
     // By the second restart, the node that keeps running has dialed the silent name several times.
@@ -228,7 +228,7 @@ test('a node that starts while the names of two members get no response reaches 
   const env = await nameService({ dir, client });
   const ids = ['n1', 'n2', 'n3', 'n4', 'n5'];
   const peers = ids.map((id, at) => `${id}=${id}.quorate.test:${addresses[at + 5]?.split(':')[1]}`).join();
-  const start = (id: string, at: number): Running => {
+  const start = (id: string, at: number): RunningCommand => {
     const own = {
       id,
       client: addresses[at] ?? '',
@@ -236,12 +236,15 @@ test('a node that starts while the names of two members get no response reaches 
       data: path.join(dir, id),
     };
     const flags = Object.entries({ ...own, cluster: 'names', peers });
-    const node = new Running(['start', ...flags.flatMap(([flag, value]) => [`--${flag}`, value])], env);
+    const node = new RunningCommand(
+      ['start', ...flags.flatMap(([flag, value]) => [`--${flag}`, value])],
+      env,
+    );
     onTestFinished(async () => await node[Symbol.asyncDispose]());
     return node;
   };
   const nodes = ids.map(start);
-  await initWhile({ client }, Promise.all(nodes.map((node) => node.prints(READY))));
+  await initWhile({ client }, Promise.all(nodes.map((node) => node.waitForStdout(READY))));
   for (const id of ['n2', 'n3']) await writeFile(path.join(dir, `${id}.quorate.test.silent`), '');
   for (const node of nodes.slice(0, 3)) await node[Symbol.asyncDispose]();
   // n1 dials all others, in the order of their ids.
@@ -265,8 +268,8 @@ test('in an application that uses the SDK, a name without a response delays no o
     await Promise.allSettled([1, 2, 3].map(() => connect('quorate://n3.quorate.test:1', { timeoutMs: 100 })));
     console.log((await lookup('other.quorate.test')).address);`,
   );
-  await using running = new Running([], env, program);
-  await running.prints(/^127\./u);
+  await using running = new RunningCommand([], env, program);
+  await running.waitForStdout(/^127\./u);
 });
 
 // Guarantees: ENV-16
@@ -277,8 +280,13 @@ test('a running node needs none of its installed files', { tags: ['long'] }, asy
     await cp(path.join(ROOT, name), path.join(installed, name), { recursive: true });
   await symlink(path.join(ROOT, 'node_modules'), path.join(installed, 'node_modules'));
   const inPackage = shell(`cd ${installed} && exec "$@"`);
-  await using node = new Running(there.args, {}, path.join(installed, 'dist/bin/quorate.js'), inPackage);
-  await initWhile(there, node.prints(READY));
+  await using node = new RunningCommand(
+    there.args,
+    {},
+    path.join(installed, 'dist/bin/quorate.js'),
+    inPackage,
+  );
+  await initWhile(there, node.waitForStdout(READY));
   await rm(installed, { recursive: true });
 
   const body = JSON.stringify({ key: 'YQ==', value: 'Yg==' });
@@ -303,16 +311,16 @@ test('a node waits for its certificates and the directory of its audit file', {
   const there = await place();
   const at = (name: string): string => path.join(there.dir, name);
   const files = ['--audit-file', at('logs/audit')];
-  await using node = new Running([...there.args, '--tls', at('tls'), ...files]);
+  await using node = new RunningCommand([...there.args, '--tls', at('tls'), ...files]);
   const authority = new TestAuthority();
-  await node.logs(/RESOURCE_UNAVAILABLE.*waiting to start: failed to write the audit log/u);
+  await node.waitForStderr(/RESOURCE_UNAVAILABLE.*waiting to start: failed to write the audit log/u);
   await mkdir(at('logs'));
-  await node.logs(/quorate certs --dir.*waiting to start: failed to read a TLS file/u);
+  await node.waitForStderr(/quorate certs --dir.*waiting to start: failed to read a TLS file/u);
   // A certificate from the future, as on a machine whose clock is not set yet.
   await writeKeys(at('tls'), authority.keys('n1', 'node', -2));
-  await node.logs(/waiting to start: .*is not valid before/u);
+  await node.waitForStderr(/waiting to start: .*is not valid before/u);
   await writeKeys(at('tls'), authority.keys('n1'));
-  await node.logs(/"msg":"listening"/u);
+  await node.waitForStderr(/"msg":"listening"/u);
 });
 
 // Guarantees: ENV-7
@@ -321,10 +329,13 @@ test('a node waits for its own host name', { tags: ['cc', 'long'] }, async () =>
   const absent = path.join(there.dir, 'n1.quorate.test.absent');
   await writeFile(absent, '');
   const client = there.client.replace(/^[^:]+/u, 'n1.quorate.test');
-  await using node = new Running([...there.args, '--client', client, '--insecure'], await nameService(there));
-  await node.logs(/waiting to start: cannot listen on n1\.quorate\.test/u);
+  await using node = new RunningCommand(
+    [...there.args, '--client', client, '--insecure'],
+    await nameService(there),
+  );
+  await node.waitForStderr(/waiting to start: cannot listen on n1\.quorate\.test/u);
   await rm(absent);
-  await initWhile(there, node.prints(READY));
+  await initWhile(there, node.waitForStdout(READY));
 });
 
 // Guarantees: ENV-7
@@ -332,9 +343,9 @@ test('a node waits for its address until it is stopped; on a terminal it exits w
   tags: ['linux'],
 }, async () => {
   const args = [...(await place()).args, '--client', '192.0.2.1:7400', '--insecure'];
-  await using node = new Running(args);
-  await using onTerminal = new Running(args, {}, MAIN, shell('exec script -qec "$*" /dev/null'));
-  await node.logs(/waiting to start: cannot listen on 192\.0\.2\.1/u);
+  await using node = new RunningCommand(args);
+  await using onTerminal = new RunningCommand(args, {}, MAIN, shell('exec script -qec "$*" /dev/null'));
+  await node.waitForStderr(/waiting to start: cannot listen on 192\.0\.2\.1/u);
   node.signal('SIGTERM');
   expect(await node.ended).toMatchObject({ code: 0 });
   expect(await onTerminal.ended).toMatchObject({
@@ -362,9 +373,16 @@ test('a node uses a volume and an audit file that belong to another user and to 
   }
   const withoutPrivileges = ['setpriv', '--bounding-set=-all', '--inh-caps=-all'];
   for (let start = 0; start < 2; start += 1) {
-    await using node = new Running([...there.args, '--audit-file', audit], {}, MAIN, withoutPrivileges);
-    await initWhile(there, node.prints(READY));
-    await node.logs(/is accessible to other users \(mode 775\), and its permissions could not be changed/u);
+    await using node = new RunningCommand(
+      [...there.args, '--audit-file', audit],
+      {},
+      MAIN,
+      withoutPrivileges,
+    );
+    await initWhile(there, node.waitForStdout(READY));
+    await node.waitForStderr(
+      /is accessible to other users \(mode 775\), and its permissions could not be changed/u,
+    );
     await takesWrite(there.client);
   }
   for (const name of ['log', 'quorate.identity', 'quorate.watermark'])
@@ -378,7 +396,7 @@ test('a node whose output is not read serves, and exits when it is stopped', {
   const there = await place();
   const pipe = path.join(there.dir, 'pipe');
   const intoFullPipe = shell(`mkfifo ${pipe}; exec 1<>${pipe} 2>&1; head -c 65536 /dev/zero; exec "$@"`);
-  await using node = new Running(there.args, {}, MAIN, intoFullPipe);
+  await using node = new RunningCommand(there.args, {}, MAIN, intoFullPipe);
   await initWhile(there, takesWrite(there.client));
   node.signal('SIGTERM');
   expect(await node.ended).toMatchObject({ code: 0 });
@@ -389,15 +407,15 @@ test('a node whose terminal is halted serves, and prints its lines when the term
   tags: ['linux', 'long'],
 }, async () => {
   const there = await place();
-  await using node = new Running(there.args, {}, MAIN, shell('exec script -qec "exec $*" /dev/null'));
-  await node.prints(/"msg":"listening"/u);
-  await node.feed(CTRL_S);
+  await using node = new RunningCommand(there.args, {}, MAIN, shell('exec script -qec "exec $*" /dev/null'));
+  await node.waitForStdout(/"msg":"listening"/u);
+  await node.writeInput(CTRL_S);
   await initWhile(there, takesWrite(there.client));
   expect(node.out).not.toMatch(READY);
-  await node.feed(CTRL_Q);
-  await node.prints(READY);
+  await node.writeInput(CTRL_Q);
+  await node.waitForStdout(READY);
   // If `script` were killed, the node would outlive it, and write into its directory while that is removed.
-  await node.feed(CTRL_C);
+  await node.writeInput(CTRL_C);
   expect(await node.ended).toMatchObject({ code: 0 });
 });
 
@@ -410,7 +428,7 @@ test('a node whose log file hangs serves, and writes its lines later', { tags: [
     LD_PRELOAD: await compileLibrary('hanging-log', there.dir),
     QUORATE_TEST_HANGS: `${log}.hangs`,
   };
-  await using node = new Running(there.args, env, MAIN, shell(`exec "$@" 2>${log}`));
+  await using node = new RunningCommand(there.args, env, MAIN, shell(`exec "$@" 2>${log}`));
   await initWhile(there, takesWrite(there.client));
   expect(await readFile(log, 'utf8')).toBe('');
   await rm(`${log}.hangs`);
@@ -434,7 +452,7 @@ test('the lines before an uncaught exception reach a log file', { tags: ['long']
 // Guarantees: ENV-28
 test('a node whose standard streams are closed serves', { tags: ['long'] }, async () => {
   const there = await place();
-  await using node = new Running(there.args, {}, MAIN, shell('exec "$@" <&- >&- 2>&-'));
+  await using node = new RunningCommand(there.args, {}, MAIN, shell('exec "$@" <&- >&- 2>&-'));
   await initWhile(there, takesWrite(there.client));
   node.signal('SIGTERM');
   expect(await node.ended).toMatchObject({ code: 0 });
@@ -445,7 +463,7 @@ test('a node whose log has lost its reader serves', { tags: ['linux', 'long'] },
   const there = await place();
   const pipe = path.join(there.dir, 'pipe');
   const intoBrokenPipe = shell(`mkfifo ${pipe}; exec 3<>${pipe} 2>${pipe} 3<&-; exec "$@"`);
-  await using node = new Running(there.args, {}, MAIN, intoBrokenPipe);
+  await using node = new RunningCommand(there.args, {}, MAIN, intoBrokenPipe);
   await initWhile(there, takesWrite(there.client));
   node.signal('SIGTERM');
   expect(await node.ended).toMatchObject({ code: 0 });
@@ -453,10 +471,10 @@ test('a node whose log has lost its reader serves', { tags: ['linux', 'long'] },
 
 // Guarantees: ENV-31
 test('SIGUSR1, SIGUSR2 and SIGPIPE neither end a node nor open its debugger', async () => {
-  await using node = new Running((await place()).args);
-  await node.logs(/"msg":"listening"/u);
+  await using node = new RunningCommand((await place()).args);
+  await node.waitForStderr(/"msg":"listening"/u);
   for (const signal of ['SIGPIPE', 'SIGUSR1', 'SIGUSR2'] as const) node.signal(signal);
-  await node.logs(/SIGUSR2 ignored/u);
+  await node.waitForStderr(/SIGUSR2 ignored/u);
   node.signal('SIGTERM');
   expect(await node.ended).toMatchObject({ code: 0, err: expect.not.stringContaining('ebugger') });
 });

@@ -18,7 +18,7 @@ import { waitFor } from '../../support/harness/wait-for.mjs';
 import { connect } from '../../../src/client/index.ts';
 import { readTlsDirectory } from '../../../src/client/tls-directory.ts';
 import { CLIENT_SUBPROTOCOL, PEER_SUBPROTOCOL } from '../../../src/wire/versions.ts';
-import { type Ended, quorate, Running } from '../cli/cli-process.ts';
+import { type CommandResult, quorate, RunningCommand } from '../cli/cli-process.ts';
 import { type LocalNode, planCluster } from '../../support/cluster.ts';
 
 const CA = ['basicConstraints=critical,CA:TRUE'];
@@ -106,7 +106,7 @@ test('usual certificates work for clients and nodes, and each CA gives only what
   const dir = (name: string): string => path.join(base, name);
   await issueAll(base, nodes);
   const [n1, n2, n3] = [cluster.node('n1'), cluster.node('n2'), cluster.node('n3')];
-  const as = async (name: string, ...line: readonly string[]): Promise<Ended> =>
+  const as = async (name: string, ...line: readonly string[]): Promise<CommandResult> =>
     await quorate([...line, '--endpoints', n1.client, '--tls', dir(name)]);
   for (const node of nodes)
     node.launch([
@@ -137,16 +137,16 @@ test('usual certificates work for clients and nodes, and each CA gives only what
   const start = ['start', '--id', 'both', '--cluster', 'test', '--data', dir('data'), '--peers', peers];
   expect(await as('root', 'member', 'add', '--peer', peer, '--replica')).toMatchObject({ code: 0 });
   {
-    await using stranger = new Running([...start, '--client', client, '--tls', dir('both')]);
-    await stranger.logs(/member add both/u);
+    await using stranger = new RunningCommand([...start, '--client', client, '--tls', dir('both')]);
+    await stranger.waitForStderr(/member add both/u);
     expect((await as('root', 'member', 'list')).out).not.toContain('both');
   }
 
   // `member add` does not help a node whose certificate is from a CA that is not trusted for peers.
   expect(await as('root', 'member', 'add', 'n4')).toMatchObject({ code: 0 });
-  const startN4 = (keys: string): Running => {
+  const startN4 = (keys: string): RunningCommand => {
     const own = ['--id', 'n4', '--data', dir('data-n4'), '--client', client, '--tls', dir(keys)];
-    return new Running([
+    return new RunningCommand([
       'start',
       '--cluster',
       'test',
@@ -157,7 +157,7 @@ test('usual certificates work for clients and nodes, and each CA gives only what
   };
   {
     await using foreigner = startN4('foreign-n4');
-    await foreigner.logs(/not signed by the trusted CA/u);
+    await foreigner.waitForStderr(/not signed by the trusted CA/u);
     expect((await as('root', 'member', 'list')).out).toContain('n4\tinvited');
   }
   {

@@ -8,7 +8,7 @@ import { expect, test } from 'vitest';
 import { startArgs } from '../../support/harness/local-node.mjs';
 import { waitFor } from '../../support/harness/wait-for.mjs';
 import { QuorateError } from '../../../src/client/index.ts';
-import { type Ended, quorate } from '../cli/cli-process.ts';
+import { type CommandResult, quorate } from '../cli/cli-process.ts';
 import { type Cluster, type LocalNode, planCluster } from '../../support/cluster.ts';
 
 /** A cluster that was bootstrapped by some of its nodes. Their `--peers` still lists only the initial members. */
@@ -60,7 +60,7 @@ function failed(error: unknown): string {
   return QuorateError.is(error) ? 'error' : String(error);
 }
 
-async function at(nodes: readonly LocalNode[], ...line: readonly string[]): Promise<Ended> {
+async function at(nodes: readonly LocalNode[], ...line: readonly string[]): Promise<CommandResult> {
   return await quorate([...line, '--endpoints', nodes.map(({ client }) => client).join()]);
 }
 

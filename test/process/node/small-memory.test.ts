@@ -47,7 +47,7 @@ class SmallNode implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.cluster.dispose();
-    await this.#limit.lift();
+    await this.#limit.remove();
   }
 }
 

@@ -9,7 +9,7 @@ import { startCluster } from '../../support/cluster.ts';
 import { freePorts } from '../../support/harness/free-ports.mjs';
 import { RECORDINGS, recordedVersions, unpack } from '../../support/versions/recordings.mjs';
 import { temporaryDirectory } from '../../unit/storage/fixtures.ts';
-import { quorate, Running } from '../cli/cli-process.ts';
+import { quorate, RunningCommand } from '../cli/cli-process.ts';
 
 const SUPPORTED = recordedVersions().at(-1) ?? '';
 const OLDER = (await readdir(path.join(RECORDINGS, 'unsupported'))).map((name) => `unsupported/${name}`);
@@ -41,8 +41,8 @@ async function expectRejection(
 ): Promise<void> {
   const before = await fingerprint(dir);
   for (const args of commands) {
-    await using command = new Running(args);
-    await command.logs(new RegExp(code, 'u'));
+    await using command = new RunningCommand(args);
+    await command.waitForStderr(new RegExp(code, 'u'));
     const { code: exitCode, out, err } = await command.ended;
     expect(exitCode).not.toBe(0);
     expect(new Set(`${out}${err}`.match(/CORRUPT|REPAIRING|FORMAT_UNSUPPORTED/gu))).toEqual(new Set([code]));

@@ -84,7 +84,7 @@ test(
     await calls.expectToRunAfter('new machines for all nodes');
 
     for (const [at, old] of cluster.nodes.entries()) {
-      const node = await backend.newcomer(`n${at + 4}`);
+      const node = await backend.addNode(`n${at + 4}`);
       await operate(cluster, `member add ${node.id}`);
       await node.start();
       await operate(cluster, `member remove ${old.id}`);

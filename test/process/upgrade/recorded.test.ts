@@ -18,7 +18,7 @@ import {
 import { readText, ROOT } from '../../tidy/repository.ts';
 import { temporaryDirectory } from '../../unit/storage/fixtures.ts';
 import { contentsOf } from '../../support/store-contents.mjs';
-import { quorate, Running } from '../cli/cli-process.ts';
+import { quorate, RunningCommand } from '../cli/cli-process.ts';
 import { planCluster, startCluster } from '../../support/cluster.ts';
 import { FRAMES, OPERATION_FORMATS } from '../../unit/wire/formats.ts';
 
@@ -134,7 +134,11 @@ describe.each(VERSIONS.filter((version) => version === LEVEL))(
     });
 
     test('the recorder refuses to record again', async () => {
-      await using recorder = new Running([], {}, path.join(ROOT, 'scripts/release/record-version.mjs'));
+      await using recorder = new RunningCommand(
+        [],
+        {},
+        path.join(ROOT, 'scripts/release/record-version.mjs'),
+      );
       expect(await recorder.ended).toMatchObject({ code: 1, err: expect.stringContaining('never renewed') });
     });
   },

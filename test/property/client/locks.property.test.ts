@@ -2,7 +2,7 @@ import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 
 import { connect, QuorateError, type Db, type LockHandle } from '../../../src/client/index.ts';
-import { waitForContenders, traces } from '../../support/wait-queues.ts';
+import { waitForContenders, leftoverKeysAndLeases } from '../../support/wait-queues.ts';
 import { StoreNode } from '../../unit/client/store-node.ts';
 import { runs } from '../../support/runs.ts';
 
@@ -89,7 +89,7 @@ test('while clients request a lock, give up and die, the first in the queue hold
       for (const each of steps) await waitQueue.happens(each);
       await waitQueue.leaveAll();
       expect(waitQueue.tokens).toEqual([...new Set(waitQueue.tokens)].toSorted((a, b) => a - b));
-      expect(await traces(db)).toEqual([]);
+      expect(await leftoverKeysAndLeases(db)).toEqual([]);
     }),
     { numRuns: runs(30) },
   );

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 
 import type { WatchUpdate } from '../../../src/client/engine/state/open-watch.ts';
 import type { ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
-import { EngineBench, nodeAt } from '../../unit/client/engine-fixture.ts';
+import { EngineFixture, nodeAt } from '../../unit/client/engine-fixture.ts';
 import { runs } from '../../support/runs.ts';
 import { WatchingNode, type History } from './watching-node.ts';
 
@@ -32,7 +32,7 @@ type Step = typeof step extends fc.Arbitrary<infer Each> ? Each : never;
 
 /** One watch that uses three nodes with different delays, which fail in all possible ways. */
 class Run {
-  readonly #bench = EngineBench.threeNodes();
+  readonly #fixture = EngineFixture.threeNodes();
   readonly #nodes: ReadonlyMap<string, WatchingNode>;
   readonly #silent = new Set<string>();
   readonly #watch: number;
@@ -43,14 +43,14 @@ class Run {
   constructor(history: History, from: number) {
     this.#nodes = new Map(ADDRESSES.map((address) => [address, new WatchingNode(history)]));
     this.#last = history.length - 1;
-    this.#bench.dials.length = 0;
-    this.#watch = this.#bench.watch({ from }, 1_000_000);
+    this.#fixture.dials.length = 0;
+    this.#watch = this.#fixture.watch({ from }, 1_000_000);
     this.#exchange();
   }
 
   happen(each: Step): void {
     if (each.type === 'consume') this.#consume(each.count);
-    else if (each.type === 'pass') this.#bench.pass(each.ms);
+    else if (each.type === 'pass') this.#fixture.advance(each.ms);
     else this.#happenAt(ADDRESSES[each.node] ?? '', each);
     this.#exchange();
   }
@@ -72,7 +72,7 @@ class Run {
         return;
       case 'cut':
         this.#silent.delete(address);
-        if (this.#isConnected(address)) this.#bench.cut(address);
+        if (this.#isConnected(address)) this.#fixture.disconnect(address);
     }
   }
 
@@ -81,13 +81,13 @@ class Run {
     this.#silent.clear();
     for (const node of this.#nodes.values()) node.applied = this.#last;
     for (let round = 0; round < 40; round += 1) {
-      this.#bench.pass(250);
+      this.#fixture.advance(250);
       this.#exchange();
       for (const [address, node] of this.#nodes) this.#say(address, () => node.serve(1_000));
       this.#consume(1_000);
       this.#exchange();
     }
-    return this.#bench.news;
+    return this.#fixture.watchUpdates;
   }
 
   #node(address: string): WatchingNode {
@@ -97,37 +97,37 @@ class Run {
   }
 
   #isConnected(address: string): boolean {
-    const { endpoints } = this.#bench.engine.status();
+    const { endpoints } = this.#fixture.engine.status();
     const state = endpoints.find((each) => each.address === address)?.state;
     return state === 'connected' || state === 'leaving';
   }
 
   #say(address: string, messages: () => readonly ServerMessage[]): void {
     if (this.#silent.has(address) || !this.#isConnected(address)) return;
-    this.#bench.say(address, ...messages());
+    this.#fixture.receive(address, ...messages());
   }
 
   #consume(count: number): void {
-    const told = this.#bench.news.filter((each) => each.type === 'changes');
+    const told = this.#fixture.watchUpdates.filter((each) => each.type === 'changes');
     for (const { bytes } of told.slice(this.#consumed, this.#consumed + count)) {
-      this.#bench.engine.watches.consumed(this.#watch, bytes);
+      this.#fixture.engine.watches.consumed(this.#watch, bytes);
       this.#consumed += 1;
     }
-    this.#bench.drain();
+    this.#fixture.drain();
   }
 
   /** Nodes receive messages, accept connections and answer, until no messages are left. */
   #exchange(): void {
     for (let isQuiet = false; !isQuiet; ) {
       isQuiet = true;
-      for (const { address, connection } of this.#bench.dials.splice(0)) {
-        if (connection !== this.#bench.connection(address)) continue;
+      for (const { address, connection } of this.#fixture.dials.splice(0)) {
+        if (connection !== this.#fixture.connection(address)) continue;
         isQuiet = false;
         this.#node(address).reset();
-        if (!this.#silent.has(address)) this.#bench.welcome(address, { nodeId: nodeAt(address) });
+        if (!this.#silent.has(address)) this.#fixture.welcome(address, { nodeId: nodeAt(address) });
       }
       for (const address of ADDRESSES) {
-        for (const message of this.#bench.framesTo(address).flat()) {
+        for (const message of this.#fixture.framesTo(address).flat()) {
           isQuiet = false;
           if (message.type === 'ping')
             this.#say(address, () => [{ type: 'pong', nonce: message.nonce, revision: 0 }]);

@@ -73,7 +73,7 @@ const anyConditions = fc.oneof(
 export const LEASES = [1n, 2n, -3n] as const;
 const someLeases = fc.array(fc.constantFrom(...LEASES), { maxLength: 4 });
 
-/** Many keys are in these lines, so that tokens are sometimes valid. */
+/** Wait queues of one byte. Many keys fall into them, so that fencing tokens are sometimes valid. */
 const anyWaitQueue = keyByte.map((byte) => Uint8Array.of(byte));
 const anyFence: fc.Arbitrary<Fence> = fc.record({
   waitQueue: anyWaitQueue,

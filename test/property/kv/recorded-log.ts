@@ -97,7 +97,7 @@ export class RecordedLog {
   }
 
   /** Applies all entries that the machine lacks, up to and including `through`. Returns the responses and digests. */
-  replay(machine: StateMachine, through = this.#entries.length): Said[] {
+  replay(machine: StateMachine, through = this.#entries.length): EntryResult[] {
     return this.#entries.slice(machine.appliedIndex, through).map(({ clusterTimeMs, requests }) => {
       const responses = machine.apply(machine.appliedIndex + 1, clusterTimeMs, requests, TERM);
       return { responses, digest: machine.digest() };
@@ -111,9 +111,9 @@ export class RecordedLog {
   }
 
   /** Returns the responses and digests of the recorded machine after `index`. */
-  saidAfter(index: number): Said[] {
+  resultsAfter(index: number): EntryResult[] {
     return this.#entries.slice(index).map(({ responses, digest }) => ({ responses, digest }));
   }
 }
 
-type Said = Pick<Logged, 'responses' | 'digest'>;
+type EntryResult = Pick<Logged, 'responses' | 'digest'>;

@@ -68,7 +68,7 @@ test('a restored state equals the captured one, whatever was applied while it wa
       // original.
       play(open.length);
       for (const turn of later) log.play(turn);
-      expect(log.replay(machine).map(plainBytes)).toEqual(log.saidAfter(capture.appliedIndex));
+      expect(log.replay(machine).map(plainBytes)).toEqual(log.resultsAfter(capture.appliedIndex));
       machine.cleanUp(Number.POSITIVE_INFINITY);
       log.machine.cleanUp(Number.POSITIVE_INFINITY);
       expect([...responsesOf(machine)].map(plainBytes)).toEqual(

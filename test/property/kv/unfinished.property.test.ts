@@ -72,7 +72,7 @@ test('applying an entry in steps, with queries in between, gives the same result
         if (look !== undefined) expect(look(idle)).toEqual(look(busy));
       }
       expect(idle.digest()).toBe(busy.digest());
-      expect(plainBytes(said)).toEqual(plainBytes(log.saidAfter(0).map(({ responses }) => responses)));
+      expect(plainBytes(said)).toEqual(plainBytes(log.resultsAfter(0).map(({ responses }) => responses)));
     }),
     { numRuns: runs(80) },
   );

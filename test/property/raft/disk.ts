@@ -64,7 +64,7 @@ export class Disk {
     const { membership } = this.#membershipAt(lastApplied);
     this.snapshot = { term, last: this.#positionAt(lastApplied), membership };
     const kept = this.read(base + 1, this.lastIndex);
-    this.#beginBehind(this.#positionAt(base), this.#membershipAt(base), kept);
+    this.#resetTo(this.#positionAt(base), this.#membershipAt(base), kept);
   }
 
   /**
@@ -73,7 +73,7 @@ export class Disk {
    */
   recover(): DurableState {
     const { last, membership } = this.snapshot;
-    if (this.termAt(last.index) !== last.term) this.#beginBehind(last, { index: last.index, membership }, []);
+    if (this.termAt(last.index) !== last.term) this.#resetTo(last, { index: last.index, membership }, []);
     const terms: TermRun[] = [];
     for (const { index, term } of this.entries) {
       if (term !== terms[terms.length - 1]?.term) terms.push({ from: index, term, id: 0 });
@@ -88,7 +88,7 @@ export class Disk {
     };
   }
 
-  #beginBehind(base: LogPosition, first: MembershipAt, entries: readonly Entry[]): void {
+  #resetTo(base: LogPosition, first: MembershipAt, entries: readonly Entry[]): void {
     this.base = base;
     this.#first = first;
     this.entries = [...entries];

@@ -16,7 +16,7 @@ import { keyToLatin1 } from '../../../src/kv/tables/key-text.ts';
 import type { ClientMessage, ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
 import { waitQueuePrefix, toSequentialKey } from '../../../src/wire/keys/wait-queue-keys.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
-import { Fixture } from '../../unit/server/loop/loop-fixture.ts';
+import { LoopFixture } from '../../unit/server/loop/loop-fixture.ts';
 import { anyKey, anyOperation, anyRange, anyReadTxn, anyScan, LEASES } from '../kv/arbitraries.ts';
 import { runs } from '../../support/runs.ts';
 
@@ -130,11 +130,11 @@ const anyAsk: fc.Arbitrary<Ask> = fc.oneof(
 );
 
 class Node {
-  readonly #fixture: Fixture;
+  readonly #fixture: LoopFixture;
   #id = 0;
 
   constructor({ permissions }: Form) {
-    this.#fixture = new Fixture(['n1'], { stepsPerTurn: 10_000 });
+    this.#fixture = new LoopFixture(['n1'], { stepsPerTurn: 10_000 });
     this.#fixture.settle(NOW);
     this.#fixture.setRules(`user ${APP} ${permissions}\nuser ${OPS} all`, NOW);
     this.#fixture.connect(OPS);
@@ -144,7 +144,7 @@ class Node {
   /** Returns all that the node sends because of the message. */
   send(connection: number, message: (id: number) => ClientMessage): readonly ServerMessage[] {
     this.#id += 1;
-    this.#fixture.say(message(this.#id), NOW, connection);
+    this.#fixture.receiveFromClient(message(this.#id), NOW, connection);
     for (let turns = 0; turns < 3; turns += 1) this.#fixture.settle(NOW);
     return this.#fixture.toClient.splice(0);
   }

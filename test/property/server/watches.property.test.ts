@@ -121,7 +121,7 @@ class Watcher {
     this.from = from;
   }
 
-  hear(message: WatchFixture['told'][number]['message']): void {
+  hear(message: WatchFixture['sent'][number]['message']): void {
     expect(this.hasEnded).toBe(false);
     if (message.type === 'failed') {
       expect(message.code).toBe('COMPACTED');
@@ -184,7 +184,7 @@ function play(steps: readonly Step[], budgets: SchedulerOptions['budgets']): voi
   const model = new Reference();
   const watchers: Watcher[] = [];
   const hear = (): void => {
-    for (const { id, message } of fixture.told.splice(0)) watchers[id - 1]?.hear(message);
+    for (const { id, message } of fixture.sent.splice(0)) watchers[id - 1]?.hear(message);
   };
   for (const step of steps) {
     if (step.do === 'apply') {

@@ -8,7 +8,7 @@ const LONG = { timeout: 900_000 };
 async function sim(line: string) {
   const io = fakeIo();
   const code = await runCli(['sim', ...line.split(' ')], io);
-  return { code, out: io.said.out(), err: io.said.err() };
+  return { code, out: io.captured.out(), err: io.captured.err() };
 }
 
 test('a seed without violations exits with 0; the JSON has a line per seed and a total', {

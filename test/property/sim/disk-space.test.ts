@@ -31,7 +31,7 @@ function grew(asked: ClientOperation): boolean {
 async function workingCluster(seed: number): Promise<LinkedCluster> {
   const cluster = new LinkedCluster(seed, 3, { freeBytes: AMPLE });
   await cluster.run(WORKING_MS);
-  expect(cluster.recorded.some(grew), cluster.story).toBe(true);
+  expect(cluster.recorded.some(grew), cluster.recentTrace).toBe(true);
   return cluster;
 }
 
@@ -47,37 +47,37 @@ describe.each([1, 2, 3].slice(0, runs(3)))('seed %i', (seed) => {
     const fromMs = cluster.nowMs;
     await cluster.run(SHORT_FOR_MS);
     const meanwhile = cluster.recorded.filter(({ callMs }) => callMs >= fromMs);
-    expect(meanwhile.filter(grew), cluster.story).toEqual([]);
+    expect(meanwhile.filter(grew), cluster.recentTrace).toEqual([]);
     const answered = meanwhile.filter(({ outcome }) => outcome.type === 'ok').map(({ type }) => type);
-    expect(new Set(answered), cluster.story).toEqual(new Set(['read', 'write']));
+    expect(new Set(answered), cluster.recentTrace).toEqual(new Set(['read', 'write']));
 
     fill(cluster.nodes, AMPLE);
     const freedMs = cluster.nowMs;
     await cluster.run(BACK_MS);
     const back = cluster.recorded.find((each) => each.callMs >= freedMs && grew(each));
-    expect(back, cluster.story).toBeDefined();
+    expect(back, cluster.recentTrace).toBeDefined();
   });
 
   test('when the disk of the leader is low on space, another node leads and puts continue', async () => {
     const cluster = await workingCluster(seed);
     const before = cluster.leadership;
     const [short] = cluster.leaders;
-    if (short === undefined) throw new Error(`nobody leads\n${cluster.story}`);
+    if (short === undefined) throw new Error(`nobody leads\n${cluster.recentTrace}`);
     fill([short], SHORT);
     await cluster.run(NOTICED_MS);
-    expect(cluster.leadership?.leader, cluster.story).not.toBe(before?.leader);
+    expect(cluster.leadership?.leader, cluster.recentTrace).not.toBe(before?.leader);
     const fromMs = cluster.nowMs;
     await cluster.run(SHORT_FOR_MS);
     expect(
       cluster.recorded.some((each) => each.callMs >= fromMs && grew(each)),
-      cluster.story,
+      cluster.recentTrace,
     ).toBe(true);
     expect(cluster.leaders.map(({ id }) => id)).not.toContain(short.id);
   });
 });
 
 test('a node whose disk has filled steadily for six hours reports the forecast', async () => {
-  const cluster = new LinkedCluster(1, 1, { freeBytes: 4 * AMPLE, isQuiet: true });
+  const cluster = new LinkedCluster(1, 1, { freeBytes: 4 * AMPLE, isIdle: true });
   const steps = 100;
   for (let step = 0; step <= steps; step++) {
     fill(cluster.nodes, (4 - step / steps) * AMPLE);

@@ -25,7 +25,7 @@ class QuietCluster extends LinkedCluster {
   #lastId = 0n;
 
   constructor(seed: number, size: number, timing = TIMING) {
-    super(seed, size, { isQuiet: true, timing });
+    super(seed, size, { isIdle: true, timing });
   }
 
   /** Waits for a leader of a term above `term`, and returns it. */
@@ -37,7 +37,7 @@ class QuietCluster extends LinkedCluster {
   async until(isDone: () => boolean): Promise<void> {
     const endMs = this.nowMs + 2 * LONG_TTL_MS;
     while (!isDone()) {
-      if (this.nowMs > endMs) throw new Error(`it did not come about\n${this.story}`);
+      if (this.nowMs > endMs) throw new Error(`it did not come about\n${this.recentTrace}`);
       await this.run(STEP_MS);
     }
   }
@@ -67,12 +67,12 @@ class QuietCluster extends LinkedCluster {
   async lateMs(lease: Lease): Promise<number> {
     await this.until(() => this.endedAtMs(lease) !== undefined);
     const lateMs = (this.endedAtMs(lease) ?? 0) - lease.sentAtMs - lease.ttlMs;
-    expect(lateMs, `a lease never expires early\n${this.story}`).toBeGreaterThan(-ROUNDING_MS);
+    expect(lateMs, `a lease never expires early\n${this.recentTrace}`).toBeGreaterThan(-ROUNDING_MS);
     return lateMs;
   }
 
   connectAll(): void {
-    this.plant(allLinks(this.ids));
+    this.setLinks(allLinks(this.ids));
   }
 }
 
@@ -90,7 +90,7 @@ const FAULTS: readonly ((
     return () => leader.start();
   },
   async (cluster, leader) => {
-    await cluster.leaveBehind([leader.id], 0);
+    await cluster.isolateFor([leader.id], 0);
     return () => cluster.connectAll();
   },
   // A follower restarts at the same moment. It remembers nothing, and may win.
@@ -142,13 +142,13 @@ test.each([1, 2, 3])(
     await cluster.elected();
     await cluster.run(1_000);
     const first = await cluster.elected();
-    await cluster.leaveBehind([first.id], 0);
+    await cluster.isolateFor([first.id], 0);
     const second = await cluster.elected(first.term);
     const lease = await cluster.grant(second, 8_000);
     await cluster.until(() => !first.isLeader);
     // The third node will need the vote of the first one, which never hears from the second.
     const unwanted = [link(first.id, second.id), link(second.id, first.id)];
-    cluster.plant(new Set([...allLinks(cluster.ids)].filter((each) => !unwanted.includes(each))));
+    cluster.setLinks(new Set([...allLinks(cluster.ids)].filter((each) => !unwanted.includes(each))));
     await cluster.run(1_000);
     second.crash('kill');
     await cluster.lateMs(lease);
@@ -177,13 +177,13 @@ test.each([1, 2, 3])(
     const first = await cluster.elected();
     const lease = await cluster.grant(first, LONG_TTL_MS);
     // With this round trip, the no-op is still on its way when the test sees the new leader.
-    cluster.separate(8 * STEP_MS);
+    cluster.setRoundTrip(8 * STEP_MS);
     await cluster.run(TIME_CHECKPOINT_INTERVAL_MS - 1_000);
     const [sinceMs, { term }] = [cluster.nowMs - TIMING.heartbeatMs, first];
     first.crash('kill');
     const second = await cluster.elected(term);
     const secondTerm = second.term;
-    await cluster.leaveBehind([second.id], 50);
+    await cluster.isolateFor([second.id], 50);
     second.crash('power cut');
     second.start();
     cluster.connectAll();

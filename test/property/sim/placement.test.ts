@@ -17,7 +17,7 @@ class PlacedCluster extends LinkedCluster {
     const cluster = new PlacedCluster(1, layout.length, {
       zones: layout.split(''),
       timing: TIMING,
-      isQuiet: true,
+      isIdle: true,
     });
     await cluster.run(1_000);
     cluster.leaders[0]?.changeMembers({
@@ -25,7 +25,7 @@ class PlacedCluster extends LinkedCluster {
       placement: parsePlacement({ voters, leader, replaceAfterMs: 5_000 }),
     });
     await cluster.run(3_000);
-    cluster.separate(80);
+    cluster.setRoundTrip(80);
     cluster.transfers.clear();
     return cluster;
   }
@@ -42,7 +42,7 @@ class PlacedCluster extends LinkedCluster {
   }
 
   heal(): void {
-    this.plant(allLinks(this.ids));
+    this.setLinks(allLinks(this.ids));
   }
 }
 
@@ -53,7 +53,7 @@ test('a preferred node that is partitioned for 1 s every 15 s gets the leadershi
   const cluster = await PlacedCluster.start('abc', 'a=1,b=1,c=1', 'a,b');
   expect(cluster.leaderZone).toBe('a');
   for (let count = 0; count < 40; count += 1) {
-    await cluster.leaveBehind(['n1'], 1_000);
+    await cluster.isolateFor(['n1'], 1_000);
     cluster.heal();
     await cluster.run(14_000);
   }
@@ -64,7 +64,7 @@ test('a preferred node that is partitioned for 1 s every 15 s gets the leadershi
 
 test('when the first zone is partitioned, the second leads and offers it nothing, until 10 s after its return', async () => {
   const cluster = await PlacedCluster.start('aabbc', 'a=2,b=2,c=1', 'a,b');
-  await cluster.leaveBehind(['n1', 'n2'], 3_000);
+  await cluster.isolateFor(['n1', 'n2'], 3_000);
   expect(cluster.leaderZone).toBe('b');
   cluster.heal();
   await cluster.run(9_900);
@@ -76,7 +76,7 @@ test('when the first zone is partitioned, the second leads and offers it nothing
 test('a new leader offers nothing to a preferred voter that is connected but cannot write', async () => {
   const cluster = await PlacedCluster.start('aabbc', 'a=2,b=2,c=1', 'a,b');
   const [leader] = cluster.leaders;
-  cluster.stickDisk(leader === cluster.node('n1') ? 'n2' : 'n1');
+  cluster.stallDisk(leader === cluster.node('n1') ? 'n2' : 'n1');
   await cluster.put([{ key: 'missed', value: Buffer.from('x') }]);
   leader?.crash('kill');
   await cluster.run(3_000);

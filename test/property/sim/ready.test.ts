@@ -23,7 +23,7 @@ function saysReady({ running }: SimulatedNode): boolean {
 async function until(cluster: LinkedCluster, what: string, done: () => boolean): Promise<void> {
   const endMs = cluster.nowMs + REJOINS_WITHIN_MS;
   while (!done()) {
-    if (cluster.nowMs > endMs) throw new Error(`it did not come about that ${what}\n${cluster.story}`);
+    if (cluster.nowMs > endMs) throw new Error(`it did not come about that ${what}\n${cluster.recentTrace}`);
     await cluster.run(2);
   }
 }
@@ -31,7 +31,7 @@ async function until(cluster: LinkedCluster, what: string, done: () => boolean):
 /** Empties every node once, each at the moment when the one before is ready. `prefers` says which goes next. */
 async function roll(seed: number, size: number, prefers: string): Promise<void> {
   const cluster = new LinkedCluster(seed, size);
-  cluster.separate(ROUND_TRIP_MS);
+  cluster.setRoundTrip(ROUND_TRIP_MS);
   await until(cluster, 'all are ready', () => cluster.nodes.every(saysReady));
   await cluster.put([{ key: 'kept', value: Buffer.from('through all losses') }]);
   const left = new Set(cluster.nodes);

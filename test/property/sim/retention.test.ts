@@ -11,10 +11,10 @@ const VALUE = Buffer.alloc(900);
 
 function startCluster(seed: number, size: number): LinkedCluster {
   return new LinkedCluster(seed, size, {
-    isQuiet: true,
+    isIdle: true,
     timing: { heartbeatMs: 200, minElectionTimeoutMs: 600, maxElectionTimeoutMs: 1_200 },
     history: { ...DEFAULT_HISTORY, softLimit: SOFT_LIMIT },
-    lifeSize: { snapshotLogBytes: 32 * 1_024 },
+    realSizes: { snapshotLogBytes: 32 * 1_024 },
   });
 }
 

@@ -20,7 +20,7 @@ const REPLACED_WITHIN_MS = 20_000;
 async function until(cluster: LinkedCluster, withinMs: number, done: () => boolean): Promise<void> {
   const endMs = cluster.nowMs + withinMs;
   while (!done()) {
-    if (cluster.nowMs > endMs) throw new Error(`it did not come about\n${cluster.story}`);
+    if (cluster.nowMs > endMs) throw new Error(`it did not come about\n${cluster.recentTrace}`);
     await cluster.run(1);
   }
 }
@@ -51,7 +51,7 @@ describe.each([1, 2].slice(0, runs(2)))('seed %i', (seed) => {
       const [node] = cluster.nodes;
       if (node === undefined) throw new Error('there are three');
       const { term } = node;
-      expect(corrupt(node), cluster.story).toEqual([]);
+      expect(corrupt(node), cluster.recentTrace).toEqual([]);
       expect(node.disk.corruption(corruption)).toBe(true);
       await until(cluster, FOUND_WITHIN_MS, () => corrupt(node).length > 0);
       expect(corrupt(node)[0]).toMatch(said);
@@ -61,7 +61,7 @@ describe.each([1, 2].slice(0, runs(2)))('seed %i', (seed) => {
       node.crash('kill');
       node.start();
       await until(cluster, REPLACED_WITHIN_MS, () => node.running?.status().phase === 'serving');
-      expect(cluster.story).not.toContain('REPAIRING');
+      expect(cluster.recentTrace).not.toContain('REPAIRING');
     },
   );
 
@@ -76,7 +76,7 @@ describe.each([1, 2].slice(0, runs(2)))('seed %i', (seed) => {
     await until(cluster, FOUND_WITHIN_MS, () => corrupt(node).some((what) => what.startsWith('snapshot')));
     node.disk.setFaults({ readErrorPercent: 0 });
     await until(cluster, REPLACED_WITHIN_MS, () => corrupt(node).length === 0);
-    expect(node.running === running, cluster.story).toBe(true);
+    expect(node.running === running, cluster.recentTrace).toBe(true);
     node.crash('power cut');
     node.start();
     await until(cluster, REPLACED_WITHIN_MS, () => node.running?.status().phase === 'serving');
@@ -92,7 +92,7 @@ describe.each([1, 2].slice(0, runs(2)))('seed %i', (seed) => {
       leader?.crash(elections % 2 === 0 ? 'kill' : 'power cut');
       await cluster.run(WORKING_MS / 4);
       leader?.start();
-      expect(cluster.nodes.flatMap(corrupt), cluster.story).toEqual([]);
+      expect(cluster.nodes.flatMap(corrupt), cluster.recentTrace).toEqual([]);
     }
     await cluster.run(WORKING_MS);
     expect(cluster.nodes.every(({ running }) => (running?.status().integrity.scrubbedBytes ?? 0) > 0)).toBe(

@@ -27,7 +27,7 @@ test.each([
   { when: 'after a restart between the two snapshots', snapshotLogBytes: 2 ** 18, restartAfterMs: MINUTE_MS },
   { when: 'that was only in the log', snapshotLogBytes: 2 ** 30, restartAfterMs: 0 },
 ])('idle nodes release the space of compacted data $when', async ({ snapshotLogBytes, restartAfterMs }) => {
-  const cluster = new LinkedCluster(1, 3, { isQuiet: true, timing: TIMING, lifeSize: { snapshotLogBytes } });
+  const cluster = new LinkedCluster(1, 3, { isIdle: true, timing: TIMING, realSizes: { snapshotLogBytes } });
   const { nodes } = cluster;
   await cluster.put(
     Array.from({ length: 48 }, (_, at) => ({ key: `k${at}`, value: new Uint8Array(VALUE_BYTES) })),

@@ -37,7 +37,7 @@ function serves({ running }: SimulatedNode): boolean {
 async function until(cluster: LinkedCluster, withinMs: number, done: () => boolean): Promise<void> {
   const endMs = cluster.nowMs + withinMs;
   while (!done()) {
-    if (cluster.nowMs > endMs) throw new Error(`it did not come about\n${cluster.story}`);
+    if (cluster.nowMs > endMs) throw new Error(`it did not come about\n${cluster.recentTrace}`);
     await cluster.run(1);
   }
 }
@@ -86,7 +86,7 @@ describe.each([1, 2].slice(0, runs(2)))('seed %i', (seed) => {
     async (who) => {
       const cluster = await workingCluster(seed, 3);
       const wrong = cluster.nodes.find(({ isLeader }) => isLeader === (who === 'leader'));
-      if (wrong === undefined) throw new Error(`there is no ${who}\n${cluster.story}`);
+      if (wrong === undefined) throw new Error(`there is no ${who}\n${cluster.recentTrace}`);
       const { term } = wrong;
       spoil(wrong);
       await until(cluster, FOUND_WITHIN_MS, () => !serves(wrong));
@@ -97,9 +97,9 @@ describe.each([1, 2].slice(0, runs(2)))('seed %i', (seed) => {
       });
       await until(cluster, REPAIRED_WITHIN_MS, () => serves(wrong) && areEqual(cluster));
       await cluster.run(WORKING_MS);
-      expect(rotSeenSince(cluster, foundMs), cluster.story).toEqual([]);
+      expect(rotSeenSince(cluster, foundMs), cluster.recentTrace).toEqual([]);
       // No other node was affected, and no vote was lost.
-      expect(cluster.nodes.every(serves), cluster.story).toBe(true);
+      expect(cluster.nodes.every(serves), cluster.recentTrace).toBe(true);
       if (who === 'follower') expect(cluster.leadership?.term).toBe(term);
     },
   );
@@ -131,7 +131,7 @@ describe.each([1, 2].slice(0, runs(2)))('seed %i', (seed) => {
     if (wrong === undefined) throw new Error('two are left');
     spoil(wrong);
     await until(cluster, FOUND_WITHIN_MS, () => left.every(saysSo));
-    expect(left.every(serves), cluster.story).toBe(true);
+    expect(left.every(serves), cluster.recentTrace).toBe(true);
     // With the third node, a majority has the same state.
     away?.start();
     await until(cluster, REPAIRED_WITHIN_MS, () => !serves(wrong));
@@ -150,6 +150,6 @@ describe.each([1, 2].slice(0, runs(2)))('seed %i', (seed) => {
     wrong.crash('power cut');
     wrong.start();
     await until(cluster, REPAIRED_WITHIN_MS, () => serves(wrong) && areEqual(cluster));
-    expect(rotSeenSince(cluster, foundMs), cluster.story).toEqual([]);
+    expect(rotSeenSince(cluster, foundMs), cluster.recentTrace).toEqual([]);
   });
 });

@@ -5,7 +5,7 @@ import { systemClock } from '../../../src/base/system-clock.ts';
 import { openDataDirectory } from '../../../src/storage/index.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
 import { apply, modelOf, stepAt, writeFor } from './model.ts';
-import { MEMBERS, written } from '../../unit/storage/log-calls.ts';
+import { MEMBERS, writeToLog } from '../../unit/storage/log-calls.ts';
 
 /** Writes synchronously, so that the output is complete even if the process is killed right after. */
 function say(line: string): void {
@@ -22,7 +22,7 @@ async function main(mode: string, dir: string, from: number): Promise<void> {
   let model = await modelOf(log);
   for (let seq = from; ; seq++) {
     const write = writeFor(model, stepAt(seq), seq);
-    await written(log, write);
+    await writeToLog(log, write);
     say(String(seq));
     model = apply(model, write);
   }

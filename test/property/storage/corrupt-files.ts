@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { readdir, readFile, rm, stat, truncate, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { crashCopy, openLogIn, temporaryDirectory } from '../../unit/storage/fixtures.ts';
-import { append, commands, written } from '../../unit/storage/log-calls.ts';
+import { append, commands, writeToLog } from '../../unit/storage/log-calls.ts';
 
 export const LAST = 60;
 const POSITIONS = 16;
@@ -16,7 +16,7 @@ export async function closedDirectory(): Promise<string> {
   const dir = await temporaryDirectory();
   for (const first of [1, 31]) {
     const { directory, log } = await openLogIn(dir);
-    for (let at = first; at < first + 30; at += 10) await written(log, append(commands(at, at + 9, at)));
+    for (let at = first; at < first + 30; at += 10) await writeToLog(log, append(commands(at, at + 9, at)));
     await directory.close();
   }
   return dir;

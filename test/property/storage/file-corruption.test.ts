@@ -3,7 +3,7 @@ import path from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { QuorateError } from '../../../src/wire/errors.ts';
 import { openLogIn } from '../../unit/storage/fixtures.ts';
-import { commands, wholeLog } from '../../unit/storage/log-calls.ts';
+import { commands, readWholeLog } from '../../unit/storage/log-calls.ts';
 import { closedDirectory, CORRUPTIONS, corruptCopies, LAST } from './corrupt-files.ts';
 
 /** Returns `same`, or the code of the rejection. Anything else is a wrong value or undetected data loss. */
@@ -11,7 +11,7 @@ async function outcome(dir: string): Promise<string> {
   try {
     const { directory, log } = await openLogIn(dir);
     const { hardState, last } = log.recovered;
-    const entries = await wholeLog(log, last.index);
+    const entries = await readWholeLog(log, last.index);
     await directory.close();
     expect([last, hardState.term, entries]).toEqual([{ index: LAST, term: 51 }, 51, sound]);
     return 'same';

@@ -6,7 +6,7 @@ import { salvageState } from '../../../src/server/restore/inspection/salvage.ts'
 import { offlineStateOptions } from '../../../src/server/restore/inspection/offline-state.ts';
 import { createStateMachine } from '../../../src/kv/index.ts';
 import { applyEntry } from '../../../src/server/maintenance/snapshots/restore.ts';
-import { LAST, putAt, survivor } from '../../unit/server/restore/inspection/survivor.ts';
+import { LAST, putAt, survivorDirectory } from '../../unit/server/restore/inspection/survivor.ts';
 import { CORRUPTIONS, corruptCopies, fingerprint } from './corrupt-files.ts';
 
 function digestAt(index: number): unknown {
@@ -17,7 +17,7 @@ function digestAt(index: number): unknown {
 
 for (const [name, corruptions] of Object.entries(CORRUPTIONS)) {
   test(`${name}: salvage returns a prefix of the history, reports any loss, and changes no byte`, async () => {
-    for await (const { copy, file } of corruptCopies(await survivor(), corruptions)) {
+    for await (const { copy, file } of corruptCopies(await survivorDirectory(), corruptions)) {
       const before = await fingerprint(copy);
       await using directory = await openOfflineDirectory(copy);
       const { machine, losses } = await salvageState(

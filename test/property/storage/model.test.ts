@@ -5,14 +5,14 @@ import type { LogPosition } from '../../../src/raft/contract/types.ts';
 import type { LogStore } from '../../../src/storage/index.ts';
 import { encodeEntries } from '../../../src/wire/log/entry-codec.ts';
 import { crashCopy, type OpenedLog, openLogIn, temporaryDirectory } from '../../unit/storage/fixtures.ts';
-import { MEMBERS, readEntries, wholeLog, written } from '../../unit/storage/log-calls.ts';
+import { MEMBERS, readEntries, readWholeLog, writeToLog } from '../../unit/storage/log-calls.ts';
 import { fetchSnapshot, makeSnapshot, snapshotAt } from '../../unit/storage/snapshot-calls.ts';
 import { runs } from '../../support/runs.ts';
 import {
-  anew,
+  afterSnapshotInstall,
   anyStep,
   apply,
-  behind,
+  afterCompaction,
   EMPTY,
   lastOf,
   type Model,
@@ -59,7 +59,7 @@ class Life {
   async write(step: Step): Promise<void> {
     this.#seq += 1;
     const write = writeFor(this.model, step, this.#seq, this.#committed);
-    await written(this.log, write);
+    await writeToLog(this.log, write);
     this.model = apply(this.model, write);
   }
 
@@ -78,7 +78,7 @@ class Life {
         await fetchSnapshot(directory.snapshots, snapshotAt(ahead, directory.snapshots.chunkBytes));
         await log.close();
         this.#opened = { directory, log: await directory.openLog(MEMBERS) };
-        this.model = anew(this.model, ahead);
+        this.model = afterSnapshotInstall(this.model, ahead);
         this.#committed = ahead.index;
         break;
       }
@@ -93,14 +93,14 @@ class Life {
       }
     }
     const found = await modelOf(this.log);
-    expect(found).toEqual(behind(this.model, found.base.index));
+    expect(found).toEqual(afterCompaction(this.model, found.base.index));
     expectDerived(this.log.recovered, found);
   }
 
   /** Keeps two snapshots, and the log from the older one on. */
   async #makeSnapshot(last: LogPosition): Promise<void> {
     const { snapshots } = this.#open.directory;
-    await makeSnapshot(snapshots, last, { drawn: this.#seq, chunks: 1 });
+    await makeSnapshot(snapshots, last, { idSuffix: this.#seq, chunks: 1 });
     this.#committed = last.index;
     const [newest, older] = snapshots.manifests;
     await snapshots.deleteAllExcept(new Set([newest?.id ?? '', older?.id ?? '']));
@@ -123,8 +123,8 @@ describe('a log on LevelDB', () => {
         await life.open(await temporaryDirectory());
         for (const [step, pause] of script) {
           await life.write(step);
-          const left = behind(life.model, life.log.baseIndex);
-          expect(await wholeLog(life.log, lastOf(left).index)).toEqual(left.entries);
+          const left = afterCompaction(life.model, life.log.baseIndex);
+          expect(await readWholeLog(life.log, lastOf(left).index)).toEqual(left.entries);
           if (left.base.index > life.model.base.index) compacted += 1;
           await life.pause(pause);
         }
@@ -147,7 +147,7 @@ describe('a log on LevelDB', () => {
       [12, 12, 12],
     ].entries()) {
       const write = writeFor(model, { cut: 0, sizes, newTerm: seq % 2 === 0 }, seq + 1);
-      await written(log, write);
+      await writeToLog(log, write);
       model = apply(model, write);
     }
     const last = model.entries.length;

@@ -3,7 +3,7 @@ import type { Entry } from '../../../src/raft/contract/entry.ts';
 import type { LogWrite } from '../../../src/raft/contract/io.ts';
 import type { HardState, LogIndex, LogPosition } from '../../../src/raft/contract/types.ts';
 import type { LogStore } from '../../../src/storage/index.ts';
-import { nodeId, wholeLog } from '../../unit/storage/log-calls.ts';
+import { nodeId, readWholeLog } from '../../unit/storage/log-calls.ts';
 
 /** A simple model of the log: an array that each write replaces. */
 export interface Model {
@@ -33,7 +33,7 @@ export function positionAt({ base, entries }: Model, index: LogIndex): LogPositi
 }
 
 /** Returns the model after everything up to `base` has been compacted. */
-export function behind(model: Model, base: LogIndex): Model {
+export function afterCompaction(model: Model, base: LogIndex): Model {
   const count = base - model.base.index;
   if (count <= 0) return model;
   return {
@@ -44,8 +44,8 @@ export function behind(model: Model, base: LogIndex): Model {
   };
 }
 
-/** Returns the model after a snapshot that does not match the log. */
-export function anew({ hardState }: Model, last: LogPosition): Model {
+/** Returns the model after installing a snapshot that does not match the log, which discards all entries. */
+export function afterSnapshotInstall({ hardState }: Model, last: LogPosition): Model {
   const { term } = last;
   return {
     base: last,
@@ -100,7 +100,7 @@ export function apply(model: Model, write: LogWrite): Model {
 
 export async function modelOf(log: LogStore): Promise<Model> {
   const { hardState, base, last, commitHint } = log.recovered;
-  return { base, entries: await wholeLog(log, last.index), hardState, commitHint };
+  return { base, entries: await readWholeLog(log, last.index), hardState, commitHint };
 }
 
 function entryOf(index: number, term: number, size: number): Entry {

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { apply, EMPTY, modelOf, stepAt, writeFor } from './model.ts';
 import { buildChild, startChild } from './child.ts';
 import { openDirectory, openLogIn, rejection, temporaryDirectory } from '../../unit/storage/fixtures.ts';
-import { append, commands, written } from '../../unit/storage/log-calls.ts';
+import { append, commands, writeToLog } from '../../unit/storage/log-calls.ts';
 
 describe('two processes', () => {
   it('cannot open the same directory, and one process cannot open it twice', async () => {
@@ -21,11 +21,11 @@ describe('two processes', () => {
     const program = await buildChild(await temporaryDirectory());
     const dir = await temporaryDirectory();
     const { directory, log } = await openLogIn(dir);
-    await written(log, append(commands(1, 5, 1)));
+    await writeToLog(log, append(commands(1, 5, 1)));
     await rm(path.join(dir, 'log', 'LOCK'));
     expect(await startChild(program, 'open', dir).next()).toBe('open');
-    expect(await rejection(written(log, append(commands(6, 9, 1))))).toBe('DATA_DIR_UNUSABLE');
-    expect(await rejection(written(log, append(commands(6, 9, 1))))).toBe('DATA_DIR_UNUSABLE');
+    expect(await rejection(writeToLog(log, append(commands(6, 9, 1))))).toBe('DATA_DIR_UNUSABLE');
+    expect(await rejection(writeToLog(log, append(commands(6, 9, 1))))).toBe('DATA_DIR_UNUSABLE');
     await directory.close();
   });
 });

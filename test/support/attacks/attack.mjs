@@ -64,10 +64,10 @@ const MIN_SHARE = 1 / 3;
 const MAX_PEAK_MIB = 1_536;
 
 /**
- * Returns one sentence for each limit of docs/reference/limits.md that was exceeded and that holds on a machine of any speed.
+ * Describes each violated limit of docs/reference/limits.md that must hold on a machine of any speed.
  * @param {Outcome} outcome
  */
-export function faultsOf({ ended, peakMiB }) {
+export function violationsOf({ ended, peakMiB }) {
   return [
     ...ended.map((each) => `a node ended: ${each}`),
     ...(peakMiB > MAX_PEAK_MIB ? [`a node used ${peakMiB} MiB of memory`] : []),
@@ -75,7 +75,7 @@ export function faultsOf({ ended, peakMiB }) {
 }
 
 /**
- * Does the same for the limits on elections, time and throughput, which a busy machine can break too.
+ * Describes each missed bound on elections, time and throughput. A busy machine can also cause these.
  * @param {Outcome} outcome @param {Pick<Attack, 'fillsStore'>} attack
  */
 export function missesOf({ elections, longestTurnMs: turnMs, share }, { fillsStore = false }) {
@@ -179,7 +179,8 @@ async function attackWith(args) {
   const child = spawn(process.execPath, args, {
     stdio: ['ignore', 'inherit', 'inherit'],
   });
-  // A real attacker has processors of its own. This one must not take those of the honest clients.
+  // A real attacker has its own CPUs. Lower the priority of this one, so that it does not take CPU time from
+  // the honest clients.
   if (child.pid !== undefined) setPriority(child.pid, constants.priority.PRIORITY_BELOW_NORMAL);
   const [code, signal] = await once(child, 'exit');
   if (code !== 0) throw new Error(`the attack itself failed: exit code ${code}, signal ${signal}`);
@@ -227,8 +228,8 @@ class HonestClients {
   }
 
   /**
-   * A rejected write reduces the throughput, which is measured. @param {Awaited<ReturnType<typeof connect>>} db @param
-   * {number} place
+   * Writes until stopped. A rejected write is not an error; it only lowers the measured throughput.
+   * @param {Awaited<ReturnType<typeof connect>>} db @param {number} place
    */
   async #write(db, place) {
     for (let count = 0; !this.#isStopped; count += 1) {

@@ -12,13 +12,13 @@ export function pack(value) {
   if (typeof value === 'boolean') return Buffer.of(value ? 0xc3 : 0xc2);
   if (typeof value === 'number')
     return value < 0x80 ? Buffer.of(value) : Buffer.concat([Buffer.of(0xce), uint(value, 4)]);
-  if (typeof value === 'string') return behind(0xdb, Buffer.from(value));
-  if (value instanceof Uint8Array) return behind(0xc6, value);
+  if (typeof value === 'string') return withHeader(0xdb, Buffer.from(value));
+  if (value instanceof Uint8Array) return withHeader(0xc6, value);
   return Buffer.concat([Buffer.of(0xdd), uint(value.length, 4), ...value.map(pack)]);
 }
 
 /** @param {number} type @param {Uint8Array} bytes */
-function behind(type, bytes) {
+function withHeader(type, bytes) {
   return Buffer.concat([Buffer.of(type), uint(bytes.length, 4), bytes]);
 }
 
@@ -45,8 +45,8 @@ export async function connectRaw(address, localAddress) {
 }
 
 /**
- * Resolves when the node has read everything that was sent before: it answers a ping after that. @param {WebSocket}
- * socket
+ * Resolves when the node has read everything sent so far, which its response to a ping proves.
+ * @param {WebSocket} socket
  */
 export async function pingRoundTrip(socket) {
   if (socket.readyState !== socket.OPEN) return;

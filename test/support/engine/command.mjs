@@ -10,12 +10,14 @@ import { execFile } from 'node:child_process';
  */
 
 export class CommandFailed extends Error {
-  /** @param {string} line @param {number | null} code @param {string} said */
-  constructor(line, code, said) {
-    super(`${line}: ${code === null ? 'could not run' : `exit code ${code}`}\n${said.trim().slice(-2_000)}`);
+  /** @param {string} line @param {number | null} code @param {string} stderr */
+  constructor(line, code, stderr) {
+    super(
+      `${line}: ${code === null ? 'could not run' : `exit code ${code}`}\n${stderr.trim().slice(-2_000)}`,
+    );
     this.name = 'CommandFailed';
     /** The program's standard error. */
-    this.said = said;
+    this.stderr = stderr;
   }
 }
 
@@ -31,11 +33,11 @@ export function run(program, args, { env = {}, cwd, input = '', timeoutMs, shows
     timeout: timeoutMs,
   };
   return new Promise((resolve, reject) => {
-    const child = execFile(program, args, options, (error, out, said) => {
+    const child = execFile(program, args, options, (error, out, stderr) => {
       if (error === null) return resolve(out);
       const code = typeof error.code === 'number' ? error.code : null;
       const line = `${program} ${args.slice(0, 4).join(' ')}`;
-      reject(new CommandFailed(line, code, code === null ? `${error.message}\n${said}` : said));
+      reject(new CommandFailed(line, code, code === null ? `${error.message}\n${stderr}` : stderr));
     });
     if (showsStderr) child.stderr?.pipe(process.stderr);
     // A program that does not read its input can end before the input is written. Its exit code tells whether it
@@ -45,8 +47,8 @@ export function run(program, args, { env = {}, cwd, input = '', timeoutMs, shows
 }
 
 /**
- * Like `run`, but returns null if the program fails. @param {string} program @param {readonly string[]} args @param
- * {CommandOptions} [options]
+ * Like `run`, but returns null if the program fails.
+ * @param {string} program @param {readonly string[]} args @param {CommandOptions} [options]
  */
 export async function attempt(program, args, options) {
   try {

@@ -57,7 +57,7 @@ async function askEngine() {
   } catch (error) {
     if (!(error instanceof CommandFailed)) throw error;
     // The client has the same exit code for all failures.
-    const advice = /permission denied/iu.test(linesOf(error.said).at(-1) ?? '')
+    const advice = /permission denied/iu.test(linesOf(error.stderr).at(-1) ?? '')
       ? 'This user may not use the Docker Engine. Add the user to the group docker, and log in again.'
       : 'Cannot connect to a Docker Engine. Start one that this user may use (see `docker version`).';
     return { advice };
@@ -94,14 +94,14 @@ export async function startEngine(print) {
   const child = spawn(findProgram('dockerd') ?? 'dockerd', daemonArgs(), {
     stdio: ['ignore', 'ignore', 'pipe'],
   });
-  leftovers.born(child.pid);
+  leftovers.addProcess(child.pid);
   const ended = new Promise((resolve) => child.once('close', resolve));
   const stop = async () => {
     child.kill('SIGTERM');
     await ended;
     // A daemon that was killed leaves its data directory mounted on itself. Otherwise this does nothing.
     await attempt('umount', [DATA_DIR]);
-    leftovers.gone(child.pid);
+    leftovers.removeProcess(child.pid);
     await leftovers.close();
   };
   try {

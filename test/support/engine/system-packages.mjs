@@ -144,6 +144,6 @@ async function install(packages) {
     return null;
   } catch (error) {
     if (!(error instanceof CommandFailed)) throw error;
-    return `could not install ${packages.join(' ')}: ${linesOf(error.said).at(-1) ?? error.message}`;
+    return `could not install ${packages.join(' ')}: ${linesOf(error.stderr).at(-1) ?? error.message}`;
   }
 }

@@ -80,11 +80,11 @@ export class EtcdConnection implements Disposable {
       te: 'trailers',
     });
     const status = new Promise<Status>((resolve, reject) => {
-      const heard = (headers: IncomingHttpHeaders): void => {
+      const onHeaders = (headers: IncomingHttpHeaders): void => {
         if (headers['grpc-status'] !== undefined) resolve(statusIn(headers));
       };
-      stream.once('response', heard);
-      stream.once('trailers', heard);
+      stream.once('response', onHeaders);
+      stream.once('trailers', onHeaders);
       stream.once('error', reject);
       stream.once('close', () => reject(new Error('the call has ended without a status')));
     });

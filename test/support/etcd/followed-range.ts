@@ -6,7 +6,7 @@ import { WATCH } from './methods.ts';
 export class FollowedRange implements Disposable {
   /** The revisions that were reported. */
   readonly reported = new Set<number>();
-  readonly complaints: string[] = [];
+  readonly violations: string[] = [];
   /** Everything up to this revision was reported. */
   revision = 0;
   /** How often the watch was opened again. */
@@ -38,11 +38,11 @@ export class FollowedRange implements Disposable {
   }
 
   #heard({ events, canceled, cancel_reason: reason }: WatchResponse): void {
-    if (canceled) this.complaints.push(`the watch was cancelled: ${reason}`);
+    if (canceled) this.violations.push(`the watch was cancelled: ${reason}`);
     const revisions = new Set(events.map(({ kv }) => kv?.mod_revision ?? 0));
     for (const revision of revisions) {
       if (revision <= this.revision)
-        this.complaints.push(`revision ${revision} was reported after ${this.revision}`);
+        this.violations.push(`revision ${revision} was reported after ${this.revision}`);
       this.reported.add(revision);
       this.revision = revision;
     }

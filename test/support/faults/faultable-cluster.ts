@@ -91,12 +91,14 @@ export interface FaultableCluster extends AsyncDisposable {
    */
   heal(): Promise<void>;
 
-  /** Counters since the start that are never reset. The difference of two proofs shows that a fault has happened. */
+  /**
+   * Returns cumulative fault counters. Comparing them before and after a fault proves that it took effect.
+   */
   proof(): Promise<Proof>;
   /** The path to the node's data or a copy of it on this machine, for the audit after the node was stopped. */
   dataDirectory(node: FaultNode): Promise<string>;
-  /** The node's log, with the newest line last. */
-  said(node: FaultNode): Promise<readonly string[]>;
+  /** Returns the node's log output, with the newest line last. */
+  logLines(node: FaultNode): Promise<readonly string[]>;
 }
 
 export interface FaultNode {
@@ -142,17 +144,19 @@ export type FaultName = Exclude<
   | 'heal'
   | 'proof'
   | 'dataDirectory'
-  | 'said'
+  | 'logLines'
   | typeof Symbol.asyncDispose
 >;
 
-export type Capability = { readonly able: true } | { readonly able: false; readonly why: string };
+export type Capability =
+  | { readonly isSupported: true }
+  | { readonly isSupported: false; readonly why: string };
 export type Capabilities = Readonly<Record<FaultName, Capability>>;
 
-export const able: Capability = { able: true };
+export const SUPPORTED: Capability = { isSupported: true };
 
-export function unable(why: string): Capability {
-  return { able: false, why };
+export function unsupported(why: string): Capability {
+  return { isSupported: false, why };
 }
 
 export interface Proof {

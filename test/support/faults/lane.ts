@@ -73,7 +73,7 @@ export class Lane {
     return this.#condition.kind === 'hold' || this.#condition.kind === 'drop';
   }
 
-  become(condition: Condition): void {
+  setCondition(condition: Condition): void {
     this.#condition = condition;
     for (const listener of this.#listeners) listener();
   }
@@ -125,7 +125,7 @@ export class Lane {
     this.#counters.stoppedBytes += SYN_BYTES;
   }
 
-  wasCut(): void {
+  countReset(): void {
     this.#counters.cuts += 1;
   }
 

@@ -96,8 +96,8 @@ class Connection {
   }
 
   reset(): void {
-    this.#lanes.forth.wasCut();
-    this.#lanes.back.wasCut();
+    this.#lanes.forth.countReset();
+    this.#lanes.back.countReset();
     this.#dialer.resetAndDestroy();
     this.#listener?.resetAndDestroy();
     this.#gone();

@@ -19,22 +19,22 @@ const FASTER_OFFSET = 28;
 const LEDGER_LINE_BYTES = 24;
 const NANOSECONDS = 1_000_000n;
 
-export type SyncOrder = 'works' | 'fails' | 'lies';
+export type SyncMode = 'works' | 'fails' | 'lies';
 
-const SYNC_CODES: Readonly<Record<SyncOrder, number>> = { works: 0, fails: 1, lies: 2 };
+const SYNC_CODES: Readonly<Record<SyncMode, number>> = { works: 0, fails: 1, lies: 2 };
 
 export class Machine {
   readonly #library: string;
   readonly #page: string;
   readonly #ledger: string;
-  readonly #orders = Buffer.alloc(PAGE_BYTES);
+  readonly #controls = Buffer.alloc(PAGE_BYTES);
   #clockAheadMs = 0;
 
   constructor(library: string, dir: string, name: string) {
     this.#library = library;
     this.#page = path.join(dir, `${name}.machine`);
     this.#ledger = path.join(dir, `${name}.ledger`);
-    writeFileSync(this.#page, this.#orders);
+    writeFileSync(this.#page, this.#controls);
   }
 
   /** The environment for starting the process. */
@@ -49,7 +49,7 @@ export class Machine {
   /** Changes the wall clock by this amount, in addition to earlier jumps. */
   jumpClock(ms: number): void {
     this.#clockAheadMs += ms;
-    this.#orders.writeBigInt64LE(BigInt(this.#clockAheadMs) * NANOSECONDS, 0);
+    this.#controls.writeBigInt64LE(BigInt(this.#clockAheadMs) * NANOSECONDS, 0);
     this.#write();
   }
 
@@ -58,37 +58,37 @@ export class Machine {
    * slower.
    */
   setClockFaster(percent: number): void {
-    this.#orders.writeInt32LE(percent * 10, FASTER_OFFSET);
+    this.#controls.writeInt32LE(percent * 10, FASTER_OFFSET);
     this.#write();
   }
 
-  setSync(order: SyncOrder): void {
-    this.#orders.writeInt32LE(SYNC_CODES[order], SYNC_OFFSET);
+  setSync(mode: SyncMode): void {
+    this.#controls.writeInt32LE(SYNC_CODES[mode], SYNC_OFFSET);
     this.#write();
   }
 
   setStall(ms: number): void {
-    this.#orders.writeInt32LE(ms, STALL_OFFSET);
+    this.#controls.writeInt32LE(ms, STALL_OFFSET);
     this.#write();
   }
 
   /** Kills the process at the `nth` sync from now. */
   setCrash(nth: number, when: 'before' | 'after'): void {
-    this.#orders.writeInt32LE(this.#syncsBegun() + nth, DIES_AT_OFFSET);
-    this.#orders.writeInt32LE(when === 'after' ? 1 : 0, DIES_AFTER_OFFSET);
+    this.#controls.writeInt32LE(this.#syncsBegun() + nth, DIES_AT_OFFSET);
+    this.#controls.writeInt32LE(when === 'after' ? 1 : 0, DIES_AFTER_OFFSET);
     this.#write();
   }
 
   /** For the next start of the process. */
   clearCrash(): void {
-    this.#orders.writeInt32LE(0, DIES_AT_OFFSET);
+    this.#controls.writeInt32LE(0, DIES_AT_OFFSET);
     this.#write();
   }
 
   /** Ends all faults of the clock and of syncs. */
   heal(): void {
     this.#clockAheadMs = 0;
-    this.#orders.fill(0);
+    this.#controls.fill(0);
     this.#write();
   }
 
@@ -115,8 +115,8 @@ export class Machine {
   /** Writes in place, because the process has mapped the page. */
   #write(): void {
     const page = openSync(this.#page, 'r+');
-    writeSync(page, this.#orders, 0, BEGUN_OFFSET, 0);
-    writeSync(page, this.#orders, FASTER_OFFSET, PAGE_BYTES - FASTER_OFFSET, FASTER_OFFSET);
+    writeSync(page, this.#controls, 0, BEGUN_OFFSET, 0);
+    writeSync(page, this.#controls, FASTER_OFFSET, PAGE_BYTES - FASTER_OFFSET, FASTER_OFFSET);
     closeSync(page);
   }
 }

@@ -51,27 +51,28 @@ export class PeerNetwork {
 
   /** Sets both directions. */
   set({ one, other }: Link, condition: Condition): void {
-    this.lane(one.id, other.id).become(condition);
-    this.lane(other.id, one.id).become(condition);
+    this.lane(one.id, other.id).setCondition(condition);
+    this.lane(other.id, one.id).setCondition(condition);
   }
 
-  /** Sets every link between nodes: open if `hears` returns true, otherwise closed. */
-  shape(hears: (to: string, from: string) => boolean): void {
+  /** Opens the links between nodes for which `reachability` returns true, and closes the others. */
+  shape(reachability: (to: string, from: string) => boolean): void {
     for (const from of this.#ids) {
-      for (const to of this.#ids) if (from !== to) this.lane(from, to).become(hears(to, from) ? PASS : HOLD);
+      for (const to of this.#ids)
+        if (from !== to) this.lane(from, to).setCondition(reachability(to, from) ? PASS : HOLD);
     }
   }
 
   isolate(node: FaultNode): void {
     for (const id of this.#ids) {
       if (id === node.id) continue;
-      this.lane(node.id, id).become(HOLD);
-      this.lane(id, node.id).become(HOLD);
+      this.lane(node.id, id).setCondition(HOLD);
+      this.lane(id, node.id).setCondition(HOLD);
     }
   }
 
   deafen(listener: FaultNode, to: FaultNode): void {
-    this.lane(to.id, listener.id).become(HOLD);
+    this.lane(to.id, listener.id).setCondition(HOLD);
   }
 
   delay(link: Link, ms: number, jitterMs: number): void {
@@ -83,7 +84,7 @@ export class PeerNetwork {
   }
 
   loseResponses(node: FaultNode): void {
-    this.lane(node.id, CLIENTS).become(DROP);
+    this.lane(node.id, CLIENTS).setCondition(DROP);
   }
 
   flap(link: Link, { downMs, upMs }: FlapTimes): void {
@@ -109,7 +110,7 @@ export class PeerNetwork {
   heal(): void {
     for (const timer of this.#flapping) clearTimeout(timer);
     this.#flapping.clear();
-    for (const lane of this.#lanes.values()) lane.become(PASS);
+    for (const lane of this.#lanes.values()) lane.setCondition(PASS);
   }
 
   proof(): readonly LinkProof[] {

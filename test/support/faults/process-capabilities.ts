@@ -1,4 +1,4 @@
-import { able, unable } from './faultable-cluster.ts';
+import { SUPPORTED, unsupported } from './faultable-cluster.ts';
 import type { Capabilities, Capability } from './faultable-cluster.ts';
 
 export const SHARE_A_DISK = 'processes share the disk of this machine';
@@ -9,29 +9,29 @@ export const SHARE_A_DISK = 'processes share the disk of this machine';
  */
 export function processCapabilities(
   machine: Capability,
-  disks: Capability = unable(SHARE_A_DISK),
+  disks: Capability = unsupported(SHARE_A_DISK),
 ): Capabilities {
   return {
-    isolate: able,
-    partition: able,
-    oneWay: able,
-    bridge: able,
-    ring: able,
-    chain: able,
-    flap: able,
-    lose: able,
-    throttle: able,
-    delay: able,
-    halfOpen: able,
-    cut: able,
-    loseResponses: able,
-    pause: able,
-    resume: able,
-    busyLoop: able,
-    kill9: able,
-    stop: able,
-    restart: able,
-    wipe: able,
+    isolate: SUPPORTED,
+    partition: SUPPORTED,
+    oneWay: SUPPORTED,
+    bridge: SUPPORTED,
+    ring: SUPPORTED,
+    chain: SUPPORTED,
+    flap: SUPPORTED,
+    lose: SUPPORTED,
+    throttle: SUPPORTED,
+    delay: SUPPORTED,
+    halfOpen: SUPPORTED,
+    cut: SUPPORTED,
+    loseResponses: SUPPORTED,
+    pause: SUPPORTED,
+    resume: SUPPORTED,
+    busyLoop: SUPPORTED,
+    kill9: SUPPORTED,
+    stop: SUPPORTED,
+    restart: SUPPORTED,
+    wipe: SUPPORTED,
     clockJump: machine,
     clockDrift: machine,
     crashAtSync: machine,

@@ -21,7 +21,7 @@ export class ResponseDropper implements AsyncDisposable {
     for (const { id, client } of nodes) {
       const [host = '', port = ''] = client.split(':');
       const back = new Lane(id, 'clients');
-      back.become({ kind: 'snap', percent });
+      back.setCondition({ kind: 'snap', percent });
       lanes.push(back);
       proxies.push(await LinkProxy.listen({ host, port: Number(port) }, new Lane('clients', id), back));
     }

@@ -9,10 +9,10 @@ import { Machine } from './machine.ts';
 import { CLIENTS, PeerNetwork } from './peer-network.ts';
 import type { NodeAddress } from './peer-network.ts';
 import { processCapabilities, SHARE_A_DISK } from './process-capabilities.ts';
-import { able, unable } from './faultable-cluster.ts';
+import { SUPPORTED, unsupported } from './faultable-cluster.ts';
 
 export interface FaultOptions extends Pick<ProcessOptions, 'nodes' | 'name' | 'args' | 'main' | 'zones'> {
-  /** @default false: they share that of this machine */
+  /** Gives each node its own small disk, which `fillDisk` needs. @default false */
   readonly ownDisks?: boolean;
   /** Uses TLS. @default false */
   readonly secured?: boolean;
@@ -20,7 +20,7 @@ export interface FaultOptions extends Pick<ProcessOptions, 'nodes' | 'name' | 'a
 
 const CLIENT = 'client';
 /** The port of the discard protocol (RFC 863). */
-const NOBODY_LISTENS = '127.0.0.1:9';
+const UNREACHABLE_ADDRESS = '127.0.0.1:9';
 
 export function withFaults({
   ownDisks = false,
@@ -49,29 +49,31 @@ async function prepare(
     const busyFile = path.join(dir, `${id}.busy`);
     return {
       proxy: network.addressFor(CLIENTS, id),
-      // With zones the leader writes its addresses of all nodes to the log, so they must not be those of its proxies.
+      // With zones, the leader replicates its addresses of all nodes through the log. They must be the real
+      // addresses, because each proxy belongs to one pair of nodes.
       peers: hasRoster
         ? nodes.map((node) => `${node.id}=${node.peer}`).join()
         : peersAsSeenBy(id, ids, network),
-      env: troubleEnv(busyFile, hasRoster ? proxiesOf(id, nodes, network) : null),
+      env: faultEnv(busyFile, hasRoster ? proxiesOf(id, nodes, network) : null),
       machine: machines.get(id) ?? null,
       disk: typeof disks === 'string' ? null : (disks.get(id) ?? null),
       busyFile,
     };
   };
   const capabilities = processCapabilities(
-    'why' in built ? unable(built.why) : able,
-    typeof disks === 'string' ? unable(disks) : able,
+    'why' in built ? unsupported(built.why) : SUPPORTED,
+    typeof disks === 'string' ? unsupported(disks) : SUPPORTED,
   );
   return { network, capabilities, wiringOf, certify: (certs) => certify(certs, nodes, network) };
 }
 
 /**
- * The addresses of all other nodes' proxies. A node tells its own address to a leader without a link to it, and from
- * then on the other nodes also connect to that one. If it were the real address, they would bypass the proxies.
+ * Returns `--peers` for the node `own`: a proxy for each other node, and an unreachable address for itself. A
+ * node reports its own address to a leader that has no link to it, and the other nodes then connect to that
+ * address too. With the real address, they would bypass the proxies.
  */
 function peersAsSeenBy(own: string, ids: readonly string[], network: PeerNetwork): string {
-  return ids.map((id) => `${id}=${id === own ? NOBODY_LISTENS : network.addressFor(own, id)}`).join(',');
+  return ids.map((id) => `${id}=${id === own ? UNREACHABLE_ADDRESS : network.addressFor(own, id)}`).join(',');
 }
 
 /** The certificates also contain the nodes' real addresses, because some connections bypass the proxies. */
@@ -93,7 +95,7 @@ function proxiesOf(
 }
 
 /** Loads the modules that cause faults inside a node on a signal, and the one that dials through `proxies`. */
-function troubleEnv(
+function faultEnv(
   busyFile: string,
   proxies: Readonly<Record<string, string>> | null,
 ): Readonly<Record<string, string>> {

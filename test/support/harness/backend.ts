@@ -35,7 +35,7 @@ export interface Faults {
 
 /** The links between the nodes: proxies or packet filters. */
 export interface Network {
-  shape(hears: Reachability): Done;
+  shape(reachability: Reachability): Done;
   isolate(node: FaultNode): Done;
   deafen(listener: FaultNode, to: FaultNode): Done;
   flap(link: Link, times: FlapTimes): Done;

@@ -14,7 +14,7 @@ import { tailOf } from './supervised-process.mjs';
  * @typedef {NonNullable<Parameters<typeof connect>[1]> & { readonly only?: readonly FaultNode[] }} ConnectOptions
  */
 
-const A_SECOND_EACH = { downMs: 1_000, upMs: 1_000 };
+const DEFAULT_FLAP_TIMES = { downMs: 1_000, upMs: 1_000 };
 
 /**
  * A cluster of real nodes. Its back end runs them as processes or as containers. `FaultableCluster` describes the faults.
@@ -105,7 +105,7 @@ export class Cluster {
 
   /** Waits until all nodes follow the same leader and have applied their logs. Returns their statuses. */
   async fullyRecovered() {
-    return await waitFor('the cluster whole again', async () => {
+    return await waitFor('all nodes recovered', async () => {
       const statuses = await Promise.all(this.nodes.map((node) => this.status(node)));
       const leaders = new Set(statuses.map((status) => status.leader));
       const applied = new Set(statuses.map((status) => status.appliedIndex));
@@ -173,7 +173,7 @@ export class Cluster {
   }
 
   /** @param {Link} link */
-  async flap(link, times = A_SECOND_EACH) {
+  async flap(link, times = DEFAULT_FLAP_TIMES) {
     await this.#network.flap(link, times);
   }
 
@@ -301,7 +301,7 @@ export class Cluster {
   }
 
   /** @param {FaultNode} node */
-  async said(node) {
+  async logLines(node) {
     return this.#runner(node).log;
   }
 
@@ -321,7 +321,10 @@ export class Cluster {
     return this.backend.host(node).node;
   }
 
-  /** Counts a fault of the node's machine, and returns the machine. @param {FaultNode} node */
+  /**
+   * Returns the node's simulated machine, and counts the fault that the caller is about to inject.
+   * @param {FaultNode} node
+   */
   #faultsOf(node) {
     const { machine } = this.backend.host(node);
     if (machine === null) throw new Error(`the machine of ${node.id} cannot be made to fail here`);

@@ -2,21 +2,21 @@ import { randomInt } from 'node:crypto';
 import { createServer } from 'node:net';
 
 /**
- * Below the systems' range for outgoing connections (Linux from 32768, macOS from 49152), so that a killed node's port
- * is still free when the node restarts.
+ * Test ports are below the ephemeral port range (from 32768 on Linux, 49152 on macOS), so that no outgoing
+ * connection takes the port of a killed node before it restarts.
  */
 const MIN_PORT = 20_000;
 const MAX_PORT = 31_999;
-/** Parallel tests use separate ranges of ports, for the same reason. */
+/** Parallel test workers use separate port ranges, so that they do not take each other's ports. */
 const LANES = 8;
 const LANE_PORTS = Math.floor((MAX_PORT - MIN_PORT + 1) / LANES);
 const MIN_LANE = MIN_PORT + LANE_PORTS * (Number(process.env['VITEST_POOL_ID'] ?? 0) % LANES);
-/** A demo also uses ports after its first one, in steps of ten. */
+/** Headroom at the end of each range, because a demo also uses ports above its first one, in steps of ten. */
 const ROW_PORTS = 100;
 
 /**
- * Returns `count` ports of 127.0.0.1 on which no process listens now. @param {number} count @returns
- * {Promise<number[]>}
+ * Returns `count` ports of 127.0.0.1 on which no process listens now.
+ * @param {number} count @returns {Promise<number[]>}
  */
 export async function freePorts(count) {
   /** @type {Set<number>} */

@@ -16,17 +16,17 @@ export class Leftovers {
   }
 
   /** @param {number | undefined} pid undefined: a process that could not be started */
-  born(pid) {
-    if (pid !== undefined) this.#reaper.stdin.write(`born ${pid}\n`);
+  addProcess(pid) {
+    if (pid !== undefined) this.#reaper.stdin.write(`started ${pid}\n`);
   }
 
   /** Must be called before the system can reuse the process id. @param {number | undefined} pid */
-  gone(pid) {
-    if (pid !== undefined) this.#reaper.stdin.write(`gone ${pid}\n`);
+  removeProcess(pid) {
+    if (pid !== undefined) this.#reaper.stdin.write(`exited ${pid}\n`);
   }
 
   /** Also unmounts all disks in the directory. @param {string} path */
-  dir(path) {
+  addDirectory(path) {
     this.#reaper.stdin.write(`directory ${path}\n`);
   }
 

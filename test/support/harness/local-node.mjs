@@ -77,8 +77,8 @@ export class LocalNode extends SupervisedProcess {
   }
 
   /**
-   * Resolves when the node is ready. Rejects at once if the process ends. Runs `init` if no node of the cluster has ever
-   * been ready, and never afterwards.
+   * Resolves when the node is ready, and rejects at once if the process exits. Also bootstraps the cluster
+   * with `init` if none of its nodes has ever been ready.
    */
   async ready() {
     const ready = this.untilReady(() => this.#isReady);

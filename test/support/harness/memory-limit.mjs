@@ -29,7 +29,7 @@ export class MemoryLimit {
       await writeFile(path.join(dir, place.limit), String(mib * MIB));
       return made;
     } catch (cause) {
-      await made.lift();
+      await made.remove();
       throw new Error(`no bound on memory can be set in ${place.root}`, { cause });
     }
   }
@@ -39,13 +39,16 @@ export class MemoryLimit {
     return this.#dir;
   }
 
-  /** Applies to the process from now on. Memory that it already has does not count. @param {number} pid */
-  async holds(pid) {
+  /**
+   * Moves the process into the group. Memory that it already has does not count.
+   * @param {number} pid
+   */
+  async addProcess(pid) {
     await writeFile(path.join(this.#dir, 'cgroup.procs'), String(pid));
   }
 
   /** Removes the group. No process may be in it any more. */
-  async lift() {
+  async remove() {
     await rmdir(this.#dir);
   }
 }

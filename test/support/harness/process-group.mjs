@@ -14,7 +14,7 @@ export class ProcessGroup {
   /** @param {string} dir */
   constructor(dir) {
     this.dir = dir;
-    this.#leftovers.dir(dir);
+    this.#leftovers.addDirectory(dir);
   }
 
   static async create() {
@@ -23,11 +23,11 @@ export class ProcessGroup {
 
   /** @param {import('node:child_process').ChildProcess} child a process that was just spawned */
   add(child) {
-    this.#leftovers.born(child.pid);
+    this.#leftovers.addProcess(child.pid);
     /** @type {Promise<void>} */
     const ended = new Promise((resolve) => {
       child.once('close', () => {
-        this.#leftovers.gone(child.pid);
+        this.#leftovers.removeProcess(child.pid);
         this.#running.delete(child);
         resolve();
       });

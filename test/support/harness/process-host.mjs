@@ -37,7 +37,7 @@ export class ProcessHost {
   /** @param {number} leavingBytes */
   async fillDisk(leavingBytes) {
     if (this.#disk === null) throw new Error(`${this.node.id} has no disk of its own`);
-    await this.#disk.leave(leavingBytes);
+    await this.#disk.leaveFree(leavingBytes);
     this.node.wasFaulted();
   }
 

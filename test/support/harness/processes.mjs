@@ -112,7 +112,7 @@ export class Processes {
   }
 
   /** Creates one more node that will request to join. It is not started yet. @param {string} id */
-  async newcomer(id) {
+  async addNode(id) {
     const address = await freshAddress(id);
     if (this.clientKeys !== null) await makeKeys(this.#certs, [address]);
     return this.#add(address, peersOf([...this.nodes, address]));

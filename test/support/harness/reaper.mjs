@@ -3,7 +3,7 @@
  * SIGKILL of that process, it kills the registered processes, and unmounts and removes the registered directories. Reads
  * one command per line:
  *
- *   born 123 · gone 123 · directory /tmp/x
+ *   started 123 · exited 123 · directory /tmp/x
  */
 import { spawnSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
@@ -24,8 +24,8 @@ process.on('SIGTERM', () => {});
 for await (const line of createInterface({ input: process.stdin })) {
   const [command, ...rest] = line.split(' ');
   const argument = rest.join(' ');
-  if (command === 'born') alive.add(Number(argument));
-  if (command === 'gone') alive.delete(Number(argument));
+  if (command === 'started') alive.add(Number(argument));
+  if (command === 'exited') alive.delete(Number(argument));
   if (command === 'directory') dirs.add(argument);
 }
 

@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
  * @typedef {{ client: string, tls?: string | undefined }} Target HOST:PORT, and the directory with a client's certificates
  */
 
-/** A node that is busy on purpose must not delay a request to all nodes for long. */
+/** Short, so that a node that a fault has blocked does not hold up a poll of all nodes. */
 export const STATUS_UNDER_FAULTS_TIMEOUT_MS = 1_000;
 const INIT_TIMEOUT_MS = 30_000;
 const INIT_AGAIN_MS = 25;
@@ -38,7 +38,8 @@ export async function initWhile(node, started) {
   try {
     return await started;
   } catch (error) {
-    // After a success the open request is left to end by itself, so that the audit trail does not depend on chance.
+    // Abort the pending `init` only on failure. After a success it is left to complete, so that the audit
+    // trail does not depend on timing.
     failed.abort();
     throw error;
   } finally {

@@ -13,7 +13,7 @@ import { waitFor } from './wait-for.mjs';
  */
 
 const MAX_LOG_LINES = 4_000;
-/** Not a guarantee, only a timeout. A start can be slow on a busy machine. */
+/** Generous, because a start can be slow on a busy machine. */
 const START_TIMEOUT_MS = 60_000;
 const STOP_TIMEOUT_MS = 15_000;
 

@@ -1,12 +1,12 @@
 const POLL_MS = 10;
 /**
- * The pause between polls, as a share of the time waited so far. Polling costs processor time that a starting node
- * needs.
+ * The pause between polls, as a fraction of the time waited so far. Polling slows down because it takes CPU
+ * time from a node that is starting.
  */
 const POLL_SHARE = 0.02;
 /**
- * Not a guarantee, only a timeout. Usually a process has to start first. On two cores with twenty other processes, that
- * alone took up to ten seconds.
+ * A generous timeout, not a bound that tests assert. Most waits include the start of a process, which took up
+ * to ten seconds on two cores shared with twenty other processes.
  */
 const WAIT_TIMEOUT_MS = 30_000;
 
@@ -21,21 +21,24 @@ const WAIT_TIMEOUT_MS = 30_000;
  * @returns {Promise<T>}
  */
 export async function waitFor(what, probe, timeoutMs = WAIT_TIMEOUT_MS) {
-  const begunAt = performance.now();
-  const deadline = begunAt + timeoutMs;
+  const startedAt = performance.now();
+  const deadline = startedAt + timeoutMs;
   /** @type {unknown} */
-  let obstacle = null;
+  let lastError = null;
   for (;;) {
     const isLast = performance.now() >= deadline;
     try {
       const found = await probe();
       if (found !== undefined) return found;
     } catch (error) {
-      obstacle = error;
+      lastError = error;
     }
     if (isLast) break;
-    const pauseMs = Math.max(POLL_MS, POLL_SHARE * (performance.now() - begunAt));
+    const pauseMs = Math.max(POLL_MS, POLL_SHARE * (performance.now() - startedAt));
     await new Promise((resolve) => setTimeout(resolve, pauseMs));
   }
-  throw new Error(`${what}: not within ${timeoutMs} ms`, obstacle === null ? undefined : { cause: obstacle });
+  throw new Error(
+    `${what}: not within ${timeoutMs} ms`,
+    lastError === null ? undefined : { cause: lastError },
+  );
 }

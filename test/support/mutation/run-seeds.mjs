@@ -36,7 +36,7 @@ export class SeedProcess {
   #child;
   #lines;
   #ended;
-  #complaint = '';
+  #failureReason = '';
 
   /** @param {string} entry `sim/index.js` of a build @param {readonly string[]} flags of V8 */
   constructor(entry, flags = []) {
@@ -46,7 +46,7 @@ export class SeedProcess {
     // A write fails if the process has ended. `run` reports that.
     this.#child.stdin.on('error', () => {});
     this.#child.stderr.setEncoding('utf8').on('data', (text) => {
-      this.#complaint = (this.#complaint + text).slice(-2_000);
+      this.#failureReason = (this.#failureReason + text).slice(-2_000);
     });
     this.#lines = createInterface({ input: this.#child.stdout })[Symbol.asyncIterator]();
   }
@@ -54,7 +54,7 @@ export class SeedProcess {
   /** The outcome is `stuck` if the process ends or hangs; it then runs no more seeds. @param {Job} job @returns {Promise<Outcome>} */
   async run(job) {
     const silence = setTimeout(() => {
-      this.#complaint = `it printed nothing for ${MAX_SILENCE_MS / 1_000} s`;
+      this.#failureReason = `it printed nothing for ${MAX_SILENCE_MS / 1_000} s`;
       this.#child.kill('SIGKILL');
     }, MAX_SILENCE_MS);
     this.#child.stdin.write(`${JSON.stringify(job)}\n`);
@@ -62,7 +62,7 @@ export class SeedProcess {
     clearTimeout(silence);
     if (line.done !== true) return JSON.parse(line.value);
     await this.#ended;
-    return { type: 'stuck', seed: job.seed, why: this.#complaint };
+    return { type: 'stuck', seed: job.seed, why: this.#failureReason };
   }
 
   async close() {

@@ -59,7 +59,7 @@ export class MachineRoom {
   static async open(fileSystem) {
     const dir = await mkdtemp(path.join(PARENT, 'quorate-powercuts-'));
     const leftovers = new Leftovers();
-    leftovers.dir(dir);
+    leftovers.addDirectory(dir);
     const room = new MachineRoom(dir, fileSystem, leftovers);
     try {
       await makeFileSystem(path.join(dir, 'room.img'), ROOM_BYTES, XFS);
@@ -68,7 +68,7 @@ export class MachineRoom {
     } catch (error) {
       await room.close();
       if (!(error instanceof CommandFailed)) throw error;
-      throw new PowerCutsUnsupported(`A file cannot be mounted as XFS (${linesOf(error.said)[0] ?? ''}).`);
+      throw new PowerCutsUnsupported(`A file cannot be mounted as XFS (${linesOf(error.stderr)[0] ?? ''}).`);
     }
   }
 

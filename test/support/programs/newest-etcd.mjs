@@ -42,7 +42,9 @@ export async function newestEtcdctl() {
   return path.join(UNPACKED_CLIENT, 'usr/bin/etcdctl');
 }
 
-/** Returns the path of etcd 3.5 or later. etcd 3.4 checks far fewer permissions. */
+/**
+ * Returns the path of etcd 3.5 or later. etcd 3.4 checks too few permissions to compare access control with.
+ */
 export async function etcdToCompareAccess() {
   const { program, version, whyNotNewest } = await newestEtcd();
   if (/^3\.[0-4]\./u.test(version))

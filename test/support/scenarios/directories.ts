@@ -9,7 +9,7 @@ import type { LocalNode } from '../cluster.ts';
 import { processesOf } from './operators.ts';
 import { E_MS } from './scenario.ts';
 import type { Scenario } from './scenario.ts';
-import type { Stage } from './stage.ts';
+import type { ScenarioContext } from './scenario-context.ts';
 
 const BACK_WITHIN_MS = 10_000;
 /** The smallest allowed value. The other nodes keep their whole logs for the audit. */
@@ -25,17 +25,17 @@ export const lyingDisk: Scenario = {
   ...usual,
   row: 36,
   name: 'the disk of a follower says that it synced, and did not; then a power cut',
-  promise: 'no acknowledged write lost, and the follower fetches the missing ones',
+  guarantee: 'no acknowledged write lost, and the follower fetches the missing ones',
   needs: ['lieAboutSync', 'powerCut', 'restart'],
-  async play(stage) {
-    const [follower] = stage.some((await stage.roles()).followers, 1);
-    await stage.cluster.lieAboutSync(follower);
-    await stage.pass(500);
-    await stage.cluster.powerCut(follower);
-    stage.proveFaults(2);
-    const sinceMs = stage.now;
-    await stage.cluster.restart(follower);
-    stage.measureMs('the node served again after', stage.now - sinceMs, { atMost: BACK_WITHIN_MS });
+  async run(context) {
+    const [follower] = context.take((await context.roles()).followers, 1);
+    await context.cluster.lieAboutSync(follower);
+    await context.sleep(500);
+    await context.cluster.powerCut(follower);
+    context.proveFaults(2);
+    const sinceMs = context.now;
+    await context.cluster.restart(follower);
+    context.measureMs('the node served again after', context.now - sinceMs, { atMost: BACK_WITHIN_MS });
   },
 };
 
@@ -43,30 +43,30 @@ export const tornWrite: Scenario = {
   ...usual,
   row: 37,
   name: 'the last write of a killed follower is torn',
-  promise: 'it starts, and fetches the lost write from the others',
+  guarantee: 'it starts, and fetches the lost write from the others',
   needs,
-  play: (stage) => corruptAndRestart(stage, { corruption: tearLog }),
+  run: (context) => corruptAndRestart(context, { corruption: tearLog }),
 };
 
 export const corruptedLog: Scenario = {
   ...usual,
   row: 38,
   name: 'a bit flips in the log of a follower',
-  promise: 'it detects the corruption, takes no part until it has recovered, and needs no operator',
+  guarantee: 'it detects the corruption, takes no part until it has recovered, and needs no operator',
   needs,
-  play: (stage) => corruptAndRestart(stage, { corruption: flipInLog, says: 'REPAIRING' }),
+  run: (context) => corruptAndRestart(context, { corruption: flipInLog, says: 'REPAIRING' }),
 };
 
 export const corruptedSnapshot: Scenario = {
   ...usual,
   row: 40,
   name: 'a bit flips in the newest snapshot of a follower',
-  promise: 'it detects the corruption, and starts from another snapshot',
+  guarantee: 'it detects the corruption, and starts from another snapshot',
   needs,
   load,
-  async play(stage) {
-    const follower = await snapshotting(stage);
-    await corruptAndRestart(stage, {
+  async run(context) {
+    const follower = await snapshotting(context);
+    await corruptAndRestart(context, {
       follower,
       corruption: flipInSnapshot,
       says: 'falling back to an older snapshot',
@@ -78,27 +78,27 @@ export const corruptedVote: Scenario = {
   ...usual,
   row: 41,
   name: 'a bit flips in the hard state of a follower',
-  promise:
+  guarantee:
     'it never uses the record, and takes no part until the others no longer count its earlier votes and acknowledgements',
   needs,
-  play: (stage) => corruptAndRestart(stage, { corruption: flipInVote, says: 'the hard state' }),
+  run: (context) => corruptAndRestart(context, { corruption: flipInVote, says: 'the hard state' }),
 };
 
 export const directoryDeleted: Scenario = {
   ...usual,
   row: 42,
   name: 'the data directory of a follower is deleted, and the same id comes back',
-  promise: 'it rejoins with the same command',
+  guarantee: 'it rejoins with the same command',
   needs: ['wipe'],
-  async play(stage) {
-    const cluster = processesOf(stage);
-    const [follower] = stage.some((await stage.roles()).followers, 1);
+  async run(context) {
+    const cluster = processesOf(context);
+    const [follower] = context.take((await context.roles()).followers, 1);
     const node = cluster.node(follower.id);
     await cluster.wipe(follower);
-    stage.proveFaults(1);
-    const sinceMs = stage.now;
+    context.proveFaults(1);
+    const sinceMs = context.now;
     await node.start();
-    stage.measureMs('the node served again after', stage.now - sinceMs, { atMost: BACK_WITHIN_MS });
+    context.measureMs('the node served again after', context.now - sinceMs, { atMost: BACK_WITHIN_MS });
   },
 };
 
@@ -106,18 +106,18 @@ export const olderCopy: Scenario = {
   ...usual,
   row: 43,
   name: 'an older copy of its data directory is put back under a follower',
-  promise: 'the others detect that, and it fetches what it had acknowledged since',
+  guarantee: 'the others detect that, and it fetches what it had acknowledged since',
   needs: ['stop', 'restart'],
-  async play(stage) {
-    const cluster = processesOf(stage);
-    const [follower] = stage.some((await stage.roles()).followers, 1);
+  async run(context) {
+    const cluster = processesOf(context);
+    const [follower] = context.take((await context.roles()).followers, 1);
     const node = cluster.node(follower.id);
     const copy = `${node.dataDir}.copy`;
     await cluster.stop(follower);
     await cp(node.dataDir, copy, { recursive: true });
     await cluster.restart(follower);
-    await stage.pass(1_000);
-    await corruptAndRestart(stage, {
+    await context.sleep(1_000);
+    await corruptAndRestart(context, {
       follower: node,
       async corruption(dataDir) {
         await rm(dataDir, { recursive: true });
@@ -132,17 +132,17 @@ export const snapshotInterrupted: Scenario = {
   ...usual,
   row: 53,
   name: `a follower that makes snapshots all the time is killed ${INTERRUPTIONS} times`,
-  promise: 'each restart succeeds from a complete snapshot',
+  guarantee: 'each restart succeeds from a complete snapshot',
   needs,
   load,
-  async play(stage) {
-    const follower = await snapshotting(stage);
+  async run(context) {
+    const follower = await snapshotting(context);
     for (let time = 0; time < INTERRUPTIONS; time += 1) {
       await follower.kill9();
       await follower.startWith(SNAPSHOTS_OFTEN);
-      await stage.pass(100 * time);
+      await context.sleep(100 * time);
     }
-    stage.proveKills(INTERRUPTIONS);
+    context.proveKills(INTERRUPTIONS);
   },
 };
 
@@ -150,13 +150,13 @@ export const compactionUnderReads: Scenario = {
   ...usual,
   row: 54,
   name: 'a follower compacts its log again and again while clients read from it',
-  promise: 'every read is correct, and no write takes longer than 600 ms',
+  guarantee: 'every read is correct, and no write takes longer than 600 ms',
   needs,
   load,
-  async play(stage) {
-    const follower = await snapshotting(stage);
+  async run(context) {
+    const follower = await snapshotting(context);
     const before = (await follower.status()).logBaseIndex;
-    const sinceMs = stage.now;
+    const sinceMs = context.now;
     // The larger the state, the more must be written before the next snapshot.
     const compactedTo = await waitFor(
       'the log is compacted again',
@@ -166,9 +166,9 @@ export const compactionUnderReads: Scenario = {
       },
       30_000,
     );
-    stage.prove('the log was compacted', () => compactedTo > before);
-    await stage.pass(1_000);
-    stage.measureMs('longest time without a write', stage.gapSince(sinceMs), { atMost: E_MS });
+    context.prove('the log was compacted', () => compactedTo > before);
+    await context.sleep(1_000);
+    context.measureMs('longest time without a write', context.gapSince(sinceMs), { atMost: E_MS });
   },
 };
 
@@ -182,27 +182,27 @@ interface DirectoryCorruption {
 
 /** Kills the node, corrupts its files and starts it again. It must recover by itself, without delaying the clients. */
 async function corruptAndRestart(
-  stage: Stage,
+  context: ScenarioContext,
   { follower, corruption, says: sentence }: DirectoryCorruption,
 ): Promise<void> {
-  const [first] = stage.some((await stage.roles()).followers, 1);
-  const node = follower ?? processesOf(stage).node(first.id);
-  const sinceMs = stage.now;
+  const [first] = context.take((await context.roles()).followers, 1);
+  const node = follower ?? processesOf(context).node(first.id);
+  const sinceMs = context.now;
   await node.kill9();
   await corruption(node.dataDir);
   node.wasFaulted();
-  stage.proveFaults(1);
-  const startedMs = stage.now;
+  context.proveFaults(1);
+  const startedMs = context.now;
   await node.start();
-  stage.measureMs('the node served again after', stage.now - startedMs, { atMost: BACK_WITHIN_MS });
-  stage.measureMs('longest time without a write', stage.gapSince(sinceMs), { atMost: E_MS });
-  if (sentence !== undefined) stage.prove(`it said: ${sentence}`, () => says(node, sentence));
+  context.measureMs('the node served again after', context.now - startedMs, { atMost: BACK_WITHIN_MS });
+  context.measureMs('longest time without a write', context.gapSince(sinceMs), { atMost: E_MS });
+  if (sentence !== undefined) context.prove(`it said: ${sentence}`, () => says(node, sentence));
 }
 
 /** Returns a follower that has two snapshots and takes more. */
-async function snapshotting(stage: Stage): Promise<LocalNode> {
-  const [first] = stage.some((await stage.roles()).followers, 1);
-  const node = processesOf(stage).node(first.id);
+async function snapshotting(context: ScenarioContext): Promise<LocalNode> {
+  const [first] = context.take((await context.roles()).followers, 1);
+  const node = processesOf(context).node(first.id);
   await node.kill9();
   await node.startWith(SNAPSHOTS_OFTEN);
   await waitFor(

@@ -6,7 +6,7 @@ import path from 'node:path';
 import type { FaultableCluster } from '../faults/faultable-cluster.ts';
 import type { LeaderTrace } from './leader-trace.ts';
 import type { Recorder } from './recorder.ts';
-import { faultsIn, type Report } from './scenario.ts';
+import { failuresIn, type Report } from './scenario.ts';
 
 /** One for each user, who cannot write to the directory of another. */
 const DIRECTORY = path.join(tmpdir(), `quorate-failed-scenarios-${process.getuid?.() ?? 0}`);
@@ -26,9 +26,9 @@ export async function keepEvidence(
   const changes = trace.changes.map((change) => JSON.stringify(change));
   await writeFile(path.join(dir, 'leaders.jsonl'), changes.join('\n'));
   for (const node of cluster.nodes) {
-    await writeFile(path.join(dir, `${node.id}.log`), (await cluster.said(node)).join('\n'));
+    await writeFile(path.join(dir, `${node.id}.log`), (await cluster.logLines(node)).join('\n'));
   }
-  await writeFile(path.join(dir, 'complaints.txt'), faultsIn(report).join('\n'));
+  await writeFile(path.join(dir, 'failures.txt'), failuresIn(report).join('\n'));
   process.stderr.write(`the logs and the history of this run: ${dir}\n`);
   return dir;
 }

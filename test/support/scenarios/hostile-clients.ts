@@ -7,7 +7,7 @@ import { MIB, residentBytes } from './memory.ts';
 import { processesOf } from './operators.ts';
 import { E_MS } from './scenario.ts';
 import type { Scenario } from './scenario.ts';
-import type { Stage } from './stage.ts';
+import type { ScenarioContext } from './scenario-context.ts';
 
 /** The most that invalid data may increase a node's memory. */
 const MAX_GROWTH_BYTES = 64 * MIB;
@@ -17,42 +17,42 @@ const APART_MS = 50;
 export const overload: Scenario = {
   row: 59,
   name: 'values, keys and pages beyond the limits, beside one hot key',
-  promise: 'rejected with an error code, and other requests take no longer than 600 ms',
+  guarantee: 'rejected with an error code, and other requests take no longer than 600 ms',
   nodes: 3,
   needs: [],
   minOperations: 60,
-  async play(stage) {
-    const db = await stage.cluster.connect({ timeoutMs: 5_000 });
-    const sinceMs = stage.now;
+  async run(context) {
+    const db = await context.cluster.connect({ timeoutMs: 5_000 });
+    const sinceMs = context.now;
     const rejections: string[] = [];
     for (let round = 0; round < ROUNDS; round += 1) {
       rejections.push(await codeOf(db.put('large/value', new Uint8Array(2 * MIB))));
       rejections.push(await codeOf(db.put('k'.repeat(2 * MIB), 'x')));
-      await stage.pass(200);
+      await context.sleep(200);
     }
-    stage.prove('both limits were met', () =>
+    context.prove('both limits were met', () =>
       ['VALUE_TOO_LARGE', 'KEY_TOO_LARGE'].every(
         (code) => rejections.filter((each) => each === code).length === ROUNDS,
       ),
     );
-    stage.measureMs('longest time without a write', stage.gapSince(sinceMs), { atMost: E_MS });
-    stage.measure('leader changes', stage.trace.termsLedAfter(sinceMs), { atMost: 0 });
+    context.measureMs('longest time without a write', context.gapSince(sinceMs), { atMost: E_MS });
+    context.measure('leader changes', context.trace.termsLedAfter(sinceMs), { atMost: 0 });
   },
 };
 
 export const malformedInput: Scenario = {
   row: 60,
   name: `nonsense on both ports of the leader: ${ATTACKS.length} kinds of it`,
-  promise: 'each ends only its own connection; no process ends, and none grows by more than 64 MiB',
+  guarantee: 'each ends only its own connection; no process ends, and none grows by more than 64 MiB',
   nodes: 3,
   needs: [],
   minOperations: 60,
-  async play(stage) {
-    const cluster = processesOf(stage);
-    const { leader } = await stage.roles();
+  async run(context) {
+    const cluster = processesOf(context);
+    const { leader } = await context.roles();
     const { addresses, pid } = cluster.node(leader.id);
     const bytesBefore = await residentBytes(pid);
-    const sinceMs = stage.now;
+    const sinceMs = context.now;
     const ports = [
       { address: addresses.client, subprotocol: CLIENT_SUBPROTOCOL },
       { address: addresses.peer, subprotocol: PEER_SUBPROTOCOL },
@@ -61,55 +61,55 @@ export const malformedInput: Scenario = {
     for (const { address, subprotocol } of ports) {
       for (const attack of ATTACKS) {
         attacks.push(isEnded(attack.run(address, subprotocol)));
-        await stage.pass(APART_MS);
+        await context.sleep(APART_MS);
       }
     }
     const ended = await Promise.all(attacks);
     const rejected = ended.filter(Boolean).length;
-    stage.prove('every attack was ended', () => rejected === attacks.length);
-    stage.prove('nobody was started again', (before, after) => starts(before) === starts(after));
-    stage.measure('MiB grown', ((await residentBytes(pid)) - bytesBefore) / MIB, {
+    context.prove('every attack was ended', () => rejected === attacks.length);
+    context.prove('nobody was started again', (before, after) => starts(before) === starts(after));
+    context.measure('MiB grown', ((await residentBytes(pid)) - bytesBefore) / MIB, {
       atMost: MAX_GROWTH_BYTES / MIB,
     });
     // The attacker runs in this process, and so do the proxies between the nodes. So an election does not have to be
     // the nodes' fault.
-    stage.measureMs('longest time without a write', stage.gapSince(sinceMs), { atMost: 3 * E_MS });
-    await stage.pass(500);
+    context.measureMs('longest time without a write', context.gapSince(sinceMs), { atMost: 3 * E_MS });
+    await context.sleep(500);
   },
 };
 
 export const combinedFaults: Scenario = {
   row: 62,
   name: 'at once: a node killed, one paused, clocks jumping, links lossy, and a one-way cut',
-  promise: 'no write is lost and no read is stale; service within 30000 ms of the repair',
+  guarantee: 'no write is lost and no read is stale; service within 30000 ms of the repair',
   nodes: 5,
   needs: ['kill9', 'restart', 'pause', 'clockJump', 'lose', 'oneWay'],
   minOperations: 60,
-  async play(stage) {
-    const { cluster } = stage;
-    const { leader, followers } = await stage.roles();
-    const [a, b, c, d] = stage.some(followers, 4);
+  async run(context) {
+    const { cluster } = context;
+    const { leader, followers } = await context.roles();
+    const [a, b, c, d] = context.take(followers, 4);
     await cluster.lose(link(leader, a), 30);
     await cluster.oneWay(b, c);
-    stage.proveStopped([c], [b]);
+    context.proveStopped([c], [b]);
     await cluster.kill9(d);
-    stage.proveKills(1);
-    await stage.pass(700);
+    context.proveKills(1);
+    await context.sleep(700);
     await cluster.pause(leader);
-    stage.provePauses(1);
+    context.provePauses(1);
     await cluster.clockJump(a, 3_600_000);
-    stage.proveFaults(1);
-    await stage.pass(1_200);
+    context.proveFaults(1);
+    await context.sleep(1_200);
     await cluster.restart(d, { ready: false });
-    await stage.pass(1_000);
+    await context.sleep(1_000);
     await cluster.resume(leader);
-    await stage.pass(800);
-    const sinceMs = stage.now;
+    await context.sleep(800);
+    const sinceMs = context.now;
     await cluster.heal();
-    stage.measureMs('every node served after the repair in', await stage.allServedAfter(sinceMs), {
+    context.measureMs('every node served after the repair in', await context.timeToServiceOnAll(sinceMs), {
       atMost: 30_000,
     });
-    await stage.pass(1_000);
+    await context.sleep(1_000);
   },
 };
 
@@ -131,6 +131,6 @@ async function codeOf(call: Promise<unknown>): Promise<string> {
   }
 }
 
-function starts({ nodes }: Awaited<ReturnType<Stage['cluster']['proof']>>): number {
+function starts({ nodes }: Awaited<ReturnType<ScenarioContext['cluster']['proof']>>): number {
   return nodes.reduce((sum, node) => sum + node.starts, 0);
 }

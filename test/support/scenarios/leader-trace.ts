@@ -13,7 +13,7 @@ export interface LeaderObservation {
 export class LeaderTrace {
   readonly #cluster: FaultableCluster;
   readonly #leaderOf = new Map<number, string>();
-  readonly #complaints = new Set<string>();
+  readonly #violations = new Set<string>();
   readonly #changes: LeaderObservation[] = [];
   readonly #newest = new Map<string, LeaderObservation>();
   readonly #lanes: readonly Promise<void>[];
@@ -25,8 +25,8 @@ export class LeaderTrace {
   }
 
   /** Two leaders in one term fail every run, whatever it tests (Raft's election safety). */
-  get complaints(): readonly string[] {
-    return [...this.#complaints];
+  get violations(): readonly string[] {
+    return [...this.#violations];
   }
 
   /** Each observed change of role, term or known leader, in order. */
@@ -104,7 +104,7 @@ export class LeaderTrace {
     const restarted = now.uptimeMs < before.uptimeMs;
     const lowerBound = restarted ? this.#newestLedBy(node) : before.term;
     if (now.term < lowerBound)
-      this.#complaints.add(`${node} went back from term ${lowerBound} to ${now.term}`);
+      this.#violations.add(`${node} went back from term ${lowerBound} to ${now.term}`);
   }
 
   #newestLedBy(node: string): number {
@@ -116,6 +116,6 @@ export class LeaderTrace {
     if (leader === null) return;
     const known = this.#leaderOf.get(term);
     if (known === undefined) this.#leaderOf.set(term, leader);
-    else if (known !== leader) this.#complaints.add(`term ${term} was led by ${known} and by ${leader}`);
+    else if (known !== leader) this.#violations.add(`term ${term} was led by ${known} and by ${leader}`);
   }
 }

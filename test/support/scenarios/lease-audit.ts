@@ -13,7 +13,7 @@ import type { PutOperation } from '../../../src/kv/contract/operation-and-query-
 import type { Database } from '../cluster.ts';
 import type { RecordingClient } from './recording-client.ts';
 import { E_MS } from './scenario.ts';
-import type { Stage } from './stage.ts';
+import type { ScenarioContext } from './scenario-context.ts';
 
 /** A lease ends at most one failover and one second late (docs/reference/guarantees.md). */
 export const FAILOVER_MS: number = 2 * E_MS;
@@ -43,7 +43,7 @@ export interface AuditOptions {
 }
 
 export class LeaseAudit {
-  readonly #stage: Stage;
+  readonly #context: ScenarioContext;
   readonly #db: Database;
   readonly #lateShare: number;
   readonly #failoversMs: number[] = [];
@@ -54,23 +54,27 @@ export class LeaseAudit {
   #ends = 0;
   #latestMs = 0;
 
-  private constructor(stage: Stage, db: Database, { lateShare = 0 }: Pick<AuditOptions, 'lateShare'>) {
-    this.#stage = stage;
+  private constructor(
+    context: ScenarioContext,
+    db: Database,
+    { lateShare = 0 }: Pick<AuditOptions, 'lateShare'>,
+  ) {
+    this.#context = context;
     this.#db = db;
     this.#lateShare = lateShare;
   }
 
   /** Each holder uses one lease after the other until the audit ends. */
-  static async begin(stage: Stage, options: AuditOptions): Promise<LeaseAudit> {
-    const db = await stage.cluster.connect({ timeoutMs: CALL_TIMEOUT_MS });
-    const audit = new LeaseAudit(stage, db, options);
+  static async begin(context: ScenarioContext, options: AuditOptions): Promise<LeaseAudit> {
+    const db = await context.cluster.connect({ timeoutMs: CALL_TIMEOUT_MS });
+    const audit = new LeaseAudit(context, db, options);
     audit.#holding = Array.from({ length: options.holders }, (_, place) => audit.#hold(place));
     return audit;
   }
 
   /** Call this when the current leader fails: leases may then end later. */
   failover(): void {
-    this.#failoversMs.push(this.#stage.now);
+    this.#failoversMs.push(this.#context.now);
   }
 
   /** Grants a lease, never renews it, and waits until it ends. Returns null if the lease could not be granted. */
@@ -87,8 +91,8 @@ export class LeaseAudit {
   async end(minEnds: number): Promise<void> {
     this.#open = false;
     await Promise.all(this.#holding);
-    this.#stage.measure('leases that expired', this.#ends, { atLeast: minEnds });
-    this.#stage.measureMs('longest delay of an expiry', this.#latestMs, { atMost: MAX_LATENESS_MS });
+    this.#context.measure('leases that expired', this.#ends, { atLeast: minEnds });
+    this.#context.measureMs('longest delay of an expiry', this.#latestMs, { atMost: MAX_LATENESS_MS });
   }
 
   async #hold(place: number): Promise<void> {
@@ -100,7 +104,7 @@ export class LeaseAudit {
       if (held === null) continue;
       let alive = true;
       for (let renewals = round % MAX_RENEWALS; renewals > 0 && alive && this.#open; renewals -= 1) {
-        await this.#stage.pass(held.ttlMs / 3);
+        await this.#context.sleep(held.ttlMs / 3);
         alive = await this.#renew(held);
       }
       if (alive) await this.#watchEnd(held);
@@ -110,7 +114,7 @@ export class LeaseAudit {
 
   #client(): RecordingClient {
     this.#clients += 1;
-    return this.#stage.client({
+    return this.#context.client({
       name: `holder-${this.#clients}`,
       timeoutMs: CALL_TIMEOUT_MS,
       sessions: true,
@@ -120,15 +124,15 @@ export class LeaseAudit {
   async #take(client: RecordingClient, ttlMs: number): Promise<Held | null> {
     const name = `audit/lease/${(this.#granted += 1)}`;
     const keys = [`${name}/a`, `${name}/b`];
-    const livesUntilMs = this.#stage.now + ttlMs;
-    const granted = await told(() => this.#db.leases.grant({ ttlMs }));
+    const livesUntilMs = this.#context.now + ttlMs;
+    const granted = await resultOrError(() => this.#db.leases.grant({ ttlMs }));
     if (granted instanceof QuorateError) return null;
     const { id } = granted;
-    const held = { id, ttlMs, keys, livesUntilMs, renewedByMs: this.#stage.now };
+    const held = { id, ttlMs, keys, livesUntilMs, renewedByMs: this.#context.now };
     for (const key of keys) {
-      const heard = await client.ask({ type: 'write', operation: putWith(id, key) });
-      if (heard.type !== 'writeResponse') return null;
-      if (heard.response.type === 'put') continue;
+      const response = await client.ask({ type: 'write', operation: putWith(id, key) });
+      if (response.type !== 'writeResponse') return null;
+      if (response.response.type === 'put') continue;
       this.#isGone(held, 'a put was rejected');
       return null;
     }
@@ -137,9 +141,9 @@ export class LeaseAudit {
 
   /** Returns false if the lease no longer exists. */
   async #renew(held: Held): Promise<boolean> {
-    const livesUntilMs = this.#stage.now + held.ttlMs;
-    const renewed = await told(() => this.#db.leases.renew(held.id));
-    held.renewedByMs = this.#stage.now;
+    const livesUntilMs = this.#context.now + held.ttlMs;
+    const renewed = await resultOrError(() => this.#db.leases.renew(held.id));
+    held.renewedByMs = this.#context.now;
     if (!(renewed instanceof QuorateError)) held.livesUntilMs = livesUntilMs;
     else if (renewed.code === 'LEASE_NOT_FOUND') this.#isGone(held, 'a renewal was rejected');
     // A leader that has received the renewal may still commit it.
@@ -148,23 +152,24 @@ export class LeaseAudit {
   }
 
   async #watchEnd(held: Held): Promise<void> {
-    const untilMs = this.#stage.now + held.ttlMs + WAIT_TIMEOUT_MS;
-    while (this.#stage.now < untilMs) {
-      const records = await told(() => this.#db.getMany(held.keys));
+    const untilMs = this.#context.now + held.ttlMs + WAIT_TIMEOUT_MS;
+    while (this.#context.now < untilMs) {
+      const records = await resultOrError(() => this.#db.getMany(held.keys));
       if (!(records instanceof QuorateError)) {
         const there = records.filter((record) => record !== undefined).length;
         if (there === 0) return this.#ended(held);
-        if (there < held.keys.length) this.#stage.complain(`${there} keys of lease ${held.id} were left`);
+        if (there < held.keys.length)
+          this.#context.addViolation(`${there} keys of lease ${held.id} were left`);
       }
-      await this.#stage.pass(LOOK_EVERY_MS);
+      await this.#context.sleep(LOOK_EVERY_MS);
     }
-    this.#stage.complain(`lease ${held.id} of ${held.ttlMs} ms did not end`);
+    this.#context.addViolation(`lease ${held.id} of ${held.ttlMs} ms did not end`);
   }
 
   #ended(held: Held): void {
     this.#isGone(held, 'its keys were gone');
     this.#ends += 1;
-    const nowMs = this.#stage.now;
+    const nowMs = this.#context.now;
     const dueMs = held.renewedByMs + held.ttlMs * (1 + this.#lateShare);
     const failovers = this.#failoversMs.filter(
       (at) => at > held.renewedByMs - FAILOVER_MS && at < nowMs,
@@ -175,9 +180,9 @@ export class LeaseAudit {
   }
 
   #isGone({ id, ttlMs, livesUntilMs }: Held, how: string): void {
-    const earlyMs = livesUntilMs - this.#stage.now;
+    const earlyMs = livesUntilMs - this.#context.now;
     if (earlyMs > 0)
-      this.#stage.complain(`${how}: lease ${id} of ${ttlMs} ms ended ${Math.ceil(earlyMs)} ms early`);
+      this.#context.addViolation(`${how}: lease ${id} of ${ttlMs} ms ended ${Math.ceil(earlyMs)} ms early`);
   }
 }
 
@@ -186,7 +191,7 @@ export function putWith(lease: bigint, name: string): PutOperation {
   return { type: 'put', key, value: key, conditions: [], returnPrevious: false, lease };
 }
 
-async function told<Response>(call: () => Promise<Response>): Promise<Response | QuorateError> {
+async function resultOrError<Response>(call: () => Promise<Response>): Promise<Response | QuorateError> {
   try {
     return await call();
   } catch (error) {

@@ -3,7 +3,7 @@ import type { FaultNode, Link } from '../faults/faultable-cluster.ts';
 import { link } from '../faults/faultable-cluster.ts';
 import { E_MS } from './scenario.ts';
 import type { Scenario } from './scenario.ts';
-import type { Stage } from './stage.ts';
+import type { ScenarioContext } from './scenario-context.ts';
 
 const SECOND_MS = 1_000;
 const REPLAYS = 6;
@@ -17,154 +17,168 @@ const SILENCE_MS = 1_000;
 export const flapping: Scenario = {
   row: 21,
   name: 'the link between leader and one follower flaps, 700 ms down and 700 ms up',
-  promise: 'at least 90 % of the seconds have acknowledged writes',
+  guarantee: 'at least 90 % of the seconds have acknowledged writes',
   nodes: 3,
   needs: ['flap'],
   minOperations: 120,
-  async play(stage) {
-    const { leader, followers } = await stage.roles();
-    const [follower] = stage.some(followers, 1);
-    const sinceMs = stage.now;
-    await stage.cluster.flap(link(leader, follower), { downMs: 700, upMs: 700 });
-    stage.proveApart([leader], [follower]);
-    await stage.pass(7 * SECOND_MS);
-    stage.measurePercent('seconds with acknowledged writes', stage.servedSeconds(sinceMs), { atLeast: 90 });
+  async run(context) {
+    const { leader, followers } = await context.roles();
+    const [follower] = context.take(followers, 1);
+    const sinceMs = context.now;
+    await context.cluster.flap(link(leader, follower), { downMs: 700, upMs: 700 });
+    context.provePartitioned([leader], [follower]);
+    await context.sleep(7 * SECOND_MS);
+    context.measurePercent('seconds with acknowledged writes', context.servedSeconds(sinceMs), {
+      atLeast: 90,
+    });
   },
 };
 
 export const lossy: Scenario = {
   row: 22,
   name: 'all links lose 20 % of their packets',
-  promise: 'no write is lost and no read is stale; at least 20 % of the throughput; at most one election',
+  guarantee: 'no write is lost and no read is stale; at least 20 % of the throughput; at most one election',
   nodes: 3,
   needs: ['lose'],
   minOperations: 60,
-  async play(stage) {
-    const usual = await throughput(stage);
-    const sinceMs = stage.now;
-    for (const each of linksAmong(stage.cluster.nodes)) await stage.cluster.lose(each, 20);
-    stage.proveSlowed();
-    const lossyRate = await throughput(stage);
-    stage.measurePercent('throughput', (lossyRate / usual) * 100, { atLeast: 20 });
-    stage.measure('leader changes', stage.trace.termsLedAfter(sinceMs), { atMost: 1 });
-    await stage.cluster.heal();
-    stage.measureMs('every node served after the repair in', await stage.allServedAfter(stage.now), {
-      atMost: 2 * E_MS,
-    });
+  async run(context) {
+    const usual = await throughput(context);
+    const sinceMs = context.now;
+    for (const each of linksAmong(context.cluster.nodes)) await context.cluster.lose(each, 20);
+    context.proveSlowed();
+    const lossyRate = await throughput(context);
+    context.measurePercent('throughput', (lossyRate / usual) * 100, { atLeast: 20 });
+    context.measure('leader changes', context.trace.termsLedAfter(sinceMs), { atMost: 1 });
+    await context.cluster.heal();
+    context.measureMs(
+      'every node served after the repair in',
+      await context.timeToServiceOnAll(context.now),
+      {
+        atMost: 2 * E_MS,
+      },
+    );
   },
 };
 
 export const slow: Scenario = {
   row: 23,
   name: 'a round trip of 200 ± 100 ms',
-  promise:
+  guarantee:
     'no write is lost and no read is stale; a write takes at most a few round trips; no election after the first seconds',
   nodes: 3,
   needs: ['delay'],
   minOperations: 30,
-  async play(stage) {
-    for (const each of linksAmong(stage.cluster.nodes)) await stage.cluster.delay(each, 100, 50);
-    stage.proveSlowed();
-    await stage.pass(SECOND_MS);
-    const sinceMs = stage.now;
-    await stage.pass(3 * SECOND_MS);
-    stage.measureMs('median write', stage.medianWriteMs(sinceMs), { atMost: 1_000 });
-    stage.measure('leader changes once settled', stage.trace.termsLedAfter(sinceMs), { atMost: 0 });
+  async run(context) {
+    for (const each of linksAmong(context.cluster.nodes)) await context.cluster.delay(each, 100, 50);
+    context.proveSlowed();
+    await context.sleep(SECOND_MS);
+    const sinceMs = context.now;
+    await context.sleep(3 * SECOND_MS);
+    context.measureMs('median write', context.medianWriteMs(sinceMs), { atMost: 1_000 });
+    context.measure('leader changes once settled', context.trace.termsLedAfter(sinceMs), { atMost: 0 });
   },
 };
 
 export const narrow: Scenario = {
   row: 23,
   name: '1 Mbit/s on all links',
-  promise: 'no write is lost and no read is stale; writes continue without an election',
+  guarantee: 'no write is lost and no read is stale; writes continue without an election',
   nodes: 3,
   needs: ['throttle'],
   // Enough bytes to make the links the bottleneck.
   load: { valueBytes: 8_000 },
   minOperations: 60,
-  async play(stage) {
-    const sinceMs = stage.now;
-    for (const each of linksAmong(stage.cluster.nodes)) await stage.cluster.throttle(each, 125_000);
-    stage.proveSlowed();
-    await stage.pass(3 * SECOND_MS);
-    stage.measure('leader changes', stage.trace.termsLedAfter(sinceMs), { atMost: 0 });
-    stage.measureMs('median write', stage.medianWriteMs(sinceMs), { atMost: 250 });
+  async run(context) {
+    const sinceMs = context.now;
+    for (const each of linksAmong(context.cluster.nodes)) await context.cluster.throttle(each, 125_000);
+    context.proveSlowed();
+    await context.sleep(3 * SECOND_MS);
+    context.measure('leader changes', context.trace.termsLedAfter(sinceMs), { atMost: 0 });
+    context.measureMs('median write', context.medianWriteMs(sinceMs), { atMost: 250 });
   },
 };
 
 export const late: Scenario = {
   row: 24,
   name: `frames of ${REPLAYS} given-up connections arrive late, after their successors`,
-  promise: 'nothing is applied twice or out of order, and late responses are ignored',
+  guarantee: 'nothing is applied twice or out of order, and late responses are ignored',
   nodes: 3,
   needs: ['isolate'],
   minOperations: 80,
-  async play(stage) {
-    const { nodes } = stage.cluster;
+  async run(context) {
+    const { nodes } = context.cluster;
     for (let replay = 0; replay < REPLAYS; replay += 1) {
-      const [victim] = stage.some(nodes.slice(replay % nodes.length), 1);
+      const [victim] = context.take(nodes.slice(replay % nodes.length), 1);
       const others = nodes.filter((node) => node !== victim);
-      await stage.cluster.isolate(victim);
-      stage.proveApart([victim], others);
+      await context.cluster.isolate(victim);
+      context.provePartitioned([victim], others);
       // Longer than a silent link is kept. Both sides have closed the connection when its delayed data arrives.
-      await stage.pass(SILENCE_MS - 100);
-      await stage.cluster.heal();
-      await stage.pass(SILENCE_MS - 200);
+      await context.sleep(SILENCE_MS - 100);
+      await context.cluster.heal();
+      await context.sleep(SILENCE_MS - 200);
     }
-    stage.measureMs('every node served after the repair in', await stage.allServedAfter(stage.now), {
-      atMost: 2 * E_MS,
-    });
+    context.measureMs(
+      'every node served after the repair in',
+      await context.timeToServiceOnAll(context.now),
+      {
+        atMost: 2 * E_MS,
+      },
+    );
   },
 };
 
 export const cutMidFrame: Scenario = {
   row: 25,
   name: `connections reset inside a frame, ${CUTS} times`,
-  promise: 'nothing is applied partially, and each link is connected again within 600 ms',
+  guarantee: 'nothing is applied partially, and each link is connected again within 600 ms',
   nodes: 3,
   needs: ['throttle', 'cut'],
   minOperations: 60,
-  async play(stage) {
-    const { leader, followers } = await stage.roles();
-    const [follower] = stage.some(followers, 1);
+  async run(context) {
+    const { leader, followers } = await context.roles();
+    const [follower] = context.take(followers, 1);
     const broken = link(leader, follower);
     // So slow that the link is always in the middle of a message when it is cut.
-    await stage.cluster.throttle(broken, 8_000);
+    await context.cluster.throttle(broken, 8_000);
     for (let cut = 0; cut < CUTS; cut += 1) {
-      await stage.pass(250);
-      await stage.cluster.cut(broken);
+      await context.sleep(250);
+      await context.cluster.cut(broken);
     }
-    stage.prove(`${CUTS} connections were cut`, (before, after) => cuts(after) - cuts(before) >= CUTS);
-    await stage.cluster.heal();
-    stage.measureMs('linked again after', await stage.untilLinked(leader, follower, true), { atMost: E_MS });
-    await stage.pass(500);
+    context.prove(`${CUTS} connections were cut`, (before, after) => cuts(after) - cuts(before) >= CUTS);
+    await context.cluster.heal();
+    context.measureMs('linked again after', await context.untilLinked(leader, follower, true), {
+      atMost: E_MS,
+    });
+    await context.sleep(500);
   },
 };
 
 export const halfOpen: Scenario = {
   row: 25,
   name: 'a half-open connection between leader and follower',
-  promise:
+  guarantee:
     'both nodes close it after ten to twelve heartbeats, and are connected again within 600 ms of the repair',
   nodes: 3,
   needs: ['halfOpen'],
   minOperations: 60,
-  async play(stage) {
-    const { leader, followers } = await stage.roles();
-    const [follower] = stage.some(followers, 1);
-    await stage.cluster.halfOpen(link(leader, follower));
-    stage.proveApart([leader], [follower]);
-    stage.measureMs(
+  async run(context) {
+    const { leader, followers } = await context.roles();
+    const [follower] = context.take(followers, 1);
+    await context.cluster.halfOpen(link(leader, follower));
+    context.provePartitioned([leader], [follower]);
+    context.measureMs(
       'the leader closed the connection after',
-      await stage.untilLinked(leader, follower, false),
+      await context.untilLinked(leader, follower, false),
       {
         atMost: SILENCE_MS,
       },
     );
-    await stage.pass(SECOND_MS);
-    await stage.cluster.heal();
-    stage.measureMs('linked again after', await stage.untilLinked(leader, follower, true), { atMost: E_MS });
-    await stage.pass(500);
+    await context.sleep(SECOND_MS);
+    await context.cluster.heal();
+    context.measureMs('linked again after', await context.untilLinked(leader, follower, true), {
+      atMost: E_MS,
+    });
+    await context.sleep(500);
   },
 };
 
@@ -176,10 +190,10 @@ function linksAmong(nodes: readonly FaultNode[]): readonly Link[] {
  * Responses per second. TCP retransmits after 200 ms, 400 ms and 800 ms, so one unlucky packet can take most of two
  * seconds.
  */
-async function throughput(stage: Stage): Promise<number> {
-  const fromMs = stage.now;
-  await stage.pass(LOSSY_SECONDS * SECOND_MS);
-  return stage.answeredWithin(fromMs, stage.now) / LOSSY_SECONDS;
+async function throughput(context: ScenarioContext): Promise<number> {
+  const fromMs = context.now;
+  await context.sleep(LOSSY_SECONDS * SECOND_MS);
+  return context.answeredWithin(fromMs, context.now) / LOSSY_SECONDS;
 }
 
 function cuts(proof: { readonly links: readonly { readonly cuts: number }[] }): number {

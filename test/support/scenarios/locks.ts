@@ -9,7 +9,7 @@ import { waitQueuePrefix } from '../../../src/wire/keys/wait-queue-keys.ts';
 import type { RecordedResponse } from './recorder.ts';
 import { MAX_LATENESS_MS, putWith } from './lease-audit.ts';
 import type { Scenario } from './scenario.ts';
-import type { Stage } from './stage.ts';
+import type { ScenarioContext } from './scenario-context.ts';
 
 const PROGRAM = fileURLToPath(new URL('lock-holder.mjs', import.meta.url));
 const LOCK = 'one';
@@ -21,37 +21,39 @@ const CALL_TIMEOUT_MS = 3_000;
 export const holderPaused: Scenario = {
   row: 30,
   name: 'the holder of a lock is stopped past its time, and then writes',
-  promise:
+  guarantee:
     'another client holds the lock at most 2200 ms after its TTL, and the store rejects the stale token',
   nodes: 3,
   needs: [],
   minOperations: 60,
-  async play(stage) {
-    const client = stage.client({ name: 'second', timeoutMs: CALL_TIMEOUT_MS, sessions: true });
-    const db = await stage.cluster.connect({ timeoutMs: CALL_TIMEOUT_MS });
-    await using first = await Holder.start(stage);
+  async run(context) {
+    const client = context.client({ name: 'second', timeoutMs: CALL_TIMEOUT_MS, sessions: true });
+    const db = await context.cluster.connect({ timeoutMs: CALL_TIMEOUT_MS });
+    await using first = await Holder.start(context);
     const stale = await first.lock();
     const wrote = await first.write(stale, 'first');
-    stage.prove('the first one wrote', () => wrote === null);
+    context.prove('the first one wrote', () => wrote === null);
 
     first.pause();
-    const pausedMs = stage.now;
+    const pausedMs = context.now;
     const { id: lease } = await db.leases.grant({ ttlMs: 60_000 });
     const token = revisionOf(await client.ask({ type: 'write', operation: sequentialPut(lease) }));
     if (token === null || token <= stale) throw new Error(`token ${token} is not above ${stale}`);
     const write = guardedPut(token, 'second');
-    while (revisionOf(await client.ask({ type: 'write', operation: write })) === null) await stage.pass(20);
-    stage.measureMs('another client held the lock after', stage.now - pausedMs, {
+    while (revisionOf(await client.ask({ type: 'write', operation: write })) === null)
+      await context.sleep(20);
+    context.measureMs('another client held the lock after', context.now - pausedMs, {
       atMost: TTL_MS + MAX_LATENESS_MS,
     });
 
     first.resume();
     const rejection = await first.write(stale, 'stale');
-    if (rejection !== 'FENCED') stage.complain(`a stale token was answered with ${rejection ?? 'a write'}`);
+    if (rejection !== 'FENCED')
+      context.addViolation(`a stale token was answered with ${rejection ?? 'a write'}`);
     const entry = await db.get(GUARDED);
-    if (entry?.text() !== 'second') stage.complain(`guarded holds ${entry?.text() ?? 'nothing'}`);
+    if (entry?.text() !== 'second') context.addViolation(`guarded holds ${entry?.text() ?? 'nothing'}`);
     await client.close();
-    await stage.pass(300);
+    await context.sleep(300);
   },
 };
 
@@ -72,35 +74,35 @@ function guardedPut(token: number, value: string): Operation {
 
 /** Runs lock-holder.mjs and records its requests in the history. Their results are unknown; the log shows them. */
 class Holder implements AsyncDisposable {
-  readonly #stage: Stage;
+  readonly #context: ScenarioContext;
   readonly #child: ChildProcessWithoutNullStreams;
   readonly #responses: AsyncIterator<string>;
   #lease = 0n;
 
-  private constructor(stage: Stage, child: ChildProcessWithoutNullStreams) {
-    this.#stage = stage;
+  private constructor(context: ScenarioContext, child: ChildProcessWithoutNullStreams) {
+    this.#context = context;
     this.#child = child;
     this.#responses = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
   }
 
-  static async start(stage: Stage): Promise<Holder> {
-    const url = `quorate://${stage.cluster.nodes.map(({ client }) => client).join(',')}`;
+  static async start(context: ScenarioContext): Promise<Holder> {
+    const url = `quorate://${context.cluster.nodes.map(({ client }) => client).join(',')}`;
     const child = spawn(process.execPath, [PROGRAM, url, LOCK, GUARDED, String(TTL_MS)]);
-    const holder = new Holder(stage, child);
+    const holder = new Holder(context, child);
     holder.#lease = BigInt(String((await holder.#response())['lease']));
     return holder;
   }
 
   /** Acquires the lock and returns its token. */
   async lock(): Promise<number> {
-    this.#stage.unheard('first', { type: 'write', operation: sequentialPut(this.#lease) });
+    this.#context.recordUnknown('first', { type: 'write', operation: sequentialPut(this.#lease) });
     this.#child.stdin.write('lock\n');
     return Number((await this.#response())['token']);
   }
 
   /** Returns the error code if the write was rejected, otherwise null. */
   async write(token: number, value: string): Promise<string | null> {
-    this.#stage.unheard('first', { type: 'write', operation: guardedPut(token, value) });
+    this.#context.recordUnknown('first', { type: 'write', operation: guardedPut(token, value) });
     this.#child.stdin.write(`write ${value}\n`);
     const { code } = await this.#response();
     return typeof code === 'string' ? code : null;

@@ -71,21 +71,21 @@ async function readSome(log: LogStore, from: number, to: number): Promise<readon
 
 export interface Audit {
   readonly log: CommittedLog;
-  readonly complaints: readonly string[];
+  readonly violations: readonly string[];
 }
 
 /** Returns the log up to `committed`. A majority of the nodes must have it. */
 export function auditLogs(logs: readonly StoredLog[], committed: number, nodes: number): Audit {
-  const complaints: string[] = [];
+  const violations: string[] = [];
   const whole = logs.filter(({ entries }) => entries[0]?.index === 1);
   const longest = whole.toSorted((a, b) => b.entries.length - a.entries.length)[0];
-  if (longest === undefined) return { log: [], complaints: ['no log could be read from its beginning'] };
-  for (const log of logs) complaints.push(...disagreements(longest, log, committed));
+  if (longest === undefined) return { log: [], violations: ['no log could be read from its beginning'] };
+  for (const log of logs) violations.push(...disagreements(longest, log, committed));
   const reaching = logs.filter(({ entries }) => (entries.at(-1)?.index ?? 0) >= committed).length;
   if (reaching * 2 <= nodes) {
-    complaints.push(`index ${committed} was committed, and only ${reaching} of ${nodes} logs reach it`);
+    violations.push(`index ${committed} was committed, and only ${reaching} of ${nodes} logs reach it`);
   }
-  return { log: commands(longest.entries.slice(0, committed)), complaints };
+  return { log: commands(longest.entries.slice(0, committed)), violations };
 }
 
 function disagreements(one: StoredLog, other: StoredLog, committed: number): readonly string[] {

@@ -15,25 +15,25 @@ export const clocksJump: Scenario = {
   row: 26,
   // Guarantees: ENV-33
   name: 'all wall clocks jump by an hour, forth and back, ten times a second',
-  promise:
+  guarantee:
     'no effect at all: no change of leader, no write waits longer than 600 ms, no lease ends early or late',
   nodes: 3,
   needs: ['clockJump'],
   minOperations: 60,
-  async play(stage) {
-    const { nodes } = stage.cluster;
-    const sinceMs = stage.now;
-    const audit = await LeaseAudit.begin(stage, { holders: 6 });
+  async run(context) {
+    const { nodes } = context.cluster;
+    const sinceMs = context.now;
+    const audit = await LeaseAudit.begin(context, { holders: 6 });
     for (let strobe = 0; strobe < STROBES; strobe += 1) {
-      const [node] = stage.some(nodes.slice(strobe % nodes.length), 1);
+      const [node] = context.take(nodes.slice(strobe % nodes.length), 1);
       // Changes the clock of each node in turn: an hour ahead, back, an hour behind, back.
       const round = Math.floor(strobe / nodes.length) % 4;
-      await stage.cluster.clockJump(node, round === 0 || round === 3 ? HOUR_MS : -HOUR_MS);
-      await stage.pass(100);
+      await context.cluster.clockJump(node, round === 0 || round === 3 ? HOUR_MS : -HOUR_MS);
+      await context.sleep(100);
     }
-    stage.proveFaults(STROBES);
-    stage.measure('leader changes', stage.trace.termsLedAfter(sinceMs), { atMost: 0 });
-    stage.measureMs('longest time without a write', stage.gapSince(sinceMs), { atMost: E_MS });
+    context.proveFaults(STROBES);
+    context.measure('leader changes', context.trace.termsLedAfter(sinceMs), { atMost: 0 });
+    context.measureMs('longest time without a write', context.gapSince(sinceMs), { atMost: E_MS });
     await audit.end(6);
   },
 };
@@ -41,24 +41,24 @@ export const clocksJump: Scenario = {
 export const suspended: Scenario = {
   row: 28,
   name: 'the machine of the leader is suspended for 2000 ms and wakes an hour later by its wall clock',
-  promise: 'no stale read: reads confirm a quorum, and trust no clock; no lease ends early or late',
+  guarantee: 'no stale read: reads confirm a quorum, and trust no clock; no lease ends early or late',
   nodes: 3,
   needs: ['pause', 'resume', 'clockJump'],
   minOperations: 60,
-  async play(stage) {
-    const { leader } = await stage.roles();
-    const audit = await LeaseAudit.begin(stage, { holders: 6 });
-    await stage.pass(500);
-    const sinceMs = stage.now;
+  async run(context) {
+    const { leader } = await context.roles();
+    const audit = await LeaseAudit.begin(context, { holders: 6 });
+    await context.sleep(500);
+    const sinceMs = context.now;
     audit.failover();
-    await stage.cluster.pause(leader);
-    await stage.cluster.clockJump(leader, HOUR_MS);
-    stage.provePauses(1);
-    stage.proveFaults(1);
-    stage.measureMs('writes resumed after', await stage.servedAfter(sinceMs), { atMost: 3 * E_MS });
-    await stage.pass(2_000 - (stage.now - sinceMs));
-    await stage.cluster.resume(leader);
-    await stage.pass(1_000);
+    await context.cluster.pause(leader);
+    await context.cluster.clockJump(leader, HOUR_MS);
+    context.provePauses(1);
+    context.proveFaults(1);
+    context.measureMs('writes resumed after', await context.timeToService(sinceMs), { atMost: 3 * E_MS });
+    await context.sleep(2_000 - (context.now - sinceMs));
+    await context.cluster.resume(leader);
+    await context.sleep(1_000);
     await audit.end(6);
   },
 };
@@ -68,40 +68,42 @@ const MIB = 1_024 * 1_024;
 export const disksFill: Scenario = {
   row: 31,
   name: 'the disks of all nodes fill up, one after the other, and then there is space again',
-  promise:
+  guarantee:
     'another leads for a leader that is short; before a disk is full, puts are rejected, deletes go on; puts are back within 10000 ms of space',
   nodes: 3,
   needs: ['fillDisk'],
   minOperations: 60,
   args: ['--disk-reserve-bytes', String(128 * MIB)],
-  async play(stage) {
-    const { leader, followers } = await stage.roles();
-    const sinceMs = stage.now;
-    await stage.cluster.fillDisk(leader, 64 * MIB);
-    stage.measureMs('another node led after', await stage.ledByAnother(sinceMs, leader), { atMost: 4_000 });
-    await stage.pass(500);
-    stage.measureMs('longest time without a write', stage.gapSince(sinceMs), { atMost: E_MS });
+  async run(context) {
+    const { leader, followers } = await context.roles();
+    const sinceMs = context.now;
+    await context.cluster.fillDisk(leader, 64 * MIB);
+    context.measureMs('another node led after', await context.timeToOtherLeader(sinceMs, leader), {
+      atMost: 4_000,
+    });
+    await context.sleep(500);
+    context.measureMs('longest time without a write', context.gapSince(sinceMs), { atMost: E_MS });
 
-    for (const node of followers) await stage.cluster.fillDisk(node, 64 * MIB);
-    stage.proveFaults(3);
-    await waitFor('puts are rejected', () => stage.recorded.find(({ code }) => code === 'NO_SPACE'));
-    const fullMs = stage.now;
-    await stage.pass(3_000);
-    const written = stage.recorded.filter(
+    for (const node of followers) await context.cluster.fillDisk(node, 64 * MIB);
+    context.proveFaults(3);
+    await waitFor('puts are rejected', () => context.recorded.find(({ code }) => code === 'NO_SPACE'));
+    const fullMs = context.now;
+    await context.sleep(3_000);
+    const written = context.recorded.filter(
       (each) => each.operation.callMs >= fullMs && isAcknowledgedWrite(each),
     );
-    stage.require('puts acknowledged meanwhile', written.filter(isPut).length, { atMost: 0 });
-    stage.require('other writes', written.length, { atLeast: 1 });
+    context.require('puts acknowledged meanwhile', written.filter(isPut).length, { atMost: 0 });
+    context.require('other writes', written.length, { atLeast: 1 });
 
-    await stage.cluster.heal();
-    const freedMs = stage.now;
+    await context.cluster.heal();
+    const freedMs = context.now;
     const back = await waitFor('puts are acknowledged', () =>
-      stage.recorded.find(
+      context.recorded.find(
         (each) => each.operation.callMs >= freedMs && isAcknowledgedWrite(each) && isPut(each),
       ),
     );
-    stage.measureMs('puts acknowledged again after', back.operation.returnMs - freedMs, { atMost: 10_000 });
-    await stage.pass(500);
+    context.measureMs('puts acknowledged again after', back.operation.returnMs - freedMs, { atMost: 10_000 });
+    await context.sleep(500);
   },
 };
 
@@ -112,67 +114,67 @@ function isPut({ operation }: Recorded): boolean {
 export const syncFails: Scenario = {
   row: 32,
   name: "a sync of the leader's disk fails with EIO",
-  promise: 'the process ends with its exit code and syncs nothing again; served within 1800 ms',
+  guarantee: 'the process ends with its exit code and syncs nothing again; served within 1800 ms',
   nodes: 3,
   needs: ['failSync', 'restart'],
   minOperations: 60,
-  async play(stage) {
-    const { leader } = await stage.roles();
-    const sinceMs = stage.now;
-    await stage.cluster.failSync(leader);
-    await stage.untilDown(leader);
-    stage.proveFaults(1);
-    stage.prove(`${leader.id} ended with ${EXIT_UNHEALTHY}`, (_, { nodes }) =>
+  async run(context) {
+    const { leader } = await context.roles();
+    const sinceMs = context.now;
+    await context.cluster.failSync(leader);
+    await context.untilDown(leader);
+    context.proveFaults(1);
+    context.prove(`${leader.id} ended with ${EXIT_UNHEALTHY}`, (_, { nodes }) =>
       nodes.some(({ id, exitCode }) => id === leader.id && exitCode === EXIT_UNHEALTHY),
     );
-    stage.measureMs('writes resumed after', await stage.servedAfter(sinceMs), { atMost: 3 * E_MS });
-    await stage.pass(1_500);
+    context.measureMs('writes resumed after', await context.timeToService(sinceMs), { atMost: 3 * E_MS });
+    await context.sleep(1_500);
   },
 };
 
 export const syncStalls: Scenario = {
   row: 33,
   name: 'a sync of the leader takes 3000 ms',
-  promise: 'no term has two leaders; another node leads and serves within 2400 ms',
+  guarantee: 'no term has two leaders; another node leads and serves within 2400 ms',
   nodes: 3,
   needs: ['stallSync'],
   minOperations: 40,
-  async play(stage) {
-    const { leader } = await stage.roles();
-    const sinceMs = stage.now;
-    await stage.cluster.stallSync(leader, 3_000);
-    stage.proveFaults(1);
+  async run(context) {
+    const { leader } = await context.roles();
+    const sinceMs = context.now;
+    await context.cluster.stallSync(leader, 3_000);
+    context.proveFaults(1);
     // A leader waits three election timeouts for its disk, and then the others need an election.
-    stage.measureMs('another node led after', await stage.ledByAnother(sinceMs, leader), {
+    context.measureMs('another node led after', await context.timeToOtherLeader(sinceMs, leader), {
       atMost: 4 * E_MS,
     });
-    stage.measureMs('writes resumed after', await stage.servedAfter(sinceMs), { atMost: 4 * E_MS });
-    await stage.pass(3_000);
-    await stage.cluster.heal();
-    await stage.pass(1_000);
+    context.measureMs('writes resumed after', await context.timeToService(sinceMs), { atMost: 4 * E_MS });
+    await context.sleep(3_000);
+    await context.cluster.heal();
+    await context.sleep(1_000);
   },
 };
 
 export const slowFollower: Scenario = {
   row: 34,
   name: 'every sync of one follower takes 100 ms longer',
-  promise: 'nobody waits for it: 99 of 100 writes take at most half as long again; no change of leader',
+  guarantee: 'nobody waits for it: 99 of 100 writes take at most half as long again; no change of leader',
   nodes: 3,
   needs: ['stallSync'],
   minOperations: 100,
-  async play(stage) {
-    const [follower] = stage.some((await stage.roles()).followers, 1);
-    const healthyMs = stage.now;
-    await stage.pass(4_000);
-    const sinceMs = stage.now;
-    await stage.cluster.stallSync(follower, 100);
-    stage.proveFaults(1);
-    await stage.pass(4_000);
-    const before = slowestWrites(stage.recorded, healthyMs, sinceMs);
-    const meanwhile = slowestWrites(stage.recorded, sinceMs, stage.now);
-    stage.measureMs('99th percentile of writes before the fault', before);
-    stage.measureMs('99th percentile of writes during the fault', meanwhile, { atMost: 1.5 * before });
-    stage.measure('leader changes', stage.trace.termsLedAfter(sinceMs), { atMost: 0 });
+  async run(context) {
+    const [follower] = context.take((await context.roles()).followers, 1);
+    const healthyMs = context.now;
+    await context.sleep(4_000);
+    const sinceMs = context.now;
+    await context.cluster.stallSync(follower, 100);
+    context.proveFaults(1);
+    await context.sleep(4_000);
+    const before = slowestWrites(context.recorded, healthyMs, sinceMs);
+    const meanwhile = slowestWrites(context.recorded, sinceMs, context.now);
+    context.measureMs('99th percentile of writes before the fault', before);
+    context.measureMs('99th percentile of writes during the fault', meanwhile, { atMost: 1.5 * before });
+    context.measure('leader changes', context.trace.termsLedAfter(sinceMs), { atMost: 0 });
   },
 };
 
@@ -189,18 +191,18 @@ function slowestWrites(recorded: readonly Recorded[], fromMs: number, toMs: numb
 export const powerCutAll: Scenario = {
   row: 35,
   name: 'a power cut of all nodes: whatever was not synced is gone',
-  promise: 'no acknowledged write lost',
+  guarantee: 'no acknowledged write lost',
   nodes: 3,
   needs: ['powerCut', 'restart'],
   minOperations: 40,
-  async play(stage) {
-    const { nodes } = stage.cluster;
-    await Promise.all(nodes.map((node) => stage.cluster.powerCut(node)));
-    stage.proveFaults(nodes.length);
-    const sinceMs = stage.now;
-    await Promise.all(nodes.map((node) => stage.cluster.restart(node)));
-    stage.measureMs('writes resumed after', await stage.servedAfter(sinceMs), { atMost: 10_000 });
-    await stage.untilMoreOperations(60);
+  async run(context) {
+    const { nodes } = context.cluster;
+    await Promise.all(nodes.map((node) => context.cluster.powerCut(node)));
+    context.proveFaults(nodes.length);
+    const sinceMs = context.now;
+    await Promise.all(nodes.map((node) => context.cluster.restart(node)));
+    context.measureMs('writes resumed after', await context.timeToService(sinceMs), { atMost: 10_000 });
+    await context.untilMoreOperations(60);
   },
 };
 
@@ -211,16 +213,16 @@ export const powerCutAll: Scenario = {
 export const powerCutAfterFakeSyncs: Scenario = {
   ...powerCutAll,
   name: 'the same on disks that only say that they synced',
-  promise: 'acknowledged writes are lost, and the audit says so',
+  guarantee: 'acknowledged writes are lost, and the audit says so',
   needs: ['lieAboutSync', 'powerCut', 'restart'],
-  async play(stage) {
-    const { cluster } = stage;
+  async run(context) {
+    const { cluster } = context;
     const { nodes } = cluster;
     for (const node of nodes) await cluster.lieAboutSync(node);
-    await stage.servedAfter(stage.now);
-    await stage.pass(500);
+    await context.timeToService(context.now);
+    await context.sleep(500);
     await Promise.all(nodes.map((node) => cluster.powerCut(node)));
-    stage.proveFaults(nodes.length);
+    context.proveFaults(nodes.length);
     await Promise.all(nodes.map((node) => cluster.restart(node, { ready: false })));
     const repairing = await waitFor(
       'all nodes serve, or most of them miss what they acknowledged',
@@ -236,6 +238,6 @@ export const powerCutAfterFakeSyncs: Scenario = {
       30_000,
     );
     // If a majority has lost its data, the nodes cannot recover and would wait forever.
-    if (repairing > 0) stage.complain(`${repairing} nodes miss what they acknowledged`);
+    if (repairing > 0) context.addViolation(`${repairing} nodes miss what they acknowledged`);
   },
 };

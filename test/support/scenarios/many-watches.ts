@@ -11,7 +11,7 @@ import type { Recorded } from './recorder.ts';
 import { processesOf } from './operators.ts';
 import { E_MS } from './scenario.ts';
 import type { Scenario } from './scenario.ts';
-import type { Stage } from './stage.ts';
+import type { ScenarioContext } from './scenario-context.ts';
 
 const VALUE_BYTES = 4 * 1024;
 /** All of them are of one client and watch all keys, so the node has to send each change this many times. */
@@ -35,50 +35,50 @@ const TOLD = 200;
 export const stalledWatcher: Scenario = {
   row: 55,
   name: 'a client watches everything, with credit for all of it, and reads nothing',
-  promise:
+  guarantee:
     'other watches receive events as fast as before, and the node needs no more memory than the others',
   nodes: 3,
   needs: [],
   minOperations: 60,
   load: { valueBytes: VALUE_BYTES },
-  async play(stage) {
-    const { followers } = await stage.roles();
-    const [watched, other] = stage.some(followers, 2);
-    const beside = await stage.watchers.at(watched);
+  async run(context) {
+    const { followers } = await context.roles();
+    const [watched, other] = context.take(followers, 2);
+    const beside = await context.watchers.at(watched);
     const heardAt = new Map<number, number>();
     beside.onBatch = (revision) => heardAt.set(revision, performance.now());
-    const baselineMs = stage.now;
-    await stage.pass(BASELINE_MS);
+    const baselineMs = context.now;
+    await context.sleep(BASELINE_MS);
 
-    const before = await Promise.all([memoryOf(stage, watched), memoryOf(stage, other)]);
-    const { revision } = await stage.cluster.status(watched);
-    const stalledMs = stage.now;
+    const before = await Promise.all([memoryOf(context, watched), memoryOf(context, other)]);
+    const { revision } = await context.cluster.status(watched);
+    const stalledMs = context.now;
     using client = await StalledClient.connect(
-      processOf(stage, watched).addresses.client,
+      processOf(context, watched).addresses.client,
       DEAF_WATCHES,
       revision + 1,
     );
     const unreadMib = (): number =>
-      (stage.recorded.filter((each) => isPutSince(each, stalledMs)).length * VALUE_BYTES * DEAF_WATCHES) /
+      (context.recorded.filter((each) => isPutSince(each, stalledMs)).length * VALUE_BYTES * DEAF_WATCHES) /
       MIB;
-    await stage.pass(DEAF_MS);
+    await context.sleep(DEAF_MS);
     await waitFor(
       'enough to be written',
       () => (unreadMib() > 4 * MAX_KEPT_MIB ? true : undefined),
       WAIT_TIMEOUT_MS,
     );
     const { isOpen } = client;
-    stage.prove('its connection was kept', () => isOpen);
-    const after = await Promise.all([memoryOf(stage, watched), memoryOf(stage, other)]);
-    stage.measure('MiB that it did not read', unreadMib());
-    stage.measure('MiB grown beyond the other node', after[0] - before[0] - (after[1] - before[1]), {
+    context.prove('its connection was kept', () => isOpen);
+    const after = await Promise.all([memoryOf(context, watched), memoryOf(context, other)]);
+    context.measure('MiB that it did not read', unreadMib());
+    context.measure('MiB grown beyond the other node', after[0] - before[0] - (after[1] - before[1]), {
       atMost: MAX_KEPT_MIB,
     });
 
-    const baseline = percentile(deliveryDelaysMs(stage, heardAt, baselineMs, stalledMs), 0.99);
-    const deaf = percentile(deliveryDelaysMs(stage, heardAt, stalledMs, stage.now), 0.99);
-    stage.measureMs('99th percentile of the delay of other watches before the fault', baseline);
-    stage.measureMs('99th percentile of the delay of other watches during the fault', deaf, {
+    const baseline = percentile(deliveryDelaysMs(context, heardAt, baselineMs, stalledMs), 0.99);
+    const deaf = percentile(deliveryDelaysMs(context, heardAt, stalledMs, context.now), 0.99);
+    context.measureMs('99th percentile of the delay of other watches before the fault', baseline);
+    context.measureMs('99th percentile of the delay of other watches during the fault', deaf, {
       atMost: SLOWER * baseline,
     });
   },
@@ -87,34 +87,34 @@ export const stalledWatcher: Scenario = {
 export const idleWatchers: Scenario = {
   row: 56,
   name: `${CONNECTIONS} idle connections with ${CONNECTIONS * WATCHES_EACH} watches on one node`,
-  promise: `at most ${MAX_KIB_EACH} KiB each; heartbeats on time, no write waits longer than 600 ms; each hears what is its own`,
+  guarantee: `at most ${MAX_KIB_EACH} KiB each; heartbeats on time, no write waits longer than 600 ms; each hears what is its own`,
   nodes: 3,
   needs: [],
   minOperations: 60,
   maxSeconds: 400,
   args: ['--max-connections', String(CONNECTIONS + 100)],
-  async play(stage) {
-    const { followers } = await stage.roles();
-    const [crowded] = stage.some(followers, 1);
-    const before = await memoryOf(stage, crowded);
-    const { revision } = await stage.cluster.status(crowded);
+  async run(context) {
+    const { followers } = await context.roles();
+    const [crowded] = context.take(followers, 1);
+    const before = await memoryOf(context, crowded);
+    const { revision } = await context.cluster.status(crowded);
     const plan = { connections: CONNECTIONS, watchesEach: WATCHES_EACH, from: revision + 1 };
-    using crowd = await WatcherPool.gather(processOf(stage, crowded).addresses.client, plan);
-    const sinceMs = stage.now;
-    await stage.pass(6_000);
-    const grownMib = (await memoryOf(stage, crowded)) - before;
-    stage.measure('KiB a connection', (grownMib * 1_024) / CONNECTIONS, { atMost: MAX_KIB_EACH });
+    using crowd = await WatcherPool.start(processOf(context, crowded).addresses.client, plan);
+    const sinceMs = context.now;
+    await context.sleep(6_000);
+    const grownMib = (await memoryOf(context, crowded)) - before;
+    context.measure('KiB a connection', (grownMib * 1_024) / CONNECTIONS, { atMost: MAX_KIB_EACH });
 
-    const told = await tellSome(stage);
-    await stage.pass(1_000);
-    const { heard, ended } = await crowd.news();
+    const told = await tellSome(context);
+    await context.sleep(1_000);
+    const { heard, ended } = await crowd.takeReport();
     const wrong = heard.length === told.size && heard.every(([key, at]) => told.get(key) === at);
     if (!wrong)
-      stage.complain(`${told.size} of them were written to, and ${heard.length} have heard something`);
-    if (ended.length > 0) stage.complain(`${ended.length} were given up: ${ended[0]}`);
-    stage.prove('somebody was told', () => heard.length > 0);
-    stage.measureMs('longest time without a write', stage.gapSince(sinceMs), { atMost: E_MS });
-    stage.measure('leader changes', stage.trace.termsLedAfter(sinceMs), { atMost: 0 });
+      context.addViolation(`${told.size} of them were written to, and ${heard.length} have heard something`);
+    if (ended.length > 0) context.addViolation(`${ended.length} were given up: ${ended[0]}`);
+    context.prove('somebody was told', () => heard.length > 0);
+    context.measureMs('longest time without a write', context.gapSince(sinceMs), { atMost: E_MS });
+    context.measure('leader changes', context.trace.termsLedAfter(sinceMs), { atMost: 0 });
   },
 };
 
@@ -125,8 +125,8 @@ function isPutSince(recorded: Recorded, sinceMs: number): boolean {
 }
 
 /** Writes to some of the watched keys, and returns the revision of each. */
-async function tellSome(stage: Stage): Promise<ReadonlyMap<string, number>> {
-  const client = stage.client({ name: 'teller', timeoutMs: 5_000, sessions: true });
+async function tellSome(context: ScenarioContext): Promise<ReadonlyMap<string, number>> {
+  const client = context.client({ name: 'teller', timeoutMs: 5_000, sessions: true });
   const told = new Map<string, number>();
   for (let count = 0; count < TOLD; count += 1) {
     const key = WatcherPool.key((count * 37) % CONNECTIONS, count % WATCHES_EACH);
@@ -142,12 +142,12 @@ async function tellSome(stage: Stage): Promise<ReadonlyMap<string, number>> {
 
 /** The time from the start of each write to the event. */
 function deliveryDelaysMs(
-  stage: Stage,
+  context: ScenarioContext,
   heardAt: ReadonlyMap<number, number>,
   fromMs: number,
   toMs: number,
 ): readonly number[] {
-  return stage.recorded.flatMap(({ operation }) => {
+  return context.recorded.flatMap(({ operation }) => {
     if (operation.type !== 'write' || operation.outcome.type !== 'ok') return [];
     const { output } = operation.outcome;
     const heardMs = output.type === 'put' ? heardAt.get(output.revision) : undefined;
@@ -156,11 +156,11 @@ function deliveryDelaysMs(
   });
 }
 
-function processOf(stage: Stage, node: FaultNode): LocalNode {
-  return processesOf(stage).node(node.id);
+function processOf(context: ScenarioContext, node: FaultNode): LocalNode {
+  return processesOf(context).node(node.id);
 }
 
 /** In MiB. */
-async function memoryOf(stage: Stage, node: FaultNode): Promise<number> {
-  return (await residentBytes(processOf(stage, node).pid)) / MIB;
+async function memoryOf(context: ScenarioContext, node: FaultNode): Promise<number> {
+  return (await residentBytes(processOf(context, node).pid)) / MIB;
 }

@@ -2,7 +2,7 @@
 import { LeaseAudit } from './lease-audit.ts';
 import { E_MS } from './scenario.ts';
 import type { Scenario } from './scenario.ts';
-import type { Stage } from './stage.ts';
+import type { ScenarioContext } from './scenario-context.ts';
 
 const KILLS_IN_THE_LOOP = 6;
 const CRASH_POINTS = 6;
@@ -10,220 +10,220 @@ const CRASH_POINTS = 6;
 export const followerKilled: Scenario = {
   row: 1,
   name: 'kill -9 of a follower',
-  promise: 'no write takes longer than 600 ms',
+  guarantee: 'no write takes longer than 600 ms',
   nodes: 3,
   needs: ['kill9', 'restart'],
   minOperations: 60,
-  async play(stage) {
-    const { followers } = await stage.roles();
-    const [follower] = stage.some(followers, 1);
-    const sinceMs = stage.now;
-    await stage.cluster.kill9(follower);
-    stage.proveKills(1);
-    await stage.pass(1_500);
-    stage.measureMs('longest time without a write', stage.gapSince(sinceMs), { atMost: E_MS });
-    stage.measure('leader changes', stage.trace.termsLedAfter(sinceMs), { atMost: 0 });
-    await stage.cluster.restart(follower);
-    await stage.pass(500);
+  async run(context) {
+    const { followers } = await context.roles();
+    const [follower] = context.take(followers, 1);
+    const sinceMs = context.now;
+    await context.cluster.kill9(follower);
+    context.proveKills(1);
+    await context.sleep(1_500);
+    context.measureMs('longest time without a write', context.gapSince(sinceMs), { atMost: E_MS });
+    context.measure('leader changes', context.trace.termsLedAfter(sinceMs), { atMost: 0 });
+    await context.cluster.restart(follower);
+    await context.sleep(500);
   },
 };
 
 export const leaderKilled: Scenario = {
   row: 2,
   name: 'kill -9 of the leader',
-  promise: 'no acknowledged write lost; served again within 1800 ms',
+  guarantee: 'no acknowledged write lost; served again within 1800 ms',
   nodes: 3,
   needs: ['kill9', 'restart'],
   minOperations: 60,
-  async play(stage) {
-    const { leader } = await stage.roles();
-    const sinceMs = stage.now;
-    await stage.cluster.kill9(leader);
-    stage.proveKills(1);
-    stage.measureMs('writes resumed after', await stage.servedAfter(sinceMs), { atMost: 3 * E_MS });
-    await stage.pass(500);
-    await stage.cluster.restart(leader);
-    await stage.pass(500);
+  async run(context) {
+    const { leader } = await context.roles();
+    const sinceMs = context.now;
+    await context.cluster.kill9(leader);
+    context.proveKills(1);
+    context.measureMs('writes resumed after', await context.timeToService(sinceMs), { atMost: 3 * E_MS });
+    await context.sleep(500);
+    await context.cluster.restart(leader);
+    await context.sleep(500);
   },
 };
 
 export const allKilled: Scenario = {
   row: 3,
   name: 'kill -9 of all, and a restart',
-  promise: 'no acknowledged write lost; ready within 5000 ms of the last start',
+  guarantee: 'no acknowledged write lost; ready within 5000 ms of the last start',
   nodes: 3,
   needs: ['kill9', 'restart'],
   minOperations: 40,
-  async play(stage) {
-    const { nodes } = stage.cluster;
-    await Promise.all(nodes.map((node) => stage.cluster.kill9(node)));
-    stage.proveKills(nodes.length);
-    const sinceMs = stage.now;
-    await Promise.all(nodes.map((node) => stage.cluster.restart(node)));
-    stage.measureMs('writes resumed after', await stage.servedAfter(sinceMs), { atMost: 5_000 });
-    await stage.untilMoreOperations(60);
+  async run(context) {
+    const { nodes } = context.cluster;
+    await Promise.all(nodes.map((node) => context.cluster.kill9(node)));
+    context.proveKills(nodes.length);
+    const sinceMs = context.now;
+    await Promise.all(nodes.map((node) => context.cluster.restart(node)));
+    context.measureMs('writes resumed after', await context.timeToService(sinceMs), { atMost: 5_000 });
+    await context.untilMoreOperations(60);
   },
 };
 
 export const crashedAtEachSync: Scenario = {
   row: 4,
   name: 'a crash right before and right after a sync, again and again',
-  promise: 'every restart succeeds, and no acknowledged write is lost',
+  guarantee: 'every restart succeeds, and no acknowledged write is lost',
   nodes: 3,
   needs: ['crashAtSync', 'restart'],
   minOperations: 80,
-  async play(stage) {
-    const { nodes } = stage.cluster;
+  async run(context) {
+    const { nodes } = context.cluster;
     for (let point = 1; point <= CRASH_POINTS; point += 1) {
-      const [victim] = stage.some([...nodes.slice(point % nodes.length), ...nodes], 1);
-      await stage.cluster.crashAtSync(victim, point, point % 2 === 0 ? 'after' : 'before');
-      await stage.untilDown(victim);
-      await stage.cluster.restart(victim);
+      const [victim] = context.take([...nodes.slice(point % nodes.length), ...nodes], 1);
+      await context.cluster.crashAtSync(victim, point, point % 2 === 0 ? 'after' : 'before');
+      await context.untilDown(victim);
+      await context.cluster.restart(victim);
     }
-    stage.prove(`${CRASH_POINTS} crashes at a sync`, (before, after) => {
+    context.prove(`${CRASH_POINTS} crashes at a sync`, (before, after) => {
       const starts = (proof: typeof before): number =>
         proof.nodes.reduce((sum, node) => sum + node.starts, 0);
       const kills = (proof: typeof before): number => proof.nodes.reduce((sum, node) => sum + node.kills, 0);
       return starts(after) - starts(before) === CRASH_POINTS && kills(after) === kills(before);
     });
-    await stage.pass(300);
+    await context.sleep(300);
   },
 };
 
 export const crashLoop: Scenario = {
   row: 5,
   name: `a node that crashes ${KILLS_IN_THE_LOOP} times in a row`,
-  promise: 'at most one new term per crash, and no interruption longer than 1800 ms',
+  guarantee: 'at most one new term per crash, and no interruption longer than 1800 ms',
   nodes: 3,
   needs: ['kill9', 'restart'],
   minOperations: 120,
-  async play(stage) {
-    const { leader } = await stage.roles();
-    const termBefore = (await stage.cluster.status(leader)).term;
-    const sinceMs = stage.now;
+  async run(context) {
+    const { leader } = await context.roles();
+    const termBefore = (await context.cluster.status(leader)).term;
+    const sinceMs = context.now;
     for (let kill = 0; kill < KILLS_IN_THE_LOOP; kill += 1) {
-      await stage.cluster.kill9(leader);
-      await stage.cluster.restart(leader);
+      await context.cluster.kill9(leader);
+      await context.cluster.restart(leader);
     }
-    stage.proveKills(KILLS_IN_THE_LOOP);
-    const { leader: last } = await stage.roles();
-    const { term } = await stage.cluster.status(last);
-    stage.measure('terms', term - termBefore, { atMost: KILLS_IN_THE_LOOP });
-    stage.measureMs('longest time without a write', stage.gapSince(sinceMs), { atMost: 3 * E_MS });
+    context.proveKills(KILLS_IN_THE_LOOP);
+    const { leader: last } = await context.roles();
+    const { term } = await context.cluster.status(last);
+    context.measure('terms', term - termBefore, { atMost: KILLS_IN_THE_LOOP });
+    context.measureMs('longest time without a write', context.gapSince(sinceMs), { atMost: 3 * E_MS });
   },
 };
 
 export const rollingRestart: Scenario = {
   row: 51,
   name: 'a rolling restart: each node in turn is stopped and started again',
-  promise: 'no call of a client with a session fails, and no write takes longer than 500 ms',
+  guarantee: 'no call of a client with a session fails, and no write takes longer than 500 ms',
   nodes: 3,
   needs: ['stop', 'restart'],
   minOperations: 60,
-  async play(stage) {
-    const sinceMs = stage.now;
-    const before = stage.recorded.length;
-    for (const node of stage.cluster.nodes) {
-      await stage.cluster.stop(node);
-      await stage.cluster.restart(node);
+  async run(context) {
+    const sinceMs = context.now;
+    const before = context.recorded.length;
+    for (const node of context.cluster.nodes) {
+      await context.cluster.stop(node);
+      await context.cluster.restart(node);
     }
-    stage.prove('all nodes were started again', (proof, after) =>
+    context.prove('all nodes were started again', (proof, after) =>
       after.nodes.every(
         ({ id, starts }) => starts > (proof.nodes.find((each) => each.id === id)?.starts ?? 0),
       ),
     );
-    const failed = stage.recorded
+    const failed = context.recorded
       .slice(before)
       .filter(({ pinnedTo, code }) => pinnedTo === null && code !== null);
-    stage.require('failed calls', failed.length, { atMost: 0 });
-    stage.measureMs('longest time without a write', stage.gapSince(sinceMs), { atMost: 500 });
+    context.require('failed calls', failed.length, { atMost: 0 });
+    context.measureMs('longest time without a write', context.gapSince(sinceMs), { atMost: 500 });
   },
 };
 
 export const leaderPaused: Scenario = {
   row: 6,
   name: 'the leader is paused for 1000 ms, then the next one for 5000 ms, while leases are held',
-  promise: 'the old leader serves no stale read and ends no lease; another node leads within 1200 ms',
+  guarantee: 'the old leader serves no stale read and ends no lease; another node leads within 1200 ms',
   nodes: 3,
   needs: ['pause', 'resume'],
   minOperations: 60,
-  play: async (stage) => await pauseLeaders(stage, [1_000, 5_000]),
+  run: async (context) => await pauseLeaders(context, [1_000, 5_000]),
 };
 
 export const leaderPausedLong: Scenario = {
   row: 6,
   name: 'the leader is paused for 60000 ms, while leases are held',
-  promise: 'the old leader serves no stale read and ends no lease; another node leads within 1200 ms',
+  guarantee: 'the old leader serves no stale read and ends no lease; another node leads within 1200 ms',
   nodes: 3,
   needs: ['pause', 'resume'],
   minOperations: 600,
   maxSeconds: 300,
-  play: async (stage) => await pauseLeaders(stage, [60_000]),
+  run: async (context) => await pauseLeaders(context, [60_000]),
 };
 
-async function pauseLeaders(stage: Stage, pausesMs: readonly number[]): Promise<void> {
-  const audit = await LeaseAudit.begin(stage, { holders: 6 });
+async function pauseLeaders(context: ScenarioContext, pausesMs: readonly number[]): Promise<void> {
+  const audit = await LeaseAudit.begin(context, { holders: 6 });
   for (const pauseMs of pausesMs) {
-    const { leader } = await stage.roles();
-    const sinceMs = stage.now;
+    const { leader } = await context.roles();
+    const sinceMs = context.now;
     audit.failover();
-    await stage.cluster.pause(leader);
-    stage.measureMs('another node led after', await stage.ledByAnother(sinceMs, leader), {
+    await context.cluster.pause(leader);
+    context.measureMs('another node led after', await context.timeToOtherLeader(sinceMs, leader), {
       atMost: 2 * E_MS,
     });
-    stage.measureMs('writes resumed after', await stage.servedAfter(sinceMs), { atMost: 3 * E_MS });
-    await stage.pass(pauseMs - (stage.now - sinceMs));
-    await stage.cluster.resume(leader);
-    await stage.pass(1_000);
+    context.measureMs('writes resumed after', await context.timeToService(sinceMs), { atMost: 3 * E_MS });
+    await context.sleep(pauseMs - (context.now - sinceMs));
+    await context.cluster.resume(leader);
+    await context.sleep(1_000);
   }
-  stage.provePauses(pausesMs.length);
+  context.provePauses(pausesMs.length);
   await audit.end(6);
 }
 
 export const majorityPaused: Scenario = {
   row: 7,
   name: 'two of three nodes are paused for 2500 ms',
-  promise: 'no acknowledgements without a majority; service within 1200 ms of the resume',
+  guarantee: 'no acknowledgements without a majority; service within 1200 ms of the resume',
   nodes: 3,
   needs: ['pause', 'resume'],
   minOperations: 40,
-  async play(stage) {
-    const { followers } = await stage.roles();
-    await Promise.all(followers.map((node) => stage.cluster.pause(node)));
-    stage.provePauses(followers.length);
-    const fromMs = stage.now;
-    await stage.pass(2_500);
-    requireSilence(stage, fromMs, stage.now);
-    const sinceMs = stage.now;
-    await Promise.all(followers.map((node) => stage.cluster.resume(node)));
-    stage.measureMs('writes resumed after', await stage.servedAfter(sinceMs), { atMost: 2 * E_MS });
-    await stage.pass(500);
+  async run(context) {
+    const { followers } = await context.roles();
+    await Promise.all(followers.map((node) => context.cluster.pause(node)));
+    context.provePauses(followers.length);
+    const fromMs = context.now;
+    await context.sleep(2_500);
+    requireSilence(context, fromMs, context.now);
+    const sinceMs = context.now;
+    await Promise.all(followers.map((node) => context.cluster.resume(node)));
+    context.measureMs('writes resumed after', await context.timeToService(sinceMs), { atMost: 2 * E_MS });
+    await context.sleep(500);
   },
 };
 
 export const leaderBusy: Scenario = {
   row: 8,
   name: "the leader's event loop is busy for 2000 ms",
-  promise:
+  guarantee:
     'no stale read, because it confirms its quorum before it answers again; another node leads within 1200 ms',
   nodes: 3,
   needs: ['busyLoop'],
   minOperations: 60,
-  async play(stage) {
-    const { leader } = await stage.roles();
-    const sinceMs = stage.now;
-    await stage.cluster.busyLoop(leader, 2_000);
-    stage.proveFaults(1);
-    stage.measureMs('another node led after', await stage.ledByAnother(sinceMs, leader), {
+  async run(context) {
+    const { leader } = await context.roles();
+    const sinceMs = context.now;
+    await context.cluster.busyLoop(leader, 2_000);
+    context.proveFaults(1);
+    context.measureMs('another node led after', await context.timeToOtherLeader(sinceMs, leader), {
       atMost: 2 * E_MS,
     });
-    stage.measureMs('writes resumed after', await stage.servedAfter(sinceMs), { atMost: 3 * E_MS });
-    await stage.pass(3_000 - (stage.now - sinceMs));
+    context.measureMs('writes resumed after', await context.timeToService(sinceMs), { atMost: 3 * E_MS });
+    await context.sleep(3_000 - (context.now - sinceMs));
   },
 };
 
 /** Requires that no operation was both called and answered while there was no majority. */
-function requireSilence(stage: Stage, fromMs: number, toMs: number): void {
-  const served = stage.answeredWithin(fromMs, toMs);
-  if (served > 0) stage.complain(`${served} operations were served without a majority`);
+function requireSilence(context: ScenarioContext, fromMs: number, toMs: number): void {
+  const served = context.answeredWithin(fromMs, toMs);
+  if (served > 0) context.addViolation(`${served} operations were served without a majority`);
 }

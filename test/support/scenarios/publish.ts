@@ -72,12 +72,12 @@ function summary(kind: ClusterKind, { playable, results }: Published): string {
 }
 
 function verdictRow({ scenario, unableOn }: RunnableRow, results: Results): string {
-  const { row, nodes, name, promise } = scenario;
+  const { row, nodes, name, guarantee } = scenario;
   const verdicts = CLUSTERS.map((kind) => {
     const why = unableOn[kind];
     return why === undefined ? verdictOf(results[nameOf(scenario)]?.[kind]) : `cannot: ${why}`;
   });
-  return line([row, nodes, name, promise, ...verdicts]);
+  return line([row, nodes, name, guarantee, ...verdicts]);
 }
 
 function verdictOf(result: Result | undefined): string {

@@ -1,6 +1,7 @@
 /**
- * The history of a run, with one clock. Each operation is added before it is sent, with an unknown result, and is
- * updated when its response arrives. So a recorder that ends early has not lost any operation that may have taken effect.
+ * Records the history of a run on a single clock. Each operation is added with an unknown outcome before it
+ * is sent, and updated when its response arrives. The history therefore contains every operation that may
+ * have taken effect, even if the run ends early.
  */
 import type {
   Operation,
@@ -24,7 +25,7 @@ export type RecordedRequest =
       readonly minRevision: Revision;
     };
 
-/** Data for the liveness checks, in addition to the history. */
+/** An operation of the history, with the additional data that the liveness checks need. */
 export interface Recorded {
   readonly operation: ClientOperation;
   /** The node to which the request was restricted, or null if the client chose the node. */
@@ -43,20 +44,20 @@ export type RecordedResponse =
 export class Recorder {
   readonly #recorded: Recorded[] = [];
 
-  begin(client: string, pinnedTo: string | null, asked: RecordedRequest): number {
+  begin(client: string, pinnedTo: string | null, request: RecordedRequest): number {
     const callId = this.#recorded.length;
     const interval = { client, callId, callMs: performance.now(), returnMs: Infinity };
-    const operation: ClientOperation = { ...interval, ...asked, outcome: { type: 'unknown' } };
+    const operation: ClientOperation = { ...interval, ...request, outcome: { type: 'unknown' } };
     this.#recorded.push({ operation, pinnedTo, settledMs: null, code: null });
     return callId;
   }
 
-  end(callId: number, heard: RecordedResponse): void {
+  end(callId: number, response: RecordedResponse): void {
     const now = performance.now();
     const begun = this.#recorded[callId];
     if (begun === undefined) throw new Error(`call ${callId} never began`);
-    const operation = settled(begun.operation, heard, now);
-    const code = heard.type === 'error' ? heard.code : null;
+    const operation = settled(begun.operation, response, now);
+    const code = response.type === 'error' ? response.code : null;
     this.#recorded[callId] = { ...begun, operation, settledMs: now, code };
   }
 
@@ -81,19 +82,19 @@ export function isAcknowledgedWrite({ operation }: Recorded): boolean {
   );
 }
 
-function settled(operation: ClientOperation, heard: RecordedResponse, now: number): ClientOperation {
-  if (heard.type === 'error') {
+function settled(operation: ClientOperation, response: RecordedResponse, now: number): ClientOperation {
+  if (response.type === 'error') {
     // A failed read has not seen or changed anything, whatever its error says.
-    const harmless = heard.applied === 'no' || operation.type === 'read';
+    const harmless = response.applied === 'no' || operation.type === 'read';
     return harmless ? { ...operation, returnMs: now, outcome: { type: 'failed' } } : operation;
   }
-  if (operation.type === 'write' && heard.type === 'writeResponse') {
-    const outcome: RecordedOutcome<OperationResponse> = { type: 'ok', output: heard.response };
+  if (operation.type === 'write' && response.type === 'writeResponse') {
+    const outcome: RecordedOutcome<OperationResponse> = { type: 'ok', output: response.response };
     return { ...operation, returnMs: now, outcome };
   }
-  if (operation.type === 'read' && heard.type === 'readResponse') {
-    const outcome: RecordedOutcome<RecordedReadResponse> = { type: 'ok', output: heard.response };
+  if (operation.type === 'read' && response.type === 'readResponse') {
+    const outcome: RecordedOutcome<RecordedReadResponse> = { type: 'ok', output: response.response };
     return { ...operation, returnMs: now, outcome };
   }
-  throw new Error(`a ${operation.type} received a response of type ${heard.type}`);
+  throw new Error(`a ${operation.type} received a response of type ${response.type}`);
 }

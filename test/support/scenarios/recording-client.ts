@@ -58,10 +58,11 @@ export class RecordingClient {
   async ask(asked: RecordedRequest): Promise<RecordedResponse> {
     const { name, pinnedTo } = this.#options;
     const callId = this.#recorder.begin(`${name}.${this.#lives}`, pinnedTo?.id ?? null, asked);
-    const heard = await this.#hear(asked);
-    this.#recorder.end(callId, heard);
-    if (heard.type === 'error' && heard.applied === 'unknown' && asked.type === 'write') this.#lives += 1;
-    return heard;
+    const response = await this.#hear(asked);
+    this.#recorder.end(callId, response);
+    if (response.type === 'error' && response.applied === 'unknown' && asked.type === 'write')
+      this.#lives += 1;
+    return response;
   }
 
   async close(): Promise<void> {

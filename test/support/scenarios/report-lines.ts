@@ -1,6 +1,6 @@
 /** Formats a report as a few lines of text. */
-import { faultsIn, type Measure, type Report } from './scenario.ts';
-import { LATE_STEPS } from './stage.ts';
+import { failuresIn, type Measure, type Report } from './scenario.ts';
+import { LATE_STEPS } from './scenario-context.ts';
 
 export function reportLines(report: Report): string {
   const { scenario, operations, acknowledged, rejected, unknown, seconds } = report;
@@ -10,12 +10,12 @@ export function reportLines(report: Report): string {
   const lateMs = Math.round(report.machineLateMs);
   const late = `  timers of this machine were up to ${lateMs} ms late, so each time limit is extended by ${LATE_STEPS * lateMs} ms`;
   const measures = report.measures.map((measure) => `  ${measureText(measure)}`);
-  const complaints = faultsIn(report).map((complaint) => `  ✗ ${complaint}`);
-  return [head, counts, service, ...measures, late, ...complaints].join('\n    ');
+  const violations = failuresIn(report).map((violation) => `  ✗ ${violation}`);
+  return [head, counts, service, ...measures, late, ...violations].join('\n    ');
 }
 
-function verdictOf({ complaints, misses }: Report): string {
-  if (complaints.length > 0) return 'FAILED';
+function verdictOf({ violations, misses }: Report): string {
+  if (violations.length > 0) return 'FAILED';
   return misses.length > 0 ? 'safe, but missed a limit' : 'the guarantee held';
 }
 

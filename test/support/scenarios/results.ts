@@ -4,7 +4,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { cpus, release } from 'node:os';
 
 import { measureText } from './report-lines.ts';
-import { faultsIn, type Report } from './scenario.ts';
+import { failuresIn, type Report } from './scenario.ts';
 
 export const CLUSTERS = ['processes', 'containers'] as const;
 export type ClusterKind = (typeof CLUSTERS)[number];
@@ -19,7 +19,7 @@ export interface Result {
   readonly longestGapMs: number;
   readonly machineLateMs: number;
   readonly seen: readonly string[];
-  /** The first line of each complaint. If there is none, the run passed. */
+  /** The first line of each violation and missed bound. Empty if the run passed. */
   readonly complaints: readonly string[];
 }
 
@@ -59,7 +59,7 @@ function resultOf(report: Report, trials: readonly Report[]): Result {
     longestGapMs: Math.round(report.longestGapMs),
     machineLateMs: Math.round(report.machineLateMs),
     seen: [...report.measures.map(measureText), ...repeated],
-    complaints: faultsIn(report).map((complaint) => complaint.split('\n')[0] ?? ''),
+    complaints: failuresIn(report).map((failure) => failure.split('\n')[0] ?? ''),
   };
 }
 

@@ -8,22 +8,22 @@ import { LeaderTrace } from './leader-trace.ts';
 import { auditLogs, readStoredLog } from './log-audit.ts';
 import type { StoredLog } from './log-audit.ts';
 import { isAcknowledgedWrite, Recorder } from './recorder.ts';
-import { faultsIn } from './scenario.ts';
+import { failuresIn } from './scenario.ts';
 import type { Report, Scenario, Skipped, StartCluster } from './scenario.ts';
 import { longestGapMs } from './service.ts';
-import { Stage } from './stage.ts';
+import { ScenarioContext } from './scenario-context.ts';
 import { verifyHistory } from './verdict.ts';
 import { Watchers } from './watchers.ts';
 import { USUAL_LOAD, Workload } from './workload.ts';
 
 /** Time for the clients to find the leader and to write some data. */
 const WARM_UP_MS = 600;
-const LEVEL_TIMEOUT_MS = 20_000;
+const CATCH_UP_TIMEOUT_MS = 20_000;
 
 export interface RunOptions {
   /** Whether the logs and the history are kept when the run fails. @default true */
   readonly evidence?: boolean;
-  /** If the play makes a complaint that matches, the run ends without checking the nodes and their logs. */
+  /** If the scenario reports a matching violation, the run ends without checking the nodes and their logs. */
   readonly endAfter?: RegExp;
 }
 
@@ -36,7 +36,7 @@ export async function runScenario(
   const ownDisks = scenario.needs.includes('fillDisk');
   const { nodes, args = [], secured = false } = scenario;
   await using cluster = await start({ nodes, args, ownDisks, secured });
-  const why = unableTo(scenario, cluster);
+  const why = reasonToSkip(scenario, cluster);
   if (why !== null) return { type: 'skipped', why };
   const load = { ...USUAL_LOAD, ...scenario.load };
   const recorder = new Recorder();
@@ -44,43 +44,50 @@ export async function runScenario(
   const watchers = await Watchers.begin(cluster, scenario.watched ?? true);
   const workload = new Workload(cluster, recorder, load);
   const lateness = new TimerLag();
-  const stage = new Stage({ cluster, recorder, trace, watchers, lateness, timeoutMs: load.timeoutMs });
-  const complaints: string[] = [];
+  const context = new ScenarioContext({
+    cluster,
+    recorder,
+    trace,
+    watchers,
+    lateness,
+    timeoutMs: load.timeoutMs,
+  });
+  const violations: string[] = [];
   try {
-    await stage.pass(WARM_UP_MS);
+    await context.sleep(WARM_UP_MS);
     const before = await cluster.proof();
-    await scenario.play(stage);
-    complaints.push(...didNotHappen(stage, before, await cluster.proof()));
+    await scenario.run(context);
+    violations.push(...didNotHappen(context, before, await cluster.proof()));
   } catch (error) {
-    complaints.push(`the scenario ended early: ${messageOf(error)}`);
+    violations.push(`the scenario ended early: ${messageOf(error)}`);
   } finally {
     await cluster.heal();
     await workload.stop();
     lateness.stop();
   }
-  complaints.push(...stage.complaints);
-  if (endAfter !== undefined && complaints.some((each) => endAfter.test(each))) await trace.stop();
-  else complaints.push(...(await verifyFinalState(cluster, recorder, trace, watchers)));
-  const report = describeRun({ scenario, stage, recorder, trace, lateness, complaints, startedAt });
-  if (evidence && faultsIn(report).length > 0) await keepEvidence(report, cluster, recorder, trace);
+  violations.push(...context.violations);
+  if (endAfter !== undefined && violations.some((each) => endAfter.test(each))) await trace.stop();
+  else violations.push(...(await verifyFinalState(cluster, recorder, trace, watchers)));
+  const report = describeRun({ scenario, context, recorder, trace, lateness, violations, startedAt });
+  if (evidence && failuresIn(report).length > 0) await keepEvidence(report, cluster, recorder, trace);
   return report;
 }
 
-function unableTo({ needs }: Scenario, { capabilities }: FaultableCluster): string | null {
+function reasonToSkip({ needs }: Scenario, { capabilities }: FaultableCluster): string | null {
   for (const fault of needs) {
     const capability = capabilities[fault];
-    if (!capability.able) return `${fault}: ${capability.why}`;
+    if (!capability.isSupported) return `${fault}: ${capability.why}`;
   }
   return null;
 }
 
 function didNotHappen(
-  stage: Stage,
+  context: ScenarioContext,
   before: Awaited<ReturnType<FaultableCluster['proof']>>,
   after: Awaited<ReturnType<FaultableCluster['proof']>>,
 ): readonly string[] {
-  if (stage.happenings.length === 0) return ['the scenario proves no fault'];
-  return stage.happenings
+  if (context.expectedEffects.length === 0) return ['the scenario proves no fault'];
+  return context.expectedEffects
     .filter(({ happened }) => !happened(before, after))
     .map(({ what }) => `the fault did not happen: ${what}`);
 }
@@ -92,14 +99,14 @@ async function verifyFinalState(
   trace: LeaderTrace,
   watchers: Watchers,
 ): Promise<readonly string[]> {
-  const complaints: string[] = [];
+  const violations: string[] = [];
   try {
     const down = (await cluster.proof()).nodes.filter(({ state }) => state === 'down').map(({ id }) => id);
     for (const node of cluster.nodes) if (down.includes(node.id)) await cluster.restart(node);
-    const statuses = await level(cluster);
+    const statuses = await waitForCatchUp(cluster);
     await trace.stop();
     const digests = new Set(statuses.map(({ digest }) => digest));
-    if (digests.size > 1) complaints.push(`digests differ: ${statuses.map(stateOf).join('; ')}`);
+    if (digests.size > 1) violations.push(`digests differ: ${statuses.map(stateOf).join('; ')}`);
     await watchers.end(Math.max(...statuses.map(({ revision }) => revision)));
     const logs: StoredLog[] = [];
     for (const node of cluster.nodes) {
@@ -108,29 +115,29 @@ async function verifyFinalState(
     }
     const committed = Math.max(...statuses.map(({ commitIndex }) => commitIndex));
     const audit = auditLogs(logs, committed, cluster.nodes.length);
-    complaints.push(...audit.complaints, ...verifyHistory(recorder.history(), audit.log));
-    complaints.push(...watchers.complaints(audit.log));
+    violations.push(...audit.violations, ...verifyHistory(recorder.history(), audit.log));
+    violations.push(...watchers.violations(audit.log));
   } catch (error) {
-    complaints.push(`no verdict: ${messageOf(error)}`);
+    violations.push(`no verdict: ${messageOf(error)}`);
   } finally {
     await trace.stop();
   }
-  return [...complaints, ...trace.complaints];
+  return [...violations, ...trace.violations];
 }
 
 /** Does not wait for equal digests, because nodes that differ at the same index never become equal again. */
-async function level(cluster: FaultableCluster): Promise<readonly Status[]> {
+async function waitForCatchUp(cluster: FaultableCluster): Promise<readonly Status[]> {
   return await waitFor(
     'all nodes at the same applied index, with a leader',
     async () => {
       const statuses = await Promise.all(cluster.nodes.map((node) => cluster.status(node)));
       const commit = Math.max(...statuses.map(({ commitIndex }) => commitIndex));
-      const isLevel = statuses.every(
+      const isCaughtUp = statuses.every(
         ({ appliedIndex, leader }) => appliedIndex === commit && leader !== null,
       );
-      return isLevel ? statuses : undefined;
+      return isCaughtUp ? statuses : undefined;
     },
-    LEVEL_TIMEOUT_MS,
+    CATCH_UP_TIMEOUT_MS,
   );
 }
 
@@ -140,15 +147,15 @@ function stateOf({ id, appliedIndex, revision, digest }: Status): string {
 
 interface Run {
   readonly scenario: Scenario;
-  readonly stage: Stage;
+  readonly context: ScenarioContext;
   readonly recorder: Recorder;
   readonly trace: LeaderTrace;
   readonly lateness: TimerLag;
-  readonly complaints: readonly string[];
+  readonly violations: readonly string[];
   readonly startedAt: number;
 }
 
-function describeRun({ scenario, stage, recorder, trace, lateness, complaints, startedAt }: Run): Report {
+function describeRun({ scenario, context, recorder, trace, lateness, violations, startedAt }: Run): Report {
   const operations = recorder.recorded.length;
   const outcomes = recorder.recorded.map(({ operation }) => operation.outcome.type);
   const count = (type: string): number => outcomes.filter((each) => each === type).length;
@@ -160,7 +167,7 @@ function describeRun({ scenario, stage, recorder, trace, lateness, complaints, s
   const endedAt = acknowledged.length === 0 ? 0 : Math.max(...acknowledged);
   const tooFew = few ? [`${operations} operations, expected at least ${scenario.minOperations}`] : [];
   return {
-    type: 'played',
+    type: 'completed',
     scenario,
     operations,
     acknowledged: count('ok'),
@@ -169,9 +176,9 @@ function describeRun({ scenario, stage, recorder, trace, lateness, complaints, s
     longestGapMs: served === undefined ? 0 : longestGapMs(recorder.recorded, served, endedAt),
     leaderChanges: Math.max(0, trace.termsLedAfter(0) - 1),
     machineLateMs: lateness.worstMs,
-    measures: stage.measures,
-    complaints,
-    misses: [...stage.misses, ...tooFew],
+    measures: context.measures,
+    violations,
+    misses: [...context.misses, ...tooFew],
     seconds: (performance.now() - startedAt) / 1_000,
   };
 }

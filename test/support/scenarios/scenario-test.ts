@@ -11,23 +11,23 @@ interface ScenarioTest extends Pick<TestOptions, 'tags'> {
   readonly onReport?: (report: Report) => void;
 }
 
-/** Defines the test of a scenario. A complaint fails it at once; missed bounds are checked over trials. */
+/** Defines the test of a scenario. A violation fails it at once; missed bounds are checked over trials. */
 export function testScenario(
   scenario: Scenario,
   start: StartCluster,
   { onReport, ...options }: ScenarioTest = {},
 ): void {
-  const { name, promise, maxSeconds } = scenario;
+  const { name, guarantee, maxSeconds } = scenario;
   const limit = maxSeconds === undefined ? {} : { timeout: maxSeconds * 1_000 };
   testOverTrials(
-    `Fault: ${name}. Guarantee: ${promise}`,
+    `Fault: ${name}. Guarantee: ${guarantee}`,
     { ...options, ...limit },
     async (bound, context) => {
       const report = await runScenario(scenario, start);
       if (report.type === 'skipped') return context.skip(report.why);
       onReport?.(report);
       print(reportLines(report));
-      expect(report.complaints, reportLines(report)).toEqual([]);
+      expect(report.violations, reportLines(report)).toEqual([]);
       for (const miss of report.misses) bound(() => expect.fail(miss));
     },
   );

@@ -1,6 +1,6 @@
 /** The types of scenarios and of their reports. */
 import type { FaultableCluster, FaultName } from '../faults/faultable-cluster.ts';
-import type { Stage } from './stage.ts';
+import type { ScenarioContext } from './scenario-context.ts';
 import type { WorkloadOptions } from './workload.ts';
 
 export interface Scenario {
@@ -8,7 +8,7 @@ export interface Scenario {
   readonly row: number;
   readonly name: string;
   /** One sentence for the published table. */
-  readonly promise: string;
+  readonly guarantee: string;
   readonly nodes: 3 | 5;
   readonly needs: readonly FaultName[];
   /** A run with fewer operations misses a bound on throughput. */
@@ -25,7 +25,7 @@ export interface Scenario {
   readonly args?: readonly string[];
   /** Whether the nodes use TLS. @default false */
   readonly secured?: boolean;
-  readonly play: (stage: Stage) => Promise<void>;
+  readonly run: (context: ScenarioContext) => Promise<void>;
 }
 
 export interface ClusterPlan {
@@ -53,7 +53,7 @@ export interface Skipped {
 }
 
 export interface Report {
-  readonly type: 'played';
+  readonly type: 'completed';
   readonly scenario: Scenario;
   readonly operations: number;
   readonly acknowledged: number;
@@ -63,19 +63,22 @@ export interface Report {
   readonly longestGapMs: number;
   /** The number of terms with a leader, without the first one. */
   readonly leaderChanges: number;
-  /** The longest delay of a timer on this machine. Limits in milliseconds are extended by a part of it (stage.ts). */
+  /**
+   * The longest delay of a timer on this machine. Upper bounds in milliseconds are raised by `LATE_STEPS`
+   * times this value (scenario-context.ts).
+   */
   readonly machineLateMs: number;
   readonly measures: readonly Measure[];
   /** One sentence for each violation of safety or progress. A single one fails the test. */
-  readonly complaints: readonly string[];
+  readonly violations: readonly string[];
   /** One sentence for each missed bound on time, throughput or a count. See ../trials/trials.ts. */
   readonly misses: readonly string[];
   readonly seconds: number;
 }
 
-/** Returns the complaints and the missed bounds of a run. */
-export function faultsIn({ complaints, misses }: Report): readonly string[] {
-  return [...complaints, ...misses];
+/** Returns the violations and the missed bounds of a run. */
+export function failuresIn({ violations, misses }: Report): readonly string[] {
+  return [...violations, ...misses];
 }
 
 /** The default upper limit of the election timeout. Most time limits of the fault matrix are multiples of it. */

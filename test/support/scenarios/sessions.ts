@@ -5,7 +5,7 @@
 import { ResponseDropper } from '../faults/response-dropper.ts';
 import { E_MS } from './scenario.ts';
 import type { Scenario } from './scenario.ts';
-import type { Stage } from './stage.ts';
+import type { ScenarioContext } from './scenario-context.ts';
 
 const KEY = new TextEncoder().encode('audit/exactly-once');
 const LOST_PERCENT = 30;
@@ -30,34 +30,34 @@ export function exactlyOnce(increments: number): Scenario {
   return {
     row: 63,
     name: `${increments} increments while ${LOST_PERCENT} % of the responses are lost and the leader is killed every 5000 ms`,
-    promise: 'each takes effect once, and none has an unknown result',
+    guarantee: 'each takes effect once, and none has an unknown result',
     nodes: 3,
     needs: ['kill9', 'restart'],
     minOperations: increments,
     maxSeconds: maxSeconds + SECONDS_BESIDE,
     load: { roaming: 1 },
-    async play(stage) {
-      await using dropper = await ResponseDropper.before(stage.cluster.nodes, LOST_PERCENT);
+    async run(context) {
+      await using dropper = await ResponseDropper.before(context.cluster.nodes, LOST_PERCENT);
       let ended = false;
       const account = { taken: 0, applied: 0, unknown: 0 };
-      const killing = killLeaders(stage, () => ended);
+      const killing = killLeaders(context, () => ended);
       const lanes = Array.from({ length: CLIENTS }, async (_, lane) => {
-        const client = stage.client({
+        const client = context.client({
           name: `audit-${lane}`,
           by: dropper.addresses,
           timeoutMs: TIMEOUT_MS,
           sessions: true,
           resolves: true,
         });
-        const untilMs = stage.now + maxSeconds * 1_000;
-        while (account.taken < increments && stage.now < untilMs) {
+        const untilMs = context.now + maxSeconds * 1_000;
+        while (account.taken < increments && context.now < untilMs) {
           account.taken += 1;
-          const heard = await client.ask({
+          const response = await client.ask({
             type: 'write',
             operation: { type: 'increment', key: KEY, by: 1n },
           });
-          if (heard.type === 'writeResponse') account.applied += 1;
-          else if (heard.type === 'error' && heard.applied === 'unknown') account.unknown += 1;
+          if (response.type === 'writeResponse') account.applied += 1;
+          else if (response.type === 'error' && response.applied === 'unknown') account.unknown += 1;
           else account.taken -= 1;
         }
         await client.close();
@@ -65,13 +65,13 @@ export function exactlyOnce(increments: number): Scenario {
       await Promise.all(lanes);
       ended = true;
       const kills = await killing;
-      stage.proveKills(kills);
-      stage.prove('responses were lost', () => dropper.taken >= increments / 10);
-      stage.prove('leaders were killed', () => kills > 0);
-      stage.measure('increments', account.applied, { atLeast: increments });
-      stage.require('increments with an unknown outcome', account.unknown, { atMost: 0 });
-      stage.measure('responses lost', dropper.taken);
-      stage.require('counter', await counterOf(stage), {
+      context.proveKills(kills);
+      context.prove('responses were lost', () => dropper.taken >= increments / 10);
+      context.prove('leaders were killed', () => kills > 0);
+      context.measure('increments', account.applied, { atLeast: increments });
+      context.require('increments with an unknown outcome', account.unknown, { atMost: 0 });
+      context.measure('responses lost', dropper.taken);
+      context.require('counter', await counterOf(context), {
         atLeast: account.applied,
         atMost: account.applied,
       });
@@ -80,21 +80,21 @@ export function exactlyOnce(increments: number): Scenario {
 }
 
 /** Kills a leader every five seconds until `done`. Returns the number of killed leaders. */
-async function killLeaders(stage: Stage, done: () => boolean): Promise<number> {
+async function killLeaders(context: ScenarioContext, done: () => boolean): Promise<number> {
   let kills = 0;
   while (!done()) {
-    const nextMs = stage.now + KILL_EVERY_MS;
-    const leader = await stage.cluster.leader();
-    await stage.cluster.kill9(leader);
+    const nextMs = context.now + KILL_EVERY_MS;
+    const leader = await context.cluster.leader();
+    await context.cluster.kill9(leader);
     kills += 1;
-    await stage.servedAfter(stage.now);
-    await stage.cluster.restart(leader);
-    while (stage.now < nextMs && !done()) await stage.pass(50);
+    await context.timeToService(context.now);
+    await context.cluster.restart(leader);
+    while (context.now < nextMs && !done()) await context.sleep(50);
   }
   return kills;
 }
 
-async function counterOf(stage: Stage): Promise<number> {
-  const db = await stage.cluster.connect({ timeoutMs: 10 * E_MS });
+async function counterOf(context: ScenarioContext): Promise<number> {
+  const db = await context.cluster.connect({ timeoutMs: 10 * E_MS });
   return Number((await db.get('audit/exactly-once'))?.text());
 }

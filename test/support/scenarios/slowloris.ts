@@ -39,27 +39,27 @@ const KINDS: readonly Loris[] = [
 export const lorises: Scenario = {
   row: 61,
   name: `${EACH * KINDS.length} slow lorises on each port of the leader, behind TLS: in TCP, in TLS and in the header of HTTP`,
-  promise:
+  guarantee:
     'each is closed within 6000 ms of the first byte of its step, or of connecting if it is silent, and neither peers nor clients notice',
   nodes: 3,
   needs: [],
   minOperations: 60,
   secured: true,
-  async play(stage) {
-    const cluster = processesOf(stage);
-    const { leader } = await stage.roles();
+  async run(context) {
+    const cluster = processesOf(context);
+    const { leader } = await context.roles();
     const { addresses } = cluster.node(leader.id);
-    const sinceMs = stage.now;
+    const sinceMs = context.now;
     const stays = [addresses.client, addresses.peer].flatMap((address) =>
       KINDS.flatMap((kind) =>
         Array.from({ length: EACH }, async () => await stayOf(kind, address, leader.tls)),
       ),
     );
     const staysMs = await Promise.all(stays);
-    stage.prove('slow connections were open', () => Math.max(...staysMs) > E_MS);
-    stage.measureMs('longest life of a slow connection', Math.max(...staysMs), { atMost: GONE_MS });
-    stage.measureMs('longest time without a write', stage.gapSince(sinceMs), { atMost: E_MS });
-    stage.measure('leader changes', stage.trace.termsLedAfter(sinceMs), { atMost: 0 });
+    context.prove('slow connections were open', () => Math.max(...staysMs) > E_MS);
+    context.measureMs('longest life of a slow connection', Math.max(...staysMs), { atMost: GONE_MS });
+    context.measureMs('longest time without a write', context.gapSince(sinceMs), { atMost: E_MS });
+    context.measure('leader changes', context.trace.termsLedAfter(sinceMs), { atMost: 0 });
   },
 };
 

@@ -31,17 +31,17 @@ function durability(history: History, log: CommittedLog): readonly string[] {
     add(promised.possible, nameOf(each.operation));
     if (each.outcome.type === 'ok') add(promised.sure, nameOf(each.operation));
   }
-  const complaints: string[] = [];
+  const violations: string[] = [];
   for (const [name, count] of promised.sure) {
     const found = stored.get(name) ?? 0;
-    if (found < count) complaints.push(`${name}: acknowledged ${count} times, in the log ${found} times`);
+    if (found < count) violations.push(`${name}: acknowledged ${count} times, in the log ${found} times`);
   }
   for (const [name, found] of stored) {
     const count = promised.possible.get(name) ?? 0;
     if (found > count)
-      complaints.push(`${name}: in the log ${found} times, and at most ${count} were not rejected`);
+      violations.push(`${name}: in the log ${found} times, and at most ${count} were not rejected`);
   }
-  return complaints;
+  return violations;
 }
 
 /** Follows the log's own rule: repeated writes of a session do not count. */

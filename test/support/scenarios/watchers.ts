@@ -48,7 +48,7 @@ export class Watchers {
     await Promise.all(this.#all.map((each) => each.stop()));
   }
 
-  complaints(log: CommittedLog): readonly string[] {
+  violations(log: CommittedLog): readonly string[] {
     if (this.#all.length === 0) return [];
     const timed = log.map((entry) => ({ ...entry, atMs: 0 }));
     const made = replayRevisions(timed, STATE_LIMITS).map((each) => ({

@@ -135,9 +135,9 @@ class Script {
     });
   }
 
-  heard(heard: RecordedResponse): void {
+  heard(response: RecordedResponse): void {
     if (this.#key === null) return;
-    const revision = revisionIn(heard);
+    const revision = revisionIn(response);
     if (revision !== null) this.#seen.set(String(this.#key), revision);
   }
 
@@ -157,10 +157,11 @@ class Script {
 }
 
 /** The revision of the key's record, according to the response. */
-function revisionIn(heard: RecordedResponse): number | null {
-  if (heard.type === 'writeResponse' && heard.response.type === 'put') return heard.response.revision;
-  if (heard.type !== 'readResponse' || heard.response.result.type !== 'get') return null;
-  return heard.response.result.records[0]?.modRevision ?? null;
+function revisionIn(response: RecordedResponse): number | null {
+  if (response.type === 'writeResponse' && response.response.type === 'put')
+    return response.response.revision;
+  if (response.type !== 'readResponse' || response.response.result.type !== 'get') return null;
+  return response.response.result.records[0]?.modRevision ?? null;
 }
 
 function write(operation: Operation): RecordedRequest {

@@ -18,7 +18,7 @@ export interface InjectedFault {
 export interface Fault {
   /** A round has at most one fault of each family. */
   readonly family: 'links' | 'machine';
-  readonly words: readonly FaultName[];
+  readonly needs: readonly FaultName[];
   readonly trace: Trace;
   /** Only for clusters of this size. */
   readonly nodes?: 5;
@@ -205,22 +205,22 @@ export function traceIn({ links: counted, nodes }: Proof, trace: Trace): number 
 type Make = Fault['make'];
 
 function links(
-  words: readonly FaultName[],
+  needs: readonly FaultName[],
   amount: Fault['amount'],
   make: Make,
   trace: Trace = 'stopped',
 ): Fault {
-  return { family: 'links', words, trace, amount, make };
+  return { family: 'links', needs, trace, amount, make };
 }
 
 function machine(
-  words: readonly FaultName[],
+  needs: readonly FaultName[],
   trace: Trace,
   amount: Fault['amount'],
   make: Make,
   ends: (amount: number) => number = NOTHING,
 ): Fault {
-  return { family: 'machine', words, trace, amount, make, ends };
+  return { family: 'machine', needs, trace, amount, make, ends };
 }
 
 /** Affects as many nodes as the amount says. */

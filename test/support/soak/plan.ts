@@ -13,7 +13,7 @@ export interface SoakPlan {
 
 /** Faults that begin one after the other and are repaired together. */
 export interface Round {
-  readonly strikes: readonly Injection[];
+  readonly injections: readonly Injection[];
   /** The time from the last fault to `heal()`. */
   readonly holdMs: number;
   /** The time without faults after service has resumed. */
@@ -39,7 +39,7 @@ export function generatePlan(seed: number, capabilities: Capabilities, size?: 3 
   const nodes = size ?? source.stream('size').pick([3, 5] as const);
   const kinds = FAULT_KINDS.filter((kind) => {
     const fault = faultOf(kind);
-    return (fault.nodes ?? nodes) === nodes && fault.words.every((word) => capabilities[word].able);
+    return (fault.nodes ?? nodes) === nodes && fault.needs.every((word) => capabilities[word].isSupported);
   });
   const rounds = Array.from({ length: ROUNDS }, (_, place) =>
     drawRound(source.stream(`round ${place}`), kinds, nodes),
@@ -49,11 +49,11 @@ export function generatePlan(seed: number, capabilities: Capabilities, size?: 3 
 
 function drawRound(random: RandomStream, kinds: readonly FaultKind[], nodes: number): Round {
   const families = random.pick([['links'], ['machine'], ['links', 'machine'], ['machine', 'links']] as const);
-  const strikes = families.map((family) => {
+  const injections = families.map((family) => {
     const ofFamily = kinds.filter((kind) => faultOf(kind).family === family);
     return drawInjection(random, random.pick(ofFamily), nodes);
   });
-  return { strikes, holdMs: random.between(500, 4_000), restMs: random.between(200, 1_200) };
+  return { injections, holdMs: random.between(500, 4_000), restMs: random.between(200, 1_200) };
 }
 
 export function drawInjection(random: RandomStream, kind: FaultKind, nodes: number): Injection {
@@ -75,8 +75,8 @@ export function shuffled(random: RandomStream, count: number): readonly number[]
 
 /** Describes the plan, with one line per fault. */
 export function planLines({ seed, nodes, rounds }: SoakPlan): readonly string[] {
-  const lines = rounds.flatMap(({ strikes, holdMs }, place) =>
-    strikes.map(({ kind, leaderFirst, order, amount, afterMs }) => {
+  const lines = rounds.flatMap(({ injections, holdMs }, place) =>
+    injections.map(({ kind, leaderFirst, order, amount, afterMs }) => {
       const whom = [...(leaderFirst ? ['the leader'] : []), ...order.map((node) => `n${node + 1}`)].join(' ');
       return `  round ${place + 1}, after ${afterMs} ms: ${kind} (${amount}) at ${whom}; healed ${holdMs} ms later`;
     }),

@@ -2,7 +2,7 @@
 import type { Report } from '../scenarios/scenario.ts';
 import type { SoakPlan } from './plan.ts';
 import type { SoakScenario } from './soak-scenario.ts';
-import { faultsIn } from '../scenarios/scenario.ts';
+import { failuresIn } from '../scenarios/scenario.ts';
 
 export interface SoakResult {
   readonly seed: number;
@@ -47,6 +47,6 @@ export function soakResultOf(
     servedAfterHealMs: Math.round(Math.max(0, ...healed)),
     machineLateMs: Math.round(report.machineLateMs),
     faults: Object.fromEntries(counts),
-    violations: faultsIn(report),
+    violations: failuresIn(report),
   };
 }

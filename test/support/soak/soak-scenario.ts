@@ -1,7 +1,7 @@
 /** Runs a generated plan as a scenario, and counts which faults had an effect. */
 import type { FaultNode, Proof } from '../faults/faultable-cluster.ts';
 import type { Scenario } from '../scenarios/scenario.ts';
-import type { Stage } from '../scenarios/stage.ts';
+import type { ScenarioContext } from '../scenarios/scenario-context.ts';
 import { faultOf, traceIn } from './faults.ts';
 import type { FaultKind } from './faults.ts';
 import type { Round, SoakPlan, Injection } from './plan.ts';
@@ -31,20 +31,20 @@ export function soakScenario(plan: SoakPlan): SoakScenario {
   const scenario: Scenario = {
     row: 0,
     name: `soak, seed ${plan.seed}`,
-    promise: 'no acknowledged write lost, no stale read, one leader a term; served again after each round',
+    guarantee: 'no acknowledged write lost, no stale read, one leader a term; served again after each round',
     nodes: plan.nodes,
     needs: [],
     minOperations: MIN_OPERATIONS,
     load: LOAD,
-    async play(stage) {
-      const sinceMs = stage.now;
-      stage.prove('at least half of the faults', () => mostShown(counts));
+    async run(context) {
+      const sinceMs = context.now;
+      context.prove('at least half of the faults', () => mostShown(counts));
       try {
-        for (const round of plan.rounds) await runRound(stage, round, counts);
+        for (const round of plan.rounds) await runRound(context, round, counts);
       } finally {
-        seconds = (stage.now - sinceMs) / 1_000;
+        seconds = (context.now - sinceMs) / 1_000;
       }
-      stage.measure('rounds', plan.rounds.length);
+      context.measure('rounds', plan.rounds.length);
     },
   };
   return { scenario, counts, seconds: () => seconds };
@@ -56,31 +56,35 @@ function mostShown(counts: ReadonlyMap<FaultKind, Counted>): boolean {
   return all.reduce((sum, each) => sum + each.shown, 0) * 2 >= made;
 }
 
-async function runRound(stage: Stage, round: Round, counts: Map<FaultKind, Counted>): Promise<void> {
-  const { cluster } = stage;
+async function runRound(
+  context: ScenarioContext,
+  round: Round,
+  counts: Map<FaultKind, Counted>,
+): Promise<void> {
+  const { cluster } = context;
   const before = await cluster.proof();
   const struck: Injection[] = [];
   let mayEnd: readonly FaultNode[] = [];
-  for (const strike of round.strikes) {
-    await stage.pass(strike.afterMs);
-    const order = orderOf(stage, strike);
-    const { make, ends } = faultOf(strike.kind);
-    mayEnd = [...mayEnd, ...order.slice(0, ends?.(strike.amount) ?? 0)];
-    await make({ cluster, order, amount: strike.amount });
-    struck.push(strike);
+  for (const injection of round.injections) {
+    await context.sleep(injection.afterMs);
+    const order = orderOf(context, injection);
+    const { make, ends } = faultOf(injection.kind);
+    mayEnd = [...mayEnd, ...order.slice(0, ends?.(injection.amount) ?? 0)];
+    await make({ cluster, order, amount: injection.amount });
+    struck.push(injection);
   }
-  await stage.pass(round.holdMs);
+  await context.sleep(round.holdMs);
   const after = await cluster.proof();
   for (const { kind } of struck) count(counts, kind, before, after);
-  await repair(stage, mayEnd);
-  stage.measureMs('served after a heal in', await stage.servedAfter(stage.now));
-  await stage.pass(round.restMs);
+  await repair(context, mayEnd);
+  context.measureMs('served after a heal in', await context.timeToService(context.now));
+  await context.sleep(round.restMs);
 }
 
 /** The last known leader of the highest term. A soak run does not wait for a confirmation. */
-function orderOf(stage: Stage, { leaderFirst, order }: Injection): readonly FaultNode[] {
-  const nodes = order.flatMap((place) => stage.cluster.nodes.slice(place, place + 1));
-  const leader = stage.trace.newestLeader();
+function orderOf(context: ScenarioContext, { leaderFirst, order }: Injection): readonly FaultNode[] {
+  const nodes = order.flatMap((place) => context.cluster.nodes.slice(place, place + 1));
+  const leader = context.trace.newestLeader();
   const led = leaderFirst ? nodes.filter(({ id }) => id === leader) : [];
   return [...led, ...nodes.filter((node) => !led.includes(node))];
 }
@@ -94,17 +98,17 @@ function count(counts: Map<FaultKind, Counted>, kind: FaultKind, before: Proof, 
 }
 
 /** Repairs all faults and restarts all nodes. A node that ended without being killed is a violation. */
-async function repair(stage: Stage, mayEnd: readonly FaultNode[]): Promise<void> {
-  await stage.cluster.heal();
+async function repair(context: ScenarioContext, mayEnd: readonly FaultNode[]): Promise<void> {
+  await context.cluster.heal();
   // Read after the repair, because a full disk can end its node until then.
-  const { nodes } = await stage.cluster.proof();
-  const down = stage.cluster.nodes.filter(({ id }) =>
+  const { nodes } = await context.cluster.proof();
+  const down = context.cluster.nodes.filter(({ id }) =>
     nodes.some((each) => each.id === id && each.state === 'down'),
   );
   for (const node of down) {
     if (mayEnd.includes(node)) continue;
     const code = nodes.find(({ id }) => id === node.id)?.exitCode ?? null;
-    stage.complain(`${node.id} ended though nobody ended it (exit code ${code})`);
+    context.addViolation(`${node.id} ended though nobody ended it (exit code ${code})`);
   }
-  await Promise.all(down.map((node) => stage.cluster.restart(node)));
+  await Promise.all(down.map((node) => context.cluster.restart(node)));
 }

@@ -54,7 +54,7 @@ const TABLE = {
   cgroups: {
     offers: 'a limit on the memory of a node',
     requires: 'root',
-    probe: async () => await (await MemoryLimit.of(64)).lift(),
+    probe: async () => await (await MemoryLimit.of(64)).remove(),
     onlyFull: true,
   },
   'power-cuts': {

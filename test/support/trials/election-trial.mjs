@@ -77,10 +77,10 @@ export class ElectionTrial {
    * Returns the violations that the store and the processes report. It is empty if there are none. @returns
    * {Promise<string[]>}
    */
-  async complaints() {
+  async violations() {
     const tokens = this.#leaders.map(({ token }) => token);
     const twice = tokens.filter((token, place) => tokens.indexOf(token) !== place);
-    const complaints = twice.map((token) => `two were elected with token ${token}`);
+    const violations = twice.map((token) => `two were elected with token ${token}`);
     const db = await connect(this.#cluster.endpoints);
     try {
       const { revision } = await db.getWithMetadata(ELECTION);
@@ -89,7 +89,7 @@ export class ElectionTrial {
         for (const { entry } of batch.events) {
           const token = Number(entry?.text());
           if (token < highest)
-            complaints.push(`${token} wrote after ${highest}, at revision ${batch.revision}`);
+            violations.push(`${token} wrote after ${highest}, at revision ${batch.revision}`);
           highest = Math.max(highest, token);
         }
         if (batch.revision >= revision) break;
@@ -97,7 +97,7 @@ export class ElectionTrial {
     } finally {
       await db.close();
     }
-    return complaints;
+    return violations;
   }
 
   async end() {
@@ -108,8 +108,8 @@ export class ElectionTrial {
     const { candidates, ttlMs } = this.#plan;
     const args = [PROGRAM, this.#cluster.endpoints, ELECTION, `${candidates}`, `${ttlMs}`];
     const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'inherit'] });
-    this.#leftovers.born(child.pid);
-    child.once('exit', () => this.#leftovers.gone(child.pid));
+    this.#leftovers.addProcess(child.pid);
+    child.once('exit', () => this.#leftovers.removeProcess(child.pid));
     createInterface({ input: child.stdout }).on('line', (line) => {
       /** @type {{ led?: number, rejected?: number }} */
       const { led, rejected } = JSON.parse(line);

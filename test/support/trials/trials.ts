@@ -30,7 +30,10 @@ const MISSES_TO_FAIL = 5;
 const MAX_TRIALS = 2 * MISSES_TO_FAIL - 1;
 const TRIAL_TIMEOUT_MS = 90_000;
 
-/** Runs an assertion that chance can break. If it fails, the trial continues and counts as a miss. */
+/**
+ * Runs an assertion that a healthy cluster may fail by chance. A failure does not end the trial, but counts
+ * as a miss.
+ */
 export type Bound = (assertion: () => void) => void;
 
 /** Defines a test whose body is one trial. `options.timeout` is the time for one trial. */

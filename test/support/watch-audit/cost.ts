@@ -33,9 +33,9 @@ export async function costOfWatches(cluster: Cluster): Promise<readonly Cost[]> 
     for (const [kind, { count, isWritten }] of KINDS.entries()) {
       const { revision } = await leader.status();
       const plan = { connections: 1, watchesEach: count, from: revision + 1 };
-      using crowd = count === 0 ? null : await WatcherPool.gather(leader.client, plan);
+      using crowd = count === 0 ? null : await WatcherPool.start(leader.client, plan);
       rates[kind]?.push(await writesPerSecond(db, isWritten));
-      const ended = (await crowd?.news())?.ended ?? [];
+      const ended = (await crowd?.takeReport())?.ended ?? [];
       if (ended.length > 0) throw new Error(`watches were given up meanwhile: ${ended[0]}`);
     }
   }

@@ -123,7 +123,7 @@ export async function manyWatches(
   const before = await residentBytes(node.pid);
   const from = (await db.put('first', '')).revision + 1;
   const beside = new RecordingWatcher(db, 'who watches all', { prefix: '', from });
-  using crowd = await WatcherPool.gather(node.client, { connections, watchesEach, from });
+  using crowd = await WatcherPool.start(node.client, { connections, watchesEach, from });
   const grownMib = ((await residentBytes(node.pid)) - before) / MIB;
   const told = new Map<string, number>();
   const acknowledgedAt = new Map<number, number>();
@@ -143,7 +143,7 @@ export async function manyWatches(
   await Promise.all(Array.from({ length: LANES }, write));
   await beside.heard(Math.max(...told.values()));
   await beside.stop();
-  const { heard, ended } = await crowd.newsOf(told.size);
+  const { heard, ended } = await crowd.waitForEvents(told.size);
   const wrong = heard.filter(([key, revision]) => told.get(key) !== revision);
   const lateMs = heard.map(([, revision, at]) => at - (acknowledgedAt.get(revision) ?? 0));
   return {

@@ -1,7 +1,7 @@
 import { WebSocket } from 'ws';
 
 import { encodeClientMessages } from '../../../src/wire/messages/client-codec.ts';
-import { greetedSocket } from '../wire-client.ts';
+import { openSocketWithHello } from '../wire-client.ts';
 
 const EVERYTHING = { start: new Uint8Array(0), end: new Uint8Array(0) };
 /** More than is ever written, so that only the connection limits what the node sends. */
@@ -16,7 +16,7 @@ export class StalledClient implements Disposable {
   }
 
   static async connect(address: string, watches: number, from: number): Promise<StalledClient> {
-    const socket = await greetedSocket(address);
+    const socket = await openSocketWithHello(address);
     socket.pause();
     const how = { from, filter: 'all', previous: false, progressMs: 100, creditBytes: CREDIT_BYTES } as const;
     const messages = Array.from({ length: watches }, (_, place) => {

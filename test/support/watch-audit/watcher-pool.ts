@@ -33,14 +33,14 @@ export class WatcherPool implements Disposable {
   }
 
   /** Resolves when the node has accepted all watches. `address` is HOST:PORT for clients. */
-  static async gather(
+  static async start(
     address: string,
     { connections, watchesEach, from }: WatcherPoolPlan,
   ): Promise<WatcherPool> {
     const numbers = [connections, watchesEach, from].map(String);
-    const crowd = new WatcherPool(spawn(process.execPath, [PROGRAM, address, ...numbers]));
-    await crowd.#line();
-    return crowd;
+    const pool = new WatcherPool(spawn(process.execPath, [PROGRAM, address, ...numbers]));
+    await pool.#line();
+    return pool;
   }
 
   /** The key of a watch. Both numbers begin at 0. */
@@ -49,24 +49,27 @@ export class WatcherPool implements Disposable {
   }
 
   /** Returns the events since the last call. */
-  async news(): Promise<WatcherPoolReport> {
+  async takeReport(): Promise<WatcherPoolReport> {
     this.#child.stdin.write('\n');
     return JSON.parse(await this.#line());
   }
 
-  /** Collects events until there are `count` of them, or a watch has ended. The crowd is another process, and may lag. */
-  async newsOf(count: number): Promise<WatcherPoolReport> {
+  /**
+   * Collects events until there are `count` of them, or a watch has ended. The pool is another process, and
+   * may lag.
+   */
+  async waitForEvents(count: number): Promise<WatcherPoolReport> {
     let heard: WatcherPoolReport['heard'] = [];
-    return await waitFor(`${count} events in the crowd`, async () => {
-      const news = await this.news();
-      heard = heard.concat(news.heard);
-      return heard.length >= count || news.ended.length > 0 ? { heard, ended: news.ended } : undefined;
+    return await waitFor(`${count} events in the watcher pool`, async () => {
+      const report = await this.takeReport();
+      heard = heard.concat(report.heard);
+      return heard.length >= count || report.ended.length > 0 ? { heard, ended: report.ended } : undefined;
     });
   }
 
   async #line(): Promise<string> {
     const next = await this.#lines.next();
-    if (next.done === true) throw new Error('the crowd has gone');
+    if (next.done === true) throw new Error('the watcher pool has exited');
     return next.value;
   }
 

@@ -7,7 +7,7 @@ const RULES = '# CI\nuser ci  readwrite builds/*   lock nightly  read "my keys/"
 async function runAccess(input: string, ...words: readonly string[]): Promise<readonly [number, string]> {
   const io = fakeIo({ input });
   const code = await runCli(['access', ...words], io);
-  return [code, code <= 1 ? io.said.out() : io.said.err()];
+  return [code, code <= 1 ? io.captured.out() : io.captured.err()];
 }
 
 test('access check prints the rules as export would', async () => {

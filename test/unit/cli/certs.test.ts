@@ -30,7 +30,7 @@ const PEERS = ['--peers', 'n1=127.0.0.1:7401'];
 async function certs(output: string, ...args: readonly string[]): Promise<string> {
   const io = fakeIo();
   const code = await runCli(['certs', '--dir', output, ...args], io);
-  return code === 0 ? io.said.out() : io.said.err();
+  return code === 0 ? io.captured.out() : io.captured.err();
 }
 
 async function withAuthority(name: string, { cert, key }: ExternalAuthority): Promise<string> {

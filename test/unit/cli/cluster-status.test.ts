@@ -33,7 +33,7 @@ async function table(columns: number, of: ClusterReport): Promise<readonly strin
     findings: [],
     zones: [],
   });
-  return io.said.out().trimEnd().split('\n');
+  return io.captured.out().trimEnd().split('\n');
 }
 
 /** The member list of a node that knows only its own address. */
@@ -68,7 +68,7 @@ async function column(place: number, ...states: readonly StatusChanges[]): Promi
     report(...states),
     { findings: [], zones: [] },
   );
-  const lines = io.said.out().trimEnd().split('\n');
+  const lines = io.captured.out().trimEnd().split('\n');
   return lines.map((line) => line.split(/ {2,}/u)[place]);
 }
 
@@ -84,7 +84,7 @@ describe('the status of a cluster', () => {
         );
         const out = new Output(io.stdout, { format, color: false, lines: true });
         await printStatus(out, buildClusterReport(nodes), { findings: [], zones: [] });
-        return io.said.out().match(/(?<=\s|"role":")(?:leader|stale-leader|follower)/gu);
+        return io.captured.out().match(/(?<=\s|"role":")(?:leader|stale-leader|follower)/gu);
       };
       expect(await statesWith({})).toEqual(['stale-leader', 'leader', 'follower']);
       expect(await statesWith({ clusterId: 'another' })).toEqual(['leader', 'leader', 'follower']);

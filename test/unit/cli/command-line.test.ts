@@ -31,7 +31,7 @@ afterEach(async () => {
 async function quorate(line: string, input: string | Buffer = '') {
   const io = fakeIo({ env: { QUORATE_ENDPOINTS: store.node.url, HOME: home }, input });
   const code = await runCli(line.split(' '), io);
-  return { code, out: io.said.out(), err: io.said.err() };
+  return { code, out: io.captured.out(), err: io.captured.err() };
 }
 
 async function contents(): Promise<unknown[]> {

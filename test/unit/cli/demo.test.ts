@@ -51,7 +51,7 @@ test('the demo shell knows every key command, and demo --help lists all commands
   expect(SHELL_COMMANDS).toEqual(expect.arrayContaining(program.commands.map((each) => each.name())));
   const io = fakeIo();
   await runCli(['demo', '--help'], io);
-  const [, named = ''] = /In the shell: ([^.]*)\./u.exec(io.said.out()) ?? [];
+  const [, named = ''] = /In the shell: ([^.]*)\./u.exec(io.captured.out()) ?? [];
   expect(named.split(/,\s+/u).map((each) => each.split(' ')[0])).toEqual(SHELL_COMMANDS);
 });
 

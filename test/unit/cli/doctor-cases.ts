@@ -58,7 +58,10 @@ export function tablesWith(tables: Change): Change {
 
 export const GONE = 'ECONNREFUSED';
 
-/** The report of healthy nodes with these changes. A text is the reason for a missing answer. */
+/**
+ * Returns the report of healthy nodes with these changes. A string in place of a change is the error of a
+ * node that did not respond.
+ */
 export function clusterOf(changes: Readonly<Record<string, Change | string>> = {}, ids = IDS): ClusterReport {
   const responses = ids.map((id) => {
     const change = changes[id] ?? {};
@@ -75,8 +78,8 @@ export function clusterOf(changes: Readonly<Record<string, Change | string>> = {
 }
 
 /** The members of the cluster with their roles. */
-export function partsOf(parts: Readonly<Record<string, string>>): Change {
-  return { members: Object.entries(parts).map(([id, role]) => ({ ...memberOf(id), role })) };
+export function withRoles(roles: Readonly<Record<string, string>>): Change {
+  return { members: Object.entries(roles).map(([id, role]) => ({ ...memberOf(id), role })) };
 }
 
 /** The links as seen by another node after these nodes are gone. */

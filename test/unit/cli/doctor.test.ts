@@ -17,7 +17,7 @@ import {
   GONE,
   HOUR_MS,
   IDS,
-  partsOf,
+  withRoles,
   tablesWith,
   withoutLinksTo,
 } from './doctor-cases.ts';
@@ -92,7 +92,7 @@ const SAFE_COMMAND =
 const STALLED = {
   members: IDS.map((id) => ({ id, client: '', peer: `${id}:7401`, isStalled: id === 'n2' })),
 };
-const LONE = { ...partsOf({ n3: 'voter' }), role: 'leader', leader: 'n3', term: 2 };
+const LONE = { ...withRoles({ n3: 'voter' }), role: 'leader', leader: 'n3', term: 2 };
 const HERE = ['127.0.0.1', '127.0.0.1', '127.0.0.1'];
 const LOST = withoutLinksTo('n3');
 const ALONE = { ...withoutLinksTo('n2', 'n3'), role: 'follower', leader: null };
@@ -121,7 +121,11 @@ describe('the doctor reports each problem, and nothing for a similar healthy clu
     ['a node out of our reach', { n3: GONE }, ['node-unreachable n3'], {}],
     [
       'voters out of our reach, beside a learner',
-      { n1: GONE, n2: GONE, n3: { ...partsOf({ n1: 'voter', n2: 'voter', n3: 'learner' }), hasVote: false } },
+      {
+        n1: GONE,
+        n2: GONE,
+        n3: { ...withRoles({ n1: 'voter', n2: 'voter', n3: 'learner' }), hasVote: false },
+      },
       ['two-nodes', 'node-joining n3', 'node-unreachable n1', 'node-unreachable n2'],
       {},
     ],
@@ -154,7 +158,7 @@ describe('the doctor reports each problem, and nothing for a similar healthy clu
     ],
     [
       'empty nodes with different peers',
-      { ...all(EMPTY), n3: { ...EMPTY, ...partsOf({ n2: 'voter', n3: 'voter' }) } },
+      { ...all(EMPTY), n3: { ...EMPTY, ...withRoles({ n2: 'voter', n3: 'voter' }) } },
       ['peer-mismatch n3', 'not-bootstrapped n1 n2 n3'],
       {},
     ],
@@ -489,7 +493,7 @@ describe('the doctor reports each problem, and nothing for a similar healthy clu
 
 /** The member list of the leader. The other nodes do not know the latest change yet. */
 function leader(parts: Readonly<Record<string, string>>): Case {
-  return { n1: partsOf(parts) };
+  return { n1: withRoles(parts) };
 }
 
 describe('the doctor reports no failure for learners, leaving nodes and removed nodes', () => {
@@ -630,7 +634,7 @@ async function printed(format: 'table' | 'json' | 'raw', changes: Case): Promise
   const report = clusterOf(changes);
   const out = new Output(io.stdout, { format, color: false, lines: true });
   await printDiagnosis(out, { report, ...diagnose(report) });
-  return io.said.out();
+  return io.captured.out();
 }
 
 describe('the output of the doctor', () => {

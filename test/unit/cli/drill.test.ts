@@ -168,7 +168,7 @@ test.each([
       history,
       1_000 * seconds,
     );
-    expect(io.said.out()).toContain(text);
+    expect(io.captured.out()).toContain(text);
   },
 );
 
@@ -180,7 +180,7 @@ test.each(['table', 'raw'] as const)(
     const lost = { ...failover('2026-12-01 (\u001b[31m)', 10), from: 'n1\u001b[2J' };
     const past = { drills: [evil], failovers: [lost] };
     await printFailureHistory(new Output(io.stdout, { format, color: false, lines: true }), past, 0);
-    expect(io.said.out()).not.toContain('\u001b');
+    expect(io.captured.out()).not.toContain('\u001b');
   },
 );
 

@@ -3,10 +3,14 @@ import type { Io } from '../../../src/cli/terminal/io.ts';
 
 export interface FakeIo extends Io {
   /** What was written to standard output and standard error so far. */
-  readonly said: { readonly out: () => string; readonly outBytes: () => Buffer; readonly err: () => string };
+  readonly captured: {
+    readonly out: () => string;
+    readonly outBytes: () => Buffer;
+    readonly err: () => string;
+  };
 }
 
-/** A process without a terminal by default. */
+/** Returns standard streams that capture their output. They act as a terminal only if `columns` is given. */
 export function fakeIo(
   options: {
     readonly env?: Record<string, string>;
@@ -23,7 +27,7 @@ export function fakeIo(
     stdout: out.stream,
     stderr: err.stream,
     env: options.env ?? {},
-    said: { out: out.text, outBytes: out.bytes, err: err.text },
+    captured: { out: out.text, outBytes: out.bytes, err: err.text },
   };
 }
 

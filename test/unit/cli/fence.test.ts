@@ -31,7 +31,7 @@ test('txn accepts a fence in the same text form as --fence', async () => {
   const txn = async (fence: unknown): Promise<string> => {
     const input = JSON.stringify({ do: [{ put: 'a', value: 'x', fence }] });
     const io = fakeIo({ input, env: { QUORATE_ENDPOINTS: store.node.url } });
-    return `${await runCli(['txn'], io)} ${io.said.err()}`;
+    return `${await runCli(['txn'], io)} ${io.captured.err()}`;
   };
   const sequentialKey = `~lock/jobs#${String(lock.token).padStart(16, '0')}`;
   expect(await txn(sequentialKey)).toBe('0 ');
@@ -48,7 +48,7 @@ test('a fence on a prefix can be set, listed and removed, and a write that it re
   const quorate = async (line: string): Promise<string> => {
     const io = fakeIo({ env: { QUORATE_ENDPOINTS: store.node.url } });
     const code = await runCli(line.split(' '), io);
-    return `${code} ${io.said.out()}${io.said.err()}`;
+    return `${code} ${io.captured.out()}${io.captured.err()}`;
   };
   expect(await quorate('fence set jobs/ nightly#1')).toBe('0 jobs/\n');
   expect(await quorate('fence list -o json')).toBe(

@@ -9,7 +9,7 @@ import { restoreNewCluster } from '../../../src/server/restore/backups/new-clust
 import { noncriticalWriteError } from '../../../src/storage/contract/errors.ts';
 import { SnapshotFiles } from '../../../src/storage/snapshots/snapshot-files.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
-import { survivor } from '../server/restore/inspection/survivor.ts';
+import { survivorDirectory } from '../server/restore/inspection/survivor.ts';
 import { temporaryDirectory } from '../storage/fixtures.ts';
 import { fakeIo } from './fake-io.ts';
 
@@ -53,7 +53,7 @@ test.each([
     const io = fakeIo();
     const line = 'snapshot restore f --dir full --peers n1=127.0.0.1:7401';
     expect(await runCli(line.split(' '), io)).toBe(exitCode);
-    expect(io.said.err()).toBe(
+    expect(io.captured.err()).toBe(
       `error[${code}]: no space left on device\nhint: use a --dir on a disk with more space; the incomplete output was removed\n`,
     );
   },
@@ -65,7 +65,7 @@ function diskIsFull(): never {
 }
 
 test('snapshot save and restore retry without temporary files if the disk fills up, and succeed', async () => {
-  const data = await survivor();
+  const data = await survivorDirectory();
   const dir = await temporaryDirectory();
   const saved = path.join(dir, 'saved');
   vi.mocked(encodeStateAsBackup).mockImplementationOnce(diskIsFull);

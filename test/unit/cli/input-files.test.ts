@@ -28,7 +28,7 @@ afterEach(async () => {
 async function quorate(line: string, input: string | Buffer = '', env: Record<string, string> = {}) {
   const io = fakeIo({ env: { QUORATE_ENDPOINTS: store.node.url, XDG_CONFIG_HOME: dir, ...env }, input });
   const code = await runCli(line.split(' '), io);
-  return { code, out: io.said.out(), err: io.said.err() };
+  return { code, out: io.captured.out(), err: io.captured.err() };
 }
 
 async function fileWith(content: string | Buffer, name = 'input'): Promise<string> {

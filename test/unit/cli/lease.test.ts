@@ -7,7 +7,7 @@ import { ignoreStalls } from '../../support/ignore-stalls.ts';
 async function quorate(store: StoreNode, line: string) {
   const io = fakeIo({ env: { QUORATE_ENDPOINTS: store.node.url } });
   const code = await runCli(line.split(' '), io);
-  return { code, out: io.said.out(), err: io.said.err() };
+  return { code, out: io.captured.out(), err: io.captured.err() };
 }
 
 test('the keys of a lease are printed as get prints them, even if they are not UTF-8', async () => {
@@ -47,17 +47,17 @@ test('keep-alive continues after a failed renewal, because an outage expires no 
   await quorate(store, 'lease grant 150ms --id 7');
   const io = fakeIo({ env: { QUORATE_ENDPOINTS: store.node.url } });
   let answered = 0;
-  store.responds = ({ type }) => {
+  store.shouldRespond = ({ type }) => {
     if (type !== 'leaseRenew') return true;
-    if (io.said.err() === '') return false;
+    if (io.captured.err() === '') return false;
     answered += 1;
     // Two renewals have succeeded, and the first of them was printed.
     if (answered === 2) process.emit('SIGINT', 'SIGINT');
     return true;
   };
   expect(await runCli(['lease', 'keep-alive', '7', '--timeout', '1s'], io)).toBe(0);
-  expect(io.said.err()).toMatch(/^renewal failed, retrying: n1 did not respond within .*\n$/);
-  expect(io.said.out()).toMatch(/^150\n/);
+  expect(io.captured.err()).toMatch(/^renewal failed, retrying: n1 did not respond within .*\n$/);
+  expect(io.captured.out()).toMatch(/^150\n/);
 });
 
 test("if one of a principal's leases expires in the meantime, the others are still renewed", async () => {

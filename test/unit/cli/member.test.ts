@@ -80,7 +80,7 @@ async function change(
     { type, id },
     printNotice,
   );
-  return io.said.out();
+  return io.captured.out();
 }
 
 test('member add repeats a change that the leader accepted but lost, also after a CONFLICT with another change', async () => {

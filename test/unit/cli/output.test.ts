@@ -23,7 +23,7 @@ async function shown(
 ): Promise<string> {
   const io = fakeIo(columns === undefined ? {} : { columns });
   await use(new Output(io.stdout, { format, color: false, lines }));
-  return io.said.out();
+  return io.captured.out();
 }
 
 describe('a table', () => {

@@ -6,14 +6,14 @@ import { collectOptions } from '../../../src/cli/command/command-words.ts';
 import { addDataCommands } from '../../../src/cli/data/commands.ts';
 import { DATA_COMMAND_NAMES } from '../../../src/cli/data/names.ts';
 import { buildProgram, runCli } from '../../../src/cli/program.ts';
-import { found, record, ScriptedNode } from '../client/scripted-node.ts';
+import { getResponse, record, ScriptedNode } from '../client/scripted-node.ts';
 import { StoreNode } from '../client/store-node.ts';
 import { fakeIo } from './fake-io.ts';
 
 async function quorate(line: string, options: Parameters<typeof fakeIo>[0] = {}) {
   const io = fakeIo(options);
   const code = await runCli(line === '' ? [] : line.split(' '), io);
-  return { code, out: io.said.out(), err: io.said.err() };
+  return { code, out: io.captured.out(), err: io.captured.err() };
 }
 
 describe('usage errors exit with 2, and standard error contains the mistake and where to find help', () => {
@@ -322,7 +322,10 @@ test('put without a value reads standard input to its end, and says so', async (
   const stdin = new PassThrough();
   const io = { ...fakeIo({ env: { QUORATE_ENDPOINTS: store.node.url } }), stdin };
   const ended = runCli(['put', 'a'], io);
-  await vi.waitFor(() => expect(io.said.err()).toBe('still waiting for the end of standard input\n'), 10_000);
+  await vi.waitFor(
+    () => expect(io.captured.err()).toBe('still waiting for the end of standard input\n'),
+    10_000,
+  );
   expect(store.revision).toBe(1);
   stdin.end('x');
   expect(await ended).toBe(0);
@@ -333,7 +336,7 @@ test('a whole line in quotes is not a command, and the hint contains the correct
   await using store = await StoreNode.start();
   const io = fakeIo({ env: { QUORATE_ENDPOINTS: store.node.url } });
   expect(await runCli(['lock', 'a', '--', 'echo hi'], io)).toBe(2);
-  expect(io.said.err()).toContain("spawn echo hi ENOENT\nhint: for a shell command use sh -c '…'");
+  expect(io.captured.err()).toContain("spawn echo hi ENOENT\nhint: for a shell command use sh -c '…'");
 });
 
 test('a directory is rejected as a value', async () => {
@@ -343,7 +346,7 @@ test('a directory is rejected as a value', async () => {
   const io = { ...fakeIo({ env: { QUORATE_ENDPOINTS: store.node.url } }), stdin };
   expect(await runCli(['put', 'a'], io)).toBe(2);
   closeSync(directory);
-  expect(io.said.err()).toContain('standard input is a directory');
+  expect(io.captured.err()).toContain('standard input is a directory');
   expect(store.revision).toBe(1);
 });
 
@@ -371,10 +374,10 @@ test('--timeout covers connecting and the response together', async () => {
   const lateMs = 200;
   const left: number[] = [];
   await using node: ScriptedNode = await ScriptedNode.start({
-    hello: (_message, to) => void setTimeout(() => to.say(node.welcome()), lateMs),
+    hello: (_message, to) => void setTimeout(() => to.send(node.welcome()), lateMs),
     read: (message, to) => {
       left.push(message.timeoutMs);
-      to.say(found(message, [record('k', 'v')]));
+      to.send(getResponse(message, [record('k', 'v')]));
     },
   });
   const { code, out } = await quorate(`get k -o raw --timeout ${timeoutMs}ms --endpoints ${node.url}`);

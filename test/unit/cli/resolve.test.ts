@@ -6,14 +6,14 @@ import { fakeIo } from './fake-io.ts';
 async function quorate(store: StoreNode, line: string) {
   const io = fakeIo({ env: { QUORATE_ENDPOINTS: store.node.url } });
   const code = await runCli(line.split(' '), io);
-  return { code, out: io.said.out(), err: io.said.err() };
+  return { code, out: io.captured.out(), err: io.captured.err() };
 }
 
 /** Runs a command whose response is lost. Returns the operation that its hint names. */
 async function unheard(store: StoreNode, line: string): Promise<string> {
-  store.responds = ({ type }) => type !== 'put';
+  store.shouldRespond = ({ type }) => type !== 'put';
   const lost = await quorate(store, `${line} --timeout 800ms`);
-  store.responds = () => true;
+  store.shouldRespond = () => true;
   expect(lost.code).toBe(6);
   expect(lost.err).toContain('the outcome of the operation is unknown');
   return /quorate resolve (\d+\/\d+)/.exec(lost.err)?.[1] ?? '';
@@ -29,11 +29,11 @@ test('a write with an unknown result prints a resolve command, which reports the
 
 test('the suggested resolve command contains the --endpoints of the original command line', async () => {
   await using store = await StoreNode.start();
-  store.responds = ({ type }) => type !== 'put';
+  store.shouldRespond = ({ type }) => type !== 'put';
   for (const flag of [`--endpoints ${store.node.url}`, `--endpoints=${store.node.url}`]) {
     const io = fakeIo();
     expect(await runCli(`put a 1 --timeout 800ms ${flag}`.split(' '), io)).toBe(6);
-    expect(io.said.err()).toMatch(
+    expect(io.captured.err()).toMatch(
       new RegExp(`quorate resolve \\d+/\\d+ --endpoints ${store.node.url} to check whether`, 'u'),
     );
   }
@@ -43,7 +43,7 @@ test('a write that is interrupted by Ctrl-C before its response prints a resolve
   await using store = await StoreNode.start();
   const io = fakeIo({ env: { QUORATE_ENDPOINTS: store.node.url } });
   const sent = new Promise<void>((resolve) => {
-    store.responds = ({ type }) => {
+    store.shouldRespond = ({ type }) => {
       if (type === 'put') resolve();
       return type !== 'put';
     };
@@ -52,7 +52,7 @@ test('a write that is interrupted by Ctrl-C before its response prints a resolve
   await sent;
   process.emit('SIGINT', 'SIGINT');
   expect(await running).toBe(130);
-  const operation = /quorate resolve (\d+\/\d+)/.exec(io.said.err())?.[1] ?? '';
+  const operation = /quorate resolve (\d+\/\d+)/.exec(io.captured.err())?.[1] ?? '';
   expect(await quorate(store, `resolve ${operation}`)).toMatchObject({ code: 0, out: '2\n' });
 });
 

@@ -9,7 +9,7 @@ test('the sessions of a principal can be listed and closed, and its clients cont
   const quorate = async (line: string): Promise<string> => {
     const io = fakeIo({ env: { QUORATE_ENDPOINTS: store.node.url } });
     const code = await runCli(line.split(' '), io);
-    return `${code} ${io.said.out()}${io.said.err()}`;
+    return `${code} ${io.captured.out()}${io.captured.err()}`;
   };
   await using db = await connect(store.node.url);
   await db.put('a', '1');

@@ -7,7 +7,7 @@ import { fakeIo } from './fake-io.ts';
 async function sim(line: string) {
   const io = fakeIo();
   const code = await runCli(['sim', ...line.split(' ')], io);
-  return { code, out: io.said.out(), err: io.said.err() };
+  return { code, out: io.captured.out(), err: io.captured.err() };
 }
 
 vi.mock(import('../../../src/sim/index.ts'), { spy: true });

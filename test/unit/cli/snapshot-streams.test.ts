@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import { runCli } from '../../../src/cli/program.ts';
 import { SnapshotOutput } from '../../../src/cli/snapshot/standard-streams.ts';
 import { writeSnapshotFile } from '../../../src/cli/snapshot/snapshot-file.ts';
-import { survivor } from '../server/restore/inspection/survivor.ts';
+import { survivorDirectory } from '../server/restore/inspection/survivor.ts';
 import { temporaryDirectory } from '../storage/fixtures.ts';
 import { fakeIo } from './fake-io.ts';
 
@@ -13,9 +13,12 @@ const PEERS = ['--peers', 'n1=127.0.0.1:7401'];
 
 async function savedToStandardOutput(): Promise<Buffer> {
   const io = fakeIo();
-  expect(await runCli(['snapshot', 'save', '-', '--data', await survivor()], io), io.said.err()).toBe(0);
-  expect(io.said.err()).toContain('saved revision');
-  return io.said.outBytes();
+  expect(
+    await runCli(['snapshot', 'save', '-', '--data', await survivorDirectory()], io),
+    io.captured.err(),
+  ).toBe(0);
+  expect(io.captured.err()).toContain('saved revision');
+  return io.captured.outBytes();
 }
 
 test('a snapshot on standard output can be verified and restored from standard input', async () => {
@@ -24,7 +27,7 @@ test('a snapshot on standard output can be verified and restored from standard i
   const output = await temporaryDirectory();
   const io = fakeIo({ input });
   expect(await runCli(['snapshot', 'restore', '-', '--dir', output, ...PEERS], io)).toBe(0);
-  expect(io.said.err()).toMatch(
+  expect(io.captured.err()).toMatch(
     /data of revision \d{1,4} \(keys: \d+\) under a higher revision\. Later writes are not included/u,
   );
   expect(await readdir(output)).toEqual(['n1']);
@@ -52,7 +55,7 @@ test('a download that breaks after its last byte leaves no valid snapshot on sta
   const io = fakeIo();
   const writing = new SnapshotOutput(io, new AbortController().signal).write(download());
   await expect(writing).rejects.toThrow('connection reset');
-  expect(await runCli(['snapshot', 'verify', '-'], fakeIo({ input: io.said.outBytes() }))).toBe(7);
+  expect(await runCli(['snapshot', 'verify', '-'], fakeIo({ input: io.captured.outBytes() }))).toBe(7);
 });
 
 test('a slow save shows its progress', async () => {
@@ -60,12 +63,12 @@ test('a slow save shows its progress', async () => {
   const io = fakeIo();
   Object.assign(io.stderr, { isTTY: true });
   async function* download(): AsyncGenerator<Uint8Array> {
-    await expect.poll(io.said.err, { timeout: 10_000 }).toContain('creating the snapshot');
+    await expect.poll(io.captured.err, { timeout: 10_000 }).toContain('creating the snapshot');
     yield whole;
-    await expect.poll(io.said.err, { timeout: 10_000 }).toContain('saving: 1 of 1 MiB');
+    await expect.poll(io.captured.err, { timeout: 10_000 }).toContain('saving: 1 of 1 MiB');
   }
   await new SnapshotOutput(io, new AbortController().signal).write(download());
-  expect(io.said.outBytes()).toEqual(whole);
+  expect(io.captured.outBytes()).toEqual(whole);
 });
 
 test('a download to a file is rejected if a bit is flipped, or if it is truncated or too long', async () => {
@@ -81,8 +84,8 @@ test('a download to a file is rejected if a bit is flipped, or if it is truncate
 test('a save fails if the reader of its output has exited', async () => {
   const stdout = new Writable({ write: (_chunk, _encoding, done) => done(new Error('write EPIPE')) });
   const io = { ...fakeIo(), stdout: stdout.on('error', () => {}) };
-  expect(await runCli(['snapshot', 'save', '-', '--data', await survivor()], io)).toBe(7);
-  expect(io.said.err()).toContain('error[IO_FAILED]: failed to write to standard output: write EPIPE');
+  expect(await runCli(['snapshot', 'save', '-', '--data', await survivorDirectory()], io)).toBe(7);
+  expect(io.captured.err()).toContain('error[IO_FAILED]: failed to write to standard output: write EPIPE');
 });
 
 test('a snapshot is neither written to a terminal nor read from one, nor saved there by schedule', async () => {
@@ -90,6 +93,6 @@ test('a snapshot is neither written to a terminal nor read from one, nor saved t
   Object.assign(io.stdin, { isTTY: true });
   expect(await runCli(['snapshot', 'save', '-'], io)).toBe(2);
   expect(await runCli(['snapshot', 'verify', '-'], io)).toBe(2);
-  expect(io.said.out()).toBe('');
+  expect(io.captured.out()).toBe('');
   expect(await runCli(['snapshot', 'save', '-', '--every', '1h'], fakeIo())).toBe(2);
 });

@@ -10,7 +10,7 @@ import {
   histogramSamples,
 } from '../../../src/server/runtime/metrics/exposition.ts';
 import { Histogram } from '../../../src/server/runtime/metrics/histogram.ts';
-import { type Change, clusterOf, GONE, IDS, partsOf } from './doctor-cases.ts';
+import { type Change, clusterOf, GONE, IDS, withRoles } from './doctor-cases.ts';
 import { fakeIo } from './fake-io.ts';
 
 const MIB = 1_024 ** 2;
@@ -120,7 +120,7 @@ describe('a frame', () => {
   });
 
   test('counts the voters, and shows which nodes are learners', () => {
-    const parts = partsOf({ n1: 'voter', n2: 'voter', n3: 'voter', n4: 'learner' });
+    const parts = withRoles({ n1: 'voter', n2: 'voter', n3: 'voter', n4: 'learner' });
     const report = clusterOf({ n1: parts, n4: GONE }, [...IDS, 'n4']);
     const [head, , , ...rows] = renderFrame(computeClusterStats({ report, counters: new Map() }, null), {
       color: false,
@@ -142,12 +142,12 @@ describe('a screen', () => {
     const io = fakeIo({ columns: 80 });
     const screen = new AlternateScreen(io.stdout);
     screen.restore();
-    expect(io.said.out()).toBe('');
+    expect(io.captured.out()).toBe('');
     screen.draw(['a']);
     screen.draw(['b']);
     screen.restore();
     screen.restore();
-    expect(io.said.out()).toBe(
+    expect(io.captured.out()).toBe(
       '\u001b[?1049h\u001b[?25l\u001b[?7l\u001b[Ha\u001b[K\u001b[J\u001b[Hb\u001b[K\u001b[J\u001b[?7h\u001b[?25h\u001b[?1049l',
     );
   });
@@ -155,8 +155,8 @@ describe('a screen', () => {
   test('is never written below its lower edge', () => {
     const io = fakeIo({ columns: 80 });
     new AlternateScreen(Object.assign(io.stdout, { rows: 2 })).draw(['a', 'b', 'c']);
-    expect(io.said.out()).toContain('b');
-    expect(io.said.out()).not.toContain('c');
+    expect(io.captured.out()).toContain('b');
+    expect(io.captured.out()).not.toContain('c');
   });
 });
 

@@ -6,7 +6,7 @@ import { fakeIo } from './fake-io.ts';
 async function quorate(store: StoreNode, line: string, input: string | Buffer = '') {
   const io = fakeIo({ input, env: { QUORATE_ENDPOINTS: store.node.url } });
   const code = await runCli(line.split(' '), io);
-  return { code, out: io.said.out(), err: io.said.err() };
+  return { code, out: io.captured.out(), err: io.captured.err() };
 }
 
 test('txn reads JSON from standard input and prints a result for each step', async () => {

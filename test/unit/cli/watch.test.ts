@@ -6,7 +6,7 @@ import { fakeIo } from './fake-io.ts';
 async function quorate(store: StoreNode, line: string) {
   const io = fakeIo({ env: { QUORATE_ENDPOINTS: store.node.url } });
   const code = await runCli(line.split(' '), io);
-  return { code, out: io.said.out(), err: io.said.err() };
+  return { code, out: io.captured.out(), err: io.captured.err() };
 }
 
 async function storeWithHistory(): Promise<StoreNode> {
@@ -48,7 +48,7 @@ test('on a terminal, each change is one line', async () => {
 test('watch --snapshot prints the existing keys first, and they do not count toward --limit', async () => {
   await using store = await storeWithHistory();
   const watching = quorate(store, 'watch --snapshot --limit 1 --filter deletes -o table');
-  await store.node.heard('watch');
+  await store.node.waitForMessage('watch');
   store.apply({
     type: 'delete',
     target: { start: Buffer.from('b/1'), end: null },

@@ -5,93 +5,93 @@ import type { RequestPayload } from '../../../src/client/engine/rules/request-pa
 import type { Db } from '../../../src/client/index.ts';
 import type { ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
 import { nodePlatform } from '../../support/scenarios/node-platform.ts';
-import { answered, EngineBench, LOCAL_READ, READ, WRITE } from './engine-fixture.ts';
-import { failed, LIMITS, written } from './scripted-node.ts';
+import { readResponse, EngineFixture, LOCAL_READ, READ, WRITE } from './engine-fixture.ts';
+import { failedResponse, LIMITS, putResponse } from './scripted-node.ts';
 import { StoreNode } from './store-node.ts';
 
 const TICK_MS = 100;
 
 /** The leader takes ten requests at a time. */
-function slowCluster(): EngineBench {
-  return EngineBench.threeNodes({}, { ...LIMITS, maxInFlight: 10 });
+function slowCluster(): EngineFixture {
+  return EngineFixture.threeNodes({}, { ...LIMITS, maxInFlight: 10 });
 }
 
-function burst(bench: EngineBench, work: RequestPayload, length: number): readonly number[] {
-  return Array.from({ length }, () => bench.engine.submit(work, 5_000, bench.now, null, 'default'));
+function burst(fixture: EngineFixture, work: RequestPayload, length: number): readonly number[] {
+  return Array.from({ length }, () => fixture.engine.submit(work, 5_000, fixture.now, null, 'default'));
 }
 
-function respond(bench: EngineBench, address: string, response: (id: number) => ServerMessage): void {
-  bench.say(address, ...bench.sentTo(address).map((each) => response(Number(each.split(' ')[1]))));
+function respond(fixture: EngineFixture, address: string, response: (id: number) => ServerMessage): void {
+  fixture.receive(address, ...fixture.sentTo(address).map((each) => response(Number(each.split(' ')[1]))));
 }
 
-function serve(bench: EngineBench, forMs: number, response: (id: number) => ServerMessage): void {
+function serve(fixture: EngineFixture, forMs: number, response: (id: number) => ServerMessage): void {
   for (let ms = 0; ms < forMs; ms += TICK_MS) {
-    bench.drain();
-    bench.passAlive(TICK_MS);
-    for (const address of ['a:1', 'b:1', 'c:1']) respond(bench, address, response);
+    fixture.drain();
+    fixture.advanceWithPongs(TICK_MS);
+    for (const address of ['a:1', 'b:1', 'c:1']) respond(fixture, address, response);
   }
 }
 
-function resultsOf(bench: EngineBench, ids: readonly number[]): readonly (string | undefined)[] {
-  return [...new Set(ids.map((id) => bench.result(id)))];
+function resultsOf(fixture: EngineFixture, ids: readonly number[]): readonly (string | undefined)[] {
+  return [...new Set(ids.map((id) => fixture.result(id)))];
 }
 
 test.each([
-  ['writes', WRITE, written],
-  ['reads', READ, answered],
+  ['writes', WRITE, putResponse],
+  ['reads', READ, readResponse],
 ] as const)('a burst of %s that takes four timeouts succeeds', (_, work, response) => {
-  const bench = slowCluster();
-  const ids = burst(bench, work, 2_000);
-  serve(bench, 20_000, response);
-  expect(resultsOf(bench, ids)).toEqual(['ok']);
+  const fixture = slowCluster();
+  const ids = burst(fixture, work, 2_000);
+  serve(fixture, 20_000, response);
+  expect(resultsOf(fixture, ids)).toEqual(['ok']);
 });
 
 test('a request that a node rejects once waits again, behind the rest of its burst', () => {
-  const bench = slowCluster();
-  const ids = burst(bench, READ, 2_000);
-  serve(bench, TICK_MS, (id) => failed(id, 'OVERLOADED'));
-  serve(bench, 21_000, answered);
-  expect(resultsOf(bench, ids)).toEqual(['ok']);
+  const fixture = slowCluster();
+  const ids = burst(fixture, READ, 2_000);
+  serve(fixture, TICK_MS, (id) => failedResponse(id, 'OVERLOADED'));
+  serve(fixture, 21_000, readResponse);
+  expect(resultsOf(fixture, ids)).toEqual(['ok']);
 });
 
 test('the time of the loop that makes the calls does not count', () => {
-  const bench = slowCluster();
-  const ids = burst(bench, WRITE, 20);
-  bench.now += 6_000;
-  serve(bench, 1_000, written);
-  expect(resultsOf(bench, ids)).toEqual(['ok']);
+  const fixture = slowCluster();
+  const ids = burst(fixture, WRITE, 20);
+  fixture.now += 6_000;
+  serve(fixture, 1_000, putResponse);
+  expect(resultsOf(fixture, ids)).toEqual(['ok']);
 });
 
 test('the time of the loop does not count for the reads that were sent during it', () => {
-  const bench = slowCluster();
-  const ids = burst(bench, READ, 5);
-  expect(bench.engine.takeFrames(bench.now)).toHaveLength(1);
-  bench.now += 6_000;
-  bench.drain();
-  bench.pass(30);
-  expect(resultsOf(bench, ids)).toEqual([undefined]);
+  const fixture = slowCluster();
+  const ids = burst(fixture, READ, 5);
+  expect(fixture.engine.takeFrames(fixture.now)).toHaveLength(1);
+  fixture.now += 6_000;
+  fixture.drain();
+  fixture.advance(30);
+  expect(resultsOf(fixture, ids)).toEqual([undefined]);
 });
 
 test('a given timeout holds behind a burst', () => {
-  const bench = slowCluster();
-  burst(bench, WRITE, 2_000);
-  const id = bench.submit(WRITE, 5_000);
-  serve(bench, 5_000, written);
-  expect(bench.result(id)).toBe('TIMEOUT not-applied');
+  const fixture = slowCluster();
+  burst(fixture, WRITE, 2_000);
+  const id = fixture.submit(WRITE, 5_000);
+  serve(fixture, 5_000, putResponse);
+  expect(fixture.result(id)).toBe('TIMEOUT not-applied');
 });
 
 test('a burst fails one timeout after its last response, although later local reads are served', () => {
-  const bench = slowCluster();
-  const ids = burst(bench, WRITE, 2_000);
-  serve(bench, 7_000, written);
+  const fixture = slowCluster();
+  const ids = burst(fixture, WRITE, 2_000);
+  serve(fixture, 7_000, putResponse);
   for (let ms = 0; ms < 5_000; ms += TICK_MS) {
-    expect(resultsOf(bench, ids)).toEqual(['ok', undefined]);
-    const read = bench.submit(LOCAL_READ);
-    bench.say('b:1', answered(read, 'local'));
-    expect(bench.result(read)).toBe('ok');
-    bench.passAlive(TICK_MS);
+    expect(resultsOf(fixture, ids)).toEqual(['ok', undefined]);
+    const read = fixture.submit(LOCAL_READ);
+    fixture.receive('b:1', readResponse(read, 'local'));
+    expect(fixture.result(read)).toBe('ok');
+    fixture.advanceWithPongs(TICK_MS);
   }
-  expect(resultsOf(bench, ids)).toEqual(['ok', 'TIMEOUT unknown', 'TIMEOUT not-applied']);
+  expect(resultsOf(fixture, ids)).toEqual(['ok', 'TIMEOUT unknown', 'TIMEOUT not-applied']);
 });
 
 /** Makes a call behind reads that take eight seconds on the client's clock. */
@@ -102,7 +102,7 @@ async function behindBurst(call: (db: Db) => Promise<unknown>, timeoutMs?: numbe
     timeoutMs,
   });
   const length = 8 * LIMITS.maxInFlight;
-  store.responsesRead = (response) => {
+  store.scheduleReadResponse = (response) => {
     now += 8_000 / length;
     response();
   };

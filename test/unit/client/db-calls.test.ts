@@ -4,7 +4,7 @@ import { connect, json, type Db } from '../../../src/client/index.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
 import { decodeOperationWithAck } from '../../../src/wire/operations/acknowledged-operation.ts';
 import type { Operation, OperationResponse } from '../../../src/wire/messages/client-protocol.ts';
-import { found, LIMITS, record, ScriptedNode, type WriteMessage } from './scripted-node.ts';
+import { getResponse, LIMITS, record, ScriptedNode, type WriteMessage } from './scripted-node.ts';
 
 const text = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
 const bytes = (value: string): Uint8Array => new TextEncoder().encode(value);
@@ -12,7 +12,7 @@ const bytes = (value: string): Uint8Array => new TextEncoder().encode(value);
 /** A node that applies nothing. The test sets the response to each write. */
 async function nodeReplying(response: OperationResponse): Promise<ScriptedNode> {
   return await ScriptedNode.start({
-    write: (message, to) => to.say({ type: 'writeResponse', id: message.id, term: 3, response }),
+    write: (message, to) => to.send({ type: 'writeResponse', id: message.id, term: 3, response }),
   });
 }
 
@@ -86,8 +86,8 @@ test('get, read and getMany return entries with their own copy of the data, and 
   await using node = await ScriptedNode.start({
     read: (message, to) => {
       const keys = message.query.type === 'get' ? message.query.keys : [];
-      to.say(
-        found(
+      to.send(
+        getResponse(
           message,
           keys.map((key) => (text(key) === 'a' ? stored : null)),
         ),
@@ -144,7 +144,7 @@ function badSignal(db: Db, signal: unknown): unknown {
 /** Programs without types make these mistakes. None of the calls may reach a node. */
 test('text() returns the value with a byte order mark, and json() ignores it', async () => {
   await using node = await ScriptedNode.start({
-    read: (message, to) => to.say(found(message, [record('a', '\uFEFF{"n":1}')])),
+    read: (message, to) => to.send(getResponse(message, [record('a', '\uFEFF{"n":1}')])),
   });
   await using db = await connect(node.url);
   const entry = await db.get('a');
@@ -156,7 +156,7 @@ test('an entry can be converted to JSON, whatever its value is', async () => {
   const worded = { ...record('a', 'é'), lease: 2n ** 62n };
   const binary = { ...record('b', ''), value: Uint8Array.of(0xff, 0) };
   await using node = await ScriptedNode.start({
-    read: (message, to) => to.say(found(message, [worded, binary])),
+    read: (message, to) => to.send(getResponse(message, [worded, binary])),
   });
   await using db = await connect(node.url);
   const numbers = { createRevision: 2, modRevision: 2, version: 1 };

@@ -7,7 +7,7 @@ import { connectWithPlatform } from '../../../src/client/connect.ts';
 import { connect } from '../../../src/client/index.ts';
 import type { Platform } from '../../../src/client/requests/platform.ts';
 import { nodePlatform } from '../../support/scenarios/node-platform.ts';
-import { ScriptedNode, written } from './scripted-node.ts';
+import { ScriptedNode, putResponse } from './scripted-node.ts';
 import { ignoreStalls } from '../../support/ignore-stalls.ts';
 
 test('an invalid address is rejected immediately, although others are valid', async () => {
@@ -46,7 +46,7 @@ test('a write succeeds although the member list contains an invalid address', as
         { id: 'n2', client: '10.0.0.256:7400' },
       ],
     }),
-    write: ({ id }, to) => to.say(written(id)),
+    write: ({ id }, to) => to.send(putResponse(id)),
   });
   await using db = await connect(node.url);
   expect(await db.put('a', '1')).toMatchObject({ revision: 2 });

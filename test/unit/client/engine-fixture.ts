@@ -13,7 +13,7 @@ import { LIMITS } from './scripted-node.ts';
 import type { RequestPayload } from '../../../src/client/engine/rules/request-payload.ts';
 import type { DialRequest } from '../../../src/client/engine/state/node-connection.ts';
 
-export interface BenchOptions extends Partial<EngineOptions> {
+export interface EngineFixtureOptions extends Partial<EngineOptions> {
   readonly random?: () => number;
 }
 
@@ -26,7 +26,7 @@ export const WRITE_OF_B: RequestPayload = {
   kind: 'write',
   operation: Uint8Array.of(1, OPS.put.tag, 0, 0, 0, 1, 98, 0, 0, 0, 0),
 };
-/** A put of a million bytes, and how many of them fill the queue of a client. */
+/** A value of a million bytes. `MAX_LARGE_WRITES` puts of it fill the queue of a client. */
 export const LARGE_VALUE: Uint8Array = new Uint8Array(1_000_000);
 export const LARGE_WRITE: RequestPayload = {
   kind: 'write',
@@ -43,11 +43,11 @@ function readAt(level: 'linearizable' | 'local'): RequestPayload {
 }
 
 /** The engine with a manual clock, and nodes whose messages come from the test. */
-export class EngineBench {
+export class EngineFixture {
   readonly engine: Engine;
   readonly settled = new Map<number, RequestResult>();
   /** The events of all watches, in order. */
-  readonly news: WatchUpdate[] = [];
+  readonly watchUpdates: WatchUpdate[] = [];
   /** The latest connection attempt by address. */
   readonly connections = new Map<string, number>();
   readonly dials: DialRequest[] = [];
@@ -57,7 +57,7 @@ export class EngineBench {
   wakeAt = 0;
   #sent = new Map<number, ClientMessage[][]>();
 
-  constructor({ random = () => 0.5, ...options }: BenchOptions = {}) {
+  constructor({ random = () => 0.5, ...options }: EngineFixtureOptions = {}) {
     const seeds = ['a:1', 'b:1', 'c:1'];
     this.engine = new Engine(
       {
@@ -74,12 +74,12 @@ export class EngineBench {
   }
 
   /** The client is connected with three nodes, and n1 at a:1 is the leader. */
-  static threeNodes(options: BenchOptions = {}, limits = LIMITS): EngineBench {
-    const bench = new EngineBench(options);
-    bench.submit({ kind: 'connect' });
-    for (const address of ['a:1', 'b:1', 'c:1']) bench.welcomeWith(address, limits);
-    bench.forgetSent();
-    return bench;
+  static threeNodes(options: EngineFixtureOptions = {}, limits = LIMITS): EngineFixture {
+    const fixture = new EngineFixture(options);
+    fixture.submit({ kind: 'connect' });
+    for (const address of ['a:1', 'b:1', 'c:1']) fixture.welcomeWith(address, limits);
+    fixture.clearSent();
+    return fixture;
   }
 
   submit(work: RequestPayload, timeoutMs = 5_000): number {
@@ -112,7 +112,7 @@ export class EngineBench {
       this.settled.set(settlement.id, settlement);
     }
     if (output.warning !== null) this.warnings.push(output.warning);
-    this.news.push(...output.news);
+    this.watchUpdates.push(...output.news);
     this.wakeAt = output.wakeAt;
     if (this.wakeAt <= this.now) throw new Error(`asks for a wake-up at ${this.wakeAt}, now is ${this.now}`);
   }
@@ -127,7 +127,7 @@ export class EngineBench {
     const connection = this.connection(address);
     this.engine.opened(connection, this.now);
     this.drain();
-    this.say(address, {
+    this.receive(address, {
       type: 'welcome',
       protocol: 1,
       clusterId: 'c1',
@@ -144,18 +144,18 @@ export class EngineBench {
     this.welcome(address, { limits: { ...LIMITS, ...limits } });
   }
 
-  say(address: string, ...messages: readonly ServerMessage[]): void {
+  receive(address: string, ...messages: readonly ServerMessage[]): void {
     this.engine.received(this.connection(address), messages, this.now);
     this.drain();
   }
 
   /** Answers the read with which the client checks the revision after an outage. It must be the only request sent. */
-  tellRevision(address: string, revision: number): void {
+  answerRevisionRead(address: string, revision: number): void {
     const sent = this.sentTo(address);
     const [, id] = /^read (\d+)$/.exec(sent.join()) ?? [];
     if (id === undefined) throw new Error(`expected one read, but ${address} got: ${sent.join()}`);
     const result = { type: 'get', records: [] } as const;
-    this.say(address, {
+    this.receive(address, {
       type: 'readResponse',
       id: Number(id),
       term: 1,
@@ -166,13 +166,13 @@ export class EngineBench {
     });
   }
 
-  cut(address: string, reason = 'cut'): void {
+  disconnect(address: string, reason = 'cut'): void {
     this.engine.lost(this.connection(address), new QuorateError('UNAVAILABLE', reason), this.now);
     this.drain();
   }
 
   /** Advances the time and drains the engine whenever it has requested that, as the SDK does. */
-  pass(ms: number): void {
+  advance(ms: number): void {
     const until = this.now + ms;
     while (this.wakeAt <= until) {
       this.now = this.wakeAt;
@@ -183,11 +183,11 @@ export class EngineBench {
   }
 
   /** Advances the time while all nodes answer their pings. */
-  passAlive(ms: number, addresses: readonly string[] = ['a:1', 'b:1', 'c:1']): void {
+  advanceWithPongs(ms: number, addresses: readonly string[] = ['a:1', 'b:1', 'c:1']): void {
     const until = this.now + ms;
     while (this.now < until) {
-      this.pass(Math.min(100, until - this.now));
-      for (const address of addresses) this.say(address, { type: 'pong', nonce: 1, revision: 0 });
+      this.advance(Math.min(100, until - this.now));
+      for (const address of addresses) this.receive(address, { type: 'pong', nonce: 1, revision: 0 });
     }
   }
 
@@ -209,7 +209,7 @@ export class EngineBench {
     return frames;
   }
 
-  forgetSent(): void {
+  clearSent(): void {
     this.#sent = new Map();
   }
 
@@ -246,7 +246,7 @@ export function newLeader(term: number, leader: string | null): ServerMessage {
   return { type: 'topology', topology: topology(term, leader) };
 }
 
-export function answered(
+export function readResponse(
   id: number,
   level: 'linearizable' | 'local' = 'linearizable',
   revision = 1,

@@ -6,12 +6,12 @@ import { STATE_LIMITS } from '../../../src/kv/cost/limits.ts';
 import { createStateMachine } from '../../../src/kv/index.ts';
 import { decodeEnvelope, encodeEnvelope } from '../../../src/wire/log/envelope.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
-import { EngineBench } from './engine-fixture.ts';
+import { EngineFixture } from './engine-fixture.ts';
 
 const NEVER = { response: { response: { resolution: { type: 'never' } } } };
 
 class FullShare {
-  readonly bench = EngineBench.threeNodes({ sessions: true });
+  readonly fixture = EngineFixture.threeNodes({ sessions: true });
   /** With one session, its reserve is larger than the principal's share. */
   readonly machine = createStateMachine({ ...STATE_LIMITS, maxSessions: 1 });
 
@@ -23,29 +23,29 @@ class FullShare {
   write(count: number, timeoutMs = 5_000): number[] {
     return Array.from({ length: count }, (_, key) => {
       const operation = encodeOperation({ type: 'increment', key: Uint8Array.of(key), by: 1n });
-      return this.bench.submit({ kind: 'write', operation }, timeoutMs);
+      return this.fixture.submit({ kind: 'write', operation }, timeoutMs);
     });
   }
 
   /** Sends writes that never arrive, and lets them time out. */
   lose(count: number): number[] {
     const ids = this.write(count, 50);
-    this.bench.passAlive(50);
-    this.bench.forgetSent();
+    this.fixture.advanceWithPongs(50);
+    this.fixture.clearSent();
     return ids;
   }
 
   resolve(id: number): number {
-    return this.bench.submit(resolvePayload(parseWriteId(this.bench.error(id))));
+    return this.fixture.submit(resolvePayload(parseWriteId(this.fixture.error(id))));
   }
 
   /** Answers all writes, with a round trip of 5 ms. */
   serve(forMs: number): void {
-    const { bench, machine } = this;
+    const { fixture, machine } = this;
     for (let ms = 0; ms < forMs; ms += 5) {
-      bench.passAlive(5);
-      for (const address of bench.connections.keys()) {
-        const writes = bench
+      fixture.advanceWithPongs(5);
+      for (const address of fixture.connections.keys()) {
+        const writes = fixture
           .framesTo(address)
           .flat()
           .filter((message) => message.type === 'write');
@@ -54,7 +54,7 @@ class FullShare {
             encodeEnvelope(0, [{ ...write, principal: 'user:a', credential: '' }]),
           );
           for (const response of machine.apply(machine.appliedIndex + 1, 0, requests))
-            bench.say(address, { type: 'writeResponse', id: write.id, term: 1, response });
+            fixture.receive(address, { type: 'writeResponse', id: write.id, term: 1, response });
         }
       }
     }
@@ -63,7 +63,7 @@ class FullShare {
   expectAppliedOnce(ids: readonly number[]): void {
     const { revision } = this.machine;
     this.serve(2_000);
-    expect(ids.filter((id) => this.bench.result(id) !== 'ok')).toEqual([]);
+    expect(ids.filter((id) => this.fixture.result(id) !== 'ok')).toEqual([]);
     expect(this.machine.revision - revision).toBe(ids.length);
   }
 }
@@ -76,9 +76,9 @@ test('200 writes concurrently are all applied', () => {
 test('200 writes whose first attempt had an unknown outcome are all applied', () => {
   const share = new FullShare();
   const ids = share.write(200);
-  share.bench.forgetSent();
+  share.fixture.clearSent();
   const failure = { code: 'NO_QUORUM', outcome: 'unknown', message: 'deposed', details: {} } as const;
-  for (const id of ids) share.bench.say('a:1', { type: 'failed', id, ...failure });
+  for (const id of ids) share.fixture.receive('a:1', { type: 'failed', id, ...failure });
   share.expectAppliedOnce(ids);
 });
 
@@ -94,16 +94,16 @@ test('lost writes can be resolved together in any order, while other writes are 
   const others = share.write(20);
   const ids = lost.toReversed().map((id) => share.resolve(id));
   share.expectAppliedOnce(others);
-  for (const id of ids) expect(share.bench.settled.get(id)).toMatchObject(NEVER);
+  for (const id of ids) expect(share.fixture.settled.get(id)).toMatchObject(NEVER);
 });
 
 test('a write can be resolved after the rejection of a write that was sent before it failed', () => {
   const share = new FullShare();
   const [lost = 0] = share.write(1, 5);
-  share.bench.forgetSent();
+  share.fixture.clearSent();
   const others = share.write(1);
   share.serve(5);
   const id = share.resolve(lost);
   share.expectAppliedOnce(others);
-  expect(share.bench.settled.get(id)).toMatchObject(NEVER);
+  expect(share.fixture.settled.get(id)).toMatchObject(NEVER);
 });

@@ -4,8 +4,8 @@ import type { ClientMessage, ServerMessage } from '../../../src/wire/messages/cl
 import type { RequestPayload } from '../../../src/client/engine/rules/request-payload.ts';
 import type { WatchParams } from '../../../src/client/engine/state/open-watch.ts';
 import {
-  type BenchOptions,
-  EngineBench,
+  type EngineFixtureOptions,
+  EngineFixture,
   LOCAL_READ,
   newLeader,
   nodeAt,
@@ -13,7 +13,7 @@ import {
   topology,
   WRITE,
 } from './engine-fixture.ts';
-import { failed, LIMITS } from './scripted-node.ts';
+import { failedResponse, LIMITS } from './scripted-node.ts';
 
 const BOUNDED_READ: RequestPayload = {
   kind: 'read',
@@ -33,7 +33,7 @@ interface Node {
 
 /** A client and three nodes at a distance. The leader n1 is at a:1. The nodes answer everything except reads and writes. */
 class Sites {
-  readonly bench: EngineBench;
+  readonly fixture: EngineFixture;
   readonly a: Node;
   readonly b: Node;
   readonly c: Node;
@@ -43,48 +43,48 @@ class Sites {
   readonly #watchIds = new Map<number, Set<number>>();
   #inTransit: { at: number; connection: number; message: ServerMessage }[] = [];
 
-  constructor([a, b, c]: readonly [number, number, number], options: BenchOptions = {}) {
+  constructor([a, b, c]: readonly [number, number, number], options: EngineFixtureOptions = {}) {
     const usual = { isUp: true, revision: 0, maxWatches: Infinity, requests: 0 };
     this.a = { ...usual, roundTripMs: a };
     this.b = { ...usual, roundTripMs: b };
     this.c = { ...usual, roundTripMs: c };
     this.#nodes = new Map(Object.entries({ 'a:1': this.a, 'b:1': this.b, 'c:1': this.c }));
-    this.bench = new EngineBench(options);
-    this.bench.submit({ kind: 'connect' });
+    this.fixture = new EngineFixture(options);
+    this.fixture.submit({ kind: 'connect' });
     this.pass(100);
   }
 
   pass(ms: number): void {
-    const { bench } = this;
-    for (const until = bench.now + ms; bench.now < until; ) {
-      for (const { address, connection } of bench.dials.splice(0)) {
-        if (this.#nodes.get(address)?.isUp === true) bench.engine.opened(connection, bench.now);
-        else bench.cut(address);
-        bench.drain();
+    const { fixture } = this;
+    for (const until = fixture.now + ms; fixture.now < until; ) {
+      for (const { address, connection } of fixture.dials.splice(0)) {
+        if (this.#nodes.get(address)?.isUp === true) fixture.engine.opened(connection, fixture.now);
+        else fixture.disconnect(address);
+        fixture.drain();
       }
       this.#receiveAll();
-      bench.now += STEP_MS;
-      const due = this.#inTransit.filter(({ at }) => at <= bench.now);
-      this.#inTransit = this.#inTransit.filter(({ at }) => at > bench.now);
-      for (const { connection, message } of due) bench.engine.received(connection, [message], bench.now);
-      if (due.length > 0 || bench.wakeAt <= bench.now) bench.drain();
+      fixture.now += STEP_MS;
+      const due = this.#inTransit.filter(({ at }) => at <= fixture.now);
+      this.#inTransit = this.#inTransit.filter(({ at }) => at > fixture.now);
+      for (const { connection, message } of due) fixture.engine.received(connection, [message], fixture.now);
+      if (due.length > 0 || fixture.wakeAt <= fixture.now) fixture.drain();
     }
   }
 
   #receiveAll(): void {
-    for (const address of this.bench.connections.keys())
-      for (const message of this.bench.framesTo(address).flat()) this.#receive(address, message);
+    for (const address of this.fixture.connections.keys())
+      for (const message of this.fixture.framesTo(address).flat()) this.#receive(address, message);
   }
 
   #receive(address: string, message: ClientMessage): void {
     const node = this.#nodes.get(address);
     if (node === undefined || !node.isUp) return;
-    const connection = this.bench.connection(address);
+    const connection = this.fixture.connection(address);
     const watchIds = this.#watchIds.get(connection) ?? new Set();
     this.#watchIds.set(connection, watchIds);
     const { revision } = node;
     const say = (response: ServerMessage): void =>
-      void this.#inTransit.push({ at: this.bench.now + node.roundTripMs, connection, message: response });
+      void this.#inTransit.push({ at: this.fixture.now + node.roundTripMs, connection, message: response });
     const welcome = { protocol: 1, clusterId: 'c1', topology: topology(1, 'n1'), limits: LIMITS };
     if (message.type === 'hello')
       say({ type: 'welcome', originalClusters: [], ...welcome, nodeId: nodeAt(address), revision });
@@ -94,31 +94,31 @@ class Sites {
     if (message.type === 'cancel') watchIds.delete(message.id);
     if (message.type !== 'watch') return;
     this.watchRequests.push(`${nodeAt(address)} from ${message.from}`);
-    if (watchIds.size >= node.maxWatches) return say(failed(message.id, 'OVERLOADED'));
+    if (watchIds.size >= node.maxWatches) return say(failedResponse(message.id, 'OVERLOADED'));
     watchIds.add(message.id);
     say({ type: 'progress', id: message.id, revision: message.from - 1 });
   }
 
   reportDisk(address: string, health: 'degraded' | 'healthy'): void {
     const isDiskDegraded = health === 'degraded';
-    this.bench.say(address, { type: 'topology', topology: { ...topology(1, 'n1'), isDiskDegraded } });
+    this.fixture.receive(address, { type: 'topology', topology: { ...topology(1, 'n1'), isDiskDegraded } });
   }
 
   /** Sends twelve requests at once, and returns how many each node gets. */
   spread(request: RequestPayload): readonly number[] {
     for (const node of this.#nodes.values()) node.requests = 0;
-    const ids = Array.from({ length: 12 }, () => this.bench.submit(request));
+    const ids = Array.from({ length: 12 }, () => this.fixture.submit(request));
     this.#receiveAll();
-    for (const id of ids) this.bench.engine.abort(id, null);
-    this.bench.drain();
+    for (const id of ids) this.fixture.engine.abort(id, null);
+    this.fixture.drain();
     return [...this.#nodes.values()].map(({ requests }) => requests);
   }
 
   /** Opens watches whose nodes may stay silent for a long time, and returns a function that names their nodes. */
   watch(count = 1, terms: Partial<WatchParams> = {}): () => string {
-    const { bench } = this;
-    const ids = Array.from({ length: count }, () => bench.watch({ progressMs: 60_000, ...terms }));
-    const nodeOf = (id: number): string => bench.engine.watches.status(id, bench.now)?.node ?? 'none';
+    const { fixture } = this;
+    const ids = Array.from({ length: count }, () => fixture.watch({ progressMs: 60_000, ...terms }));
+    const nodeOf = (id: number): string => fixture.engine.watches.status(id, fixture.now)?.node ?? 'none';
     return () => ids.map(nodeOf).toSorted().join();
   }
 }
@@ -175,7 +175,7 @@ test('a watch that has failed over to a far node returns when the near node does
   const sites = new Sites([80, 0.5, 200]);
   const node = sites.watch();
   sites.b.isUp = false;
-  sites.bench.cut('b:1');
+  sites.fixture.disconnect('b:1');
   sites.pass(3_000);
   expect(node()).toBe('n1');
   sites.b.isUp = true;
@@ -186,10 +186,10 @@ test('a watch that has failed over to a far node returns when the near node does
 test('a near node without a leader is avoided until it has one again', () => {
   const sites = new Sites([80, 0.5, 200]);
   const node = sites.watch();
-  sites.bench.say('b:1', newLeader(1, null));
+  sites.fixture.receive('b:1', newLeader(1, null));
   sites.pass(3_000);
   expect([node(), sites.spread(LOCAL_READ)]).toEqual(['n1', [12, 0, 0]]);
-  sites.bench.say('b:1', newLeader(1, 'n1'));
+  sites.fixture.receive('b:1', newLeader(1, 'n1'));
   sites.pass(3_000);
   expect([node(), sites.spread(LOCAL_READ)]).toEqual(['n2', [0, 12, 0]]);
 });
@@ -198,7 +198,7 @@ test('a near node that returns with old data is avoided until it has caught up',
   const sites = new Sites([80, 0.5, 200]);
   const node = sites.watch();
   sites.b.isUp = false;
-  sites.bench.cut('b:1');
+  sites.fixture.disconnect('b:1');
   for (const each of [sites.a, sites.c]) each.revision = 900;
   sites.pass(4_000);
   sites.b.isUp = true;
@@ -253,7 +253,7 @@ describe('a node with a degraded disk', () => {
   test('forwards no reads or writes while the leader is unreachable', () => {
     const sites = new Sites([0.5, 0.5, 0.5]);
     sites.a.isUp = false;
-    sites.bench.cut('a:1');
+    sites.fixture.disconnect('a:1');
     sites.reportDisk('b:1', 'degraded');
     expect(sites.spread(READ)).toEqual([0, 0, 12]);
     expect(sites.spread(WRITE)).toEqual([0, 0, 12]);
@@ -306,7 +306,7 @@ describe('a node with a degraded disk', () => {
       sites.pass(5_000);
       for (const address of ['a:1', 'c:1']) {
         if (fault === 'is degraded') sites.reportDisk(address, 'degraded');
-        if (fault === 'has no leader') sites.bench.say(address, newLeader(1, null));
+        if (fault === 'has no leader') sites.fixture.receive(address, newLeader(1, null));
       }
       sites.reportDisk('b:1', 'degraded');
       sites.pass(10_000);

@@ -2,8 +2,8 @@ import { expect, test, vi } from 'vitest';
 
 import { SendQueues } from '../../../src/client/engine/queues/send-queues.ts';
 import {
-  answered,
-  EngineBench,
+  readResponse,
+  EngineFixture,
   LOCAL_READ,
   newLeader,
   READ,
@@ -11,104 +11,108 @@ import {
   WRITE,
   WRITE_OF_B,
 } from './engine-fixture.ts';
-import { failed, written } from './scripted-node.ts';
+import { failedResponse, putResponse } from './scripted-node.ts';
 
 const ALL = ['a:1', 'b:1', 'c:1'] as const;
 
-function sentAnywhere(bench: EngineBench): readonly string[] {
-  return ALL.flatMap((address) => bench.sentTo(address));
+function sentAnywhere(fixture: EngineFixture): readonly string[] {
+  return ALL.flatMap((address) => fixture.sentTo(address));
 }
 
 test('a write whose connection breaks is unknown, and is never repeated', () => {
-  const bench = EngineBench.threeNodes();
-  const write = bench.submit(WRITE);
-  expect(bench.sentTo('a:1')).toEqual([`write ${write}`]);
-  bench.cut('a:1', 'ECONNRESET');
-  expect(bench.result(write)).toBe('UNAVAILABLE unknown');
-  expect(bench.error(write).message).toMatch(/n1 was lost before the write was acknowledged: ECONNRESET/);
-  bench.passAlive(5_000, ['b:1', 'c:1']);
-  expect(sentAnywhere(bench)).toEqual([]);
+  const fixture = EngineFixture.threeNodes();
+  const write = fixture.submit(WRITE);
+  expect(fixture.sentTo('a:1')).toEqual([`write ${write}`]);
+  fixture.disconnect('a:1', 'ECONNRESET');
+  expect(fixture.result(write)).toBe('UNAVAILABLE unknown');
+  expect(fixture.error(write).message).toMatch(/n1 was lost before the write was acknowledged: ECONNRESET/);
+  fixture.advanceWithPongs(5_000, ['b:1', 'c:1']);
+  expect(sentAnywhere(fixture)).toEqual([]);
 });
 
 test('a read whose connection breaks is sent to another node in the same turn', () => {
-  const bench = EngineBench.threeNodes();
-  const read = bench.submit(READ);
-  bench.forgetSent();
-  bench.cut('a:1');
-  expect(bench.sentTo('b:1')).toEqual([`read ${read}`]);
-  bench.say('b:1', answered(read));
-  expect(bench.result(read)).toBe('ok');
+  const fixture = EngineFixture.threeNodes();
+  const read = fixture.submit(READ);
+  fixture.clearSent();
+  fixture.disconnect('a:1');
+  expect(fixture.sentTo('b:1')).toEqual([`read ${read}`]);
+  fixture.receive('b:1', readResponse(read));
+  expect(fixture.result(read)).toBe('ok');
 });
 
 // Guarantees: PARTITION-7
 test.each(['NO_QUORUM', 'SHUTTING_DOWN', 'OVERLOADED', 'UNAVAILABLE', 'REPAIRING'] as const)(
   'a write that is rejected with %s is retried only if it was not applied',
   (code) => {
-    const bench = EngineBench.threeNodes();
+    const fixture = EngineFixture.threeNodes();
     // A later write to the same key would keep the first one from being sent again.
-    const [harmless, doubtful] = [bench.submit(WRITE), bench.submit(WRITE_OF_B)];
-    bench.forgetSent();
-    bench.say('a:1', failed(harmless, code, 'not-applied'), failed(doubtful, code, 'unknown'));
-    bench.passAlive(1_000);
-    expect(sentAnywhere(bench)).toEqual([`write ${harmless}`]);
-    expect(bench.result(doubtful)).toBe(`${code} unknown`);
+    const [harmless, doubtful] = [fixture.submit(WRITE), fixture.submit(WRITE_OF_B)];
+    fixture.clearSent();
+    fixture.receive(
+      'a:1',
+      failedResponse(harmless, code, 'not-applied'),
+      failedResponse(doubtful, code, 'unknown'),
+    );
+    fixture.advanceWithPongs(1_000);
+    expect(sentAnywhere(fixture)).toEqual([`write ${harmless}`]);
+    expect(fixture.result(doubtful)).toBe(`${code} unknown`);
   },
 );
 
 test.each(['INVALID_ARGUMENT', 'VALUE_TOO_LARGE', 'INTERNAL'] as const)(
   '%s fails a request, also after an error that allowed a retry',
   (code) => {
-    const bench = EngineBench.threeNodes();
-    const read = bench.submit(READ);
-    bench.say('a:1', failed(read, 'NO_QUORUM'));
-    bench.passAlive(100);
-    expect(bench.sentTo('b:1')).toEqual([`read ${read}`]);
-    bench.say('b:1', failed(read, code));
-    expect(bench.result(read)).toBe(`${code} not-applied`);
+    const fixture = EngineFixture.threeNodes();
+    const read = fixture.submit(READ);
+    fixture.receive('a:1', failedResponse(read, 'NO_QUORUM'));
+    fixture.advanceWithPongs(100);
+    expect(fixture.sentTo('b:1')).toEqual([`read ${read}`]);
+    fixture.receive('b:1', failedResponse(read, code));
+    expect(fixture.result(read)).toBe(`${code} not-applied`);
   },
 );
 
 test('a rejected request is not sent to the same node again while there is another one', () => {
-  const bench = EngineBench.threeNodes();
-  const write = bench.submit(WRITE);
-  bench.forgetSent();
-  bench.say('a:1', failed(write, 'NO_QUORUM'));
-  bench.passAlive(500);
-  expect(bench.sentTo('a:1')).toEqual([]);
-  expect(bench.sentTo('b:1')).toEqual([`write ${write}`]);
+  const fixture = EngineFixture.threeNodes();
+  const write = fixture.submit(WRITE);
+  fixture.clearSent();
+  fixture.receive('a:1', failedResponse(write, 'NO_QUORUM'));
+  fixture.advanceWithPongs(500);
+  expect(fixture.sentTo('a:1')).toEqual([]);
+  expect(fixture.sentTo('b:1')).toEqual([`write ${write}`]);
 });
 
 test('a write that an overloaded leader rejects is sent to the same leader after retryAfterMs, and to no other node', () => {
-  const bench = EngineBench.threeNodes({ random: () => 0 });
-  const write = bench.submit(WRITE);
-  bench.forgetSent();
+  const fixture = EngineFixture.threeNodes({ random: () => 0 });
+  const write = fixture.submit(WRITE);
+  fixture.clearSent();
   const rejection = {
     code: 'OVERLOADED',
     message: '',
     outcome: 'not-applied',
     details: { retryAfterMs: 300 },
   } as const;
-  bench.say('a:1', { type: 'failed', id: write, ...rejection });
-  bench.pass(299);
-  expect(sentAnywhere(bench)).toEqual([]);
-  bench.pass(1);
-  expect(bench.sentTo('a:1')).toEqual([`write ${write}`]);
+  fixture.receive('a:1', { type: 'failed', id: write, ...rejection });
+  fixture.advance(299);
+  expect(sentAnywhere(fixture)).toEqual([]);
+  fixture.advance(1);
+  expect(fixture.sentTo('a:1')).toEqual([`write ${write}`]);
 });
 
 /** Returns how often a write is sent in four seconds if every node rejects it at once. */
 function attemptsIn4s(random: number): number {
-  const bench = EngineBench.threeNodes({ random: () => random });
-  const write = bench.submit(WRITE);
+  const fixture = EngineFixture.threeNodes({ random: () => random });
+  const write = fixture.submit(WRITE);
   let count = 0;
   for (let ms = 0; ms < 4_000; ms += 1) {
     for (const address of ALL) {
-      for (const each of bench.sentTo(address)) {
+      for (const each of fixture.sentTo(address)) {
         expect(each).toBe(`write ${write}`);
         count += 1;
-        bench.say(address, failed(write, 'NO_QUORUM'));
+        fixture.receive(address, failedResponse(write, 'NO_QUORUM'));
       }
     }
-    bench.pass(1);
+    fixture.advance(1);
   }
   return count;
 }
@@ -120,79 +124,79 @@ test('the interval between attempts increases to half a second, with a random de
 });
 
 test('a write that was rejected with NO_QUORUM is retried immediately when a new leader is reported', () => {
-  const bench = EngineBench.threeNodes({ random: () => 0.999 });
-  bench.say('a:1', newLeader(1, null));
-  const write = bench.submit(WRITE);
-  bench.say('a:1', failed(write, 'NO_QUORUM'));
-  bench.forgetSent();
-  bench.say('c:1', newLeader(2, 'n3'));
-  expect(bench.sentTo('c:1')).toEqual([`write ${write}`]);
+  const fixture = EngineFixture.threeNodes({ random: () => 0.999 });
+  fixture.receive('a:1', newLeader(1, null));
+  const write = fixture.submit(WRITE);
+  fixture.receive('a:1', failedResponse(write, 'NO_QUORUM'));
+  fixture.clearSent();
+  fixture.receive('c:1', newLeader(2, 'n3'));
+  expect(fixture.sentTo('c:1')).toEqual([`write ${write}`]);
 });
 
 // Guarantees: PARTITION-7
 test('at the deadline, the caller gets the last error of a node instead of a timeout', () => {
-  const bench = EngineBench.threeNodes();
-  const [write, read] = [bench.submit(WRITE, 1_000), bench.submit(READ, 1_000)];
-  bench.say('a:1', failed(write, 'NO_QUORUM'), failed(read, 'NO_QUORUM'));
-  bench.passAlive(1_000);
+  const fixture = EngineFixture.threeNodes();
+  const [write, read] = [fixture.submit(WRITE, 1_000), fixture.submit(READ, 1_000)];
+  fixture.receive('a:1', failedResponse(write, 'NO_QUORUM'), failedResponse(read, 'NO_QUORUM'));
+  fixture.advanceWithPongs(1_000);
   // Both have been sent again by then, so the result of the write is unknown.
-  expect(bench.result(write)).toBe('NO_QUORUM unknown');
-  expect(bench.error(write).message).toMatch(
+  expect(fixture.result(write)).toBe('NO_QUORUM unknown');
+  expect(fixture.error(write).message).toMatch(
     /^the node says NO_QUORUM; then n\d did not respond within 1000 ms/,
   );
-  expect(bench.result(read)).toBe('NO_QUORUM not-applied');
+  expect(fixture.result(read)).toBe('NO_QUORUM not-applied');
 });
 
 test('a TIMEOUT from a node fails a call, because the time of the caller is up as well', () => {
-  const bench = EngineBench.threeNodes();
-  const [write, read] = [bench.submit(WRITE, 500), bench.submit(READ, 500)];
-  bench.say('a:1', failed(write, 'TIMEOUT', 'unknown'), failed(read, 'TIMEOUT'));
-  expect(bench.result(write)).toBe('TIMEOUT unknown');
-  expect(bench.result(read)).toBe('TIMEOUT not-applied');
+  const fixture = EngineFixture.threeNodes();
+  const [write, read] = [fixture.submit(WRITE, 500), fixture.submit(READ, 500)];
+  fixture.receive('a:1', failedResponse(write, 'TIMEOUT', 'unknown'), failedResponse(read, 'TIMEOUT'));
+  expect(fixture.result(write)).toBe('TIMEOUT unknown');
+  expect(fixture.result(read)).toBe('TIMEOUT not-applied');
 });
 
 test('a read that finds no free connection for its retry fails with a message that says how long it waited', () => {
-  const bench = new EngineBench();
-  bench.submit({ kind: 'connect' });
-  for (const address of ALL) bench.welcomeWith(address, { maxInFlight: 1 });
-  const read = bench.submit(LOCAL_READ, 2_000);
-  for (const _ of ['b:1', 'c:1']) bench.submit(LOCAL_READ, 60_000);
-  expect(bench.sentTo('a:1')).toEqual([`read ${read}`]);
+  const fixture = new EngineFixture();
+  fixture.submit({ kind: 'connect' });
+  for (const address of ALL) fixture.welcomeWith(address, { maxInFlight: 1 });
+  const read = fixture.submit(LOCAL_READ, 2_000);
+  for (const _ of ['b:1', 'c:1']) fixture.submit(LOCAL_READ, 60_000);
+  expect(fixture.sentTo('a:1')).toEqual([`read ${read}`]);
   // a:1 is silent, and the other nodes are overloaded.
-  bench.passAlive(2_000, ['b:1', 'c:1']);
-  expect(bench.error(read).message).toBe('the request waited 2000 ms in the client queue');
+  fixture.advanceWithPongs(2_000, ['b:1', 'c:1']);
+  expect(fixture.error(read).message).toBe('the request waited 2000 ms in the client queue');
 });
 
 test('a read that a node fails with TIMEOUT long before the deadline of the caller is sent to another node', () => {
-  const bench = EngineBench.threeNodes();
-  const read = bench.submit(READ, 300_000);
-  bench.passAlive(60_000);
-  bench.forgetSent();
-  bench.say('a:1', failed(read, 'TIMEOUT'));
-  bench.passAlive(1_000);
-  expect(bench.sentTo('b:1')).toEqual([`read ${read}`]);
+  const fixture = EngineFixture.threeNodes();
+  const read = fixture.submit(READ, 300_000);
+  fixture.advanceWithPongs(60_000);
+  fixture.clearSent();
+  fixture.receive('a:1', failedResponse(read, 'TIMEOUT'));
+  fixture.advanceWithPongs(1_000);
+  expect(fixture.sentTo('b:1')).toEqual([`read ${read}`]);
 });
 
 test('a pending write fails with TIMEOUT and an unknown outcome, and the node is told to cancel it', () => {
-  const bench = EngineBench.threeNodes();
-  const write = bench.submit(WRITE, 300);
-  bench.passAlive(299);
-  expect(bench.result(write)).toBeUndefined();
-  bench.pass(1);
-  expect(bench.result(write)).toBe('TIMEOUT unknown');
-  expect(bench.sentTo('a:1')).toEqual([`write ${write}`, `cancel ${write}`]);
-  bench.say('a:1', written(write));
+  const fixture = EngineFixture.threeNodes();
+  const write = fixture.submit(WRITE, 300);
+  fixture.advanceWithPongs(299);
+  expect(fixture.result(write)).toBeUndefined();
+  fixture.advance(1);
+  expect(fixture.result(write)).toBe('TIMEOUT unknown');
+  expect(fixture.sentTo('a:1')).toEqual([`write ${write}`, `cancel ${write}`]);
+  fixture.receive('a:1', putResponse(write));
 });
 
 test('the timeout that is sent with a request is slightly less than the time left until its deadline', () => {
-  const bench = EngineBench.threeNodes();
-  bench.submit(WRITE, 1_000);
-  const [write] = bench.framesTo('a:1').flat();
+  const fixture = EngineFixture.threeNodes();
+  fixture.submit(WRITE, 1_000);
+  const [write] = fixture.framesTo('a:1').flat();
   expect(write).toMatchObject({ type: 'write', timeoutMs: 950 });
 
-  const late = new EngineBench({ seeds: ['a:1'], discover: false });
+  const late = new EngineFixture({ seeds: ['a:1'], discover: false });
   late.submit(WRITE, 1_000);
-  late.pass(600);
+  late.advance(600);
   late.welcome('a:1');
   expect(late.framesTo('a:1').flat()).toContainEqual(
     expect.objectContaining({ type: 'write', timeoutMs: 380 }),
@@ -200,129 +204,129 @@ test('the timeout that is sent with a request is slightly less than the time lef
 });
 
 test('without any node, a call fails with UNAVAILABLE, the error of each endpoint, and the certainty that nothing was applied', () => {
-  const bench = new EngineBench();
-  const write = bench.submit(WRITE, 1_000);
+  const fixture = new EngineFixture();
+  const write = fixture.submit(WRITE, 1_000);
   // This is the message of Node.js, and the address must not be repeated.
-  bench.cut('a:1', 'connect ECONNREFUSED a:1');
-  bench.pass(1_000);
-  expect(bench.result(write)).toBe('UNAVAILABLE not-applied');
-  expect(bench.error(write).message).toMatch(/a:1: connect ECONNREFUSED; b:1, c:1: no response yet/);
+  fixture.disconnect('a:1', 'connect ECONNREFUSED a:1');
+  fixture.advance(1_000);
+  expect(fixture.result(write)).toBe('UNAVAILABLE not-applied');
+  expect(fixture.error(write).message).toMatch(/a:1: connect ECONNREFUSED; b:1, c:1: no response yet/);
 });
 
 test('an abort removes unsent requests and abandons sent ones', () => {
-  const bench = new EngineBench({ seeds: ['a:1'], discover: false });
-  const queued = bench.submit(WRITE);
-  bench.engine.abort(queued, 'enough');
-  bench.drain();
-  expect(bench.result(queued)).toBe('ABORTED not-applied');
-  expect(bench.error(queued).cause).toBe('enough');
+  const fixture = new EngineFixture({ seeds: ['a:1'], discover: false });
+  const queued = fixture.submit(WRITE);
+  fixture.engine.abort(queued, 'enough');
+  fixture.drain();
+  expect(fixture.result(queued)).toBe('ABORTED not-applied');
+  expect(fixture.error(queued).cause).toBe('enough');
 
-  bench.welcome('a:1');
-  const [write, read] = [bench.submit(WRITE), bench.submit(READ)];
-  bench.forgetSent();
-  for (const id of [write, read]) bench.engine.abort(id, 'enough');
-  bench.drain();
-  expect(bench.result(write)).toBe('ABORTED unknown');
-  expect(bench.result(read)).toBe('ABORTED not-applied');
-  expect(bench.sentTo('a:1')).toEqual([`cancel ${write}`, `cancel ${read}`]);
+  fixture.welcome('a:1');
+  const [write, read] = [fixture.submit(WRITE), fixture.submit(READ)];
+  fixture.clearSent();
+  for (const id of [write, read]) fixture.engine.abort(id, 'enough');
+  fixture.drain();
+  expect(fixture.result(write)).toBe('ABORTED unknown');
+  expect(fixture.result(read)).toBe('ABORTED not-applied');
+  expect(fixture.sentTo('a:1')).toEqual([`cancel ${write}`, `cancel ${read}`]);
 });
 
 test('closing settles all requests, and only writes in progress have an unknown result', () => {
-  const bench = EngineBench.threeNodes();
-  const [write, read] = [bench.submit(WRITE), bench.submit(READ)];
-  bench.engine.close();
-  bench.drain();
-  expect(bench.result(write)).toBe('CLOSED unknown');
-  expect(bench.result(read)).toBe('CLOSED not-applied');
-  expect(bench.closes).toHaveLength(3);
-  expect(bench.result(bench.submit(WRITE))).toBe('CLOSED not-applied');
-  expect(bench.wakeAt).toBe(Number.POSITIVE_INFINITY);
+  const fixture = EngineFixture.threeNodes();
+  const [write, read] = [fixture.submit(WRITE), fixture.submit(READ)];
+  fixture.engine.close();
+  fixture.drain();
+  expect(fixture.result(write)).toBe('CLOSED unknown');
+  expect(fixture.result(read)).toBe('CLOSED not-applied');
+  expect(fixture.closes).toHaveLength(3);
+  expect(fixture.result(fixture.submit(WRITE))).toBe('CLOSED not-applied');
+  expect(fixture.wakeAt).toBe(Number.POSITIVE_INFINITY);
 });
 
 test('with retry: false the first failure is returned', () => {
-  const bench = EngineBench.threeNodes({ retry: false });
-  const [write, read, cut] = [bench.submit(WRITE), bench.submit(READ), bench.submit(READ)];
-  bench.say('a:1', failed(write, 'NO_QUORUM'), failed(read, 'NO_QUORUM'));
-  bench.cut('a:1');
-  expect([write, read, cut].map((id) => bench.result(id))).toEqual([
+  const fixture = EngineFixture.threeNodes({ retry: false });
+  const [write, read, cut] = [fixture.submit(WRITE), fixture.submit(READ), fixture.submit(READ)];
+  fixture.receive('a:1', failedResponse(write, 'NO_QUORUM'), failedResponse(read, 'NO_QUORUM'));
+  fixture.disconnect('a:1');
+  expect([write, read, cut].map((id) => fixture.result(id))).toEqual([
     'NO_QUORUM not-applied',
     'NO_QUORUM not-applied',
     'UNAVAILABLE not-applied',
   ]);
-  const patient = bench.submit(READ);
-  bench.passAlive(5_000, ['b:1', 'c:1']);
-  expect(bench.result(patient)).toBe('TIMEOUT not-applied');
-  expect(sentAnywhere(bench).filter((each) => each === `read ${patient}`)).toHaveLength(1);
+  const patient = fixture.submit(READ);
+  fixture.advanceWithPongs(5_000, ['b:1', 'c:1']);
+  expect(fixture.result(patient)).toBe('TIMEOUT not-applied');
+  expect(sentAnywhere(fixture).filter((each) => each === `read ${patient}`)).toHaveLength(1);
 });
 
 test('retries stay within their budget: requests beyond it wait and do not fail', () => {
-  const bench = EngineBench.threeNodes();
-  const ids = Array.from({ length: 200 }, () => bench.submit(WRITE, 60_000));
-  bench.forgetSent();
-  for (const id of ids) bench.say('a:1', failed(id, 'OVERLOADED'));
+  const fixture = EngineFixture.threeNodes();
+  const ids = Array.from({ length: 200 }, () => fixture.submit(WRITE, 60_000));
+  fixture.clearSent();
+  for (const id of ids) fixture.receive('a:1', failedResponse(id, 'OVERLOADED'));
   let sent = 0;
   for (let ms = 0; ms < 20_000; ms += 10) {
-    bench.passAlive(10);
+    fixture.advanceWithPongs(10);
     for (const address of ALL) {
-      for (const each of bench.sentTo(address)) {
+      for (const each of fixture.sentTo(address)) {
         sent += 1;
-        bench.say(address, failed(Number(each.split(' ')[1]), 'OVERLOADED'));
+        fixture.receive(address, failedResponse(Number(each.split(' ')[1]), 'OVERLOADED'));
       }
     }
   }
-  expect(bench.settled.size).toBe(1);
+  expect(fixture.settled.size).toBe(1);
   // The saved budget, and 20 more per second since then.
   expect(sent).toBeGreaterThan(512);
   expect(sent).toBeLessThanOrEqual(512 + 20 * 20 + 1);
 });
 
 test('requests that wait for the retry budget cause no work, however many there are', () => {
-  const bench = EngineBench.threeNodes();
-  const ids = Array.from({ length: 2_000 }, () => bench.engine.submit(READ, 60_000, bench.now));
+  const fixture = EngineFixture.threeNodes();
+  const ids = Array.from({ length: 2_000 }, () => fixture.engine.submit(READ, 60_000, fixture.now));
   const reject = (): void => {
     for (const address of ALL) {
-      const asked = bench.sentTo(address).map((each) => Number(each.split(' ')[1]));
-      bench.say(address, ...asked.map((id) => failed(id, 'NO_QUORUM')));
+      const asked = fixture.sentTo(address).map((each) => Number(each.split(' ')[1]));
+      fixture.receive(address, ...asked.map((id) => failedResponse(id, 'NO_QUORUM')));
     }
   };
-  bench.drain();
+  fixture.drain();
   for (let ms = 0; ms < 5_000; ms += 10) {
     reject();
-    bench.passAlive(10);
+    fixture.advanceWithPongs(10);
   }
   const queued = vi.spyOn(SendQueues.prototype, 'enqueue');
   for (let ms = 0; ms < 1_000; ms += 10) {
     reject();
-    bench.passAlive(10);
+    fixture.advanceWithPongs(10);
   }
   // One call for each retry in that second, and one more after its rejection.
   expect(queued.mock.calls.length).toBeLessThan(50);
   queued.mockRestore();
-  expect(ids.map((id) => bench.result(id)).filter((result) => result !== undefined)).toEqual([]);
+  expect(ids.map((id) => fixture.result(id)).filter((result) => result !== undefined)).toEqual([]);
 });
 
 test('a response of the wrong type closes the connection, because its other messages are unreliable too', () => {
-  const bench = EngineBench.threeNodes();
-  const read = bench.submit(READ);
-  bench.forgetSent();
-  bench.say('a:1', written(read));
-  expect(bench.closes).toEqual([bench.connection('a:1')]);
-  expect(bench.sentTo('b:1')).toEqual([`read ${read}`]);
+  const fixture = EngineFixture.threeNodes();
+  const read = fixture.submit(READ);
+  fixture.clearSent();
+  fixture.receive('a:1', putResponse(read));
+  expect(fixture.closes).toEqual([fixture.connection('a:1')]);
+  expect(fixture.sentTo('b:1')).toEqual([`read ${read}`]);
 });
 
 test('a response that arrives after its request was abandoned is ignored', () => {
-  const bench = EngineBench.threeNodes();
-  const read = bench.submit(LOCAL_READ, 100);
-  bench.passAlive(100);
-  expect(bench.result(read)).toBe('TIMEOUT not-applied');
-  bench.say('a:1', answered(read, 'local'), failed(read, 'TIMEOUT'));
-  expect(bench.closes).toEqual([]);
+  const fixture = EngineFixture.threeNodes();
+  const read = fixture.submit(LOCAL_READ, 100);
+  fixture.advanceWithPongs(100);
+  expect(fixture.result(read)).toBe('TIMEOUT not-applied');
+  fixture.receive('a:1', readResponse(read, 'local'), failedResponse(read, 'TIMEOUT'));
+  expect(fixture.closes).toEqual([]);
 });
 
 test('a node that sends messages before its hello is disconnected', () => {
-  const bench = new EngineBench({ seeds: ['a:1'], discover: false });
-  bench.submit({ kind: 'connect' });
-  bench.engine.opened(bench.connection('a:1'), bench.now);
-  bench.say('a:1', { type: 'topology', topology: topology(1, 'n1') });
-  expect(bench.closes).toEqual([1]);
+  const fixture = new EngineFixture({ seeds: ['a:1'], discover: false });
+  fixture.submit({ kind: 'connect' });
+  fixture.engine.opened(fixture.connection('a:1'), fixture.now);
+  fixture.receive('a:1', { type: 'topology', topology: topology(1, 'n1') });
+  expect(fixture.closes).toEqual([1]);
 });

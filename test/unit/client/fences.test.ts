@@ -91,15 +91,15 @@ test('a repeated request that removes a fence does not remove a newer one', asyn
   await using store = await StoreNode.start();
   await using db = await connect(store.node.url);
   await db.fences.set('jobs/', { lock: 'jobs' });
-  store.responds = ({ type }) => {
+  store.shouldRespond = ({ type }) => {
     if (type !== 'fenceRemove') return true;
-    store.responds = () => true;
+    store.shouldRespond = () => true;
     store.apply({
       type: 'fenceSet',
       prefix: Buffer.from('jobs/'),
       waitQueue: waitQueuePrefix('lock', 'others'),
     });
-    store.node.conversations.at(-1)?.cut();
+    store.node.connections.at(-1)?.destroy();
     return false;
   };
   expect(await db.fences.remove('jobs/')).toBe(true);

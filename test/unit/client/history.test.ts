@@ -36,8 +36,8 @@ test('history uses the namespace and the codec, and survives a compaction betwee
   await using store = await StoreNode.start();
   await using db = await connect(store.node.url);
   for (const value of ['1', '2', '3']) store.put('app/a', value);
-  store.responsesRead = (respond) => {
-    if (store.asked.length === 1) store.apply({ type: 'compact', revision: 4 });
+  store.scheduleReadResponse = (respond) => {
+    if (store.queries.length === 1) store.apply({ type: 'compact', revision: 4 });
     respond();
   };
   expect(await db.namespace('app/').withCodec(json()).history('a')).toMatchObject({

@@ -66,7 +66,7 @@ test('a scan jumps over a long queue', async () => {
   await withKeys(async (db, store) => {
     for (let at = 0; at < 200; at += 1) store.put(`~queue/long#${at}`, '1');
     expect(await keysOf(db.scan(ALL))).toEqual(OWN);
-    expect(store.asked.length).toBeLessThan(12);
+    expect(store.queries.length).toBeLessThan(12);
   });
 });
 

@@ -2,14 +2,18 @@
 import { expect, test } from 'vitest';
 
 import { connect, QuorateError } from '../../../src/client/index.ts';
-import { EngineBench, READ } from './engine-fixture.ts';
-import { failed, found, ScriptedNode, written } from './scripted-node.ts';
+import { EngineFixture, READ } from './engine-fixture.ts';
+import { failedResponse, getResponse, ScriptedNode, putResponse } from './scripted-node.ts';
 
 test('a read that is rejected with UNAUTHENTICATED is retried on a new connection', async () => {
   await using node = await ScriptedNode.start();
   node.script = {
     read: (message, to) =>
-      to.say(to === node.conversations[0] ? failed(message.id, 'UNAUTHENTICATED') : found(message, [null])),
+      to.send(
+        to === node.connections[0]
+          ? failedResponse(message.id, 'UNAUTHENTICATED')
+          : getResponse(message, [null]),
+      ),
   };
   await using db = await connect(node.url);
   expect(await db.get('a')).toBeUndefined();
@@ -19,10 +23,10 @@ test('a write whose session has stored UNAUTHENTICATED is retried with a new num
   await using node = await ScriptedNode.start();
   const response = { type: 'failure', revision: 7, failure: { code: 'UNAUTHENTICATED' } } as const;
   node.script = {
-    read: (message, to) => to.say(found(message, [])),
+    read: (message, to) => to.send(getResponse(message, [])),
     write: ({ id, sequence }, to) => {
-      if (node.writes.length === 1) return to.cut();
-      to.say(sequence === 1 ? { type: 'writeResponse', id, term: 1, response } : written(id, 8));
+      if (node.writes.length === 1) return to.destroy();
+      to.send(sequence === 1 ? { type: 'writeResponse', id, term: 1, response } : putResponse(id, 8));
     },
   };
   await using db = await connect(node.url, { timeoutMs: 30_000 });
@@ -33,20 +37,20 @@ test('a write whose session has stored UNAUTHENTICATED is retried with a new num
 test.each(['UNAUTHENTICATED', 'PROTOCOL_MISMATCH'] as const)(
   'calls end with %s only when most members reject the handshake, also if another one is down',
   (code) => {
-    const bench = EngineBench.threeNodes();
+    const fixture = EngineFixture.threeNodes();
     const close = (address: string): void => {
-      bench.engine.lost(bench.connection(address), new QuorateError(code, 'rejected'), bench.now);
-      bench.drain();
+      fixture.engine.lost(fixture.connection(address), new QuorateError(code, 'rejected'), fixture.now);
+      fixture.drain();
     };
-    bench.watch({}, Infinity);
-    const read = bench.submit(READ, 60_000);
+    fixture.watch({}, Infinity);
+    const read = fixture.submit(READ, 60_000);
     for (const address of ['a:1', 'b:1', 'c:1']) close(address);
-    bench.pass(500);
-    bench.cut('a:1');
+    fixture.advance(500);
+    fixture.disconnect('a:1');
     close('b:1');
-    expect([bench.result(read), bench.news]).toEqual([undefined, []]);
+    expect([fixture.result(read), fixture.watchUpdates]).toEqual([undefined, []]);
     close('c:1');
-    expect(bench.result(read)).toBe(`${code} not-applied`);
-    expect(bench.news).toMatchObject([{ type: 'ended', error: { code } }]);
+    expect(fixture.result(read)).toBe(`${code} not-applied`);
+    expect(fixture.watchUpdates).toMatchObject([{ type: 'ended', error: { code } }]);
   },
 );

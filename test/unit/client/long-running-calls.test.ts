@@ -4,7 +4,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 
 import { connect, type Db } from '../../../src/client/index.ts';
 import { waitFor } from '../../support/harness/wait-for.mjs';
-import { failed } from './scripted-node.ts';
+import { failedResponse } from './scripted-node.ts';
 import { StoreNode } from './store-node.ts';
 
 const LONG = { tags: ['long'], timeout: 30_000 };
@@ -80,8 +80,8 @@ async function setUp(timeoutMs?: number) {
   });
   const stop = new AbortController();
   const disconnect = (): void => {
-    node.script = { hello: (_, to) => to.cut() };
-    for (const conversation of node.conversations) conversation.cut();
+    node.script = { hello: (_, to) => to.destroy() };
+    for (const connection of node.connections) connection.destroy();
   };
   const start = ({ run, trigger }: LongRunningCall, ttlMs?: number) => {
     let hasActed: true | undefined;
@@ -146,7 +146,7 @@ describe.each(Object.entries(CALLS))('%s', (_name, call) => {
     const fixture = await setUp();
     fixture.disconnect();
     const { ended } = fixture.start(call);
-    await fixture.node.heard('hello');
+    await fixture.node.waitForMessage('hello');
     await end(fixture);
     expect(await ended).toBe(call.returnsHandle ? code : 'resolved');
   });
@@ -177,7 +177,7 @@ describe.each(Object.entries(CALLS))('%s', (_name, call) => {
   test('rejects with an error that a retry cannot fix', async () => {
     const { start, node } = await setUp();
     const deny = ({ id }: { id: number }): void =>
-      node.conversations.at(-1)?.say(failed(id, 'PERMISSION_DENIED'));
+      node.connections.at(-1)?.send(failedResponse(id, 'PERMISSION_DENIED'));
     node.script = { read: deny, write: deny, watch: deny };
     expect(await start(call).ended).toBe('PERMISSION_DENIED');
   });
@@ -232,7 +232,7 @@ describe('a failure that the application does not handle is a warning:', () => {
 
   test('a watch that the node keeps rejecting', LONG, async () => {
     const { db, node, warned } = await setUp();
-    node.script = { watch: ({ id }, to) => to.say(failed(id, 'OVERLOADED')) };
+    node.script = { watch: ({ id }, to) => to.send(failedResponse(id, 'OVERLOADED')) };
     await using _ = db.watch('key', { from: 1 });
     await warned(/OVERLOADED/u);
   });
@@ -260,7 +260,7 @@ describe('keepRegistered', () => {
   test('does not delete a key whose put was applied after a timeout', async () => {
     const { db, other, stop, store } = await setUp(TTL_MS / 4);
     const errors: string[] = [];
-    store.responds = ({ type }) => type !== 'put' || errors.length > 0;
+    store.shouldRespond = ({ type }) => type !== 'put' || errors.length > 0;
     const running = db.keepRegistered('a', '', {
       signal: stop.signal,
       onError: ({ code }) => errors.push(code),
@@ -293,7 +293,7 @@ describe('keepRegistered', () => {
     const running = db.keepRegistered('a', '', { signal: stop.signal, ttlMs: TTL_MS, onError });
     const { lease, modRevision } = await waitFor('the key', () => other.get('a'));
     const { script } = node;
-    node.script = { ...script, write: ({ id }, to) => to.say(failed(id, 'NO_QUORUM')) };
+    node.script = { ...script, write: ({ id }, to) => to.send(failedResponse(id, 'NO_QUORUM')) };
     await waitFor('a report', () => errors[0]);
     let writes = 0;
     node.script = {
@@ -313,7 +313,7 @@ describe('keepRegistered', () => {
   test('backs off while the cluster rejects its lease', { tags: ['long'] }, async () => {
     // Each attempt lasts until its timeout, because the SDK retries the grant.
     const { db, stop, node } = await setUp(200);
-    node.script = { ...node.script, write: ({ id }, to) => to.say(failed(id, 'TOO_MANY_LEASES')) };
+    node.script = { ...node.script, write: ({ id }, to) => to.send(failedResponse(id, 'TOO_MANY_LEASES')) };
     const failedAt: number[] = [];
     const onError = (): unknown => failedAt.push(performance.now());
     const running = db.keepRegistered('a', '', { signal: stop.signal, onError });

@@ -37,14 +37,14 @@ test('while a cache lacks a write, its reported age reaches back to before that 
     await using cache = await db.cache({ prefix: '' }, { confirmMs: 100 });
     const completeAt = (): number => performance.now() - cache.ageMs;
     expect(cache.ageMs).toBeLessThan(5_000);
-    store.tellsWatches = false;
+    store.deliversWatchEvents = false;
     const { revision } = await db.put('a', 'unheard');
     const writtenAt = performance.now();
     // Several requests are answered in the meantime.
     while (performance.now() < writtenAt + 350) await db.get('a');
     expect(cache.get('a')).toBeUndefined();
     expect(completeAt()).toBeLessThan(writtenAt);
-    store.tellsWatches = true;
+    store.deliversWatchEvents = true;
     await db.put('b', 'heard');
     await cache.waitFor(revision);
     while (completeAt() < writtenAt) await db.get('a');
@@ -57,9 +57,9 @@ test('the age of a cache counts from when its freshness check was sent, not from
   let wallMs = Date.now();
   await using db = await connectWithPlatform({ ...nodePlatform, wallNow: () => wallMs }, store.node.url, {});
   await using cache = await db.cache({ prefix: '' }, { confirmMs: 100 });
-  store.tellsWatches = false;
+  store.deliversWatchEvents = false;
   const response = await new Promise<() => void>((resolve) => {
-    store.responsesRead = resolve;
+    store.scheduleReadResponse = resolve;
   });
   await db.put('a', 'unheard');
   wallMs += 600_000;
@@ -99,12 +99,12 @@ test('filling a cache uses its own timeoutMs, not the one of the connection', as
   await using store = await StoreNode.start();
   await using db = await connect(store.node.url, { timeoutMs: 1_000 });
   const responses: (() => void)[] = [];
-  store.responsesRead = (response) => void responses.push(response);
+  store.scheduleReadResponse = (response) => void responses.push(response);
   const filling = db.cache({ prefix: '' }, { timeoutMs: 5_000 });
   // This request begins later. When it times out, the connection's timeout has also passed for the cache, which has a
   // longer one.
   await expect(db.get('a')).rejects.toMatchObject({ code: 'TIMEOUT' });
-  store.responsesRead = (response) => response();
+  store.scheduleReadResponse = (response) => response();
   for (const response of responses) response();
   await using cache = await filling;
   expect(cache.size).toBe(0);
@@ -160,9 +160,9 @@ test('if the history was removed, a cache fills itself again and returns the old
   await withStore(async (db, store) => {
     await db.put('a', '1');
     await using cache = await db.cache({ prefix: '' });
-    const [conversation] = store.node.conversations;
+    const [connection] = store.node.connections;
     // The connection breaks. Before the next one, the store continues and trims its history.
-    conversation?.cut();
+    connection?.destroy();
     store.put('a', '2');
     store.put('b', '2');
     store.apply({ type: 'compact', revision: store.revision });

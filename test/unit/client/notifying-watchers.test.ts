@@ -6,7 +6,7 @@ import type { Platform } from '../../../src/client/requests/platform.ts';
 import type { ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
 import { encodeWatchEvents } from '../../../src/wire/messages/watch-events.ts';
 import { nodePlatform } from '../../support/scenarios/node-platform.ts';
-import { record, ScriptedNode, written } from './scripted-node.ts';
+import { record, ScriptedNode, putResponse } from './scripted-node.ts';
 
 test('if a write response arrives together with its watch event, the next write is sent before the event is delivered', async () => {
   const order: string[] = [];
@@ -30,9 +30,9 @@ test('if a write response arrives together with its watch event, the next write 
       told = [{ type: 'events', ids: [id], revision: 2, more: false, events }];
     },
     write: ({ id }, to) => {
-      to.say(written(id), ...told.splice(0));
+      to.send(putResponse(id), ...told.splice(0));
       // One more frame in the same turn.
-      to.say({ type: 'pong', nonce: 0, revision: 0 });
+      to.send({ type: 'pong', nonce: 0, revision: 0 });
     },
   });
   await using db = await connectWithPlatform(platform, node.url, { sessions: false });
@@ -40,7 +40,7 @@ test('if a write response arrives together with its watch event, the next write 
   const heard = watch[Symbol.asyncIterator]()
     .next()
     .then(() => order.push('a watcher hears'));
-  await node.heard('watch');
+  await node.waitForMessage('watch');
   order.length = 0;
   await db.put('a', '1');
   await db.put('b', '2');

@@ -1,36 +1,37 @@
 import { expect, test } from 'vitest';
 import { connect } from '../../../src/client/index.ts';
-import { answered, EngineBench, LARGE_VALUE, MAX_LARGE_WRITES, READ, WRITE } from './engine-fixture.ts';
-import { failed, ScriptedNode, written } from './scripted-node.ts';
+import { readResponse, EngineFixture, LARGE_VALUE, MAX_LARGE_WRITES, READ, WRITE } from './engine-fixture.ts';
+import { failedResponse, ScriptedNode, putResponse } from './scripted-node.ts';
 
-const PATIENCE_MS = 1_000;
+const WAIT_TIMEOUT_MS = 1_000;
 const TICK_MS = 10;
 const ANSWERED_A_TICK = 20;
 
 /** Clients with this number of requests per tick. The leader answers as many as it can, in order of arrival. */
 function busyCallers(
-  bench: EngineBench,
+  fixture: EngineFixture,
   asked: number,
   ticks: number,
-  patienceMs = PATIENCE_MS,
+  patienceMs = WAIT_TIMEOUT_MS,
 ): readonly number[] {
   const ids: number[] = [];
   const open: number[] = [];
   for (let tick = 0; tick < ticks; tick += 1) {
-    for (let count = 0; count < asked; count += 1) ids.push(bench.engine.submit(READ, patienceMs, bench.now));
-    bench.drain();
-    open.push(...bench.sentTo('a:1').map((each) => Number(each.split(' ')[1])));
-    bench.say('a:1', ...open.splice(0, ANSWERED_A_TICK).map((id) => answered(id)));
-    open.push(...bench.sentTo('a:1').map((each) => Number(each.split(' ')[1])));
-    bench.pass(TICK_MS);
+    for (let count = 0; count < asked; count += 1)
+      ids.push(fixture.engine.submit(READ, patienceMs, fixture.now));
+    fixture.drain();
+    open.push(...fixture.sentTo('a:1').map((each) => Number(each.split(' ')[1])));
+    fixture.receive('a:1', ...open.splice(0, ANSWERED_A_TICK).map((id) => readResponse(id)));
+    open.push(...fixture.sentTo('a:1').map((each) => Number(each.split(' ')[1])));
+    fixture.advance(TICK_MS);
   }
   return ids;
 }
 
 test('requests beyond the capacity of the cluster are rejected immediately, and the others are served', () => {
-  const bench = EngineBench.threeNodes();
-  const ids = busyCallers(bench, 5 * ANSWERED_A_TICK, 500);
-  const results = ids.map((id) => bench.result(id));
+  const fixture = EngineFixture.threeNodes();
+  const ids = busyCallers(fixture, 5 * ANSWERED_A_TICK, 500);
+  const results = ids.map((id) => fixture.result(id));
   const count = (wanted: string | undefined): number => results.filter((result) => result === wanted).length;
   expect(count('ok')).toBeGreaterThan(0.95 * 500 * ANSWERED_A_TICK);
   expect(count('TIMEOUT not-applied')).toBeLessThan(0.01 * ids.length);
@@ -38,58 +39,62 @@ test('requests beyond the capacity of the cluster are rejected immediately, and 
 });
 
 test('the pace of an application that awaits each request is not taken for the capacity of the cluster', () => {
-  const bench = EngineBench.threeNodes();
+  const fixture = EngineFixture.threeNodes();
   for (let count = 0; count < 100; count += 1) {
-    const id = bench.submit(READ);
-    bench.now += 5;
+    const id = fixture.submit(READ);
+    fixture.now += 5;
     // As in the driver, one drain follows the response and the next request.
-    bench.engine.received(bench.connection('a:1'), [answered(id)], bench.now);
+    fixture.engine.received(fixture.connection('a:1'), [readResponse(id)], fixture.now);
   }
-  const burst = Array.from({ length: 1_000 }, () => bench.engine.submit(READ, PATIENCE_MS, bench.now));
-  bench.drain();
-  expect(burst.filter((id) => bench.result(id) !== undefined)).toEqual([]);
+  const burst = Array.from({ length: 1_000 }, () =>
+    fixture.engine.submit(READ, WAIT_TIMEOUT_MS, fixture.now),
+  );
+  fixture.drain();
+  expect(burst.filter((id) => fixture.result(id) !== undefined)).toEqual([]);
 });
 
 test('of many pending reads, only as many as the retry budget allows move to other nodes, and none is lost', () => {
-  const bench = new EngineBench();
-  bench.submit({ kind: 'connect' });
-  for (const address of ['a:1', 'b:1', 'c:1']) bench.welcomeWith(address, { maxInFlight: 4_000 });
-  const ids = Array.from({ length: 1_000 }, () => bench.engine.submit(READ, 3_000, bench.now));
-  bench.drain();
-  bench.forgetSent();
-  bench.passAlive(1_100);
-  const elsewhere = ['b:1', 'c:1'].flatMap((address) => bench.sentTo(address));
+  const fixture = new EngineFixture();
+  fixture.submit({ kind: 'connect' });
+  for (const address of ['a:1', 'b:1', 'c:1']) fixture.welcomeWith(address, { maxInFlight: 4_000 });
+  const ids = Array.from({ length: 1_000 }, () => fixture.engine.submit(READ, 3_000, fixture.now));
+  fixture.drain();
+  fixture.clearSent();
+  fixture.advanceWithPongs(1_100);
+  const elsewhere = ['b:1', 'c:1'].flatMap((address) => fixture.sentTo(address));
   expect(elsewhere.length).toBeGreaterThan(100);
   expect(elsewhere.length).toBeLessThan(700);
   // No request must get lost between two nodes.
-  for (const address of ['a:1', 'b:1', 'c:1']) bench.say(address, ...ids.map((id) => answered(id)));
-  expect(ids.filter((id) => bench.result(id) !== 'ok')).toEqual([]);
+  for (const address of ['a:1', 'b:1', 'c:1']) fixture.receive(address, ...ids.map((id) => readResponse(id)));
+  expect(ids.filter((id) => fixture.result(id) !== 'ok')).toEqual([]);
 });
 
 test('a short outage of the cluster is not an overload, so requests wait until it is over', () => {
-  const bench = EngineBench.threeNodes();
-  busyCallers(bench, 2 * ANSWERED_A_TICK, 100, 4 * PATIENCE_MS);
-  for (const address of ['a:1', 'b:1', 'c:1']) bench.cut(address);
-  bench.pass(1_100);
-  const during = Array.from({ length: 2_000 }, () => bench.engine.submit(READ, 4 * PATIENCE_MS, bench.now));
-  bench.drain();
-  expect(during.map((id) => bench.result(id)).filter((result) => result !== undefined)).toEqual([]);
+  const fixture = EngineFixture.threeNodes();
+  busyCallers(fixture, 2 * ANSWERED_A_TICK, 100, 4 * WAIT_TIMEOUT_MS);
+  for (const address of ['a:1', 'b:1', 'c:1']) fixture.disconnect(address);
+  fixture.advance(1_100);
+  const during = Array.from({ length: 2_000 }, () =>
+    fixture.engine.submit(READ, 4 * WAIT_TIMEOUT_MS, fixture.now),
+  );
+  fixture.drain();
+  expect(during.map((id) => fixture.result(id)).filter((result) => result !== undefined)).toEqual([]);
 });
 
 test('2,000 writes that are each rejected once with OVERLOADED are all repeated and succeed', () => {
-  const bench = EngineBench.threeNodes();
-  const ids = Array.from({ length: 2_000 }, () => bench.engine.submit(WRITE, 5_000, bench.now));
+  const fixture = EngineFixture.threeNodes();
+  const ids = Array.from({ length: 2_000 }, () => fixture.engine.submit(WRITE, 5_000, fixture.now));
   const rejected = new Set<number>();
-  bench.drain();
+  fixture.drain();
   for (let ms = 0; ms < 2_000; ms += 10) {
-    for (const each of bench.sentTo('a:1')) {
+    for (const each of fixture.sentTo('a:1')) {
       const id = Number(each.split(' ')[1]);
-      bench.say('a:1', rejected.has(id) ? written(id) : failed(id, 'OVERLOADED'));
+      fixture.receive('a:1', rejected.has(id) ? putResponse(id) : failedResponse(id, 'OVERLOADED'));
       rejected.add(id);
     }
-    bench.passAlive(10);
+    fixture.advanceWithPongs(10);
   }
-  expect(ids.filter((id) => bench.result(id) !== 'ok')).toEqual([]);
+  expect(ids.filter((id) => fixture.result(id) !== 'ok')).toEqual([]);
 });
 
 test('an application that exceeds the limit of waiting requests is rejected immediately, before its request is encoded', async () => {

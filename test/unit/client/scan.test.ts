@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 
 import { connect, type Db, type Entry } from '../../../src/client/index.ts';
 import type { KvRecord } from '../../../src/wire/messages/client-protocol.ts';
-import { failed, record, ScriptedNode, type ReadMessage } from './scripted-node.ts';
+import { failedResponse, record, ScriptedNode, type ReadMessage } from './scripted-node.ts';
 import { readLevelName } from '../../../src/wire/messages/read-level.ts';
 
 const KEYS = ['a', 'b', 'c', 'd', 'e', 'f', 'g'];
@@ -20,7 +20,7 @@ async function pagingNode(): Promise<ScriptedNode> {
       const resume = page.more ? (page.records.at(-1)?.key ?? null) : null;
       const isPast = message.query.type === 'historical';
       const result = isPast ? ({ type: 'historical', result: page, resume } as const) : page;
-      to.say({
+      to.send({
         type: 'readResponse',
         id: message.id,
         term: 1,
@@ -131,7 +131,7 @@ test('leaving the loop early cancels the page that was requested in advance', as
         return;
       }
       const result = { type: 'scan', ...pageFor(message) } as const;
-      to.say({
+      to.send({
         type: 'readResponse',
         id: message.id,
         term: 1,
@@ -148,8 +148,8 @@ test('leaving the loop early cancels the page that was requested in advance', as
     if (reads.length < 2) await once(secondRead, 'came');
     break;
   }
-  await node.heard('cancel');
-  expect(node.conversations[0]?.heard.at(-1)).toEqual({ type: 'cancel', id: reads[1]?.id });
+  await node.waitForMessage('cancel');
+  expect(node.connections[0]?.received.at(-1)).toEqual({ type: 'cancel', id: reads[1]?.id });
 });
 
 test('if a prefetched page fails, the scan returns the entries of the current page and then throws the error', async () => {
@@ -157,9 +157,9 @@ test('if a prefetched page fails, the scan returns the entries of the current pa
   await using node = await ScriptedNode.start({
     read: (message, to) => {
       pages += 1;
-      if (pages > 1) return to.say(failed(message.id, 'INTERNAL'));
+      if (pages > 1) return to.send(failedResponse(message.id, 'INTERNAL'));
       const result = { type: 'scan', ...pageFor(message) } as const;
-      to.say({
+      to.send({
         type: 'readResponse',
         id: message.id,
         term: 1,

@@ -32,17 +32,17 @@ export const LIMITS: ClientLimits = {
   maxInFlight: 256,
 };
 
-/** The node's reactions to messages. Messages without a reaction stay unanswered. */
+/** The node's message handlers. A write, read or watch without a handler gets no response. */
 export interface Script {
   readonly nodeId?: string;
   readonly clusterId?: string;
   readonly limits?: Partial<ClientLimits>;
   /** With null, the node never answers a hello. */
   readonly topology?: (() => Topology) | null;
-  readonly hello?: (message: Hello, to: Conversation) => void;
-  readonly write?: (message: WriteMessage, to: Conversation) => void;
-  readonly read?: (message: ReadMessage, to: Conversation) => void;
-  readonly watch?: (message: WatchMessage, to: Conversation) => void;
+  readonly hello?: (message: Hello, to: ScriptedConnection) => void;
+  readonly write?: (message: WriteMessage, to: ScriptedConnection) => void;
+  readonly read?: (message: ReadMessage, to: ScriptedConnection) => void;
+  readonly watch?: (message: WatchMessage, to: ScriptedConnection) => void;
   /** With false, the script also has to handle sessions. */
   readonly sessions?: boolean;
   /** With false, pings are not answered either. */
@@ -50,8 +50,8 @@ export interface Script {
 }
 
 /** The connection of a client, as seen by the node. */
-export class Conversation {
-  readonly heard: ClientMessage[] = [];
+export class ScriptedConnection {
+  readonly received: ClientMessage[] = [];
   /** The messages of each frame, in order. */
   readonly frames: (readonly ClientMessage[])[] = [];
   readonly #socket: WebSocket;
@@ -62,16 +62,16 @@ export class Conversation {
     this.#tcp = tcp;
   }
 
-  say(...messages: readonly ServerMessage[]): void {
+  send(...messages: readonly ServerMessage[]): void {
     this.#socket.send(encodeServerMessages(messages));
   }
 
-  sayRaw(data: Uint8Array | string): void {
+  sendRaw(data: Uint8Array | string): void {
     this.#socket.send(data);
   }
 
   /** Closes the connection without a close frame, as if the process had been killed. */
-  cut(): void {
+  destroy(): void {
     this.#tcp.destroy();
   }
 
@@ -84,7 +84,7 @@ export class Conversation {
 
 /** A real WebSocket server with the client protocol. The test determines its messages. */
 export class ScriptedNode implements AsyncDisposable {
-  readonly conversations: Conversation[] = [];
+  readonly connections: ScriptedConnection[] = [];
   script: Script;
   readonly #server: WebSocketServer;
   readonly #events = new EventEmitter();
@@ -92,7 +92,7 @@ export class ScriptedNode implements AsyncDisposable {
   private constructor(server: WebSocketServer, script: Script) {
     this.#server = server;
     this.script = script;
-    server.on('connection', (socket, request) => this.#converse(socket, request.socket));
+    server.on('connection', (socket, request) => this.#accept(socket, request.socket));
   }
 
   static async start(script: Script = {}, port = 0): Promise<ScriptedNode> {
@@ -124,84 +124,87 @@ export class ScriptedNode implements AsyncDisposable {
   }
 
   get writes(): readonly WriteMessage[] {
-    return this.#heard().filter((message) => message.type === 'write');
+    return this.#received().filter((message) => message.type === 'write');
   }
 
   get reads(): readonly ReadMessage[] {
-    return this.#heard().filter((message) => message.type === 'read');
+    return this.#received().filter((message) => message.type === 'read');
   }
 
   get hellos(): readonly Hello[] {
-    return this.#heard().filter((message) => message.type === 'hello');
+    return this.#received().filter((message) => message.type === 'hello');
   }
 
   /** Called for each connection before its first frame. */
-  onRequest(look: (headers: IncomingHttpHeaders, tcp: Socket) => void): void {
-    this.#server.prependListener('connection', (_, request) => look(request.headers, request.socket));
+  onRequest(listener: (headers: IncomingHttpHeaders, tcp: Socket) => void): void {
+    this.#server.prependListener('connection', (_, request) => listener(request.headers, request.socket));
   }
 
   /** Waits until a message of that type has arrived. */
-  async heard(type: ClientMessage['type']): Promise<void> {
-    if (this.#heard().some((message) => message.type === type)) return;
+  async waitForMessage(type: ClientMessage['type']): Promise<void> {
+    if (this.#received().some((message) => message.type === type)) return;
     await once(this.#events, type);
   }
 
   /** Waits until no client is connected. */
-  async allGone(): Promise<void> {
+  async waitForDisconnects(): Promise<void> {
     await Promise.all([...this.#server.clients].map((socket) => once(socket, 'close')));
   }
 
   freeze(): void {
-    for (const conversation of this.conversations) conversation.freeze();
+    for (const connection of this.connections) connection.freeze();
   }
 
-  #heard(): readonly ClientMessage[] {
-    return this.conversations.flatMap(({ heard }) => heard);
+  #received(): readonly ClientMessage[] {
+    return this.connections.flatMap(({ received }) => received);
   }
 
-  #converse(socket: WebSocket, tcp: Socket): void {
-    const conversation = new Conversation(socket, tcp);
-    this.conversations.push(conversation);
+  #accept(socket: WebSocket, tcp: Socket): void {
+    const connection = new ScriptedConnection(socket, tcp);
+    this.connections.push(connection);
     socket.on('error', () => {});
     socket.on('message', (data) => {
       if (!(data instanceof Uint8Array)) throw new Error('not one buffer');
       const decoded = decodeClientFrame(data, { maxFrameBytes: 2_097_152 });
-      if (!decoded.ok) throw new Error(`the SDK sent what is no frame: ${decoded.reason}`);
-      const told = decoded.value.filter((message) => !this.#keepsSession(message, conversation));
-      if (told.length > 0) conversation.frames.push(told);
-      for (const message of told) {
-        conversation.heard.push(message);
-        this.#react(message, conversation);
+      if (!decoded.ok) throw new Error(`the SDK sent an invalid frame: ${decoded.reason}`);
+      const forScript = decoded.value.filter((message) => !this.#handleSessionWrite(message, connection));
+      if (forScript.length > 0) connection.frames.push(forScript);
+      for (const message of forScript) {
+        connection.received.push(message);
+        this.#react(message, connection);
         this.#events.emit(message.type);
       }
     });
   }
 
-  /** By default, sessions are opened, renewed and closed without a script. */
-  #keepsSession(message: ClientMessage, to: Conversation): boolean {
+  /**
+   * Handles a write that opens, renews or closes a session, unless the script does. Returns true if it has
+   * handled the message.
+   */
+  #handleSessionWrite(message: ClientMessage, to: ScriptedConnection): boolean {
     if (message.type !== 'write' || this.script.sessions === false) return false;
     const kind = peekOperationType(message.operation);
     const facts = { type: 'writeResponse' as const, id: message.id, term: 1 };
     if (kind === 'sessionOpen') {
-      to.say({ ...facts, response: { type: 'sessionOpen', revision: 1, session: 77n } });
+      to.send({ ...facts, response: { type: 'sessionOpen', revision: 1, session: 77n } });
     } else if (kind === 'sessionRenew') {
-      to.say({ ...facts, response: { type: 'sessionRenew', revision: 1, ttlsMs: [60_000] } });
+      to.send({ ...facts, response: { type: 'sessionRenew', revision: 1, ttlsMs: [60_000] } });
     }
     return kind === 'sessionOpen' || kind === 'sessionRenew' || kind === 'sessionClose';
   }
 
-  #react(message: ClientMessage, to: Conversation): void {
+  #react(message: ClientMessage, to: ScriptedConnection): void {
     switch (message.type) {
       case 'hello':
         if (this.script.hello !== undefined) this.script.hello(message, to);
-        else if (this.script.topology !== null) to.say(this.welcome());
+        else if (this.script.topology !== null) to.send(this.welcome());
         return;
       case 'write':
         return this.script.write?.(message, to);
       case 'read':
         return this.script.read?.(message, to);
       case 'ping':
-        if (this.script.pongs !== false) to.say({ type: 'pong', nonce: message.nonce, revision: 0 });
+        if (this.script.pongs !== false) to.send({ type: 'pong', nonce: message.nonce, revision: 0 });
         return;
       case 'watch':
       case 'credit':
@@ -246,11 +249,11 @@ function addressInfo(address: AddressInfo | string | null): AddressInfo {
   return address;
 }
 
-export function written(id: number, revision = 2): ServerMessage {
+export function putResponse(id: number, revision = 2): ServerMessage {
   return { type: 'writeResponse', id, term: 1, response: { type: 'put', revision, previous: null } };
 }
 
-export function found(message: ReadMessage, records: readonly (KvRecord | null)[]): ServerMessage {
+export function getResponse(message: ReadMessage, records: readonly (KvRecord | null)[]): ServerMessage {
   return {
     type: 'readResponse',
     id: message.id,
@@ -262,7 +265,7 @@ export function found(message: ReadMessage, records: readonly (KvRecord | null)[
   };
 }
 
-export function failed(
+export function failedResponse(
   id: number,
   code: Extract<ServerMessage, { type: 'failed' }>['code'],
   outcome: 'not-applied' | 'unknown' = 'not-applied',

@@ -18,15 +18,15 @@ test('a client reports once that it has lost its nodes or their leader, and once
   await using db = await connect(node.url);
   const next = listenTo(db);
   db.onServiceChange(() => expect.unreachable())();
-  node.conversations[0]?.cut();
+  node.connections[0]?.destroy();
   expect(await next()).toMatchObject({ available: false, error: { code: 'UNAVAILABLE' } });
   expect(await next()).toEqual({ available: true, outageMs: expect.any(Number) });
   const topology = { term: 2, leader: null, membersIndex: 0, isDiskDegraded: false, members: [] };
-  node.conversations.at(-1)?.say({ type: 'topology', topology });
+  node.connections.at(-1)?.send({ type: 'topology', topology });
   expect(await next()).toMatchObject({ available: false, error: { code: 'NO_QUORUM' } });
   expect(db.status().available).toBe(false);
   expect(await listenTo(db)()).toMatchObject({ available: false });
-  node.conversations.at(-1)?.say({ type: 'topology', topology: { ...topology, leader: 'n1' } });
+  node.connections.at(-1)?.send({ type: 'topology', topology: { ...topology, leader: 'n1' } });
   expect(await next()).toMatchObject({ available: true });
 });
 

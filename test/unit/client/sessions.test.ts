@@ -26,7 +26,7 @@ async function unheardOf(
   ask: (limits: { readonly signal: AbortSignal }) => Promise<unknown>,
 ): Promise<QuorateError> {
   const controller = new AbortController();
-  store.responds = (done) => {
+  store.shouldRespond = (done) => {
     if (done.type === type) queueMicrotask(() => controller.abort());
     return done.type !== type;
   };
@@ -45,7 +45,7 @@ test('resolve reports a pending write as applied with its response, or as not ap
   const [session, sequence] = (unheard.details.operation ?? '').split('/');
   const never = `${session}/${Number(sequence) + 1}`;
   expect(await db.resolve(never)).toEqual({ outcome: 'not-applied', error: undefined });
-  store.responds = () => true;
+  store.shouldRespond = () => true;
   expect(await failureOf(db.increment('n'))).toMatchObject({
     code: 'WRITE_CANCELED',
     outcome: 'not-applied',
@@ -76,7 +76,7 @@ test('a write that was sent twice to an expired session has an unknown result', 
   expect(store.node.writes.filter((write) => write.sequence === Number(sequence))).toHaveLength(1);
   store.apply({ type: 'sessionClose', id: BigInt(session) });
   expect(await failureOf(db.resolve(unheard))).toMatchObject({ code: 'SESSION_EXPIRED', outcome: 'unknown' });
-  store.responds = () => true;
+  store.shouldRespond = () => true;
   // The next write was sent only once, so it is repeated in a new session automatically.
   expect(await db.increment('n')).toMatchObject({ value: 3n });
 });
@@ -86,11 +86,11 @@ test('resolving a write of an expired session fails with an explanation and the 
   await using store = await StoreNode.start();
   await using db = await connect(store.node.url);
   await db.increment('n');
-  store.responds = ({ type }) => {
+  store.shouldRespond = ({ type }) => {
     if (type !== 'increment') return true;
-    store.responds = () => true;
+    store.shouldRespond = () => true;
     store.apply({ type: 'sessionClose', id: store.node.writes.at(-1)?.session ?? 0n });
-    store.node.conversations.at(-1)?.cut();
+    store.node.connections.at(-1)?.destroy();
     return false;
   };
   const doubtful = await failureOf(db.increment('n'));

@@ -10,7 +10,7 @@ import { decodeEnvelope, encodeEnvelope, type EncodedRequest } from '../../../sr
 import { decodeOperationWithAck } from '../../../src/wire/operations/acknowledged-operation.ts';
 import { readLevelName } from '../../../src/wire/messages/read-level.ts';
 import { INITIAL_FEATURE_LEVEL } from '../../../src/wire/versions.ts';
-import { failed, ScriptedNode, type WatchMessage } from './scripted-node.ts';
+import { failedResponse, ScriptedNode, type WatchMessage } from './scripted-node.ts';
 import { NEVER_FULL } from '../../support/client-memory.ts';
 import { newScheduler } from '../../support/scheduler.ts';
 import { serveWatches } from '../server/loop/watches/watcher.ts';
@@ -34,7 +34,7 @@ export class StoreNode implements AsyncDisposable {
       clients: {
         memory: NEVER_FULL,
         send: (connection, message) => {
-          if (message.type !== 'changes') this.node.conversations[connection]?.say(message);
+          if (message.type !== 'changes') this.node.connections[connection]?.send(message);
         },
         close: () => {},
       },
@@ -44,15 +44,18 @@ export class StoreNode implements AsyncDisposable {
   });
   clusterTimeMs = 0;
   maxPageRecords = 2;
-  readonly asked: AnyQuery[] = [];
+  readonly queries: AnyQuery[] = [];
   /** Called before each operation is applied. */
   beforeWrite: (operation: Operation) => void = () => {};
   /** With false, watches receive no events, but all other requests are served. */
-  tellsWatches = true;
-  /** Called when a read is to be answered. The response has the state from when the request arrived. */
-  responsesRead: (response: () => void) => void = (response) => response();
+  deliversWatchEvents = true;
+  /**
+   * Decides when a read is answered: calling `response` sends it. The response reflects the state at the time
+   * the request arrived.
+   */
+  scheduleReadResponse: (response: () => void) => void = (response) => response();
   /** Returns whether the client gets a response. */
-  responds: (operation: Operation) => boolean = () => true;
+  shouldRespond: (operation: Operation) => boolean = () => true;
 
   private constructor(node: ScriptedNode) {
     this.node = node;
@@ -62,17 +65,17 @@ export class StoreNode implements AsyncDisposable {
     const store = new StoreNode(await ScriptedNode.start({}));
     store.node.script = {
       read: ({ id, level, query }, to) => {
-        store.asked.push(query);
+        store.queries.push(query);
         const rejection = checkQuery(query, DEFAULT_LIMITS);
-        if (rejection !== null) return to.say(failed(id, rejection.code));
+        if (rejection !== null) return to.send(failedResponse(id, rejection.code));
         const result = store.#machine.query(query, {
           maxPageRecords: store.maxPageRecords,
           maxPageBytes: 1_000,
         });
         const facts = { term: 1, revision: store.revision, level: readLevelName(level), ageMs: 0 };
-        store.responsesRead(() => to.say({ type: 'readResponse', id, ...facts, result }));
+        store.scheduleReadResponse(() => to.send({ type: 'readResponse', id, ...facts, result }));
       },
-      watch: (message, to) => store.#watch(store.node.conversations.indexOf(to), message),
+      watch: (message, to) => store.#watch(store.node.connections.indexOf(to), message),
       sessions: false,
       write: ({ id, session, sequence, operation }, to) => {
         const decoded = decodeOperationWithAck(operation, DEFAULT_LIMITS);
@@ -82,13 +85,13 @@ export class StoreNode implements AsyncDisposable {
           DEFAULT_LIMITS,
           INITIAL_FEATURE_LEVEL,
         );
-        if (rejection !== null) return to.say(failed(id, rejection.code));
+        if (rejection !== null) return to.send(failedResponse(id, rejection.code));
         if (!decoded.value.operation.type.startsWith('session')) store.beforeWrite(decoded.value.operation);
         const response = store.#applied(
           { session, sequence, principal: 'node', credential: '', operation },
           id,
         );
-        if (store.responds(decoded.value.operation)) to.say(response);
+        if (store.shouldRespond(decoded.value.operation)) to.send(response);
       },
     };
     return store;
@@ -113,7 +116,7 @@ export class StoreNode implements AsyncDisposable {
 
   /** Runs until all watches have received all events. */
   #turn(): void {
-    if (!this.tellsWatches) return;
+    if (!this.deliversWatchEvents) return;
     do serveWatches(this.#scheduler, this.#timers, this.#watches, 0);
     while (this.#scheduler.hasWork);
   }

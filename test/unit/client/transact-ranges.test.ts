@@ -174,7 +174,7 @@ test('a count includes buffered puts, deletes and increments, and the commit com
 
 test('all pages, counts and keys are read at one revision, also when they are read concurrently', async () => {
   await withStore(KEYS, async (db, store) => {
-    store.responsesRead = (respond) => {
+    store.scheduleReadResponse = (respond) => {
       store.put(`c${store.revision}`, '');
       deleteKey(store, 'h');
       respond();

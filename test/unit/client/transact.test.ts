@@ -217,7 +217,7 @@ test('all reads in one transact call see the same revision, also concurrent ones
       return [a?.text(), await tx.get('c')];
     });
     expect(seen).toEqual(['1', undefined]);
-    expect(store.asked.map((query) => (query.type === 'historical' ? query.revision : 'present'))).toEqual([
+    expect(store.queries.map((query) => (query.type === 'historical' ? query.revision : 'present'))).toEqual([
       'present',
       3,
       3,
@@ -287,7 +287,7 @@ test('a commit with an unknown result is not retried, whatever the function has 
   await withStore(async (db, store) => {
     store.put('a', '1');
     let commits = 0;
-    store.responds = ({ type }) => type !== 'txn';
+    store.shouldRespond = ({ type }) => type !== 'txn';
     store.beforeWrite = ({ type }) => {
       if (type === 'txn') commits += 1;
     };

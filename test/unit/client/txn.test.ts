@@ -96,7 +96,7 @@ test('a read-only transaction is sent as a read, and a failed one names the step
   await withStore(async (db, store) => {
     await db.put('a', 'x');
     await db.txn({ do: [{ get: 'a' }, { count: { prefix: '' } }] });
-    expect(store.asked.map(({ type }) => type)).toEqual(['txn']);
+    expect(store.queries.map(({ type }) => type)).toEqual(['txn']);
     const failing = db.txn({
       do: [
         { put: 'b', value: '1' },

@@ -1,7 +1,7 @@
 import { expect, expectTypeOf, test } from 'vitest';
 
 import { connect, json, type Db, type Watch, type WatchBatch } from '../../../src/client/index.ts';
-import { failed, ScriptedNode } from './scripted-node.ts';
+import { failedResponse, ScriptedNode } from './scripted-node.ts';
 import { StoreNode } from './store-node.ts';
 import { ignoreStalls } from '../../support/ignore-stalls.ts';
 
@@ -118,7 +118,7 @@ test('a watch that has begun its snapshot waits for the later pages beyond its t
   await using db = await connect(store.node.url, { timeoutMs: 1_000 });
   for (const key of ['a', 'b', 'c']) store.put(key, key);
   const held: (() => void)[] = [];
-  store.responsesRead = (respond) => (store.asked.length === 1 ? respond() : held.push(respond));
+  store.scheduleReadResponse = (respond) => (store.queries.length === 1 ? respond() : held.push(respond));
   const watch = db.watch({ prefix: '' }, { from: 'snapshot', timeoutMs: 1_000 });
   await watch.started();
   await expect(db.get('a')).rejects.toMatchObject({ code: 'TIMEOUT' });
@@ -165,7 +165,8 @@ test('a watch uses the namespace and the codec', async () => {
 test('leaving the loop, close and a signal end a watch, and its node is notified', async () => {
   await withStore(async (db, store) => {
     const cancels = (): number =>
-      store.node.conversations.flatMap(({ heard }) => heard).filter(({ type }) => type === 'cancel').length;
+      store.node.connections.flatMap(({ received }) => received).filter(({ type }) => type === 'cancel')
+        .length;
     await db.put('a', '1');
     await take(db.watch('a', { from: 1 }), 1);
     const closed = db.watch('a', { from: 2 });
@@ -191,7 +192,7 @@ test('a watch that is closed before it is iterated is cancelled on its node', as
       await db.get('a');
       expect(watch.status().node).toBe('n1');
     }
-    await store.node.heard('cancel');
+    await store.node.waitForMessage('cancel');
   });
 });
 
@@ -240,7 +241,7 @@ test('of several unread progress reports, only the last one is kept', async () =
   await using node = await ScriptedNode.start({
     watch: ({ type, id }, to) => {
       if (type !== 'watch') return;
-      to.say(...[4, 5, 6].map((revision) => ({ type: 'progress', id, revision }) as const));
+      to.send(...[4, 5, 6].map((revision) => ({ type: 'progress', id, revision }) as const));
     },
   });
   await using db = await connect(node.url);
@@ -251,7 +252,7 @@ test('a watch that is rejected with NO_QUORUM until its deadline fails with that
   ignoreStalls();
   await using node = await ScriptedNode.start({
     watch: ({ type, id }, to) => {
-      if (type === 'watch') to.say(failed(id, 'NO_QUORUM'));
+      if (type === 'watch') to.send(failedResponse(id, 'NO_QUORUM'));
     },
   });
   await using db = await connect(node.url);
@@ -300,7 +301,7 @@ test('an idle watch requests progress at least once a minute, so that it can res
     watch: (message, to) => {
       if (message.type !== 'watch') return;
       intervalsMs.push(message.progressMs);
-      to.say({ type: 'progress', id: message.id, revision: 4 });
+      to.send({ type: 'progress', id: message.id, revision: 4 });
     },
   });
   await using db = await connect(node.url);

@@ -6,13 +6,20 @@ import { expect, test } from 'vitest';
 import { connect, QuorateError } from '../../../src/client/index.ts';
 import { encodeServerMessages } from '../../../src/wire/messages/client-codec.ts';
 import type { ServerMessage, Topology } from '../../../src/wire/messages/client-protocol.ts';
-import { failed, found, record, ScriptedNode, written, type Script } from './scripted-node.ts';
+import {
+  failedResponse,
+  getResponse,
+  record,
+  ScriptedNode,
+  putResponse,
+  type Script,
+} from './scripted-node.ts';
 import { ignoreStalls } from '../../support/ignore-stalls.ts';
 import { testOverTrials } from '../../support/trials/trials.ts';
 
 const answering: Script = {
-  write: (message, to) => to.say(written(message.id)),
-  read: (message, to) => to.say(found(message, [null])),
+  write: (message, to) => to.send(putResponse(message.id)),
+  read: (message, to) => to.send(getResponse(message, [null])),
 };
 
 interface Pair extends AsyncDisposable {
@@ -48,7 +55,7 @@ test('calls that are made in the same tick are sent in one frame', async () => {
   await using node = await ScriptedNode.start(answering);
   await using db = await connect(node.url, { sessions: false });
   await Promise.all([db.put('a', '1'), db.put('b', '2'), db.get('a')]);
-  expect(node.conversations[0]?.frames.map((frame) => frame.map(({ type }) => type))).toEqual([
+  expect(node.connections[0]?.frames.map((frame) => frame.map(({ type }) => type))).toEqual([
     ['hello'],
     ['write', 'write', 'read'],
   ]);
@@ -59,7 +66,7 @@ test('many reads of one tick are sent in frames of 64, so that the node can begi
   await using node = await ScriptedNode.start(answering);
   await using db = await connect(node.url, { sessions: false });
   await Promise.all(Array.from({ length: 150 }, () => db.get('a')));
-  expect(node.conversations[0]?.frames.map(({ length }) => length)).toEqual([1, 64, 64, 22]);
+  expect(node.connections[0]?.frames.map(({ length }) => length)).toEqual([1, 64, 64, 22]);
 });
 
 test('frames to Quorate nodes have a mask of zeros and no compression', async () => {
@@ -84,7 +91,7 @@ test('a node whose large response is still arriving is not considered unresponsi
   let line: Socket | null = null;
   const slowly: Script = {
     read: (message) => {
-      const response = encodeServerMessages([found(message, [record('a', 'x'.repeat(100))])]);
+      const response = encodeServerMessages([getResponse(message, [record('a', 'x'.repeat(100))])]);
       // RFC 6455 §5.2: binary and final, a length of 16 bits.
       const frame = Buffer.from([0x82, 126, response.length >> 8, response.length & 0xff, ...response]);
       // Longer than a second in total.
@@ -99,13 +106,13 @@ test('a node whose large response is still arriving is not considered unresponsi
     line = tcp;
   });
   await using db = await connect(nodes.url);
-  await nodes.two.heard('hello');
+  await nodes.two.waitForMessage('hello');
   expect((await db.get('a', { timeoutMs: 9_000 }))?.text()).toHaveLength(100);
   expect(nodes.two.reads).toEqual([]);
 });
 
 test('if the connection breaks, a write in a session is completed by another node', async () => {
-  const cutter: Script = { write: (_, to) => to.cut() };
+  const cutter: Script = { write: (_, to) => to.destroy() };
   await using nodes = await pair(cutter, answering);
   await using db = await connect(nodes.url);
   expect(await db.put('a', 'b')).toMatchObject({ revision: 2 });
@@ -114,7 +121,7 @@ test('if the connection breaks, a write in a session is completed by another nod
 });
 
 test('if the connection breaks, a write without a session is unknown, and the read is served by another node', async () => {
-  const cutter: Script = { write: (_, to) => to.cut() };
+  const cutter: Script = { write: (_, to) => to.destroy() };
   await using nodes = await pair(cutter, answering);
   const { one, two, url } = nodes;
   await using db = await connect(url, { sessions: false });
@@ -141,8 +148,8 @@ testOverTrials(
     let late: (() => void) | undefined;
     await using node = await ScriptedNode.start({
       write: (message, to) => {
-        if (late === undefined) late = () => to.say(written(message.id));
-        else to.say(written(message.id, 5));
+        if (late === undefined) late = () => to.send(putResponse(message.id));
+        else to.send(putResponse(message.id, 5));
       },
     });
     await using db = await connect(node.url, { sessions: false });
@@ -167,20 +174,25 @@ test.each([
   await using node = await ScriptedNode.start({
     read: (message, to) => {
       reads += 1;
-      if (reads === 1) to.sayRaw(data);
-      else to.say(found(message, [null]));
+      if (reads === 1) to.sendRaw(data);
+      else to.send(getResponse(message, [null]));
     },
   });
   await using db = await connect(node.url);
   await expect(db.get('a')).resolves.toBeUndefined();
-  expect(node.conversations).toHaveLength(2);
+  expect(node.connections).toHaveLength(2);
 });
 
 test('a response of the wrong type fails with FRAME_INVALID, and with retry: false a rejection is returned unchanged', async () => {
   await using node = await ScriptedNode.start({
     write: ({ id }, to) =>
-      to.say({ type: 'writeResponse', id, term: 1, response: { type: 'increment', revision: 2, value: 1n } }),
-    read: ({ id }, to) => to.say(failed(id, 'SHUTTING_DOWN')),
+      to.send({
+        type: 'writeResponse',
+        id,
+        term: 1,
+        response: { type: 'increment', revision: 2, value: 1n },
+      }),
+    read: ({ id }, to) => to.send(failedResponse(id, 'SHUTTING_DOWN')),
   });
   await using db = await connect(node.url, { retry: false });
   await expect(db.put('a', 'b')).rejects.toMatchObject({ code: 'FRAME_INVALID', outcome: 'unknown' });
@@ -196,8 +208,11 @@ test('a node that stops under load causes no client errors', async () => {
     for (; done < 400; done += 1) {
       await db.put('a', 'b');
       if (done === 200) {
-        one.script = { ...one.script, write: (message, to) => to.say(failed(message.id, 'SHUTTING_DOWN')) };
-        for (const conversation of one.conversations) conversation.say({ type: 'goodbye' });
+        one.script = {
+          ...one.script,
+          write: (message, to) => to.send(failedResponse(message.id, 'SHUTTING_DOWN')),
+        };
+        for (const connection of one.connections) connection.send({ type: 'goodbye' });
       }
     }
   };
@@ -242,8 +257,8 @@ test('a node of another cluster is rejected with WRONG_CLUSTER long before the d
 });
 
 test('a node without a common protocol version causes a specific error', async () => {
-  const rejection: ServerMessage = failed(0, 'PROTOCOL_MISMATCH');
-  await using node = await ScriptedNode.start({ hello: (_, to) => to.say(rejection) });
+  const rejection: ServerMessage = failedResponse(0, 'PROTOCOL_MISMATCH');
+  await using node = await ScriptedNode.start({ hello: (_, to) => to.send(rejection) });
   await expect(connect(node.url, { timeoutMs: 60_000 })).rejects.toMatchObject({ code: 'PROTOCOL_MISMATCH' });
 });
 
@@ -256,7 +271,9 @@ test('a lazy client connects with its first call', async () => {
 });
 
 test('an abort rejects with its reason as the cause, and leaves no listener on the signal', async () => {
-  await using node = await ScriptedNode.start({ read: (message, to) => to.say(found(message, [null])) });
+  await using node = await ScriptedNode.start({
+    read: (message, to) => to.send(getResponse(message, [null])),
+  });
   await using db = await connect(node.url, { sessions: false });
   const giveUp = new AbortController();
   const { signal } = giveUp;
@@ -291,7 +308,7 @@ test('any number of calls with the same signal share one listener', async () => 
   const { signal } = giveUp;
   const calls = Array.from({ length: 50 }, () => db.get('a', { signal }));
   const settled = Promise.allSettled(calls);
-  await node.heard('read');
+  await node.waitForMessage('read');
   expect(getEventListeners(signal, 'abort')).toHaveLength(1);
   giveUp.abort();
   const codes = (await settled).map((each) => each.status === 'rejected' && each.reason.code);
@@ -305,14 +322,14 @@ test('close rejects open calls, rejects later ones, and closes the sockets', asy
   const write = db.put('a', 'b');
   const read = db.get('a');
   const settled = Promise.allSettled([write, read]);
-  await node.heard('write');
+  await node.waitForMessage('write');
   await Promise.all([db.close(), db.close()]);
   expect(await settled).toMatchObject([
     { reason: { code: 'CLOSED', outcome: 'unknown' } },
     { reason: { code: 'CLOSED', outcome: 'not-applied' } },
   ]);
   await expect(db.get('a')).rejects.toMatchObject({ code: 'CLOSED' });
-  await node.allGone();
+  await node.waitForDisconnects();
 });
 
 testOverTrials('closing does not wait for a node that hangs', {}, async (bound) => {

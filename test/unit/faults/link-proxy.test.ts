@@ -61,20 +61,20 @@ afterEach(async () => {
 
 test('delayed data arrives in order after the repair, with the end of the stream last', async () => {
   const { near, far } = await connected();
-  forth.become(HOLD);
+  forth.setCondition(HOLD);
   near.socket.write('b');
   near.socket.write('c');
   near.socket.end();
   await waitFor('two bytes are held', () => (forth.counters.stoppedBytes === 2 ? true : undefined));
   expect(far).toMatchObject({ text: 'a', ended: false });
-  forth.become(PASS);
+  forth.setCondition(PASS);
   await far.hears('abc');
   await waitFor('the end', () => (far.ended ? true : undefined));
 });
 
 test('one direction can be blocked while the other one works', async () => {
   const { near, far } = await connected();
-  forth.become(HOLD);
+  forth.setCondition(HOLD);
   near.socket.write('lost');
   far.socket.write('heard');
   await near.hears('heard');
@@ -85,11 +85,11 @@ test('one direction can be blocked while the other one works', async () => {
 
 test('a connection that lost bytes is reset when the link is repaired, and never continues with a gap', async () => {
   const { near, far } = await connected();
-  forth.become(DROP);
+  forth.setCondition(DROP);
   near.socket.write('gone');
   await waitFor('it is dropped', () => (forth.counters.stoppedBytes === 4 ? true : undefined));
   const closed = Promise.all([near.closed, far.closed]);
-  forth.become(PASS);
+  forth.setCondition(PASS);
   near.socket.write('after');
   await closed;
   expect(far.text).toBe('a');
@@ -97,7 +97,7 @@ test('a connection that lost bytes is reset when the link is repaired, and never
 });
 
 test('new connections wait while the link is blocked, and one that the client abandons never reaches the target', async () => {
-  back.become(HOLD);
+  back.setCondition(HOLD);
   const impatient = dial();
   const patient = dial();
   impatient.socket.write('x');
@@ -109,7 +109,7 @@ test('new connections wait while the link is blocked, and one that the client ab
   await turnOfLoop();
   await turnOfLoop();
   expect(accepted).toEqual([]);
-  back.become(PASS);
+  back.setCondition(PASS);
   await waitFor('one is let in', () => (accepted.length > 0 ? true : undefined));
   await accepted[0]?.hears('y');
   expect(accepted).toHaveLength(1);
@@ -117,11 +117,11 @@ test('new connections wait while the link is blocked, and one that the client ab
 
 test('a delay keeps the order, and a throttle limits the rate', async () => {
   const { near, far } = await connected();
-  forth.become({ kind: 'delay', ms: 60, jitterMs: 50 });
+  forth.setCondition({ kind: 'delay', ms: 60, jitterMs: 50 });
   const sinceMs = performance.now();
   for (const letter of 'bcdefgh') near.socket.write(letter);
   await far.hears('abcdefgh');
-  forth.become({ kind: 'throttle', bytesPerSecond: 10_000 });
+  forth.setCondition({ kind: 'throttle', bytesPerSecond: 10_000 });
   near.socket.write('x'.repeat(1_000));
   await far.hears(`abcdefgh${'x'.repeat(1_000)}`);
   // At least 10 ms of delay, then 100 ms for a thousand bytes.
@@ -133,7 +133,7 @@ test('lost segments arrive late, completely and in order', async () => {
   const random = [0.1, 0.9, 0.9];
   forth = new Lane('a', 'b', () => random.shift() ?? 0.9);
   expect(forth.latenessMs(1_448)).toEqual({ afterNowMs: 0, afterPreviousMs: 0 });
-  forth.become({ kind: 'lose', percent: 50 });
+  forth.setCondition({ kind: 'lose', percent: 50 });
   expect(forth.latenessMs(1_448).afterNowMs).toBeGreaterThan(0);
   expect(forth.latenessMs(1_448).afterNowMs).toBe(0);
 });

@@ -101,7 +101,7 @@ test('logs with one command at the same index in two terms are reported', () => 
 
 function told(logs: readonly (readonly Entry[])[], committed: number): string {
   const stored = logs.map((entries, place) => ({ node: `n${place + 1}`, entries }));
-  return auditLogs(stored, committed, 3).complaints.join('\n');
+  return auditLogs(stored, committed, 3).violations.join('\n');
 }
 
 function noop(index: number, term: number): Entry {

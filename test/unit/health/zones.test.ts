@@ -177,7 +177,7 @@ async function statusText(report: ClusterReport): Promise<string> {
     report,
     diagnose(report),
   );
-  return io.said.out();
+  return io.captured.out();
 }
 
 test('status shows the zone of each node, the lag of replicas, and a row for each zone', async () => {

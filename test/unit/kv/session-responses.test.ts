@@ -33,7 +33,7 @@ describe('the responses that a session keeps for retries', () => {
   test('fail a write whose response is beyond the share of its principal, and the write has no effect', () => {
     const sessions = new Sessions({ ...STATE_LIMITS, maxSessions: 20, maxAllBytes: 40_000 });
     const [second, ofOther] = [sessions.open(0), sessions.open(0, 'user:other')];
-    sessions.outside(swap('x'));
+    sessions.withoutSession(swap('x'));
     expect(codeOf(sessions.write(1, swap('y')))).toBe('put');
     const before = sessions.store.get('a');
     expect(codeOf(sessions.write(1, swap('z'), {}, second))).toBe('RESULT_TOO_LARGE');
@@ -42,7 +42,7 @@ describe('the responses that a session keeps for retries', () => {
     ).toBe('RESULT_TOO_LARGE');
     expect([sessions.store.get('a'), sessions.store.machine.revision]).toEqual([before, 3]);
     expect(codeOf(sessions.write(1, put('b', ''), {}, ofOther))).toBe('put');
-    sessions.outside({ type: 'sessionClose', id: sessions.id });
+    sessions.withoutSession({ type: 'sessionClose', id: sessions.id });
     // The client was told that the write has failed, so a late copy must fail too.
     expect(codeOf(sessions.write(2, remove(ALL, { returnPrevious: true }), {}, second))).toBe(
       'RESULT_TOO_LARGE',
@@ -79,8 +79,8 @@ describe('the responses that a session keeps for retries', () => {
     with_.resolve(7);
     without.run(put('a', '1'), put('a', '2'));
     expect(with_.store.machine.digest()).not.toBe(without.machine.digest());
-    expect(with_.outside({ type: 'sessionClose', id: with_.id })).toMatchObject({ closed: true });
-    expect(with_.outside({ type: 'sessionClose', id: with_.id })).toMatchObject({ closed: false });
+    expect(with_.withoutSession({ type: 'sessionClose', id: with_.id })).toMatchObject({ closed: true });
+    expect(with_.withoutSession({ type: 'sessionClose', id: with_.id })).toMatchObject({ closed: false });
     expect(with_.store.machine.digest()).toBe(without.machine.digest());
   });
 
@@ -92,7 +92,7 @@ describe('the responses that a session keeps for retries', () => {
       (each: Sessions) => each.write(1, remove(ALL)),
       (each: Sessions) => each.resolve(1),
       (each: Sessions) => each.open(0),
-      (each: Sessions) => each.outside({ type: 'sessionClose', id: each.id }),
+      (each: Sessions) => each.withoutSession({ type: 'sessionClose', id: each.id }),
       () => undefined,
     ].map((act) => {
       const sessions = new Sessions();

@@ -35,11 +35,11 @@ export class Sessions {
     return response.session;
   }
 
-  outside(operation: Operation, atMs = 0, term = TERM): OperationResponse {
+  withoutSession(operation: Operation, atMs = 0, term = TERM): OperationResponse {
     return this.#apply([request(operation)], atMs, term);
   }
 
-  /** Returns the session as used by another principal than the node itself. */
+  /** Applies an operation as this principal, within a session if `place` names one. */
   as(
     principal: Principal,
     operation: Operation,
@@ -54,7 +54,7 @@ export class Sessions {
   }
 
   resolve(sequence: number, session = this.id): OperationResponse {
-    return this.outside({ type: 'resolve', session, sequence });
+    return this.withoutSession({ type: 'resolve', session, sequence });
   }
 
   #apply(requests: Parameters<Store['machine']['apply']>[2], atMs: number, term: number): OperationResponse {

@@ -5,7 +5,7 @@ import { codeOf, open, Sessions, TERM, TTL_MS } from './session-store.ts';
 import { ALL, between, bytes, increment, put, remove, request, Store } from './store.ts';
 
 const expire = (sessions: Sessions, atMs: number, term = TERM): OperationResponse =>
-  sessions.outside({ type: 'sessionExpire', ids: [sessions.id], term: TERM }, atMs, term);
+  sessions.withoutSession({ type: 'sessionExpire', ids: [sessions.id], term: TERM }, atMs, term);
 
 describe('a retried request', () => {
   // Guarantees: SESSION-1
@@ -154,18 +154,20 @@ describe('a session', () => {
 
   test('stays open if it is renewed after its deadline but before the expiry is applied', () => {
     const sessions = new Sessions();
-    const renewed = sessions.outside({ type: 'sessionRenew', ids: [5n, sessions.id] }, TTL_MS + 50);
+    const renewed = sessions.withoutSession({ type: 'sessionRenew', ids: [5n, sessions.id] }, TTL_MS + 50);
     expect(renewed).toMatchObject({ ttlsMs: [0, TTL_MS] });
     expect(expire(sessions, TTL_MS + 60)).toMatchObject({ expired: [] });
     expect(sessions.store.machine.sessionsDue(2 * TTL_MS + 49, 9)).toEqual([]);
     expect(expire(sessions, 2 * TTL_MS + 50)).toMatchObject({ expired: [sessions.id] });
-    expect(sessions.outside({ type: 'sessionRenew', ids: [sessions.id] })).toMatchObject({ ttlsMs: [0] });
+    expect(sessions.withoutSession({ type: 'sessionRenew', ids: [sessions.id] })).toMatchObject({
+      ttlsMs: [0],
+    });
   });
 
   test('is listed as due for expiry in deadline order, up to the requested count, and listing does not remove it', () => {
     const sessions = new Sessions();
     const [second, third] = [sessions.open(1), sessions.open(2)];
-    sessions.outside({ type: 'sessionRenew', ids: [sessions.id] }, 3);
+    sessions.withoutSession({ type: 'sessionRenew', ids: [sessions.id] }, 3);
     const { machine } = sessions.store;
     for (let time = 0; time < 2; time += 1) {
       expect(machine.sessionsDue(9_999, 2)).toEqual([second, third]);
@@ -175,10 +177,10 @@ describe('a session', () => {
 
   test('expires at most ten minutes after its last renewal, whatever TTL the log contains', () => {
     const sessions = new Sessions();
-    const opened = sessions.outside({ type: 'sessionOpen', ttlMs: 2 ** 40 });
+    const opened = sessions.withoutSession({ type: 'sessionOpen', ttlMs: 2 ** 40 });
     const id = opened.type === 'sessionOpen' ? opened.session : 0n;
     expect(sessions.store.machine.sessionsDue(600_000, 9)).toEqual([sessions.id, id]);
-    expect(sessions.outside({ type: 'sessionRenew', ids: [id] })).toMatchObject({ ttlsMs: [600_000] });
+    expect(sessions.withoutSession({ type: 'sessionRenew', ids: [id] })).toMatchObject({ ttlsMs: [600_000] });
   });
 
   test('is ignored for a request that opens or closes a session, which is applied directly', () => {

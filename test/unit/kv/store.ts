@@ -57,7 +57,7 @@ export const request = (operation: Operation): CommittedRequest => ({
   operation,
 });
 
-/** A state machine with its log. Each `run` is the next entry. */
+/** A state machine without Raft. Each `run` applies its operations as the next log entry. */
 export class Store {
   readonly machine: StateMachine;
 

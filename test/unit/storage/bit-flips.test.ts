@@ -7,7 +7,7 @@ import {
 import { firstIndexOf, LAST_KEY, stateKey } from '../../../src/storage/log/keys.ts';
 import { decodeWatermarkFile, SLOT_BYTES, WATERMARK_FILE } from '../../../src/storage/log/watermark-slots.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
-import { append, command, commands, wholeLog, written } from './log-calls.ts';
+import { append, command, commands, readWholeLog, writeToLog } from './log-calls.ts';
 import type { MemoryDisk } from './memory-disk.ts';
 import { freshDisk, openOn } from './memory-log.ts';
 
@@ -15,9 +15,9 @@ import { freshDisk, openOn } from './memory-log.ts';
 async function smallLog(): Promise<MemoryDisk> {
   const disk = freshDisk();
   const log = await openOn(disk);
-  await written(log, append([{ kind: 'noop', index: 1, term: 1, termId: 0 }, command(2, 1, 'a')]));
-  await written(log, append(commands(3, 5, 1), { commitHint: 2 }));
-  await written(log, append([command(5, 2, 'b')], { truncateFrom: 5 }));
+  await writeToLog(log, append([{ kind: 'noop', index: 1, term: 1, termId: 0 }, command(2, 1, 'a')]));
+  await writeToLog(log, append(commands(3, 5, 1), { commitHint: 2 }));
+  await writeToLog(log, append([command(5, 2, 'b')], { truncateFrom: 5 }));
   await log.close();
   return disk;
 }
@@ -25,7 +25,7 @@ async function smallLog(): Promise<MemoryDisk> {
 /** Reads everything on which a node bases its behavior. */
 async function readAll(disk: MemoryDisk): Promise<unknown> {
   const log = await openOn(disk);
-  return { ...log.recovered, entries: await wholeLog(log, log.recovered.last.index) };
+  return { ...log.recovered, entries: await readWholeLog(log, log.recovered.last.index) };
 }
 
 async function outcome(disk: MemoryDisk, sound: unknown): Promise<string> {

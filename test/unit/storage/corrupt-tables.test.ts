@@ -27,7 +27,7 @@ import { openLevelEngine } from '../../../src/storage/disk/level-engine.ts';
 import { FIRST_KEY, LAST_KEY } from '../../../src/storage/log/keys.ts';
 import type { QuorateError } from '../../../src/wire/errors.ts';
 import { openDirectory, openLogIn, temporaryDirectory } from './fixtures.ts';
-import { append, commands, written } from './log-calls.ts';
+import { append, commands, writeToLog } from './log-calls.ts';
 
 /** A log of a cluster with this number of nodes. Part of it is in a table with corrupt filters, which no node needs. */
 async function corruptDirectory(nodes: number): Promise<string> {
@@ -37,7 +37,7 @@ async function corruptDirectory(nodes: number): Promise<string> {
     const { incarnation } = directory.identity;
     const voters = ['n1', 'n2', 'n3'].slice(0, nodes).map((id) => ({ id, incarnation }));
     await directory.saveGenesis({ clusterId: 'c'.repeat(32), clusterName: 'orders', voters });
-    await written(log, append(commands(first, first + 9, first)));
+    await writeToLog(log, append(commands(first, first + 9, first)));
     await directory.close();
   }
   const log = path.join(dir, 'log');
@@ -52,7 +52,7 @@ async function logWithTables(count: number): Promise<string> {
   for (let opened = 0; opened <= count; opened += 1) {
     const { directory, log } = await openLogIn(dir);
     const first = 10 * opened + 1;
-    await written(log, append(commands(first, first + 9, first)));
+    await writeToLog(log, append(commands(first, first + 9, first)));
     await directory.close();
   }
   return path.join(dir, 'log');
@@ -122,7 +122,7 @@ test('a table file that disappears once during the check is not reported as corr
   const dir = await temporaryDirectory();
   for (const first of [1, 11]) {
     const { directory, log } = await openLogIn(dir);
-    await written(log, append(commands(first, first + 9, first)));
+    await writeToLog(log, append(commands(first, first + 9, first)));
     await directory.close();
   }
   const place = LOCAL_DISK.at(dir);
@@ -175,7 +175,7 @@ test('a single node starts with a warning if only the filters of a LevelDB table
 test('if a LevelDB log file is temporarily unreadable, opening fails and no entries are lost', async () => {
   const dir = await temporaryDirectory();
   const { directory, log } = await openLogIn(dir);
-  await written(log, append(commands(1, 9, 1)));
+  await writeToLog(log, append(commands(1, 9, 1)));
   await directory.close();
   const levelDirectory = path.join(dir, 'log');
   const name = (await readdir(levelDirectory)).find((each) => each.endsWith('.log')) ?? '';
@@ -191,7 +191,7 @@ test('if a LevelDB log file is temporarily unreadable, opening fails and no entr
 test('if LevelDB cannot write while it opens, the error is IO_FAILED and the log opens intact later', async () => {
   const dir = await temporaryDirectory();
   const { directory, log } = await openLogIn(dir);
-  await written(log, append(commands(1, 9, 1)));
+  await writeToLog(log, append(commands(1, 9, 1)));
   await directory.close();
   // These directories block the table that LevelDB creates from its newest log.
   const inTheWay = ['000004.ldb', '000005.ldb', '000006.ldb'].map((name) => path.join(dir, 'log', name));
@@ -204,7 +204,7 @@ test('if LevelDB cannot write while it opens, the error is IO_FAILED and the log
 test('a start with a truncated MANIFEST keeps the tables that it no longer lists', async () => {
   const dir = await temporaryDirectory();
   const { directory, log } = await openLogIn(dir);
-  await written(log, append(commands(1, 9, 1)));
+  await writeToLog(log, append(commands(1, 9, 1)));
   await directory.close();
   const level = new Level(path.join(dir, 'log'));
   await level.open();

@@ -7,7 +7,7 @@ import { WATERMARK_FILE } from '../../../src/storage/log/watermark-slots.ts';
 import { asMemberId } from '../../../src/wire/names/member-id.ts';
 import type { Genesis } from '../../../src/wire/messages/peer-protocol.ts';
 import { openDirectory, openLogIn, rejection, temporaryDirectory } from './fixtures.ts';
-import { append, commands, written } from './log-calls.ts';
+import { append, commands, writeToLog } from './log-calls.ts';
 
 const genesisOf = (incarnation: string): Genesis => ({
   clusterId: 'c'.repeat(32),
@@ -29,7 +29,7 @@ async function fingerprint(dir: string): Promise<unknown> {
 async function madeDirectory(): Promise<string> {
   const dir = path.join(await temporaryDirectory(), 'data');
   const { directory, log } = await openLogIn(dir);
-  await written(log, append(commands(1, 3, 1)));
+  await writeToLog(log, append(commands(1, 3, 1)));
   await directory.close();
   return dir;
 }

@@ -9,14 +9,14 @@ import { IDENTITY_FILE } from '../../../src/storage/directory/identity.ts';
 import { SNAPSHOT_CHUNK_BYTES } from '../../../src/storage/index.ts';
 import { WATERMARK_FILE } from '../../../src/storage/log/watermark-slots.ts';
 import { openLogIn, rejection, temporaryDirectory } from './fixtures.ts';
-import { append, commands, MEMBERS, wholeLog, written } from './log-calls.ts';
+import { append, commands, MEMBERS, readWholeLog, writeToLog } from './log-calls.ts';
 import { fetchSnapshot, makeSnapshot, readSnapshot, snapshotAt } from './snapshot-calls.ts';
 
 describe('a data directory with snapshots', () => {
   it('stores snapshots in 256 KiB chunks that only its owner can read, and finds them after a restart', async () => {
     const dir = await temporaryDirectory();
     const { directory, log } = await openLogIn(dir);
-    await written(log, append(commands(1, 9, 1)));
+    await writeToLog(log, append(commands(1, 9, 1)));
     const { manifest, content } = await makeSnapshot(directory.snapshots, { index: 9, term: 1 });
     expect(manifest.bytes).toBe(2.5 * 256 * 1024);
     await directory.close();
@@ -36,23 +36,23 @@ describe('a data directory with snapshots', () => {
   it('reopens its log so that it continues after a snapshot that was fetched while the log was open', async () => {
     const dir = await temporaryDirectory();
     const { directory, log } = await openLogIn(dir);
-    await written(log, append(commands(1, 9, 1)));
+    await writeToLog(log, append(commands(1, 9, 1)));
     await expect(directory.openLog(MEMBERS)).rejects.toThrow('already open');
     const last = { index: 500, term: 3 };
     await fetchSnapshot(directory.snapshots, snapshotAt(last, SNAPSHOT_CHUNK_BYTES));
     await log.close();
     const again = await directory.openLog(MEMBERS);
     expect(again.recovered).toMatchObject({ base: last, last });
-    await written(again, append(commands(501, 509, 3)));
+    await writeToLog(again, append(commands(501, 509, 3)));
     await directory.close();
-    expect(await wholeLog((await openLogIn(dir)).log, 509)).toEqual(commands(501, 509, 3));
+    expect(await readWholeLog((await openLogIn(dir)).log, 509)).toEqual(commands(501, 509, 3));
   });
 
   it('refuses to reopen its log after a failed write, because LevelDB could then lose acknowledged writes', async () => {
     const dir = await temporaryDirectory();
     const { directory, log } = await openLogIn(dir);
     await rm(path.join(dir, 'log', 'LOCK'));
-    expect(await rejection(written(log, append(commands(1, 9, 1))))).toBe('DATA_DIR_UNUSABLE');
+    expect(await rejection(writeToLog(log, append(commands(1, 9, 1))))).toBe('DATA_DIR_UNUSABLE');
     await log.close();
     expect(await rejection(directory.openLog(MEMBERS))).toBe('DATA_DIR_UNUSABLE');
   });

@@ -50,12 +50,16 @@ export async function crashCopy(dir: string): Promise<string> {
       return false;
     },
   );
-  // LevelDB can merge tables at any time, but a crash never leaves a mixture of files from two moments.
+  // LevelDB may compact its tables during the copy. A crash never leaves files from two different moments, so
+  // copy again if the list of files has changed.
   const isOfOneMoment = copied && isDeepStrictEqual(await readdir(dir, { recursive: true }), names);
   return isOfOneMoment ? copy : await crashCopy(dir);
 }
 
-/** Returns the code of the rejection, and checks that it has a hint. Throws if it is another kind of error. */
+/**
+ * Returns the error code with which `attempt` rejects, or `opened` if it resolves. Throws if the error is not
+ * a QuorateError or has no hint.
+ */
 export async function rejection(attempt: Promise<unknown>): Promise<string> {
   try {
     await attempt;

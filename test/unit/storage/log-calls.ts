@@ -19,7 +19,7 @@ export const MEMBERS: Membership = {
   learners: [],
 };
 
-export function written(log: LogStore, write: LogWrite): Promise<void> {
+export function writeToLog(log: LogStore, write: LogWrite): Promise<void> {
   return new Promise((resolve, reject) => {
     log.write(write, (error) => {
       if (error === null) resolve();
@@ -43,7 +43,7 @@ export function readEntries(
 }
 
 /** Reads the whole log at once. */
-export async function wholeLog(log: LogStore, last: number): Promise<readonly Entry[]> {
+export async function readWholeLog(log: LogStore, last: number): Promise<readonly Entry[]> {
   return last === log.baseIndex ? [] : readEntries(log, log.baseIndex + 1, last);
 }
 
@@ -59,7 +59,7 @@ export function commands(from: number, to: number, term: number): readonly Entry
 
 let seq = 0;
 
-/** A write of term 1 that appends entries, by default. */
+/** Returns a write that appends the entries, in the term of the last one (1 if there is none). */
 export function append(entries: readonly Entry[], more: Partial<LogWrite> = {}): LogWrite {
   seq += 1;
   const term = entries.at(-1)?.term ?? 1;

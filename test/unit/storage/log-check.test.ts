@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { LogCheckCursor, LogCheck, LogStore } from '../../../src/storage/index.ts';
 import { blockKey, stateKey } from '../../../src/storage/log/keys.ts';
-import { append, commands, written } from './log-calls.ts';
+import { append, commands, writeToLog } from './log-calls.ts';
 import { type MemoryDisk, turn } from './memory-disk.ts';
 import { freshDisk, openOn } from './memory-log.ts';
 
@@ -25,7 +25,7 @@ async function openedLog(): Promise<{ readonly disk: MemoryDisk; readonly log: L
   const disk = freshDisk();
   const log = await openOn(disk);
   for (let first = 1; first <= BLOCKS * 10; first += 10)
-    await written(log, append(commands(first, first + 9, 1)));
+    await writeToLog(log, append(commands(first, first + 9, 1)));
   return { disk, log };
 }
 
@@ -37,7 +37,7 @@ describe('the periodic check of the log', () => {
   it('finds no corruption after normal writes, a truncation and a compaction', async () => {
     const { log } = await openedLog();
     expect(await pass(log)).toBeNull();
-    await written(log, {
+    await writeToLog(log, {
       ...append(commands(385, 390, 2)),
       truncateFrom: 385,
       hardState: { term: 2, votedFor: null },
@@ -45,7 +45,7 @@ describe('the periodic check of the log', () => {
     expect(await pass(log)).toBeNull();
     log.compact(205, () => {});
     await turn();
-    await written(log, append([]));
+    await writeToLog(log, append([]));
     expect(log.baseIndex).toBe(200);
     expect(await pass(log)).toBeNull();
   });
@@ -78,8 +78,9 @@ describe('the periodic check of the log', () => {
       const disk = freshDisk();
       const log = await openOn(disk);
       expect(await pass(log)).toBeNull();
-      await written(log, append([], { hardState: { term: 1, votedFor: null } }));
-      for (let index = 1; index <= blocks; index += 1) await written(log, append(commands(index, index, 1)));
+      await writeToLog(log, append([], { hardState: { term: 1, votedFor: null } }));
+      for (let index = 1; index <= blocks; index += 1)
+        await writeToLog(log, append(commands(index, index, 1)));
       expect(await pass(log)).toBeNull();
       const key = Buffer.from(stateKey(blocks)).toString('hex');
       const value = disk.records.get(key)?.value ?? new Uint8Array(0);
@@ -94,7 +95,7 @@ describe('the periodic check of the log', () => {
     const { log } = await openedLog();
     const first = await step(log, null);
     expect(first.next?.after.index).toBe(160);
-    await written(log, {
+    await writeToLog(log, {
       ...append(commands(95, 99, 2)),
       truncateFrom: 95,
       hardState: { term: 2, votedFor: null },

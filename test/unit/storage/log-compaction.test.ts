@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { LogStore } from '../../../src/storage/index.ts';
 import { blockKey } from '../../../src/storage/log/keys.ts';
-import { append, commands, readEntries, wholeLog, written } from './log-calls.ts';
+import { append, commands, readEntries, readWholeLog, writeToLog } from './log-calls.ts';
 import { ManualClock } from '../transport/manual-clock.ts';
 import { type MemoryDisk, turn } from './memory-disk.ts';
 import { freshDisk, openOn, snapshotsOn } from './memory-log.ts';
@@ -17,7 +17,7 @@ async function logOf(blocks: number): Promise<Opened> {
   const disk = freshDisk();
   const log = await openOn(disk);
   for (let first = 1; first <= blocks * 10; first += 10) {
-    await written(log, append(commands(first, first + 9, 1)));
+    await writeToLog(log, append(commands(first, first + 9, 1)));
   }
   return { disk, log };
 }
@@ -25,7 +25,7 @@ async function logOf(blocks: number): Promise<Opened> {
 /** Writes without entries, as for a vote, after the lookup for the compaction has had its turns. */
 async function idleWrite(log: LogStore): Promise<void> {
   await turn();
-  await written(log, append([]));
+  await writeToLog(log, append([]));
 }
 
 describe('a log compaction', () => {
@@ -38,7 +38,7 @@ describe('a log compaction', () => {
     await idleWrite(log);
     expect(log.baseIndex).toBe(20);
     expect(disk.records.size).toBe(4);
-    expect(await wholeLog(log, 40)).toEqual(commands(21, 40, 1));
+    expect(await readWholeLog(log, 40)).toEqual(commands(21, 40, 1));
     await idleWrite(log);
     expect(log.baseIndex).toBe(20);
   });
@@ -53,8 +53,8 @@ describe('a log compaction', () => {
     }
     expect(bases).toEqual([640, 1_280, 1_500, 1_500]);
     expect(disk.records.size).toBe(1);
-    await written(log, append(commands(1_501, 1_502, 1)));
-    expect(await wholeLog(log, 1_502)).toEqual(commands(1_501, 1_502, 1));
+    await writeToLog(log, append(commands(1_501, 1_502, 1)));
+    expect(await readWholeLog(log, 1_502)).toEqual(commands(1_501, 1_502, 1));
   });
 
   it('starts its own write after a second without writes, and the next append waits for that write', async () => {
@@ -69,7 +69,7 @@ describe('a log compaction', () => {
     expect(log.baseIndex).toBe(0);
     disk.instant = false;
     clock.advance(1);
-    const next = written(log, append(commands(1_501, 1_502, 1)));
+    const next = writeToLog(log, append(commands(1_501, 1_502, 1)));
     disk.complete('batch');
     expect(log.baseIndex).toBe(640);
     disk.instant = true;
@@ -82,7 +82,7 @@ describe('a log compaction', () => {
     await turn();
     expect(log.baseIndex).toBe(1_500);
     expect(told).toEqual([640, 1_280, 1_500]);
-    expect(await wholeLog(log, 1_502)).toEqual(commands(1_501, 1_502, 1));
+    expect(await readWholeLog(log, 1_502)).toEqual(commands(1_501, 1_502, 1));
     await log.close();
   });
 
@@ -144,7 +144,7 @@ describe('a log compaction', () => {
       expect(again.clusterTimeMs).toBe(25_000);
       again.compact(30, () => {});
       await idleWrite(again);
-      expect(await wholeLog(again, 40)).toEqual(commands(31, 40, 1));
+      expect(await readWholeLog(again, 40)).toEqual(commands(31, 40, 1));
     }
   });
 
@@ -154,7 +154,7 @@ describe('a log compaction', () => {
     await turn();
     disk.instant = false;
     const overtaken = readEntries(log, 5, 30);
-    const write = written(log, append([]));
+    const write = writeToLog(log, append([]));
     // LevelDB makes a batch readable before it informs the writer.
     disk.pending[0]?.apply();
     const early = readEntries(log, 5, 30);
@@ -171,10 +171,10 @@ describe('a log compaction', () => {
     await makeSnapshot(snapshotsOn(disk), { index: 20, term: 1 });
     log.compact(20, () => {});
     await turn();
-    await written(log, append(commands(21, 22, 2), { truncateFrom: 21 }));
+    await writeToLog(log, append(commands(21, 22, 2), { truncateFrom: 21 }));
     for (const each of [log, await openOn(disk.clone())]) {
       expect(each.baseIndex).toBe(20);
-      expect(await wholeLog(each, 22)).toEqual(commands(21, 22, 2));
+      expect(await readWholeLog(each, 22)).toEqual(commands(21, 22, 2));
     }
   });
 
@@ -185,8 +185,8 @@ describe('a log compaction', () => {
     log.compact(40, () => {});
     await idleWrite(log);
     expect(log.baseIndex).toBe(40);
-    await written(log, append(commands(41, 42, 1)));
-    expect(await wholeLog(log, 42)).toEqual(commands(41, 42, 1));
+    await writeToLog(log, append(commands(41, 42, 1)));
+    expect(await readWholeLog(log, 42)).toEqual(commands(41, 42, 1));
   });
 
   it('removes corrupt blocks in the middle of the log, at the latest with the next compaction', async () => {
@@ -209,6 +209,6 @@ describe('a log compaction', () => {
     expect(() => log.compact(21, () => {})).toThrow('must not exceed the last index');
     log.compact(15, () => {});
     expect(() => log.write(append([], { truncateFrom: 15 }), () => {})).toThrow('must not be truncated');
-    await written(log, append([], { truncateFrom: 16 }));
+    await writeToLog(log, append([], { truncateFrom: 16 }));
   });
 });

@@ -5,7 +5,7 @@ import { chainStart } from '../../../src/storage/contract/hash-chain.ts';
 import { blockKey } from '../../../src/storage/log/keys.ts';
 import { initialWatermarkFile, WATERMARK_FILE } from '../../../src/storage/log/watermark-slots.ts';
 import { rejection } from './fixtures.ts';
-import { append, commands, nodeId, wholeLog, written } from './log-calls.ts';
+import { append, commands, nodeId, readWholeLog, writeToLog } from './log-calls.ts';
 import { type MemoryDisk, turn } from './memory-disk.ts';
 import { CHUNK_BYTES, freshDisk, openOn, snapshotsOn } from './memory-log.ts';
 import { fetchSnapshot, idAt, snapshotAt } from './snapshot-calls.ts';
@@ -15,7 +15,7 @@ async function closedLog(): Promise<MemoryDisk> {
   const disk = freshDisk();
   const log = await openOn(disk);
   for (const first of [1, 11, 21]) {
-    await written(log, append(commands(first, first + 9, 2), { commitHint: 10 }));
+    await writeToLog(log, append(commands(first, first + 9, 2), { commitHint: 10 }));
   }
   await log.close();
   return disk;
@@ -33,14 +33,14 @@ async function compactedLog(): Promise<MemoryDisk> {
   const log = await openOn(disk);
   log.compact(20, () => {});
   await turn();
-  await written(log, append([], { hardState: null }));
+  await writeToLog(log, append([], { hardState: null }));
   return disk;
 }
 
 async function goesOn(log: LogStore, term: number): Promise<void> {
   const { index } = log.recovered.last;
-  await written(log, append(commands(index + 1, index + 3, term)));
-  expect(await wholeLog(log, index + 3)).toEqual(commands(index + 1, index + 3, term));
+  await writeToLog(log, append(commands(index + 1, index + 3, term)));
+  expect(await readWholeLog(log, index + 3)).toEqual(commands(index + 1, index + 3, term));
 }
 
 describe('a log that is opened in a directory with snapshots', () => {
@@ -49,7 +49,7 @@ describe('a log that is opened in a directory with snapshots', () => {
     for (const index of [5, 25, 30]) await fetched(disk, { index, term: 2 });
     const log = await openOn(disk);
     expect(log.recovered).toMatchObject({ base: { index: 0, term: 0 }, last: { index: 30, term: 2 } });
-    expect(await wholeLog(log, 30)).toEqual(commands(1, 30, 2));
+    expect(await readWholeLog(log, 30)).toEqual(commands(1, 30, 2));
   });
 
   it.each([
@@ -112,7 +112,7 @@ describe('a log that is opened in a directory with snapshots', () => {
     const warn = (message: string): void => void warnings.push(message);
     const snapshots = snapshotsOn(disk, warn);
     const log = await openOn(disk, { snapshots, warn });
-    expect(await wholeLog(log, 30)).toEqual(commands(1, 30, 2));
+    expect(await readWholeLog(log, 30)).toEqual(commands(1, 30, 2));
     expect(snapshots.manifests.map(({ id }) => id)).toEqual([idAt(20)]);
     expect(snapshots.hasLostSnapshot).toBe(true);
     expect(warnings).toEqual([`snapshot ${idAt(50)} is corrupt`]);

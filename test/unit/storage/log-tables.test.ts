@@ -5,7 +5,7 @@ import path from 'node:path';
 import { expect, it } from 'vitest';
 import type { Entry } from '../../../src/raft/contract/entry.ts';
 import { openLogIn, temporaryDirectory } from './fixtures.ts';
-import { append, written } from './log-calls.ts';
+import { append, writeToLog } from './log-calls.ts';
 
 const MIB = 1024 * 1024;
 /** Each write has this number of entries, 1 MiB in total. */
@@ -38,12 +38,12 @@ it('LevelDB never merges the tables of a growing log, and log compaction release
   const { directory, log } = await openLogIn(dir);
   const tables = path.join(dir, 'log');
   const last = 30 * ENTRIES;
-  for (let first = 1; first <= last; first += ENTRIES) await written(log, append(entriesFrom(first)));
+  for (let first = 1; first <= last; first += ENTRIES) await writeToLog(log, append(entriesFrom(first)));
   expect(await bytesIn(tables)).toBeGreaterThan(30 * MIB);
   expect(await merges(tables)).toEqual([]);
 
   log.compact(last, () => {});
-  while (log.baseIndex < last) await written(log, append([]));
+  while (log.baseIndex < last) await writeToLog(log, append([]));
   await directory.close();
   expect(await bytesIn(tables)).toBeLessThan(MIB);
 });

@@ -9,7 +9,7 @@ import type { Genesis, InheritedLog } from '../../../src/wire/messages/peer-prot
 import { put } from '../kv/store.ts';
 import { genesisWith, putOf } from '../server/restore/inspection/survivor.ts';
 import { openDirectory, temporaryDirectory } from './fixtures.ts';
-import { append, MEMBERS, written } from './log-calls.ts';
+import { append, MEMBERS, writeToLog } from './log-calls.ts';
 
 const OLD = genesisWith('1'.repeat(32));
 const RUN = { from: 1, term: 1, id: 71 };
@@ -20,7 +20,7 @@ async function oldNode(): Promise<{ dir: string; directory: DataDirectory }> {
   const directory = await openDirectory(dir);
   await directory.saveGenesis(OLD);
   const puts = [2, 3, 4, 5].map((index) => putOf(index, put(`key ${index}`, 'value')));
-  await written(
+  await writeToLog(
     await directory.openLog(MEMBERS),
     append([{ kind: 'noop', index: 1, term: 1, termId: RUN.id }, ...puts]),
   );
@@ -102,7 +102,7 @@ test('a kept directory outlasts further losses, destroys no newer data, and is r
   await join(directory, recoveredCluster, 200);
   expect(await lostIn(dir)).toEqual(['lost']);
 
-  await written(await directory.openLog(MEMBERS), append([putOf(1, put('newer', 'data'))]));
+  await writeToLog(await directory.openLog(MEMBERS), append([putOf(1, put('newer', 'data'))]));
   await directory.close();
   await rm(path.join(dir, 'quorate.identity'));
   const again = await openDataDirectory({

@@ -56,7 +56,7 @@ export class MemoryDisk {
     },
   };
 
-  readonly place: SnapshotFilesOptions['directory'] = {
+  readonly directory: SnapshotFilesOptions['directory'] = {
     files: this.fileEngine,
     list: () => Promise.resolve([...this.files.keys()]),
   };

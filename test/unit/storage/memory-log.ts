@@ -33,7 +33,7 @@ export function snapshotsOn(
   hadSome = true,
 ): SnapshotFiles {
   return new SnapshotFiles({
-    directory: disk.place,
+    directory: disk.directory,
     hadSnapshots: hadSome,
     clusterId: () => CLUSTER_ID,
     chunkBytes: CHUNK_BYTES,

@@ -10,7 +10,7 @@ import {
   WATERMARK_FILE,
 } from '../../../src/storage/log/watermark-slots.ts';
 import { rejection } from './fixtures.ts';
-import { append, commands, wholeLog, written } from './log-calls.ts';
+import { append, commands, readWholeLog, writeToLog } from './log-calls.ts';
 import type { MemoryDisk } from './memory-disk.ts';
 import { freshDisk, INCARNATION, openOn } from './memory-log.ts';
 import { encodeEnvelope } from '../../../src/wire/log/envelope.ts';
@@ -22,7 +22,7 @@ import { encodeEnvelope } from '../../../src/wire/log/envelope.ts';
 async function threeBlocks({ closed }: { readonly closed: boolean }): Promise<MemoryDisk> {
   const disk = freshDisk();
   const log = await openOn(disk);
-  for (const first of [1, 11, 21]) await written(log, append(commands(first, first + 9, 1)));
+  for (const first of [1, 11, 21]) await writeToLog(log, append(commands(first, first + 9, 1)));
   if (closed) await log.close();
   return disk.clone();
 }
@@ -55,7 +55,7 @@ describe('opening a log', () => {
     for (const closed of [true, false]) {
       const disk = await threeBlocks({ closed });
       const log = await openOn(disk);
-      expect(await wholeLog(log, log.recovered.last.index)).toEqual(commands(1, 30, 1));
+      expect(await readWholeLog(log, log.recovered.last.index)).toEqual(commands(1, 30, 1));
       const slots = decodeWatermarkFile(disk.files.get(WATERMARK_FILE) ?? new Uint8Array());
       expect(slots.newest?.end.index).toBe(30);
     }
@@ -91,9 +91,9 @@ describe('opening a log', () => {
   it('rejects a log that has lost its last write, even if that write held only a term and vote', async () => {
     const disk = freshDisk();
     const log = await openOn(disk);
-    await written(log, append(commands(1, 10, 1)));
+    await writeToLog(log, append(commands(1, 10, 1)));
     const before = recordAt(disk, stateKey(10));
-    await written(log, append([], { hardState: { term: 9, votedFor: null } }));
+    await writeToLog(log, append([], { hardState: { term: 9, votedFor: null } }));
     await log.close();
     disk.put(stateKey(10), before);
     expect(await rejection(openOn(disk))).toBe('REPAIRING');
@@ -127,9 +127,9 @@ describe('opening a log', () => {
   it('rejects a valid block that has the right indexes but comes from a different log', async () => {
     const other = freshDisk();
     const log = await openOn(other);
-    await written(log, append(commands(1, 9, 1)));
-    await written(log, append(commands(10, 10, 1)));
-    await written(log, append(commands(11, 20, 1)));
+    await writeToLog(log, append(commands(1, 9, 1)));
+    await writeToLog(log, append(commands(10, 10, 1)));
+    await writeToLog(log, append(commands(11, 20, 1)));
     const disk = await threeBlocks({ closed: true });
     disk.put(blockKey(11), recordAt(other, blockKey(11)));
     expect(await rejection(openOn(disk))).toBe('CORRUPT');
@@ -174,8 +174,8 @@ describe('opening a log', () => {
     const disk = await threeBlocks({ closed: false });
     const other = disk.clone();
     const log = await openOn(other);
-    await written(log, append([], { truncateFrom: 21 }));
-    await written(log, append([], { hardState: { term: 9, votedFor: null } }));
+    await writeToLog(log, append([], { truncateFrom: 21 }));
+    await writeToLog(log, append([], { hardState: { term: 9, votedFor: null } }));
     disk.put(stateKey(20), recordAt(other, stateKey(20)));
     await expect(openOn(disk)).rejects.toThrow('the removed entries reappeared');
   });
@@ -184,8 +184,8 @@ describe('opening a log', () => {
     const disk = await threeBlocks({ closed: false });
     const other = disk.clone();
     const log = await openOn(other);
-    await written(log, append(commands(21, 22, 2), { truncateFrom: 21 }));
-    await written(log, append(commands(23, 24, 2)));
+    await writeToLog(log, append(commands(21, 22, 2), { truncateFrom: 21 }));
+    await writeToLog(log, append(commands(23, 24, 2)));
     for (const key of [blockKey(23), stateKey(24)]) disk.put(key, recordAt(other, key));
     expect(await rejection(openOn(disk))).toBe('CORRUPT');
   });
@@ -205,7 +205,7 @@ describe('opening a log', () => {
   it('lowers a stored commit index to the last entry, and restores the highest cluster time of the entries', async () => {
     const disk = freshDisk();
     const log = await openOn(disk);
-    await written(
+    await writeToLog(
       log,
       append(
         [

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { newIdentity, type IdentityRecord } from '../../../src/storage/directory/identity.ts';
 import { hasOtherVoters } from '../../../src/storage/directory/data-loss.ts';
 import { memberId } from '../../../src/wire/names/member-id.ts';
-import { survivor } from '../server/restore/inspection/survivor.ts';
+import { survivorDirectory } from '../server/restore/inspection/survivor.ts';
 import { openDirectory } from './fixtures.ts';
 
 const LONE = '1'.repeat(32);
@@ -31,7 +31,7 @@ test('a directory that yields to a recovered cluster asks for a place in the rec
     clusterName: 'test',
     voters: [{ id: 'n2', incarnation: OTHER }],
   };
-  const directory = await openDirectory(await survivor());
+  const directory = await openDirectory(await survivorDirectory());
   await directory.yieldToRecoveredCluster(recoveredCluster, []);
   await directory.close();
   expect(directory.identity.replaces).toMatchObject({

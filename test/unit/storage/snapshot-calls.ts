@@ -11,8 +11,8 @@ import { MEMBERS } from './log-calls.ts';
 
 export const CLUSTER_ID = 'c'.repeat(32);
 
-/** The facts that a state machine would report at this position. */
-export function factsAt(last: LogPosition): SnapshotMetadata {
+/** Returns the snapshot metadata that a state machine would report at this position. */
+export function metadataAt(last: LogPosition): SnapshotMetadata {
   const { index } = last;
   return {
     clusterId: CLUSTER_ID,
@@ -28,8 +28,8 @@ export function factsAt(last: LogPosition): SnapshotMetadata {
   };
 }
 
-export function idAt(index: number, drawn = 0): string {
-  return `${index}-${drawn.toString(16).padStart(8, '0')}`;
+export function idAt(index: number, idSuffix = 0): string {
+  return `${index}-${idSuffix.toString(16).padStart(8, '0')}`;
 }
 
 /** Returns this number of chunks with bytes that identify their snapshot. The last chunk is half full. */
@@ -45,7 +45,7 @@ export function chunksOf(content: Uint8Array, chunkBytes: number): readonly Uint
   );
 }
 
-export function chunkWritten(to: SnapshotWriter | IncomingSnapshot, chunk: Uint8Array): Promise<void> {
+export function writeChunk(to: SnapshotWriter | IncomingSnapshot, chunk: Uint8Array): Promise<void> {
   return new Promise((resolve, reject) => {
     to.write(chunk, (error) => {
       if (error === null) resolve();
@@ -54,13 +54,13 @@ export function chunkWritten(to: SnapshotWriter | IncomingSnapshot, chunk: Uint8
   });
 }
 
-export interface MadeSnapshot {
+export interface TestSnapshot {
   readonly manifest: SnapshotManifest;
   readonly content: Uint8Array;
 }
 
-export interface Made {
-  readonly drawn?: number;
+export interface SnapshotOptions {
+  readonly idSuffix?: number;
   readonly chunks?: number;
 }
 
@@ -68,28 +68,28 @@ export interface Made {
 export function snapshotAt(
   last: LogPosition,
   chunkBytes: number,
-  { drawn = 0, chunks = 3 }: Made = {},
-): MadeSnapshot {
-  const id = idAt(last.index, drawn);
+  { idSuffix = 0, chunks = 3 }: SnapshotOptions = {},
+): TestSnapshot {
+  const id = idAt(last.index, idSuffix);
   const content = contentOf(id, chunks, chunkBytes);
   const crcs = chunksOf(content, chunkBytes).map((chunk) => crc32(chunk));
-  return { manifest: { ...factsAt(last), id, bytes: content.length, chunks: crcs }, content };
+  return { manifest: { ...metadataAt(last), id, bytes: content.length, chunks: crcs }, content };
 }
 
 export async function makeSnapshot(
   store: SnapshotStore,
   last: LogPosition,
-  made?: Made,
-  facts: Partial<SnapshotMetadata> = {},
-): Promise<MadeSnapshot> {
-  const { manifest, content } = snapshotAt(last, store.chunkBytes, made);
+  options?: SnapshotOptions,
+  metadata: Partial<SnapshotMetadata> = {},
+): Promise<TestSnapshot> {
+  const { manifest, content } = snapshotAt(last, store.chunkBytes, options);
   const writer = store.begin(manifest.id);
-  for (const chunk of chunksOf(content, store.chunkBytes)) await chunkWritten(writer, chunk);
-  return { manifest: await writer.finish({ ...factsAt(last), ...facts }), content };
+  for (const chunk of chunksOf(content, store.chunkBytes)) await writeChunk(writer, chunk);
+  return { manifest: await writer.finish({ ...metadataAt(last), ...metadata }), content };
 }
 
-/** Returns the progress of earlier attempts. */
-export async function recalled(incoming: IncomingSnapshot): Promise<IncomingSnapshot> {
+/** Reads the chunks that earlier attempts have stored, so that the transfer resumes after them. */
+export async function skipStoredChunks(incoming: IncomingSnapshot): Promise<IncomingSnapshot> {
   while ((await incoming.readStoredChunk()) !== null);
   return incoming;
 }
@@ -97,12 +97,12 @@ export async function recalled(incoming: IncomingSnapshot): Promise<IncomingSnap
 /** Fetches the snapshot as another node would send it. */
 export async function fetchSnapshot(
   store: SnapshotStore,
-  { manifest, content }: MadeSnapshot,
+  { manifest, content }: TestSnapshot,
 ): Promise<void> {
-  const incoming = await recalled(await store.receive(manifest));
+  const incoming = await skipStoredChunks(await store.receive(manifest));
   const chunks = chunksOf(content, store.chunkBytes);
   while (incoming.next < chunks.length) {
-    await chunkWritten(incoming, chunks[incoming.next] ?? new Uint8Array(0));
+    await writeChunk(incoming, chunks[incoming.next] ?? new Uint8Array(0));
   }
   await incoming.finish();
 }

@@ -8,14 +8,14 @@ import { MemoryDisk, turn } from './memory-disk.ts';
 import { CHUNK_BYTES, snapshotsOn } from './memory-log.ts';
 import {
   chunksOf,
-  chunkWritten,
+  writeChunk,
   contentOf,
-  factsAt,
+  metadataAt,
   fetchSnapshot,
   idAt,
   makeSnapshot,
   readSnapshot,
-  recalled,
+  skipStoredChunks,
   snapshotAt,
 } from './snapshot-calls.ts';
 
@@ -58,11 +58,11 @@ describe('a snapshot', () => {
     const store = await foundOn(disk);
     const writer = store.begin(idAt(20));
     for (const chunk of chunksOf(contentOf('x', 3, CHUNK_BYTES), CHUNK_BYTES)) {
-      await chunkWritten(writer, chunk);
+      await writeChunk(writer, chunk);
       expect(store.manifests).toEqual([]);
       expect((await foundOn(disk)).manifests).toEqual([]);
     }
-    await writer.finish(factsAt(AT_20));
+    await writer.finish(metadataAt(AT_20));
     expect((await foundOn(disk)).manifests).toHaveLength(1);
   });
 
@@ -72,14 +72,14 @@ describe('a snapshot', () => {
     const [first, second] = chunksOf(contentOf('x', 2, CHUNK_BYTES), CHUNK_BYTES);
     if (first === undefined || second === undefined) throw new Error('two chunks');
     const writer = store.begin(idAt(20));
-    await chunkWritten(writer, first);
+    await writeChunk(writer, first);
     disk.instant = false;
-    const rejected = chunkWritten(writer, second);
+    const rejected = writeChunk(writer, second);
     disk.complete('file', new Error('ENOSPC'));
     expect(await rejection(rejected)).toBe('IO_FAILED');
     disk.instant = true;
-    await chunkWritten(writer, second);
-    const { id, bytes, chunks } = await writer.finish(factsAt(AT_20));
+    await writeChunk(writer, second);
+    const { id, bytes, chunks } = await writer.finish(metadataAt(AT_20));
     expect([bytes, chunks.length]).toEqual([first.length + second.length, 2]);
     expect(await store.read(id, 1)).toEqual(second);
   });
@@ -87,7 +87,7 @@ describe('a snapshot', () => {
   it('throws on a chunk that is empty or follows a short chunk', async () => {
     const writer = (await foundOn(emptyDisk())).begin(idAt(20));
     expect(() => writer.write(new Uint8Array(0), () => {})).toThrow('must not be empty');
-    await chunkWritten(writer, new Uint8Array(CHUNK_BYTES - 1));
+    await writeChunk(writer, new Uint8Array(CHUNK_BYTES - 1));
     expect(() => writer.write(new Uint8Array(1), () => {})).toThrow('only the last chunk');
   });
 
@@ -150,12 +150,12 @@ describe('a snapshot from another node', () => {
     const disk = emptyDisk();
     const first = await (await foundOn(disk)).receive(manifest);
     expect(first.next).toBe(0);
-    for (const chunk of chunks.slice(0, 4)) await chunkWritten(first, chunk);
-    expect((await recalled(await (await foundOn(disk)).receive(manifest))).next).toBe(4);
+    for (const chunk of chunks.slice(0, 4)) await writeChunk(first, chunk);
+    expect((await skipStoredChunks(await (await foundOn(disk)).receive(manifest))).next).toBe(4);
 
     flip(disk.files.get(`snapshots/${manifest.id}`), 2 * CHUNK_BYTES * 8);
     const store = await foundOn(disk);
-    expect((await recalled(await store.receive(manifest))).next).toBe(2);
+    expect((await skipStoredChunks(await store.receive(manifest))).next).toBe(2);
     await fetchSnapshot(store, { manifest, content });
     for (const each of [store, await foundOn(disk)]) {
       expect(each.manifests).toEqual([manifest]);
@@ -168,7 +168,7 @@ describe('a snapshot from another node', () => {
     const disk = emptyDisk();
     const store = await foundOn(disk);
     const first = await store.receive(manifest);
-    for (const chunk of chunksOf(content, CHUNK_BYTES)) await chunkWritten(first, chunk);
+    for (const chunk of chunksOf(content, CHUNK_BYTES)) await writeChunk(first, chunk);
     const landing = new Deferred<void>();
     const replace = disk.fileEngine.replace.bind(disk.fileEngine);
     disk.fileEngine.replace = async (name, bytes) => {
@@ -179,7 +179,7 @@ describe('a snapshot from another node', () => {
     const receiving = store.receive(manifest);
     landing.resolve();
     await finishing;
-    await (await recalled(await receiving)).finish();
+    await (await skipStoredChunks(await receiving)).finish();
     expect(store.manifests).toEqual([manifest]);
   });
 
@@ -189,9 +189,9 @@ describe('a snapshot from another node', () => {
     const disk = emptyDisk();
     const store = await foundOn(disk);
     const incoming = await store.receive(manifest);
-    await chunkWritten(incoming, first ?? new Uint8Array(0));
+    await writeChunk(incoming, first ?? new Uint8Array(0));
     disk.instant = false;
-    const writing = chunkWritten(incoming, second ?? new Uint8Array(0));
+    const writing = writeChunk(incoming, second ?? new Uint8Array(0));
     const discarding = store.discard(manifest.id);
     await turn();
     disk.complete('file');
@@ -204,10 +204,10 @@ describe('a snapshot from another node', () => {
     const [first, second] = chunksOf(content, CHUNK_BYTES);
     const disk = emptyDisk();
     const incoming = await (await foundOn(disk)).receive(manifest);
-    await chunkWritten(incoming, first ?? new Uint8Array(0));
+    await writeChunk(incoming, first ?? new Uint8Array(0));
     const before = disk.clone();
     for (const wrong of [first, second?.subarray(1), new Uint8Array(0)]) {
-      await expect(chunkWritten(incoming, wrong ?? new Uint8Array(0))).rejects.toMatchObject({
+      await expect(writeChunk(incoming, wrong ?? new Uint8Array(0))).rejects.toMatchObject({
         code: 'CORRUPT',
       });
     }
@@ -242,14 +242,14 @@ describe('keeping only some snapshots', () => {
     const disk = emptyDisk();
     const earlier = await foundOn(disk);
     for (const index of [1, 2, 3]) await makeSnapshot(earlier, { index, term: 1 });
-    await chunkWritten(earlier.begin(idAt(4)), new Uint8Array(1));
+    await writeChunk(earlier.begin(idAt(4)), new Uint8Array(1));
     disk.files.set(`snapshots/${idAt(5)}.manifest.new`, new Uint8Array(1));
     disk.files.set('snapshots/notes.txt', new Uint8Array(1));
 
     const store = await foundOn(disk);
-    await chunkWritten(store.begin(idAt(6)), new Uint8Array(1));
+    await writeChunk(store.begin(idAt(6)), new Uint8Array(1));
     const { manifest, content } = snapshotAt({ index: 7, term: 1 }, CHUNK_BYTES);
-    await chunkWritten(await store.receive(manifest), content.slice(0, CHUNK_BYTES));
+    await writeChunk(await store.receive(manifest), content.slice(0, CHUNK_BYTES));
     await store.deleteAllExcept(new Set([idAt(2), idAt(3)]));
     expect(store.manifests.map(({ id }) => id)).toEqual([idAt(3), idAt(2)]);
     expect([...disk.files.keys()].toSorted()).toEqual([
@@ -290,9 +290,9 @@ describe('keeping only some snapshots', () => {
     const disk = emptyDisk();
     const store = await foundOn(disk);
     const writer = store.begin(idAt(20));
-    await chunkWritten(writer, new Uint8Array(1));
+    await writeChunk(writer, new Uint8Array(1));
     const asked = store.deleteAllExcept(new Set());
-    await writer.finish(factsAt(AT_20));
+    await writer.finish(metadataAt(AT_20));
     await asked;
     await turn();
     expect((await foundOn(disk)).manifests).toEqual(store.manifests);

@@ -12,8 +12,8 @@ import type { PeerMessage } from '../../../src/wire/messages/peer-protocol.ts';
 import { FakePeer } from './fake-peer.ts';
 import { hello } from './hellos.ts';
 import { ManualClock } from './manual-clock.ts';
-import { append, endpointOf, forward, question } from './messages.ts';
-import { MAX_FRAME_BYTES, HEARTBEAT_MS, quiet, TestNode, until } from './test-node.ts';
+import { append, endpointOf, forward, readIndexRequest } from './messages.ts';
+import { MAX_FRAME_BYTES, HEARTBEAT_MS, drainSockets, TestNode, until } from './test-node.ts';
 
 const ping: PeerMessage = { type: 'ping' };
 
@@ -28,17 +28,21 @@ const piece = (bytes: Uint8Array, isLast = true): PeerMessage => ({ type: 'piece
 const HOSTILE: readonly Hostile[] = [
   { what: 'random bytes', closedWith: 1008, send: (peer) => peer.socket.send(randomBytes(512)) },
   { what: 'an empty frame', closedWith: 1008, send: (peer) => peer.socket.send(new Uint8Array(0)) },
-  { what: 'a frame without a message', closedWith: 1008, send: (peer) => peer.say() },
-  { what: 'a piece of nothing', closedWith: 1008, send: (peer) => peer.say(piece(new Uint8Array(0), false)) },
+  { what: 'a frame without a message', closedWith: 1008, send: (peer) => peer.send() },
+  {
+    what: 'a piece of nothing',
+    closedWith: 1008,
+    send: (peer) => peer.send(piece(new Uint8Array(0), false)),
+  },
   {
     what: 'a crumb that is not the last',
     closedWith: 1008,
-    send: (peer) => peer.say(piece(new Uint8Array(100), false)),
+    send: (peer) => peer.send(piece(new Uint8Array(100), false)),
   },
   {
     what: 'a nested frame fragment',
     closedWith: 1008,
-    send: (peer) => peer.say(piece(encodePeerMessages([piece(encodePeerMessages([ping]))]))),
+    send: (peer) => peer.send(piece(encodePeerMessages([piece(encodePeerMessages([ping]))]))),
   },
   { what: 'a text frame', closedWith: 1008, send: (peer) => peer.socket.send('hello') },
   {
@@ -72,22 +76,22 @@ test.each(HOSTILE)('$what closes only its own connection, before or after the he
   row.send(peer);
   await until('both ends', () => stranger.isClosed && peer.isClosed);
   expect([stranger.closedWith, peer.closedWith]).toEqual([row.closedWith, row.closedWith]);
-  expect(n2.told).toEqual(['up n3', 'up n1', 'down n1 invalid']);
+  expect(n2.eventSummaries).toEqual(['up n3', 'up n1', 'down n1 invalid']);
   expect(n2.warnings.map(({ peer: who, code }) => [who, code])).toContainEqual(['n1', 'FRAME_INVALID']);
   expect(n2.links.stats().invalidFrames).toBe(2);
-  expect(n3.told).toEqual(['up n2']);
+  expect(n3.eventSummaries).toEqual(['up n2']);
 });
 
 test.each<[string, readonly PeerMessage[]]>([
   ['something before its hello', [ping, hello('n1', 'n2')]],
   ['a rejection before its hello', [{ type: 'reject', code: 'WRONG_NODE', message: 'x' }]],
   ['two hellos', [hello('n1', 'n2'), hello('n1', 'n2')]],
-  ['a hello after the handshake', [hello('n1', 'n2'), ping, question(1), hello('n1', 'n2')]],
+  ['a hello after the handshake', [hello('n1', 'n2'), ping, readIndexRequest(1), hello('n1', 'n2')]],
 ])('a peer that sends %s is disconnected', async (_, messages) => {
   await using n2 = await TestNode.open('n2', { clock: new ManualClock() });
   n2.join({});
   using n1 = await FakePeer.open(n2);
-  n1.say(...messages);
+  n1.send(...messages);
   await until('the end', () => n1.isClosed);
   expect(n1.closedWith).toBe(1008);
   expect(n2.links.isUp('n1')).toBe(false);
@@ -98,7 +102,7 @@ test('a hello that exceeds the maximum length is not read', async () => {
   await using n2 = await TestNode.open('n2', { clock: new ManualClock() });
   n2.join({});
   using stranger = await FakePeer.open(n2);
-  stranger.say(hello('n1', 'n2', { voters: Array<string>(1_000_000).fill('') }));
+  stranger.send(hello('n1', 'n2', { voters: Array<string>(1_000_000).fill('') }));
   await until('its end', () => stranger.isClosed);
   expect(n2.warnings).toMatchObject([{ kind: 'invalidFrame', peer: null }]);
 });
@@ -107,9 +111,9 @@ test('the error message for an unknown peer is short and contains no control cha
   await using n2 = await TestNode.open('n2', { clock: new ManualClock() });
   n2.join({});
   using one = await FakePeer.open(n2);
-  one.say(hello('n1\u001b[2J', 'n2', { clusterName: '\u009b2J\u202e' }));
+  one.send(hello('n1\u001b[2J', 'n2', { clusterName: '\u009b2J\u202e' }));
   using other = await FakePeer.open(n2);
-  other.say(hello('n1', 'n2', { voters: Array<string>(200).fill('x'.repeat(256)) }));
+  other.send(hello('n1', 'n2', { voters: Array<string>(200).fill('x'.repeat(256)) }));
   await until('their end', () => one.isClosed && other.isClosed);
   expect(n2.warnings.map(({ code }) => code)).toEqual(['WRONG_CLUSTER', 'WRONG_CLUSTER']);
   for (const { peer, message } of n2.warnings) {
@@ -124,9 +128,9 @@ test('an unresponsive peer is disconnected after 10 heartbeats', async () => {
   n2.join({});
   using n1 = await FakePeer.join(n2, 'n1');
   for (let beat = 0; beat < 10; beat += 1) clock.advance(HEARTBEAT_MS);
-  expect(n2.told).toEqual(['up n1']);
+  expect(n2.eventSummaries).toEqual(['up n1']);
   clock.advance(HEARTBEAT_MS);
-  expect(n2.told).toEqual(['up n1', 'down n1 silent']);
+  expect(n2.eventSummaries).toEqual(['up n1', 'down n1 silent']);
   await until('the end', () => n1.isClosed);
 });
 
@@ -136,9 +140,9 @@ test('with a timeout multiplier of 3, an unresponsive peer is disconnected after
   n2.join({});
   using n1 = await FakePeer.join(n2, 'n1');
   for (let beat = 0; beat < 30; beat += 1) clock.advance(HEARTBEAT_MS);
-  expect(n2.told).toEqual(['up n1']);
+  expect(n2.eventSummaries).toEqual(['up n1']);
   clock.advance(HEARTBEAT_MS);
-  expect(n2.told).toEqual(['up n1', 'down n1 silent']);
+  expect(n2.eventSummaries).toEqual(['up n1', 'down n1 silent']);
   await until('the end', () => n1.isClosed);
 });
 
@@ -147,11 +151,11 @@ test('a peer that becomes unresponsive during the handshake is disconnected too'
   await using n2 = await TestNode.open('n2', { clock });
   n2.join({});
   using n1 = await FakePeer.open(n2);
-  n1.say(hello('n1', 'n2'));
+  n1.send(hello('n1', 'n2'));
   await until('its hello', () => n1.received.length === 1);
   clock.advance(11 * HEARTBEAT_MS);
   await until('the end', () => n1.isClosed);
-  expect(n2.told).toEqual([]);
+  expect(n2.eventSummaries).toEqual([]);
 });
 
 test('a pause of this process does not count as a silence of the others', async () => {
@@ -161,7 +165,7 @@ test('a pause of this process does not count as a silence of the others', async 
   using n1 = await FakePeer.join(n2, 'n1');
   // As after SIGSTOP and SIGCONT: time has passed, one timer runs, and only then the received data is read.
   clock.jump(10_000);
-  expect(n2.told).toEqual(['up n1']);
+  expect(n2.eventSummaries).toEqual(['up n1']);
   expect(n1.isClosed).toBe(false);
 });
 
@@ -189,17 +193,17 @@ test('an address that accepts connections and never responds is tried again ever
   n1.join({ n2: mute.address });
   await until('an attempt', () => mute.taken === 1);
   clock.advance(299);
-  await quiet();
+  await drainSockets();
   expect(mute.taken).toBe(1);
   for (const attempts of [2, 3, 4, 5, 6]) {
     // At most 300 ms for the attempt and 100 ms for the pause.
     for (let step = 0; step < 4; step += 1) {
       clock.advance(100);
-      await quiet();
+      await drainSockets();
     }
     expect(mute.taken).toBeGreaterThanOrEqual(attempts);
   }
-  expect(n1.told).toEqual([]);
+  expect(n1.eventSummaries).toEqual([]);
 });
 
 test('the timeout of a connection attempt restarts after each step, because each step takes a round trip', async () => {
@@ -210,15 +214,15 @@ test('the timeout of a connection attempt restarts after each step, because each
   // Before any socket event: TCP takes that long.
   clock.advance(299);
   await until('an attempt', () => mute.taken === 1);
-  await quiet();
+  await drainSockets();
   clock.advance(250);
-  await quiet();
+  await drainSockets();
   // Longer than the first pause, if that had already ended.
   clock.advance(45);
-  await quiet();
+  await drainSockets();
   expect(mute.taken).toBe(1);
   clock.advance(10);
-  await quiet();
+  await drainSockets();
   clock.advance(45);
   await until('the next attempt', () => mute.taken === 2);
 });
@@ -241,7 +245,7 @@ test('a peer that was slow to accept the connection still has only 50 heartbeats
   n1.join({ n2: endpointOf(server) });
   const peer = await greeted;
   clock.advance(50 * HEARTBEAT_MS);
-  await quiet();
+  await drainSockets();
   expect(peer.readyState).toBe(WebSocket.OPEN);
   clock.advance(HEARTBEAT_MS);
   await until('the end of the connection', () => peer.readyState === WebSocket.CLOSED);
@@ -253,8 +257,8 @@ test('a new connection of a peer replaces its old link, which may be half-open',
   using old = await FakePeer.join(n2, 'n1');
   using young = await FakePeer.join(n2, 'n1');
   await until('the end of the old one', () => old.isClosed);
-  expect(n2.told).toEqual(['up n1', 'down n1 replaced', 'up n1']);
-  young.say(question(7));
+  expect(n2.eventSummaries).toEqual(['up n1', 'down n1 replaced', 'up n1']);
+  young.send(readIndexRequest(7));
   await until('its message', () => n2.received.length === 1);
   expect(n2.warnings).toEqual([]);
 });
@@ -264,12 +268,12 @@ test('when a peer reconnects, its old link closes as soon as this node responds 
   n2.join({});
   using old = await FakePeer.join(n2, 'n1');
   using young = await FakePeer.open(n2);
-  young.say(hello('n1', 'n2'));
+  young.send(hello('n1', 'n2'));
   await until('our hello', () => young.received.length === 1);
-  old.say(question(7));
+  old.send(readIndexRequest(7));
   await until('the end of the old one', () => old.isClosed);
-  await quiet();
-  expect(n2.told).toEqual(['up n1', 'down n1 replaced']);
+  await drainSockets();
+  expect(n2.eventSummaries).toEqual(['up n1', 'down n1 replaced']);
 });
 
 test('an unknown peer with a wrong hello does not replace a link', async () => {
@@ -277,9 +281,9 @@ test('an unknown peer with a wrong hello does not replace a link', async () => {
   n2.join({});
   using n1 = await FakePeer.join(n2, 'n1');
   using stranger = await FakePeer.open(n2);
-  stranger.say(hello('n1', 'n2', { clusterName: 'other' }));
+  stranger.send(hello('n1', 'n2', { clusterName: 'other' }));
   await until('its end', () => stranger.isClosed);
-  expect(n2.told).toEqual(['up n1']);
+  expect(n2.eventSummaries).toEqual(['up n1']);
   expect(n1.isClosed).toBe(false);
 });
 
@@ -307,7 +311,7 @@ async function fill(n2: TestNode, n1: FakePeer): Promise<void> {
   while (queued) {
     queued = n2.links.send('n1', append(100_000));
     n2.links.flush();
-    await quiet();
+    await drainSockets();
   }
 }
 
@@ -330,7 +334,7 @@ test('a peer that does not read uses limited memory: entries are dropped and cou
   await until('the rest', () => n1.received.length === sentMessages);
   await until('room', () => n2.stats('n1').bufferedBytes === 0);
   expect(n2.links.send('n1', append(100_000))).toBe(true);
-  expect(n2.told).toEqual(['up n1']);
+  expect(n2.eventSummaries).toEqual(['up n1']);
 });
 
 test('a message that must not be dropped closes the link if there is no room for it', async () => {
@@ -341,7 +345,7 @@ test('a message that must not be dropped closes the link if there is no room for
   let batch = 0;
   while (n2.links.send('n1', forward(batch, 300_000))) batch += 1;
   expect(batch).toBeLessThanOrEqual(4);
-  expect(n2.told).toEqual(['up n1', 'down n1 overflow']);
+  expect(n2.eventSummaries).toEqual(['up n1', 'down n1 overflow']);
 });
 
 test('a link that stays above the hard limit is closed, even if the peer still sends data', async () => {
@@ -353,11 +357,11 @@ test('a link that stays above the hard limit is closed, even if the peer still s
   n2.links.send('n1', forward(1, 1_100_000));
   n2.links.flush();
   for (let beat = 0; beat < 3; beat += 1) {
-    n1.say(ping);
-    await quiet();
+    n1.send(ping);
+    await drainSockets();
     clock.advance(HEARTBEAT_MS);
   }
   expect(n2.links.isUp('n1')).toBe(true);
   clock.advance(HEARTBEAT_MS);
-  expect(n2.told).toEqual(['up n1', 'down n1 stalled']);
+  expect(n2.eventSummaries).toEqual(['up n1', 'down n1 stalled']);
 });

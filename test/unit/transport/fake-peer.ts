@@ -38,16 +38,19 @@ export class FakePeer {
 
   /** Completes the handshake as `id`, and waits until the target reports the link. */
   static async join(target: TestNode, id: string, change: Partial<PeerHello> = {}): Promise<FakePeer> {
-    const ups = target.told.filter((each) => each === `up ${id}`).length;
+    const ups = target.eventSummaries.filter((each) => each === `up ${id}`).length;
     const peer = await FakePeer.open(target);
-    peer.say(hello(id, target.id, change));
+    peer.send(hello(id, target.id, change));
     await until('its hello', () => peer.received.some(({ type }) => type === 'hello'));
-    peer.say({ type: 'ping' });
-    await until(`the link of ${id}`, () => target.told.filter((each) => each === `up ${id}`).length > ups);
+    peer.send({ type: 'ping' });
+    await until(
+      `the link of ${id}`,
+      () => target.eventSummaries.filter((each) => each === `up ${id}`).length > ups,
+    );
     return peer;
   }
 
-  say(...messages: readonly PeerMessage[]): void {
+  send(...messages: readonly PeerMessage[]): void {
     this.socket.send(encodePeerMessages(messages));
   }
 

@@ -3,7 +3,7 @@ import { decodePeerFrame, encodeFragment } from '../../../src/wire/messages/peer
 
 import { splitFrame, FrameAssembler } from '../../../src/transport/peers/frame-pieces.ts';
 import { encodePeerMessages } from '../../../src/wire/messages/peer-codec.ts';
-import { forward, question } from './messages.ts';
+import { forward, readIndexRequest } from './messages.ts';
 import { addressesOf, TestNode, until } from './test-node.ts';
 
 const FRAME = Uint8Array.from({ length: 100_000 }, (_, i) => i % 251);
@@ -38,7 +38,7 @@ test('a large message arrives unchanged and before later ones', async () => {
   n2.join({});
   n1.join(addressesOf(n2));
   await until('a link', () => n1.links.isUp('n2') && n2.links.isUp('n1'));
-  const sent = [forward(1, 3_000_000), question(2), forward(3, 200_000)];
+  const sent = [forward(1, 3_000_000), readIndexRequest(2), forward(3, 200_000)];
   for (const message of sent) n1.links.send('n2', message);
   n1.links.flush();
   await until('all three', () => n2.received.filter(({ type }) => type !== 'arriving').length === 3);

@@ -4,10 +4,11 @@ import type { Genesis, PeerHello, JoinRequest } from '../../../src/wire/messages
 export const VOTERS: readonly string[] = ['n1', 'n2', 'n3'];
 
 /**
- * An id of 32 hex digits that identifies its node. `life` 0 is the node's first directory, and 1 the one after a wipe.
+ * Returns an id of 32 hex digits that identifies its node. `generation` is 0 for the node's first directory,
+ * and 1 after a wipe.
  */
-export function incarnationOf(id: string, life = 0): string {
-  return `${id.replace(/\D/gu, '')}${life}`.padEnd(32, 'a');
+export function incarnationOf(id: string, generation = 0): string {
+  return `${id.replace(/\D/gu, '')}${generation}`.padEnd(32, 'a');
 }
 
 export function clusterId(number: number): string {

@@ -20,7 +20,7 @@ import { formatRawRejection } from '../../../src/transport/listener/rejections.t
 import { MAX_SMALL_CHUNKS } from '../../../src/transport/listener/small-chunk-guard.ts';
 import { CLIENT_SUBPROTOCOL, PEER_SUBPROTOCOL } from '../../../src/wire/versions.ts';
 import { ManualClock } from './manual-clock.ts';
-import { quiet, until } from './test-node.ts';
+import { drainSockets, until } from './test-node.ts';
 import { testOverTrials } from '../../support/trials/trials.ts';
 
 const UPGRADE = [
@@ -308,7 +308,7 @@ if (await nodeJoinsChunks()) {
     for (const socket of sockets.slice(1)) socket.write('1\r\nx\r\n'.repeat(5_000));
     for (let turn = 1; turn <= 3; turn += 1) {
       await until('a connection is closed', () => port.listener.stats().invalidRequests >= turn);
-      await quiet();
+      await drainSockets();
       expect(port.listener.stats().invalidRequests).toBe(turn);
       clock.advance(1);
     }
@@ -543,7 +543,7 @@ test('a connection without a first frame is closed after 5 s, and one with a fra
   speaking.send('a first frame');
   await until('the frame', () => port.listener.stats().silent === 1);
   clock.advance(4_999);
-  await quiet();
+  await drainSockets();
   expect(port.listener.stats().webSockets).toBe(2);
   clock.advance(1);
   expect((await closed)[0]).toBe(1008);
@@ -651,10 +651,10 @@ test('closing notifies the clients, rejects new ones, and completes within its t
   });
   expect((await goodbye)[0]).toBe(1001);
   expect(await statusOf(dial(port))).toBe(0);
-  await quiet();
+  await drainSockets();
   expect(over).toBe(false);
   clock.advance(1_000);
-  await quiet();
+  await drainSockets();
   expect(over).toBe(true);
   await closing;
   expect(clock.pending).toBe(0);

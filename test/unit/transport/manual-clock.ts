@@ -5,7 +5,7 @@ interface Task {
   readonly run: () => void;
 }
 
-/** A manual clock. Sockets are real, and their events happen in between. */
+/** A clock that advances only when the test says so. Real sockets keep working while it stands still. */
 export class ManualClock implements Clock {
   #nowMs = 0;
   #tasks: Task[] = [];
@@ -39,7 +39,10 @@ export class ManualClock implements Clock {
     this.#nowMs = untilMs;
   }
 
-  /** Moves the time without running any task, as in a pause after which a socket is read first. */
+  /**
+   * Advances the time without running due tasks. This simulates a pause after which the process reads a
+   * socket before it runs its timers.
+   */
   skip(byMs: number): void {
     this.#nowMs += byMs;
   }

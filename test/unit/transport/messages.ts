@@ -50,7 +50,7 @@ export function forward(batch: number, operationBytes: number): PeerMessage {
 }
 
 /** A small message that must not be dropped. */
-export function question(batch: number): PeerMessage {
+export function readIndexRequest(batch: number): PeerMessage {
   return { type: 'readIndex', batch };
 }
 

@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
 
 import { Outbox } from '../../../src/transport/peers/outbox.ts';
-import { append, question } from './messages.ts';
+import { append, readIndexRequest } from './messages.ts';
 
 const LIMITS = { frameBytesTarget: 1_000, bufferedBytesSoft: 4_000, bufferedBytesHard: 8_000 };
 test('messages that fit in one frame are sent in one frame and in order', () => {
   const outbox = new Outbox(LIMITS);
-  const messages = [question(1), append(100), question(2)];
+  const messages = [readIndexRequest(1), append(100), readIndexRequest(2)];
   for (const message of messages) expect(outbox.push(message, 0)).toBe('queued');
   expect(outbox.takeFrames()).toEqual([messages]);
   expect(outbox.takeFrames()).toEqual([]);
@@ -15,7 +15,14 @@ test('messages that fit in one frame are sent in one frame and in order', () => 
 
 test('messages are split into frames of at most the target size, and a larger message gets its own frame', () => {
   const outbox = new Outbox(LIMITS);
-  const messages = [question(1), append(700), append(700), append(3_000), question(2), question(3)];
+  const messages = [
+    readIndexRequest(1),
+    append(700),
+    append(700),
+    append(3_000),
+    readIndexRequest(2),
+    readIndexRequest(3),
+  ];
   for (const message of messages) outbox.push(message, 0);
   const frames = outbox.takeFrames();
   expect(frames.flat()).toEqual(messages);
@@ -31,12 +38,12 @@ test.each([
 ])('with $inSocket bytes waiting: entries $bulk, heartbeats $heartbeat, other $other', (row) => {
   expect(new Outbox(LIMITS).push(append(1), row.inSocket)).toBe(row.bulk);
   expect(new Outbox(LIMITS).push(append(null), row.inSocket)).toBe(row.heartbeat);
-  expect(new Outbox(LIMITS).push(question(1), row.inSocket)).toBe(row.other);
+  expect(new Outbox(LIMITS).push(readIndexRequest(1), row.inSocket)).toBe(row.other);
 });
 
 test('messages that wait in the outbox count toward the limits, like the bytes that wait in the socket', () => {
   const outbox = new Outbox(LIMITS);
   outbox.push(append(5_000), 0);
   expect(outbox.push(append(1), 0)).toBe('dropped');
-  expect(outbox.push(question(1), 4_000)).toBe('overflow');
+  expect(outbox.push(readIndexRequest(1), 4_000)).toBe('overflow');
 });

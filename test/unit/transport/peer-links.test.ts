@@ -4,8 +4,8 @@ import { INITIAL_FEATURE_LEVEL } from '../../../src/wire/versions.ts';
 import { incarnationOf } from './hellos.ts';
 import { LinkProxy } from './link-proxy.ts';
 import { ManualClock } from './manual-clock.ts';
-import { forward, question } from './messages.ts';
-import { addressesOf, HEARTBEAT_MS, quiet, TestNode, until } from './test-node.ts';
+import { forward, readIndexRequest } from './messages.ts';
+import { addressesOf, HEARTBEAT_MS, drainSockets, TestNode, until } from './test-node.ts';
 
 /** Two nodes with the same manual clock, and a network between them that the test controls. */
 async function pair(): Promise<
@@ -34,7 +34,7 @@ async function pair(): Promise<
 async function beat(clock: ManualClock, times: number): Promise<void> {
   for (let time = 0; time < times; time += 1) {
     clock.advance(HEARTBEAT_MS);
-    await quiet();
+    await drainSockets();
   }
 }
 
@@ -55,12 +55,12 @@ test.each([[['n1', 'n2', 'n3']], [['n3', 'n2', 'n1']], [['n2', 'n3', 'n1']]])(
     const nodes = [n1, n2, n3];
     for (const id of order) {
       nodes.find((node) => node.id === id)?.join(addressesOf(...nodes));
-      await quiet();
+      await drainSockets();
     }
     await until('six ends of three links', () =>
       nodes.every((node) => node.links.stats().peers.every(({ up }) => up)),
     );
-    await quiet();
+    await drainSockets();
     expect(nodes.map((node) => node.listener.stats().webSockets)).toEqual([0, 1, 2]);
     expect(nodes.flatMap((node) => node.warnings)).toEqual([]);
   },
@@ -71,9 +71,9 @@ test('a closed socket is reported immediately on both sides, and the link is res
   const { n1, n2, clock, net } = network;
   net.cut();
   // The clock does not advance, so nothing has waited for a timer.
-  await until('both reports', () => n1.told.length === 2 && n2.told.length === 2);
-  expect(n1.told).toEqual(['up n2', 'down n2 closed']);
-  expect(n2.told).toEqual(['up n1', 'down n1 closed']);
+  await until('both reports', () => n1.eventSummaries.length === 2 && n2.eventSummaries.length === 2);
+  expect(n1.eventSummaries).toEqual(['up n2', 'down n2 closed']);
+  expect(n2.eventSummaries).toEqual(['up n1', 'down n1 closed']);
   const cutAt = clock.now();
   while (!n1.links.isUp('n2') || !n2.links.isUp('n1')) await beat(clock, 1);
   expect(clock.now() - cutAt).toBeLessThanOrEqual(600);
@@ -91,8 +91,8 @@ test('a silent network is detected on both sides after 10 to 12 heartbeats, and 
   await beat(clock, 10);
   expect([n1.links.isUp('n2'), n2.links.isUp('n1')]).toEqual([true, true]);
   await beat(clock, 2);
-  expect(n1.told).toEqual(['up n2', 'down n2 silent']);
-  expect(n2.told).toEqual(['up n1', 'down n1 silent']);
+  expect(n1.eventSummaries).toEqual(['up n2', 'down n2 silent']);
+  expect(n2.eventSummaries).toEqual(['up n1', 'down n1 silent']);
   // Long enough for the pauses between attempts to reach their maximum.
   await beat(clock, 120);
   expect(n1.stats('n2').dialAttempts).toBeGreaterThan(10);
@@ -111,22 +111,22 @@ test('an idle link sends one ping in two heartbeats, and a busy one none', async
   expect(sent(n1, 'n2') - idle).toBe(5);
   const busy = sent(n1, 'n2');
   for (let batch = 0; batch < 10; batch += 1) {
-    n1.links.send('n2', question(batch));
+    n1.links.send('n2', readIndexRequest(batch));
     n1.links.flush();
     await beat(clock, 1);
   }
   expect(sent(n1, 'n2') - busy).toBe(10);
   await until('all of them', () => n2.received.length === 10);
-  expect(n1.told).toEqual(['up n2']);
+  expect(n1.eventSummaries).toEqual(['up n2']);
 });
 
 test('all messages of a turn are sent in one frame at its end, and arrive in order', async () => {
   await using network = await pair();
   const { n1, n2 } = network;
-  const messages = Array.from({ length: 400 }, (_, batch) => question(batch));
+  const messages = Array.from({ length: 400 }, (_, batch) => readIndexRequest(batch));
   const framesBefore = sent(n1, 'n2');
   for (const message of messages) expect(n1.links.send('n2', message)).toBe(true);
-  await quiet();
+  await drainSockets();
   expect(n2.received).toEqual([]);
   n1.links.flush();
   await until('all of them', () => n2.received.length === messages.length);
@@ -151,7 +151,7 @@ test('messages that exceed the size of a frame are sent in several ones, and sti
 test('no messages are queued for a peer without a link', async () => {
   await using n1 = await TestNode.open('n1', { clock: new ManualClock() });
   n1.join({});
-  expect(n1.links.send('n2', question(1))).toBe(false);
+  expect(n1.links.send('n2', readIndexRequest(1))).toBe(false);
   n1.links.flush();
   expect(n1.stats('n2').bufferedBytes).toBe(0);
 });
@@ -168,7 +168,7 @@ test('a peer that is briefly missing from the membership, as during log replay, 
   await beat(clock, 5);
   n1.links.setMembers(known('n1', 'n2'));
   await beat(clock, 40);
-  expect([n1.told, n2.told]).toEqual([['up n2'], ['up n1']]);
+  expect([n1.eventSummaries, n2.eventSummaries]).toEqual([['up n2'], ['up n1']]);
 
   n1.links.setMembers(known('n1'));
   await beat(clock, 40);
@@ -216,11 +216,11 @@ test('a member is connected to as soon as its address is known', async () => {
 test('closing sends queued messages, notifies the other side immediately, and leaves no timer behind', async () => {
   await using network = await pair();
   const { n1, n2, clock } = network;
-  n1.links.send('n2', question(1));
+  n1.links.send('n2', readIndexRequest(1));
   await n1.links.close();
-  await until('the goodbye', () => n2.told.length === 3);
-  expect(n2.told).toEqual(['up n1', '1 messages from n1', 'down n1 closed']);
-  expect(n1.told).toEqual(['up n2']);
+  await until('the goodbye', () => n2.eventSummaries.length === 3);
+  expect(n2.eventSummaries).toEqual(['up n1', '1 messages from n1', 'down n1 closed']);
+  expect(n1.eventSummaries).toEqual(['up n2']);
   await Promise.all([n1.close(), n2.close()]);
   expect(clock.pending).toBe(0);
 });
@@ -233,10 +233,10 @@ test('closing completes in limited time if the other side does not respond', asy
   const closing = n1.links.close(1_000).finally(() => {
     closed = true;
   });
-  await quiet();
+  await drainSockets();
   expect(closed).toBe(false);
   clock.advance(1_000);
-  await quiet();
+  await drainSockets();
   expect(closed).toBe(true);
   await closing;
   await n2.links.close(0);

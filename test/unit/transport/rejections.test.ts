@@ -9,8 +9,8 @@ import { CLIENT_SUBPROTOCOL } from '../../../src/wire/versions.ts';
 import { FakePeer } from './fake-peer.ts';
 import { clusterId, genesisOf, hello, incarnationOf, joinRequest } from './hellos.ts';
 import { ManualClock } from './manual-clock.ts';
-import { question } from './messages.ts';
-import { addressesOf, HEARTBEAT_MS, quiet, TestNode, until } from './test-node.ts';
+import { readIndexRequest } from './messages.ts';
+import { addressesOf, HEARTBEAT_MS, drainSockets, TestNode, until } from './test-node.ts';
 
 interface Case {
   readonly what: string;
@@ -60,19 +60,19 @@ test.each(CASES)(
     n2.join({});
     n1.join({ n2: n2.listener.address });
     await until('both warnings', () => n1.warnings.length > 0 && n2.warnings.length > 0);
-    await quiet();
+    await drainSockets();
     expect([...n1.warnings, ...n2.warnings].map((warning) => warning.code)).toEqual([code, code]);
     expect(new Set([n1.warnings[0]?.kind, n2.warnings[0]?.kind])).toEqual(
       new Set(['rejected', 'rejectedByPeer']),
     );
     expect(n1.warnings[0]?.message).toBe(n2.warnings[0]?.message);
-    expect([n1.told, n2.told]).toEqual([[], []]);
+    expect([n1.eventSummaries, n2.eventSummaries]).toEqual([[], []]);
 
     // The connection is tried repeatedly, but reported only once.
     const attempts = n1.stats('n2').dialAttempts;
     for (let turn = 0; turn < 20; turn += 1) {
       clock.advance(HEARTBEAT_MS);
-      await quiet();
+      await drainSockets();
     }
     expect(n1.stats('n2').dialAttempts).toBeGreaterThan(attempts);
     expect([n1.warnings, n2.warnings].map((warnings) => warnings.length)).toEqual([1, 1]);
@@ -83,13 +83,13 @@ test('a peer that rejects the hello of this node gets no messages, and is never 
   await using n2 = await TestNode.open('n2', { clock: new ManualClock() });
   n2.join({});
   using n1 = await FakePeer.open(n2);
-  n1.say(hello('n1', 'n2'));
+  n1.send(hello('n1', 'n2'));
   await until('its hello', () => n1.received.length === 1);
   expect(n2.links.isUp('n1')).toBe(false);
-  expect(n2.links.send('n1', question(1))).toBe(false);
-  n1.say({ type: 'reject', code: 'WRONG_CLUSTER', message: 'not you' });
+  expect(n2.links.send('n1', readIndexRequest(1))).toBe(false);
+  n1.send({ type: 'reject', code: 'WRONG_CLUSTER', message: 'not you' });
   await until('the end', () => n1.isClosed);
-  expect(n2.told).toEqual([]);
+  expect(n2.eventSummaries).toEqual([]);
   expect(n2.warnings).toEqual([
     { kind: 'rejectedByPeer', peer: 'n1', code: 'WRONG_CLUSTER', message: 'not you' },
   ]);
@@ -99,13 +99,13 @@ test('messages that arrive with a rejected hello are not delivered', async () =>
   await using n2 = await TestNode.open('n2', { clock: new ManualClock() });
   n2.join({});
   using n1 = await FakePeer.open(n2);
-  n1.say(hello('n1', 'n2', { clusterName: 'other' }), question(1));
+  n1.send(hello('n1', 'n2', { clusterName: 'other' }), readIndexRequest(1));
   await until('the end', () => n1.isClosed);
   expect(n1.received.map((message) => (message.type === 'reject' ? message.code : message.type))).toEqual([
     'WRONG_CLUSTER',
   ]);
   expect(n1.closedWith).toBe(1008);
-  expect(n2.told).toEqual([]);
+  expect(n2.eventSummaries).toEqual([]);
 });
 
 test('once a node has a genesis, it closes its links to non-members only, and sends the cluster id in its hello', async () => {
@@ -114,16 +114,16 @@ test('once a node has a genesis, it closes its links to non-members only, and se
   await using n3 = await TestNode.open('n3', { self: wiped('n3') });
   const nodes = [n1, n2, n3];
   for (const node of nodes) node.join(addressesOf(...nodes));
-  await until('all links', () => nodes.every((node) => node.told.length === 2));
+  await until('all links', () => nodes.every((node) => node.eventSummaries.length === 2));
   n1.links.setGenesis(genesisOf(1));
-  await until('the end of one link', () => n3.told.includes('down n1 rejected'));
-  expect(n1.told.filter((each) => each.startsWith('down'))).toEqual(['down n3 rejected']);
+  await until('the end of one link', () => n3.eventSummaries.includes('down n1 rejected'));
+  expect(n1.eventSummaries.filter((each) => each.startsWith('down'))).toEqual(['down n3 rejected']);
   expect(n1.links.isUp('n2')).toBe(true);
   expect(n3.warnings[0]).toMatchObject({ kind: 'rejectedByPeer', peer: 'n1', code: 'MEMBER_UNKNOWN' });
 
   using late = await FakePeer.open(n2);
   n2.links.setGenesis(genesisOf(1));
-  late.say(hello('n1', 'n2'));
+  late.send(hello('n1', 'n2'));
   await until('its hello', () => late.received.length === 1);
   expect(late.received[0]).toMatchObject({ type: 'hello', clusterId: clusterId(1) });
 });
@@ -172,9 +172,9 @@ test('a peer with the certificate of n2 cannot use another name, in a hello or i
   await using n3 = await TestNode.open('n3', { certified: 'n2', genesis: genesisOf(1) });
   n3.join({});
   using other = await FakePeer.open(n3);
-  other.say(hello('n1', 'n3', { clusterId: clusterId(1) }));
+  other.send(hello('n1', 'n3', { clusterId: clusterId(1) }));
   using newcomer = await FakePeer.open(n3);
-  newcomer.say(joinRequest('n1'));
+  newcomer.send(joinRequest('n1'));
   const rejected = {
     type: 'reject',
     code: 'WRONG_NODE',
@@ -185,7 +185,7 @@ test('a peer with the certificate of n2 cannot use another name, in a hello or i
     expect(peer.received).toEqual([rejected]);
   }
   using itself = await FakePeer.open(n3);
-  itself.say(hello('n2', 'n3', { clusterId: clusterId(1) }));
+  itself.send(hello('n2', 'n3', { clusterId: clusterId(1) }));
   await until('its hello', () => itself.received.length > 0);
   expect(itself.received).toMatchObject([{ type: 'hello', nodeId: 'n3' }]);
 });

@@ -17,8 +17,8 @@ import { identity, VOTERS } from './hellos.ts';
 
 export const HEARTBEAT_MS = 50;
 export const MAX_FRAME_BYTES = 4 * 1024 * 1024;
-/** Not a guarantee, only a timeout. */
-const PATIENCE_MS = 20_000;
+/** A generous timeout, not a bound that tests assert. */
+const WAIT_TIMEOUT_MS = 20_000;
 
 export type NodeEvent =
   | { readonly type: 'up'; readonly peer: string; readonly hello: PeerHello }
@@ -109,7 +109,7 @@ export class TestNode {
     this.#links.start();
   }
 
-  get told(): readonly string[] {
+  get eventSummaries(): readonly string[] {
     return this.events.map((event) => {
       if (event.type === 'down') return `down ${event.peer} ${event.reason}`;
       return event.type === 'up'
@@ -139,9 +139,9 @@ export class TestNode {
 
 /** Lets sockets work until the condition is true. A manual clock does not advance in the meantime. */
 export async function until(what: string, holds: () => boolean): Promise<void> {
-  const deadline = performance.now() + PATIENCE_MS;
+  const deadline = performance.now() + WAIT_TIMEOUT_MS;
   while (!holds()) {
-    if (performance.now() > deadline) throw new Error(`never came: ${what}`);
+    if (performance.now() > deadline) throw new Error(`timed out waiting for: ${what}`);
     await nextTurn();
   }
 }
@@ -150,7 +150,7 @@ export async function until(what: string, holds: () => boolean): Promise<void> {
  * Waits until all data in transit has arrived. Loopback has no delay: data passes one socket per turn, and no path
  * here has more than ten.
  */
-export async function quiet(): Promise<void> {
+export async function drainSockets(): Promise<void> {
   for (let turn = 0; turn < 50; turn += 1) await nextTurn();
 }
 

@@ -15,7 +15,7 @@ export const CONTEXT = 'test';
 const TOKEN = 'test';
 const CONTROLLERS = ['kube-controller-manager', 'kube-scheduler'] as const;
 /** Not a guarantee, only a timeout. */
-export const PATIENCE_MS = 180_000;
+export const WAIT_TIMEOUT_MS = 180_000;
 
 interface Lease {
   readonly spec: {
@@ -89,7 +89,7 @@ export class ControlPlane {
       ...more,
     });
     this.#apiServer.spawn(network.hub.command(programOf('kube-apiserver'), settings));
-    await waitFor('the API server ready', () => this.api.text('/readyz'), PATIENCE_MS);
+    await waitFor('the API server ready', () => this.api.text('/readyz'), WAIT_TIMEOUT_MS);
     await waitFor('the namespace default', () => this.api.get('/api/v1/namespaces/default'));
   }
 
@@ -114,14 +114,14 @@ export class ControlPlane {
       const settings = [...flags({ kubeconfig: this.kubeconfig, 'secure-port': 0 }), ...own];
       controller.spawn(network.hub.command(programOf(controller.id), settings));
     }
-    await waitFor('the leases of the controllers', () => this.leases(), PATIENCE_MS);
+    await waitFor('the leases of the controllers', () => this.leases(), WAIT_TIMEOUT_MS);
     await this.untilUsable('default');
   }
 
   /** Waits until the controller manager has made what the pods of a namespace need. */
   async untilUsable(namespace: string): Promise<void> {
     for (const object of ['serviceaccounts/default', 'configmaps/kube-root-ca.crt'])
-      await waitFor(object, () => this.api.get(`/api/v1/namespaces/${namespace}/${object}`), PATIENCE_MS);
+      await waitFor(object, () => this.api.get(`/api/v1/namespaces/${namespace}/${object}`), WAIT_TIMEOUT_MS);
   }
 
   /** Returns the leases of the controllers. */
@@ -142,7 +142,7 @@ export class ControlPlane {
   }
 
   async kubectl(args: readonly string[], input = ''): Promise<string> {
-    const options = { input, timeoutMs: 2 * PATIENCE_MS };
+    const options = { input, timeoutMs: 2 * WAIT_TIMEOUT_MS };
     return await this.#network.hub.run(programOf('kubectl'), this.#kubectlArgs(args), options);
   }
 

@@ -6,7 +6,7 @@ import path from 'node:path';
 import { CNI_PLUGINS } from '../../../support/engine/system-packages.mjs';
 import type { SupervisedProcess } from '../../../support/harness/supervised-process.mjs';
 import { waitFor } from '../../../support/harness/wait-for.mjs';
-import { CONTEXT, type ControlPlane, PATIENCE_MS, programOf } from './control-plane.ts';
+import { CONTEXT, type ControlPlane, WAIT_TIMEOUT_MS, programOf } from './control-plane.ts';
 import { SANDBOX_IMAGE, writeImages } from './images.ts';
 import type { Host, Network } from './network.ts';
 
@@ -44,8 +44,8 @@ export async function startMachines(
     });
   }
   for (const { name } of hosts)
-    await waitFor(`the node ${name}`, () => plane.api.get(`/api/v1/nodes/${name}`), PATIENCE_MS);
-  await plane.kubectl(['wait', '--for=condition=Ready', 'nodes', '--all', `--timeout=${PATIENCE_MS}ms`]);
+    await waitFor(`the node ${name}`, () => plane.api.get(`/api/v1/nodes/${name}`), WAIT_TIMEOUT_MS);
+  await plane.kubectl(['wait', '--for=condition=Ready', 'nodes', '--all', `--timeout=${WAIT_TIMEOUT_MS}ms`]);
   return machines;
 }
 

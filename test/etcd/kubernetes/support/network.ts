@@ -96,7 +96,7 @@ export class Network {
   }
 
   /** Silently drops all packets between the host and the others, until the returned function is called. */
-  async cut(host: Host, others: readonly Host[]): Promise<() => Promise<void>> {
+  async partition(host: Host, others: readonly Host[]): Promise<() => Promise<void>> {
     const directions = others.flatMap((other) => [
       { from: host, to: other },
       { from: other, to: host },

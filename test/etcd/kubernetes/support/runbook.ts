@@ -9,7 +9,7 @@ import { MAIN } from '../../../support/harness/local-node.mjs';
 import type { SupervisedProcess } from '../../../support/harness/supervised-process.mjs';
 import { waitFor } from '../../../support/harness/wait-for.mjs';
 import { HELM, provideFromConda } from '../../../support/programs/conda-programs.mjs';
-import { type ControlPlane, PATIENCE_MS, programOf } from './control-plane.ts';
+import { type ControlPlane, WAIT_TIMEOUT_MS, programOf } from './control-plane.ts';
 import type { Network } from './network.ts';
 
 const ROOT = path.resolve(import.meta.dirname, '../../../..');
@@ -49,7 +49,7 @@ export class Runbook {
 
   /** Returns the standard output of a script. Rejects if any of its commands fails. */
   async shell(script: string): Promise<string> {
-    const options = { ...this.#session(), timeoutMs: 2 * PATIENCE_MS };
+    const options = { ...this.#session(), timeoutMs: 2 * WAIT_TIMEOUT_MS };
     return await this.#network.hub.run('bash', ['--norc', '-eo', 'pipefail', '-c', script], options);
   }
 
@@ -97,7 +97,7 @@ export class Runbook {
     const started = `--for=jsonpath='{.status.containerStatuses[0].started}'=true`;
     for (const forward of forwards) {
       const wait = forward.replace(/port-forward (\S+).*/u, `wait pod/$1 ${started}`);
-      await waitFor(wait, () => this.shell(wait), PATIENCE_MS);
+      await waitFor(wait, () => this.shell(wait), WAIT_TIMEOUT_MS);
     }
     // Like a terminal, `timeout` passes a signal on to all processes of the command.
     const shell = this.#network.hub.command('timeout', ['1h', 'bash', '--norc', '-c', command]);

@@ -35,7 +35,7 @@ export class Site {
     this.#network = network;
     this.home = path.join(dir, 'home');
     // This also ends the nodes, because their command lines contain the directory.
-    this.#leftovers.dir(dir);
+    this.#leftovers.addDirectory(dir);
   }
 
   static async create(): Promise<Site> {
@@ -83,14 +83,14 @@ export class Site {
       QUORATE_TIMEOUT: '30s',
     };
     const shell = spawn('bash', ['-ec', script], { cwd: this.home, env, stdio: ['ignore', 'pipe', 'pipe'] });
-    this.#leftovers.born(shell.pid);
+    this.#leftovers.addProcess(shell.pid);
     this.#transcript += `\n$ ${commands.trim()}\n`;
     let out = '';
     shell.stdout.on('data', (text) => (out += String(text)));
     for (const stream of [shell.stdout, shell.stderr])
       stream.on('data', (text) => (this.#transcript += String(text)));
     const [code] = await once(shell, 'close');
-    this.#leftovers.gone(shell.pid);
+    this.#leftovers.removeProcess(shell.pid);
     if (code !== 0) throw new Error(`exit code ${code} of:\n${commands}`);
     return out;
   }

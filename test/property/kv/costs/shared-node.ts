@@ -1,6 +1,6 @@
 import type { KvRecord, Operation } from '../../../../src/kv/index.ts';
 import { ALL, put, SCAN } from '../../../unit/kv/store.ts';
-import { Fixture, DEFAULT_STEPS_PER_TURN, write } from '../../../unit/server/loop/loop-fixture.ts';
+import { LoopFixture, DEFAULT_STEPS_PER_TURN, write } from '../../../unit/server/loop/loop-fixture.ts';
 
 const BYSTANDER = 2;
 const PROBE_ID = 1_000_000;
@@ -9,7 +9,7 @@ export const BURST = 1_000;
 
 /** A real node loop with two principals: one sends expensive requests, and a bystander keeps writing. */
 export class SharedNode {
-  readonly #fixture = new Fixture(['n1'], {
+  readonly #fixture = new LoopFixture(['n1'], {
     stepsPerTurn: DEFAULT_STEPS_PER_TURN,
     maxUncommittedBytes: 64 << 20,
   });
@@ -43,7 +43,8 @@ export class SharedNode {
     let longestUs = 0;
     for (let from = 0; from < operations.length; from += BURST) {
       const burst = operations.slice(from, from + BURST);
-      for (const [at, operation] of burst.entries()) this.#fixture.say(write(at + 1, operation), this.#nowMs);
+      for (const [at, operation] of burst.entries())
+        this.#fixture.receiveFromClient(write(at + 1, operation), this.#nowMs);
       for (
         let open = burst.length;
         open > 0;
@@ -76,7 +77,7 @@ export class SharedNode {
   #probe(): number {
     const { workUs } = this.machine;
     this.#turn();
-    this.#fixture.say(write(PROBE_ID, put('bystander', '')), this.#nowMs, BYSTANDER);
+    this.#fixture.receiveFromClient(write(PROBE_ID, put('bystander', '')), this.#nowMs, BYSTANDER);
     while (!this.#fixture.toClient.some((each) => 'id' in each && each.id === PROBE_ID)) this.#turn();
     return this.machine.workUs - workUs;
   }

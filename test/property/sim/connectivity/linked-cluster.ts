@@ -38,16 +38,16 @@ export const TIMING: RaftTiming = {
   minElectionTimeoutMs: E_MS / 2,
   maxElectionTimeoutMs: E_MS,
 };
-const STORY_LINES = 120;
+const RECENT_TRACE_LINES = 120;
 const CALL = { timeoutMs: 60_000, signal: undefined };
 
-export interface Premises {
+export interface LinkedClusterOptions {
   /** @default the simulator's small limits */
   readonly history?: HistoryRetention;
   /** The zone of each node. @default none */
   readonly zones?: readonly string[];
   /** Leaves out the clients that read and write all the time. @default false */
-  readonly isQuiet?: boolean;
+  readonly isIdle?: boolean;
   /** @default the timing that belongs to E_MS */
   readonly timing?: RaftTiming;
   /** The duration of syncs by the position of the node. @default as on a healthy disk */
@@ -60,10 +60,10 @@ export interface Premises {
    * Uses real sizes for limits and snapshot chunks, and this amount of log between two snapshots. @default small,
    * random sizes
    */
-  readonly lifeSize?: { readonly snapshotLogBytes: number };
+  readonly realSizes?: { readonly snapshotLogBytes: number };
 }
 
-const LIFE_SIZE = { runtimeTuning: {}, snapshotChunkBytes: SNAPSHOT_CHUNK_BYTES };
+const REAL_SIZES = { runtimeTuning: {}, snapshotChunkBytes: SNAPSHOT_CHUNK_BYTES };
 
 export interface Put {
   readonly key: string;
@@ -101,7 +101,7 @@ export class LinkedCluster implements SimulationContext {
   readonly suspended = new Set<string>();
   readonly #invariants: Invariants;
   readonly #archive = new CommittedArchive();
-  readonly #story: string[] = [];
+  readonly #trace: string[] = [];
   readonly #loader: EngineDriver;
   readonly #stopped = new Set<SimulatedNode>();
   #callIds = 0;
@@ -114,12 +114,12 @@ export class LinkedCluster implements SimulationContext {
       timing = TIMING,
       syncMs,
       freeBytes,
-      lifeSize,
+      realSizes,
       scrubPace,
       zones,
       history,
-      isQuiet = false,
-    }: Premises = {},
+      isIdle = false,
+    }: LinkedClusterOptions = {},
   ) {
     // Without the extras, the limits are never scaled down.
     const { stateLimits } = generatePlan(seed, { extras: 'never' });
@@ -131,7 +131,7 @@ export class LinkedCluster implements SimulationContext {
       spares: 0,
       zoning: null,
     };
-    const plan = lifeSize === undefined ? drawn : { ...drawn, ...LIFE_SIZE, ...lifeSize };
+    const plan = realSizes === undefined ? drawn : { ...drawn, ...REAL_SIZES, ...realSizes };
     this.random = new RandomSource(seed);
     this.network = new Network({
       kernel: this.kernel,
@@ -169,7 +169,7 @@ export class LinkedCluster implements SimulationContext {
         sessionTtlMs: 60_000,
       },
     );
-    if (!isQuiet) this.#hire(endpoints, hostsOf(plan).clients, timing.maxElectionTimeoutMs);
+    if (!isIdle) this.#startClients(endpoints, hostsOf(plan).clients, timing.maxElectionTimeoutMs);
   }
 
   get ids(): readonly string[] {
@@ -195,8 +195,8 @@ export class LinkedCluster implements SimulationContext {
   }
 
   /** The last recorded events, for the message of a failure. */
-  get story(): string {
-    return this.#story.slice(-STORY_LINES).join('\n');
+  get recentTrace(): string {
+    return this.#trace.slice(-RECENT_TRACE_LINES).join('\n');
   }
 
   node(id: string): SimulatedNode {
@@ -210,7 +210,7 @@ export class LinkedCluster implements SimulationContext {
   }
 
   /** From now on, nodes are only connected by these links. Clients reach all nodes. */
-  plant(links: Links): void {
+  setLinks(links: Links): void {
     const blocked = this.ids.flatMap((from) =>
       this.ids.filter((to) => to !== from && !links.has(link(from, to))).map((to) => ({ from, to })),
     );
@@ -219,13 +219,13 @@ export class LinkedCluster implements SimulationContext {
   }
 
   /** Limits the bandwidth between nodes from now on. Clients are not affected. */
-  narrow(bytesPerMs: number): void {
+  limitBandwidth(bytesPerMs: number): void {
     this.note(() => `links carry ${bytesPerMs} bytes in a millisecond`);
     this.network.conditions.setThrottled(this.#pairs.map((each) => ({ ...each, bytesPerMs })));
   }
 
   /** Sets the round-trip time between nodes from now on. Clients are not affected. */
-  separate(roundTripMs: number): void {
+  setRoundTrip(roundTripMs: number): void {
     this.note(() => `a round trip takes ${roundTripMs} ms`);
     const late = { lateMs: roundTripMs / 2, sinceMs: Number.NEGATIVE_INFINITY };
     this.network.conditions.setDelayed(this.#pairs.map((each) => ({ ...each, ...late })));
@@ -305,21 +305,24 @@ export class LinkedCluster implements SimulationContext {
   }
 
   /** From now on, no sync of the node's disk completes. */
-  stickDisk(id: string): void {
+  stallDisk(id: string): void {
     this.note(() => `the disk of ${id} is stuck`);
     this.node(id).disk.setFaults({ ...HEALTHY_DISK, stuck: true });
   }
 
-  /** Disconnects these nodes for a while, so that their logs are behind. */
-  async leaveBehind(ids: readonly string[], forMs: number): Promise<void> {
+  /**
+   * Isolates these nodes and runs for `forMs`, so that their logs lag. They stay isolated until the next
+   * `setLinks`.
+   */
+  async isolateFor(ids: readonly string[], forMs: number): Promise<void> {
     const left = [...allLinks(this.ids)].filter((each) => !ids.some((id) => each.split('>').includes(id)));
-    this.plant(new Set(left));
+    this.setLinks(new Set(left));
     await this.run(forMs);
   }
 
   note(line: () => string): void {
     const text = `${this.nowMs.toFixed(1)} ${line()}`;
-    this.#story.push(text);
+    this.#trace.push(text);
     if (text.includes('logs: link down')) this.lostLinks.push(text);
   }
 
@@ -334,13 +337,13 @@ export class LinkedCluster implements SimulationContext {
     }
   }
 
-  /** No node should end in these tests, unless it was stopped. */
+  /** Fails the run if a node exits, unless the test has stopped it. */
   ended(node: SimulatedNode, error: QuorateError | null): void {
     if (error === null && this.#stopped.has(node)) return;
     this.kernel.fail(error ?? new Error(`${node.id} ended`));
   }
 
-  #hire(endpoints: readonly string[], hosts: readonly string[], timeoutMs: number): void {
+  #startClients(endpoints: readonly string[], hosts: readonly string[], timeoutMs: number): void {
     const timing = { maxThinkMs: 80, timeoutsMs: [timeoutMs / 2, timeoutMs, 4 * timeoutMs] };
     const { kernel, network, random } = this;
     const recording: HistorySink = {

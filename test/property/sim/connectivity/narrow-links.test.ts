@@ -24,18 +24,18 @@ test.each([
 ])(
   'a node catches up by %s without a leader change or a closed link (seed %i)',
   async (way, seed, snapshotLogBytes) => {
-    const cluster = new LinkedCluster(seed, 3, { timing: TIMING, lifeSize: { snapshotLogBytes } });
+    const cluster = new LinkedCluster(seed, 3, { timing: TIMING, realSizes: { snapshotLogBytes } });
     await cluster.run(2_000);
     const before = cluster.leadership;
     const [leader] = cluster.leaders;
     const away = cluster.nodes.find((node) => node !== leader);
-    if (away === undefined || leader === undefined) throw new Error(`nobody leads\n${cluster.story}`);
+    if (away === undefined || leader === undefined) throw new Error(`nobody leads\n${cluster.recentTrace}`);
     away.crash('kill');
     await cluster.put(VALUES);
     const goal = applied(leader);
     cluster.lostLinks.length = 0;
 
-    cluster.narrow(BYTES_PER_MS);
+    cluster.limitBandwidth(BYTES_PER_MS);
     away.start();
     const fromMs = cluster.nowMs;
     const roles = new Set<string | undefined>();
@@ -44,11 +44,11 @@ test.each([
       // Begins with the node's first heartbeat.
       if (away.term > 0) roles.add(away.running?.runtime?.raft.status().role);
     }
-    expect(cluster.nowMs - fromMs, cluster.story).toBeLessThan(2.5 * LEAST_MS);
+    expect(cluster.nowMs - fromMs, cluster.recentTrace).toBeLessThan(2.5 * LEAST_MS);
     expect((away.running?.runtime?.snapshotIndex ?? 0) > 0).toBe(way === 'a snapshot');
     expect(cluster.lostLinks).toEqual([]);
     expect([...roles], 'it hears its leader in time').toEqual(['follower']);
-    expect(cluster.leadership, cluster.story).toEqual(before);
+    expect(cluster.leadership, cluster.recentTrace).toEqual(before);
   },
 );
 
@@ -57,18 +57,18 @@ test.each([5, 6, 7])(
   async (seed) => {
     const cluster = new LinkedCluster(seed, 3, {
       timing: TIMING,
-      lifeSize: { snapshotLogBytes: 64 * 1_024 * 1_024 },
+      realSizes: { snapshotLogBytes: 64 * 1_024 * 1_024 },
     });
     await cluster.run(2_000);
     const before = cluster.leadership;
-    cluster.narrow(BYTES_PER_MS);
+    cluster.limitBandwidth(BYTES_PER_MS);
     const value = new Uint8Array(1_024 * 1_024 - 1_024);
     const fromMs = cluster.nowMs;
     await cluster.put([{ key: 'large', value }]);
     // The value is sent to the leader, if the client used a follower, and then to the others.
-    expect(cluster.nowMs - fromMs, cluster.story).toBeLessThan((2.5 * value.length) / BYTES_PER_MS);
+    expect(cluster.nowMs - fromMs, cluster.recentTrace).toBeLessThan((2.5 * value.length) / BYTES_PER_MS);
     expect(cluster.lostLinks).toEqual([]);
-    expect(cluster.leadership, cluster.story).toEqual(before);
+    expect(cluster.leadership, cluster.recentTrace).toEqual(before);
   },
 );
 
@@ -80,14 +80,14 @@ test.each([
   async (bytes) => {
     const cluster = new LinkedCluster(6, 3, {
       timing: TIMING,
-      lifeSize: { snapshotLogBytes: 64 * 1_024 * 1_024 },
+      realSizes: { snapshotLogBytes: 64 * 1_024 * 1_024 },
     });
     await cluster.run(2_000);
     const before = cluster.leadership;
-    cluster.narrow(BYTES_PER_MS / 10);
+    cluster.limitBandwidth(BYTES_PER_MS / 10);
     await cluster.put([{ key: 'large', value: new Uint8Array(bytes) }]);
     expect(cluster.lostLinks).toEqual([]);
-    expect(cluster.leadership, cluster.story).toEqual(before);
+    expect(cluster.leadership, cluster.recentTrace).toEqual(before);
   },
 );
 
@@ -96,14 +96,14 @@ test.each([1, 2, 3])(
   async (seed) => {
     const cluster = new LinkedCluster(seed, 3, {
       timing: TIMING,
-      lifeSize: { snapshotLogBytes: 64 * 1_024 * 1_024 },
+      realSizes: { snapshotLogBytes: 64 * 1_024 * 1_024 },
     });
     await cluster.run(2_000);
     const before = cluster.leadership;
-    cluster.narrow(BYTES_PER_MS / 10);
+    cluster.limitBandwidth(BYTES_PER_MS / 10);
     await cluster.burst(Array.from({ length: 300 }, (_, i) => ({ key: `${i}`, value: new Uint8Array(200) })));
     expect(cluster.lostLinks).toEqual([]);
-    expect(cluster.leadership, cluster.story).toEqual(before);
+    expect(cluster.leadership, cluster.recentTrace).toEqual(before);
   },
 );
 
@@ -112,12 +112,12 @@ test.each([1, 2, 3])(
   async (seed) => {
     const cluster = new LinkedCluster(seed, 3, {
       timing: TIMING,
-      lifeSize: { snapshotLogBytes: 64 * 1_024 * 1_024 },
+      realSizes: { snapshotLogBytes: 64 * 1_024 * 1_024 },
     });
     await cluster.run(2_000);
     const [leader] = cluster.leaders;
     const slow = cluster.nodes.find((node) => node !== leader);
-    if (slow === undefined || leader === undefined) throw new Error(`nobody leads\n${cluster.story}`);
+    if (slow === undefined || leader === undefined) throw new Error(`nobody leads\n${cluster.recentTrace}`);
     const { term } = leader;
     cluster.network.conditions.setThrottled([
       { from: leader.id, to: slow.id, bytesPerMs: BYTES_PER_MS / 10 },
@@ -125,6 +125,6 @@ test.each([1, 2, 3])(
     await cluster.put(VALUES);
     leader.pause(60_000);
     await cluster.run(5 * TIMING.maxElectionTimeoutMs);
-    expect(cluster.leadership?.term, cluster.story).toBeGreaterThan(term);
+    expect(cluster.leadership?.term, cluster.recentTrace).toBeGreaterThan(term);
   },
 );

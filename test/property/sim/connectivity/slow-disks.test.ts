@@ -38,7 +38,7 @@ async function expectStableLeaders(
   syncMs: (place: number) => LatencyRange,
 ): Promise<void> {
   const cluster = new LinkedCluster(seed, size, { timing: DEFAULT, syncMs });
-  const tell = (broken: string): string => `seed ${seed}: ${broken}\n${cluster.story}`;
+  const tell = (broken: string): string => `seed ${seed}: ${broken}\n${cluster.recentTrace}`;
   await runUntil(cluster, () => isUp(cluster), START_MS);
   await runUntil(cluster, () => cluster.leadership !== null, 4 * eMs(slowest));
   expect(cluster.leadership, tell('nobody leads after 4 E')).not.toBeNull();

@@ -16,8 +16,8 @@ test.each([
   ['stays connected', false],
   ['reconnects', true],
 ])('a follower that %s during a two-minute install catches up from the log', async (_, reconnects) => {
-  const lifeSize = { snapshotLogBytes: 64 * 1_024 };
-  const cluster = new LinkedCluster(1, 3, { timing: TIMING, lifeSize, isQuiet: true });
+  const realSizes = { snapshotLogBytes: 64 * 1_024 };
+  const cluster = new LinkedCluster(1, 3, { timing: TIMING, realSizes, isIdle: true });
   await cluster.run(5_000);
   const leader = cluster.leaders[0] ?? expect.unreachable();
   const follower = cluster.nodes.find((node) => node !== leader) ?? expect.unreachable();
@@ -41,10 +41,10 @@ test.each([
   await writeFor(20_000);
   follower.start();
   await writeFor(INSTALL_MS / 2);
-  expect(installs, cluster.story).toBe(1);
+  expect(installs, cluster.recentTrace).toBe(1);
   if (reconnects) {
-    await cluster.leaveBehind([follower.id], 10_000);
-    cluster.plant(allLinks(cluster.ids));
+    await cluster.isolateFor([follower.id], 10_000);
+    cluster.setLinks(allLinks(cluster.ids));
     await cluster.run(5_000);
   }
   await writeFor(INSTALL_MS / 2);

@@ -34,7 +34,7 @@ async function workingCluster(seed: number, names: readonly string[]): Promise<[
   const cluster = new LinkedCluster(seed, names.length);
   await cluster.run(WORKING_MS);
   const { leadership } = cluster;
-  if (leadership === null) throw new Error(`seed ${seed}: nobody leads\n${cluster.story}`);
+  if (leadership === null) throw new Error(`seed ${seed}: nobody leads\n${cluster.recentTrace}`);
   const ids = [leadership.leader, ...cluster.ids.filter((id) => id !== leadership.leader)];
   return [cluster, new Map(names.map((name, place) => [name, ids[place] ?? '']))];
 }
@@ -42,7 +42,7 @@ async function workingCluster(seed: number, names: readonly string[]): Promise<[
 /** Begins when the fault has taken effect. Returns the leader. */
 async function expectOneStableLeader(cluster: LinkedCluster, what: string): Promise<string | undefined> {
   const settledAtMs = cluster.nowMs;
-  const tell = (broken: string): string => `${what}: ${broken}\n${cluster.story}`;
+  const tell = (broken: string): string => `${what}: ${broken}\n${cluster.recentTrace}`;
   await cluster.run(SETTLED_MS);
   const { leadership } = cluster;
   expect(leadership, tell('nobody leads after 4 E')).not.toBeNull();
@@ -65,8 +65,8 @@ async function settle(
 ): Promise<string | undefined> {
   const [cluster, named] = await workingCluster(seed, names);
   const cutOff = behind.split('').map((name) => idOf(named, name));
-  await cluster.leaveBehind(cutOff, MAX_REPLICATION_LAG_MS);
-  cluster.plant(renamed(links, named));
+  await cluster.isolateFor(cutOff, MAX_REPLICATION_LAG_MS);
+  cluster.setLinks(renamed(links, named));
   const what = `seed ${seed}, only ${[...links].join(' ')}, "${behind}" behind`;
   const leader = await expectOneStableLeader(cluster, what);
   return names.find((name) => named.get(name) === leader);
@@ -137,7 +137,7 @@ describe('a cluster has one stable leader and serves clients within four electio
 
   test('when the disk of the leader hangs', async () => {
     const [cluster, named] = await workingCluster(1, THREE);
-    cluster.stickDisk(idOf(named, 'A'));
+    cluster.stallDisk(idOf(named, 'A'));
     expect(await expectOneStableLeader(cluster, 'stuck disk')).not.toBe(idOf(named, 'A'));
   });
 

@@ -8,8 +8,8 @@ import { SLOT_BYTES, WATERMARK_FILE } from '../../../../src/storage/log/watermar
 import { QuorateError } from '../../../../src/wire/errors.ts';
 import { MEMBERS } from '../../../unit/storage/log-calls.ts';
 import { type Model, modelOf } from '../../storage/model.ts';
-import { SnapshotLife } from './snapshot-life.ts';
-import { CHUNK_BYTES, StorageLife } from './storage-life.ts';
+import { SnapshotFixture } from './snapshot-fixture.ts';
+import { CHUNK_BYTES, StorageFixture } from './storage-fixture.ts';
 
 /** The used part of a slot. The rest is zeros. */
 const USED_BYTES = 64;
@@ -25,14 +25,14 @@ interface Memory {
  * watermark.
  */
 async function smallDirectory(): Promise<DiskImage> {
-  const life = new StorageLife(1);
-  await life.open();
-  await life.saveGenesis();
-  await life.write({ cut: 0, sizes: [7, 3], newTerm: true });
-  await life.write({ cut: 0, sizes: [2, 5, 11], newTerm: false });
-  await life.write({ cut: 1, sizes: [4], newTerm: true });
-  await life.close();
-  return life.disk.snapshot();
+  const storage = new StorageFixture(1);
+  await storage.open();
+  await storage.saveGenesis();
+  await storage.write({ cut: 0, sizes: [7, 3], newTerm: true });
+  await storage.write({ cut: 0, sizes: [2, 5, 11], newTerm: false });
+  await storage.write({ cut: 1, sizes: [4], newTerm: true });
+  await storage.close();
+  return storage.disk.snapshot();
 }
 
 /** Returns `harmless` if the directory has its original content, otherwise the code of the rejection. */
@@ -138,18 +138,18 @@ interface Snapshotted {
 
 /** The log begins where the older snapshot ends. */
 async function directoryWithSnapshots(): Promise<Snapshotted> {
-  const life = new SnapshotLife(1);
-  await life.open();
+  const storage = new SnapshotFixture(1);
+  await storage.open();
   for (const size of [3, 4, 5]) {
-    await life.write({ cut: 0, sizes: [size, size], newTerm: true });
-    if (size < 5) await life.perform({ type: 'make' });
-    await life.rest();
+    await storage.write({ cut: 0, sizes: [size, size], newTerm: true });
+    if (size < 5) await storage.perform({ type: 'make' });
+    await storage.waitForWatermark();
   }
-  expect(life.log.baseIndex).toBe(2);
-  const ids = life.directory.snapshots.manifests.map(({ id }) => id);
+  expect(storage.log.baseIndex).toBe(2);
+  const ids = storage.directory.snapshots.manifests.map(({ id }) => id);
   expect(ids).toHaveLength(2);
-  await life.close();
-  return { image: life.disk.snapshot(), ids };
+  await storage.close();
+  return { image: storage.disk.snapshot(), ids };
 }
 
 // Guarantees: SAFETY-8

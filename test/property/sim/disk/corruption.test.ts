@@ -9,8 +9,8 @@ import type {
 import { QuorateError } from '../../../../src/wire/errors.ts';
 import { anyStep, EMPTY, type Model, type Step } from '../../storage/model.ts';
 import { runs } from '../../../support/runs.ts';
-import { SnapshotLife } from './snapshot-life.ts';
-import { StorageLife } from './storage-life.ts';
+import { SnapshotFixture } from './snapshot-fixture.ts';
+import { StorageFixture } from './storage-fixture.ts';
 
 /** Writes above the watermark. Only peers can notice that some of them are lost (docs/internals/storage.md). */
 function unvouched(history: readonly Model[]): number {
@@ -40,22 +40,22 @@ interface Outcome {
   readonly rejection: string | null;
 }
 
-async function reopen(life: StorageLife): Promise<Outcome> {
+async function reopen(storage: StorageFixture): Promise<Outcome> {
   try {
-    return { found: await life.open(), rejection: null };
+    return { found: await storage.open(), rejection: null };
   } catch (error) {
-    life.crash('exit');
+    storage.crash('exit');
     if (QuorateError.is(error)) return { found: null, rejection: error.code };
     throw error;
   }
 }
 
-async function livedThrough(seed: number, steps: readonly Step[]): Promise<StorageLife> {
-  const life = new StorageLife(seed);
-  await life.open();
-  await life.saveGenesis();
-  for (const step of steps) await life.write(step);
-  return life;
+async function livedThrough(seed: number, steps: readonly Step[]): Promise<StorageFixture> {
+  const storage = new StorageFixture(seed);
+  await storage.open();
+  await storage.saveGenesis();
+  for (const step of steps) await storage.write(step);
+  return storage;
 }
 
 const CORRUPTIONS: readonly Corruption[] = [
@@ -83,13 +83,13 @@ describe('corruption of a closed directory', () => {
         anyCorruption,
         fc.boolean(),
         async (seed, steps, corruption, rests) => {
-          const life = await livedThrough(seed, steps);
-          if (rests || corruption.kind === 'lost tail') await life.rest();
-          life.crash('power cut');
-          fc.pre(life.disk.corruption(corruption));
-          expect(life.disk.injectedFaultCounts.of(corruption.kind)).toBe(1);
-          const { found, rejection } = await reopen(life);
-          if (rejection === null) expect(life.allowedStates).toContainEqual(found);
+          const storage = await livedThrough(seed, steps);
+          if (rests || corruption.kind === 'lost tail') await storage.waitForWatermark();
+          storage.crash('power cut');
+          fc.pre(storage.disk.corruption(corruption));
+          expect(storage.disk.injectedFaultCounts.of(corruption.kind)).toBe(1);
+          const { found, rejection } = await reopen(storage);
+          if (rejection === null) expect(storage.allowedStates).toContainEqual(found);
           else expect(['CORRUPT', 'REPAIRING', 'FORMAT_UNSUPPORTED']).toContain(rejection);
           const outcome = `${corruption.kind}: ${rejection ?? 'harmless'}`;
           rejections.set(outcome, (rejections.get(outcome) ?? 0) + 1);
@@ -111,12 +111,12 @@ describe('corruption of a closed directory', () => {
     const steps = fc.oneof(anySteps, fc.array(single, { minLength: 8, maxLength: 20 }));
     await fc.assert(
       fc.asyncProperty(fc.nat(), steps, fc.integer({ min: 1, max: 12 }), async (seed, lived, batches) => {
-        const life = await livedThrough(seed, lived);
-        life.crash('power cut');
-        fc.pre(life.disk.corruption({ kind: 'lost tail', batches }));
-        const { found, rejection } = await reopen(life);
+        const storage = await livedThrough(seed, lived);
+        storage.crash('power cut');
+        fc.pre(storage.disk.corruption({ kind: 'lost tail', batches }));
+        const { found, rejection } = await reopen(storage);
         if (rejection === null)
-          expect(life.history.slice(-1 - unvouched(life.history))).toContainEqual(found);
+          expect(storage.history.slice(-1 - unvouched(storage.history))).toContainEqual(found);
         else expect(['CORRUPT', 'REPAIRING']).toContain(rejection);
       }),
       { numRuns: runs(200) },
@@ -131,10 +131,10 @@ describe('corruption of a closed directory', () => {
     });
     await fc.assert(
       fc.asyncProperty(fc.nat(), steps, async (seed, lived) => {
-        const life = await livedThrough(seed, lived);
-        life.crash('power cut');
-        fc.pre(life.disk.corruption({ kind: 'lost end', beyond: 1 }));
-        const { rejection } = await reopen(life);
+        const storage = await livedThrough(seed, lived);
+        storage.crash('power cut');
+        fc.pre(storage.disk.corruption({ kind: 'lost end', beyond: 1 }));
+        const { rejection } = await reopen(storage);
         expect(rejection).toBe('REPAIRING');
       }),
       { numRuns: runs(200) },
@@ -142,39 +142,39 @@ describe('corruption of a closed directory', () => {
   });
 
   it('is detected on opening if a write that replaced entries was lost and later writes were kept', async () => {
-    const life = await livedThrough(1, [
+    const storage = await livedThrough(1, [
       { cut: 0, sizes: [1, 2], newTerm: true },
       { cut: 0, sizes: [3, 4], newTerm: false },
     ]);
-    fallIll(life, { lostWritePercent: 100 }, { lostWritePercent: 0 }, 'batch');
-    await life.write({ cut: 2, sizes: [5, 6], newTerm: true });
-    await life.write({ cut: 0, sizes: [8], newTerm: false });
-    await life.rest();
-    life.crash('exit');
-    await expect(life.open()).rejects.toThrow('breaks the hash chain');
+    fallIll(storage, { lostWritePercent: 100 }, { lostWritePercent: 0 }, 'batch');
+    await storage.write({ cut: 2, sizes: [5, 6], newTerm: true });
+    await storage.write({ cut: 0, sizes: [8], newTerm: false });
+    await storage.waitForWatermark();
+    storage.crash('exit');
+    await expect(storage.open()).rejects.toThrow('breaks the hash chain');
   });
 
   it('is detected if a truncation was lost and the truncated entry exists again', async () => {
-    const life = await livedThrough(1, [
+    const storage = await livedThrough(1, [
       { cut: 0, sizes: [1], newTerm: true },
       { cut: 0, sizes: [2], newTerm: false },
     ]);
-    fallIll(life, { lostWritePercent: 100 }, { lostWritePercent: 0 }, 'batch');
-    await life.write({ cut: 1, sizes: [], newTerm: false });
-    await life.write({ cut: 0, sizes: [], newTerm: true });
-    life.crash('power cut');
-    await expect(life.open()).rejects.toThrow('this node may have lost acknowledged data');
+    fallIll(storage, { lostWritePercent: 100 }, { lostWritePercent: 0 }, 'batch');
+    await storage.write({ cut: 1, sizes: [], newTerm: false });
+    await storage.write({ cut: 0, sizes: [], newTerm: true });
+    storage.crash('power cut');
+    await expect(storage.open()).rejects.toThrow('this node may have lost acknowledged data');
   });
 
   it('is detected if the log is older than the identity and the watermark', async () => {
     await fc.assert(
       fc.asyncProperty(fc.nat(), anySteps, anySteps, async (seed, before, after) => {
-        const life = await livedThrough(seed, before);
-        const backup = life.disk.snapshot();
-        for (const step of after) await life.write(step);
-        await life.close();
-        life.disk.restore(backup, 'log');
-        expect((await reopen(life)).rejection).toBe('REPAIRING');
+        const storage = await livedThrough(seed, before);
+        const backup = storage.disk.snapshot();
+        for (const step of after) await storage.write(step);
+        await storage.close();
+        storage.disk.restore(backup, 'log');
+        expect((await reopen(storage)).rejection).toBe('REPAIRING');
       }),
       { numRuns: runs(40) },
     );
@@ -184,23 +184,23 @@ describe('corruption of a closed directory', () => {
   it('is always detected if it removes batches that the watermark covers, however old that is', async () => {
     await fc.assert(
       fc.asyncProperty(fc.nat(), anySteps, fc.integer({ min: 1, max: 3 }), async (seed, steps, behind) => {
-        const life = await livedThrough(seed, steps);
-        life.crash('exit');
-        fc.pre(life.disk.corruption({ kind: 'lost batches', behind }));
-        expect((await reopen(life)).rejection).toBe('REPAIRING');
+        const storage = await livedThrough(seed, steps);
+        storage.crash('exit');
+        fc.pre(storage.disk.corruption({ kind: 'lost batches', behind }));
+        expect((await reopen(storage)).rejection).toBe('REPAIRING');
       }),
       { numRuns: runs(100) },
     );
   });
 
   it('that wipes it completely results in an empty directory with a new incarnation', async () => {
-    const life = await livedThrough(1, [{ cut: 0, sizes: [1, 2, 3], newTerm: true }]);
-    const incarnation = life.identity?.incarnation;
-    life.crash('power cut');
-    life.disk.corruption({ kind: 'wiped' });
-    expect(await life.open()).toEqual(EMPTY);
-    expect(life.identity?.genesis).toBeNull();
-    expect(life.identity?.incarnation).not.toBe(incarnation);
+    const storage = await livedThrough(1, [{ cut: 0, sizes: [1, 2, 3], newTerm: true }]);
+    const incarnation = storage.identity?.incarnation;
+    storage.crash('power cut');
+    storage.disk.corruption({ kind: 'wiped' });
+    expect(await storage.open()).toEqual(EMPTY);
+    expect(storage.identity?.genesis).toBeNull();
+    expect(storage.identity?.incarnation).not.toBe(incarnation);
   });
 });
 
@@ -215,22 +215,22 @@ describe('corruption of a directory with snapshots', () => {
         anyCorruption,
         fc.boolean(),
         async (seed, steps, corruption, rests) => {
-          const life = new SnapshotLife(seed);
-          await life.open();
-          await life.saveGenesis();
+          const storage = new SnapshotFixture(seed);
+          await storage.open();
+          await storage.saveGenesis();
           for (const [at, step] of steps.entries()) {
-            await life.write(step);
-            if (at % 3 === 0) await life.perform({ type: 'make' });
-            if (rests) await life.rest();
+            await storage.write(step);
+            if (at % 3 === 0) await storage.perform({ type: 'make' });
+            if (rests) await storage.waitForWatermark();
           }
-          life.crash('power cut');
-          fc.pre(life.disk.corruption(corruption));
-          const { found, rejection } = await reopen(life);
+          storage.crash('power cut');
+          fc.pre(storage.disk.corruption(corruption));
+          const { found, rejection } = await reopen(storage);
           rejections.add(rejection ?? 'none');
           if (found === null) return;
-          const lived = life.history.map(({ entries }) => entries.slice(found.base.index));
+          const lived = storage.history.map(({ entries }) => entries.slice(found.base.index));
           expect(lived).toContainEqual(found.entries);
-          expect(await life.readAll().catch(codeOf)).toBeOneOf([true, 'CORRUPT']);
+          expect(await storage.readAll().catch(codeOf)).toBeOneOf([true, 'CORRUPT']);
         },
       ),
       { numRuns: runs(150) },
@@ -268,16 +268,16 @@ describe('a disk on which one operation fails', () => {
       let happened = 0;
       await fc.assert(
         fc.asyncProperty(fc.nat(), anySteps, fc.nat(9), anySteps, async (seed, before, when, after) => {
-          const life = await livedThrough(seed, before);
+          const storage = await livedThrough(seed, before);
           for (const [at, step] of after.entries()) {
-            if (at === when % after.length) fallIll(life, faults, health);
-            await writeOrGiveUp(life, step);
+            if (at === when % after.length) fallIll(storage, faults, health);
+            await writeOrGiveUp(storage, step);
           }
-          await life.rest();
-          life.crash('power cut');
-          happened += life.disk.injectedFaultCounts.of(kind);
-          const { found, rejection } = await reopen(life);
-          if (rejection === null) expect(life.allowedStates).toContainEqual(found);
+          await storage.waitForWatermark();
+          storage.crash('power cut');
+          happened += storage.disk.injectedFaultCounts.of(kind);
+          const { found, rejection } = await reopen(storage);
+          if (rejection === null) expect(storage.allowedStates).toContainEqual(found);
           else expect(['CORRUPT', 'REPAIRING']).toContain(rejection);
         }),
         { numRuns: runs(60) },
@@ -292,22 +292,22 @@ describe('a disk on which one operation fails', () => {
  * again.
  */
 function fallIll(
-  life: StorageLife,
+  storage: StorageFixture,
   faults: Partial<DiskFaults>,
   health: Partial<DiskFaults>,
   until?: DiskWriteStage['operation'],
 ): void {
-  life.disk.setFaults(faults);
-  life.crashesAt = ({ operation }) => {
-    if (until === undefined || operation === until) life.disk.setFaults(health);
+  storage.disk.setFaults(faults);
+  storage.crashesAt = ({ operation }) => {
+    if (until === undefined || operation === until) storage.disk.setFaults(health);
     return null;
   };
 }
 
 /** A process that tries again after a failed write. Nothing may be acknowledged after the failure. */
-async function writeOrGiveUp(life: StorageLife, step: Step): Promise<void> {
+async function writeOrGiveUp(storage: StorageFixture, step: Step): Promise<void> {
   try {
-    await life.write(step);
+    await storage.write(step);
   } catch (error) {
     if (!QuorateError.is(error) || !['IO_FAILED', 'CORRUPT'].includes(error.code)) throw error;
   }

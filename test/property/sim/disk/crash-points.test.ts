@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import type { DiskFaults, DiskWriteStage, TerminationKind } from '../../../../src/sim/disk/index.ts';
 import { anyStep, EMPTY, type Step } from '../../storage/model.ts';
 import { runs } from '../../../support/runs.ts';
-import { StorageLife } from './storage-life.ts';
+import { StorageFixture } from './storage-fixture.ts';
 
 interface Script {
   readonly seed: number;
@@ -39,19 +39,19 @@ const TRUNCATIONS: readonly [Script][] = Array.from({ length: 8 }, (_, seed) => 
 async function live(
   script: Script,
   crashesAt: (step: DiskWriteStage) => TerminationKind | null,
-): Promise<StorageLife> {
-  const life = new StorageLife(script.seed);
-  life.disk.setFaults({ unsynced: script.unsynced, tornPercent: 50 });
-  life.crashesAt = crashesAt;
-  await life.open();
-  if (life.isAlive) await life.saveGenesis();
+): Promise<StorageFixture> {
+  const storage = new StorageFixture(script.seed);
+  storage.disk.setFaults({ unsynced: script.unsynced, tornPercent: 50 });
+  storage.crashesAt = crashesAt;
+  await storage.open();
+  if (storage.isAlive) await storage.saveGenesis();
   for (const step of script.steps) {
-    if (life.isAlive) await life.write(step);
-    if (life.isAlive && script.rests) await life.rest();
+    if (storage.isAlive) await storage.write(step);
+    if (storage.isAlive && script.rests) await storage.waitForWatermark();
   }
-  if (life.isAlive) await life.close();
-  life.crashesAt = () => null;
-  return life;
+  if (storage.isAlive) await storage.close();
+  storage.crashesAt = () => null;
+  return storage;
 }
 
 async function countSteps(script: Script): Promise<number> {
@@ -67,14 +67,14 @@ describe('a log on a healthy disk', () => {
   it('has the written content after every write', async () => {
     await fc.assert(
       fc.asyncProperty(fc.nat(), fc.array(anyStep, { minLength: 4, maxLength: 12 }), async (seed, steps) => {
-        const life = new StorageLife(seed);
-        await life.open();
+        const storage = new StorageFixture(seed);
+        await storage.open();
         for (const step of steps) {
-          await life.write(step);
-          expect(await life.read()).toEqual(life.acknowledged.entries);
+          await storage.write(step);
+          expect(await storage.read()).toEqual(storage.acknowledged.entries);
         }
-        await life.close();
-        expect(await life.open()).toEqual(life.acknowledged);
+        await storage.close();
+        expect(await storage.open()).toEqual(storage.acknowledged);
       }),
       { numRuns: runs(20) },
     );
@@ -91,18 +91,18 @@ describe('a crash before, during and after every durable step', () => {
           expect(steps).toBeGreaterThanOrEqual(3 * (5 + script.steps.length));
           for (let crashAt = 1; crashAt <= steps; crashAt += 1) {
             let at = 0;
-            const life = await live(script, () => {
+            const storage = await live(script, () => {
               at += 1;
               return at === crashAt ? how : null;
             });
-            const { allowedStates, genesis } = life;
-            const found = await life.open();
+            const { allowedStates, genesis } = storage;
+            const found = await storage.open();
             expect(allowedStates).toContainEqual(found);
-            if (genesis !== null) expect(life.identity?.genesis).toEqual(genesis);
-            life.goOnFrom(found ?? EMPTY);
-            expect(await life.write({ cut: 2, sizes: [5, 9], newTerm: true })).toBe(true);
-            await life.close();
-            expect(await life.open()).toEqual(life.acknowledged);
+            if (genesis !== null) expect(storage.identity?.genesis).toEqual(genesis);
+            storage.continueFrom(found ?? EMPTY);
+            expect(await storage.write({ cut: 2, sizes: [5, 9], newTerm: true })).toBe(true);
+            await storage.close();
+            expect(await storage.open()).toEqual(storage.acknowledged);
           }
         }),
         { numRuns: runs(16), examples: [...TRUNCATIONS] },

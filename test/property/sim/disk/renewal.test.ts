@@ -1,32 +1,32 @@
 import { expect, test } from 'vitest';
 import type { DiskWriteStage, TerminationKind } from '../../../../src/sim/disk/index.ts';
-import { StorageLife } from './storage-life.ts';
+import { StorageFixture } from './storage-fixture.ts';
 
 /** A directory with a log of three entries, of a cluster with three nodes. */
-async function livedIn(seed: number): Promise<StorageLife> {
-  const life = new StorageLife(seed);
-  await life.open();
-  const { incarnation } = life.directory.identity;
+async function livedIn(seed: number): Promise<StorageFixture> {
+  const storage = new StorageFixture(seed);
+  await storage.open();
+  const { incarnation } = storage.directory.identity;
   const voters = ['n1', 'n2', 'n3'].map((id) => ({ id, incarnation }));
-  await life.settled(
-    life.directory.saveGenesis({ clusterId: 'c'.repeat(32), clusterName: 'orders', voters }),
+  await storage.settled(
+    storage.directory.saveGenesis({ clusterId: 'c'.repeat(32), clusterName: 'orders', voters }),
   );
-  await life.write({ cut: 0, sizes: [10, 20, 30], newTerm: true });
-  await life.rest();
-  return life;
+  await storage.write({ cut: 0, sizes: [10, 20, 30], newTerm: true });
+  await storage.waitForWatermark();
+  return storage;
 }
 
 /** Returns what the next process finds. */
-async function outcome(life: StorageLife, before: string): Promise<string> {
-  await life.open();
-  const { incarnation, genesis, replaces } = life.directory.identity;
+async function outcome(storage: StorageFixture, before: string): Promise<string> {
+  await storage.open();
+  const { incarnation, genesis, replaces } = storage.directory.identity;
   if (incarnation === before) {
-    expect(life.log.recovered.last.index).toBe(3);
+    expect(storage.log.recovered.last.index).toBe(3);
     return 'as before';
   }
   expect(genesis).toBeNull();
   expect(replaces).toMatchObject({ incarnation: before, clusterId: 'c'.repeat(32) });
-  expect(life.log.recovered.last.index).toBe(0);
+  expect(storage.log.recovered.last.index).toBe(0);
   return 'renewed';
 }
 
@@ -35,18 +35,18 @@ test.each(['exit', 'power cut'] as const)(
   async (how: TerminationKind) => {
     const outcomes: string[] = [];
     for (let steps = 1; outcomes.at(-1) !== 'whole'; steps += 1) {
-      const life = await livedIn(steps);
-      const { incarnation } = life.directory.identity;
+      const storage = await livedIn(steps);
+      const { incarnation } = storage.directory.identity;
       let left = steps;
-      life.crashesAt = (_step: DiskWriteStage) => {
+      storage.crashesAt = (_step: DiskWriteStage) => {
         left -= 1;
         return left === 0 ? how : null;
       };
-      await life.settled(life.directory.replaceWithEmpty('an older copy'));
-      const isWhole = life.isAlive;
-      life.crashesAt = () => null;
-      if (isWhole) life.crash('exit');
-      const each = await outcome(life, incarnation);
+      await storage.settled(storage.directory.replaceWithEmpty('an older copy'));
+      const isWhole = storage.isAlive;
+      storage.crashesAt = () => null;
+      if (isWhole) storage.crash('exit');
+      const each = await outcome(storage, incarnation);
       if (isWhole) expect(each).toBe('renewed');
       outcomes.push(isWhole ? 'whole' : each);
     }

@@ -1,22 +1,22 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { DiskWriteStage, TerminationKind } from '../../../../src/sim/disk/index.ts';
-import { anyStep, behind, type Model } from '../../storage/model.ts';
+import { anyStep, afterCompaction, type Model } from '../../storage/model.ts';
 import { runs } from '../../../support/runs.ts';
-import { type Deed, SnapshotLife } from './snapshot-life.ts';
+import { type Action, SnapshotFixture } from './snapshot-fixture.ts';
 
 interface Script {
   readonly seed: number;
-  readonly deeds: readonly Deed[];
+  readonly actions: readonly Action[];
   /** Whether the log rests between the operations, so that the watermark catches up. */
   readonly rests: boolean;
 }
 
 const anyWrite = fc.record({ type: fc.constant('write' as const), step: anyStep });
 
-const anyDeed: fc.Arbitrary<Deed> = fc.oneof(
+const anyAction: fc.Arbitrary<Action> = fc.oneof(
   { weight: 3, arbitrary: anyWrite },
-  { weight: 2, arbitrary: fc.constant<Deed>({ type: 'make' }) },
+  { weight: 2, arbitrary: fc.constant<Action>({ type: 'make' }) },
   {
     weight: 1,
     arbitrary: fc.record({ type: fc.constant('fetch' as const), ahead: fc.integer({ min: -4, max: 9 }) }),
@@ -25,11 +25,11 @@ const anyDeed: fc.Arbitrary<Deed> = fc.oneof(
 
 const anyScript: fc.Arbitrary<Script> = fc.record({
   seed: fc.nat(),
-  deeds: fc.array(anyDeed, { minLength: 3, maxLength: 7 }),
+  actions: fc.array(anyAction, { minLength: 3, maxLength: 7 }),
   rests: fc.boolean(),
 });
 
-const write = (...sizes: number[]): Deed => ({ type: 'write', step: { cut: 0, sizes, newTerm: false } });
+const write = (...sizes: number[]): Action => ({ type: 'write', step: { cut: 0, sizes, newTerm: false } });
 
 /**
  * Three own snapshots, so that one is deleted and the log is compacted, and a received one at each possible
@@ -38,7 +38,7 @@ const write = (...sizes: number[]): Deed => ({ type: 'write', step: { cut: 0, si
 const LIVES: readonly [Script][] = [-2, 0, 3].map((ahead, seed) => [
   {
     seed,
-    deeds: [
+    actions: [
       write(5, 6),
       { type: 'make' },
       write(8, 9),
@@ -57,18 +57,18 @@ const LIVES: readonly [Script][] = [-2, 0, 3].map((ahead, seed) => [
 async function live(
   script: Script,
   crashesAt: (step: DiskWriteStage) => TerminationKind | null,
-): Promise<SnapshotLife> {
-  const life = new SnapshotLife(script.seed);
-  life.disk.setFaults({ tornPercent: 50 });
-  await life.open();
-  life.crashesAt = crashesAt;
-  for (const deed of script.deeds) {
-    if (life.isAlive) await life.perform(deed);
-    if (life.isAlive && script.rests) await life.rest();
+): Promise<SnapshotFixture> {
+  const storage = new SnapshotFixture(script.seed);
+  storage.disk.setFaults({ tornPercent: 50 });
+  await storage.open();
+  storage.crashesAt = crashesAt;
+  for (const action of script.actions) {
+    if (storage.isAlive) await storage.perform(action);
+    if (storage.isAlive && script.rests) await storage.waitForWatermark();
   }
-  if (life.isAlive) await life.close();
-  life.crashesAt = () => null;
-  return life;
+  if (storage.isAlive) await storage.close();
+  storage.crashesAt = () => null;
+  return storage;
 }
 
 async function countSteps(script: Script): Promise<number> {
@@ -81,12 +81,14 @@ async function countSteps(script: Script): Promise<number> {
 }
 
 /** Checks that the log is a valid one and that all required snapshots are complete. */
-async function expectAllThere(life: SnapshotLife, found: Model | null): Promise<void> {
+async function expectAllThere(storage: SnapshotFixture, found: Model | null): Promise<void> {
   if (found === null) throw new Error('nobody crashed it');
   const base = found.base.index;
-  expect(life.allowedStates.map((each) => behind(each, base))).toContainEqual(found);
-  expect(life.directory.snapshots.manifests).toEqual(expect.arrayContaining([...life.keptBeside(found)]));
-  expect(await life.readAll()).toBe(true);
+  expect(storage.allowedStates.map((each) => afterCompaction(each, base))).toContainEqual(found);
+  expect(storage.directory.snapshots.manifests).toEqual(
+    expect.arrayContaining([...storage.keptBeside(found)]),
+  );
+  expect(await storage.readAll()).toBe(true);
 }
 
 describe('a directory with snapshots after a crash before, during and after every durable step', () => {
@@ -97,19 +99,20 @@ describe('a directory with snapshots after a crash before, during and after ever
           const steps = await countSteps(script);
           for (let crashAt = 1; crashAt <= steps; crashAt += 1) {
             let at = 0;
-            const life = await live(script, () => {
+            const storage = await live(script, () => {
               at += 1;
               return at === crashAt ? how : null;
             });
-            const found = await life.open();
-            await expectAllThere(life, found);
+            const found = await storage.open();
+            await expectAllThere(storage, found);
             if (found === null) return;
-            life.committed = Math.max(life.committed, found.commitHint);
-            life.kept = life.keptBeside(found);
-            life.goOnFrom(found);
-            for (const deed of [write(5, 9), { type: 'make' } as const, write(1)]) await life.perform(deed);
-            await life.close();
-            await expectAllThere(life, await life.open());
+            storage.committed = Math.max(storage.committed, found.commitHint);
+            storage.kept = storage.keptBeside(found);
+            storage.continueFrom(found);
+            for (const action of [write(5, 9), { type: 'make' } as const, write(1)])
+              await storage.perform(action);
+            await storage.close();
+            await expectAllThere(storage, await storage.open());
           }
         }),
         { numRuns: runs(8), examples: [...LIVES] },

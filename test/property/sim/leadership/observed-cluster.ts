@@ -46,8 +46,8 @@ export class ObservedCluster extends LinkedCluster {
     const cluster = new ObservedCluster(seed, size, {
       zones: Array.from({ length: size }, (_, at) => `n${at + 1}`),
       timing: TIMING,
-      isQuiet: true,
-      lifeSize: { snapshotLogBytes: 2 ** 30 },
+      isIdle: true,
+      realSizes: { snapshotLogBytes: 2 ** 30 },
     });
     await cluster.put([{ key: 'first', value: Buffer.from('x') }]);
     await cluster.runWithPuts(2_000);
@@ -56,7 +56,7 @@ export class ObservedCluster extends LinkedCluster {
   }
 
   get leader(): SimulatedNode {
-    if (this.leadership === null) throw new Error(`there is no leader:\n${this.story}`);
+    if (this.leadership === null) throw new Error(`there is no leader:\n${this.recentTrace}`);
     return this.node(this.leadership.leader);
   }
 

@@ -41,7 +41,7 @@ forEachSeed((seed, size) => {
 
   test('a leader with a stalled disk transfers leadership to the ready follower', async () => {
     const { cluster, ready } = await startWithOneReadyFollower(seed, size);
-    cluster.stickDisk(cluster.leader.id);
+    cluster.stallDisk(cluster.leader.id);
     await cluster.runWithPuts(4_000);
     expect(cluster.newLeaders).toEqual([ready.id]);
   });

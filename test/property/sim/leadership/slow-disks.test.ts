@@ -137,7 +137,7 @@ forEachSeed((seed, size) => {
       { from: id, to: leader.id },
     ]);
     cluster.network.conditions.setBlocked(blocked);
-    cluster.stickDisk(leader.id);
+    cluster.stallDisk(leader.id);
     await cluster.runWithPuts(15_000, 20_000);
     expect(cluster.newLeaders).toHaveLength(1);
     expect(await cluster.runWithPuts(2_000)).toBeLessThan(100);

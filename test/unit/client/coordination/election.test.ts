@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 
 import { connect, type Entry } from '../../../../src/client/index.ts';
 import { StoreNode } from '../store-node.ts';
-import { waitForContenders, traces } from '../../../support/wait-queues.ts';
+import { waitForContenders, leftoverKeysAndLeases } from '../../../support/wait-queues.ts';
 
 async function nextOf(leaders: AsyncIterator<Entry, void>): Promise<string | undefined> {
   const { value } = await leaders.next();
@@ -36,7 +36,7 @@ test('one candidate is the leader, the next one follows when it resigns, and all
   await (await second).resign();
   stop.abort();
   expect(await nextOf(leaders)).toBeUndefined();
-  expect(await traces(db)).toEqual([]);
+  expect(await leftoverKeysAndLeases(db)).toEqual([]);
 });
 
 test('a new observer gets the current leader', async () => {

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { expect, test } from 'vitest';
 
 import { connect, type Db } from '../../../../src/client/index.ts';
-import { failed } from '../scripted-node.ts';
+import { failedResponse } from '../scripted-node.ts';
 import { StoreNode } from '../store-node.ts';
 
 interface Held extends AsyncDisposable {
@@ -64,7 +64,7 @@ function rejectingOnce(store: StoreNode): { readonly rejected: Promise<unknown> 
     ...store.node.script,
     watch: (message, to) => {
       if (message.type !== 'watch' || rejection.signal.aborted) return watch?.(message, to);
-      to.say(failed(message.id, 'PERMISSION_DENIED'));
+      to.send(failedResponse(message.id, 'PERMISSION_DENIED'));
       rejection.abort();
     },
   };

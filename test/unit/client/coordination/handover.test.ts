@@ -27,8 +27,8 @@ async function queueUp(db: Db, acquire: Acquire) {
 }
 
 function watchesOfWaiters({ node }: StoreNode) {
-  return node.conversations
-    .flatMap(({ heard }) => heard)
+  return node.connections
+    .flatMap(({ received }) => received)
     .filter((message) => message.type === 'watch')
     .filter(({ range, filter }) => filter === 'deletes' && range.end !== null);
 }
@@ -44,23 +44,23 @@ test.each([
     store.maxPageRecords = 1_000;
     await using db = await connect(store.node.url);
     const { holder, waiters } = await queueUp(db, acquire);
-    const { responsesRead } = store;
+    const { scheduleReadResponse } = store;
     let held = holder;
     for (const waiter of waiters) {
       const commits: string[] = [];
       const unanswered: (() => void)[] = [];
       store.beforeWrite = ({ type }) => commits.push(type);
-      store.responsesRead = (respond) => unanswered.push(respond);
-      store.asked.length = 0;
+      store.scheduleReadResponse = (respond) => unanswered.push(respond);
+      store.queries.length = 0;
       await held.release();
       held = await waiter;
       expect(commits).toEqual(expected);
 
-      store.responsesRead = responsesRead;
+      store.scheduleReadResponse = scheduleReadResponse;
       for (const respond of unanswered) respond();
       // After two round trips, the programs further back have had their events and sent their reads.
       for (const _ of [1, 2]) expect((await db.verify(held)).holds).toBe(true);
-      expect(store.asked.filter(({ type }) => type === 'txn').length).toBeLessThanOrEqual(maxReads);
+      expect(store.queries.filter(({ type }) => type === 'txn').length).toBeLessThanOrEqual(maxReads);
     }
   },
 );

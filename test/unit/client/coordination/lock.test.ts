@@ -6,9 +6,9 @@ import { connect, type Db } from '../../../../src/client/index.ts';
 import type { Operation } from '../../../../src/kv/contract/operation-and-query-types.ts';
 import { decodeOperationWithAck } from '../../../../src/wire/operations/acknowledged-operation.ts';
 import { peekOperationType } from '../../../../src/wire/operations/header.ts';
-import { failed } from '../scripted-node.ts';
+import { failedResponse } from '../scripted-node.ts';
 import { StoreNode } from '../store-node.ts';
-import { waitForContenders, traces } from '../../../support/wait-queues.ts';
+import { waitForContenders, leftoverKeysAndLeases } from '../../../support/wait-queues.ts';
 import { ignoreStalls } from '../../../support/ignore-stalls.ts';
 import { DEFAULT_LIMITS } from '../../../../src/wire/node-defaults.ts';
 
@@ -47,7 +47,7 @@ test('one client holds the lock, and the others get it in their order with incre
     const tokens = [first.token, ...(await Promise.all(others))];
     expect(order).toEqual(['a', 'b', 'c']);
     expect(tokens).toEqual([...new Set(tokens)].toSorted((a, b) => a - b));
-    expect(await traces(db)).toEqual([]);
+    expect(await leftoverKeysAndLeases(db)).toEqual([]);
   });
 });
 
@@ -79,11 +79,11 @@ test('a client that gives up leaves nothing behind, and the clients after it mov
     await waitForContenders(db, WAIT_QUEUE, 3);
     stop.abort();
     await stopped;
-    expect(await traces(db)).not.toContain(sequentialKey);
+    expect(await leftoverKeysAndLeases(db)).not.toContain(sequentialKey);
     expect(await waitForContenders(db, WAIT_QUEUE, 2)).not.toContain(sequentialKey);
     await held.release();
     await (await last).release();
-    expect(await traces(db)).toEqual([]);
+    expect(await leftoverKeysAndLeases(db)).toEqual([]);
   });
 });
 
@@ -92,14 +92,14 @@ test('a client that gives up while its lease is being granted leaves no lease be
   await using other = await connect(store.node.url);
   const db = await connect(store.node.url);
   const stop = new AbortController();
-  store.responds = ({ type }) => {
+  store.shouldRespond = ({ type }) => {
     if (type === 'leaseGrant') stop.abort();
     return type !== 'leaseGrant';
   };
   const given = db.lock('jobs', { signal: stop.signal });
   await expect(given).rejects.toMatchObject({ code: 'ABORTED', outcome: 'unknown' });
   await db.close();
-  expect(await traces(other)).toEqual([]);
+  expect(await leftoverKeysAndLeases(other)).toEqual([]);
 });
 
 test('a client that gives up and is closed while its lease is being granted leaves no lease behind', async () => {
@@ -108,7 +108,7 @@ test('a client that gives up and is closed while its lease is being granted leav
   const db = await connect(store.node.url);
   const stop = new AbortController();
   const closed = new Promise<void>((resolve) => {
-    store.responds = ({ type }) => {
+    store.shouldRespond = ({ type }) => {
       if (type !== 'leaseGrant') return true;
       stop.abort();
       resolve(db.close());
@@ -117,7 +117,7 @@ test('a client that gives up and is closed while its lease is being granted leav
   });
   await expect(db.lock('jobs', { signal: stop.signal })).rejects.toMatchObject({ code: 'ABORTED' });
   await closed;
-  expect(await traces(other)).toEqual([]);
+  expect(await leftoverKeysAndLeases(other)).toEqual([]);
 });
 
 test('a client whose time is up gets an error and leaves nothing behind', async () => {
@@ -127,18 +127,18 @@ test('a client whose time is up gets an error and leaves nothing behind', async 
     await expect(db.lock('jobs', { timeoutMs: 150 })).rejects.toMatchObject({ code: 'TIMEOUT' });
     expect(await waitForContenders(db, WAIT_QUEUE, 1)).toHaveLength(1);
     await held.release();
-    expect(await traces(db)).toEqual([]);
+    expect(await leftoverKeysAndLeases(db)).toEqual([]);
   });
 });
 
 test('a lock request that is retried after a lost response joins the queue only once', async () => {
   await withStore(async (db, store) => {
     let sequentialKeys = 0;
-    store.responds = (operation) => {
+    store.shouldRespond = (operation) => {
       if (!hasSequentialPut(operation)) return true;
       sequentialKeys += 1;
       // The first request is applied, and its response is lost.
-      if (sequentialKeys === 1) store.node.conversations.at(-1)?.cut();
+      if (sequentialKeys === 1) store.node.connections.at(-1)?.destroy();
       return sequentialKeys > 1;
     };
     await using lock = await db.lock('jobs');
@@ -208,7 +208,7 @@ test('a lock request that is rejected with SESSION_NOT_OWNED is retried, and get
       if (isSequential) attempts += 1;
       if (!isSequential || attempts > 1) return write?.(message, to);
       const failure = { code: 'SESSION_NOT_OWNED', owner: 'user:before' } as const;
-      to.say({
+      to.send({
         type: 'writeResponse',
         id: message.id,
         term: 1,
@@ -224,7 +224,7 @@ test('a lock request that is rejected with SESSION_NOT_OWNED is retried, and get
 test('release deletes the key of a lock that the client considers lost but that still exists in the cluster', async () => {
   ignoreStalls();
   await withStore(async (db, store) => {
-    store.responds = ({ type }) => type !== 'leaseRenew';
+    store.shouldRespond = ({ type }) => type !== 'leaseRenew';
     const lock = await db.lock('jobs', { ttlMs: 200 });
     await once(lock.lost, 'abort');
     expect(await waitForContenders(db, WAIT_QUEUE, 1)).toHaveLength(1);
@@ -243,7 +243,7 @@ test('a client that is closed releases its locks and its places in queues', asyn
   await db.close();
   await waits;
   expect(held.lost.reason).toMatchObject({ code: 'CLOSED' });
-  expect(await traces(other)).toEqual([]);
+  expect(await leftoverKeysAndLeases(other)).toEqual([]);
 });
 
 test('a lock that is released right before its client is closed is free', async () => {
@@ -254,7 +254,7 @@ test('a lock that is released right before its client is closed is free', async 
   const released = lock.release();
   await db.close();
   await released;
-  expect(await traces(other)).toEqual([]);
+  expect(await leftoverKeysAndLeases(other)).toEqual([]);
 });
 
 test('names must be text, and misspelled options are rejected', async () => {
@@ -262,7 +262,7 @@ test('names must be text, and misspelled options are rejected', async () => {
     await expect(db.lock('')).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' });
     const misspelled: unknown = Reflect.apply(Reflect.get(db, 'lock'), db, ['jobs', { ttl: 5 }]);
     await expect(misspelled).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' });
-    expect(await traces(db)).toEqual([]);
+    expect(await leftoverKeysAndLeases(db)).toEqual([]);
   });
 });
 
@@ -275,7 +275,7 @@ test('a waiting client keeps its place under overload', async () => {
     write: (message, to) => {
       const isRejected = peekOperationType(message.operation) === 'txn' && rejected < 2;
       if (isRejected) rejected += 1;
-      if (isRejected) to.say(failed(message.id, 'OVERLOADED'));
+      if (isRejected) to.send(failedResponse(message.id, 'OVERLOADED'));
       else script.write?.(message, to);
     },
   };

@@ -10,7 +10,7 @@ import {
   type Transaction,
 } from '../../../../src/client/index.ts';
 import { ignoreStalls } from '../../../support/ignore-stalls.ts';
-import { traces, waitForContenders } from '../../../support/wait-queues.ts';
+import { leftoverKeysAndLeases, waitForContenders } from '../../../support/wait-queues.ts';
 import { StoreNode } from '../store-node.ts';
 
 const AT_ONCE = { backoffMs: 0 };
@@ -58,7 +58,7 @@ test('one transaction completes jobs of several namespaces, and leaves nothing o
     expect([await queue.counts(), await db.queue('mails').counts()]).toEqual([EMPTY, EMPTY]);
     expect((await db.get('other/result'))?.text()).toBe('stored');
     await waitForContenders(db, '~queue/', 0);
-    expect(await traces(db)).toEqual([]);
+    expect(await leftoverKeysAndLeases(db)).toEqual([]);
   });
 });
 
@@ -161,7 +161,7 @@ test.each<[string, (db: Db, job: Job) => Promise<unknown>]>([
   await withStore(async (db, store) => {
     const job = await takeNew(db);
     const stop = new AbortController();
-    store.responds = ({ type }) => {
+    store.shouldRespond = ({ type }) => {
       if (type === 'txn') stop.abort();
       return true;
     };
@@ -188,7 +188,7 @@ test('a worker that loses its lease right after the commit reports no error', as
     };
     const onError = (error: unknown, job: Job | undefined): unknown => job && jobErrors.push(error);
     await db.queue('mails').work(handler, { signal: stop.signal, onError });
-    expect([jobErrors, await resultCount(db), await traces(db)]).toEqual([[], 1, []]);
+    expect([jobErrors, await resultCount(db), await leftoverKeysAndLeases(db)]).toEqual([[], 1, []]);
   });
 });
 
@@ -196,7 +196,7 @@ test('transact succeeds at its deadline if the release of the claim gets no resp
   ignoreStalls();
   await withStore(async (db, store) => {
     const job = await takeNew(db);
-    store.responds = ({ type }) => type !== 'queueTake';
+    store.shouldRespond = ({ type }) => type !== 'queueTake';
     await db.transact(storeResult(job), { timeoutMs: 500 });
     expect(await resultCount(db)).toBe(1);
   });
@@ -216,7 +216,7 @@ test('a handler keeps its slot after the commit, and its job does not run again 
     };
     await queue.work(handler, { signal: stop.signal, onError: () => {} });
     expect(events).toEqual(['a: 1 waiting', 'b: 0 waiting']);
-    expect([await resultCount(db), await traces(db)]).toEqual([2, []]);
+    expect([await resultCount(db), await leftoverKeysAndLeases(db)]).toEqual([2, []]);
   });
 });
 

@@ -29,7 +29,7 @@ test('a busy worker sends one write for each job, and no read', async () => {
     let left = 20;
     await db.queue('q').work(() => (left -= 1) === 0 && stop.abort(), { signal: stop.signal, ttlMs: 60_000 });
     expect(writes).toEqual(['leaseGrant', ...Array.from({ length: 21 }, () => 'queueTake'), 'leaseRevoke']);
-    expect(store.asked).toEqual([]);
+    expect(store.queries).toEqual([]);
   });
 });
 
@@ -70,7 +70,7 @@ test('handlers that compute after a read keep their jobs, although together they
     // Without latency, each read would be answered before the next handlers have started. One slow read must not
     // make the worker forget that its handlers compute.
     const latenciesMs = [5, 20, 80];
-    store.responsesRead = (respond) => void setTimeout(respond, latenciesMs.shift() ?? 20);
+    store.scheduleReadResponse = (respond) => void setTimeout(respond, latenciesMs.shift() ?? 20);
     const [errors, stop] = [[] as unknown[], new AbortController()];
     let runs = 0;
     const handle = async (job: Job): Promise<void> => {
@@ -124,7 +124,7 @@ test('a worker stops although the cluster does not respond', {
   await withJobs(1, async (db, store) => {
     const [errors, stop] = [[] as unknown[], new AbortController()];
     const handle = (): void => {
-      store.responds = () => false;
+      store.shouldRespond = () => false;
       stop.abort();
     };
     const onError = (error: unknown, job: Job | undefined): unknown => job && errors.push(error);

@@ -4,7 +4,7 @@ import { expect, expectTypeOf, test } from 'vitest';
 import { connect, type Db, type Job, json, type Queue } from '../../../../src/client/index.ts';
 import { MAX_FIRST_REVISION } from '../../../../src/kv/state/new-cluster.ts';
 import { mayGrowStore } from '../../../../src/server/maintenance/space/pressure-tracker.ts';
-import { waitForContenders, traces } from '../../../support/wait-queues.ts';
+import { waitForContenders, leftoverKeysAndLeases } from '../../../support/wait-queues.ts';
 import { StoreNode } from '../store-node.ts';
 
 const AT_ONCE = { backoffMs: 0 };
@@ -30,7 +30,7 @@ function advanceTo(store: StoreNode, timeMs: number): void {
 /** Returns what is left once the workers have revoked their leases, for which the end of a job does not wait. */
 async function leftovers(db: Db): Promise<readonly string[]> {
   await waitForContenders(db, '~queue/mails#worker/', 0);
-  return await traces(db);
+  return await leftoverKeysAndLeases(db);
 }
 
 async function deadLettersOf(queue: Queue): Promise<unknown[]> {
@@ -356,12 +356,12 @@ test('a worker reports an outage, and outlasts it', { tags: ['long'] }, async ()
   await using db = await connect(store.node.url);
   await db.queue('mails').push('a');
   await using impatient = await connect(store.node.url, { timeoutMs: 1_000 });
-  store.responds = ({ type }) => type !== 'queueTake';
+  store.shouldRespond = ({ type }) => type !== 'queueTake';
   const stop = new AbortController();
   const reported: unknown[] = [];
   const onError = (error: unknown): void => {
     reported.push(error);
-    store.responds = () => true;
+    store.shouldRespond = () => true;
   };
   await impatient.queue('mails').work(() => stop.abort(), { signal: stop.signal, onError });
   expect(reported[0]).toMatchObject({ code: 'TIMEOUT' });

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 
 import { connect, type Db, type LockHandle } from '../../../../src/client/index.ts';
-import { waitForContenders, traces } from '../../../support/wait-queues.ts';
+import { waitForContenders, leftoverKeysAndLeases } from '../../../support/wait-queues.ts';
 import { StoreNode } from '../store-node.ts';
 
 async function withStore(use: (db: Db) => Promise<void>): Promise<void> {
@@ -34,7 +34,7 @@ test('a semaphore admits a fixed number of clients, and the others in their orde
       [first, second, next, last].map(({ token }) => token).toSorted((a, b) => a - b),
     );
     await releaseAll(next, last);
-    expect(await traces(db)).toEqual([]);
+    expect(await leftoverKeysAndLeases(db)).toEqual([]);
   });
 });
 

@@ -4,8 +4,8 @@ import { inspect } from 'node:util';
 import { expect, test } from 'vitest';
 
 import { connect, type Db, json, type Leadership, QuorateError } from '../../../../src/client/index.ts';
-import { waitForContenders, traces } from '../../../support/wait-queues.ts';
-import { failed } from '../scripted-node.ts';
+import { waitForContenders, leftoverKeysAndLeases } from '../../../support/wait-queues.ts';
+import { failedResponse } from '../scripted-node.ts';
 import { StoreNode } from '../store-node.ts';
 
 async function withStore(use: (db: Db, store: StoreNode) => Promise<void>): Promise<void> {
@@ -19,11 +19,11 @@ function beginOutage({ node }: StoreNode): () => void {
   const { script } = node;
   node.script = {
     ...script,
-    write: ({ id }, to) => to.say(failed(id, 'NO_QUORUM')),
-    read: ({ id }, to) => to.say(failed(id, 'NO_QUORUM')),
-    watch: ({ id, type }, to) => void (type === 'watch' && to.say(failed(id, 'NO_QUORUM'))),
+    write: ({ id }, to) => to.send(failedResponse(id, 'NO_QUORUM')),
+    read: ({ id }, to) => to.send(failedResponse(id, 'NO_QUORUM')),
+    watch: ({ id, type }, to) => void (type === 'watch' && to.send(failedResponse(id, 'NO_QUORUM'))),
   };
-  for (const conversation of node.conversations) conversation.cut();
+  for (const connection of node.connections) connection.destroy();
   return () => void (node.script = script);
 }
 
@@ -89,7 +89,7 @@ test('tryLock takes a free lock, and leaves nothing behind if the lock is held',
     expect(others).toEqual([]);
     expect(await db.lockStatus('a')).toMatchObject({ holder: { token: held?.token }, waiting: [] });
     await held?.release();
-    expect(await traces(db)).toEqual([]);
+    expect(await leftoverKeysAndLeases(db)).toEqual([]);
   });
 });
 
@@ -98,7 +98,7 @@ test('withLock releases the lock whether its function returns or throws, and rep
     expect(await db.withLock('a', async (lock) => (await db.verify(lock)).holds)).toBe(true);
     const thrown = new RangeError('mine');
     await expect(db.withLock('a', () => Promise.reject(thrown))).rejects.toBe(thrown);
-    expect(await traces(db)).toEqual([]);
+    expect(await leftoverKeysAndLeases(db)).toEqual([]);
     const robbed = db.withLock('a', (lock) =>
       Promise.all([once(lock.lost, 'abort'), db.delete({ prefix: '', includeInternal: true })]),
     );
@@ -116,12 +116,12 @@ test('lead campaigns again after a loss, also if only a rejected write has shown
       tokens.push(leadership.token);
       if (tokens.length === 1) await Promise.all([once(signal, 'abort'), db.delete({ prefix: '~' })]);
       if (tokens.length !== 2) return;
-      store.tellsWatches = false;
+      store.deliversWatchEvents = false;
       await db.delete({ prefix: '~' });
       await db.put('a', '1', { fence: leadership });
     });
     expect(new Set(tokens).size).toBe(3);
-    expect(await traces(db)).toEqual([]);
+    expect(await leftoverKeysAndLeases(db)).toEqual([]);
   });
 });
 
@@ -153,7 +153,7 @@ test('lead stops when its signal aborts, its client closes, or the work fails', 
     await expect(election.lead('me', () => db.put('a', '1', { fence }))).rejects.toMatchObject({
       code: 'FENCED',
     });
-    expect(await traces(db)).toEqual([]);
+    expect(await leftoverKeysAndLeases(db)).toEqual([]);
     await election.lead('me', () => db.close());
   });
 });
@@ -173,7 +173,7 @@ test('a namespace puts its prefix before every name, and keeps its codec in eith
     await Promise.all([app.semaphore('a', 1).acquire(), app.queue('a').push('job')]);
     await app.withCodec(json<object>()).election('a').campaign({ port: 1 });
     expect((await db.withCodec(json()).namespace('app/').election('a').leader())?.value).toEqual({ port: 1 });
-    const names = (await traces(db)).flatMap((key) => /^~.+?#/u.exec(key) ?? []);
+    const names = (await leftoverKeysAndLeases(db)).flatMap((key) => /^~.+?#/u.exec(key) ?? []);
     const kinds = ['election', 'lock', 'queue', 'semaphore'];
     expect([...new Set(names)]).toEqual(kinds.map((kind) => `~${kind}/app/a#`));
     expect([await db.tryLock('app/a'), (await app.lockStatus('a')).holder?.token]).toEqual([

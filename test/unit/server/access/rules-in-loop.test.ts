@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { ClientMessage } from '../../../../src/wire/messages/client-protocol.ts';
 import { applyRules } from '../../../support/access-rules.ts';
-import { Fixture, increment, write } from '../loop/loop-fixture.ts';
+import { LoopFixture, increment, write } from '../loop/loop-fixture.ts';
 
 // The principal of connection 1 is `user:1`.
 const keys = [Uint8Array.of(1)];
@@ -26,13 +26,13 @@ const WATCH: ClientMessage = {
 };
 
 test('a waiting read is rejected when its principal loses the permission', () => {
-  const fixture = new Fixture(['n1', 'n2', 'n3']);
-  fixture.lead(610);
-  fixture.say(WAITING, 620);
+  const fixture = new LoopFixture(['n1', 'n2', 'n3']);
+  fixture.becomeLeader(610);
+  fixture.receiveFromClient(WAITING, 620);
   fixture.settle(620);
   fixture.setRules('user 1 write *\nuser 2 all', 630);
   fixture.connect(2);
-  fixture.say(increment(3), 640, 2);
+  fixture.receiveFromClient(increment(3), 640, 2);
   fixture.settle(640);
   fixture.acknowledge(fixture.lastSent, 641);
   expect(fixture.responses()).toMatchObject([
@@ -42,10 +42,10 @@ test('a waiting read is rejected when its principal loses the permission', () =>
 });
 
 test('a watch is canceled when its principal loses the permission, and others continue', () => {
-  const fixture = new Fixture(['n1', 'n2', 'n3']);
-  fixture.lead(610);
+  const fixture = new LoopFixture(['n1', 'n2', 'n3']);
+  fixture.becomeLeader(610);
   fixture.connect(2);
-  for (const connection of [1, 2]) fixture.say(WATCH, 620, connection);
+  for (const connection of [1, 2]) fixture.receiveFromClient(WATCH, 620, connection);
   fixture.settle(620);
   fixture.setRules('user 1 write *\nuser 2 read *', 630);
   fixture.settle(630);
@@ -54,24 +54,28 @@ test('a watch is canceled when its principal loses the permission, and others co
 });
 
 test('a forwarded write tells the leader its principal and its credential', () => {
-  const fixture = new Fixture(['n1', 'n2', 'n3']);
-  fixture.follow(10);
+  const fixture = new LoopFixture(['n1', 'n2', 'n3']);
+  fixture.becomeFollower(10);
   const sender = { principal: 'user:2', credential: 'certificate:1F' } as const;
   fixture.loop.step({ type: 'clientOpened', connection: 2, ...sender, isLocal: true }, 20);
-  for (const connection of [1, 2]) fixture.say(increment(7), 20, connection);
+  for (const connection of [1, 2]) fixture.receiveFromClient(increment(7), 20, connection);
   fixture.settle(20);
   const forwarded = fixture.sent('forward').flatMap(({ requests }) => requests);
   expect(forwarded).toMatchObject([{ principal: 'user:1', credential: '' }, sender]);
 });
 
 test('a write that follows the loss of its permission in the log is rejected, although the leader accepted it', () => {
-  const fixture = new Fixture(['n1', 'n2', 'n3']);
-  fixture.lead(610);
+  const fixture = new LoopFixture(['n1', 'n2', 'n3']);
+  fixture.becomeLeader(610);
   fixture.setRules('user 1 readwrite *\nuser 2 all', 620);
   fixture.connect(2);
-  fixture.say(write(1, applyRules('user 1 read *\nuser 2 all', fixture.machine.access.rules)), 630, 2);
+  fixture.receiveFromClient(
+    write(1, applyRules('user 1 read *\nuser 2 all', fixture.machine.access.rules)),
+    630,
+    2,
+  );
   fixture.settle(630);
-  fixture.say(increment(2), 630);
+  fixture.receiveFromClient(increment(2), 630);
   for (const now of [631, 632]) {
     fixture.settle(now);
     fixture.acknowledge(fixture.lastSent, now);

@@ -4,11 +4,11 @@ import { EventDriver } from '../../../../src/server/loop/event-driver.ts';
 import { PauseDetector } from '../../../../src/server/loop/pause-detector.ts';
 import type { ClientMessage } from '../../../../src/wire/messages/client-protocol.ts';
 import { ManualClock } from '../../transport/manual-clock.ts';
-import { Fixture, increment, write } from './loop-fixture.ts';
+import { LoopFixture, increment, write } from './loop-fixture.ts';
 
 /** The only node of a cluster, run by a real driver. It has one lease of a second, granted 100 ms ago. */
 function drivenLeader() {
-  const fixture = new Fixture(['n1']);
+  const fixture = new LoopFixture(['n1']);
   const clock = new ManualClock();
   const driver: EventDriver = new EventDriver(
     fixture.loop,

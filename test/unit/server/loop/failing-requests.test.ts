@@ -3,22 +3,22 @@ import { expect, test } from 'vitest';
 
 import { QuorateError } from '../../../../src/wire/errors.ts';
 import type { ClientMessage } from '../../../../src/wire/messages/client-protocol.ts';
-import { Fixture, get, increment, write } from './loop-fixture.ts';
-import { from } from './sender.ts';
+import { LoopFixture, get, increment, write } from './loop-fixture.ts';
+import { originOf } from './sender.ts';
 
 const NOW = 1_000;
 const BUG = { type: 'failed', code: 'INTERNAL', outcome: 'not-applied' };
 
-function leader(rules?: string): Fixture {
-  const fixture = new Fixture(['n1']);
+function leader(rules?: string): LoopFixture {
+  const fixture = new LoopFixture(['n1']);
   fixture.settle(NOW);
   if (rules !== undefined) fixture.setRules(rules, NOW);
   return fixture;
 }
 
-function responsesTo(fixture: Fixture, ...messages: readonly ClientMessage[]): readonly unknown[] {
+function responsesTo(fixture: LoopFixture, ...messages: readonly ClientMessage[]): readonly unknown[] {
   fixture.toClient.length = 0;
-  for (const message of messages) fixture.say(message, NOW);
+  for (const message of messages) fixture.receiveFromClient(message, NOW);
   for (let turn = 0; turn < 30; turn += 1) fixture.settle(NOW);
   expect(fixture.closed).toEqual([]);
   return fixture.responses();
@@ -55,7 +55,7 @@ test.for([
 
 test('a check that throws rejects its read, write or watch, and nothing enters the log', () => {
   const fixture = leader('user 1 readwrite *');
-  Object.assign(fixture.machine.access.permissionsOf(from(1)) ?? expect.unreachable(), { check: breaks });
+  Object.assign(fixture.machine.access.permissionsOf(originOf(1)) ?? expect.unreachable(), { check: breaks });
   const range = { start: Uint8Array.of(1), end: null };
   const watch = { range, from: 1, filter: 'all', previous: false, progressMs: 0, creditBytes: 1 } as const;
   const { appliedIndex } = fixture.machine;

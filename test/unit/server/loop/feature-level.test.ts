@@ -2,26 +2,26 @@
 import { expect, test } from 'vitest';
 import { encodeOperation } from '../../../../src/wire/operations/operation-codec.ts';
 import { INITIAL_FEATURE_LEVEL } from '../../../../src/wire/versions.ts';
-import { Fixture, increment } from './loop-fixture.ts';
+import { LoopFixture, increment } from './loop-fixture.ts';
 
 const REJECTED = { code: 'PROTOCOL_MISMATCH', outcome: 'not-applied' };
 
-function leaderBelowTheLevel(): Fixture {
-  const fixture = new Fixture(['n1', 'n2', 'n3']);
-  fixture.lead(1_000);
+function leaderBelowTheLevel(): LoopFixture {
+  const fixture = new LoopFixture(['n1', 'n2', 'n3']);
+  fixture.becomeLeader(1_000);
   fixture.featureLevel = INITIAL_FEATURE_LEVEL - 1;
   return fixture;
 }
 
 test('a node rejects an operation until the cluster has its feature level', () => {
   const fixture = leaderBelowTheLevel();
-  fixture.say(increment(1), 1_000);
+  fixture.receiveFromClient(increment(1), 1_000);
   fixture.settle(1_000);
   const message =
     'this increment requires feature level 0.3, but the cluster is at 0.2; run Quorate 0.3 or later on all members';
   expect(fixture.responses()).toMatchObject([{ type: 'failed', id: 1, message, ...REJECTED }]);
   fixture.featureLevel = INITIAL_FEATURE_LEVEL;
-  fixture.say(increment(2), 1_000);
+  fixture.receiveFromClient(increment(2), 1_000);
   fixture.settle(1_000);
   fixture.acknowledge(fixture.lastSent, 1_000);
   expect(fixture.responses()[1]).toMatchObject({ type: 'writeResponse', id: 2, response: { value: 1n } });
@@ -31,7 +31,7 @@ test('a leader rejects a forwarded operation of a feature level that the cluster
   const fixture = leaderBelowTheLevel();
   const operation = encodeOperation({ type: 'compact', revision: 1 });
   const request = { session: 0n, sequence: 0, principal: 'user:ci', credential: '', operation } as const;
-  fixture.hear({ type: 'forward', batch: 1, maxDelayMs: 0, requests: [request] }, 1_000);
+  fixture.receiveFromPeer({ type: 'forward', batch: 1, maxDelayMs: 0, requests: [request] }, 1_000);
   fixture.settle(1_000);
   expect(fixture.sent('forwarded')).toMatchObject([{ results: [{ accepted: false, ...REJECTED }] }]);
 });

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { encodeOperation } from '../../../../src/wire/operations/operation-codec.ts';
-import { Fixture, DEFAULT_STEPS_PER_TURN } from './loop-fixture.ts';
+import { LoopFixture, DEFAULT_STEPS_PER_TURN } from './loop-fixture.ts';
 
 const TRANSACTIONS = 4;
 const KEYS_EACH = 100;
@@ -8,7 +8,7 @@ const NOW = 1_000;
 
 /** Commits four transactions at once, and returns the most keys that one event-loop turn has applied. */
 function mostKeysPerTurn(keyBytes: number): number {
-  const fixture = new Fixture(['n1'], { stepsPerTurn: DEFAULT_STEPS_PER_TURN });
+  const fixture = new LoopFixture(['n1'], { stepsPerTurn: DEFAULT_STEPS_PER_TURN });
   let most = 0;
   const settle = (): void => {
     for (let isBusy = true; isBusy; ) {
@@ -27,7 +27,10 @@ function mostKeysPerTurn(keyBytes: number): number {
       key: Buffer.from(`${id}/${at}/`.padEnd(keyBytes, 'x')),
     }));
     const operation = encodeOperation({ type: 'txn', when: [], do: puts, otherwise: [] });
-    fixture.say({ type: 'write', id, timeoutMs: 5_000, session: 0n, sequence: 0, operation }, NOW);
+    fixture.receiveFromClient(
+      { type: 'write', id, timeoutMs: 5_000, session: 0n, sequence: 0, operation },
+      NOW,
+    );
   }
   settle();
   expect(fixture.machine.keyCount).toBe(TRANSACTIONS * KEYS_EACH);

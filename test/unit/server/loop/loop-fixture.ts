@@ -24,7 +24,7 @@ import { encodeOperation } from '../../../../src/wire/operations/operation-codec
 import type { PeerMessage } from '../../../../src/wire/messages/peer-protocol.ts';
 import { INITIAL_FEATURE_LEVEL } from '../../../../src/wire/versions.ts';
 import { applyRules } from '../../../support/access-rules.ts';
-import { from } from './sender.ts';
+import { originOf } from './sender.ts';
 import { NEVER_FULL } from '../../../support/client-memory.ts';
 import { newScheduler, stepBudgets } from '../../../support/scheduler.ts';
 import type { LaneBudget } from '../../../../src/server/scheduling/lane.ts';
@@ -38,7 +38,7 @@ export const HEARTBEAT_MS = 50;
 export const STEPS_PER_TURN = 10;
 export const DEFAULT_STEPS_PER_TURN = TURN_BUDGETS.apply.maxUs / MIN_STEP_US;
 
-/** The connection of the certificate root. */
+/** The connection through which `setRules` writes as the user `root`. */
 const ROOT_CONNECTION = 9_999;
 
 /** A write without a session. */
@@ -69,7 +69,7 @@ interface FixtureOptions {
  * A real node loop with a real core and state machine. The test provides the disk, the peers, the clients and the
  * clock.
  */
-export class Fixture {
+export class LoopFixture {
   readonly toPeer: PeerMessage[] = [];
   readonly toClient: ServerMessage[] = [];
   readonly audited: AuditRecord[] = [];
@@ -171,22 +171,25 @@ export class Fixture {
   }
 
   connect(connection: number): void {
-    this.loop.step({ type: 'clientOpened', ...from(connection) }, 0);
-    this.say(
+    this.loop.step({ type: 'clientOpened', ...originOf(connection) }, 0);
+    this.receiveFromClient(
       { type: 'hello', minProtocol: 1, maxProtocol: 1, client: 'test', clusterId: null },
       0,
       connection,
     );
   }
 
-  /** Commits the rules of this text. The node must lead. Leaves no response and no audit record. */
+  /**
+   * Commits the access rules in `text`, and discards the resulting response and audit records. The node must
+   * be the leader.
+   */
   setRules(text: string, now: number): void {
     const [connection, id, audited] = [ROOT_CONNECTION, ROOT_CONNECTION, this.audited.length];
     this.loop.step(
       { type: 'clientOpened', connection, principal: 'user:root', credential: 'root:1', isLocal: true },
       now,
     );
-    this.say(write(id, applyRules(text, this.machine.access.rules)), now, connection);
+    this.receiveFromClient(write(id, applyRules(text, this.machine.access.rules)), now, connection);
     this.settle(now);
     if (this.raft.membership.voters.length > 1) this.acknowledge(this.lastSent, now);
     const at = this.toClient.findIndex((message) => 'id' in message && message.id === id);
@@ -195,11 +198,11 @@ export class Fixture {
     this.audited.length = audited;
   }
 
-  say(message: ClientMessage, now: number, connection = 1): void {
+  receiveFromClient(message: ClientMessage, now: number, connection = 1): void {
     this.loop.step({ type: 'clientMessages', connection, messages: [message] }, now);
   }
 
-  hear(message: PeerMessage, now: number, peer = N2): void {
+  receiveFromPeer(message: PeerMessage, now: number, peer = N2): void {
     this.loop.step({ type: 'peerMessages', peer, messages: [message] }, now);
   }
 
@@ -214,23 +217,26 @@ export class Fixture {
   }
 
   /** Makes n2 the leader of the term, with an open link. */
-  follow(now: number, term = 1): void {
+  becomeFollower(now: number, term = 1): void {
     this.loop.step({ type: 'peerUp', peer: N2, client: '' }, now);
-    this.hear({ type: 'raft', message: heartbeat(now, term) }, now);
+    this.receiveFromPeer({ type: 'raft', message: heartbeat(now, term) }, now);
     this.settle(now);
   }
 
   /** Makes this node the leader of term 1 with the vote of n2, which also acknowledges the no-op. */
-  lead(now: number): void {
+  becomeLeader(now: number): void {
     this.loop.step({ type: 'peerUp', peer: N2, client: '' }, now);
     this.settle(now);
-    this.hearRaft({ type: 'preVoteResponse', from: N2, to: N1, term: 1, granted: true, ahead: null }, now);
-    this.hearRaft({ type: 'voteResponse', from: N2, to: N1, term: 1, granted: true, clusterTime: null }, now);
+    this.receiveRaft({ type: 'preVoteResponse', from: N2, to: N1, term: 1, granted: true, ahead: null }, now);
+    this.receiveRaft(
+      { type: 'voteResponse', from: N2, to: N1, term: 1, granted: true, clusterTime: null },
+      now,
+    );
     this.acknowledge(1, now);
   }
 
-  hearRaft(message: Message, now: number): void {
-    this.hear({ type: 'raft', message }, now, message.from);
+  receiveRaft(message: Message, now: number): void {
+    this.receiveFromPeer({ type: 'raft', message }, now, message.from);
     this.settle(now);
   }
 
@@ -242,12 +248,12 @@ export class Fixture {
     return Math.max(...ends);
   }
 
-  /** n2 stores everything up to `matchIndex`, and confirms all barriers so far. */
+  /** Delivers n2's acknowledgement of all entries up to `matchIndex`, and of the newest `readSeq`. */
   acknowledge(matchIndex: number, now: number): void {
     const newest = this.toPeer.findLast((each) => each.type === 'raft' && each.message.type === 'append');
     const readSeq = newest?.type === 'raft' && newest.message.type === 'append' ? newest.message.readSeq : 0;
     const result = { accepted: true as const, matchIndex };
-    this.hearRaft(
+    this.receiveRaft(
       { type: 'appendResponse', health: HEALTHY, from: N2, to: N1, term: 1, result, readSeq, sentAt: now },
       now,
     );

@@ -3,8 +3,8 @@ import type { ClientMessage } from '../../../../src/wire/messages/client-protoco
 import type { PeerMessage } from '../../../../src/wire/messages/peer-protocol.ts';
 import { encodeOperation } from '../../../../src/wire/operations/operation-codec.ts';
 import { ALL, bytes, put } from '../../kv/store.ts';
-import { Fixture, get, heartbeat, increment, N1, N2, renew } from './loop-fixture.ts';
-import { from } from './sender.ts';
+import { LoopFixture, get, heartbeat, increment, N1, N2, renew } from './loop-fixture.ts';
+import { originOf } from './sender.ts';
 
 const VOTERS = ['n1', 'n2', 'n3'];
 
@@ -18,9 +18,9 @@ function forward(batch: number): PeerMessage {
   };
 }
 
-function leader(): Fixture {
-  const fixture = new Fixture(VOTERS);
-  fixture.lead(600);
+function leader(): LoopFixture {
+  const fixture = new LoopFixture(VOTERS);
+  fixture.becomeLeader(600);
   expect(fixture.loop.view.isLeader).toBe(true);
   return fixture;
 }
@@ -40,15 +40,15 @@ describe('a leader', () => {
   it('stays the leader while the only messages from its follower are forwarded writes', () => {
     const fixture = leader();
     for (let now = 650; now <= 3_000; now += 50) {
-      fixture.hear(forward(now), now);
+      fixture.receiveFromPeer(forward(now), now);
       fixture.settle(now);
     }
     expect(fixture.loop.view.isLeader).toBe(true);
   });
 
   it('applies the configured weight of a principal to writes that a follower forwards', () => {
-    const fixture = new Fixture(VOTERS, { principalWeights: new Map([['user:ci', 3]]) });
-    fixture.lead(600);
+    const fixture = new LoopFixture(VOTERS, { principalWeights: new Map([['user:ci', 3]]) });
+    fixture.becomeLeader(600);
     const requests = Array.from({ length: 1_000 }, (_, number) => ({
       session: 0n,
       sequence: 0,
@@ -60,7 +60,7 @@ describe('a leader', () => {
         waitQueue: bytes('~lock/a#'),
       }),
     }));
-    fixture.hear({ type: 'forward', batch: 1, maxDelayMs: 0, requests }, 610);
+    fixture.receiveFromPeer({ type: 'forward', batch: 1, maxDelayMs: 0, requests }, 610);
     fixture.settle(610);
     fixture.acknowledge(fixture.lastSent, 610);
     while (fixture.loop.turn(610) <= 610);
@@ -75,11 +75,12 @@ describe('a leader', () => {
       query: { type: 'get', keys: [Uint8Array.of(1)] },
     } as const;
     fixture.loop.step({ type: 'clientSlow', connection: 1, isSlow: true }, 610);
-    for (let id = 1; id <= 700; id += 1) fixture.say({ type: 'read', id, level: 'local', ...at }, 610);
+    for (let id = 1; id <= 700; id += 1)
+      fixture.receiveFromClient({ type: 'read', id, level: 'local', ...at }, 610);
     for (let now = 650; now <= 1_950; now += 50) fixture.acknowledge(1, now);
     expect(fixture.responses()).toHaveLength(700);
     fixture.loop.step({ type: 'clientSlow', connection: 1, isSlow: false }, 1_960);
-    for (let id = 701; id <= 1_400; id += 1) fixture.say(get(id), 1_960);
+    for (let id = 701; id <= 1_400; id += 1) fixture.receiveFromClient(get(id), 1_960);
     expect(fixture.responses()).toHaveLength(700);
   });
 
@@ -96,7 +97,7 @@ describe('a leader', () => {
 
   it('does not disconnect an idle in-process client, such as an etcd client that waits for changes', () => {
     const fixture = leader();
-    fixture.loop.step({ type: 'clientOpened', ...from(2), isLocal: true }, 610);
+    fixture.loop.step({ type: 'clientOpened', ...originOf(2), isLocal: true }, 610);
     for (let now = 650; now <= 45_100; now += 50) fixture.acknowledge(1, now);
     expect(new Set(fixture.closed)).toEqual(new Set([1]));
   });
@@ -104,7 +105,7 @@ describe('a leader', () => {
   it('does not disconnect a slow client as idle after an earlier message from it is processed', () => {
     const fixture = leader();
     fixture.loop.step({ type: 'clientSlow', connection: 1, isSlow: true }, 610);
-    fixture.say({ type: 'ping', nonce: 1 }, 620);
+    fixture.receiveFromClient({ type: 'ping', nonce: 1 }, 620);
     for (let now = 650; now <= 60_000; now += 50) fixture.acknowledge(1, now);
     expect(fixture.closed).toEqual([]);
   });
@@ -113,16 +114,16 @@ describe('a leader', () => {
     const fixture = leader();
     const query = { type: 'get' as const, keys: [Uint8Array.of(1)] };
     const ask = { type: 'read', level: 'linearizable', timeoutMs: 1_000, minRevision: 2 ** 50 } as const;
-    for (let id = 1; id <= 700; id += 1) fixture.say({ ...ask, id, query }, 610);
+    for (let id = 1; id <= 700; id += 1) fixture.receiveFromClient({ ...ask, id, query }, 610);
     for (let now = 650; now <= 1_950; now += 50) fixture.acknowledge(1, now);
     expect(fixture.responses()).toHaveLength(700);
-    for (let id = 701; id <= 1_400; id += 1) fixture.say(get(id), 1_960);
+    for (let id = 701; id <= 1_400; id += 1) fixture.receiveFromClient(get(id), 1_960);
     expect(fixture.responses()).toHaveLength(700);
   });
 
   it('serves only some of the slow reads in each turn, even if their results are small', () => {
-    const fixture = new Fixture(VOTERS, { reads: { maxUs: 16 } });
-    fixture.lead(600);
+    const fixture = new LoopFixture(VOTERS, { reads: { maxUs: 16 } });
+    fixture.becomeLeader(600);
     const scan = { type: 'scan', range: ALL, limit: 0, reverse: false, keysOnly: false } as const;
     const filter = { minModRevision: 1, maxModRevision: 1, minCreateRevision: 0, maxCreateRevision: 0 };
     const count = { type: 'historical', revision: 0, filter, read: { ...scan, countOnly: true } } as const;
@@ -131,7 +132,7 @@ describe('a leader', () => {
     for (const query of [count, many]) {
       const before = fixture.responses().length;
       const ask = { type: 'read', timeoutMs: 5_000, level: 'local', minRevision: 0, query } as const;
-      for (let id = 1; id <= 20; id += 1) fixture.say({ ...ask, id }, 610);
+      for (let id = 1; id <= 20; id += 1) fixture.receiveFromClient({ ...ask, id }, 610);
       expect(fixture.responses().length - before).toBeLessThan(10);
       for (let turn = 0; turn < 20; turn += 1) fixture.loop.turn(611);
       expect(fixture.responses().length - before).toBe(20);
@@ -139,13 +140,13 @@ describe('a leader', () => {
   });
 
   it('has only a few large uncommitted writes in its log, and renewals do not wait for them', () => {
-    const fixture = new Fixture(VOTERS, { maxUncommittedBytes: 64 * MIB });
-    fixture.lead(600);
-    for (let id = 1; id <= 9; id += 1) fixture.say(putOf(id, MIB), 610);
+    const fixture = new LoopFixture(VOTERS, { maxUncommittedBytes: 64 * MIB });
+    fixture.becomeLeader(600);
+    for (let id = 1; id <= 9; id += 1) fixture.receiveFromClient(putOf(id, MIB), 610);
     fixture.settle(610);
     const lastIndex = (): number => fixture.raft.status().last.index;
     expect(lastIndex()).toBe(5);
-    fixture.say(renew(10), 620);
+    fixture.receiveFromClient(renew(10), 620);
     fixture.settle(670);
     expect(lastIndex()).toBe(6);
     fixture.acknowledge(6, 680);
@@ -161,7 +162,7 @@ describe('a leader', () => {
     const fixture = leader();
     const entries = 8;
     for (let id = 1; id <= entries; id += 1) {
-      fixture.say(increment(id), 610);
+      fixture.receiveFromClient(increment(id), 610);
       fixture.settle(610);
     }
     fixture.acknowledge(1 + entries, 620);
@@ -187,10 +188,10 @@ describe('a leader', () => {
       lastLog: { index: 1, term: 1 },
       reason: 'transfer',
     } as const;
-    fixture.hearRaft({ ...vote, term: 2 }, 700);
-    fixture.hearRaft(heartbeat(800, 2), 800);
+    fixture.receiveRaft({ ...vote, term: 2 }, 700);
+    fixture.receiveRaft(heartbeat(800, 2), 800);
     expect(announced()).toEqual(['n2']);
-    fixture.hearRaft({ ...vote, term: 3 }, 900);
+    fixture.receiveRaft({ ...vote, term: 3 }, 900);
     fixture.settle(1_899);
     expect(announced()).toEqual([]);
     fixture.settle(1_900);
@@ -199,17 +200,17 @@ describe('a leader', () => {
 
   it('tells a follower the log position of its write before the write is committed', () => {
     const fixture = leader();
-    fixture.hear(forward(7), 610);
+    fixture.receiveFromPeer(forward(7), 610);
     fixture.settle(610);
     const results = [{ accepted: true, term: 1, index: 2, ordinal: 0 }];
     expect(fixture.sent('forwarded')).toEqual([{ type: 'forwarded', batch: 7, results }]);
   });
 
   it('returns the log positions of all forwarded writes immediately, before they are applied', () => {
-    const fixture = new Fixture(VOTERS, { maxUncommittedBytes: 64 * MIB });
-    fixture.lead(600);
+    const fixture = new LoopFixture(VOTERS, { maxUncommittedBytes: 64 * MIB });
+    fixture.becomeLeader(600);
     const almostAll = 4 * MIB - 10 * KIB;
-    for (let id = 1; id <= 4; id += 1) fixture.say(putOf(id, almostAll / 4), 610);
+    for (let id = 1; id <= 4; id += 1) fixture.receiveFromClient(putOf(id, almostAll / 4), 610);
     fixture.settle(610);
     const requests = [1, 2, 3].map(() => ({
       session: 0n,
@@ -218,8 +219,8 @@ describe('a leader', () => {
       credential: '',
       operation: valueOf(20 * KIB),
     }));
-    fixture.hear({ type: 'forward', batch: 7, maxDelayMs: 0, requests }, 620);
-    fixture.say(putOf(5, MIB), 620);
+    fixture.receiveFromPeer({ type: 'forward', batch: 7, maxDelayMs: 0, requests }, 620);
+    fixture.receiveFromClient(putOf(5, MIB), 620);
     fixture.settle(620);
     const [response] = fixture.sent('forwarded');
     expect(response?.results).toMatchObject([0, 1, 2].map((ordinal) => ({ accepted: true, ordinal })));
@@ -228,8 +229,8 @@ describe('a leader', () => {
   // Guarantees: READ-1
   it('serves no write or read until a quorum has confirmed it', () => {
     const fixture = leader();
-    fixture.say(increment(1), 610);
-    fixture.say(get(2), 610);
+    fixture.receiveFromClient(increment(1), 610);
+    fixture.receiveFromClient(get(2), 610);
     fixture.settle(610);
     expect(fixture.responses()).toEqual([]);
     fixture.acknowledge(2, 611);
@@ -240,9 +241,9 @@ describe('a leader', () => {
 
   it('does not respond to the earlier requests of a follower after that follower has reconnected', () => {
     const fixture = leader();
-    fixture.hear({ type: 'readIndex', batch: 1 }, 610);
+    fixture.receiveFromPeer({ type: 'readIndex', batch: 1 }, 610);
     fixture.settle(610);
-    fixture.hear(forward(1), 611);
+    fixture.receiveFromPeer(forward(1), 611);
     fixture.loop.step({ type: 'peerDown', peer: N2, closed: true }, 611);
     fixture.loop.step({ type: 'peerUp', peer: N2, client: '' }, 611);
     fixture.settle(611);
@@ -255,12 +256,12 @@ describe('a leader', () => {
 
   it('forwards its pending writes to the new leader when it is deposed, before later writes of the same client', () => {
     const fixture = leader();
-    fixture.say(increment(1), 700);
-    fixture.say(renew(2), 700);
-    fixture.hear({ type: 'raft', message: heartbeat(700, 2) }, 700);
+    fixture.receiveFromClient(increment(1), 700);
+    fixture.receiveFromClient(renew(2), 700);
+    fixture.receiveFromPeer({ type: 'raft', message: heartbeat(700, 2) }, 700);
     fixture.settle(700);
     expect(fixture.sent('forward')).toHaveLength(2);
-    fixture.say(increment(3), 701);
+    fixture.receiveFromClient(increment(3), 701);
     fixture.settle(701);
     expect(fixture.sent('forward')).toHaveLength(3);
   });
@@ -268,16 +269,16 @@ describe('a leader', () => {
   it('keeps writes that arrive during a leadership transfer, and forwards them to the successor', () => {
     const fixture = leader();
     fixture.loop.step({ type: 'stop' }, 610);
-    fixture.say(increment(1), 610);
-    fixture.hear(forward(3), 610);
+    fixture.receiveFromClient(increment(1), 610);
+    fixture.receiveFromPeer(forward(3), 610);
     fixture.settle(610);
     expect(fixture.sent('forwarded')).toMatchObject([
       { results: [{ accepted: false, outcome: 'not-applied' }] },
     ]);
     const last = { index: 1, term: 1 };
     const head = { from: N2, to: N1, term: 2 };
-    fixture.hearRaft({ type: 'vote', ...head, lastLog: last, reason: 'transfer' }, 612);
-    fixture.hearRaft(
+    fixture.receiveRaft({ type: 'vote', ...head, lastLog: last, reason: 'transfer' }, 612);
+    fixture.receiveRaft(
       {
         type: 'append',
         ...head,
@@ -303,8 +304,8 @@ describe('a leader', () => {
     fixture.settle(610);
     const last = { index: 1, term: 1 };
     const head = { from: N2, to: N1, term: 2 };
-    fixture.hearRaft({ type: 'vote', ...head, lastLog: last, reason: 'transfer' }, 612);
-    fixture.hearRaft(
+    fixture.receiveRaft({ type: 'vote', ...head, lastLog: last, reason: 'transfer' }, 612);
+    fixture.receiveRaft(
       {
         type: 'append',
         ...head,
@@ -318,7 +319,7 @@ describe('a leader', () => {
       },
       613,
     );
-    fixture.hear(forward(4), 650);
+    fixture.receiveFromPeer(forward(4), 650);
     fixture.settle(650);
     expect(fixture.sent('forwarded')).toMatchObject([{ batch: 4, results: [{ accepted: false }] }]);
     expect(fixture.stopped).toBe(false);

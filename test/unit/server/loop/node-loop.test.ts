@@ -4,12 +4,28 @@ import type { Entry } from '../../../../src/raft/contract/entry.ts';
 import type { LoopEvent } from '../../../../src/server/runtime/contract/loop-types.ts';
 import { encodeOperation } from '../../../../src/wire/operations/operation-codec.ts';
 import { nodeId } from '../../storage/log-calls.ts';
-import { Fixture, get, heartbeat, HEARTBEAT_MS, increment, N1, N2, renew, write } from './loop-fixture.ts';
+import {
+  LoopFixture,
+  get,
+  heartbeat,
+  HEARTBEAT_MS,
+  increment,
+  N1,
+  N2,
+  renew,
+  write,
+} from './loop-fixture.ts';
 import { isRuntimeReady } from '../../../../src/server/node/describe-node.ts';
 import { DEFAULT_LIMITS } from '../../../../src/wire/node-defaults.ts';
 
 /** Delivers an append of n2, the leader of the term, with entries that follow the log of n1. */
-function told(fixture: Fixture, now: number, term: number, entries: readonly Entry[], commit: number): void {
+function told(
+  fixture: LoopFixture,
+  now: number,
+  term: number,
+  entries: readonly Entry[],
+  commit: number,
+): void {
   const { last } = fixture.raft.status();
   const message = {
     type: 'append',
@@ -20,16 +36,19 @@ function told(fixture: Fixture, now: number, term: number, entries: readonly Ent
     entries,
     leaderCommit: commit,
   } as const;
-  fixture.hearRaft({ ...message, readSeq: 0, sentAt: now, clusterTimeMs: 0, quorumWriteLatencyMs: 0 }, now);
+  fixture.receiveRaft(
+    { ...message, readSeq: 0, sentAt: now, clusterTimeMs: 0, quorumWriteLatencyMs: 0 },
+    now,
+  );
 }
 
 const add = (key: number) => ({ type: 'increment', key: Uint8Array.of(key), by: 1n }) as const;
 const noop = (index: number, term: number): Entry => ({ kind: 'noop', index, term, termId: 0 });
 
 /** Returns a restarted node with three entries, of which it knows two to be committed. */
-function survivor(): Fixture {
-  const fixture = new Fixture(['n1', 'n2', 'n3']);
-  fixture.follow(10);
+function survivor(): LoopFixture {
+  const fixture = new LoopFixture(['n1', 'n2', 'n3']);
+  fixture.becomeFollower(10);
   told(fixture, 20, 1, [noop(1, 1), noop(2, 1), noop(3, 1)], 2);
   expect(isRuntimeReady({ isCatchingUp: false, raft: fixture.raft })).toBe(true);
   return fixture;
@@ -40,8 +59,11 @@ describe('entries that the last leader committed without informing anyone', () =
     const fixture = survivor();
     let now = 20;
     while (fixture.raft.status().role === 'follower') now = fixture.settle(now);
-    fixture.hearRaft({ type: 'preVoteResponse', from: N2, to: N1, term: 2, granted: true, ahead: null }, now);
-    fixture.hearRaft(
+    fixture.receiveRaft(
+      { type: 'preVoteResponse', from: N2, to: N1, term: 2, granted: true, ahead: null },
+      now,
+    );
+    fixture.receiveRaft(
       { type: 'voteResponse', from: N2, to: N1, term: 2, granted: true, clusterTime: null },
       now,
     );
@@ -56,7 +78,7 @@ describe('entries that the last leader committed without informing anyone', () =
       readSeq: 0,
       sentAt: now,
     } as const;
-    fixture.hearRaft({ ...response, result: { accepted: true, matchIndex: 4 } }, now);
+    fixture.receiveRaft({ ...response, result: { accepted: true, matchIndex: 4 } }, now);
     expect(fixture.raft.status().lastApplied).toBe(4);
     expect(isRuntimeReady({ isCatchingUp: false, raft: fixture.raft })).toBe(true);
   });
@@ -89,8 +111,8 @@ describe('a follower', () => {
     ['votes before and after a change', [{ voters: [...NEW, N4], outgoing: NEW, learners: [] }], 2, true],
     ['is being removed', [{ voters: [N2, N3], outgoing: NEW, learners: [] }], 1, false],
   ])('is ready only with a committed vote; here it %s', (_what, memberships, committed, isReady) => {
-    const fixture = new Fixture(['n1', 'n2', 'n3']);
-    fixture.follow(10);
+    const fixture = new LoopFixture(['n1', 'n2', 'n3']);
+    fixture.becomeFollower(10);
     const changes = memberships.map(
       (membership, at): Entry => ({ kind: 'membership', index: at + 2, term: 1, membership }),
     );
@@ -99,8 +121,8 @@ describe('a follower', () => {
   });
 
   it('is not ready while it lacks entries that its leader has committed', () => {
-    const fixture = new Fixture(['n1', 'n2', 'n3']);
-    fixture.follow(10);
+    const fixture = new LoopFixture(['n1', 'n2', 'n3']);
+    fixture.becomeFollower(10);
     const append = (entries: readonly Entry[], at: number): void => {
       const prev = { index: (entries[0]?.index ?? 6) - 1, term: entries[0]?.index === 1 ? 0 : 1 };
       const message = {
@@ -112,7 +134,10 @@ describe('a follower', () => {
         entries,
         leaderCommit: 5,
       } as const;
-      fixture.hearRaft({ ...message, readSeq: 0, sentAt: at, clusterTimeMs: 0, quorumWriteLatencyMs: 0 }, at);
+      fixture.receiveRaft(
+        { ...message, readSeq: 0, sentAt: at, clusterTimeMs: 0, quorumWriteLatencyMs: 0 },
+        at,
+      );
     };
     const entries = [1, 2, 3, 4, 5].map((index) => ({ kind: 'noop', index, term: 1, termId: 0 }) as const);
     append([], 20);
@@ -127,13 +152,13 @@ describe('a follower', () => {
 
 describe('a leader that returns a wrong log position for a write', () => {
   it('is rejected by the follower, which responds to the write with the outcome unknown', () => {
-    const fixture = new Fixture(['n1', 'n2', 'n3']);
-    fixture.follow(10);
-    fixture.say(increment(1), 20);
+    const fixture = new LoopFixture(['n1', 'n2', 'n3']);
+    fixture.becomeFollower(10);
+    fixture.receiveFromClient(increment(1), 20);
     fixture.settle(20);
     const [{ batch } = { batch: 0 }] = fixture.sent('forward');
     const results = [{ accepted: true, term: 1, index: 1, ordinal: 7 }] as const;
-    fixture.hear({ type: 'forwarded', batch, results }, 30);
+    fixture.receiveFromPeer({ type: 'forwarded', batch, results }, 30);
     told(fixture, 40, 1, [noop(1, 1)], 1);
     expect(fixture.responses()).toMatchObject([{ type: 'failed', id: 1, outcome: 'unknown' }]);
     expect(fixture.sent('reject')).toMatchObject([{ code: 'FRAME_INVALID' }]);
@@ -142,14 +167,14 @@ describe('a leader that returns a wrong log position for a write', () => {
 
 describe('a follower that lags far behind', () => {
   it('removes reads that have timed out, however long it takes to catch up', () => {
-    const fixture = new Fixture(['n1', 'n2', 'n3']);
-    fixture.follow(10);
+    const fixture = new LoopFixture(['n1', 'n2', 'n3']);
+    fixture.becomeFollower(10);
     for (let id = 1; id <= 500; id += 1) {
       const now = 10 + 2 * id;
-      fixture.say(get(id, 1), now);
+      fixture.receiveFromClient(get(id, 1), now);
       fixture.settle(now);
-      fixture.hear({ type: 'readIndexResponse', batch: id, index: 1_000 }, now);
-      if (id % 20 === 0) fixture.hearRaft(heartbeat(now, 1), now);
+      fixture.receiveFromPeer({ type: 'readIndexResponse', batch: id, index: 1_000 }, now);
+      if (id % 20 === 0) fixture.receiveRaft(heartbeat(now, 1), now);
     }
     fixture.settle(1_020);
     expect(fixture.loop.openRequests).toBe(0);
@@ -159,18 +184,18 @@ describe('a follower that lags far behind', () => {
 
 describe('a node that was paused between receiving a message and its turn', () => {
   it('starts no election as a follower before it has read the messages that arrived during the pause', () => {
-    const fixture = new Fixture(['n1', 'n2', 'n3']);
-    fixture.follow(10);
-    for (let now = 50; now < 1_000; now += HEARTBEAT_MS) fixture.hearRaft(heartbeat(now, 1), now);
-    fixture.hear({ type: 'raft', message: heartbeat(1_000, 1) }, 1_000);
+    const fixture = new LoopFixture(['n1', 'n2', 'n3']);
+    fixture.becomeFollower(10);
+    for (let now = 50; now < 1_000; now += HEARTBEAT_MS) fixture.receiveRaft(heartbeat(now, 1), now);
+    fixture.receiveFromPeer({ type: 'raft', message: heartbeat(1_000, 1) }, 1_000);
     fixture.loop.step({ type: 'paused', forMs: 580 }, 1_580);
     fixture.settle(1_580);
     expect(fixture.loop.view.leader).toBe(N2);
   });
 
   it('does not step down as the leader before it has read the responses that arrived during the pause', () => {
-    const fixture = new Fixture(['n1', 'n2', 'n3']);
-    fixture.lead(600);
+    const fixture = new LoopFixture(['n1', 'n2', 'n3']);
+    fixture.becomeLeader(600);
     for (let now = 650; now < 1_000; now += HEARTBEAT_MS) fixture.acknowledge(1, now);
     const result = { accepted: true, matchIndex: 1 } as const;
     const response = {
@@ -183,7 +208,7 @@ describe('a node that was paused between receiving a message and its turn', () =
       readSeq: 0,
       sentAt: 980,
     } as const;
-    fixture.hear({ type: 'raft', message: response }, 1_000);
+    fixture.receiveFromPeer({ type: 'raft', message: response }, 1_000);
     fixture.loop.step({ type: 'paused', forMs: 590 }, 1_590);
     fixture.settle(1_590);
     expect(fixture.loop.view.isLeader).toBe(true);
@@ -192,11 +217,11 @@ describe('a node that was paused between receiving a message and its turn', () =
 
 describe('a single node', () => {
   it('elects itself, responds to a write when it is applied, and then a read that includes it', () => {
-    const fixture = new Fixture(['n1']);
+    const fixture = new LoopFixture(['n1']);
     fixture.settle(600);
-    fixture.say(increment(1), 600);
+    fixture.receiveFromClient(increment(1), 600);
     fixture.settle(600);
-    fixture.say(get(2), 600);
+    fixture.receiveFromClient(get(2), 600);
     fixture.settle(600);
     const [written, response] = fixture.responses();
     expect(written).toMatchObject({ type: 'writeResponse', id: 1, response: { value: 1n, revision: 2 } });
@@ -204,17 +229,17 @@ describe('a single node', () => {
   });
 
   it('reports the position of the last applied entry, and keeps no responses', () => {
-    const fixture = new Fixture(['n1']);
+    const fixture = new LoopFixture(['n1']);
     fixture.settle(600);
-    fixture.say(increment(1), 600);
+    fixture.receiveFromClient(increment(1), 600);
     fixture.settle(600);
     expect(fixture.loop.applied).toStrictEqual({ index: 2, term: 1 });
   });
 
   it('acknowledges nothing while its disk is busy', () => {
-    const fixture = new Fixture(['n1']);
+    const fixture = new LoopFixture(['n1']);
     fixture.settle(600);
-    fixture.say(increment(1), 600);
+    fixture.receiveFromClient(increment(1), 600);
     fixture.loop.turn(600);
     expect(fixture.responses()).toEqual([]);
     fixture.settle(600);
@@ -222,19 +247,19 @@ describe('a single node', () => {
   });
 
   it('measures the latency of writes, except those whose client disconnected before the response', () => {
-    const fixture = new Fixture(['n1']);
+    const fixture = new LoopFixture(['n1']);
     fixture.settle(600);
-    fixture.say(increment(1), 600);
+    fixture.receiveFromClient(increment(1), 600);
     fixture.settle(607);
     expect(fixture.meters.writes).toMatchObject({ count: 1, sumMs: 7 });
-    fixture.say(increment(2), 610);
+    fixture.receiveFromClient(increment(2), 610);
     fixture.loop.step({ type: 'clientClosed', connection: 1 }, 620);
     fixture.settle(620);
     expect(fixture.meters.writes).toMatchObject({ count: 1, sumMs: 7 });
   });
 
   it('informs its clients when it stops, and exits when the last one has disconnected', () => {
-    const fixture = new Fixture(['n1']);
+    const fixture = new LoopFixture(['n1']);
     fixture.settle(600);
     fixture.loop.step({ type: 'stop' }, 600);
     fixture.settle(600);
@@ -248,30 +273,30 @@ describe('a single node', () => {
 
 describe('a follower', () => {
   it('sends one read index request at a time, and reads that arrive in the meantime share the next one', () => {
-    const fixture = new Fixture(['n1', 'n2', 'n3']);
-    fixture.follow(10);
-    fixture.say(get(1), 10);
+    const fixture = new LoopFixture(['n1', 'n2', 'n3']);
+    fixture.becomeFollower(10);
+    fixture.receiveFromClient(get(1), 10);
     fixture.settle(10);
-    fixture.say(get(2), 11);
+    fixture.receiveFromClient(get(2), 11);
     fixture.settle(11);
     expect(fixture.sent('readIndex')).toEqual([{ type: 'readIndex', batch: 1 }]);
-    fixture.hear({ type: 'readIndexResponse', batch: 1, index: 0 }, 12);
+    fixture.receiveFromPeer({ type: 'readIndexResponse', batch: 1, index: 0 }, 12);
     fixture.settle(12);
     expect(fixture.responses()).toMatchObject([{ type: 'readResponse', id: 1 }]);
     expect(fixture.sent('readIndex').at(-1)).toEqual({ type: 'readIndex', batch: 2 });
   });
 
   it('repeats a read index request in a new term, and ignores a late response to the old request', () => {
-    const fixture = new Fixture(['n1', 'n2', 'n3']);
-    fixture.follow(10);
-    fixture.say(get(1), 10);
+    const fixture = new LoopFixture(['n1', 'n2', 'n3']);
+    fixture.becomeFollower(10);
+    fixture.receiveFromClient(get(1), 10);
     fixture.settle(10);
-    fixture.follow(11, 2);
+    fixture.becomeFollower(11, 2);
     expect(fixture.sent('readIndex').map(({ batch }) => batch)).toEqual([1, 2]);
-    fixture.hear({ type: 'readIndexResponse', batch: 1, index: 0 }, 12);
+    fixture.receiveFromPeer({ type: 'readIndexResponse', batch: 1, index: 0 }, 12);
     fixture.settle(12);
     expect(fixture.responses()).toEqual([]);
-    fixture.hear({ type: 'readIndexResponse', batch: 2, index: 0 }, 13);
+    fixture.receiveFromPeer({ type: 'readIndexResponse', batch: 2, index: 0 }, 13);
     fixture.settle(13);
     expect(fixture.responses()).toMatchObject([{ type: 'readResponse', id: 1 }]);
   });
@@ -279,9 +304,9 @@ describe('a follower', () => {
   it.each<[string, LoopEvent]>([
     ['the link to the leader breaks', { type: 'peerDown', peer: N2, closed: true }],
   ])('reports a write as unknown if %s before its log position is known', (_, event) => {
-    const fixture = new Fixture(['n1', 'n2', 'n3']);
-    fixture.follow(10);
-    fixture.say(increment(1), 10);
+    const fixture = new LoopFixture(['n1', 'n2', 'n3']);
+    fixture.becomeFollower(10);
+    fixture.receiveFromClient(increment(1), 10);
     fixture.settle(10);
     expect(fixture.sent('forward')).toHaveLength(1);
     fixture.loop.step(event, 11);
@@ -292,25 +317,25 @@ describe('a follower', () => {
   });
 
   it('forwards renewals and other writes in separate batches, because the leader delays renewals', () => {
-    const fixture = new Fixture(['n1', 'n2', 'n3']);
-    fixture.follow(10);
-    fixture.say(renew(1), 10);
-    fixture.say(increment(2), 10);
-    fixture.say(renew(3), 10);
+    const fixture = new LoopFixture(['n1', 'n2', 'n3']);
+    fixture.becomeFollower(10);
+    fixture.receiveFromClient(renew(1), 10);
+    fixture.receiveFromClient(increment(2), 10);
+    fixture.receiveFromClient(renew(3), 10);
     fixture.settle(10);
     const sizes = fixture.sent('forward').map(({ requests }) => requests.length);
     expect(sizes).toEqual([1, 2]);
   });
 
   it('forwards a write again if an entry of the next leader replaced it, before later writes', () => {
-    const fixture = new Fixture(['n1', 'n2', 'n3']);
-    fixture.follow(10);
-    fixture.say(increment(1), 10);
+    const fixture = new LoopFixture(['n1', 'n2', 'n3']);
+    fixture.becomeFollower(10);
+    fixture.receiveFromClient(increment(1), 10);
     fixture.settle(10);
     const results = [{ accepted: true, term: 1, index: 5, ordinal: 0 }] as const;
-    fixture.hear({ type: 'forwarded', batch: 1, results }, 11);
-    fixture.follow(20, 2);
-    fixture.say(write(2, add(2)), 21);
+    fixture.receiveFromPeer({ type: 'forwarded', batch: 1, results }, 11);
+    fixture.becomeFollower(20, 2);
+    fixture.receiveFromClient(write(2, add(2)), 21);
     fixture.settle(21);
     expect(fixture.sent('forward')).toHaveLength(1);
     told(fixture, 22, 2, [noop(1, 2)], 1);
@@ -321,14 +346,14 @@ describe('a follower', () => {
   });
 
   it('forwards a write again after one heartbeat interval if the leader rejected it as not applied', () => {
-    const fixture = new Fixture(['n1', 'n2', 'n3']);
-    fixture.follow(10);
-    fixture.say(increment(1), 10);
+    const fixture = new LoopFixture(['n1', 'n2', 'n3']);
+    fixture.becomeFollower(10);
+    fixture.receiveFromClient(increment(1), 10);
     fixture.settle(10);
     const results = [
       { accepted: false as const, code: 'NO_QUORUM' as const, message: '', outcome: 'not-applied' as const },
     ];
-    fixture.hear({ type: 'forwarded', batch: 1, results }, 11);
+    fixture.receiveFromPeer({ type: 'forwarded', batch: 1, results }, 11);
     fixture.settle(11);
     expect(fixture.sent('forward')).toHaveLength(1);
     fixture.settle(11 + HEARTBEAT_MS);
@@ -337,11 +362,11 @@ describe('a follower', () => {
   });
 
   it('does not use processor time while a read waits for an unreachable leader', () => {
-    const fixture = new Fixture(['n1', 'n2', 'n3']);
-    fixture.follow(10);
-    fixture.say(get(1), 10);
+    const fixture = new LoopFixture(['n1', 'n2', 'n3']);
+    fixture.becomeFollower(10);
+    fixture.receiveFromClient(get(1), 10);
     fixture.settle(10);
-    fixture.hear({ type: 'readIndexResponse', batch: 1, index: null }, 11);
+    fixture.receiveFromPeer({ type: 'readIndexResponse', batch: 1, index: null }, 11);
     fixture.loop.step({ type: 'peerDown', peer: N2, closed: true }, 12);
     fixture.settle(12);
     expect(fixture.settle(11 + HEARTBEAT_MS)).toBeGreaterThan(11 + HEARTBEAT_MS);
@@ -349,31 +374,31 @@ describe('a follower', () => {
 
   // Guarantees: PARTITION-3
   it('without a leader, fails a write with NO_QUORUM at its deadline or after two election timeouts', () => {
-    const fixture = new Fixture(['n1', 'n2', 'n3']);
-    fixture.say(increment(1, 500), 0);
-    fixture.say(increment(2), 0);
+    const fixture = new LoopFixture(['n1', 'n2', 'n3']);
+    fixture.receiveFromClient(increment(1, 500), 0);
+    fixture.receiveFromClient(increment(2), 0);
     fixture.settle(500);
     expect(fixture.responses()).toMatchObject([{ id: 1, code: 'NO_QUORUM', outcome: 'not-applied' }]);
     fixture.settle(1_200);
     expect(fixture.responses().at(-1)).toMatchObject({ id: 2, code: 'NO_QUORUM', outcome: 'not-applied' });
-    fixture.say(increment(3), 1_201);
+    fixture.receiveFromClient(increment(3), 1_201);
     fixture.settle(1_201);
     expect(fixture.responses().at(-1)).toMatchObject({ id: 3, code: 'NO_QUORUM', outcome: 'not-applied' });
   });
 
   it('rejects more requests than a connection may have in flight', () => {
-    const fixture = new Fixture(['n1', 'n2', 'n3']);
+    const fixture = new LoopFixture(['n1', 'n2', 'n3']);
     const { maxInFlightPerConnection: most } = DEFAULT_LIMITS;
-    for (let id = 1; id <= most; id += 1) fixture.say(get(id), 0);
+    for (let id = 1; id <= most; id += 1) fixture.receiveFromClient(get(id), 0);
     expect(fixture.responses()).toEqual([]);
-    fixture.say(get(most + 1), 0);
+    fixture.receiveFromClient(get(most + 1), 0);
     expect(fixture.responses()).toMatchObject([{ id: most + 1, code: 'OVERLOADED', outcome: 'not-applied' }]);
   });
 });
 
 describe('a node that is short of CPU time', () => {
   it('applies fewer entries per turn after a late turn, and more again once its turns are on time', () => {
-    const fixture = new Fixture(['n1', 'n2', 'n3'], { stepsPerTurn: 64 });
+    const fixture = new LoopFixture(['n1', 'n2', 'n3'], { stepsPerTurn: 64 });
     const appliedInOneTurn = (now: number): number => {
       const before = fixture.machine.appliedIndex;
       fixture.loop.turn(now);
@@ -382,7 +407,7 @@ describe('a node that is short of CPU time', () => {
     const entries = Array.from({ length: 300 }, (_, at) => noop(at + 1, 1));
     told(fixture, 10, 1, entries, 0);
     const message = { ...heartbeat(20, 1), prevLog: { index: 300, term: 1 }, leaderCommit: 300 };
-    fixture.hear({ type: 'raft', message }, 20);
+    fixture.receiveFromPeer({ type: 'raft', message }, 20);
     const full = appliedInOneTurn(20);
     fixture.loop.step({ type: 'paused', forMs: 100 }, 120);
     expect(appliedInOneTurn(120)).toBe(full / 2);

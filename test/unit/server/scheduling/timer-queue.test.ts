@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 
 import { IMMEDIATELY, NEVER, TimerQueue } from '../../../../src/server/scheduling/timer-queue.ts';
-import { Fixture } from '../loop/loop-fixture.ts';
+import { LoopFixture } from '../loop/loop-fixture.ts';
 
 test('timers that are due run once each, in the order of their creation', () => {
   const timers = new TimerQueue();
@@ -33,8 +33,8 @@ test('a timer that sets itself again runs in the next turn, so that it cannot ho
 });
 
 test('a turn without an event or a due timer does not drain the Raft core', () => {
-  const fixture = new Fixture(['n1', 'n2', 'n3']);
-  fixture.follow(10);
+  const fixture = new LoopFixture(['n1', 'n2', 'n3']);
+  fixture.becomeFollower(10);
   const wakeAt = fixture.settle(10);
   fixture.raft.drain = () => expect.unreachable('the turn has nothing to do');
   expect(fixture.loop.turn(wakeAt - 1)).toBe(wakeAt);

@@ -17,35 +17,35 @@ export const COMMIT_CASES: readonly InvariantCase[] = [
     invariant: 'state-machine safety',
     scenario: 'two nodes apply different entries at one index',
     given: (history) => oneEntry(history).applies('n1', '1@1'),
-    broken: (history) => history.applies('n3', '1@2'),
+    violating: (history) => history.applies('n3', '1@2'),
     legal: (history) => history.applies('n3', '1@1'),
-    says: /applies 1@2, but 1@1 is what was committed there/,
+    message: /applies 1@2, but 1@1 is what was committed there/,
   },
   {
     invariant: 'state-machine safety',
     scenario: 'two nodes apply different contents of one entry',
     given: (history) => oneEntry(history).applies('n1', '1@1=x'),
-    broken: (history) => history.applies('n3', '1@1=y'),
+    violating: (history) => history.applies('n3', '1@1=y'),
     legal: (history) => history.applies('n3', '1@1=x'),
-    says: /with another content than was applied there/,
+    message: /with another content than was applied there/,
   },
   {
     invariant: 'committed on a durable quorum',
     scenario: 'an entry is called committed while one disk holds it',
     given: (history) =>
       allStart(history).elects('n1', 1, 'n2').stores('n1', { log: '1@1' }).writes('n2', { log: '1@1' }),
-    broken: (history) => history.appends('n1', 'n2', 1, { after: '1@1', commit: 1 }),
+    violating: (history) => history.appends('n1', 'n2', 1, { after: '1@1', commit: 1 }),
     legal: (history) => history.syncs('n2').appends('n1', 'n2', 1, { after: '1@1', commit: 1 }),
-    says: /n1 .*calls 1@1 committed, which is on the disks of n1 only, out of 3 voters/,
+    message: /n1 .*calls 1@1 committed, which is on the disks of n1 only, out of 3 voters/,
   },
   {
     invariant: 'committed on a durable quorum',
     scenario: 'an entry is applied while one disk holds it',
     given: (history) =>
       allStart(history).elects('n1', 1, 'n2').stores('n1', { log: '1@1' }).writes('n2', { log: '1@1' }),
-    broken: (history) => history.applies('n1', '1@1'),
+    violating: (history) => history.applies('n1', '1@1'),
     legal: (history) => history.syncs('n2').applies('n1', '1@1'),
-    says: /on the disks of n1 only/,
+    message: /on the disks of n1 only/,
   },
   {
     invariant: 'committed on a durable quorum',
@@ -55,27 +55,27 @@ export const COMMIT_CASES: readonly InvariantCase[] = [
         .stores('n2', { term: 1, log: '1@1' })
         .elects('n1', 2, 'n3')
         .stores('n1', { log: '1@2' }),
-    broken: (history) => history.leads('n1', 2, { last: '1@2', committed: 1 }),
+    violating: (history) => history.leads('n1', 2, { last: '1@2', committed: 1 }),
     legal: (history) =>
       history.stores('n2', { term: 2, cut: 1, log: '1@2' }).leads('n1', 2, { last: '1@2', committed: 1 }),
-    says: /calls 1@2 committed, which is on the disks of n1 only/,
+    message: /calls 1@2 committed, which is on the disks of n1 only/,
   },
   {
     invariant: 'committed on a durable quorum',
     scenario: 'a node remembers a commit that nobody made',
-    given: (history) => oneEntry(history).ends('n2'),
-    broken: (history) => history.starts('n2', { term: 1, vote: 'n1', log: '1@1', hint: 1 }),
+    given: (history) => oneEntry(history).exits('n2'),
+    violating: (history) => history.starts('n2', { term: 1, vote: 'n1', log: '1@1', hint: 1 }),
     legal: (history) => history.starts('n2', { term: 1, vote: 'n1', log: '1@1' }),
-    says: /opens with a commit index of 1, but no node ever committed more than 0/,
+    message: /opens with a commit index of 1, but no node ever committed more than 0/,
   },
   {
     invariant: 'committed on a durable quorum',
     scenario: 'other members are called committed before a majority of them has that',
     given: (history) => changing(history),
-    broken: (history) => history.appends('n1', 'n2', 1, { after: '2@1', commit: 2 }),
+    violating: (history) => history.appends('n1', 'n2', 1, { after: '2@1', commit: 2 }),
     legal: (history) =>
       history.stores('n4', { term: 1, log: JOINT }).appends('n1', 'n2', 1, { after: '2@1', commit: 2 }),
-    says: /calls 2@1 committed, which is on the disks of n1 only, out of 3 voters/,
+    message: /calls 2@1 committed, which is on the disks of n1 only, out of 3 voters/,
   },
   {
     invariant: 'committed on a durable quorum',
@@ -85,35 +85,35 @@ export const COMMIT_CASES: readonly InvariantCase[] = [
         .stores('n4', { term: 1, log: JOINT })
         .appends('n1', 'n2', 1, { after: '2@1', commit: 2 })
         .stores('n1', { log: '3@1' }),
-    broken: (history) =>
+    violating: (history) =>
       history.stores('n2', { log: '3@1' }).appends('n1', 'n2', 1, { after: '3@1', commit: 3 }),
     legal: (history) =>
       history.stores('n4', { log: '3@1' }).appends('n1', 'n2', 1, { after: '3@1', commit: 3 }),
-    says: /calls 3@1 committed, which is on the disks of n1 only, out of 3 voters/,
+    message: /calls 3@1 committed, which is on the disks of n1 only, out of 3 voters/,
   },
   {
     invariant: 'applied once and in order',
     scenario: 'an entry is applied twice',
     given: (history) => oneEntry(history).applies('n1', '1@1'),
-    broken: (history) => history.applies('n1', '1@1'),
+    violating: (history) => history.applies('n1', '1@1'),
     legal: (history) => history.applies('n2', '1@1'),
-    says: /applies 1 a second time/,
+    message: /applies 1 a second time/,
   },
   {
     invariant: 'applied once and in order',
     scenario: 'an entry is left out',
     given: (history) => oneEntry(history).stores('n1', { log: '2@1' }).stores('n2', { log: '2@1' }),
-    broken: (history) => history.applies('n1', '2@1'),
+    violating: (history) => history.applies('n1', '2@1'),
     legal: (history) => history.applies('n1', '1@1 2@1'),
-    says: /applies 2 without 1 before it/,
+    message: /applies 2 without 1 before it/,
   },
   {
     invariant: 'equal digests',
     scenario: 'two nodes differ after one index',
     given: (history) => oneEntry(history).applies('n1', '1@1', 'aa'),
-    broken: (history) => history.applies('n2', '1@1', 'bb'),
+    violating: (history) => history.applies('n2', '1@1', 'bb'),
     legal: (history) => history.applies('n2', '1@1', 'aa'),
-    says: /after index 1 its state has the digest bb, where n1 has aa/,
+    message: /after index 1 its state has the digest bb, where n1 has aa/,
   },
   {
     invariant: 'equal digests',
@@ -121,11 +121,11 @@ export const COMMIT_CASES: readonly InvariantCase[] = [
     given: (history) =>
       oneEntry(history)
         .applies('n1', '1@1', 'aa')
-        .ends('n1')
+        .exits('n1')
         .starts('n1', { term: 1, vote: 'n1', log: '1@1' }),
-    broken: (history) => history.applies('n1', '1@1', 'bb'),
+    violating: (history) => history.applies('n1', '1@1', 'bb'),
     legal: (history) => history.applies('n1', '1@1', 'aa'),
-    says: /has the digest bb, where it had aa/,
+    message: /has the digest bb, where it had aa/,
   },
   {
     invariant: 'only current-term entries commit by count',
@@ -135,12 +135,12 @@ export const COMMIT_CASES: readonly InvariantCase[] = [
         .stores('n1', { term: 1, log: '1@1' })
         .stores('n2', { term: 1, log: '1@1' })
         .elects('n1', 2, 'n2', { last: '1@1' }),
-    broken: (history) => history.appends('n1', 'n2', 2, { after: '1@1', commit: 1 }),
+    violating: (history) => history.appends('n1', 'n2', 2, { after: '1@1', commit: 1 }),
     legal: (history) =>
       history
         .stores('n1', { log: '2@2' })
         .stores('n2', { log: '2@2' })
         .appends('n1', 'n2', 2, { after: '2@2', commit: 2 }),
-    says: /leads term 2 and calls 1@1 committed, which no leader of term 1 ever did/,
+    message: /leads term 2 and calls 1@1 committed, which no leader of term 1 ever did/,
   },
 ];

@@ -46,7 +46,7 @@ export class History {
   }
 
   /** The log begins after a snapshot from another node, which ends at the same position. */
-  beginsAnew(node: string, found: Omit<Written, 'cut' | 'seq'>): this {
+  startsFromSnapshot(node: string, found: Omit<Written, 'cut' | 'seq'>): this {
     return this.#starts(node, found, position(found.log?.split(' ').at(-1) ?? '0@0'));
   }
 
@@ -84,7 +84,7 @@ export class History {
     return this.#add({ type: 'read', node: nodeId(node), from, entries: logOf(log) });
   }
 
-  ends(node: string): this {
+  exits(node: string): this {
     return this.#add({ type: 'ended', node: nodeId(node) });
   }
 

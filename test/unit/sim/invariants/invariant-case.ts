@@ -5,12 +5,12 @@ export interface InvariantCase {
   readonly invariant: string;
   readonly scenario: string;
   readonly given: (history: History) => History;
-  readonly broken: (history: History) => History;
+  readonly violating: (history: History) => History;
   readonly legal: (history: History) => History;
-  /** The message for the reader. */
-  readonly says: RegExp;
+  /** Must match the message of the violation. */
+  readonly message: RegExp;
   /** Other invariants that the same fault violates as well. */
-  readonly alsoBreaks?: readonly string[];
+  readonly alsoViolates?: readonly string[];
 }
 
 export const allStart = (history: History): History => history.starts('n1').starts('n2').starts('n3');

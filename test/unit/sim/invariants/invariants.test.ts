@@ -18,12 +18,12 @@ const CASES = [...ELECTION_CASES, ...LOG_CASES, ...DISK_CASES, ...COMMIT_CASES];
 
 describe.each(CASES)(
   '$invariant: $scenario',
-  ({ invariant, given, broken, legal, says, alsoBreaks = [] }) => {
+  ({ invariant, given, violating, legal, message, alsoViolates = [] }) => {
     test('is detected by this invariant and no other', () => {
-      const { observations } = broken(given(new History()));
+      const { observations } = violating(given(new History()));
       const breaches = breachesOf(observations);
-      expect(breaches.get(invariant)?.message).toMatch(says);
-      expect([...breaches.keys()].toSorted()).toEqual([invariant, ...alsoBreaks].toSorted());
+      expect(breaches.get(invariant)?.message).toMatch(message);
+      expect([...breaches.keys()].toSorted()).toEqual([invariant, ...alsoViolates].toSorted());
     });
 
     test('is not reported for the history before the violation, or for a valid variant of it', () => {

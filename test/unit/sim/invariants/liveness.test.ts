@@ -86,7 +86,7 @@ test('two nodes with different digests at the same applied index are a violation
 });
 
 test('a node that is down, or is not listed as healed, does not have to follow the leader', () => {
-  const liveness = told(led(allStart(new History()), 1).ends('n3'));
+  const liveness = told(led(allStart(new History()), 1).exits('n3'));
   liveness.onHealed(VOTERS, 0);
   liveness.check(400);
   const other = told(led(allStart(new History()), 1).turns('n3', { term: 9 }));

@@ -24,7 +24,7 @@ test('an election, an entry and a crash are described in readable sentences', ()
     .turns('n2', { term: 1, vote: 'n1', leader: 'n1' })
     .applies('n1', '1@1')
     .leads('n1', 1, { committed: 1 })
-    .ends('n1');
+    .exits('n1');
   expect(storyOf(history)).toEqual([
     '[      0.0] n1 * starts with term 0, no vote, log up to 0@0',
     '[      1.0] n2 * starts with term 0, no vote, log up to 0@0',

@@ -7,7 +7,7 @@ import { parseKeyRange } from '../../../../../src/server/config/key-patterns.ts'
 import type { AuditRecord } from '../../../../../src/server/runtime/host/audit.ts';
 import type { ClientMessage } from '../../../../../src/wire/messages/client-protocol.ts';
 import { between, bytes, compact, put } from '../../../kv/store.ts';
-import { Fixture, write } from '../../loop/loop-fixture.ts';
+import { LoopFixture, write } from '../../loop/loop-fixture.ts';
 
 const RULES = 'user ops all\nuser app readwrite builds/*';
 const OPS = { principal: 'user:ops', address: '10.0.0.7' };
@@ -24,13 +24,13 @@ const rangeOf = (text: string) => parseKeyRange(text) ?? expect.unreachable(`${t
 
 /** One client for each of the two principals. */
 class Node {
-  readonly fixture: Fixture;
+  readonly fixture: LoopFixture;
   #id = 0;
 
   constructor(audited: readonly string[] = []) {
     const auditedWrites =
       audited.length === 0 ? {} : { auditedWrites: new KeyRangeSet(audited.map(rangeOf)) };
-    this.fixture = new Fixture(['n1'], auditedWrites);
+    this.fixture = new LoopFixture(['n1'], auditedWrites);
     this.fixture.settle(600);
     this.fixture.setRules(RULES, 600);
     this.#connect(2, 'user:ops', OPS.address);
@@ -39,11 +39,11 @@ class Node {
 
   #connect(connection: number, principal: ClientPrincipal, address: string): void {
     this.fixture.loop.step({ type: 'clientOpened', connection, principal, address }, 600);
-    this.fixture.say(HELLO, 600, connection);
+    this.fixture.receiveFromClient(HELLO, 600, connection);
   }
 
   say(by: typeof OPS, message: ClientMessage): void {
-    this.fixture.say(message, 600, by === OPS ? 2 : 3);
+    this.fixture.receiveFromClient(message, 600, by === OPS ? 2 : 3);
   }
 
   /** Returns what was recorded for the write. */

@@ -6,7 +6,7 @@ import { DEFAULT_MAX_LEASES } from '../../../../../src/ops/leases.ts';
 import type { ReadTxn } from '../../../../../src/kv/contract/operation-and-query-types.ts';
 import type { ReadRequest, WriteRequest } from '../../../../../src/server/loop/requests/request-table.ts';
 import { encodeOperation } from '../../../../../src/wire/operations/operation-codec.ts';
-import { from } from '../sender.ts';
+import { originOf } from '../sender.ts';
 
 const PUT = encodeOperation({
   type: 'put',
@@ -22,7 +22,7 @@ const DELETE = encodeOperation({
   returnPrevious: false,
 });
 const RENEWAL = encodeOperation({ type: 'sessionRenew', ids: [1n] });
-const PATIENCE_MS = 1_000;
+const WAIT_TIMEOUT_MS = 1_000;
 const SERVED_PER_MS = 10;
 const GREEDY = 1;
 const MODEST = 2;
@@ -48,15 +48,15 @@ class BusyNode {
   }
 
   offer(operation = PUT, connection = GREEDY): boolean {
-    if (this.admission.checkWrite(from(connection), operation) !== null) {
+    if (this.admission.checkWrite(originOf(connection), operation) !== null) {
       this.rejected += 1;
       return false;
     }
     const head = {
-      ...from(connection),
+      ...originOf(connection),
       id: ++this.#id,
       receivedAt: this.now,
-      deadline: this.now + PATIENCE_MS,
+      deadline: this.now + WAIT_TIMEOUT_MS,
     };
     const body = {
       session: 0n,
@@ -113,7 +113,7 @@ test('a node accepts all requests that it can serve', () => {
 test.each([2, 10])('at %i times its capacity, a node rejects early and serves the rest in time', (times) => {
   const node = new BusyNode();
   expect(node.run(times * SERVED_PER_MS, 5_000)).toBeGreaterThan(95);
-  expect(node.queue.length / SERVED_PER_MS).toBeLessThan(PATIENCE_MS / 2);
+  expect(node.queue.length / SERVED_PER_MS).toBeLessThan(WAIT_TIMEOUT_MS / 2);
 });
 
 test('the waiting time of renewals does not affect the admission limit of an overloaded node', () => {
@@ -130,7 +130,7 @@ test('fast local reads and reads with a timeout of zero do not hide an overload 
   const begin = (level: 'linearizable' | 'local', timeoutMs: number, now: number): ReadRequest => {
     const query = { type: 'get', keys: [] } as const;
     const request = toReadRequest(
-      from(level === 'local' ? MODEST : GREEDY),
+      originOf(level === 'local' ? MODEST : GREEDY),
       { type: 'read', id: ++id, timeoutMs, level, minRevision: 0, query },
       now,
     );
@@ -147,7 +147,7 @@ test('fast local reads and reads with a timeout of zero do not hide an overload 
       admission.recordLatency(request);
     }
   }
-  expect(admission.checkRead(from(GREEDY), 0)).toContain('too many pending reads');
+  expect(admission.checkRead(originOf(GREEDY), 0)).toContain('too many pending reads');
 });
 
 test('very short timeouts of one client do not cause rejections for others', () => {
@@ -157,7 +157,7 @@ test('very short timeouts of one client do not cause rejections for others', () 
   let id = 0;
   const begin = (connection: number, timeoutMs: number, now: number): ReadRequest => {
     const ask = { type: 'read', id: ++id, timeoutMs, level: 'linearizable', minRevision: 0 } as const;
-    const request = toReadRequest(from(connection), { ...ask, query: { type: 'get', keys: [] } }, now);
+    const request = toReadRequest(originOf(connection), { ...ask, query: { type: 'get', keys: [] } }, now);
     table.add(request);
     return request;
   };
@@ -171,7 +171,7 @@ test('very short timeouts of one client do not cause rejections for others', () 
       admission.recordLatency(request);
     }
   }
-  expect(admission.checkRead(from(GREEDY), 0)).toBeNull();
+  expect(admission.checkRead(originOf(GREEDY), 0)).toBeNull();
 });
 
 test('at a limit of four open reads, the client that has all four is rejected and another client is accepted', () => {
@@ -184,11 +184,11 @@ test('at a limit of four open reads, the client that has all four is rejected an
   for (const connection of [GREEDY, MODEST]) table.openConnection(connection);
   const ask = { type: 'read', timeoutMs: 1_000, level: 'linearizable', minRevision: 0 } as const;
   for (let id = 1; id <= 4; id += 1) {
-    expect(admission.checkRead(from(GREEDY), 0)).toBeNull();
-    table.add(toReadRequest(from(GREEDY), { ...ask, id, query: { type: 'get', keys: [] } }, 0));
+    expect(admission.checkRead(originOf(GREEDY), 0)).toBeNull();
+    table.add(toReadRequest(originOf(GREEDY), { ...ask, id, query: { type: 'get', keys: [] } }, 0));
   }
-  expect(admission.checkRead(from(GREEDY), 0)).toContain('too many pending reads');
-  expect(admission.checkRead(from(MODEST), 0)).toBeNull();
+  expect(admission.checkRead(originOf(GREEDY), 0)).toContain('too many pending reads');
+  expect(admission.checkRead(originOf(MODEST), 0)).toBeNull();
 });
 
 test('when the load is over, all requests are accepted again', () => {
@@ -236,7 +236,7 @@ test('a client that fills the memory for requests leaves a part of it to others'
   while (node.offer(small));
   for (const operation of [large, small]) expect(node.offer(operation, MODEST)).toBe(true);
   for (const request of node.queue) node.table.settle(request);
-  expect([node.table.memory.bytes, node.table.memory.accountOf(from(GREEDY).principal)]).toEqual([
+  expect([node.table.memory.bytes, node.table.memory.accountOf(originOf(GREEDY).principal)]).toEqual([
     0,
     undefined,
   ]);
@@ -247,7 +247,7 @@ test('the first request of a client may use the whole memory for requests', () =
   table.openConnection(GREEDY);
   const limits = { ...RUNTIME_LIMITS, maxOpenRequestBytes: 1024 * 1024 };
   const admission = new AdmissionControl(table, Number.POSITIVE_INFINITY, limits);
-  expect(admission.checkRead(from(GREEDY), 1024 * 1024)).toBeNull();
+  expect(admission.checkRead(originOf(GREEDY), 1024 * 1024)).toBeNull();
 });
 
 test('a renewal is accepted when others use the whole memory for requests', () => {
@@ -280,7 +280,7 @@ test('requests that time out shortly after each other are removed together', () 
   const ask = { type: 'read', level: 'linearizable', minRevision: 0 } as const;
   for (let id = 0; id < 100; id += 1) {
     table.add(
-      toReadRequest(from(MODEST), { ...ask, id, timeoutMs: id, query: { type: 'get', keys: [] } }, 0),
+      toReadRequest(originOf(MODEST), { ...ask, id, timeoutMs: id, query: { type: 'get', keys: [] } }, 0),
     );
   }
   let looks = 0;
@@ -308,7 +308,7 @@ test('the size of a request is computed once, because a transaction is encoded f
     otherwise: [],
   };
   const ask = { type: 'read', id: 1, timeoutMs: 1_000, level: 'linearizable', minRevision: 0 } as const;
-  const request = toReadRequest(from(MODEST), { ...ask, query }, 0);
+  const request = toReadRequest(originOf(MODEST), { ...ask, query }, 0);
   table.add(request);
   table.settle(request);
   expect(table.memory.bytes).toBe(0);
@@ -320,7 +320,7 @@ test('a few requests with short timeouts do not lower the admission limit', () =
   for (const window = 100; node.now < 20 * window; node.now += window) {
     node.table.now = node.now;
     node.admission.adapt(node.now);
-    for (const patienceMs of [40, 40, 40, PATIENCE_MS]) {
+    for (const patienceMs of [40, 40, 40, WAIT_TIMEOUT_MS]) {
       node.offer();
       const request = node.queue.pop();
       if (request === undefined) throw new Error('it was rejected');

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
 import type { Entry } from '../../../../../src/raft/contract/entry.ts';
 import { asMemberId } from '../../../../../src/wire/names/member-id.ts';
-import { Fixture, N1, N2 } from '../loop-fixture.ts';
+import { LoopFixture, N1, N2 } from '../loop-fixture.ts';
 
 const N3 = asMemberId('n3');
 
-function append(fixture: Fixture, entries: readonly Entry[], commit: number): void {
+function append(fixture: LoopFixture, entries: readonly Entry[], commit: number): void {
   const { last } = fixture.raft.status();
   const message = {
     type: 'append',
@@ -16,12 +16,12 @@ function append(fixture: Fixture, entries: readonly Entry[], commit: number): vo
     entries,
     leaderCommit: commit,
   } as const;
-  fixture.hearRaft({ ...message, readSeq: 0, sentAt: 10, clusterTimeMs: 0, quorumWriteLatencyMs: 0 }, 10);
+  fixture.receiveRaft({ ...message, readSeq: 0, sentAt: 10, clusterTimeMs: 0, quorumWriteLatencyMs: 0 }, 10);
 }
 
 test('a joining node accepts clients once its log lists it as a member, and reports only committed members', () => {
-  const fixture = new Fixture(['n2', 'n3']);
-  fixture.follow(10);
+  const fixture = new LoopFixture(['n2', 'n3']);
+  fixture.becomeFollower(10);
   expect(fixture.toClient).toMatchObject([{ type: 'failed', id: 0, code: 'NO_QUORUM' }]);
   expect(fixture.closed).toEqual([1]);
 
@@ -42,8 +42,8 @@ test('a joining node accepts clients once its log lists it as a member, and repo
 
 test('a node that replaces its lost directory appears to clients as one member with its current address', () => {
   const [lost, next] = [asMemberId('n3#1'), asMemberId('n3#2')];
-  const fixture = new Fixture(['n1', 'n2']);
-  fixture.follow(10);
+  const fixture = new LoopFixture(['n1', 'n2']);
+  fixture.becomeFollower(10);
   fixture.loop.step({ type: 'peerUp', peer: next, client: 'n3:7400' }, 10);
   const membership = { voters: [N1, N2, lost], outgoing: [], learners: [next] };
   const data: Entry = { kind: 'noop', index: 1, term: 1, termId: 0 };

@@ -11,7 +11,7 @@ import { LeaderView } from '../../../../../src/server/runtime/contract/leader-vi
 import { toInternalRequest } from '../../../../../src/server/loop/writes/write-batches.ts';
 import { encodeEnvelope } from '../../../../../src/wire/log/envelope.ts';
 import { encodeOperation } from '../../../../../src/wire/operations/operation-codec.ts';
-import { Fixture, increment, N1, N2 } from '../loop-fixture.ts';
+import { LoopFixture, increment, N1, N2 } from '../loop-fixture.ts';
 import { TimerQueue } from '../../../../../src/server/scheduling/timer-queue.ts';
 
 const KEY = Uint8Array.of(1);
@@ -100,8 +100,8 @@ test('a node that applies much log in a turn frees as much more of the expired h
 test.each([40, 2])(
   'a follower frees compacted history while it works through a backlog of transactions, committed %i at a time',
   (atOnce) => {
-    const fixture = new Fixture(['n1', 'n2', 'n3']);
-    fixture.follow(10);
+    const fixture = new LoopFixture(['n1', 'n2', 'n3']);
+    fixture.becomeFollower(10);
     const put = { type: 'put', value: KEY, conditions: [], returnPrevious: false } as const;
     const puts = Array.from({ length: 100 }, (_, at) => ({
       ...put,
@@ -127,7 +127,7 @@ test.each([40, 2])(
     } as const;
     while (fixture.machine.appliedIndex < entries.length - 4) {
       const commit = Math.min(entries.length, fixture.raft.status().commitIndex + atOnce);
-      fixture.hear(
+      fixture.receiveFromPeer(
         {
           type: 'raft',
           message: {
@@ -225,9 +225,9 @@ test.each([
 
 // Guarantees: DATA-4
 test('compactions by the leader go through the log, and reads below the new compact revision are rejected', () => {
-  const fixture = new Fixture(['n1']);
+  const fixture = new LoopFixture(['n1']);
   fixture.settle(600);
-  for (let id = 1; id <= 10; id += 1) fixture.say(increment(id), 1_000);
+  for (let id = 1; id <= 10; id += 1) fixture.receiveFromClient(increment(id), 1_000);
   fixture.settle(1_000);
   fixture.settle(10_000);
   readHistorical(fixture, 11, 7, 10_001);
@@ -239,14 +239,17 @@ test('compactions by the leader go through the log, and reads below the new comp
   ]);
 });
 
-function readHistorical(fixture: Fixture, id: number, revision: number, now: number): void {
+function readHistorical(fixture: LoopFixture, id: number, revision: number, now: number): void {
   const read = { type: 'get' as const, keys: [KEY] };
   const query = { type: 'historical' as const, revision, read };
-  fixture.say({ type: 'read', id, timeoutMs: 5_000, level: 'local', minRevision: 0, query }, now);
+  fixture.receiveFromClient(
+    { type: 'read', id, timeoutMs: 5_000, level: 'local', minRevision: 0, query },
+    now,
+  );
 }
 
 test('an invalid transaction is rejected before the log, and a read-only one creates no entry', () => {
-  const fixture = new Fixture(['n1']);
+  const fixture = new LoopFixture(['n1']);
   fixture.settle(600);
   const put = { type: 'put' as const, key: KEY, value: KEY, conditions: [], returnPrevious: false };
   const get = { type: 'get' as const, keys: [KEY] };
@@ -258,10 +261,13 @@ test('an invalid transaction is rejected before the log, and a read-only one cre
     do: Array.from({ length: 129 }, () => get),
     otherwise: [],
   });
-  fixture.say({ type: 'write', id: 1, ...write, operation: twice }, 1_000);
-  fixture.say({ type: 'write', id: 2, ...write, operation: many }, 1_000);
+  fixture.receiveFromClient({ type: 'write', id: 1, ...write, operation: twice }, 1_000);
+  fixture.receiveFromClient({ type: 'write', id: 2, ...write, operation: many }, 1_000);
   const query = { type: 'txn' as const, when: [], do: [get], otherwise: [] };
-  fixture.say({ type: 'read', id: 3, timeoutMs: 5_000, level: 'linearizable', minRevision: 0, query }, 1_000);
+  fixture.receiveFromClient(
+    { type: 'read', id: 3, timeoutMs: 5_000, level: 'linearizable', minRevision: 0, query },
+    1_000,
+  );
   const writes = fixture.writes.length;
   fixture.loop.turn(1_000);
   expect(fixture.writes).toHaveLength(writes);

@@ -7,27 +7,27 @@ import {
   MAX_KEYS_PER_EXPIRY,
 } from '../../../../../src/server/loop/leader/expirer.ts';
 import { decodeWatchEvents } from '../../../../../src/wire/messages/watch-events.ts';
-import { Fixture, DEFAULT_STEPS_PER_TURN, increment, N2, STEPS_PER_TURN } from '../loop-fixture.ts';
+import { LoopFixture, DEFAULT_STEPS_PER_TURN, increment, N2, STEPS_PER_TURN } from '../loop-fixture.ts';
 
 const FIRST_LEASE = 1n;
 
 /** A single leader. Its writes are recorded before they are on disk. */
 class Node {
-  readonly fixture: Fixture;
+  readonly fixture: LoopFixture;
   readonly proposed: Operation[] = [];
   now = 1_000;
   #id = 0;
   #seen = 0;
 
   constructor(stepsPerTurn = STEPS_PER_TURN) {
-    this.fixture = new Fixture(['n1'], { stepsPerTurn });
+    this.fixture = new LoopFixture(['n1'], { stepsPerTurn });
     this.settle();
   }
 
   ask(operation: Operation): number {
     this.#id += 1;
     const outside = { timeoutMs: 5_000, session: 0n, sequence: 0 };
-    this.fixture.say(
+    this.fixture.receiveFromClient(
       { type: 'write', id: this.#id, ...outside, operation: encodeOperation(operation) },
       this.now,
     );
@@ -98,7 +98,7 @@ class Node {
   has(key: string): boolean {
     this.#id += 1;
     const query = { type: 'get' as const, keys: [Buffer.from(key)] };
-    this.fixture.say(
+    this.fixture.receiveFromClient(
       { type: 'read', id: this.#id, timeoutMs: 1_000, level: 'local', minRevision: 0, query },
       this.now,
     );
@@ -195,7 +195,7 @@ describe('a lease on a leader', () => {
     node.grant(8_000);
     node.pass(5_000);
     const query = { type: 'leaseInspect', id: FIRST_LEASE, after: null } as const;
-    node.fixture.say(
+    node.fixture.receiveFromClient(
       { type: 'read', id: 9, timeoutMs: 100, level: 'linearizable', minRevision: 0, query },
       node.now,
     );
@@ -252,7 +252,7 @@ describe('a key with a time to live on a leader', () => {
     expect(node.fixture.responses().at(-1)).toMatchObject({ result: { records: [{ remainingMs: 3_000 }] } });
     const range = { start: Buffer.from('k'), end: null };
     const options = { filter: 'all', previous: false, progressMs: 0, creditBytes: 1_000 } as const;
-    node.fixture.say({ type: 'watch', id: 9, range, from: 2, ...options }, node.now);
+    node.fixture.receiveFromClient({ type: 'watch', id: 9, range, from: 2, ...options }, node.now);
     node.settle();
     const batches = node.fixture.toClient.flatMap((each) => (each.type === 'events' ? [each.events] : []));
     expect(batches.map((events) => decodeWatchEvents(events, { maxFrameBytes: 1_000 }))).toMatchObject([
@@ -299,7 +299,7 @@ describe('a key with a time to live on a leader', () => {
         const before = machine.expiringKeyCount;
         loop.turn((node.now += 5));
         expect(before - machine.expiringKeyCount).toBeLessThanOrEqual(DEFAULT_STEPS_PER_TURN);
-        if (machine.isUnfinished && !isAsked) node.fixture.say(increment(count), node.now);
+        if (machine.isUnfinished && !isAsked) node.fixture.receiveFromClient(increment(count), node.now);
         isAsked ||= machine.isUnfinished;
         if (node.responseTo(count) !== undefined) left['write'] ??= machine.expiringKeyCount;
         if (machine.leaseCount === 0) left['lease'] ??= machine.expiringKeyCount;
@@ -349,7 +349,7 @@ describe('twenty thousand leases with one key each that end at the same moment',
     let waitedMs = 0;
     let askedAt: number | null = null;
     while (machine.leaseCount > 0) {
-      if (askedAt === null) node.fixture.say(increment(COUNT), node.now);
+      if (askedAt === null) node.fixture.receiveFromClient(increment(COUNT), node.now);
       askedAt ??= node.now;
       const before = machine.keyCount + machine.leaseCount;
       const answered = toClient.length;
@@ -407,7 +407,10 @@ it('a session without renewals expires automatically', () => {
   const { session } = opened.response;
   const operation = encodeOperation({ type: 'increment', key: Uint8Array.of(1), by: 1n });
   const write = (id: number, sequence: number): void => {
-    node.fixture.say({ type: 'write', id, timeoutMs: 1_000, session, sequence, operation }, node.now);
+    node.fixture.receiveFromClient(
+      { type: 'write', id, timeoutMs: 1_000, session, sequence, operation },
+      node.now,
+    );
     node.settle();
   };
   write(101, 1);
@@ -422,10 +425,13 @@ it('a session without renewals expires automatically', () => {
 });
 
 it('a former leader expires no leases or sessions, and neither does a follower', () => {
-  const fixture = new Fixture(['n1', 'n2', 'n3']);
-  fixture.lead(600);
+  const fixture = new LoopFixture(['n1', 'n2', 'n3']);
+  fixture.becomeLeader(600);
   const grant = encodeOperation({ type: 'leaseGrant', id: 1n, ttlMs: 100 });
-  fixture.say({ type: 'write', id: 1, timeoutMs: 5_000, session: 0n, sequence: 0, operation: grant }, 610);
+  fixture.receiveFromClient(
+    { type: 'write', id: 1, timeoutMs: 5_000, session: 0n, sequence: 0, operation: grant },
+    610,
+  );
   fixture.settle(610);
   fixture.acknowledge(2, 620);
   expect(fixture.responses()).toMatchObject([{ id: 1, response: { type: 'leaseGrant' } }]);
@@ -438,7 +444,7 @@ it('a former leader expires no leases or sessions, and neither does a follower',
     clusterTimeMs: 0,
     quorumWriteLatencyMs: 0,
   };
-  fixture.hearRaft({ type: 'append', from: N2, to: fixture.loop.view.self, term: 2, ...heartbeat }, 640);
+  fixture.receiveRaft({ type: 'append', from: N2, to: fixture.loop.view.self, term: 2, ...heartbeat }, 640);
   fixture.writes.length = 0;
   for (let now = 700; now < 900; now += 10) fixture.loop.turn(now);
   expect(fixture.writes.flatMap(({ append }) => append)).toEqual([]);

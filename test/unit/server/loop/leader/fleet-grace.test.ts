@@ -4,8 +4,8 @@ import {
   MIN_FLEET_SIZE,
   RECONNECT_WINDOW_MS,
 } from '../../../../../src/server/loop/leader/fleet-grace.ts';
-import { Fixture, HEARTBEAT_MS, N2, write } from '../loop-fixture.ts';
-import { from } from '../sender.ts';
+import { LoopFixture, HEARTBEAT_MS, N2, write } from '../loop-fixture.ts';
+import { originOf } from '../sender.ts';
 
 describe('while clients connect for 30 s, a lease of 10 s that is not renewed', () => {
   const HELLO = { type: 'hello', minProtocol: 1, maxProtocol: 1, client: 'test', clusterId: null } as const;
@@ -26,13 +26,13 @@ describe('while clients connect for 30 s, a lease of 10 s that is not renewed', 
     losesPeer,
     isFlapping,
   }: typeof FLEET): number {
-    const fixture = new Fixture(['n1']);
+    const fixture = new LoopFixture(['n1']);
     const open = (connection: number, now: number): void =>
-      fixture.loop.step({ type: 'clientOpened', ...from(connection) }, now);
+      fixture.loop.step({ type: 'clientOpened', ...originOf(connection) }, now);
     fixture.settle(0);
     for (let at = 0; at <= connections; at += 1) open(100 + at, startMs);
-    fixture.say(HELLO, startMs, 100);
-    fixture.say(write(1, { type: 'leaseGrant', id: 1n, ttlMs: 10_000 }), startMs, 100);
+    fixture.receiveFromClient(HELLO, startMs, 100);
+    fixture.receiveFromClient(write(1, { type: 'leaseGrant', id: 1n, ttlMs: 10_000 }), startMs, 100);
     fixture.settle(startMs);
     if (losesPeer) fixture.loop.step({ type: 'peerDown', peer: N2, closed: true }, startMs);
     for (let elapsedMs = 0; elapsedMs < 100_000; elapsedMs += HEARTBEAT_MS) {
@@ -40,7 +40,7 @@ describe('while clients connect for 30 s, a lease of 10 s that is not renewed', 
       if (elapsedMs < 30_000 && elapsedMs % gapMs === 0) {
         const connection = 1_000 + elapsedMs;
         open(connection, now);
-        fixture.say({ ...HELLO, isReconnecting }, now, connection);
+        fixture.receiveFromClient({ ...HELLO, isReconnecting }, now, connection);
         if (isFlapping) fixture.loop.step({ type: 'clientClosed', connection }, now);
       }
       fixture.settle(now);

@@ -1,21 +1,21 @@
 import { expect, test } from 'vitest';
 import type { ClusterTimeReading } from '../../../../../src/raft/contract/types.ts';
-import { Fixture, heartbeat, N1, N2 } from '../loop-fixture.ts';
+import { LoopFixture, heartbeat, N1, N2 } from '../loop-fixture.ts';
 
 /** Returns a follower whose log ends with the no-op of term 2, whose leader has sent the cluster time `ms`. */
-function follower(ms: number): Fixture {
-  const fixture = new Fixture(['n1', 'n2', 'n3']);
+function follower(ms: number): LoopFixture {
+  const fixture = new LoopFixture(['n1', 'n2', 'n3']);
   const entries = [{ kind: 'noop', index: 1, term: 2, termId: 0 } as const];
-  fixture.hearRaft({ ...heartbeat(0, 2), entries, clusterTimeMs: ms }, 0);
+  fixture.receiveRaft({ ...heartbeat(0, 2), entries, clusterTimeMs: ms }, 0);
   return fixture;
 }
 
 /** Elects the node with a vote that carries `clusterTime`. Returns the cluster time in its first append. */
-function elect(fixture: Fixture, clusterTime: ClusterTimeReading | null): number | undefined {
+function elect(fixture: LoopFixture, clusterTime: ClusterTimeReading | null): number | undefined {
   const head = { from: N2, to: N1, term: fixture.loop.view.term + 1, granted: true };
   fixture.settle(2_000);
-  fixture.hearRaft({ type: 'preVoteResponse', ...head, ahead: null }, 2_000);
-  fixture.hearRaft({ type: 'voteResponse', ...head, clusterTime }, 2_000);
+  fixture.receiveRaft({ type: 'preVoteResponse', ...head, ahead: null }, 2_000);
+  fixture.receiveRaft({ type: 'voteResponse', ...head, clusterTime }, 2_000);
   return fixture.sent('raft').flatMap(({ message }) => (message.type === 'append' ? [message] : []))[0]
     ?.clusterTimeMs;
 }
@@ -29,13 +29,13 @@ test('a new leader continues from the highest cluster time that it or a voter ha
 test('a new leader ignores cluster time from any other term than that of its last entry', () => {
   expect(elect(follower(5_000), { term: 1, ms: 9_000 })).toBe(5_000);
   const fixture = follower(5_000);
-  fixture.hearRaft({ ...heartbeat(10, 3), clusterTimeMs: 9_000 }, 10);
+  fixture.receiveRaft({ ...heartbeat(10, 3), clusterTimeMs: 9_000 }, 10);
   expect(elect(fixture, null)).toBe(5_000);
 });
 
 test('a vote carries the cluster time that the voter has heard', () => {
   const fixture = follower(5_000);
   const last = { index: 1, term: 2 };
-  fixture.hearRaft({ type: 'vote', from: N2, to: N1, term: 3, lastLog: last, reason: 'transfer' }, 10);
+  fixture.receiveRaft({ type: 'vote', from: N2, to: N1, term: 3, lastLog: last, reason: 'transfer' }, 10);
   expect(fixture.sent('raft').at(-1)?.message).toMatchObject({ clusterTime: { term: 2, ms: 5_000 } });
 });

@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
 import type { LogWrite } from '../../../../../src/raft/contract/io.ts';
 import { decodeEnvelope } from '../../../../../src/wire/log/envelope.ts';
-import { DEFAULT_STEPS_PER_TURN, Fixture, HEARTBEAT_MS, increment, write } from '../loop-fixture.ts';
+import { DEFAULT_STEPS_PER_TURN, LoopFixture, HEARTBEAT_MS, increment, write } from '../loop-fixture.ts';
 
 /** Returns the stamp of the newest entry that was sent to the others. */
-function lastStamp(fixture: Fixture): number {
+function lastStamp(fixture: LoopFixture): number {
   const entries = fixture
     .sent('raft')
     .flatMap(({ message }) => (message.type === 'append' ? message.entries : []));
@@ -14,20 +14,20 @@ function lastStamp(fixture: Fixture): number {
 
 // Guarantees: LEASE-2
 test('while a leader hears from no quorum, cluster time advances by at most one election timeout', () => {
-  const fixture = new Fixture(['n1', 'n2', 'n3']);
-  fixture.lead(600);
+  const fixture = new LoopFixture(['n1', 'n2', 'n3']);
+  fixture.becomeLeader(600);
   // After several harmless heartbeat gaps, the leader continues for three election timeouts without a quorum.
   for (const now of [800, 1_000, 1_200]) fixture.acknowledge(1, now);
-  fixture.say(increment(1), 1_200);
+  fixture.receiveFromClient(increment(1), 1_200);
   fixture.settle(1_200);
   const before = lastStamp(fixture);
   for (let now = 1_200; now < 2_900; now += HEARTBEAT_MS) fixture.settle(now);
   expect(fixture.loop.view.isLeader).toBe(true);
-  fixture.say(increment(2), 2_900);
+  fixture.receiveFromClient(increment(2), 2_900);
   fixture.settle(2_900);
   expect(lastStamp(fixture) - before).toBe(600);
   fixture.acknowledge(3, 2_910);
-  fixture.say(increment(3), 2_930);
+  fixture.receiveFromClient(increment(3), 2_930);
   fixture.settle(2_930);
   expect(lastStamp(fixture) - before).toBeLessThanOrEqual(600 + 30);
   expect(lastStamp(fixture) - before).toBeGreaterThanOrEqual(600 + 20);
@@ -41,20 +41,20 @@ describe.each([
 
   /** Returns when the lease expires. Writes complete when `isSyncDue` is true, and a busy client writes all the time. */
   function expiresAfterMs(isSyncDue: (elapsedMs: number) => boolean, load: 'busy' | 'idle'): number {
-    const fixture = new Fixture(voters, { stepsPerTurn: DEFAULT_STEPS_PER_TURN });
+    const fixture = new LoopFixture(voters, { stepsPerTurn: DEFAULT_STEPS_PER_TURN });
     const acknowledge = (now: number): void => {
       if (voters.length > 1) fixture.acknowledge(fixture.lastSent, now);
     };
-    if (voters.length > 1) fixture.lead(START_MS);
+    if (voters.length > 1) fixture.becomeLeader(START_MS);
     fixture.settle(START_MS);
-    fixture.say(write(1, { type: 'leaseGrant', id: 1n, ttlMs: 10_000 }), START_MS);
+    fixture.receiveFromClient(write(1, { type: 'leaseGrant', id: 1n, ttlMs: 10_000 }), START_MS);
     fixture.settle(START_MS);
     acknowledge(START_MS);
     fixture.settle(START_MS);
     const pending: LogWrite[] = [];
     for (let elapsedMs = HEARTBEAT_MS; elapsedMs < 100_000; elapsedMs += HEARTBEAT_MS) {
       const now = START_MS + elapsedMs;
-      if (load === 'busy') fixture.say(increment(elapsedMs, 60_000), now);
+      if (load === 'busy') fixture.receiveFromClient(increment(elapsedMs, 60_000), now);
       const done = isSyncDue(elapsedMs) ? pending.shift() : undefined;
       if (done !== undefined) fixture.loop.step({ type: 'persisted', through: done.seq }, now);
       fixture.loop.turn(now);

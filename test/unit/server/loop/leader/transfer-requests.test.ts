@@ -1,28 +1,28 @@
 import { describe, expect, test } from 'vitest';
 import { asMemberId } from '../../../../../src/wire/names/member-id.ts';
-import { Fixture, HEARTBEAT_MS, increment, N1, N2 } from '../loop-fixture.ts';
+import { LoopFixture, HEARTBEAT_MS, increment, N1, N2 } from '../loop-fixture.ts';
 import type { TransferOutcome } from '../../../../../src/server/runtime/contract/loop-types.ts';
 
 const N3 = asMemberId('n3');
 
 /** n1 is the leader, n2 has all entries, and n3 has never answered. */
-function leader(): Fixture {
-  const fixture = new Fixture(['n1', 'n2', 'n3']);
-  fixture.lead(600);
+function leader(): LoopFixture {
+  const fixture = new LoopFixture(['n1', 'n2', 'n3']);
+  fixture.becomeLeader(600);
   fixture.loop.step({ type: 'peerUp', peer: N3, client: '' }, 600);
   fixture.settle(600);
   return fixture;
 }
 
 /** Requests a transfer, and returns its results so far. */
-function ask(fixture: Fixture, to: string | null, now: number): readonly TransferOutcome[] {
+function ask(fixture: LoopFixture, to: string | null, now: number): readonly TransferOutcome[] {
   const told: TransferOutcome[] = [];
   fixture.loop.step({ type: 'transfer', to, respond: (outcome) => told.push(outcome) }, now);
   fixture.settle(now);
   return told;
 }
 
-function follow(fixture: Fixture, from: typeof N2, now: number): void {
+function follow(fixture: LoopFixture, from: typeof N2, now: number): void {
   const at = {
     prevLog: { index: 1, term: 1 },
     entries: [],
@@ -32,10 +32,10 @@ function follow(fixture: Fixture, from: typeof N2, now: number): void {
     clusterTimeMs: 0,
     quorumWriteLatencyMs: 0,
   };
-  fixture.hearRaft({ type: 'append', from, to: N1, term: 2, ...at }, now);
+  fixture.receiveRaft({ type: 'append', from, to: N1, term: 2, ...at }, now);
 }
 
-function rejection(fixture: Fixture, to: string | null, now: number): string | undefined {
+function rejection(fixture: LoopFixture, to: string | null, now: number): string | undefined {
   const [outcome] = ask(fixture, to, now);
   return outcome?.ok === false ? outcome.reason : undefined;
 }
@@ -71,7 +71,7 @@ describe('a leader that is asked to transfer its leadership', () => {
     const fixture = leader();
     const told = ask(fixture, 'n2', 610);
     const vote = { type: 'vote', from: N2, to: N1, term: 2, lastLog: { index: 1, term: 1 } } as const;
-    fixture.hearRaft({ ...vote, reason: 'transfer' }, 620);
+    fixture.receiveRaft({ ...vote, reason: 'transfer' }, 620);
     fixture.settle(1_300);
     expect([told, fixture.loop.view.leader]).toEqual([[], null]);
     follow(fixture, N2, 1_400);
@@ -96,20 +96,20 @@ describe('a transfer is rejected, and writes continue,', () => {
 
   test('while the successor is low on disk space or memory', () => {
     const fixture = leader();
-    fixture.hear({ type: 'space', of: 'disk', isLow: true }, 610, N3);
+    fixture.receiveFromPeer({ type: 'space', of: 'disk', isLow: true }, 610, N3);
     expect(rejection(fixture, 'n3', 610)).toBe('n3 is low on disk space or memory');
   });
 
   test('while the successor lags too far behind, but not because of the normal delay under load', () => {
     const fixture = leader();
     for (let id = 1; id <= 1_001; id += 1) {
-      fixture.say(increment(id), 610);
+      fixture.receiveFromClient(increment(id), 610);
       fixture.settle(610);
       if (id % 500 === 0 || id === 1_001) fixture.acknowledge(1 + id, 610);
     }
     expect(rejection(fixture, 'n3', 610)).toBe('n3 is 1002 entries behind');
     const other = leader();
-    other.say(increment(1), 610);
+    other.receiveFromClient(increment(1), 610);
     other.settle(610);
     other.acknowledge(2, 610);
     expect(ask(other, 'n3', 610)).toEqual([]);
@@ -118,7 +118,7 @@ describe('a transfer is rejected, and writes continue,', () => {
 
   test('while no eligible transfer target, with a reason for each node', () => {
     const fixture = leader();
-    fixture.hear({ type: 'space', of: 'disk', isLow: true }, 610, N3);
+    fixture.receiveFromPeer({ type: 'space', of: 'disk', isLow: true }, 610, N3);
     fixture.loop.step({ type: 'peerDown', peer: N2, closed: true }, 610);
     expect(rejection(fixture, null, 610)).toBe(
       'no eligible transfer target: n2 is not reachable from n1, n3 is low on disk space or memory',
@@ -126,12 +126,12 @@ describe('a transfer is rejected, and writes continue,', () => {
   });
 
   test('if there is no other node, or if this node is not the leader', () => {
-    const alone = new Fixture(['n1']);
+    const alone = new LoopFixture(['n1']);
     alone.settle(600);
     expect(rejection(alone, null, 610)).toBe('n1 is the only voter');
-    const follower = new Fixture(['n1', 'n2', 'n3']);
+    const follower = new LoopFixture(['n1', 'n2', 'n3']);
     expect(rejection(follower, null, 5)).toBe('there is no leader');
-    follower.follow(10);
+    follower.becomeFollower(10);
     expect(rejection(follower, 'n1', 20)).toBe('n1 is not the leader; the leader is n2');
   });
 });

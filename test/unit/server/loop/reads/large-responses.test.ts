@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import type { Operation } from '../../../../../src/kv/contract/operation-and-query-types.ts';
 import { MemoryBlocks } from '../../../../../src/sim/disk/index.ts';
 import { bytes, put } from '../../../kv/store.ts';
-import { Fixture, write } from '../loop-fixture.ts';
+import { LoopFixture, write } from '../loop-fixture.ts';
 
 /** An entry pauses after it has read and returned two of these. */
 const VALUE = 'v'.repeat(1 << 20);
@@ -30,19 +30,20 @@ test.each<{ what: string; telling: (key: string) => Operation }>([
     const spill = { budgetBytes: 0, cold: new MemoryBlocks() };
     const memory = { keySeed: 0, blockBytes: 4_096, spill };
     // With the default budget, the leader would spread these writes over several entries.
-    const fixture = new Fixture(['n1', 'n2', 'n3'], {
+    const fixture = new LoopFixture(['n1', 'n2', 'n3'], {
       memory,
       maxProposedBytes: 2 * KEYS * VALUE.length,
       maxUncommittedBytes: 64 << 20,
     });
-    fixture.lead(600);
+    fixture.becomeLeader(600);
     for (let key = 0; key < KEYS; key += 1) {
-      fixture.say(write(1 + key, put(`key ${key}`, VALUE)), 610);
+      fixture.receiveFromClient(write(1 + key, put(`key ${key}`, VALUE)), 610);
       fixture.settle(610);
       fixture.acknowledge(fixture.lastSent, 610);
     }
     fixture.toClient.length = 0;
-    for (let key = 0; key < KEYS; key += 1) fixture.say(write(101 + key, telling(`key ${key}`)), 620);
+    for (let key = 0; key < KEYS; key += 1)
+      fixture.receiveFromClient(write(101 + key, telling(`key ${key}`)), 620);
     fixture.settle(620);
     fixture.acknowledge(fixture.lastSent, 621);
     for (let turn = 1; turn <= 2 * KEYS; turn += 1) {

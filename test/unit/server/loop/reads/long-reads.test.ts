@@ -15,8 +15,8 @@ import type { ClientMessage } from '../../../../../src/wire/messages/client-prot
 import { encodeOperation } from '../../../../../src/wire/operations/operation-codec.ts';
 import { newScheduler, stepBudgets } from '../../../../support/scheduler.ts';
 import { ALL, bytes, put, SCAN } from '../../../kv/store.ts';
-import { Fixture, heartbeat, HEARTBEAT_MS, STEPS_PER_TURN } from '../loop-fixture.ts';
-import { from } from '../sender.ts';
+import { LoopFixture, heartbeat, HEARTBEAT_MS, STEPS_PER_TURN } from '../loop-fixture.ts';
+import { originOf } from '../sender.ts';
 import { WorkMeter, MIN_STEP_US } from '../../../../../src/kv/cost/meter.ts';
 
 const TURNS = 5;
@@ -53,18 +53,18 @@ function* stepsOf(meter: WorkMeter, steps: number): Generator<unknown, QueryResu
 }
 
 /** Returns a leader with these keys. Clients 1 and 2 have not received anything yet. */
-function fixtureWithKeys(): Fixture {
-  const fixture = new Fixture(['n1', 'n2', 'n3']);
+function fixtureWithKeys(): LoopFixture {
+  const fixture = new LoopFixture(['n1', 'n2', 'n3']);
   fixture.connect(2);
-  fixture.lead(600);
-  for (let id = 1; id <= KEYS; id += 1) fixture.say(write(id, `key ${id}`), 610);
+  fixture.becomeLeader(600);
+  for (let id = 1; id <= KEYS; id += 1) fixture.receiveFromClient(write(id, `key ${id}`), 610);
   fixture.settle(610);
   fixture.acknowledge(2, 611);
   fixture.toClient.length = 0;
   return fixture;
 }
 
-function answeredIds(fixture: Fixture): readonly number[] {
+function answeredIds(fixture: LoopFixture): readonly number[] {
   return fixture.responses().map((response) => ('id' in response ? response.id : 0));
 }
 
@@ -78,14 +78,14 @@ test.each<{ what: string; query: Query; result: object }>([
   },
 ])('a read that $what many keys does not delay heartbeats or other reads', ({ query, result }) => {
   const fixture = fixtureWithKeys();
-  fixture.say(read(101, query), 620);
+  fixture.receiveFromClient(read(101, query), 620);
   let now = 620;
   fixture.loop.turn(now);
   for (let turn = 1; turn < TURNS; turn += 1) {
     expect(answeredIds(fixture)).not.toContain(101);
     fixture.toPeer.length = 0;
     now += HEARTBEAT_MS;
-    fixture.say(read(200 + turn, count), now);
+    fixture.receiveFromClient(read(200 + turn, count), now);
     expect(answeredIds(fixture)).toContain(200 + turn);
     expect(fixture.loop.turn(now)).toBe(now);
     expect(fixture.sent('raft')).not.toEqual([]);
@@ -96,9 +96,9 @@ test.each<{ what: string; query: Query; result: object }>([
 
 test('a write during a large read takes effect after it, and before the next large read', () => {
   const fixture = fixtureWithKeys();
-  fixture.say(read(101, compareAll), 620);
-  fixture.say(read(102, compareAll), 620);
-  fixture.say(write(103, 'another key'), 620);
+  fixture.receiveFromClient(read(101, compareAll), 620);
+  fixture.receiveFromClient(read(102, compareAll), 620);
+  fixture.receiveFromClient(write(103, 'another key'), 620);
   fixture.settle(620);
   fixture.acknowledge(3, 621);
   expect(answeredIds(fixture)).toEqual([]);
@@ -112,23 +112,23 @@ test('a write during a large read takes effect after it, and before the next lar
 
 test('a client with repeated large reads has to wait, and does not delay others', () => {
   const fixture = fixtureWithKeys();
-  for (const id of [101, 102, 103]) fixture.say(read(id, compareAll), 620);
-  fixture.say(read(201, compareAll), 620, 2);
+  for (const id of [101, 102, 103]) fixture.receiveFromClient(read(id, compareAll), 620);
+  fixture.receiveFromClient(read(201, compareAll), 620, 2);
   for (let now = 620; answeredIds(fixture).length < 4 && now < 700; now += 1) fixture.settle(now);
   expect(answeredIds(fixture)).toEqual([101, 201, 102, 103]);
 });
 
 test('small reads do not wait for large ones', () => {
   const fixture = fixtureWithKeys();
-  fixture.say(read(101, compareAll), 620);
+  fixture.receiveFromClient(read(101, compareAll), 620);
   fixture.loop.turn(620);
-  fixture.say(read(201, { ...compareAll, when: [] }), 621, 2);
+  fixture.receiveFromClient(read(201, { ...compareAll, when: [] }), 621, 2);
   expect(fixture.responses()).toMatchObject([{ id: 201, result: { results: [{ count: KEYS }] } }]);
 });
 
 test('a read whose client has given up is stopped', () => {
   const fixture = fixtureWithKeys();
-  fixture.say(read(101, compareAll, 10), 620);
+  fixture.receiveFromClient(read(101, compareAll, 10), 620);
   fixture.loop.turn(620);
   expect(fixture.loop.turn(621)).toBe(621);
   expect(fixture.loop.turn(630)).toBeGreaterThan(630);
@@ -150,7 +150,7 @@ test('a long read restarts and lets writes pass when the writes that wait for it
     scheduler.beginTurn(now);
     reads.runWithinBudget(now, { isBehind: waitingBytes > 0, waitingBytes });
   };
-  ask(toReadRequest(from(1), read(101, compareAll), 0));
+  ask(toReadRequest(originOf(1), read(101, compareAll), 0));
   turn(0, 0);
   turn(10, 16 << 20);
   expect(reads.blocksApply).toBe(true);
@@ -165,9 +165,9 @@ test('a long read restarts and lets writes pass when the writes that wait for it
 test('a write that has waited four seconds for a long read is applied, and the read restarts after it', () => {
   const fixture = fixtureWithKeys();
   const manyTimes = { ...compareAll, when: Array.from({ length: 10 }, () => compareAll.when).flat() };
-  fixture.say(read(101, manyTimes, 60_000), 620);
+  fixture.receiveFromClient(read(101, manyTimes, 60_000), 620);
   fixture.loop.turn(620);
-  fixture.say(write(102, 'another key'), 620);
+  fixture.receiveFromClient(write(102, 'another key'), 620);
   fixture.settle(620);
   fixture.acknowledge(3, 621);
   expect(answeredIds(fixture)).toEqual([]);
@@ -188,7 +188,7 @@ test('a read does not restart because of a write that has just arrived, however 
     begun += 1;
     reads.submit({ request, work: stepsOf(meter, KEYS), respond: () => (told += 1) });
   };
-  ask(toReadRequest(from(1), read(101, compareAll), 0));
+  ask(toReadRequest(originOf(1), read(101, compareAll), 0));
   for (let turn = 0; turn < TURNS; turn += 1) {
     expect({ told, begun }).toEqual({ told: 0, begun: turn === 0 ? 1 : 2 });
     scheduler.beginTurn(2_000 * turn);
@@ -199,10 +199,13 @@ test('a read does not restart because of a write that has just arrived, however 
 
 test('the first entry of a new leader, which is empty, waits for at most one of several large reads', () => {
   const fixture = fixtureWithKeys();
-  for (let id = 101; id <= 110; id += 1) fixture.say(read(id, compareAll), 620);
+  for (let id = 101; id <= 110; id += 1) fixture.receiveFromClient(read(id, compareAll), 620);
   fixture.loop.turn(620);
   const entries = [{ kind: 'noop', index: 3, term: 2, termId: 0 }] as const;
-  fixture.hearRaft({ ...heartbeat(621, 2), prevLog: { index: 2, term: 1 }, entries, leaderCommit: 3 }, 621);
+  fixture.receiveRaft(
+    { ...heartbeat(621, 2), prevLog: { index: 2, term: 1 }, entries, leaderCommit: 3 },
+    621,
+  );
   for (let now = 622; fixture.machine.appliedIndex < 3 && now < 800; now += 1) fixture.settle(now);
   expect(answeredIds(fixture)).toEqual([101]);
 });
@@ -217,7 +220,7 @@ test('with many queued small reads, each is checked for cancellation only a few 
   const ask = (request: ReadRequest): void =>
     reads.submit({ request, work: stepsOf(meter, 2), respond: () => (told += 1) && 0 });
   for (let client = 1; client <= CLIENTS; client += 1) {
-    const request = toReadRequest(from(client), read(1, compareAll), 0);
+    const request = toReadRequest(originOf(client), read(1, compareAll), 0);
     const settled = { get: () => (looks += 1) === 0 };
     ask(Object.defineProperty(request, 'settled', settled));
   }

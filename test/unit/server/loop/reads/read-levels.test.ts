@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { ClientMessage, RequestedReadLevel } from '../../../../../src/wire/messages/client-protocol.ts';
-import { Fixture, get, HEARTBEAT_MS, increment, N2 } from '../loop-fixture.ts';
+import { LoopFixture, get, HEARTBEAT_MS, increment, N2 } from '../loop-fixture.ts';
 
 const VOTERS = ['n1', 'n2', 'n3'];
 
@@ -14,12 +14,12 @@ function bounded(id: number, maxStalenessMs: number): ClientMessage {
 }
 
 /** A follower that sent a read index request at 10 and got its response at 40. */
-function informed(index = 0): Fixture {
-  const fixture = new Fixture(VOTERS);
-  fixture.follow(10);
-  fixture.say(bounded(1, 100), 10);
+function informed(index = 0): LoopFixture {
+  const fixture = new LoopFixture(VOTERS);
+  fixture.becomeFollower(10);
+  fixture.receiveFromClient(bounded(1, 100), 10);
   fixture.settle(10);
-  fixture.hear({ type: 'readIndexResponse', batch: 1, index }, 40);
+  fixture.receiveFromPeer({ type: 'readIndexResponse', batch: 1, index }, 40);
   fixture.settle(40);
   return fixture;
 }
@@ -29,7 +29,7 @@ describe('a read with bounded staleness on a follower', () => {
   it('reports an age measured from when the read index request was sent, not from its response', () => {
     const fixture = informed();
     expect(fixture.responses()).toMatchObject([{ type: 'readResponse', id: 1, level: 'bounded', ageMs: 31 }]);
-    fixture.say(bounded(2, 100), 59);
+    fixture.receiveFromClient(bounded(2, 100), 59);
     expect(fixture.responses().at(-1)).toMatchObject({ id: 2, ageMs: 50 });
     fixture.settle(59);
     expect(fixture.sent('readIndex')).toHaveLength(1);
@@ -48,36 +48,36 @@ describe('a read with bounded staleness on a follower', () => {
       clusterTimeMs: 0,
       quorumWriteLatencyMs: 0,
     };
-    fixture.hearRaft({ type: 'append', from: N2, to: fixture.loop.view.self, term: 1, ...at }, 50);
+    fixture.receiveRaft({ type: 'append', from: N2, to: fixture.loop.view.self, term: 1, ...at }, 50);
     expect(fixture.responses()).toMatchObject([{ type: 'readResponse', id: 1, ageMs: 41 }]);
   });
 
   it('reuses the read index of a linearizable read, and requests a new one after half of its bound', () => {
-    const fixture = new Fixture(VOTERS);
-    fixture.follow(10);
-    fixture.say(get(1), 10);
+    const fixture = new LoopFixture(VOTERS);
+    fixture.becomeFollower(10);
+    fixture.receiveFromClient(get(1), 10);
     fixture.settle(10);
-    fixture.hear({ type: 'readIndexResponse', batch: 1, index: 0 }, 11);
+    fixture.receiveFromPeer({ type: 'readIndexResponse', batch: 1, index: 0 }, 11);
     fixture.settle(11);
-    fixture.say(bounded(2, 100), 50);
+    fixture.receiveFromClient(bounded(2, 100), 50);
     fixture.settle(50);
     expect(fixture.sent('readIndex')).toHaveLength(1);
-    fixture.say(bounded(3, 100), 70);
+    fixture.receiveFromClient(bounded(3, 100), 70);
     fixture.settle(70);
     expect(fixture.responses()).toMatchObject([{ id: 1 }, { id: 2, ageMs: 41 }, { id: 3, ageMs: 61 }]);
     expect(fixture.sent('readIndex')).toHaveLength(2);
     // Without reads, no more requests are sent.
-    fixture.hear({ type: 'readIndexResponse', batch: 2, index: 0 }, 71);
-    for (let now = 100; now < 300; now += HEARTBEAT_MS) fixture.follow(now);
+    fixture.receiveFromPeer({ type: 'readIndexResponse', batch: 2, index: 0 }, 71);
+    for (let now = 100; now < 300; now += HEARTBEAT_MS) fixture.becomeFollower(now);
     expect(fixture.sent('readIndex')).toHaveLength(2);
   });
 
   // Guarantees: READ-2, PARTITION-4
   it('is rejected immediately, with the age, if its bound has passed and the leader is unresponsive', () => {
     const fixture = informed();
-    fixture.say(bounded(2, 300), 309);
+    fixture.receiveFromClient(bounded(2, 300), 309);
     expect(fixture.responses().at(-1)).toMatchObject({ id: 2, type: 'readResponse', ageMs: 300 });
-    fixture.say(bounded(3, 300), 310);
+    fixture.receiveFromClient(bounded(3, 300), 310);
     fixture.settle(310);
     expect(fixture.responses().at(-1)).toMatchObject({ id: 3, code: 'TOO_STALE', details: { ageMs: 301 } });
   });
@@ -86,7 +86,7 @@ describe('a read with bounded staleness on a follower', () => {
     for (const boundMs of [1, 20, 50, 60, 80, 99, 150]) {
       const fixture = informed();
       const from = Math.max(41, 10 + boundMs);
-      fixture.say(bounded(2, boundMs), from);
+      fixture.receiveFromClient(bounded(2, boundMs), from);
       let now = from;
       for (let wakeAt = fixture.settle(now); fixture.responses().length < 2; wakeAt = fixture.settle(now))
         now = wakeAt;
@@ -96,21 +96,21 @@ describe('a read with bounded staleness on a follower', () => {
   });
 
   it('is not rejected after a process pause before the follower has read the messages of the leader', () => {
-    const fixture = new Fixture(VOTERS);
-    fixture.follow(10);
-    fixture.say(bounded(1, 1_000), 10);
+    const fixture = new LoopFixture(VOTERS);
+    fixture.becomeFollower(10);
+    fixture.receiveFromClient(bounded(1, 1_000), 10);
     const late = fixture.settle(10) + 90;
     fixture.loop.step({ type: 'paused', forMs: 90 }, late);
     expect(fixture.settle(late)).toBe(late);
-    fixture.hear({ type: 'readIndexResponse', batch: 1, index: 0 }, late);
+    fixture.receiveFromPeer({ type: 'readIndexResponse', batch: 1, index: 0 }, late);
     fixture.settle(late);
     expect(fixture.responses()).toMatchObject([{ type: 'readResponse', id: 1, ageMs: late - 10 + 1 }]);
   });
 
   it('is rejected with TOO_STALE and no age if the link to the leader breaks before the first read index arrives', () => {
-    const fixture = new Fixture(VOTERS);
-    fixture.follow(10);
-    fixture.say(bounded(1, 1_000), 10);
+    const fixture = new LoopFixture(VOTERS);
+    fixture.becomeFollower(10);
+    fixture.receiveFromClient(bounded(1, 1_000), 10);
     fixture.settle(10);
     fixture.loop.step({ type: 'peerDown', peer: N2, closed: true }, 20);
     fixture.settle(20);
@@ -123,12 +123,12 @@ describe('a read with bounded staleness on a follower', () => {
 it.each<RequestedReadLevel>(['linearizable', 'local', { maxStalenessMs: 1_000 }])(
   'a read of level %j waits until the node has reached its minRevision',
   (level) => {
-    const fixture = new Fixture(['n1']);
+    const fixture = new LoopFixture(['n1']);
     fixture.settle(600);
-    fixture.say(read(1, level, 2), 601);
+    fixture.receiveFromClient(read(1, level, 2), 601);
     fixture.settle(601);
     expect(fixture.responses()).toEqual([]);
-    fixture.say(increment(2), 602);
+    fixture.receiveFromClient(increment(2), 602);
     fixture.settle(602);
     expect(fixture.responses().find(({ type }) => type === 'readResponse')).toMatchObject({
       id: 1,

@@ -3,7 +3,7 @@ import { ResponseThrottle } from '../../../../../src/server/loop/reads/response-
 import { toReadRequest, type ReadRequest } from '../../../../../src/server/loop/requests/request-table.ts';
 import { NEVER_FULL } from '../../../../support/client-memory.ts';
 import { newScheduler } from '../../../../support/scheduler.ts';
-import { from } from '../sender.ts';
+import { originOf } from '../sender.ts';
 
 const MIB = 1024 * 1024;
 const QUERY = { type: 'get', keys: [] } as const;
@@ -17,7 +17,7 @@ class RoomFixture {
   readonly answered: string[] = [];
   readonly requests = new Map<string, ReadRequest>();
 
-  ask(connection: number, id: number, sender = from(connection)): void {
+  ask(connection: number, id: number, sender = originOf(connection)): void {
     const message = {
       type: 'read',
       id,
@@ -91,11 +91,11 @@ describe('a principal with many requests', () => {
   it('gets no responses while its connection is congested, and then gets those that it has not cancelled', () => {
     const fixture = new RoomFixture();
     for (let id = 1; id <= 4; id += 1) fixture.ask(1, id);
-    fixture.room.setSlow(from(1), true);
+    fixture.room.setSlow(originOf(1), true);
     expect([fixture.scheduler.hasWork, fixture.turn()]).toEqual([false, []]);
     const givenUp = fixture.requests.get('1/2');
     if (givenUp !== undefined) givenUp.settled = true;
-    fixture.room.setSlow(from(1), false);
+    fixture.room.setSlow(originOf(1), false);
     expect([fixture.scheduler.hasWork, fixture.turn(), fixture.turn()]).toEqual([true, ['1/3'], ['1/4']]);
   });
 });

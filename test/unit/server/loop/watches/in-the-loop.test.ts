@@ -4,7 +4,7 @@ import type { ClientMessage, ServerMessage } from '../../../../../src/wire/messa
 import { encodeOperation } from '../../../../../src/wire/operations/operation-codec.ts';
 import { decodeWatchEvents } from '../../../../../src/wire/messages/watch-events.ts';
 import { ALL, compact, put, remove } from '../../../kv/store.ts';
-import { Fixture, increment } from '../loop-fixture.ts';
+import { LoopFixture, increment } from '../loop-fixture.ts';
 
 const watch: ClientMessage = {
   type: 'watch',
@@ -17,17 +17,17 @@ const watch: ClientMessage = {
   creditBytes: 1_000,
 };
 
-function toldTo(id: number, fixture: Fixture): ServerMessage[] {
+function toldTo(id: number, fixture: LoopFixture): ServerMessage[] {
   return fixture.toClient.filter((message) =>
     message.type === 'events' ? message.ids.includes(id) : 'id' in message && message.id === id,
   );
 }
 
 it('a node sends a write to its watches in the turn in which it is applied', () => {
-  const fixture = new Fixture(['n1']);
+  const fixture = new LoopFixture(['n1']);
   fixture.settle(600);
-  fixture.say(watch, 600);
-  fixture.say(increment(1), 600);
+  fixture.receiveFromClient(watch, 600);
+  fixture.receiveFromClient(increment(1), 600);
   fixture.settle(600);
   expect(toldTo(9, fixture)).toMatchObject([
     { type: 'progress', revision: 1 },
@@ -42,13 +42,14 @@ function write(id: number, operation: Operation): ClientMessage {
 }
 
 /** Runs the steps one after the other, with all work that results from them. */
-function settled(fixture: Fixture, now: number, ...operations: readonly Operation[]): void {
-  for (const [at, operation] of operations.entries()) fixture.say(write(at + 1, operation), now);
+function settled(fixture: LoopFixture, now: number, ...operations: readonly Operation[]): void {
+  for (const [at, operation] of operations.entries())
+    fixture.receiveFromClient(write(at + 1, operation), now);
   while (fixture.settle(now) <= now);
 }
 
 it('a watch gets all events of a large deletion even if a compaction follows before they are sent', () => {
-  const fixture = new Fixture(['n1']);
+  const fixture = new LoopFixture(['n1']);
   fixture.settle(600);
   const puts = Array.from({ length: 4_000 }, (_, at) => put(`key ${at}`, ''));
   for (let at = 0; at < puts.length; at += 500) settled(fixture, 600, ...puts.slice(at, at + 500));
@@ -56,8 +57,8 @@ it('a watch gets all events of a large deletion even if a compaction follows bef
   settled(fixture, 600, compact(next));
   for (let now = 601; now < 610; now += 1) fixture.settle(now);
   expect(fixture.machine.history.eventCount).toBe(0);
-  fixture.say({ ...watch, id: 1_000, from: next, creditBytes: 1 << 20 }, 610);
-  fixture.say(write(1, remove(ALL)), 610);
+  fixture.receiveFromClient({ ...watch, id: 1_000, from: next, creditBytes: 1 << 20 }, 610);
+  fixture.receiveFromClient(write(1, remove(ALL)), 610);
   fixture.settle(610);
   expect(fixture.machine.isUnfinished).toBe(true);
   settled(fixture, 610, compact(next + 1));
@@ -71,20 +72,20 @@ it('a watch gets all events of a large deletion even if a compaction follows bef
 
 // Guarantees: PARTITION-5
 it('a node that stays without a leader cancels its watches with NO_QUORUM on its own timer', () => {
-  const fixture = new Fixture(['n1', 'n2', 'n3']);
-  fixture.follow(10);
-  fixture.say(watch, 10);
+  const fixture = new LoopFixture(['n1', 'n2', 'n3']);
+  fixture.becomeFollower(10);
+  fixture.receiveFromClient(watch, 10);
   let now = 10;
   while (toldTo(9, fixture).length < 2 && now < 5_000) now = Math.max(now + 1, fixture.settle(now));
   expect(toldTo(9, fixture)).toMatchObject([{ type: 'progress' }, { type: 'failed', code: 'NO_QUORUM' }]);
-  fixture.say(watch, now);
+  fixture.receiveFromClient(watch, now);
   expect(toldTo(9, fixture)).toHaveLength(3);
 });
 
 it('a request that reuses the id of an open watch closes the connection', () => {
-  const fixture = new Fixture(['n1']);
+  const fixture = new LoopFixture(['n1']);
   fixture.settle(600);
-  fixture.say(watch, 600);
-  fixture.say(increment(9), 600);
+  fixture.receiveFromClient(watch, 600);
+  fixture.receiveFromClient(increment(9), 600);
   expect(fixture.closed).toEqual([1]);
 });

@@ -33,7 +33,7 @@ function txn(...steps: readonly Operation[]): Operation {
 /** Returns the number of events of the last revision, and checks that it was completed. */
 function eventsOf(fixture: WatchFixture, id: number): number {
   const last = fixture.store.machine.revision;
-  const heard = fixture.heard(id).filter((words) => words.startsWith(`${last}:`));
+  const heard = fixture.takeMessages(id).filter((words) => words.startsWith(`${last}:`));
   expect(heard.map((words) => words.endsWith('…'))).toEqual(heard.map((_, at) => at < heard.length - 1));
   return heard.join().match(/delete/gu)?.length ?? 0;
 }
@@ -60,7 +60,7 @@ test('a message contains about one page, however long the deleted keys are', () 
   fixture.watch(1, { from: fixture.store.machine.revision + 1 });
   fixture.run(remove(ALL));
   fixture.settle();
-  const sizes = fixture.told.map(({ message }) => (message.type === 'events' ? message.events.length : 0));
+  const sizes = fixture.sent.map(({ message }) => (message.type === 'events' ? message.events.length : 0));
   expect(Math.max(...sizes)).toBeLessThan(1.1 * DEFAULT_LIMITS.maxPageBytes);
   expect(eventsOf(fixture, 1)).toBe(2_000);
 });
@@ -101,15 +101,16 @@ test('a large revision is read in parts, once for all watches that are up to dat
   const from = fixture.store.machine.revision + 1;
   for (const id of [1, 2, 3, 4, 5]) fixture.watch(id, { from, range: one(`kkk1000${id}`) });
   fixture.watch(6, { from, range: one('z'), progressMs: 1 });
-  fixture.told.length = 0;
+  fixture.sent.length = 0;
   fixture.now = 1;
   fixture.run(remove(ALL), put('z', ''));
-  expect(fixture.told).toEqual([]);
+  expect(fixture.sent).toEqual([]);
   fixture.watch(7, { from: from + 1 });
   expect(fixture.settle()).toBe(1);
-  for (const id of [1, 2, 3, 4, 5]) expect(fixture.heard(id)).toEqual([`${from}: delete kkk1000${id}`]);
-  expect(fixture.heard(6)).toEqual([`${from + 1}: put z=`]);
-  expect(fixture.heard(7)).toEqual([`through ${from}`, `${from + 1}: put z=`]);
+  for (const id of [1, 2, 3, 4, 5])
+    expect(fixture.takeMessages(id)).toEqual([`${from}: delete kkk1000${id}`]);
+  expect(fixture.takeMessages(6)).toEqual([`${from + 1}: put z=`]);
+  expect(fixture.takeMessages(7)).toEqual([`through ${from}`, `${from + 1}: put z=`]);
 });
 
 test('many watches of single keys all get their events from a large deletion within a few turns', () => {
@@ -117,10 +118,10 @@ test('many watches of single keys all get their events from a large deletion wit
   const from = fixture.store.machine.revision + 1;
   const ids = Array.from({ length: 2 * MAX_SYNCED_CHANGES }, (_, at) => at + 1);
   for (const id of ids) fixture.watch(id, { from, range: one(`kkk${10_000 + id}`) }, id);
-  fixture.told.length = 0;
+  fixture.sent.length = 0;
   fixture.run(remove(ALL));
   expect(fixture.settle()).toBeLessThan(10);
-  expect(fixture.told.map(({ id }) => id)).toEqual(ids);
+  expect(fixture.sent.map(({ id }) => id)).toEqual(ids);
 });
 
 test('a watch is canceled if the rest of a large revision is removed from history before it was sent', () => {
@@ -132,7 +133,10 @@ test('a watch is canceled if the rest of a large revision is removed from histor
   fixture.store.run(compact(from + 1));
   fixture.store.machine.cleanUp(MANY + 5_000);
   fixture.settle();
-  expect(fixture.heard(1)).toEqual([`through ${from - 1}`, `COMPACTED {"compactRevision":${from + 1}}`]);
+  expect(fixture.takeMessages(1)).toEqual([
+    `through ${from - 1}`,
+    `COMPACTED {"compactRevision":${from + 1}}`,
+  ]);
 });
 
 test('the last message of a large revision is marked as such, whatever else the revision contains', () => {
@@ -146,10 +150,10 @@ test('the last message of a large revision is marked as such, whatever else the 
   fixture.watch(1, { from, filter: 'puts' });
   fixture.watch(2, { from, filter: 'deletes' });
   fixture.settle();
-  const [, second, ...heardOfPuts] = fixture.heard(1);
+  const [, second, ...heardOfPuts] = fixture.takeMessages(1);
   expect(second).toBe(`${from + 1}: put b=, put z=`);
   expect(heardOfPuts.map((words) => words.endsWith('…'))).toEqual([true, true, false]);
-  const [, first, ...heardOfDeletes] = fixture.heard(2);
+  const [, first, ...heardOfDeletes] = fixture.takeMessages(2);
   expect(first).toBe(`${from}: delete a`);
   expect(heardOfDeletes.map((words) => words.endsWith('…'))).toEqual([true, true, false, false]);
   expect(heardOfDeletes.at(-1)).toBe(`${from + 2}: delete b`);

@@ -18,14 +18,14 @@ function crowd(): WatchFixture {
   }
   // Each watch begins in the history and becomes a follower here.
   fixture.settle();
-  fixture.told.length = 0;
+  fixture.sent.length = 0;
   return fixture;
 }
 
 /** Returns the events of each watch, with the number of watches that got them. */
 function heardByAll(fixture: WatchFixture): ReadonlyMap<string, number> {
   const heard = new Map<string, string>();
-  for (const { connection, id, message } of fixture.told) {
+  for (const { connection, id, message } of fixture.sent) {
     const name = `${connection}/${id}`;
     heard.set(name, `${heard.get(name) ?? ''} ${'revision' in message ? message.revision : message.code}`);
   }
@@ -37,13 +37,17 @@ function heardByAll(fixture: WatchFixture): ReadonlyMap<string, number> {
 test('a change of a key with ten thousand watches is sent over several turns, in which other writes continue', () => {
   const fixture = crowd();
   fixture.run(put('k', '1'));
-  const first = fixture.told.length;
+  const first = fixture.sent.length;
   expect(first).toBeLessThan((CONNECTIONS * WATCHES) / 2);
   fixture.run(put('k', '2'));
   fixture.run(put('l', '3'));
   expect(fixture.settle()).toBeGreaterThan(3);
   expect(heardByAll(fixture)).toEqual(new Map([[' 2 3 4', CONNECTIONS * WATCHES]]));
-  expect(fixture.heard(WATCHES, CONNECTIONS)).toEqual(['2: put k=1', '3: put k=2 was 1', '4: put l=3']);
+  expect(fixture.takeMessages(WATCHES, CONNECTIONS)).toEqual([
+    '2: put k=1',
+    '3: put k=2 was 1',
+    '4: put l=3',
+  ]);
 });
 
 test('each watch gets all changes of a revision together', () => {
@@ -52,7 +56,7 @@ test('each watch gets all changes of a revision together', () => {
   fixture.run({ type: 'txn', when: [], do: steps, otherwise: [] });
   fixture.settle();
   expect(heardByAll(fixture)).toEqual(new Map([[' 2', CONNECTIONS * WATCHES]]));
-  expect(fixture.heard(1)).toEqual(['2: put l=1, put k=2']);
+  expect(fixture.takeMessages(1)).toEqual(['2: put l=1, put k=2']);
 });
 
 test('watches that cannot be served as fast as changes are written do not hold back the removal of history', () => {

@@ -14,9 +14,9 @@ import { TimerQueue } from '../../../../../src/server/scheduling/timer-queue.ts'
 import { DEFAULT_LIMITS } from '../../../../../src/wire/node-defaults.ts';
 
 type WatchMessage = Extract<ClientMessage, { type: 'watch' }>;
-type Told = Extract<ServerMessage, { type: 'events' | 'progress' | 'failed' }>;
+type WatchResponse = Extract<ServerMessage, { type: 'events' | 'progress' | 'failed' }>;
 
-const PLENTY = 1 << 30;
+const AMPLE_CREDIT_BYTES = 1 << 30;
 
 /** Real watches on a real state machine. The test provides the log, the clients and the clock. */
 export class WatchFixture {
@@ -25,7 +25,7 @@ export class WatchFixture {
   readonly #scheduler: Scheduler;
   readonly #timers = new TimerQueue();
   /** One element for each watch that a message was sent to. */
-  readonly told: { readonly connection: number; readonly id: number; readonly message: Told }[] = [];
+  readonly sent: { readonly connection: number; readonly id: number; readonly message: WatchResponse }[] = [];
   now = 0;
 
   constructor(limits: Partial<NodeLimits> = {}, budgets: SchedulerOptions['budgets'] = {}) {
@@ -34,7 +34,7 @@ export class WatchFixture {
       scheduler: this.#scheduler,
       clients: {
         memory: NEVER_FULL,
-        send: (connection: number, message: ServerMessage) => this.#heard(connection, message),
+        send: (connection: number, message: ServerMessage) => this.#record(connection, message),
         close: () => {},
       },
     };
@@ -48,12 +48,12 @@ export class WatchFixture {
     });
   }
 
-  #heard(connection: number, message: ServerMessage): void {
+  #record(connection: number, message: ServerMessage): void {
     if (message.type !== 'events' && message.type !== 'progress' && message.type !== 'failed') {
-      throw new Error(`a watch is not told ${message.type}`);
+      throw new Error(`unexpected message for a watch: ${message.type}`);
     }
     const ids = message.type === 'events' ? message.ids : [message.id];
-    for (const id of ids) this.told.push({ connection, id, message });
+    for (const id of ids) this.sent.push({ connection, id, message });
   }
 
   watch(
@@ -68,7 +68,7 @@ export class WatchFixture {
       filter: 'all',
       previous: false,
       progressMs: 0,
-      creditBytes: PLENTY,
+      creditBytes: AMPLE_CREDIT_BYTES,
     } as const;
     this.watches.open(
       { connection, principal: `address:${connection}` },
@@ -106,10 +106,10 @@ export class WatchFixture {
    * Returns and removes the events of a watch since the last call: `5: put a=1, delete b`, with `…` if more of the
    * revision follows.
    */
-  heard(id: number, connection = 1): string[] {
-    const own = this.told.filter((each) => each.connection === connection && each.id === id);
-    for (const each of own) this.told.splice(this.told.indexOf(each), 1);
-    return own.map(({ message }) => inWords(message));
+  takeMessages(id: number, connection = 1): string[] {
+    const own = this.sent.filter((each) => each.connection === connection && each.id === id);
+    for (const each of own) this.sent.splice(this.sent.indexOf(each), 1);
+    return own.map(({ message }) => describeResponse(message));
   }
 }
 
@@ -121,7 +121,7 @@ export function serveWatches(scheduler: Scheduler, timers: TimerQueue, watches: 
   if (scheduler.runStateTasks()) watches.resetSendBudget();
 }
 
-export function inWords(message: Told): string {
+export function describeResponse(message: WatchResponse): string {
   if (message.type === 'progress') return `through ${message.revision}`;
   if (message.type === 'failed') return `${message.code} ${JSON.stringify(message.details)}`;
   const decoded = decodeWatchEvents(message.events, { maxFrameBytes: 1 << 26 });

@@ -12,11 +12,11 @@ describe('a watch', () => {
     const fixture = new WatchFixture();
     fixture.run(put('a', '1'), put('b', '2'));
     fixture.watch(1, { from: 3 });
-    expect(fixture.heard(1)).toEqual(['through 2']);
+    expect(fixture.takeMessages(1)).toEqual(['through 2']);
     fixture.settle();
-    expect(fixture.heard(1)).toEqual(['3: put b=2']);
+    expect(fixture.takeMessages(1)).toEqual(['3: put b=2']);
     fixture.run(put('a', '3'), remove(one('b')));
-    expect(fixture.heard(1)).toEqual(['4: put a=3', '5: delete b']);
+    expect(fixture.takeMessages(1)).toEqual(['4: put a=3', '5: delete b']);
   });
 
   it('shares a message with watches of its connection that get the same events, but uses its own credit', () => {
@@ -24,11 +24,11 @@ describe('a watch', () => {
     for (const id of [1, 2, 3]) fixture.watch(id, { from: 2, creditBytes: id === 2 ? 1 : 1_000 });
     fixture.watch(4, { from: 2 }, 2);
     fixture.settle();
-    fixture.told.length = 0;
+    fixture.sent.length = 0;
     fixture.run(put('a', '1'), put('b', '2'));
-    expect(new Set(fixture.told.map(({ message }) => message)).size).toBe(4);
-    expect(fixture.heard(1)).toEqual(['2: put a=1', '3: put b=2']);
-    expect(fixture.heard(2)).toEqual(['2: put a=1']);
+    expect(new Set(fixture.sent.map(({ message }) => message)).size).toBe(4);
+    expect(fixture.takeMessages(1)).toEqual(['2: put a=1', '3: put b=2']);
+    expect(fixture.takeMessages(2)).toEqual(['2: put a=1']);
   });
 
   it('gets all changes of a revision together and in order, and none outside its range', () => {
@@ -37,8 +37,8 @@ describe('a watch', () => {
     fixture.watch(2, { range: one('c') });
     fixture.run(txn(put('c', '1'), put('a', '2'), put('b', '3')));
     fixture.run(put('a', '4'));
-    expect(fixture.heard(1)).toEqual(['through 0', '2: put c=1, put b=3']);
-    expect(fixture.heard(2)).toEqual(['through 0', '2: put c=1']);
+    expect(fixture.takeMessages(1)).toEqual(['through 0', '2: put c=1, put b=3']);
+    expect(fixture.takeMessages(2)).toEqual(['through 0', '2: put c=1']);
   });
 
   it('that begins in the future gets no earlier changes', () => {
@@ -47,9 +47,9 @@ describe('a watch', () => {
     fixture.run(put('a', '1'), put('a', '2'));
     fixture.now = 1_000;
     fixture.turn();
-    expect(fixture.heard(1)).toEqual(['through 3', 'through 3']);
+    expect(fixture.takeMessages(1)).toEqual(['through 3', 'through 3']);
     fixture.run(put('a', '3'));
-    expect(fixture.heard(1)).toEqual(['4: put a=3']);
+    expect(fixture.takeMessages(1)).toEqual(['4: put a=3']);
   });
 
   it('gets only puts or only deletions if it requested that', () => {
@@ -59,8 +59,8 @@ describe('a watch', () => {
     fixture.watch(2, { filter: 'deletes' });
     fixture.settle();
     fixture.run(txn(put('a', '2')), remove(one('a')));
-    expect(fixture.heard(1)).toEqual(['through 0', '2: put a=1', '4: put a=2']);
-    expect(fixture.heard(2)).toEqual(['through 0', '3: delete a', '5: delete a']);
+    expect(fixture.takeMessages(1)).toEqual(['through 0', '2: put a=1', '4: put a=2']);
+    expect(fixture.takeMessages(2)).toEqual(['through 0', '3: delete a', '5: delete a']);
   });
 
   it('gets previous records if it requested that, for history and for new changes', () => {
@@ -70,9 +70,9 @@ describe('a watch', () => {
     fixture.watch(1, { previous: true });
     fixture.settle();
     const first = ['2: put a=1', '3: put a=2 was 1', '4: delete a was 2', '5: put a=3'];
-    expect(fixture.heard(1)).toEqual(['through 0', ...first]);
+    expect(fixture.takeMessages(1)).toEqual(['through 0', ...first]);
     fixture.run(put('a', '4'), remove(one('a')));
-    expect(fixture.heard(1)).toEqual(['6: put a=4 was 3', '7: delete a was 4']);
+    expect(fixture.takeMessages(1)).toEqual(['6: put a=4 was 3', '7: delete a was 4']);
   });
 
   it('gets nothing more after it was cancelled, and its id can be used again', () => {
@@ -80,7 +80,7 @@ describe('a watch', () => {
     fixture.watch(1);
     expect(fixture.watches.cancel(1, 1)).toBe(true);
     fixture.run(put('a', '1'));
-    expect(fixture.heard(1)).toEqual(['through 0']);
+    expect(fixture.takeMessages(1)).toEqual(['through 0']);
     expect([fixture.watches.count, fixture.watches.has(1, 1), fixture.watches.cancel(1, 1)]).toEqual([
       0,
       false,
@@ -98,15 +98,15 @@ describe('the flow control credit of a watch', () => {
     // Now the watches have received everything, and become followers.
     fixture.settle();
     fixture.run(put('a', '1'), put('a', '2'), put('b', '3'));
-    expect(fixture.heard(1)).toEqual(['through 0', '2: put a=1']);
-    expect(fixture.heard(2)).toHaveLength(4);
+    expect(fixture.takeMessages(1)).toEqual(['through 0', '2: put a=1']);
+    expect(fixture.takeMessages(2)).toHaveLength(4);
     fixture.run(put('a', '4'));
     expect(fixture.wakeAt).toBe(Number.POSITIVE_INFINITY);
     fixture.watches.credit(1, 1, 1_000);
     fixture.settle();
-    expect(fixture.heard(1)).toEqual(['3: put a=2', '4: put b=3', '5: put a=4']);
+    expect(fixture.takeMessages(1)).toEqual(['3: put a=2', '4: put b=3', '5: put a=4']);
     fixture.run(put('a', '5'));
-    expect(fixture.heard(1)).toEqual(['6: put a=5']);
+    expect(fixture.takeMessages(1)).toEqual(['6: put a=5']);
   });
 
   it('can run out within a revision that takes several messages', () => {
@@ -115,13 +115,13 @@ describe('the flow control credit of a watch', () => {
     fixture.watch(1, { creditBytes: 1 });
     fixture.run(txn(put('a', large), put('b', large), put('c', large), put('d', '1'), put('e', large)));
     fixture.run(put('a', '2'));
-    expect(fixture.heard(1)).toEqual(['through 0', '2: put a=xxxxxxxxxx, put b=xxxxxxxxxx …']);
+    expect(fixture.takeMessages(1)).toEqual(['through 0', '2: put a=xxxxxxxxxx, put b=xxxxxxxxxx …']);
     fixture.watches.credit(1, 1, 400_300);
     fixture.settle();
-    expect(fixture.heard(1)).toEqual(['2: put c=xxxxxxxxxx, put d=1, put e=xxxxxxxxxx']);
+    expect(fixture.takeMessages(1)).toEqual(['2: put c=xxxxxxxxxx, put d=1, put e=xxxxxxxxxx']);
     fixture.watches.credit(1, 1, 500_000);
     fixture.settle();
-    expect(fixture.heard(1)).toEqual(['3: put a=2']);
+    expect(fixture.takeMessages(1)).toEqual(['3: put a=2']);
   });
 });
 
@@ -132,15 +132,15 @@ describe('a progress notification that a client requests', () => {
     fixture.watch(1, { creditBytes: 1 });
     fixture.watches.requestProgress(1, 1);
     fixture.settle();
-    expect(fixture.heard(1)).toEqual(['through 0', '2: put a=1']);
+    expect(fixture.takeMessages(1)).toEqual(['through 0', '2: put a=1']);
     expect(fixture.wakeAt).toBe(Number.POSITIVE_INFINITY);
     fixture.watches.credit(1, 1, 1_000);
     fixture.settle();
-    expect(fixture.heard(1)).toEqual(['3: put a=2', 'through 3']);
+    expect(fixture.takeMessages(1)).toEqual(['3: put a=2', 'through 3']);
     fixture.watches.requestProgress(1, 1);
     fixture.turn();
     fixture.turn();
-    expect(fixture.heard(1)).toEqual(['through 3']);
+    expect(fixture.takeMessages(1)).toEqual(['through 3']);
   });
 });
 
@@ -149,13 +149,13 @@ describe('a change for many watches', () => {
     const fixture = new WatchFixture();
     for (let id = 1; id <= 40; id += 1) fixture.watch(id, {}, id);
     fixture.settle();
-    fixture.told.length = 0;
+    fixture.sent.length = 0;
     fixture.run(put('a', 'x'.repeat(1_000_000)), put('b', '1'));
-    const first = fixture.told.filter(({ message }) => message.type === 'events').length;
+    const first = fixture.sent.filter(({ message }) => message.type === 'events').length;
     expect(first).toBeLessThan(20);
     fixture.settle();
     for (let id = 1; id <= 40; id += 1)
-      expect(fixture.heard(id, id)).toEqual(['2: put a=xxxxxxxxxx', '3: put b=1']);
+      expect(fixture.takeMessages(id, id)).toEqual(['2: put a=xxxxxxxxxx', '3: put b=1']);
   });
 });
 
@@ -171,11 +171,11 @@ describe('a periodic progress notification', () => {
     fixture.run(put('a', '2'));
     fixture.now = 1_000;
     fixture.turn();
-    expect(fixture.heard(1)).toEqual(['through 0', '3: put a=2']);
+    expect(fixture.takeMessages(1)).toEqual(['through 0', '3: put a=2']);
     fixture.now = 1_900;
     fixture.turn();
-    expect(fixture.heard(1)).toEqual(['through 3']);
-    expect(fixture.heard(2)).toEqual(['through 0']);
+    expect(fixture.takeMessages(1)).toEqual(['through 3']);
+    expect(fixture.takeMessages(2)).toEqual(['through 0']);
   });
 });
 
@@ -184,12 +184,12 @@ describe('a periodic progress notification for very many watches', () => {
     const fixture = new WatchFixture();
     for (let id = 1; id <= 2_500; id += 1) fixture.watch(id, { progressMs: 1_000 }, id);
     fixture.settle();
-    fixture.told.length = 0;
+    fixture.sent.length = 0;
     fixture.now = 1_000;
     fixture.turn();
-    expect([fixture.told.length, fixture.wakeAt <= fixture.now]).toEqual([1_000, true]);
+    expect([fixture.sent.length, fixture.wakeAt <= fixture.now]).toEqual([1_000, true]);
     fixture.settle();
-    expect([fixture.told.length, fixture.wakeAt]).toEqual([2_500, 2_000]);
+    expect([fixture.sent.length, fixture.wakeAt]).toEqual([2_500, 2_000]);
   });
 });
 
@@ -201,16 +201,16 @@ describe('a periodic progress notification for a watch without credit', () => {
     fixture.run(put('a', '1'));
     fixture.now = 1_500;
     fixture.settle();
-    expect(fixture.heard(1)).toEqual(['through 0', '2: put a=1']);
+    expect(fixture.takeMessages(1)).toEqual(['through 0', '2: put a=1']);
     expect(fixture.wakeAt).toBe(Number.POSITIVE_INFINITY);
     fixture.watches.credit(1, 1, 1_000);
     fixture.settle();
-    expect(fixture.heard(1)).toEqual(['through 2']);
+    expect(fixture.takeMessages(1)).toEqual(['through 2']);
     expect(fixture.wakeAt).toBe(2_500);
     fixture.watches.cancel(1, 1);
     fixture.now = 2_500;
     fixture.settle();
-    expect(fixture.heard(1)).toEqual([]);
+    expect(fixture.takeMessages(1)).toEqual([]);
   });
 });
 
@@ -222,8 +222,8 @@ describe('after history is compacted, a node', () => {
     fixture.watch(1, { from: 2 });
     fixture.watch(2, { from: 3, previous: true });
     fixture.settle();
-    expect(fixture.heard(1)).toEqual(['COMPACTED {"compactRevision":3}']);
-    expect(fixture.heard(2)).toEqual(['through 2', '3: delete a was 1', '4: put b=2']);
+    expect(fixture.takeMessages(1)).toEqual(['COMPACTED {"compactRevision":3}']);
+    expect(fixture.takeMessages(2)).toEqual(['through 2', '3: delete a was 1', '4: put b=2']);
     expect(fixture.watches.count).toBe(1);
   });
 
@@ -236,8 +236,8 @@ describe('after history is compacted, a node', () => {
     fixture.store.machine.cleanUp(100);
     fixture.watches.credit(1, 1, 1_000);
     fixture.settle();
-    expect(fixture.heard(1)).toEqual(['through 0', '2: put a=1', 'COMPACTED {"compactRevision":4}']);
-    expect(fixture.heard(2)).toHaveLength(4);
+    expect(fixture.takeMessages(1)).toEqual(['through 0', '2: put a=1', 'COMPACTED {"compactRevision":4}']);
+    expect(fixture.takeMessages(2)).toHaveLength(4);
   });
 });
 
@@ -248,9 +248,9 @@ describe('a node', () => {
     fixture.watch(2);
     fixture.watch(1, {}, 2, 'no leader');
     fixture.watch(1, { range: { start: bytes(''), end: null } }, 3);
-    expect(fixture.heard(2)).toEqual(['OVERLOADED {"retryAfterMs":50}']);
-    expect(fixture.heard(1, 2)).toEqual(['NO_QUORUM {}']);
-    expect(fixture.heard(1, 3)).toEqual(['INVALID_ARGUMENT {}']);
+    expect(fixture.takeMessages(2)).toEqual(['OVERLOADED {"retryAfterMs":50}']);
+    expect(fixture.takeMessages(1, 2)).toEqual(['NO_QUORUM {}']);
+    expect(fixture.takeMessages(1, 3)).toEqual(['INVALID_ARGUMENT {}']);
   });
 
   it('rejects a watch if its connection or the node has no room for the range, until another one ends', () => {
@@ -259,7 +259,7 @@ describe('a node', () => {
     const watch = (id: number, connection: number): string[] => {
       const range = { start: bytes(`a${connection}${id}`.padEnd(2_000)), end: bytes('b') };
       fixture.watch(id, { range }, connection);
-      return fixture.heard(id, connection);
+      return fixture.takeMessages(id, connection);
     };
     expect([watch(1, 1), watch(2, 1), watch(3, 1)]).toEqual([['through 0'], ['through 0'], rejected]);
     expect([watch(1, 2), watch(2, 2)]).toEqual([['through 0'], rejected]);
@@ -285,7 +285,7 @@ describe('a node', () => {
     fixture.watch(1);
     fixture.watch(1, { creditBytes: 0 }, 2);
     expect(fixture.watches.failSomeWatches('NO_QUORUM', 'no leader')).toBe(true);
-    expect([fixture.heard(1), fixture.heard(1, 2)]).toEqual([
+    expect([fixture.takeMessages(1), fixture.takeMessages(1, 2)]).toEqual([
       ['through 0', 'NO_QUORUM {}'],
       ['through 0', 'NO_QUORUM {}'],
     ]);
@@ -315,11 +315,11 @@ describe('a connection that reads too slowly', () => {
     fixture.watches.setSlow(1, true);
     fixture.run(put('a', '1'), put('a', '2'));
     fixture.settle();
-    expect(fixture.heard(1)).toEqual(['through 0']);
-    expect(fixture.heard(1, 2)).toHaveLength(3);
+    expect(fixture.takeMessages(1)).toEqual(['through 0']);
+    expect(fixture.takeMessages(1, 2)).toHaveLength(3);
     fixture.watches.setSlow(1, false);
     fixture.settle();
-    expect(fixture.heard(1)).toEqual(['2: put a=1', '3: put a=2']);
+    expect(fixture.takeMessages(1)).toEqual(['2: put a=1', '3: put a=2']);
   });
 });
 
@@ -329,13 +329,16 @@ describe('ten thousand watches', () => {
     fixture.store.run(...Array.from({ length: 5_000 }, (_, key) => put(`k${key % 100}`, 'x'.repeat(1_000))));
     fixture.watch(1, {}, 2);
     for (let key = 1; key <= 10_000; key += 1) fixture.watch(key, { range: one(`w${key}`), from: 5_002 });
-    fixture.told.length = 0;
+    fixture.sent.length = 0;
     fixture.run(put('w7', '1'), put('w9999', '2'));
-    expect([fixture.heard(7), fixture.heard(9_999)]).toEqual([['5002: put w7=1'], ['5003: put w9999=2']]);
+    expect([fixture.takeMessages(7), fixture.takeMessages(9_999)]).toEqual([
+      ['5002: put w7=1'],
+      ['5003: put w9999=2'],
+    ]);
     // It gets a part of the missed events, and more in later turns.
-    expect(fixture.told.length).toBeGreaterThan(100);
-    expect(fixture.told.length).toBeLessThan(5_000);
+    expect(fixture.sent.length).toBeGreaterThan(100);
+    expect(fixture.sent.length).toBeLessThan(5_000);
     expect(fixture.settle()).toBeGreaterThan(1);
-    expect(fixture.told.filter(({ connection }) => connection === 2)).toHaveLength(5_002);
+    expect(fixture.sent.filter(({ connection }) => connection === 2)).toHaveLength(5_002);
   });
 });

@@ -3,10 +3,10 @@ import { asMemberId } from '../../../../../src/wire/names/member-id.ts';
 import { AppendedWrites } from '../../../../../src/server/loop/writes/appended-writes.ts';
 import type { ReadRequest, WriteRequest } from '../../../../../src/server/loop/requests/request-table.ts';
 import { RequestQueue } from '../../../../../src/server/loop/requests/request-queue.ts';
-import { from } from '../sender.ts';
+import { originOf } from '../sender.ts';
 
 function write(id: number): WriteRequest {
-  const head = { ...from(1), credential: '', id, receivedAt: 0, deadline: 1_000, settled: false };
+  const head = { ...originOf(1), credential: '', id, receivedAt: 0, deadline: 1_000, settled: false };
   return {
     kind: 'write',
     ...head,
@@ -19,7 +19,7 @@ function write(id: number): WriteRequest {
 }
 
 function read(id: number): ReadRequest {
-  const head = { ...from(1), credential: '', id, receivedAt: 0, deadline: 1_000, settled: false };
+  const head = { ...originOf(1), credential: '', id, receivedAt: 0, deadline: 1_000, settled: false };
   return {
     kind: 'read',
     ...head,

@@ -8,7 +8,7 @@ import type {
 import { asMemberId } from '../../../../../src/wire/names/member-id.ts';
 import type { ClientMessage } from '../../../../../src/wire/messages/client-protocol.ts';
 import { ALL, between, one, put, remove, SCAN } from '../../../kv/store.ts';
-import { Fixture, HEARTBEAT_MS, increment, N2, STEPS_PER_TURN, write } from '../loop-fixture.ts';
+import { LoopFixture, HEARTBEAT_MS, increment, N2, STEPS_PER_TURN, write } from '../loop-fixture.ts';
 
 const TURNS = 5;
 const KEYS = TURNS * STEPS_PER_TURN;
@@ -26,10 +26,10 @@ function count(id: number): ClientMessage {
 }
 
 /** Returns a leader that has the keys, at index 2. */
-function fixtureWithKeys(): Fixture {
-  const fixture = new Fixture(['n1', 'n2', 'n3']);
-  fixture.lead(600);
-  for (let id = 1; id <= KEYS; id += 1) fixture.say(write(id, put(`key ${id}`, 'value')), 610);
+function fixtureWithKeys(): LoopFixture {
+  const fixture = new LoopFixture(['n1', 'n2', 'n3']);
+  fixture.becomeLeader(600);
+  for (let id = 1; id <= KEYS; id += 1) fixture.receiveFromClient(write(id, put(`key ${id}`, 'value')), 610);
   fixture.settle(610);
   fixture.acknowledge(2, 611);
   return fixture;
@@ -37,11 +37,11 @@ function fixtureWithKeys(): Fixture {
 
 test('a deletion of many keys does not delay heartbeats, and is never partially visible', () => {
   const fixture = fixtureWithKeys();
-  fixture.say(write(101, remove(ALL)), 620);
+  fixture.receiveFromClient(write(101, remove(ALL)), 620);
   fixture.settle(620);
   fixture.acknowledge(3, 621);
   expect(fixture.responses().at(-1)).toMatchObject({ id: 101, response: { deleted: KEYS } });
-  fixture.say(count(102), 622);
+  fixture.receiveFromClient(count(102), 622);
   let now = 622;
   for (let turns = 1; turns < TURNS; turns += 1) {
     fixture.toPeer.length = 0;
@@ -57,8 +57,8 @@ test('a deletion of many keys does not delay heartbeats, and is never partially 
 
 test('a deletion of many keys does not delay heartbeats when another write arrives at the same moment', () => {
   const fixture = fixtureWithKeys();
-  fixture.say(write(101, remove(ALL)), 620);
-  fixture.say(write(102, put('another key', 'value')), 620);
+  fixture.receiveFromClient(write(101, remove(ALL)), 620);
+  fixture.receiveFromClient(write(102, put('another key', 'value')), 620);
   fixture.settle(620);
   fixture.acknowledge(4, 621);
   expect(fixture.machine.isUnfinished).toBe(true);
@@ -70,9 +70,9 @@ test('a deletion of many keys does not delay heartbeats when another write arriv
 test('a renewal of many leases uses up the work limit of a turn, so later requests wait for the next turn', () => {
   const fixture = fixtureWithKeys();
   const ids = Array.from({ length: 2 * STEPS_PER_TURN }, (_, id) => BigInt(id + 1));
-  fixture.say(write(101, { type: 'leaseRenew', ids }), 620);
+  fixture.receiveFromClient(write(101, { type: 'leaseRenew', ids }), 620);
   fixture.settle(620);
-  fixture.say(increment(102), 621);
+  fixture.receiveFromClient(increment(102), 621);
   fixture.settle(621);
   fixture.acknowledge(4, 622);
   expect(fixture.responses().at(-1)).toMatchObject({ id: 101 });
@@ -83,12 +83,12 @@ test('a renewal of many leases uses up the work limit of a turn, so later reques
 test('on full disks, an increment does not force a running deletion of many keys to finish in one turn', () => {
   const fixture = fixtureWithKeys();
   for (const peer of [N2, asMemberId('n3')])
-    fixture.hear({ type: 'space', of: 'disk', isLow: true }, 611, peer);
+    fixture.receiveFromPeer({ type: 'space', of: 'disk', isLow: true }, 611, peer);
   fixture.settle(611);
-  fixture.say(write(101, remove(ALL)), 620);
+  fixture.receiveFromClient(write(101, remove(ALL)), 620);
   fixture.settle(620);
   fixture.acknowledge(3, 621);
-  fixture.say(increment(102), 622);
+  fixture.receiveFromClient(increment(102), 622);
   expect(fixture.machine.isUnfinished).toBe(true);
 });
 
@@ -96,9 +96,9 @@ test('a write that waits behind a large deletion is applied after a snapshot has
   const fixture = fixtureWithKeys();
   const pages = fixture.machine.capture().pages();
   pages.next();
-  fixture.say(write(101, remove(ALL)), 620);
+  fixture.receiveFromClient(write(101, remove(ALL)), 620);
   fixture.settle(620);
-  fixture.say(write(102, put('another key', 'value')), 621);
+  fixture.receiveFromClient(write(102, put('another key', 'value')), 621);
   fixture.settle(621);
   fixture.acknowledge(4, 622);
   expect(fixture.responses().at(-1)).toMatchObject({ id: 101 });
@@ -109,13 +109,13 @@ test('a write that waits behind a large deletion is applied after a snapshot has
 });
 
 /** Returns a leader with clients 1 and 2, and this number of keys for each prefix. */
-function filled(prefixes: readonly string[], keys: number): Fixture {
-  const fixture = new Fixture(['n1', 'n2', 'n3']);
+function filled(prefixes: readonly string[], keys: number): LoopFixture {
+  const fixture = new LoopFixture(['n1', 'n2', 'n3']);
   fixture.connect(2);
-  fixture.lead(600);
+  fixture.becomeLeader(600);
   for (let at = 0; at < keys; at += 1) {
     prefixes.forEach((prefix, place) =>
-      fixture.say(write(at * prefixes.length + place + 1, put(`${prefix}${at}`, 'value')), 610),
+      fixture.receiveFromClient(write(at * prefixes.length + place + 1, put(`${prefix}${at}`, 'value')), 610),
     );
   }
   fixture.settle(610);
@@ -132,7 +132,7 @@ const scan: TxnStep = { ...SCAN, range: ALL, countOnly: true };
 test('several large deletions that arrive together are applied in separate turns', () => {
   const prefixes = ['a', 'b', 'c', 'd'];
   const fixture = filled(prefixes, KEYS);
-  prefixes.forEach((prefix, at) => fixture.say(write(1_001 + at, under(prefix)), 620));
+  prefixes.forEach((prefix, at) => fixture.receiveFromClient(write(1_001 + at, under(prefix)), 620));
   fixture.settle(620);
   fixture.acknowledge(fixture.lastSent, 621);
   const answered = new Set([fixture.responses().length]);
@@ -168,7 +168,7 @@ test.each<{ what: string; last: TxnStep; keys: number; response: object }>([
   },
 ])('a transaction that $what does not delay heartbeats', ({ last, keys, response }) => {
   const fixture = filled(['a', 'b'], KEYS);
-  fixture.say(write(1_001, txn(under('a'), last)), 620);
+  fixture.receiveFromClient(write(1_001, txn(under('a'), last)), 620);
   fixture.settle(620);
   fixture.acknowledge(fixture.lastSent, 621);
   for (let turns = 1; turns < TURNS; turns += 1) {
@@ -202,7 +202,7 @@ test.each<{ what: string; operation: Operation; response: object }>([
   },
 ])('$what does not delay heartbeats', ({ operation, response }) => {
   const fixture = fixtureWithKeys();
-  fixture.say(write(101, operation), 620);
+  fixture.receiveFromClient(write(101, operation), 620);
   fixture.settle(620);
   fixture.acknowledge(3, 621);
   for (let turns = 1; turns < TURNS; turns += 1) {
@@ -234,12 +234,12 @@ test.each([
 ])('a client that repeatedly $what has to wait, and does not delay others', ({ operation }) => {
   const fixture = filled(['a', 'b', 'c'], 2 * KEYS);
   const answeredIds = () => fixture.responses().map((response) => ('id' in response ? response.id : 0));
-  fixture.say(write(1_001, operation('a')), 620);
+  fixture.receiveFromClient(write(1_001, operation('a')), 620);
   fixture.settle(620);
   fixture.acknowledge(fixture.lastSent, 621);
-  fixture.say(write(1_002, operation('b')), 622);
-  fixture.say(write(1_003, operation('c')), 622);
-  fixture.say(write(2_001, put('beside him', '')), 622, 2);
+  fixture.receiveFromClient(write(1_002, operation('b')), 622);
+  fixture.receiveFromClient(write(1_003, operation('c')), 622);
+  fixture.receiveFromClient(write(2_001, put('beside him', '')), 622, 2);
   for (let now = 623; answeredIds().length < 4 && now < 800; now += 1) {
     fixture.settle(now);
     fixture.acknowledge(fixture.lastSent, now);
@@ -248,11 +248,11 @@ test.each([
 });
 
 test('a node that lags far behind applies more per turn, so that it can catch up', () => {
-  const fixture = new Fixture(['n1', 'n2', 'n3']);
-  fixture.lead(600);
+  const fixture = new LoopFixture(['n1', 'n2', 'n3']);
+  fixture.becomeLeader(600);
   const entries = 8 * STEPS_PER_TURN;
   for (let id = 1; id <= entries; id += 1) {
-    fixture.say(write(id, put(`key ${id}`, 'value')), 610);
+    fixture.receiveFromClient(write(id, put(`key ${id}`, 'value')), 610);
     fixture.settle(610);
   }
   fixture.acknowledge(entries + 1, 611);

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { Operation } from '../../../../../src/kv/contract/operation-and-query-types.ts';
 import { encodeOperation } from '../../../../../src/wire/operations/operation-codec.ts';
-import { DEFAULT_STEPS_PER_TURN, Fixture, heartbeat } from '../loop-fixture.ts';
+import { DEFAULT_STEPS_PER_TURN, LoopFixture, heartbeat } from '../loop-fixture.ts';
 
 const LEASE = 1n;
 const OTHER_LEASE = 2n;
@@ -9,13 +9,13 @@ const [HOLDER, OTHER_HOLDER] = [1, 2];
 
 /** A leader with a fast disk and one fast follower. It has granted `LEASE`, and a long lease to another client. */
 class Leader {
-  readonly fixture = new Fixture(['n1', 'n2', 'n3'], { stepsPerTurn: DEFAULT_STEPS_PER_TURN });
+  readonly fixture = new LoopFixture(['n1', 'n2', 'n3'], { stepsPerTurn: DEFAULT_STEPS_PER_TURN });
   now = 600;
   #lastId = 0;
 
   constructor(ttlMs: number) {
     this.fixture.connect(OTHER_HOLDER);
-    this.fixture.lead(this.now);
+    this.fixture.becomeLeader(this.now);
     this.pass(1_000);
     this.latencyMs({ type: 'leaseGrant', id: OTHER_LEASE, ttlMs: 60_000 });
     this.latencyMs({ type: 'leaseGrant', id: LEASE, ttlMs });
@@ -39,7 +39,7 @@ class Leader {
     this.#lastId += 1;
     const write = { type: 'write', id: this.#lastId, timeoutMs, isUrgent, session: 0n, sequence: 0 } as const;
     const message = { ...write, operation: encodeOperation(operation) };
-    this.fixture.say(message, this.now, connection);
+    this.fixture.receiveFromClient(message, this.now, connection);
     this.#commit();
     return this.#lastId;
   }
@@ -113,7 +113,7 @@ describe('directly after a batch, a renewal', () => {
     const leader = afterBatch(10_000, 3_300);
     const request = { session: 0n, sequence: 0, principal: 'user:ci', credential: '' } as const;
     const requests = [{ ...request, operation: encodeOperation(renewal()) }];
-    leader.fixture.hear({ type: 'forward', batch: 1, requests, maxDelayMs: 120 }, leader.now);
+    leader.fixture.receiveFromPeer({ type: 'forward', batch: 1, requests, maxDelayMs: 120 }, leader.now);
     leader.pass(110);
     expect(leader.fixture.sent('forwarded')).toEqual([]);
     leader.pass(10);
@@ -150,7 +150,7 @@ describe('a held renewal', () => {
   test('is forwarded as soon as another node leads', () => {
     const leader = afterBatch(10_000, 3_300);
     leader.send(renewal());
-    leader.fixture.hearRaft(heartbeat(leader.now, 2), leader.now);
+    leader.fixture.receiveRaft(heartbeat(leader.now, 2), leader.now);
     leader.fixture.settle(leader.now);
     expect(leader.fixture.sent('forward')).toMatchObject([{ maxDelayMs: 500 }]);
   });

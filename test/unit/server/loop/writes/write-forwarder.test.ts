@@ -10,7 +10,7 @@ import { toWriteRequest, type WriteRequest } from '../../../../../src/server/loo
 import { encodeOperation } from '../../../../../src/wire/operations/operation-codec.ts';
 import type { PeerMessage } from '../../../../../src/wire/messages/peer-protocol.ts';
 import { put } from '../../../kv/store.ts';
-import { from } from '../sender.ts';
+import { originOf } from '../sender.ts';
 import { INITIAL_FEATURE_LEVEL } from '../../../../../src/wire/versions.ts';
 
 const MIB = 1024 * 1024;
@@ -33,7 +33,7 @@ class ForwardingFixture {
 
   write(id: number, operation: Uint8Array): WriteRequest {
     const head = { type: 'write', id, timeoutMs: 1_000, session: 0n, sequence: 0 } as const;
-    const request = toWriteRequest({ ...from(1), credential: '' }, { ...head, operation }, 0);
+    const request = toWriteRequest({ ...originOf(1), credential: '' }, { ...head, operation }, 0);
     this.forwarding.push(request);
     return request;
   }

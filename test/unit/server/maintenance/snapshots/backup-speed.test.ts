@@ -62,7 +62,7 @@ test('a halted node writes none of the chunks that were waiting for the disk', a
   const nodes = new SnapshotNodes();
   const node = nodes.node('n1');
   const sizes = slowDown(nodes, node);
-  node.isLow = true;
+  node.isLowOnDisk = true;
   node.write(20);
   await nodes.until(() => sizes.length === 2);
   await nodes.run(2);

@@ -8,7 +8,7 @@ import { instantDisk } from './snapshot-nodes.ts';
 const CASES = {
   'it makes': async (disk: MemoryDisk, hasBegun: () => boolean) => {
     const node = await SingleNode.leading(disk);
-    await node.writeMuch();
+    await node.writeUntilSnapshotDue();
     await node.until(hasBegun);
     return node;
   },
@@ -34,7 +34,7 @@ test.each(Object.entries(CASES))(
 
     let isClosed = false;
     const close = async (): Promise<void> => {
-      await node.life.close();
+      await node.lifecycle.close();
       isClosed = true;
     };
     const closing = close();

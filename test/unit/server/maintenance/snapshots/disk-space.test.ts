@@ -4,7 +4,7 @@ import {
   bytesOn,
   fillDisk,
   instantDisk,
-  leaderAndNewcomer,
+  leaderAndEmptyFollower,
   type SnapshotNode,
   SnapshotNodes,
 } from './snapshot-nodes.ts';
@@ -26,11 +26,11 @@ describe('a full disk', () => {
         return bytesLeft < (name.endsWith('.manifest') ? 100 : 0);
       });
       node.write(20);
-      await nodes.until(() => node.said.length > 0);
+      await nodes.until(() => node.warnings.length > 0);
       await nodes.run(10);
       expect(node.failures).toEqual([]);
       expect([...node.disk.files.keys()], 'what was written of it').toEqual([]);
-      expect(node.said.join()).toMatch(/not enough disk space .* next attempt in 5 s/u);
+      expect(node.warnings.join()).toMatch(/not enough disk space .* next attempt in 5 s/u);
 
       bytesLeft = Number.POSITIVE_INFINITY;
       await nodes.run(4_000);
@@ -44,19 +44,19 @@ describe('a full disk', () => {
   );
 
   test('aborts a fetch, removes its data, and the node asks again later', async () => {
-    const { nodes, away } = await leaderAndNewcomer();
+    const { nodes, follower } = await leaderAndEmptyFollower();
     let isFull = true;
-    fillDisk(away.disk, (name) => isFull && (away.disk.files.get(name)?.length ?? 0) > 100);
-    away.lacks('n1');
-    await nodes.until(() => away.said.length > 0);
+    fillDisk(follower.disk, (name) => isFull && (follower.disk.files.get(name)?.length ?? 0) > 100);
+    follower.requestSnapshotFrom('n1');
+    await nodes.until(() => follower.warnings.length > 0);
     await nodes.run(10);
-    expect([away.failures, [...away.disk.files.keys()]]).toEqual([[], []]);
+    expect([follower.failures, [...follower.disk.files.keys()]]).toEqual([[], []]);
     isFull = false;
-    for (let second = 0; away.installed.length === 0 && second < 10; second += 1) {
-      away.lacks('n1');
+    for (let second = 0; follower.installed.length === 0 && second < 10; second += 1) {
+      follower.requestSnapshotFrom('n1');
       await nodes.run(1_000);
     }
-    expect(away.installed).toHaveLength(1);
+    expect(follower.installed).toHaveLength(1);
   });
 });
 
@@ -65,13 +65,13 @@ test('a backup that is requested after a long period of low disk space gets its 
   const node = nodes.node('n1');
   node.write(20);
   await nodes.until(() => node.made.length === 1);
-  node.roomBytes = 0;
+  node.freeBytes = 0;
   node.write(1);
   for (let second = 0; second < 200; second += 1) {
     node.turn();
     await nodes.run(1_000);
   }
-  node.roomBytes = Number.POSITIVE_INFINITY;
+  node.freeBytes = Number.POSITIVE_INFINITY;
   const begunAt = nodes.clock.now();
   const saving = node.snapshots.take(node.machine.appliedIndex, 'node');
   node.turn();
@@ -89,9 +89,9 @@ describe('a snapshot that would use the disk reserve', () => {
     const files = new Set(node.disk.files.keys());
     const bytes = node.made[0]?.bytes ?? 0;
 
-    node.roomBytes = bytes - 1;
+    node.freeBytes = bytes - 1;
     node.write(1);
-    await nodes.until(() => node.said.length > 0);
+    await nodes.until(() => node.warnings.length > 0);
     await nodes.run(10);
     expect(new Set(node.disk.files.keys())).toEqual(files);
 
@@ -112,19 +112,19 @@ describe('a snapshot that would use the disk reserve', () => {
     for (let key = 0; key < 200; key += 1) node.data.run(put(`key ${key}`, 'v'.repeat(1_000)));
     node.write(20);
     await nodes.until(() => node.disk.files.size > 0);
-    node.roomBytes = 50_000;
-    await nodes.until(() => node.said.length + node.made.length > 0);
+    node.freeBytes = 50_000;
+    await nodes.until(() => node.warnings.length + node.made.length > 0);
     expect(node.made).toEqual([]);
-    expect(node.said[0]).toContain('not enough disk space');
+    expect(node.warnings[0]).toContain('not enough disk space');
   });
 
   test('is not fetched', async () => {
-    const { nodes, leader, away } = await leaderAndNewcomer();
-    away.roomBytes = (leader.made[0]?.bytes ?? 0) - 1;
-    away.lacks('n1');
-    await nodes.until(() => away.said.length > 0);
+    const { nodes, leader, follower } = await leaderAndEmptyFollower();
+    follower.freeBytes = (leader.made[0]?.bytes ?? 0) - 1;
+    follower.requestSnapshotFrom('n1');
+    await nodes.until(() => follower.warnings.length > 0);
     expect(nodes.count('partRequest', 'n2')).toBe(0);
-    expect(away.disk.files.size).toBe(0);
+    expect(follower.disk.files.size).toBe(0);
   });
 });
 
@@ -143,7 +143,7 @@ describe('a node that is low on disk space', () => {
   test('keeps only the newest snapshot and the log after it', async () => {
     const { nodes, node } = await withTwo();
     expect(node.compacted).toEqual([10]);
-    node.isLow = true;
+    node.isLowOnDisk = true;
     node.turn();
     await nodes.until(() => node.compacted.length === 2);
     await nodes.run(10);
@@ -160,9 +160,9 @@ describe('a node that is low on disk space', () => {
     const held = await node.snapshots.take(10, 'node');
     node.write(10);
     await nodes.until(() => node.made.length === 2);
-    node.isLow = true;
+    node.isLowOnDisk = true;
     node.turn();
-    await nodes.until(() => node.said.length > 0);
+    await nodes.until(() => node.warnings.length > 0);
     node.disk.fileEngine.readPart = () => expect.unreachable('it is whole');
     for (const count of [2, 1]) {
       node.turn();
@@ -170,7 +170,7 @@ describe('a node that is low on disk space', () => {
       expect([node.store.manifests.length, node.disk.files.size]).toEqual([count, 2 * count]);
       held.release();
     }
-    expect([node.compacted.at(-1), node.said.length]).toEqual([20, 1]);
+    expect([node.compacted.at(-1), node.warnings.length]).toEqual([20, 1]);
   });
 
   test('deletes the log before its only snapshot', async () => {
@@ -179,13 +179,13 @@ describe('a node that is low on disk space', () => {
     node.write(10);
     await nodes.until(() => node.made.length === 1);
     expect(node.compacted).toEqual([]);
-    node.isLow = true;
+    node.isLowOnDisk = true;
     for (let turns = 0; turns < 3; turns += 1) {
       node.turn();
       await nodes.run(10);
     }
     expect(node.compacted).toEqual([10]);
-    expect(node.said, 'once').toHaveLength(1);
+    expect(node.warnings, 'once').toHaveLength(1);
   });
 
   test('creates a snapshot after a large deletion, although the log is too short for one to be due', async () => {
@@ -193,7 +193,7 @@ describe('a node that is low on disk space', () => {
     const node = nodes.node('n1', instantDisk(), Number.POSITIVE_INFINITY);
     node.data.run(put('large', 'v'.repeat(2_000)));
     node.logBytes = 1024 * 1024 + 3_000;
-    node.isLow = true;
+    node.isLowOnDisk = true;
     node.turn();
     await nodes.run(1_000);
     expect([...node.disk.files.keys()], 'it would save nothing').toEqual([]);
@@ -212,8 +212,8 @@ describe('a node that is low on disk space', () => {
     const node = nodes.node('n1');
     node.data.run(put('large', 'v'.repeat(2_000)));
     node.logBytes = 1024 * 1024 + 3_000;
-    node.isLow = true;
-    node.roomBytes = 1_500;
+    node.isLowOnDisk = true;
+    node.freeBytes = 1_500;
     const seconds = async (count: number): Promise<void> => {
       for (let second = 0; second < count && node.made.length === 0; second += 1) {
         node.turn();
@@ -221,7 +221,7 @@ describe('a node that is low on disk space', () => {
       }
     };
     await seconds(600);
-    expect(node.said.at(-1)).toContain('next attempt in 300 s');
+    expect(node.warnings.at(-1)).toContain('next attempt in 300 s');
     node.data.run(remove(ALL));
     node.data.run(compact(node.machine.revision + 1));
     await seconds(5);
@@ -233,12 +233,12 @@ describe('a node that is low on disk space', () => {
     const node = nodes.node('n1', instantDisk(), Number.POSITIVE_INFINITY);
     for (let key = 0; key < 2_000; key += 1) node.data.run(put(`key ${key}`, 'value'));
     node.logBytes = 1024 * 1024 + 3_000;
-    node.isLow = true;
-    node.roomBytes = 50_000;
+    node.isLowOnDisk = true;
+    node.freeBytes = 50_000;
     node.data.run(compact(2));
     const begunAt = nodes.clock.now();
     node.turn();
-    await nodes.until(() => node.said.length > 0);
+    await nodes.until(() => node.warnings.length > 0);
     const measuredMs = nodes.clock.now() - begunAt;
     node.data.run(remove(ALL));
     node.data.run(compact(node.machine.revision + 1));
@@ -255,15 +255,15 @@ describe('a node that is low on disk space', () => {
     const { nodes, node } = await withTwo();
     const [older, newest] = node.made;
     node.disk.overwriteNow(`snapshots/${newest?.id}`, 9, Uint8Array.of(0xff));
-    node.isLow = true;
-    node.roomBytes = 0;
+    node.isLowOnDisk = true;
+    node.freeBytes = 0;
     node.turn();
-    await nodes.until(() => node.said.length > 0);
+    await nodes.until(() => node.warnings.length > 0);
     await nodes.run(10);
     expect(node.store.manifests).toEqual([older]);
     expect(node.compacted).toEqual([10]);
-    node.isLow = false;
-    node.roomBytes = Number.POSITIVE_INFINITY;
+    node.isLowOnDisk = false;
+    node.freeBytes = Number.POSITIVE_INFINITY;
     for (let second = 0; node.made.length === 2 && second < 10; second += 1) {
       node.turn();
       await nodes.run(1_000);
@@ -281,7 +281,7 @@ describe('a node that is low on disk space', () => {
     const diskBytes = bytesOn(node.disk) + corrupt.bytes / 2;
     node.store.markCorrupt(corrupt);
     for (let second = 0; node.made.length === 1 && second < 20; second += 1) {
-      node.roomBytes = diskBytes - bytesOn(node.disk);
+      node.freeBytes = diskBytes - bytesOn(node.disk);
       node.turn();
       await nodes.run(1_000);
     }

@@ -29,7 +29,7 @@ test.each<[string, (node: SnapshotNode) => unknown]>([
   async (_, plant) => {
     const nodes = new SnapshotNodes();
     const node = nodes.node('n1');
-    const pauses = () => node.said.flatMap((line) => /next attempt in (\d+) s/u.exec(line)?.[1] ?? []);
+    const pauses = () => node.warnings.flatMap((line) => /next attempt in (\d+) s/u.exec(line)?.[1] ?? []);
     plant(node);
     try {
       node.write(20);
@@ -56,12 +56,12 @@ test.each<[string, (node: SnapshotNode) => unknown]>([
 test('a snapshot that lacked space is retried without a pause when much more is free', async () => {
   const nodes = new SnapshotNodes();
   const node = nodes.node('n1');
-  node.roomBytes = 10;
+  node.freeBytes = 10;
   node.write(20);
-  await nodes.until(() => node.said.length > 0);
+  await nodes.until(() => node.warnings.length > 0);
   expect(node.snapshots.failure).toContain('not enough disk space');
   const freedAt = nodes.clock.now();
-  node.roomBytes = 2 * 1_024 * 1_024;
+  node.freeBytes = 2 * 1_024 * 1_024;
   node.turn();
   await nodes.until(() => node.made.length === 1);
   expect(nodes.clock.now() - freedAt).toBeLessThan(4_000);
@@ -75,8 +75,8 @@ test('the last snapshot is not deleted to free space after a read error, which m
   await nodes.until(() => node.made.length === 1);
   const files = [...node.disk.files.keys()];
   vi.spyOn(node.disk.fileEngine, 'readPart').mockRejectedValueOnce(FAULT);
-  node.isLow = true;
-  node.roomBytes = 0;
+  node.isLowOnDisk = true;
+  node.freeBytes = 0;
   for (let second = 0; second < 3; second += 1) {
     node.turn();
     await nodes.run(1_000);

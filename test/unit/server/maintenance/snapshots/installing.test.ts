@@ -15,7 +15,7 @@ test('a node that lagged far behind continues from the snapshot, and its clients
   behind.tell();
   await node.run(1);
   expect(before.isCatchingUp).toBe(true);
-  await tellUntil(behind, () => node.life.runtime !== null && node.life.runtime !== before);
+  await tellUntil(behind, () => node.lifecycle.runtime !== null && node.lifecycle.runtime !== before);
   expect(node.runtime.machine.digest()).toBe(leader.machine.digest());
   expect(node.runtime.raft.status()).toMatchObject({ base: { index: 20, term: 1 }, lastApplied: 20 });
   expect([node.interruptions, node.failures, node.runtime.isCatchingUp]).toEqual([1, [], false]);
@@ -47,12 +47,12 @@ test('a node has released its old state when it builds the fetched one', async (
 test('a fetched snapshot with a wrong digest leaves the node with its own snapshot, and is retried after a pause', async () => {
   const behind = await laggingFollower();
   const { node, leader } = behind;
-  await tellUntil(behind, () => node.life.runtime?.machine.appliedIndex === 20);
+  await tellUntil(behind, () => node.lifecycle.runtime?.machine.appliedIndex === 20);
   const [own, digest] = [node.directory.snapshots.manifests, leader.machine.digest()];
   leader.write(20);
   await node.until(() => leader.made.length === 2);
   Object.assign(leader.store.manifests[0] ?? {}, { digest: 'f'.repeat(32) });
-  await tellUntil(behind, () => node.said.some((line) => line.endsWith('next attempt in 5 s')));
+  await tellUntil(behind, () => node.logMessages.some((line) => line.endsWith('next attempt in 5 s')));
   const failedAt = node.clock.now();
   await tellUntil(behind, () => node.clock.now() > failedAt + 1_000);
   expect(node.directory.snapshots.manifests).toEqual(own);
@@ -64,7 +64,7 @@ test('a node that has installed a snapshot is not ready before it knows the curr
   const behind = await laggingFollower();
   const { node } = behind;
   const before = node.runtime;
-  await tellUntil(behind, () => node.life.runtime !== null && node.life.runtime !== before);
+  await tellUntil(behind, () => node.lifecycle.runtime !== null && node.lifecycle.runtime !== before);
   behind.tell();
   await node.run(1);
   expect(node.runtime.raft.status()).toMatchObject({
@@ -90,16 +90,16 @@ test('a node that has installed a snapshot is not ready before it knows the curr
     clusterTimeMs: 0,
     quorumWriteLatencyMs: 0,
   };
-  node.life.post({ type: 'peerMessages', peer: from, messages: [{ type: 'raft', message: said }] });
+  node.lifecycle.post({ type: 'peerMessages', peer: from, messages: [{ type: 'raft', message: said }] });
   expect(isRuntimeReady(node.runtime)).toBe(true);
 });
 
 test('if the disk has corrupted a snapshot, it is fetched again, and the node keeps its old state until then', async () => {
   const behind = await laggingFollower(corruptingDisk());
   const { node, leader } = behind;
-  await tellUntil(behind, () => node.life.runtime?.machine.digest() === leader.machine.digest());
+  await tellUntil(behind, () => node.lifecycle.runtime?.machine.digest() === leader.machine.digest());
   expect(node.failures).toEqual([]);
-  expect(node.said.filter((line) => line.endsWith('is corrupt'))).toHaveLength(1);
+  expect(node.logMessages.filter((line) => line.endsWith('is corrupt'))).toHaveLength(1);
   expect(node.interruptions).toBe(2);
 });
 
@@ -108,7 +108,7 @@ test('a node whose log conflicts with a fetched snapshot uses the snapshot only 
   const { node } = behind;
   const [from, to] = [memberNamed('n2'), memberNamed('n1')];
   const say = (message: Message): void =>
-    node.life.post({ type: 'peerMessages', peer: from, messages: [{ type: 'raft', message }] });
+    node.lifecycle.post({ type: 'peerMessages', peer: from, messages: [{ type: 'raft', message }] });
   const head = { from, to, readSeq: 0, sentAt: 0 };
   const entries = Array.from(
     { length: 25 },
@@ -129,13 +129,16 @@ test('a node whose log conflicts with a fetched snapshot uses the snapshot only 
     behind.tell();
     say({ type: 'installSnapshot', ...head, term: 3, base: { index: 20, term: 1 } });
   };
-  await tellUntil({ ...behind, tell }, () => node.life.runtime !== null && node.life.runtime !== before);
+  await tellUntil(
+    { ...behind, tell },
+    () => node.lifecycle.runtime !== null && node.lifecycle.runtime !== before,
+  );
   expect(node.runtime.raft.status()).toMatchObject({
     last: { index: 25, term: 2 },
     commitIndex: 0,
     lastApplied: 0,
   });
-  await tellUntil({ ...behind, tell }, () => node.life.runtime?.machine.appliedIndex === 20);
+  await tellUntil({ ...behind, tell }, () => node.lifecycle.runtime?.machine.appliedIndex === 20);
   expect(node.runtime.raft.status()).toMatchObject({
     base: { index: 20, term: 1 },
     last: { index: 20, term: 1 },
@@ -161,9 +164,9 @@ test('a node that continues from a snapshot deletes the one before it', async ()
   const disk = instantDisk();
   const behind = await laggingFollower(disk);
   const { node, leader } = behind;
-  await tellUntil(behind, () => node.life.runtime?.machine.appliedIndex === 20);
+  await tellUntil(behind, () => node.lifecycle.runtime?.machine.appliedIndex === 20);
   leader.write(20);
-  await tellUntil(behind, () => node.life.runtime?.machine.appliedIndex === 40);
+  await tellUntil(behind, () => node.lifecycle.runtime?.machine.appliedIndex === 40);
   await node.run(1);
   const files = [...disk.files.keys()].filter((name) => name.startsWith('snapshots/'));
   expect(files.map((name) => name.slice(0, 13))).toEqual(['snapshots/40-', 'snapshots/40-']);

@@ -18,16 +18,16 @@ export interface Behind {
 export async function laggingFollower(disk = instantDisk(), term = 1): Promise<Behind> {
   const node = await SingleNode.open(['n1', 'n2'], disk);
   const post = (message: PeerMessage): void =>
-    node.life.post({ type: 'peerMessages', peer: N2, messages: [message] });
+    node.lifecycle.post({ type: 'peerMessages', peer: N2, messages: [message] });
   const leader = new SnapshotNode('n2', node.clock, instantDisk(), (_to, message) => post(message));
   leader.term = term;
   leader.membership = { voters: [N1, N2], outgoing: [], learners: [] };
   leader.durableTerm = term;
   leader.write(20);
   await node.until(() => leader.made.length === 1);
-  node.hears = (_peer, message) => leader.snapshots.receive(N1, [message]);
+  node.onPeerMessage = (_peer, message) => leader.snapshots.receive(N1, [message]);
   const tell = (): void => {
-    node.life.post({ type: 'peerUp', peer: N2, client: '' });
+    node.lifecycle.post({ type: 'peerUp', peer: N2, client: '' });
     const base = leader.store.manifests[0]?.last ?? expect.unreachable();
     const said = { from: N2, to: N1, term, base, readSeq: 0, sentAt: node.clock.now() };
     post({ type: 'raft', message: { type: 'installSnapshot', ...said } });
@@ -37,7 +37,7 @@ export async function laggingFollower(disk = instantDisk(), term = 1): Promise<B
 
 export async function tellUntil({ node, tell }: Behind, done: () => boolean): Promise<void> {
   for (let beats = 0; !done(); beats += 1) {
-    if (beats === 1_000) throw new Error(`it did not come about\n${node.said.join('\n')}`);
+    if (beats === 1_000) throw new Error(`it did not come about\n${node.logMessages.join('\n')}`);
     tell();
     await node.run(HEARTBEAT_MS);
   }

@@ -12,7 +12,7 @@ test('a snapshot found corrupt at startup is replaced by one new snapshot that c
   held.release();
   for (let puts = 0; puts < 20; puts += 1) await before.put('behind it');
   const committed = before.runtime.machine.appliedIndex - 1;
-  await before.life.close();
+  await before.lifecycle.close();
   await before.directory.close();
   disk.overwriteNow(`snapshots/${held.manifest.id}`, 9, Uint8Array.of(0xff));
 
@@ -21,5 +21,5 @@ test('a snapshot found corrupt at startup is replaced by one new snapshot that c
   await node.run(1_000);
   const made = node.directory.snapshots.manifests.map(({ last }) => last.index);
   expect(made[0]).toBeGreaterThanOrEqual(committed);
-  expect(node.said.filter((line) => line === 'created a snapshot')).toHaveLength(1);
+  expect(node.logMessages.filter((line) => line === 'created a snapshot')).toHaveLength(1);
 });

@@ -45,13 +45,13 @@ const SNAPSHOT_LOG_BYTES = 64 * 1_024;
 export class SingleNode {
   readonly clock: ManualClock;
   readonly directory: DataDirectory;
-  readonly life: RuntimeLifecycle;
-  readonly said: string[] = [];
+  readonly lifecycle: RuntimeLifecycle;
+  readonly logMessages: string[] = [];
   readonly failures: unknown[] = [];
   readonly losses: Error[] = [];
   readonly toClient: ServerMessage[] = [];
-  /** Called with the requests to all peers. */
-  hears: (peer: string, message: PeerMessage) => void = () => {};
+  /** Called with each message that the node sends to a peer. */
+  onPeerMessage: (peer: string, message: PeerMessage) => void = () => {};
   interruptions = 0;
   freeBytes: number | null = null;
   #requests = 0;
@@ -68,14 +68,14 @@ export class SingleNode {
         snapshotLogBytes: String(SNAPSHOT_LOG_BYTES),
       },
     });
-    const say = (_data: object, message: string): void => void this.said.push(message);
+    const record = (_data: object, message: string): void => void this.logMessages.push(message);
     const host: NodeHost = {
       ...systemHost,
       clock: hostClock(clock),
       runtimeTuning: { checkInvariants: 'cheap' },
     };
-    const log = { error: say, warn: say, info: say, debug: say };
-    this.life = new RuntimeLifecycle({
+    const log = { error: record, warn: record, info: record, debug: record };
+    this.lifecycle = new RuntimeLifecycle({
       settings,
       genesis,
       directory,
@@ -85,7 +85,7 @@ export class SingleNode {
         peers: {
           membersChanged: () => {},
           featureLevel: () => INITIAL_FEATURE_LEVEL,
-          send: (peer, message) => this.hears(peer, message),
+          send: (peer, message) => this.onPeerMessage(peer, message),
         },
         clients: {
           memory: NEVER_FULL,
@@ -111,7 +111,7 @@ export class SingleNode {
   /** Returns a one-node cluster whose node is already the leader. */
   static async leading(disk: MemoryDisk = instantDisk()): Promise<SingleNode> {
     const node = await SingleNode.open(['n1'], disk);
-    await node.until(() => node.life.runtime?.loop.view.isLeader === true);
+    await node.until(() => node.lifecycle.runtime?.loop.view.isLeader === true);
     return node;
   }
 
@@ -125,19 +125,19 @@ export class SingleNode {
       nodeId: 'n1',
       randomBytes: (count) => new Uint8Array(count).fill(0x11),
       schedule: clock.schedule.bind(clock),
-      disk: { at: () => placeOn(disk) },
+      disk: { at: () => directoryOn(disk) },
       snapshotChunkBytes: CHUNK_BYTES,
     });
     const genesis = genesisOf(voters);
     await directory.saveGenesis(genesis);
     const node = new SingleNode(directory, genesis, clock);
-    node.life.open();
-    await node.until(() => node.life.runtime !== null);
+    node.lifecycle.open();
+    await node.until(() => node.lifecycle.runtime !== null);
     return node;
   }
 
   get runtime(): NodeRuntime {
-    const { runtime } = this.life;
+    const { runtime } = this.lifecycle;
     if (runtime === null) throw new Error('there is no core right now');
     return runtime;
   }
@@ -148,7 +148,7 @@ export class SingleNode {
       if (done()) return;
       await this.run(1);
     }
-    throw new Error(`it did not come about\n${this.said.join('\n')}`);
+    throw new Error(`the condition was not met in time\n${this.logMessages.join('\n')}`);
   }
 
   async run(ms: number): Promise<void> {
@@ -159,7 +159,7 @@ export class SingleNode {
   }
 
   /** Writes enough log for a snapshot, while the state stays small. */
-  async writeMuch(): Promise<void> {
+  async writeUntilSnapshotDue(): Promise<void> {
     await this.put('v'.repeat(SNAPSHOT_LOG_BYTES));
   }
 
@@ -185,9 +185,9 @@ function hostClock(clock: ManualClock): HostClock {
   };
 }
 
-function placeOn(disk: MemoryDisk): DirectoryHandle {
+function directoryOn(disk: MemoryDisk): DirectoryHandle {
   return {
-    ...disk.place,
+    ...disk.directory,
     path: '/data',
     inspectLog: () => Promise.resolve({ kind: disk.records.size === 0 ? 'empty' : 'records' }),
     create: () => Promise.resolve(),

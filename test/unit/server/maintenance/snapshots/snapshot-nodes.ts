@@ -60,7 +60,7 @@ export class SnapshotNodes {
       if (done()) return;
       await this.run(1);
     }
-    throw new Error('it did not come about');
+    throw new Error('the condition was not met in time');
   }
 
   count(type: PeerMessage['type'], from: string): number {
@@ -73,22 +73,22 @@ export class SnapshotNode {
   readonly store: SnapshotFiles;
   readonly data = new Store();
   snapshots: Snapshots;
-  readonly makingPace: BackgroundRateLimiter;
+  readonly writeLimiter: BackgroundRateLimiter;
   readonly made: SnapshotManifest[] = [];
   readonly installed: RestoredState[] = [];
   readonly compacted: number[] = [];
   /** The number of bytes that were present when each fetch began. */
-  readonly found: number[] = [];
-  readonly said: string[] = [];
+  readonly resumedBytes: number[] = [];
+  readonly warnings: string[] = [];
   readonly failures: unknown[] = [];
   /** The memory of states that are being created, until they are closed or abandoned. */
   readonly memories = new Set<MemoryOptions>();
   /** The free disk space for a snapshot. */
-  roomBytes = Number.POSITIVE_INFINITY;
+  freeBytes = Number.POSITIVE_INFINITY;
   connectedFollowers: ReturnType<SnapshotsOptions['connectedFollowers']> = [];
-  isLow = false;
+  isLowOnDisk = false;
   isLowOnMemory = false;
-  isInDoubt = false;
+  isUnconfirmed = false;
   agreedIndex = Number.POSITIVE_INFINITY;
   /** The term of the node. `durableTerm` is the one on its disk. */
   term = 1;
@@ -108,19 +108,19 @@ export class SnapshotNode {
     everyLogBytes = EVERY_BYTES,
   ) {
     this.disk = disk;
-    this.store = snapshotsOn(disk, (message) => void this.said.push(message));
+    this.store = snapshotsOn(disk, (message) => void this.warnings.push(message));
     const hostClock: HostClock = {
       now: () => clock.now(),
       schedule: (delayMs, task) => clock.schedule(delayMs, task),
       endOfTurn: (task) => clock.schedule(0, task),
     };
-    this.makingPace = new BackgroundRateLimiter(hostClock, () => 0);
+    this.writeLimiter = new BackgroundRateLimiter(hostClock, () => 0);
     let drawn = 0;
     const installer = new SnapshotInstaller({
       store: this.store,
       clock,
       state: { stateLimits: undefined, newMemory: () => memoryIn(this.memories) },
-      warn: (message) => void this.said.push(message),
+      warn: (message) => void this.warnings.push(message),
     });
     // As `RuntimeLifecycle` does, this halts the snapshots for an installation, and opens them again if it fails.
     const install = async (manifest: SnapshotManifest): Promise<void> => {
@@ -149,18 +149,18 @@ export class SnapshotNode {
             requests: this.requestsPerMs * clock.now(),
             writtenBytes: 0,
           })),
-          writeLimiter: this.makingPace,
+          writeLimiter: this.writeLimiter,
           stages: new StageTimer(() => 0),
           clusterId: CLUSTER_ID,
           committedAtStart: 0,
           everyLogBytes,
           installer,
-          spaceFor: () => this.roomBytes,
-          isLowOnDisk: () => this.isLow,
+          spaceFor: () => this.freeBytes,
+          isLowOnDisk: () => this.isLowOnDisk,
           isLowOnMemory: () => this.isLowOnMemory,
           durableTerm: () => this.durableTerm,
-          isUnconfirmed: () => this.isInDoubt,
-          hasUnresolvedMismatch: () => this.isInDoubt,
+          isUnconfirmed: () => this.isUnconfirmed,
+          hasUnresolvedMismatch: () => this.isUnconfirmed,
           agreedIndex: () => this.agreedIndex,
           randomSuffix: () => `${id.charCodeAt(1).toString(16)}${String((drawn += 1)).padStart(6, '0')}`,
         },
@@ -168,9 +168,9 @@ export class SnapshotNode {
           send,
           made: (manifest) => void this.made.push(manifest),
           compact: (through) => void this.compacted.push(through),
-          fetching: (_manifest, there) => void this.found.push(there),
+          fetching: (_manifest, there) => void this.resumedBytes.push(there),
           fetched: (manifest) => void install(manifest).catch((error: unknown) => this.failures.push(error)),
-          warn: (message) => void this.said.push(message),
+          warn: (message) => void this.warnings.push(message),
           failed: (error) => void this.failures.push(error),
         },
       );
@@ -181,7 +181,7 @@ export class SnapshotNode {
     return this.data.machine;
   }
 
-  /** Writes this number of further records, with as much log as makes a snapshot due. */
+  /** Applies `records` more puts, and counts enough log bytes to make a snapshot due. */
   write(records: number): void {
     for (let i = 0; i < records; i += 1) {
       const { appliedIndex } = this.machine;
@@ -197,8 +197,8 @@ export class SnapshotNode {
     this.snapshots.beginOrPruneIfDue();
   }
 
-  /** Consensus reports this repeatedly. */
-  lacks(leader: string): void {
+  /** Reports that the node needs a snapshot from the leader, as Raft does repeatedly. */
+  requestSnapshotFrom(leader: string): void {
     this.snapshots.requestSnapshot(nodeId(leader));
   }
 }
@@ -241,17 +241,17 @@ export function instantDisk(): MemoryDisk {
 export interface Pair {
   readonly nodes: SnapshotNodes;
   readonly leader: SnapshotNode;
-  readonly away: SnapshotNode;
+  readonly follower: SnapshotNode;
 }
 
 /** Returns n1 with a snapshot, and n2 without data. */
-export async function leaderAndNewcomer(): Promise<Pair> {
+export async function leaderAndEmptyFollower(): Promise<Pair> {
   const nodes = new SnapshotNodes();
   const leader = nodes.node('n1');
-  const away = nodes.node('n2');
+  const follower = nodes.node('n2');
   leader.write(20);
   await nodes.until(() => leader.made.length === 1);
-  return { nodes, leader, away };
+  return { nodes, leader, follower };
 }
 
 export function bytesOn({ files }: MemoryDisk): number {

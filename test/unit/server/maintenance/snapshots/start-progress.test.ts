@@ -6,12 +6,12 @@ import { instantDisk } from './snapshot-nodes.ts';
 test('a slow start logs its progress every two seconds, and a fast one logs none', async () => {
   const disk = instantDisk();
   const first = await SingleNode.leading(disk);
-  await first.writeMuch();
-  await first.until(() => first.said.includes('created a snapshot'));
+  await first.writeUntilSnapshotDue();
+  await first.until(() => first.logMessages.includes('created a snapshot'));
   await first.run(2_100);
-  await first.life.close();
+  await first.lifecycle.close();
   await first.directory.close();
-  expect(first.said.filter((line) => line.startsWith('starting'))).toEqual([]);
+  expect(first.logMessages.filter((line) => line.startsWith('starting'))).toEqual([]);
 
   const { fileEngine } = disk;
   const readPart = fileEngine.readPart.bind(fileEngine);
@@ -23,5 +23,5 @@ test('a slow start logs its progress every two seconds, and a fast one logs none
   const node = await SingleNode.open(['n1'], disk, clock);
   await node.run(2_100);
   const loading: unknown = expect.stringMatching(/^starting: loading the snapshot, \d+ %$/u);
-  expect(node.said.filter((line) => line.startsWith('starting'))).toEqual([loading, loading]);
+  expect(node.logMessages.filter((line) => line.startsWith('starting'))).toEqual([loading, loading]);
 });

@@ -14,9 +14,9 @@ test.each([
   async (given) => {
     const nodes = new SnapshotNodes();
     const node = nodes.node('n1');
-    node.isLow = given.isLow;
-    node.makingPace.waitMs();
-    node.makingPace.consume(MUCH_BYTES);
+    node.isLowOnDisk = given.isLow;
+    node.writeLimiter.waitMs();
+    node.writeLimiter.consume(MUCH_BYTES);
     const held = given.isAwaited ? node.snapshots.take(node.machine.appliedIndex, 'node') : null;
     const begunAt = nodes.clock.now();
     node.write(20);
@@ -31,7 +31,7 @@ test('a lost snapshot is replaced immediately', async () => {
   const node = nodes.node('n1');
   node.write(20);
   await nodes.until(() => node.made.length === 1);
-  node.makingPace.consume(MUCH_BYTES);
+  node.writeLimiter.consume(MUCH_BYTES);
   const begunAt = nodes.clock.now();
   for (const manifest of node.made) node.store.markCorrupt(manifest);
   node.write(1);

@@ -9,7 +9,7 @@ import {
 import type { ClientMessage } from '../../../../../src/wire/messages/client-protocol.ts';
 import { encodeOperation } from '../../../../../src/wire/operations/operation-codec.ts';
 import { OPERATIONS } from '../../../wire/samples.ts';
-import { Fixture, get, increment, N1, N2 } from '../../loop/loop-fixture.ts';
+import { LoopFixture, get, increment, N1, N2 } from '../../loop/loop-fixture.ts';
 import { DEFAULT_LIMITS } from '../../../../../src/wire/node-defaults.ts';
 
 const N3 = asMemberId('n3');
@@ -21,27 +21,27 @@ function write(id: number, operation: Operation): ClientMessage {
   return { type: 'write', id, timeoutMs: 5_000, session: 0n, sequence: 0, operation: encoded };
 }
 
-function says(fixture: Fixture, peer: MemberId, isLow: boolean, now: number): void {
-  fixture.hear({ type: 'space', of: 'disk', isLow }, now, peer);
+function says(fixture: LoopFixture, peer: MemberId, isLow: boolean, now: number): void {
+  fixture.receiveFromPeer({ type: 'space', of: 'disk', isLow }, now, peer);
   fixture.settle(now);
 }
 
-function looks(fixture: Fixture, isLow: boolean, now: number): void {
+function looks(fixture: LoopFixture, isLow: boolean, now: number): void {
   fixture.loop.step({ type: 'space', of: 'disk', isLow }, now);
   fixture.settle(now);
 }
 
 /** n1 is the leader and connected with n2 and n3. */
-function leader(): Fixture {
-  const fixture = new Fixture(VOTERS);
-  fixture.lead(600);
+function leader(): LoopFixture {
+  const fixture = new LoopFixture(VOTERS);
+  fixture.becomeLeader(600);
   fixture.loop.step({ type: 'peerUp', peer: N3, client: '' }, 600);
   fixture.settle(600);
   return fixture;
 }
 
 /** Returns a leader whose followers are both short of space. */
-function fullLeader(): Fixture {
+function fullLeader(): LoopFixture {
   const fixture = leader();
   says(fixture, N2, true, 610);
   says(fixture, N3, true, 610);
@@ -49,22 +49,22 @@ function fullLeader(): Fixture {
 }
 
 /** n1 leads five nodes. n2 has all its entries, and both are short of space. */
-function shortLeaderOfFive(): Fixture {
-  const fixture = new Fixture([...VOTERS, 'n4', 'n5']);
+function shortLeaderOfFive(): LoopFixture {
+  const fixture = new LoopFixture([...VOTERS, 'n4', 'n5']);
   for (const peer of [N2, N3]) fixture.loop.step({ type: 'peerUp', peer, client: '' }, 600);
   fixture.settle(600);
   const response = { to: N1, term: 1, granted: true };
   for (const from of [N2, N3])
-    fixture.hearRaft({ type: 'preVoteResponse', from, ...response, ahead: null }, 600);
+    fixture.receiveRaft({ type: 'preVoteResponse', from, ...response, ahead: null }, 600);
   for (const from of [N2, N3])
-    fixture.hearRaft({ type: 'voteResponse', from, ...response, clusterTime: null }, 600);
+    fixture.receiveRaft({ type: 'voteResponse', from, ...response, clusterTime: null }, 600);
   fixture.acknowledge(1, 600);
   says(fixture, N2, true, 610);
   looks(fixture, true, 610);
   return fixture;
 }
 
-function rejectedIds(fixture: Fixture): readonly number[] {
+function rejectedIds(fixture: LoopFixture): readonly number[] {
   return fixture.responses().flatMap((each) => (each.type === 'failed' ? [each.id] : []));
 }
 
@@ -72,9 +72,9 @@ describe('while no majority has disk space, a leader', () => {
   test('rejects writes that add data before they enter the log, and says when to try again', () => {
     const fixture = fullLeader();
     const writes = fixture.writes.length;
-    fixture.say(write(1, OPERATIONS.put), 620);
-    fixture.say(increment(2), 620);
-    fixture.say(write(3, OPERATIONS.txn), 620);
+    fixture.receiveFromClient(write(1, OPERATIONS.put), 620);
+    fixture.receiveFromClient(increment(2), 620);
+    fixture.receiveFromClient(write(3, OPERATIONS.txn), 620);
     fixture.loop.turn(620);
     const rejection = {
       code: 'NO_SPACE',
@@ -87,12 +87,12 @@ describe('while no majority has disk space, a leader', () => {
   });
 
   test('grants only as many new leases as its memory allows', () => {
-    const fixture = new Fixture(['n1'], {
+    const fixture = new LoopFixture(['n1'], {
       limits: { ...DEFAULT_LIMITS, clientMemoryBytes: 100 * 5 * 1_024 },
     });
     fixture.settle(600);
     const grant = (id: number): void => {
-      fixture.say(write(id, { type: 'leaseGrant', id: 0n, ttlMs: 60_000 }), 610);
+      fixture.receiveFromClient(write(id, { type: 'leaseGrant', id: 0n, ttlMs: 60_000 }), 610);
       fixture.settle(610);
     };
     for (let id = 1; id <= 101; id += 1) {
@@ -106,9 +106,9 @@ describe('while no majority has disk space, a leader', () => {
   });
 
   test('accepts all other requests: deletes, existing counters, leases, sessions, compactions and reads', () => {
-    const fixture = new Fixture(['n1']);
+    const fixture = new LoopFixture(['n1']);
     fixture.settle(600);
-    fixture.say(increment(1), 600);
+    fixture.receiveFromClient(increment(1), 600);
     fixture.settle(600);
     looks(fixture, true, 610);
     expect(fixture.loop.space.rejection).not.toBeNull();
@@ -130,8 +130,8 @@ describe('while no majority has disk space, a leader', () => {
     } = rest;
     const counter: Operation = { type: 'increment', key: Uint8Array.of(1), by: 1n };
     const operations = Object.values({ ...others, increment: counter });
-    operations.forEach((operation, place) => fixture.say(write(2 + place, operation), 620));
-    fixture.say(get(50), 620);
+    operations.forEach((operation, place) => fixture.receiveFromClient(write(2 + place, operation), 620));
+    fixture.receiveFromClient(get(50), 620);
     fixture.settle(620);
     while (fixture.loop.turn(670) === 670);
     expect(rejectedIds(fixture)).toEqual([]);
@@ -140,7 +140,7 @@ describe('while no majority has disk space, a leader', () => {
 
   test('rejects the records of an import, which could fill the disk or the memory like any write', () => {
     const fixture = fullLeader();
-    fixture.say(write(1, OPERATIONS.importBatch), 620);
+    fixture.receiveFromClient(write(1, OPERATIONS.importBatch), 620);
     fixture.settle(620);
     expect(fixture.responses()).toMatchObject([{ type: 'failed', code: 'NO_SPACE' }]);
   });
@@ -148,7 +148,7 @@ describe('while no majority has disk space, a leader', () => {
   test('also rejects forwarded writes, and the follower informs its client', () => {
     const fixture = fullLeader();
     const operation = encodeOperation(OPERATIONS.put);
-    fixture.hear(
+    fixture.receiveFromPeer(
       {
         type: 'forward',
         maxDelayMs: 0,
@@ -161,11 +161,11 @@ describe('while no majority has disk space, a leader', () => {
     const [response] = fixture.sent('forwarded');
     expect(response).toMatchObject({ batch: 7, results: [{ code: 'NO_SPACE', outcome: 'not-applied' }] });
 
-    const follower = new Fixture(VOTERS);
-    follower.follow(10);
-    follower.say(write(1, OPERATIONS.put), 10);
+    const follower = new LoopFixture(VOTERS);
+    follower.becomeFollower(10);
+    follower.receiveFromClient(write(1, OPERATIONS.put), 10);
     follower.settle(10);
-    follower.hear({ type: 'forwarded', batch: 1, results: response?.results ?? [] }, 11);
+    follower.receiveFromPeer({ type: 'forwarded', batch: 1, results: response?.results ?? [] }, 11);
     follower.settle(11);
     expect(follower.responses()).toMatchObject([
       { id: 1, code: 'NO_SPACE', outcome: 'not-applied', details: { retryAfterMs: 1_000 } },
@@ -175,7 +175,7 @@ describe('while no majority has disk space, a leader', () => {
   test('accepts writes again as soon as one of the nodes has space', () => {
     const fixture = fullLeader();
     says(fixture, N3, false, 620);
-    fixture.say(increment(1), 620);
+    fixture.receiveFromClient(increment(1), 620);
     fixture.settle(620);
     expect(rejectedIds(fixture)).toEqual([]);
     expect(fixture.loop.space.membersUnderPressure).toEqual(['n2']);
@@ -191,7 +191,7 @@ describe('while no majority has disk space, a leader', () => {
 });
 
 test('writes are rejected when two of four nodes are low on space, because the other two are not a quorum', () => {
-  const fixture = new Fixture([...VOTERS, 'n4']);
+  const fixture = new LoopFixture([...VOTERS, 'n4']);
   for (const peer of [N2, N3]) fixture.loop.step({ type: 'peerUp', peer, client: '' }, 10);
   says(fixture, N2, true, 10);
   expect(fixture.loop.space.rejection).toBeNull();
@@ -254,7 +254,7 @@ describe('low disk space', () => {
  * Continues as a leader that is short of space, while n2 acknowledges all entries. Returns how often leadership was
  * offered so far.
  */
-function offersWhileShort(fixture: Fixture, fromMs: number, untilMs: number): number {
+function offersWhileShort(fixture: LoopFixture, fromMs: number, untilMs: number): number {
   for (let now = fromMs; now <= untilMs; now += HEARTBEAT_MS) {
     if ((now - fromMs) % 1_000 === 0) looks(fixture, true, now);
     fixture.acknowledge(1, now);
@@ -308,19 +308,19 @@ test('the cluster can do without a node only if the other connected nodes with e
 describe('memory pressure', () => {
   test('makes the leader reject writes as low disk space does, and the rejection mentions memory', () => {
     const fixture = leader();
-    fixture.hear({ type: 'space', of: 'memory', isLow: true }, 611, N2);
-    fixture.hear({ type: 'space', of: 'disk', isLow: true }, 611, N2);
-    fixture.hear({ type: 'space', of: 'memory', isLow: true }, 611, N3);
+    fixture.receiveFromPeer({ type: 'space', of: 'memory', isLow: true }, 611, N2);
+    fixture.receiveFromPeer({ type: 'space', of: 'disk', isLow: true }, 611, N2);
+    fixture.receiveFromPeer({ type: 'space', of: 'memory', isLow: true }, 611, N3);
     fixture.loop.turn(611);
     expect(fixture.loop.space.rejection).toBe('too few nodes have enough disk space or memory (low: n2, n3)');
     expect([fixture.loop.space.membersLowOn('disk'), fixture.loop.space.membersLowOn('memory')]).toEqual([
       [N2],
       [N2, N3],
     ]);
-    fixture.hear({ type: 'space', of: 'disk', isLow: false }, 612, N2);
+    fixture.receiveFromPeer({ type: 'space', of: 'disk', isLow: false }, 612, N2);
     fixture.loop.turn(1_612);
     expect(fixture.loop.space.rejection).toContain('have enough memory');
-    fixture.hear({ type: 'space', of: 'memory', isLow: false }, 1_613, N2);
+    fixture.receiveFromPeer({ type: 'space', of: 'memory', isLow: false }, 1_613, N2);
     fixture.loop.turn(2_613);
     expect(fixture.loop.space.rejection).toBeNull();
   });

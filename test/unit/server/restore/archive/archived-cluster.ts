@@ -20,7 +20,7 @@ import { QuorateError } from '../../../../../src/wire/errors.ts';
 import { encodeEnvelope } from '../../../../../src/wire/log/envelope.ts';
 import { encodeOperation } from '../../../../../src/wire/operations/operation-codec.ts';
 import { ALL, put, request, Store } from '../../../kv/store.ts';
-import { factsAt, idAt } from '../../../storage/snapshot-calls.ts';
+import { metadataAt, idAt } from '../../../storage/snapshot-calls.ts';
 
 export class LogOfCluster {
   readonly machine = createStateMachine();
@@ -114,7 +114,7 @@ export class ArchivedCluster {
     capture.release();
     const facts = { clusterId, revision: machine.revision, digest: machine.digest(), bytes: 1, chunks: [] };
     const terms = [{ from: 1, term: 1, id: termId }];
-    const manifest = { ...factsAt({ index, term: 1 }), ...facts, terms, id: idAt(index) };
+    const manifest = { ...metadataAt({ index, term: 1 }), ...facts, terms, id: idAt(index) };
     this.nowMs += 1;
     this.dir.snapshots.set(archiveFileName('snapshot', this.nowMs), { manifest, chunks });
     return manifest;

@@ -4,13 +4,13 @@ import { OnDemandSnapshots } from '../../../../../src/server/maintenance/snapsho
 import type { SnapshotManifest, SnapshotStore } from '../../../../../src/storage/index.ts';
 import { TransferPacer } from '../../../../../src/server/scheduling/transfer-pacer.ts';
 import { stoppedClock } from '../../../../support/stopped-clock.ts';
-import { factsAt, idAt } from '../../../storage/snapshot-calls.ts';
+import { metadataAt, idAt } from '../../../storage/snapshot-calls.ts';
 import { SnapshotNodes } from '../../maintenance/snapshots/snapshot-nodes.ts';
 
 const PRINCIPALS = ['user:backup', 'user:ci', 'address:10.0.0.1', 'address:10.0.0.2'] as const;
 
 function manifestAt(index: number): SnapshotManifest {
-  return { ...factsAt({ index, term: 1 }), id: idAt(index), bytes: 1, chunks: [0] };
+  return { ...metadataAt({ index, term: 1 }), id: idAt(index), bytes: 1, chunks: [0] };
 }
 
 /** A store with one snapshot or none. */

@@ -16,7 +16,7 @@ import {
 import { backupOf } from '../backups/backup-files.ts';
 import { put, Store } from '../../../kv/store.ts';
 import { openDirectory, temporaryDirectory } from '../../../storage/fixtures.ts';
-import { append, MEMBERS, written } from '../../../storage/log-calls.ts';
+import { append, MEMBERS, writeToLog } from '../../../storage/log-calls.ts';
 import { genesisWith, putOf } from './survivor.ts';
 
 setFlagsFromString('--expose-gc');
@@ -35,7 +35,7 @@ async function directoryWithAll(): Promise<string> {
   const log = await directory.openLog(MEMBERS);
   for (let from = 0; from < VALUES; from += BATCH) {
     const batch = OPERATIONS.slice(from, from + BATCH);
-    await written(log, append(batch.map((operation, place) => putOf(from + place + 1, operation))));
+    await writeToLog(log, append(batch.map((operation, place) => putOf(from + place + 1, operation))));
   }
   await directory.close();
   return dir;

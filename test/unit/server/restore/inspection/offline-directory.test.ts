@@ -5,10 +5,10 @@ import {
   checkNodeCanStart,
 } from '../../../../../src/server/restore/inspection/offline-directory.ts';
 import { openDirectory } from '../../../storage/fixtures.ts';
-import { survivor } from './survivor.ts';
+import { survivorDirectory } from './survivor.ts';
 
 test('an inspection reports a node that waits to recover lost data, with the reason', async () => {
-  const dir = await survivor();
+  const dir = await survivorDirectory();
   const directory = await openDirectory(dir);
   await directory.replaceWithEmpty('a block is gone');
   await directory.close();

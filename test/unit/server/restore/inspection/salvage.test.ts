@@ -17,9 +17,9 @@ import type { DataDirectory } from '../../../../../src/storage/index.ts';
 import { WATERMARK_FILE } from '../../../../../src/storage/log/watermark-slots.ts';
 import { Store } from '../../../kv/store.ts';
 import { openDirectory, temporaryDirectory } from '../../../storage/fixtures.ts';
-import { append, MEMBERS, written } from '../../../storage/log-calls.ts';
-import { chunkWritten, factsAt, idAt } from '../../../storage/snapshot-calls.ts';
-import { genesisWith, LAST, survivor } from './survivor.ts';
+import { append, MEMBERS, writeToLog } from '../../../storage/log-calls.ts';
+import { writeChunk, metadataAt, idAt } from '../../../storage/snapshot-calls.ts';
+import { genesisWith, LAST, survivorDirectory } from './survivor.ts';
 
 async function lastCopy(dir: string, interrupt = new AbortController().signal): Promise<SalvagedState> {
   await using place = await openLatestData(dir);
@@ -40,14 +40,14 @@ async function snapshotAt(directory: DataDirectory, index: number, term: number)
   const writer = directory.snapshots.begin(idAt(index));
   const capture = store.machine.capture();
   for (const chunk of encodeChunks(capture.pages(), directory.snapshots.chunkBytes))
-    if (chunk !== null) await chunkWritten(writer, chunk);
+    if (chunk !== null) await writeChunk(writer, chunk);
   const { revision, digest, clusterTimeMs } = capture;
-  await writer.finish({ ...factsAt({ index, term }), revision, digest, clusterTimeMs });
+  await writer.finish({ ...metadataAt({ index, term }), revision, digest, clusterTimeMs });
   capture.release();
 }
 
 test('recovery from the last copy uses a snapshot that replaced the log, and ignores stale entries after it', async () => {
-  const dir = await survivor();
+  const dir = await survivorDirectory();
   await change(dir, (directory) => snapshotAt(directory, LAST - 10, 2));
   const { machine, origin } = await lastCopy(dir);
   expect([machine.appliedIndex, machine.keyCount]).toEqual([LAST - 10, 0]);
@@ -55,7 +55,7 @@ test('recovery from the last copy uses a snapshot that replaced the log, and ign
 });
 
 test('an inspection does not replay stale log entries that follow a snapshot of a later term', async () => {
-  const dir = await survivor();
+  const dir = await survivorDirectory();
   await change(dir, (directory) => snapshotAt(directory, LAST - 10, 2));
   await using place = await openOfflineDirectory(dir);
   const { machine, lastIndex, corruption } = await replayDirectory(place, true);
@@ -64,17 +64,17 @@ test('an inspection does not replay stale log entries that follow a snapshot of 
 });
 
 test('a node that formed its cluster alone knows the members that joined later', async () => {
-  const dir = await survivor();
+  const dir = await survivorDirectory();
   const membership = { voters: MEMBERS.voters.slice(0, 2), outgoing: [], learners: [] };
   await change(dir, async (directory) => {
     const log = await directory.openLog(MEMBERS);
-    await written(log, append([{ kind: 'membership', index: LAST + 1, term: 1, membership }]));
+    await writeToLog(log, append([{ kind: 'membership', index: LAST + 1, term: 1, membership }]));
   });
   expect((await lastCopy(dir)).origin.membership).toEqual(membership);
 });
 
 test('a corrupt snapshot is skipped and reported if the log is complete without it', async () => {
-  const dir = await survivor();
+  const dir = await survivorDirectory();
   await change(dir, (directory) => snapshotAt(directory, LAST - 10, 1));
   await truncate(path.join(dir, 'snapshots', idAt(LAST - 10)), 1);
   const { machine, ignoredCorruption } = await lastCopy(dir);
@@ -83,7 +83,7 @@ test('a corrupt snapshot is skipped and reported if the log is complete without 
 });
 
 test('all entries of a corrupt log are still recovered after a node start has set the log aside', async () => {
-  const dir = await survivor();
+  const dir = await survivorDirectory();
   await truncate(path.join(dir, 'log', 'CURRENT'), 3);
   const before = await lastCopy(dir);
   await change(dir, ({ identity }) =>
@@ -95,7 +95,7 @@ test('all entries of a corrupt log are still recovered after a node start has se
 });
 
 test('a log without its watermark is salvaged, and may have lost writes', async () => {
-  const dir = await survivor();
+  const dir = await survivorDirectory();
   const before = await lastCopy(dir);
   await rm(path.join(dir, WATERMARK_FILE));
   const { machine, losses } = await lastCopy(dir);
@@ -105,7 +105,7 @@ test('a log without its watermark is salvaged, and may have lost writes', async 
 });
 
 test('a log that has lost entries is salvaged up to the loss, even after a node start has set it aside', async () => {
-  const dir = await survivor();
+  const dir = await survivorDirectory();
   const names = await readdir(path.join(dir, 'log'));
   for (const name of names) if (name.endsWith('.log')) await truncate(path.join(dir, 'log', name), 0);
   expect((await lastCopy(dir)).losses).toContainEqual(expect.stringContaining('entries 31 to 60'));
@@ -114,7 +114,7 @@ test('a log that has lost entries is salvaged up to the loss, even after a node 
 });
 
 test('missing entries that a snapshot covers are no loss', async () => {
-  const dir = await survivor();
+  const dir = await survivorDirectory();
   const [table = ''] = (await readdir(path.join(dir, 'log'))).filter((name) => name.endsWith('.ldb'));
   await change(dir, (directory) => snapshotAt(directory, LAST - 15, 1));
   await rm(path.join(dir, 'log', table));
@@ -122,22 +122,22 @@ test('missing entries that a snapshot covers are no loss', async () => {
 });
 
 test('the log of another directory is not applied to a snapshot', async () => {
-  const dir = await survivor();
+  const dir = await survivorDirectory();
   await change(dir, (directory) => snapshotAt(directory, 10, 1));
   await rm(path.join(dir, 'log'), { recursive: true });
-  await cp(path.join(await survivor(), 'log'), path.join(dir, 'log'), { recursive: true });
+  await cp(path.join(await survivorDirectory(), 'log'), path.join(dir, 'log'), { recursive: true });
   const { origin, losses } = await lastCopy(dir);
   expect([origin.last.index, losses[0]]).toEqual([10, 'the log belongs to another directory']);
 });
 
 test('a read error fails the salvage instead of shortening it', async () => {
-  const dir = await survivor();
+  const dir = await survivorDirectory();
   await mkdir(path.join(dir, 'log', '999999.log'));
   await expect(lastCopy(dir)).rejects.toThrow('EISDIR');
 });
 
 test('an unreadable snapshot fails the salvage unless the log has its writes', async () => {
-  const dir = await survivor();
+  const dir = await survivorDirectory();
   await change(dir, (directory) => snapshotAt(directory, 10, 1));
   const file = path.join(dir, 'snapshots', idAt(10));
   await rm(file);
@@ -148,7 +148,7 @@ test('an unreadable snapshot fails the salvage unless the log has its writes', a
 });
 
 test('a truncated MANIFEST is reported, and the tables that it no longer lists are salvaged', async () => {
-  const dir = await survivor();
+  const dir = await survivorDirectory();
   const level = new Level(path.join(dir, 'log'));
   await level.open();
   const manifest = path.join(level.location, (await readFile(`${level.location}/CURRENT`, 'utf8')).trim());
@@ -162,7 +162,7 @@ test('a truncated MANIFEST is reported, and the tables that it no longer lists a
 });
 
 test('a node with a wrong state is not accepted as the last copy', async () => {
-  const wrong = await survivor();
+  const wrong = await survivorDirectory();
   await change(wrong, (directory) => directory.markSnapshotsUntrusted('n2 and n3 have another one'));
   await expect(lastCopy(wrong)).rejects.toMatchObject({
     code: 'CORRUPT',
@@ -183,5 +183,7 @@ test('a node that never had data is distinguished from one that has lost it', as
 });
 
 test('an interrupted inspection stops reading', async () => {
-  await expect(lastCopy(await survivor(), AbortSignal.abort())).rejects.toMatchObject({ name: 'AbortError' });
+  await expect(lastCopy(await survivorDirectory(), AbortSignal.abort())).rejects.toMatchObject({
+    name: 'AbortError',
+  });
 });

@@ -5,7 +5,7 @@ import { encodeOperation } from '../../../../../src/wire/operations/operation-co
 import type { Genesis } from '../../../../../src/wire/messages/peer-protocol.ts';
 import { put } from '../../../kv/store.ts';
 import { openDirectory, temporaryDirectory } from '../../../storage/fixtures.ts';
-import { append, MEMBERS, written } from '../../../storage/log-calls.ts';
+import { append, MEMBERS, writeToLog } from '../../../storage/log-calls.ts';
 import { CLUSTER_ID } from '../../../storage/snapshot-calls.ts';
 
 export const LAST = 60;
@@ -27,17 +27,17 @@ export function putOf(index: number, operation: Operation): Entry {
 }
 
 /**
- * Creates the directory of one of three nodes, which knew of no commit. Its data is partly in a table file and
- * partly in LevelDB's own log.
+ * Creates the data directory of one node of three, with entries that it does not know to be committed. They
+ * are partly in a table file and partly in LevelDB's own log.
  */
-export async function survivor(): Promise<string> {
+export async function survivorDirectory(): Promise<string> {
   const dir = await temporaryDirectory();
   for (const first of [1, LAST / 2 + 1]) {
     const directory = await openDirectory(dir);
     await directory.saveGenesis(genesisWith(directory.identity.incarnation));
     const log = await directory.openLog(MEMBERS);
     for (let from = first; from < first + LAST / 2; from += BATCH) {
-      await written(log, append(Array.from({ length: BATCH }, (_, at) => putAt(from + at))));
+      await writeToLog(log, append(Array.from({ length: BATCH }, (_, at) => putAt(from + at))));
     }
     await directory.close();
   }

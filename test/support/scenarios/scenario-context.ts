@@ -21,7 +21,10 @@ const SERVICE_TIMEOUT_MS = 30_000;
 /** A client's deadline is a timer in a process that shares two processors with the cluster. */
 const DEADLINE_SLACK_MS = 400;
 
-/** Detecting the failure, the election, the vote and the commit can each wait for a processor once. */
+/**
+ * The steps of a failover that can each be delayed by waiting for a CPU: failure detection, election, vote
+ * and commit.
+ */
 export const LATE_STEPS = 4;
 
 interface Limits {
@@ -31,7 +34,7 @@ interface Limits {
 
 type Happened = (before: Proof, after: Proof) => boolean;
 
-export interface StageSetting {
+export interface ScenarioContextOptions {
   readonly cluster: FaultableCluster;
   readonly recorder: Recorder;
   readonly trace: LeaderTrace;
@@ -40,19 +43,19 @@ export interface StageSetting {
   readonly timeoutMs: number;
 }
 
-export class Stage {
+export class ScenarioContext {
   readonly cluster: FaultableCluster;
   readonly trace: LeaderTrace;
   readonly watchers: Watchers;
   readonly measures: Measure[] = [];
-  readonly complaints: string[] = [];
+  readonly violations: string[] = [];
   readonly misses: string[] = [];
-  readonly happenings: { readonly what: string; readonly happened: Happened }[] = [];
+  readonly expectedEffects: { readonly what: string; readonly happened: Happened }[] = [];
   readonly #recorder: Recorder;
   readonly #timeoutMs: number;
   readonly #lateness: TimerLag;
 
-  constructor({ cluster, recorder, trace, watchers, lateness, timeoutMs }: StageSetting) {
+  constructor({ cluster, recorder, trace, watchers, lateness, timeoutMs }: ScenarioContextOptions) {
     this.cluster = cluster;
     this.#recorder = recorder;
     this.trace = trace;
@@ -61,13 +64,13 @@ export class Stage {
     this.#timeoutMs = timeoutMs;
   }
 
-  /** Returns an additional client whose operations are checked with all others. The principal must close it. */
+  /** Returns an additional client whose operations are checked with all others. The caller must close it. */
   client(options: Omit<RecordingClientOptions, 'nodes' | 'pinnedTo'>): RecordingClient {
     return new RecordingClient({ ...options, nodes: this.cluster.nodes, pinnedTo: null }, this.#recorder);
   }
 
-  /** Records an operation of another program. Only the log shows its result. */
-  unheard(client: string, asked: RecordedRequest): void {
+  /** Records an operation that another process sends. Its outcome is recorded as unknown. */
+  recordUnknown(client: string, asked: RecordedRequest): void {
     this.#recorder.begin(client, null, asked);
   }
 
@@ -96,7 +99,7 @@ export class Stage {
   }
 
   /** Waits while the clients continue. */
-  async pass(ms: number): Promise<void> {
+  async sleep(ms: number): Promise<void> {
     await new Promise((resolve) => setTimeout(resolve, ms));
   }
 
@@ -104,7 +107,7 @@ export class Stage {
    * Waits for the first acknowledgement of a write that begins after this call. Returns the time from `sinceMs` to it. An
    * earlier write does not count, because it may have been served before the fault took effect.
    */
-  async servedAfter(sinceMs: number): Promise<number> {
+  async timeToService(sinceMs: number): Promise<number> {
     const calledMs = this.now;
     const served = await waitFor(
       'an acknowledged write',
@@ -115,7 +118,7 @@ export class Stage {
   }
 
   /** Waits until each node has served the client that uses only this node. Returns the time from `sinceMs` to the last. */
-  async allServedAfter(sinceMs: number): Promise<number> {
+  async timeToServiceOnAll(sinceMs: number): Promise<number> {
     const calledMs = this.now;
     const served = this.cluster.nodes.map(({ id }) =>
       waitFor(
@@ -131,7 +134,7 @@ export class Stage {
   }
 
   /** Returns the time from `sinceMs` until another node was the leader. */
-  async ledByAnother(sinceMs: number, not: FaultNode | null): Promise<number> {
+  async timeToOtherLeader(sinceMs: number, not: FaultNode | null): Promise<number> {
     const atMs = await waitFor(
       'another leader',
       () => this.trace.firstLeaderAfter(sinceMs, not) ?? undefined,
@@ -141,7 +144,7 @@ export class Stage {
   }
 
   /** Returns the time from `sinceMs` until this node was the leader. */
-  async ledBy(sinceMs: number, node: FaultNode): Promise<number> {
+  async timeToLeader(sinceMs: number, node: FaultNode): Promise<number> {
     const atMs = await waitFor(
       `${node.id} leads`,
       () => this.trace.ledAfter(sinceMs, node) ?? undefined,
@@ -151,7 +154,7 @@ export class Stage {
   }
 
   /** Returns the time from `sinceMs` until this node was no longer the leader. */
-  async steppedDown(sinceMs: number, node: FaultNode): Promise<number> {
+  async timeToStepDown(sinceMs: number, node: FaultNode): Promise<number> {
     const atMs = await waitFor(
       `${node.id} leads no more`,
       () => this.trace.steppedDownAfter(sinceMs, node) ?? undefined,
@@ -217,15 +220,15 @@ export class Stage {
   }
 
   /** Returns the first `count` nodes. Throws if there are fewer, because the scenario is then wrong. */
-  some<Count extends number>(nodes: readonly FaultNode[], count: Count): NodesOf<Count>;
-  some(nodes: readonly FaultNode[], count: number): readonly FaultNode[] {
+  take<Count extends number>(nodes: readonly FaultNode[], count: Count): NodesOf<Count>;
+  take(nodes: readonly FaultNode[], count: number): readonly FaultNode[] {
     if (nodes.length < count) throw new Error(`${count} nodes of ${nodes.length}`);
     return nodes.slice(0, count);
   }
 
   /** Records a value for the published table. Its limits hold in every run, however slow the machine is. */
   require(what: string, value: number, limits: Limits): void {
-    this.complaints.push(...this.#add(what, value, '', limits));
+    this.violations.push(...this.#add(what, value, '', limits));
   }
 
   /** Records a value for the published table. Chance can break its bounds, so they are checked over several trials. */
@@ -241,13 +244,16 @@ export class Stage {
     this.misses.push(...this.#add(what, value, '%', bounds));
   }
 
-  complain(sentence: string): void {
-    this.complaints.push(sentence);
+  addViolation(sentence: string): void {
+    this.violations.push(sentence);
   }
 
-  /** The run counts only if the difference of the proofs satisfies this. */
+  /**
+   * Requires that a fault took effect: the run fails unless `happened` accepts the fault counters from before
+   * and after the scenario.
+   */
   prove(what: string, happened: Happened): void {
-    this.happenings.push({ what, happened });
+    this.expectedEffects.push({ what, happened });
   }
 
   /** Requires that a fault blocked bytes from each node of the first list to each node of the second one. */
@@ -262,7 +268,7 @@ export class Stage {
     }
   }
 
-  proveApart(one: readonly FaultNode[], other: readonly FaultNode[]): void {
+  provePartitioned(one: readonly FaultNode[], other: readonly FaultNode[]): void {
     this.proveStopped(one, other);
     this.proveStopped(other, one);
   }
@@ -304,7 +310,7 @@ export class Stage {
     const asked = open.filter(({ operation }) => operation.callMs >= fromMs);
     const served = asked.filter((each) => hasResponse(each) && each.operation.returnMs < toMs);
     this.measure('requests to the minority', asked.length, { atLeast: 1 });
-    if (served.length > 0) this.complain(`${served.length} operations were served by a minority`);
+    if (served.length > 0) this.addViolation(`${served.length} operations were served by a minority`);
     const waitedMs = open.flatMap(({ operation, settledMs }) =>
       settledMs === null ? [] : [settledMs - operation.callMs],
     );

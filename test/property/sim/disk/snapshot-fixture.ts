@@ -6,10 +6,10 @@ import {
   readSnapshot,
   snapshotAt,
 } from '../../../unit/storage/snapshot-calls.ts';
-import { anew, lastOf, type Model, positionAt, type Step } from '../../storage/model.ts';
-import { StorageLife } from './storage-life.ts';
+import { afterSnapshotInstall, lastOf, type Model, positionAt, type Step } from '../../storage/model.ts';
+import { StorageFixture } from './storage-fixture.ts';
 
-export type Deed =
+export type Action =
   | { readonly type: 'write'; readonly step: Step }
   /** Creates a snapshot of almost the whole log. Two snapshots are kept, and the log from the older one on. */
   | { readonly type: 'make' }
@@ -20,15 +20,15 @@ export type Deed =
   | { readonly type: 'fetch'; readonly ahead: number };
 
 /** A directory with snapshots. After a crash, acknowledged data must exist, and deleted data may still exist. */
-export class SnapshotLife extends StorageLife {
+export class SnapshotFixture extends StorageFixture {
   /** Finished snapshots that were not deleted. */
   kept: readonly SnapshotManifest[] = [];
-  #drawn = 0;
+  #idSuffix = 0;
 
-  async perform(deed: Deed): Promise<void> {
-    if (deed.type === 'write') await this.write(deed.step);
-    else if (deed.type === 'make') await this.#make();
-    else await this.#fetch(deed.ahead);
+  async perform(action: Action): Promise<void> {
+    if (action.type === 'write') await this.write(action.step);
+    else if (action.type === 'make') await this.#make();
+    else await this.#fetch(action.ahead);
   }
 
   /**
@@ -37,10 +37,10 @@ export class SnapshotLife extends StorageLife {
    */
   keptBeside(found: Model): readonly SnapshotManifest[] {
     const { base } = this.acknowledged;
-    const begunAnew = this.attempted.find(
+    const installed = this.attempted.find(
       (each) => each.base !== base && each.base.index === found.base.index,
     );
-    return begunAnew === undefined ? this.kept : [];
+    return installed === undefined ? this.kept : [];
   }
 
   /**
@@ -59,13 +59,13 @@ export class SnapshotLife extends StorageLife {
   async #make(): Promise<void> {
     const { index } = lastOf(this.acknowledged);
     // Also uses positions inside a block, not only its end.
-    const last = positionAt(this.acknowledged, Math.max(this.committed, index - (this.#drawn % 3)));
+    const last = positionAt(this.acknowledged, Math.max(this.committed, index - (this.#idSuffix % 3)));
     if (last.index === 0) return;
     // The content of a snapshot is committed, even if the snapshot is never completed.
     this.committed = last.index;
     const { snapshots } = this.directory;
-    this.#drawn += 1;
-    const made = await this.settled(makeSnapshot(snapshots, last, { drawn: this.#drawn, chunks: 2 }));
+    this.#idSuffix += 1;
+    const made = await this.settled(makeSnapshot(snapshots, last, { idSuffix: this.#idSuffix, chunks: 2 }));
     if (made === null) return;
     this.kept = snapshots.manifests.slice(0, 2);
     const deleted = await this.settled(
@@ -79,13 +79,13 @@ export class SnapshotLife extends StorageLife {
     const { index, term } = lastOf(this.acknowledged);
     const last = { index: Math.max(this.committed + 1, index + ahead), term: term + 1 };
     const { snapshots } = this.directory;
-    this.#drawn += 1;
-    const next = anew(this.acknowledged, last);
+    this.#idSuffix += 1;
+    const next = afterSnapshotInstall(this.acknowledged, last);
     this.attempted.push(next);
-    const other = snapshotAt(last, snapshots.chunkBytes, { drawn: this.#drawn, chunks: 2 });
+    const other = snapshotAt(last, snapshots.chunkBytes, { idSuffix: this.#idSuffix, chunks: 2 });
     const fetched = await this.settled(fetchSnapshot(snapshots, other).then(() => true));
     if (fetched !== true) return;
-    this.goOnFrom(next);
+    this.continueFrom(next);
     this.kept = [other.manifest];
     this.committed = last.index;
     await this.openLogAgain();

@@ -9,18 +9,18 @@ import {
 } from '../../../../src/sim/disk/index.ts';
 import { type DataDirectory, type LogStore, openDataDirectory } from '../../../../src/storage/index.ts';
 import type { Genesis } from '../../../../src/wire/messages/peer-protocol.ts';
-import { MEMBERS, wholeLog } from '../../../unit/storage/log-calls.ts';
+import { MEMBERS, readWholeLog } from '../../../unit/storage/log-calls.ts';
 import { apply, EMPTY, lastOf, type Model, modelOf, type Step, writeFor } from '../../storage/model.ts';
 
 /** Longer than the delay after which the watermark is written. */
-const REST_MS = 50;
+const WATERMARK_WAIT_MS = 50;
 /** A few sectors, so that an interrupted write leaves both old and new ones. */
 export const CHUNK_BYTES = 2_048;
 /** Turns a promise that never settles into a failure. */
-const PATIENCE_MS = 60_000;
+const WAIT_TIMEOUT_MS = 60_000;
 
 /** The real storage code on one simulated disk, with any number of processes, and a simple model of its log. */
-export class StorageLife {
+export class StorageFixture {
   readonly kernel = new Kernel();
   readonly disk: SimulatedDisk;
   /** The log after each acknowledged write, and after each opening. */
@@ -116,7 +116,7 @@ export class StorageLife {
     const log = this.#log;
     return log === null
       ? Promise.resolve(null)
-      : this.settled(wholeLog(log, lastOf(this.acknowledged).index));
+      : this.settled(readWholeLog(log, lastOf(this.acknowledged).index));
   }
 
   async saveGenesis(): Promise<void> {
@@ -132,14 +132,14 @@ export class StorageLife {
     if (isClosed === true) this.crash('exit');
   }
 
-  /** A new process continues with the log that it has found. */
-  goOnFrom(found: Model): void {
+  /** Makes `found` the acknowledged state of the model, and forgets the unacknowledged writes. */
+  continueFrom(found: Model): void {
     this.history.push(found);
     this.attempted = [];
   }
 
-  rest(): Promise<void> {
-    return this.kernel.run(this.kernel.now() + REST_MS);
+  waitForWatermark(): Promise<void> {
+    return this.kernel.run(this.kernel.now() + WATERMARK_WAIT_MS);
   }
 
   /** All contents that the next process may find if no data was lost. */
@@ -181,12 +181,12 @@ export class StorageLife {
     };
     promise.then(settle, settle);
     this.kernel.expectMicrotasks();
-    const untilMs = this.kernel.now() + PATIENCE_MS;
+    const untilMs = this.kernel.now() + WAIT_TIMEOUT_MS;
     while (!outcome.isSettled && this.isAlive && this.kernel.now() < untilMs) {
       await this.kernel.run(this.kernel.now() + 1);
     }
     if (outcome.isSettled) return promise;
-    if (this.isAlive) throw new Error('nothing came of it');
+    if (this.isAlive) throw new Error('the promise did not settle in time');
     return null;
   }
 }
