@@ -15,7 +15,6 @@ import { addSimCommand } from './sim/command.ts';
 import { addSnapshotCommands } from './snapshot/command.ts';
 import { addConfigCommands, addStartCommand } from './start/command.ts';
 import { addStatusCommand } from './status/command.ts';
-import { addTopCommand } from './top/command.ts';
 import { addMemberCommands } from './member/command.ts';
 import { addMigrationCommands } from './migration/command.ts';
 import { addPlacementCommands } from './placement/command.ts';
@@ -53,7 +52,6 @@ export function addAllCommands(program: Command, { io, setExitCode, runWithSessi
   addInitCommand(program, io);
   addStatusCommand(program, io, setExitCode);
   addDoctorCommand(program, io, setExitCode);
-  addTopCommand(program, io, setExitCode);
   addTransferCommand(program, io);
   addDrillCommands(program, runWithSession).forEach(addClientFlags);
   addMemberCommands(program, io);

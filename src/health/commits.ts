@@ -2,6 +2,7 @@
 import type { HealthCheckInput } from './health-check-input.ts';
 import type { Finding } from './finding-causes.ts';
 import { formatDuration } from './format.ts';
+import { withHostComment } from './suggested-commands.ts';
 import { threshold } from './thresholds.ts';
 
 export function checkCommits({ responding, leader }: HealthCheckInput): readonly Finding[] {
@@ -10,5 +11,6 @@ export function checkCommits({ responding, leader }: HealthCheckInput): readonly
   // A leader that is behind has committed nothing in its term, so the outage before its election is not over.
   if (status.commitWaitMs < threshold('commitWaitMs') && !status.isCatchingUp) return [];
   const what = `writes are stalled: leader ${status.id} has waited ${formatDuration(status.commitWaitMs)} for a quorum. Check the voters' disks and the network between them`;
-  return [{ cause: 'writes-stalled', nodes: [], what, command: 'quorate top' }];
+  const command = withHostComment('each voter', 'iostat -x 1 5');
+  return [{ cause: 'writes-stalled', nodes: [], what, command }];
 }

@@ -122,7 +122,7 @@ function describePartition(facts: HealthCheckInput): readonly Finding[] {
   return [{ cause: 'network-partition', nodes, what, command }];
 }
 
-/** Returns the headline of the console and `quorate top` during a partition; otherwise null. */
+/** Returns the headline of the console during a partition; otherwise null. */
 export function partitionHeadline(facts: HealthCheckInput): string | null {
   const partition = findPartition(facts);
   const isSettled = (id: string): boolean =>

@@ -235,13 +235,14 @@ function checkReplicationLag(
       cause: 'replication-lag',
       nodes: [id],
       what: `${id} ${how}; it will catch up automatically`,
-      command: 'quorate top',
+      command: withHostComment(id, 'iostat -x 1 5'),
     },
   ];
 }
 
 /** Reports a replica whose state is old, which is what a recovery from it would lose. Without a leader, all are old. */
-function checkStaleness({ leader }: HealthCheckInput, { id, status }: RespondingNode): readonly Finding[] {
+function checkStaleness(facts: HealthCheckInput, { id, status }: RespondingNode): readonly Finding[] {
+  const { leader } = facts;
   const { phase, isCatchingUp, stalenessMs: ageMs } = status;
   if (phase !== 'serving' || leader === null) return [];
   if (ageMs === null ? !isCatchingUp : ageMs <= threshold('stalenessMs')) return [];
@@ -249,7 +250,7 @@ function checkStaleness({ leader }: HealthCheckInput, { id, status }: Responding
     ageMs === null
       ? `replica ${id} is still catching up`
       : `replica ${id} is stale by up to ${formatDuration(ageMs)}`;
-  return [{ cause: 'replica-stale', nodes: [id], what, command: 'quorate top' }];
+  return [{ cause: 'replica-stale', nodes: [id], what, command: probePeerCommand(facts, id, leader) }];
 }
 
 /** Reports each node that has stopped because of a fork. If none has yet, reports any one fork. */

@@ -204,7 +204,7 @@ function checkSpareCapacity(zones: readonly ZoneHealth[]): readonly Finding[] {
     .toSorted((a, b) => b.share - a.share);
   if (worst === undefined || worst.share <= threshold('utilization')) return [];
   const what = `losing zone ${worst.zone} may overload the remaining nodes: utilization would reach up to ${formatShare(worst.share)}`;
-  return [{ cause: 'capacity-low', nodes: [], what, command: 'quorate top' }];
+  return [{ cause: 'capacity-low', nodes: [], what, command: 'quorate drill --help' }];
 }
 
 function checkBusyNodes({ responding }: HealthCheckInput): readonly Finding[] {
@@ -217,5 +217,6 @@ function checkBusyNodes({ responding }: HealthCheckInput): readonly Finding[] {
     nodes.length > 0
       ? `the event loop on ${nodes.join(', ')} is saturated, so requests are delayed`
       : `losing a node may overload the remaining nodes: utilization would reach up to ${formatShare(share)}`;
-  return [{ cause: 'capacity-low', nodes, what, command: 'quorate top' }];
+  const command = nodes.length > 0 ? 'quorate member add --help' : 'quorate drill --help';
+  return [{ cause: 'capacity-low', nodes, what, command }];
 }

@@ -181,31 +181,6 @@ test.for([
   expect(await quorate(['snapshot', 'verify', file])).toMatchObject({ code: 0 });
 });
 
-test('behind a load balancer, top attributes requests to the node that has served them', async () => {
-  await using cluster = await startCluster({ args: [...UNREACHABLE, ...NO_SPONTANEOUS_ELECTION] });
-  await cluster.fullyRecovered();
-  const leader = await cluster.leader();
-  await using db = await cluster.connect({ only: [leader], discover: false });
-  await Promise.all(Array.from({ length: 2_000 }, () => db.get('a')));
-  await using nginx = await proxyFor(cluster, `location / { ${WORKING} }`);
-  const { out } = await quorate([
-    'top',
-    '--limit',
-    '8',
-    '--every',
-    '100ms',
-    '-o',
-    'json',
-    '--endpoints',
-    nginx.address,
-  ]);
-  const rates = Array.from(
-    out.matchAll(/"readsPerSecond":(\d+),"writesPerSecond":\d+,"errorsPerSecond":\d+,"p50/gu),
-    ([, rate]) => Number(rate),
-  );
-  expect(new Set(rates), 'no node has served a read since top began').toEqual(new Set([0]));
-});
-
 describe('the console', { tags: ['chromium'] }, () => {
   test.for([
     [

@@ -77,7 +77,6 @@ test.for(['', '/kv'])(
     expect((await run('status --check')).match(/\t(?:leader|follower)\t/gu)).toHaveLength(3);
     expect((await quorate(['doctor', '-o', 'table'], { env })).out).toContain('3 of 3 nodes responding');
     expect(await run('member list')).toContain('n3');
-    expect(await run('top --limit 1 -o json')).not.toContain('"down"');
     await run('access export');
     const [follower] = await cluster.followers();
     await run(`transfer --to ${follower?.id}`);

@@ -16,14 +16,14 @@ const MAX_KNOWN_CLUSTERS = 64;
 
 /** Builds cluster reports for a long-running command. It remembers the clusters and the members that it has seen. */
 export class ClusterReportPoller {
-  readonly connection: ConnectionSettings;
+  readonly #connection: ConnectionSettings;
   /** The cluster of the latest report is the last. */
   #known: readonly Lineage[];
   /** The client address of each member. Nodes forget the address of a partitioned member, where a recovered cluster may begin. */
   #addresses: ReadonlyMap<string, string> = new Map();
 
   constructor(connection: ConnectionSettings, known: readonly Lineage[] = []) {
-    this.connection = connection;
+    this.#connection = connection;
     this.#known = known;
   }
 
@@ -32,13 +32,10 @@ export class ClusterReportPoller {
   }
 
   /** Like `fetchClusterReport`. */
-  async report(
-    timeoutMs: number,
-    nodeIdsByAddress: ReadonlyMap<string, string> = new Map(),
-  ): Promise<ClusterReport> {
-    const all = await fetchAllStatuses(this.connection, timeoutMs, [...this.#addresses.values()]);
+  async report(timeoutMs: number): Promise<ClusterReport> {
+    const all = await fetchAllStatuses(this.#connection, timeoutMs, [...this.#addresses.values()]);
     const responses = excludeSuperseded(this.#withoutUnrelatedClusters(all), this.#known);
-    const report = buildSingleClusterReport(this.connection, responses, nodeIdsByAddress);
+    const report = buildSingleClusterReport(this.#connection, responses, new Map());
     const [status] = report.nodes.flatMap((node) =>
       node.status?.clusterId === null ? [] : (node.status ?? []),
     );
@@ -57,7 +54,7 @@ export class ClusterReportPoller {
 
   /** An unrelated cluster, such as a restored one, counts only if one of the given endpoints belongs to it. */
   #withoutUnrelatedClusters(responses: readonly StatusResult[]): readonly StatusResult[] {
-    const endpoints = listEndpoints(this.connection);
+    const endpoints = listEndpoints(this.#connection);
     const given = responses.flatMap(({ client, status }) =>
       endpoints.includes(client) && status?.clusterId !== null ? (status ?? []) : [],
     );

@@ -109,7 +109,7 @@ function toNodeRow(report: ClusterReport, node: NodeReport, color: boolean): Out
 }
 
 /** Colors a node's state: the leader green, a node that is down red, a follower or replica plain, and all others yellow. */
-export function colorState(state: string, color: boolean): string {
+function colorState(state: string, color: boolean): string {
   if (state === 'follower' || state === 'replica') return state;
   return colorize(color, state === 'leader' ? 'green' : state === 'down' ? 'red' : 'yellow', state);
 }

@@ -7,7 +7,6 @@ export interface Io {
   readonly stdin: Readable & {
     readonly isTTY?: boolean;
     readonly fd?: number;
-    setRawMode?(isRaw: boolean): unknown;
   };
   /** Standard output, for results only. */
   readonly stdout: OutputStream;
@@ -20,7 +19,6 @@ export type OutputStream = Writable & {
   readonly isTTY?: boolean;
   readonly fd?: number;
   readonly columns?: number;
-  readonly rows?: number;
 };
 
 /** Writes a chunk and respects backpressure: waits for `drain`, so that output does not pile up in memory. */

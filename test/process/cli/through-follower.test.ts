@@ -103,14 +103,13 @@ test('with only a follower in reach, drill refuses to begin, and member remove c
   expect(await run(follower, `member remove ${follower.id}`)).toBe(others.join());
 });
 
-test('status, doctor, top and placement show relay the status of the other members', async () => {
+test('status, doctor and placement show relay the status of the other members', async () => {
   await using cluster = await startCluster({ args });
   const [follower, leader] = [await followerOf(cluster), await cluster.leader()];
   const table = await run(follower, 'status --check -o table');
   expect(table).toContain(`${leader.id}: no direct connection; status relayed by ${follower.client}`);
   const env = { QUORATE_ENDPOINTS: follower.client };
   expect((await quorate(['doctor', '-o', 'table'], { env })).out).toContain('3 of 3 nodes responding');
-  expect(await run(follower, 'top --limit 1 -o json')).not.toContain('"down"');
   expect(await quorate(['placement', 'show'], { env })).toMatchObject({ code: 0, err: '' });
 
   const listed = await quorate(['status', '--check', '--endpoints', `${follower.client},127.0.0.1:9`]);

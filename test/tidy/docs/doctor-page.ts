@@ -45,14 +45,14 @@ The exit code is 7 if there is a \`critical\` problem or a \`warning\`, which ne
 \`-o json\` prints one object per line, with
 \`level\`, \`cause\`, \`nodes\`, \`what\` and \`command\`, which may be null. The names of causes are stable, their descriptions are not.
 
-\`quorate status\`, \`quorate top\` and the console show the same findings, as they are at that moment; \`doctor\` leaves out those that
+\`quorate status\` and the console show the same findings, as they are at that moment; \`doctor\` leaves out those that
 disappear within a second. \`quorate status --check\` asks a narrower question: may a node be restarted now? It exits with 7 for the causes
 that the table marks.
 
 ## The next start
 
 Each node repeats the checks of a start: it reads its settings file and its TLS files, opens or creates its audit file, tries its addresses, and examines
-its data directory and its program. Any error is \`start-blocked\`. \`doctor\` and \`status\` get a fresh result; that of \`top\` and the console
+its data directory and its program. Any error is \`start-blocked\`. \`doctor\` and \`status\` get a fresh result; that of the console
 is up to 20 seconds old.
 
 The node checks with its current flags and environment variables, and does not read its systemd unit. After editing a unit or a drop-in, run

@@ -87,7 +87,7 @@ function counted(kind: string, count: number, peer: string | null = null): Chang
 
 /** The commands that change nothing and need no editing, however a node is run. */
 const SAFE_COMMAND =
-  /^(?:quorate (?:report|top|\w+ list(?: --principal \S+)?|recover --dry-run|[a-z ]+ --help|snapshot save "\S+ \S+")|nc -vz \S+ \d+|df -h|free -m|date -u|(?:dmesg|vmstat|iostat|top) [^A-Z#]+?)(?: {3}# run on .+)?$/u;
+  /^(?:quorate (?:report|\w+ list(?: --principal \S+)?|recover --dry-run|[a-z ]+ --help|snapshot save "\S+ \S+")|nc -vz \S+ \d+|df -h|free -m|date -u|(?:dmesg|vmstat|iostat|top) [^A-Z#]+?)(?: {3}# run on .+)?$/u;
 
 const STALLED = {
   members: IDS.map((id) => ({ id, client: '', peer: `${id}:7401`, isStalled: id === 'n2' })),
