@@ -1,5 +1,5 @@
 name: Failing test or seed
-description: A test fails, even if only sometimes, or `quorate sim` reports a violation.
+description: A test fails, even if only sometimes, or `npm run sim` reports a violation.
 labels: [bug]
 body:
   - type: input
@@ -7,7 +7,7 @@ body:
     attributes:
       label: Command
       description: With its seed, if it printed one or `QUORATE_SEED` was set.
-      placeholder: quorate sim --seed 1226000006 --minutes 2 --load light
+      placeholder: npm run sim -- --seed 1226000006 --minutes 2 --load light
     validations:
       required: true
   - type: input

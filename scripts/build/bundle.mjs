@@ -32,8 +32,8 @@ const programs = await bundle({
   splitting: true,
   chunkNames: '[name]-[hash]',
   // Dependencies stay separate packages, so that users receive their fixes. Development dependencies become part of the
-  // bundle, so that users install nothing for them. The simulator has its own output.
-  external: ['./dist/sim/index.js', ...Object.keys(dependencies)],
+  // bundle, so that users install nothing for them.
+  external: Object.keys(dependencies),
   plugins: [loadWithRequire(['@grpc/grpc-js', 'commander', 'level', 'pino', 'ws'])],
 });
 

@@ -11,7 +11,6 @@ import { addLockAndElectCommands } from './lock/command.ts';
 import { addInitCommand } from './init/command.ts';
 import { addInspectCommands } from './inspect/command.ts';
 import { addRecoverCommand } from './recover/command.ts';
-import { addSimCommand } from './sim/command.ts';
 import { addSnapshotCommands } from './snapshot/command.ts';
 import { addConfigCommands, addStartCommand } from './start/command.ts';
 import { addStatusCommand } from './status/command.ts';
@@ -63,7 +62,6 @@ export function addAllCommands(program: Command, { io, setExitCode, runWithSessi
   addCertsCommand(program, io);
   addAccessCommands(program, io, setExitCode);
   addBenchCommand(program, io, runInterruptible);
-  addSimCommand(program, io, setExitCode);
   program.commandsGroup('Backup, restore and inspection:');
   addSnapshotCommands(program, io, runInterruptible, setExitCode);
   addInspectCommands(program, io);

@@ -3,7 +3,7 @@ import { MAX_TIMER_MS } from '../base/clock.ts';
 import { guardAgainstClosedTerminal } from './terminal/closed-terminal.ts';
 import { EXIT } from './terminal/exit-codes.ts';
 import { formatError } from './terminal/format-error.ts';
-import { waitForFlush } from './terminal/io.ts';
+import { type Io, waitForFlush } from './terminal/io.ts';
 import { watchNpmParent } from './terminal/npm-parent.ts';
 import { runProgram, type AddCommands } from './run-program.ts';
 import { stdoutClosed, markStdoutClosed } from './terminal/stop-signals.ts';
@@ -24,6 +24,11 @@ const STDERR_FLUSH_MS = 5_000;
 const LINGER_MS = 500;
 
 export async function runProcess(addCommands: AddCommands): Promise<void> {
+  await runAsProcess((argv, io) => runProgram(addCommands, argv, io));
+}
+
+/** Calls `run` with the arguments and streams of this process, and exits with the code that it returns. */
+export async function runAsProcess(run: (argv: readonly string[], io: Io) => Promise<number>): Promise<void> {
   // If the event loop runs empty before the command has finished, the process must not report success.
   // The code is set only then, because Commander would take it for that of `help`.
   process.once('beforeExit', () => void (process.exitCode ??= EXIT.failed));
@@ -46,7 +51,7 @@ export async function runProcess(addCommands: AddCommands): Promise<void> {
 
   guardAgainstClosedTerminal();
   watchNpmParent();
-  const code = await runProgram(addCommands, process.argv.slice(2), process);
+  const code = await run(process.argv.slice(2), process);
   // If the command was interrupted because the reader closed standard output (`quorate scan | head`), exit with 0.
   process.exitCode = code === EXIT.interrupted && stdoutClosed.aborted ? EXIT.ok : code;
   // The ready line of a node is no result: a node that has stopped must exit even if its output is not read.

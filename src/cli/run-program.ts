@@ -147,7 +147,7 @@ function usageErrorOf(error: CommanderError, program: Command, argv: readonly st
 }
 
 /** Whether errors should be printed as JSON. It scans the raw arguments, because parsing them may be what failed. */
-function wantsJson(argv: readonly string[], io: Io): boolean {
+export function wantsJson(argv: readonly string[], io: Io): boolean {
   const line = argumentsAsLines(argv);
   const given = [...line.matchAll(/^(?:-o=?|--output=|-o\n|--output\n)(table|json|raw)$/gm)].at(-1)?.[1];
   return (given ?? io.env['QUORATE_OUTPUT']) === 'json';

@@ -13,7 +13,7 @@ export interface Regression {
   readonly reads?: 'every';
   readonly protocols?: 'all';
   readonly expiry?: 'often';
-  /** The kinds as `quorate sim` names them. */
+  /** The kinds as `npm run sim` names them. */
   readonly kinds?: readonly string[];
   /**
    * What the seed found in the product or the simulator, so that a new violation can be distinguished from the old one.

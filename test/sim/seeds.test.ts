@@ -94,7 +94,7 @@ async function pass(...seeds: readonly Job[]): Promise<readonly Held[]> {
 
 function commandOf({ size, kinds, ...options }: Job): string {
   const flags = Object.entries({ ...options, nodes: size, faults: kinds?.join(',') });
-  return `quorate sim${flags.map(([name, value]) => (value === undefined ? '' : ` --${name} ${value}`)).join('')}`;
+  return `npm run sim --${flags.map(([name, value]) => (value === undefined ? '' : ` --${name} ${value}`)).join('')}`;
 }
 
 for (const job of [...HEAVY, ...FULL, ...BRIEF, ...LIGHT, ...EVERY_LEVEL, ...EDGES]) {

@@ -27,6 +27,8 @@ const REJECTED: readonly Example[] = [
   ['src/server/node', `import { b } from '@grpc/grpc-js';`, IMPORTS],
   ['src/cli', `import { b } from './b.js';`, IMPORTS],
   ['src/cli', `import { b } from '../../test/b.ts';`, IMPORTS],
+  ['src/cli', `import { b } from '../sim/index.ts';`, IMPORTS],
+  ['src/testing', `import { b } from '../sim/index.ts';`, IMPORTS],
   ['src/attic', `import { b } from '../wire/b.ts';`, IMPORTS],
   ['test/unit', `import { b } from '../../scripts/b.mjs';`, IMPORTS],
   ['src/raft', 'new Date();', GLOBALS],

@@ -6,8 +6,11 @@
  *   it has become the command (`exec`)        Ctrl-C twice: from the terminal, and from npm
  */
 
-/** Matches a script that runs this program in the foreground: `quorate …` alone, or our own `npm start`. */
-const FOREGROUND_SCRIPT = /^(?:["']?quorate["']?|.* && exec node \S+\/quorate\.js)(?: [^&;|\n]*)?$/u;
+/**
+ * Matches a script that runs this program in the foreground: `quorate …` alone, or our own `npm start` and
+ * `npm run sim`.
+ */
+const FOREGROUND_SCRIPT = /^(?:["']?quorate["']?|.* && exec node \S+\/quorate(?:-sim)?\.js)(?: [^&;|\n]*)?$/u;
 const POLL_MS = 200;
 
 export const isRunByNpm = FOREGROUND_SCRIPT.test(process.env['npm_lifecycle_script'] ?? '');

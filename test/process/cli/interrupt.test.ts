@@ -9,6 +9,7 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 
+import { findProgram } from '../../support/engine/system-packages.mjs';
 import { initWhile } from '../../support/harness/status.mjs';
 import { freeAddresses, freePorts } from '../../support/harness/free-ports.mjs';
 import { startCluster } from '../../support/cluster.ts';
@@ -64,10 +65,12 @@ test('Ctrl-C terminates a put that waits for its value, and nothing is written',
   }
 });
 
-test('Ctrl-C lets a simulation complete the current seed, and prints that', async () => {
-  await using command = new Running(['sim', '--seeds', '9', '--minutes', '0.1', '--trace']);
+test('Ctrl-C lets npm run sim complete the current seed, and prints that', { tags: ['linux'] }, async () => {
+  const args = ['run', '-s', 'sim', '--', '--seeds', '9', '--minutes', '0.1', '--trace'];
+  await using command = new Running(args, {}, findProgram('npm') ?? 'npm', ['setsid']);
   await command.logs(/n1 starts/u);
-  command.signal('SIGINT');
+  // A terminal signals the whole process group. npm forwards its signal, so the simulator receives two.
+  process.kill(-command.pid, 'SIGINT');
   expect(await command.ended).toMatchObject({
     code: 130,
     out: expect.stringContaining('seeds                            1, starting at'),

@@ -1,13 +1,13 @@
 /** @module-tag long */
 import { expect, test } from 'vitest';
-import { runCli } from '../../../src/cli/program.ts';
+import { runSimCommand } from '../../../src/sim/command/command.ts';
 import { fakeIo } from '../../unit/cli/fake-io.ts';
 
 const LONG = { timeout: 900_000 };
 
 async function sim(line: string) {
   const io = fakeIo();
-  const code = await runCli(['sim', ...line.split(' ')], io);
+  const code = await runSimCommand(line.split(' '), io);
   return { code, out: io.said.out(), err: io.said.err() };
 }
 

@@ -5,7 +5,7 @@ import { createInterface } from 'node:readline';
 
 /**
  * @typedef {import('../../../src/sim/index.ts').RunResult} RunResult
- * `kinds` of faults as `quorate sim` spells them.
+ * `kinds` of faults as `npm run sim` spells them.
  * @typedef {{
  *   readonly minutes: number, readonly size?: number, readonly load?: 'full' | 'light' | 'heavy',
  *   readonly snapshots?: 'often' | 'never', readonly watches?: 'often' | 'never',

@@ -44,7 +44,7 @@ function cpuSharesByDirectory({ nodes }: Profiler.Profile): readonly DirectoryCp
 
 /** Returns the group of a stack frame: a source directory such as `raft`, a package, the garbage collector, or Node.js. */
 function directoryOfFrame(url: string, functionName: string): string {
-  const dependency = /\/node_modules\/((?:@[^/]+\/)?[^/]+)\/(?!dist\/(?:cli|sim|raft)\/)/.exec(url)?.[1];
+  const dependency = /\/node_modules\/((?:@[^/]+\/)?[^/]+)\//.exec(url)?.[1];
   if (dependency !== undefined) return `package ${dependency}`;
   const own = /\/(?:dist|src)\/((?:sim\/)?[^/]+)\//.exec(url)?.[1];
   if (own !== undefined) return own;

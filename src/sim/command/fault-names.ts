@@ -1,6 +1,6 @@
 /** Names of faults without spaces, for the command line: `slow-disk`. */
 import { invalidArgumentError } from '../../wire/errors.ts';
-import { FAULT_KINDS, type FaultKind } from '../../sim/index.ts';
+import { FAULT_KINDS, type FaultKind } from '../index.ts';
 
 export function toCliFaultName(kind: string): string {
   return kind.replaceAll(' ', '-');

@@ -1,20 +1,42 @@
-import { InvalidArgumentError, type Command } from 'commander';
+/** The command line of `npm run sim`. It uses the flag parsers and the output of `quorate`, but is no part of it. */
+import { Command, CommanderError, InvalidArgumentError } from 'commander';
 import { MAX_TIMER_MS } from '../../base/clock.ts';
 import { UNITS } from '../../base/units.ts';
-import { addOutputFlag } from '../command/client-flags.ts';
-import type { ExitCode } from '../terminal/exit-codes.ts';
-import { applyEnvVariables, choiceParser, integerParser, quantityParser } from '../command/flags.ts';
-import type { Io } from '../terminal/io.ts';
+import { addOutputFlag } from '../../cli/command/client-flags.ts';
+import { configureCommander, toUsageError } from '../../cli/command/commander-setup.ts';
+import { applyEnvVariables, choiceParser, integerParser, quantityParser } from '../../cli/command/flags.ts';
+import { wantsJson } from '../../cli/run-program.ts';
+import { EXIT, exitCodeOf } from '../../cli/terminal/exit-codes.ts';
+import { formatError, hasColor, toQuorateError } from '../../cli/terminal/format-error.ts';
+import type { Io } from '../../cli/terminal/io.ts';
 import type { SimFlags } from './flags.ts';
+import { simulate } from './simulate.ts';
 
 const MAX_SEED = 2 ** 32 - 1;
 const MAX_SEEDS = 1_000_000;
 
-/** Defines `sim`. The simulation flags have no environment variables, so the command line alone determines a run. */
-export function addSimCommand(parent: Command, io: Io, setExitCode: (code: ExitCode) => void): Command {
-  const command = parent
-    .command('sim')
-    .summary('Simulate clusters under faults and check invariants')
+/** Runs one command line and returns the exit code. Never throws. */
+export async function runSimCommand(argv: readonly string[], io: Io): Promise<number> {
+  const command = createSimCommand();
+  configureCommander(command, io);
+  try {
+    command.parse(argv, { from: 'user' });
+    applyEnvVariables(command, io.env);
+    return await simulate(command.opts<SimFlags>(), io);
+  } catch (thrown) {
+    if (thrown instanceof CommanderError && thrown.exitCode === 0) return EXIT.ok;
+    const error =
+      thrown instanceof CommanderError
+        ? toUsageError(thrown, 'npm run sim -- --help lists the options')
+        : toQuorateError(thrown);
+    io.stderr.write(formatError(error, wantsJson(argv, io), hasColor(io.stderr, io.env)));
+    return exitCodeOf(error);
+  }
+}
+
+/** The simulation flags have no environment variables, so the command line alone determines a run. */
+function createSimCommand(): Command {
+  const command = new Command('npm run sim --')
     .description(
       'Run nodes and clients in a single process with a simulated clock, network and disk. A seed ' +
         'determines the cluster size, timing and faults, and always produces the same run. Each run is checked ' +
@@ -80,13 +102,7 @@ export function addSimCommand(parent: Command, io: Io, setExitCode: (code: ExitC
     .option('--fail-fast', 'stop at the first seed that violates an invariant')
     .option('--trace', 'print the events of every run on standard error')
     .option('--profile', 'print a CPU profile');
-  return addOutputFlag(command)
-    .addHelpText('after', SIM_HELP)
-    .action(async () => {
-      applyEnvVariables(command, io.env);
-      const { simulate } = await import('./simulate.ts');
-      setExitCode(await simulate(command.opts<SimFlags>(), io));
-    });
+  return addOutputFlag(command).addHelpText('after', SIM_HELP);
 }
 
 function parseMinutes(text: string): number {
@@ -112,11 +128,12 @@ function parseFaultIndexes(text: string): readonly number[] {
 
 const SIM_HELP = `
 Examples:
-  quorate sim
-  quorate sim --until 10m --nodes 5
-  quorate sim --seeds 100 --faults crash,partition,slow-disk
-  quorate sim --seed 7 --only 3,9 --trace
+  npm run sim
+  npm run sim -- --until 10m --nodes 5
+  npm run sim -- --seeds 100 --faults crash,partition,slow-disk
+  npm run sim -- --seed 7 --only 3,9 --trace
 
 If a seed violates an invariant, it is rerun with fewer faults to find those that cause the violation. The report
 lists these faults and the command that replays the seed, and the exit code is 1. With -o json, the output has one
-line for each seed that passes, one for each violation, and one for the summary.`;
+line for each seed that passes, one for each violation, and one for the summary.
+Use npm run -s sim to keep the banner of npm out of the output.`;

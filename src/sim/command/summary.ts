@@ -1,6 +1,6 @@
-/** Formats the summary that `quorate sim` prints after the last seed. */
-import type { RunTotals } from '../../sim/index.ts';
-import { columnWidths, formatTableRow } from '../terminal/table.ts';
+/** Formats the summary that `npm run sim` prints after the last seed. */
+import type { RunTotals } from '../index.ts';
+import { columnWidths, formatTableRow } from '../../cli/terminal/table.ts';
 import { toCliFaultName } from './fault-names.ts';
 import type { DirectoryCpuShare } from './cpu-profile.ts';
 

@@ -1,15 +1,16 @@
 /**
- * `quorate sim`: runs one seed after another, until the seed count or the time limit is reached or the user interrupts.
+ * `npm run sim`: runs one seed after another, until the seed count or the time limit is reached or the user interrupts.
  */
 import { randomInt } from 'node:crypto';
 import { invalidArgumentError } from '../../wire/errors.ts';
-import { generatePlan, runPlan, RunTotals, withFaults } from '../../sim/index.ts';
-import type { RunPlan, PlanOptions } from '../../sim/index.ts';
-import { createOutput } from '../command/client-flags.ts';
-import { EXIT, type ExitCode } from '../terminal/exit-codes.ts';
-import type { Io } from '../terminal/io.ts';
-import type { Output } from '../terminal/output.ts';
-import { StopSignals } from '../terminal/stop-signals.ts';
+import { messageOf } from '../../wire/thrown.ts';
+import { generatePlan, runPlan, RunTotals, withFaults } from '../index.ts';
+import type { RunPlan, PlanOptions } from '../index.ts';
+import { createOutput } from '../../cli/command/client-flags.ts';
+import { EXIT, type ExitCode } from '../../cli/terminal/exit-codes.ts';
+import type { Io } from '../../cli/terminal/io.ts';
+import type { Output } from '../../cli/terminal/output.ts';
+import { StopSignals } from '../../cli/terminal/stop-signals.ts';
 import { toViolationJson, formatViolation, minimizeFailure, replayCommand } from './violation-report.ts';
 import { parseFaultKinds } from './fault-names.ts';
 import { CpuProfile } from './cpu-profile.ts';
@@ -124,7 +125,7 @@ class SeedRunner {
 
   async #reportViolation(plan: RunPlan, faultIndexes: readonly number[], error: unknown): Promise<void> {
     this.#failedSeeds += 1;
-    const what = error instanceof Error ? error.message.split('\n', 1)[0] : String(error);
+    const [what] = messageOf(error).split('\n', 1);
     this.#progress.printNotice(`seed ${plan.seed} failed: ${what}`);
     this.#progress.printNotice(
       `minimizing the fault set; full run: ${replayCommand(plan.seed, null, this.#flags)}`,

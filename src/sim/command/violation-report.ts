@@ -7,9 +7,9 @@ import {
   withFaults,
   type ScheduledFault,
   type RunPlan,
-} from '../../sim/index.ts';
+} from '../index.ts';
 import type { SimFlags } from './flags.ts';
-import { columnWidths, formatTableRow } from '../terminal/table.ts';
+import { columnWidths, formatTableRow } from '../../cli/terminal/table.ts';
 import { toCliFaultName } from './fault-names.ts';
 import { messageOf } from '../../wire/thrown.ts';
 
@@ -88,7 +88,7 @@ function beganBeforeViolation(plan: RunPlan, index: number, error: unknown): boo
 export function replayCommand(seed: number, faultIndexes: readonly number[] | null, flags: SimFlags): string {
   const { minutes, nodes, load, snapshots, watches, locks, extras, reads, protocols, faults } = flags;
   return [
-    `quorate sim --seed ${seed}`,
+    `npm run sim -- --seed ${seed}`,
     ...(minutes === undefined ? [] : [`--minutes ${minutes}`]),
     ...(nodes === undefined ? [] : [`--nodes ${nodes}`]),
     ...(load === undefined ? [] : [`--load ${load}`]),
@@ -119,7 +119,7 @@ async function rerunForTraceTail(plan: RunPlan): Promise<readonly string[]> {
   } catch (error) {
     // Append the error of this rerun to the trace. With fewer faults, the violation may occur at another time or on
     // another node than in the original run.
-    lines.push(`!! ${error instanceof Error ? error.message.split('\n', 1)[0] : String(error)}`);
+    lines.push(`!! ${messageOf(error).split('\n', 1)[0]}`);
   }
   return lines.slice(-TRACE_LINES);
 }

@@ -1,12 +1,12 @@
 import { describe, expect, test, vi } from 'vitest';
-import { runCli } from '../../../src/cli/program.ts';
+import { runSimCommand } from '../../../src/sim/command/command.ts';
 import { generatePlan, FAULT_KINDS, minimize, runPlan } from '../../../src/sim/index.ts';
-import { formatViolation, replayCommand } from '../../../src/cli/sim/violation-report.ts';
-import { fakeIo } from './fake-io.ts';
+import { formatViolation, replayCommand } from '../../../src/sim/command/violation-report.ts';
+import { fakeIo } from '../cli/fake-io.ts';
 
 async function sim(line: string) {
   const io = fakeIo();
-  const code = await runCli(['sim', ...line.split(' ')], io);
+  const code = await runSimCommand(line.split(' '), io);
   return { code, out: io.said.out(), err: io.said.err() };
 }
 
@@ -15,19 +15,19 @@ vi.mock(import('../../../src/sim/index.ts'), { spy: true });
 describe('invalid arguments are a usage error that contains the valid ones', () => {
   test.each([
     ['--faults crash,slow-disks', 'unknown fault "slow-disks"', 'slow-disk, '],
-    ['--nodes 4', 'it must be 1, 3 or 5', 'quorate sim --help'],
-    ['--minutes 0', 'from 6s to 1d', 'quorate sim --help'],
-    ['--until 10', 'it must be a duration (ms, s, m, h, d) from 1ms', 'quorate sim --help'],
+    ['--nodes 4', 'it must be 1, 3 or 5', 'npm run sim -- --help'],
+    ['--minutes 0', 'from 6s to 1d', 'npm run sim -- --help'],
+    ['--until 10', 'it must be a duration (ms, s, m, h, d) from 1ms', 'npm run sim -- --help'],
     ['--only 3', '--only requires exactly one seed', 'pass --seed'],
     ['--seed 1 --seeds 2 --only 3', '--only requires exactly one seed', 'omit --seeds'],
-    ['--seed 1 --only 3;4', 'it must be a list of numbers like 3,7,9, or none', 'quorate sim --help'],
+    ['--seed 1 --only 3;4', 'it must be a list of numbers like 3,7,9, or none', 'npm run sim -- --help'],
     ['--seed 1 --minutes 0.2 --only 999', 'seed 1 has no fault 999', 'numbered from 0 to'],
     [
       '--seed 7 --minutes 0.2 --extras never --only 999',
       'seed 7 has no fault 999',
       'this seed injects no faults',
     ],
-  ])('quorate sim %s', async (line, sentence, hint) => {
+  ])('npm run sim -- %s', async (line, sentence, hint) => {
     const { code, out, err } = await sim(line);
     expect(err).toContain(sentence);
     expect(err).toContain(hint);
@@ -37,6 +37,13 @@ describe('invalid arguments are a usage error that contains the valid ones', () 
   test('the error for an unknown fault lists all known faults', async () => {
     const { err } = await sim('--faults nothing');
     for (const kind of FAULT_KINDS) expect(err).toContain(kind.replaceAll(' ', '-'));
+  });
+});
+
+test('--help shows how to pass options through npm', async () => {
+  expect(await sim('--help')).toMatchObject({
+    code: 0,
+    out: expect.stringMatching(/^Usage: npm run sim -- \[options\]/u),
   });
 });
 
@@ -56,9 +63,9 @@ test('a violated invariant determines the exit code, also if the simulation is i
 test('the replay command for a violation contains the seed, the original flags and the faults that are needed', () => {
   const flags = { minutes: 0.5, nodes: 5, faults: ['slow disk', 'crash'] };
   expect(replayCommand(7, [2, 0], flags)).toBe(
-    'quorate sim --seed 7 --minutes 0.5 --nodes 5 --faults slow-disk,crash --only 2,0',
+    'npm run sim -- --seed 7 --minutes 0.5 --nodes 5 --faults slow-disk,crash --only 2,0',
   );
-  expect(replayCommand(7, [], {})).toBe('quorate sim --seed 7 --only none');
+  expect(replayCommand(7, [], {})).toBe('npm run sim -- --seed 7 --only none');
 });
 
 test('a violation is printed with its invariant, a table of its faults, its history, and the command that repeats it', () => {
@@ -74,7 +81,7 @@ test('a violation is printed with its invariant, a table of its faults, its hist
     },
     faultIndexes: [0, 2],
     runs: 4,
-    replay: 'quorate sim --seed 1 --only 0,2',
+    replay: 'npm run sim -- --seed 1 --only 0,2',
     trace: ['[      1.0] n2 leads'],
   };
   expect(formatViolation(violation)).toBe(`seed 1 failed: election safety
@@ -88,7 +95,7 @@ minimized to 2 of 3 faults (3 nodes; found in 4 runs)
 last events of the run
   [      1.0] n2 leads
 
-replay: quorate sim --seed 1 --only 0,2
+replay: npm run sim -- --seed 1 --only 0,2
 
 `);
 });

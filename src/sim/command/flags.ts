@@ -1,5 +1,5 @@
-/** The flags of `quorate sim`. */
-import type { OutputFormat } from '../terminal/output.ts';
+/** The flags of `npm run sim`. */
+import type { OutputFormat } from '../../cli/terminal/output.ts';
 export interface SimFlags {
   readonly seed?: number;
   readonly seeds?: number;
