@@ -1,6 +1,6 @@
 /**
  * The language in which an operation is described. A description is data: it names the type of each field. Every part
- * that handles fields (the encoder, the decoder, JSON, generators) has one table with a row for each field type, and no
+ * that handles fields (the encoder, the decoder, generators) has one table with a row for each field type, and no
  * row for an operation. This also keeps the code that only nodes need out of the SDK's browser bundle.
  */
 import type { Bytes, Compare, Condition, Fence, KeyRange, KvRecord, Revision } from './records.ts';

@@ -1,7 +1,6 @@
 export { MalformedHistory } from './history/validate.ts';
 export { checkBlackBox } from './black-box.ts';
 export type { BlackBoxOptions, Refutation, BlackBoxVerdict } from './black-box.ts';
-export { describeOperation } from './history/describe.ts';
 export { NOT_RECORDED } from './history/history.ts';
 export type {
   RecordedReadResponse,
@@ -25,4 +24,3 @@ export type { LinearizabilityResult } from './check-linearizability.ts';
 export type { ReplayViolation, ReplayInvariant } from './replay/violation.ts';
 export { checkReplay } from './replay/check-replay.ts';
 export type { ReplayVerdict } from './replay/check-replay.ts';
-export { readLines, writeLine } from './history/json-lines.ts';

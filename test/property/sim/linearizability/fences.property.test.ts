@@ -3,12 +3,7 @@ import { expect, it } from 'vitest';
 
 import { createStateMachine } from '../../../../src/kv/index.ts';
 import type { Operation, OperationResponse } from '../../../../src/kv/contract/operation-and-query-types.ts';
-import {
-  checkBlackBox,
-  checkLinearizability,
-  readLines,
-  writeLine,
-} from '../../../../src/sim/linearizability/index.ts';
+import { checkBlackBox, checkLinearizability } from '../../../../src/sim/linearizability/index.ts';
 import type { ClientOperation, CommittedEntry } from '../../../../src/sim/linearizability/index.ts';
 import { fencedExecution, unknownOutcomeFenceExecution } from '../../../support/histories/execution.ts';
 import { runs } from '../../../support/runs.ts';
@@ -18,7 +13,6 @@ it('both checkers accept the decisions of the state machine about fenced writes'
     fc.property(fencedExecution(24), ({ history, log }) => {
       expect(checkLinearizability(history, log)).toMatchObject({ verdict: 'legal', report: '' });
       expect(checkBlackBox(history)).toEqual({ type: 'legal' });
-      expect(readLines(history.map(writeLine).join('\n')).map(writeLine)).toEqual(history.map(writeLine));
     }),
     { numRuns: runs(300) },
   );

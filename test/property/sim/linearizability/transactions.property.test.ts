@@ -12,13 +12,7 @@ import type {
   StepResult,
 } from '../../../../src/kv/contract/operation-and-query-types.ts';
 import { toInternalRequest } from '../../../../src/server/loop/writes/write-batches.ts';
-import {
-  checkBlackBox,
-  describeOperation,
-  checkLinearizability,
-  readLines,
-  writeLine,
-} from '../../../../src/sim/linearizability/index.ts';
+import { checkBlackBox, checkLinearizability } from '../../../../src/sim/linearizability/index.ts';
 import type { ClientOperation, CommittedEntry } from '../../../../src/sim/linearizability/index.ts';
 import { RandomSource } from '../../../../src/sim/kernel/random.ts';
 import { ClientObservedState } from '../../../../src/sim/workload/requests/client-observed-state.ts';
@@ -103,14 +97,6 @@ describe('transactions, reads of earlier revisions and compactions', () => {
     expect(told).toBeGreaterThan(10);
   });
 
-  test('are unchanged after they were written as JSON lines and read', () => {
-    for (let seed = 1; seed <= 10; seed += 1) {
-      const { history } = record(seed, 60);
-      expect(readLines(history.map(writeLine).join('\n')).map(writeLine)).toEqual(history.map(writeLine));
-      expect(describedOf(readLines(history.map(writeLine).join('\n')))).toEqual(describedOf(history));
-    }
-  });
-
   test('if one step of a transaction is falsified, the order checker always rejects it and the search mostly does', () => {
     let told = 0;
     let seen = 0;
@@ -130,10 +116,6 @@ describe('transactions, reads of earlier revisions and compactions', () => {
     expect(seen).toBeGreaterThan(told / 2);
   });
 });
-
-function describedOf(history: readonly ClientOperation[]): readonly string[] {
-  return history.map(describeOperation);
-}
 
 /**
  * Returns the operation with the result of its other branch, or with a counter that is wrong by one. Returns null if
