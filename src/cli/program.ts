@@ -28,7 +28,7 @@ import { addDataCommands } from './data/commands.ts';
 import type { Io } from './terminal/io.ts';
 import { createProgram, runInterruptible, runProgram, type ProgramContext } from './run-program.ts';
 
-/** The commands that `quorate --help` describes. It only names the others, so that it fits 50 lines. */
+/** The commands that `quorate --help` describes. It only names the others, so that it stays short. */
 const USUAL_COMMANDS = new Set(
   'demo start init status doctor member certs access snapshot put get delete scan watch lock locks queue'.split(
     ' ',

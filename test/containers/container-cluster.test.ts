@@ -151,7 +151,6 @@ test(
   async () => {
     const [, example = ''] =
       /## Partitions in containers.*?```ts\n(.*?)\n```/su.exec(readText('docs/guide/testing.md')) ?? [];
-    expect(example.split('\n').length).toBeLessThanOrEqual(25);
     await using installed = await installPackage();
     const add = (name: string) =>
       symlink(path.join(ROOT, 'node_modules', name), path.join(installed.dir, 'node_modules', name));

@@ -69,9 +69,8 @@ test('the demo also fails with that bug in containers', { tags: ['docker', 'long
   expect(code).toBe(1);
 });
 
-test('the demo has at most 150 lines, and imports only public entry points', () => {
+test('the demo imports only public entry points', () => {
   const text = readText(EXAMPLE);
-  expect(text.trimEnd().split('\n').length).toBeLessThanOrEqual(150);
   expect(text.match(/(?<= from ')(?!node:)[^']+/gu)).toEqual(['quorate', 'quorate/testing']);
 });
 

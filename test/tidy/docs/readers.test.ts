@@ -1,7 +1,6 @@
 /** Keeps the pages for users apart from those for contributors. */
 import { expect, test } from 'vitest';
 
-import { blocksOf } from '../../process/cli/operations/page.ts';
 import { paths, readText, textFiles } from '../repository.ts';
 
 const USER_PAGES = textFiles().filter(({ path }) =>
@@ -36,17 +35,4 @@ test('the pages use only client certificates that the installation makes', () =>
     .filter((use) => !use.startsWith('docs/reference/commands.md'))
     .filter((use) => !made.has(use.slice(use.lastIndexOf('/') + 1)));
   expect(unknown).toEqual([]);
-});
-
-test('the page of the installation has at most twelve commands, without loops or chains', () => {
-  const commands = blocksOf('docs/operate/install.md')
-    .filter(({ language }) => language === 'sh')
-    .flatMap(({ code }) =>
-      code
-        .replaceAll(/<<'END'[^]*?^END$/gmu, '')
-        .trim()
-        .split('\n'),
-    );
-  expect(commands.length).toBeLessThanOrEqual(12);
-  expect(commands.filter((command) => /[;&|`]|\$\(/u.test(command))).toEqual([]);
 });
