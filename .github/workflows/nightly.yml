@@ -49,6 +49,8 @@ jobs:
       # The tests have built the package.
       - run: node scripts/campaigns/bit-flips.mjs
       - run: node scripts/campaigns/file-corruption.mjs
+      # The tests have downloaded etcd. Their own run of the fuzzer is short, and always has the same seed.
+      - run: node scripts/campaigns/etcd-fuzz.mjs --calls 20000 --seed "$QUORATE_SEED"
 
   model-checker:
     runs-on: ubuntu-latest
@@ -60,3 +62,17 @@ jobs:
       - run: npm ci --ignore-scripts
       - run: npm run build
       - run: node --max-old-space-size=6000 scripts/campaigns/explore.mjs
+
+  # The tests run the attacks only at a small size, against nodes with a small heap.
+  attacks:
+    runs-on: ubuntu-latest
+    timeout-minutes: 120
+    container:
+      image: node:24-bookworm
+      options: --init
+    steps:
+      - uses: actions/checkout@v4
+      - run: npm ci --ignore-scripts
+      - run: npm run build
+      - run: node scripts/campaigns/attacks.mjs --ignore-misses
+      - run: node scripts/campaigns/attacks.mjs --ignore-misses --anonymous

@@ -1,6 +1,4 @@
 /** What `npm run sim`, the tests and the campaigns use of the simulator. It is not a public API. */
-export { auditSessions } from './audits/session-audit.ts';
-export type { SessionAuditOptions } from './audits/session-audit.ts';
 export { InvariantViolation } from './invariants/model/invariant.ts';
 export { runSeed, RunTotals } from './swarm/run-seed.ts';
 export type { SeedVerdict } from './swarm/run-seed.ts';

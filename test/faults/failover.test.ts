@@ -6,7 +6,7 @@ import { milliseconds, report } from '../support/report.ts';
 import { testOverTrials } from '../support/trials/trials.ts';
 import { runs } from '../support/runs.ts';
 
-/** In each trial. `node scripts/campaigns/failover.mjs` prints the distribution over twenty. */
+/** The number of failovers in each trial. */
 const FAILOVERS = runs(3);
 const MAX_KILL_MS = 1_000;
 const MAX_STOP_MS = 200;

@@ -1,4 +1,4 @@
-/** Clients that write at a constant rate, far below the cluster's capacity, and measure the latency. */
+/** Clients that write at a constant rate, far below the cluster's capacity, and record each outcome. */
 const LANES = 8;
 const PAUSE_MS = 10;
 const VALUE = 'x'.repeat(256);
@@ -10,8 +10,6 @@ export class SteadyWriter {
   acknowledged = new Map();
   /** The error codes of the other writes. @type {string[]} */
   failures = [];
-  /** @type {number[]} */
-  #latenciesMs = [];
   #count = 0;
   #stopped = false;
   #lanes;
@@ -19,13 +17,6 @@ export class SteadyWriter {
   /** @param {Writer} db */
   constructor(db) {
     this.#lanes = Array.from({ length: LANES }, () => this.#write(db));
-  }
-
-  /** The latencies of writes that were acknowledged since the last call. */
-  takeLatenciesMs() {
-    const taken = this.#latenciesMs;
-    this.#latenciesMs = [];
-    return taken;
   }
 
   async stop() {
@@ -38,10 +29,8 @@ export class SteadyWriter {
     while (!this.#stopped) {
       this.#count += 1;
       const key = `steady/${this.#count}`;
-      const begunAt = performance.now();
       try {
         const { revision } = await db.put(key, VALUE);
-        this.#latenciesMs.push(performance.now() - begunAt);
         this.acknowledged.set(key, revision);
       } catch (error) {
         this.failures.push(error instanceof Error && 'code' in error ? String(error.code) : String(error));

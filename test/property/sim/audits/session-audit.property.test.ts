@@ -2,7 +2,6 @@ import { expect, test } from 'vitest';
 import { auditSessions } from '../../../../src/sim/audits/session-audit.ts';
 import { runs } from '../../../support/runs.ts';
 
-/** `node scripts/campaigns/audits.mjs` runs ten thousand. */
 const INCREMENTS = 500;
 const FIXED = 7;
 
