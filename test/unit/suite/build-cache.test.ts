@@ -52,3 +52,16 @@ test('the output of a failed build is not reused, even after the edit is reverte
   write('src/kv/a.ts', '1');
   expect(rebuilds()).toBe(true);
 });
+
+test.each(['node_modules', 'node_modules/typescript'])(
+  'without %s, a build says how to install it',
+  (dir) => {
+    rmSync(at(dir), { recursive: true });
+    rmSync(at('dist'), { recursive: true });
+    expect(build()).toMatchObject({
+      status: 1,
+      stdout: '',
+      stderr: expect.stringMatching(/^Cannot build Quorate: .*\nRun this first: npm ci .*\n$/u),
+    });
+  },
+);
