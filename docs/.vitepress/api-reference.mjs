@@ -1,9 +1,10 @@
 /** Generates the API reference from the doc comments of the public entry points. */
 import { appendFileSync } from 'node:fs';
 import path from 'node:path';
-import { Application, Converter, ReflectionFlag } from 'typedoc';
+import { Application, CommentTag, Converter, ReflectionFlag } from 'typedoc';
 
 import { API_NAVIGATION, PAGES, ROOT } from './paths.mjs';
+import { FIRST_API_GROUP } from './sidebar.mjs';
 
 /** Maps directories of `src`, after which TypeDoc names its modules, to the names that users import. */
 const ENTRY_POINTS = new Map([
@@ -15,6 +16,9 @@ const ENTRY_POINTS = new Map([
   ['client/stores/express-rate-limit', 'quorate/express-rate-limit'],
   ['client/stores/keyv', 'quorate/keyv'],
 ]);
+
+/** The exports of `quorate` that every application uses. They are listed before all others. */
+const FIRST_EXPORTS = ['connect', 'Db'];
 
 const OPTIONS = {
   name: 'API reference',
@@ -29,7 +33,18 @@ const OPTIONS = {
   jsDocCompatibility: { defaultTag: false },
   readme: 'none',
   sortEntryPoints: false,
-  groupOrder: ['Functions', 'Classes', 'Interfaces', 'Constructors', 'Properties', 'Accessors', '*'],
+  groupOrder: [
+    FIRST_API_GROUP,
+    'Functions',
+    'Classes',
+    'Interfaces',
+    'Constructors',
+    'Properties',
+    'Accessors',
+    '*',
+  ],
+  // Within the first group, this puts `connect` before `Db`.
+  kindSortOrder: ['Function'],
   plugin: ['typedoc-plugin-markdown'],
   out: path.join(PAGES, 'api'),
   navigationJson: API_NAVIGATION,
@@ -46,6 +61,12 @@ export async function generateApiReference() {
   const app = await Application.bootstrapWithPlugins(OPTIONS);
   app.converter.on(Converter.EVENT_RESOLVE_BEGIN, ({ project }) => {
     for (const module of project.children) module.name = ENTRY_POINTS.get(module.name) ?? module.name;
+    for (const name of FIRST_EXPORTS) {
+      const reflection = project.getChildByName(['quorate', name]);
+      // The doc comment of a function belongs to its signature.
+      const { comment } = reflection.signatures?.[0] ?? reflection;
+      comment.blockTags.push(new CommentTag('@group', [{ kind: 'text', text: FIRST_API_GROUP }]));
+    }
   });
   // Initializers name private constants such as NO_OPTIONS. The doc comments give the defaults.
   app.converter.on(Converter.EVENT_RESOLVE, (_context, reflection) => {

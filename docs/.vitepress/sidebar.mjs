@@ -3,6 +3,9 @@ import path from 'node:path';
 
 import { API_NAVIGATION, PAGES } from './paths.mjs';
 
+/** The group with which the API reference starts. Unlike the others, it is expanded in the sidebar. */
+export const FIRST_API_GROUP = 'Start here';
+
 /** Matches a table row or a list item that starts with a link. */
 const ENTRY = /^(?:[|*-]|\d+\.) *\**\[([^\]]+)\]\(([^)]+)\)/gmu;
 
@@ -26,6 +29,6 @@ function apiItem({ title, path: page, children }) {
   return {
     text: title,
     ...(page ? { link: `/api/${page}` } : {}),
-    ...(children ? { collapsed: !page, items: children.map(apiItem) } : {}),
+    ...(children ? { collapsed: !page && title !== FIRST_API_GROUP, items: children.map(apiItem) } : {}),
   };
 }

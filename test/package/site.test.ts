@@ -130,3 +130,12 @@ test.each([
   }
   expect(await page.pageErrors()).toEqual([]);
 });
+
+test('the API reference starts with connect and Db', async () => {
+  await page.setViewportSize({ width: 1440, height: 900 });
+  await page.goto('/api/quorate/');
+  const listed = await page.locator('main td:first-child').allInnerTexts();
+  expect(listed.slice(0, 2)).toEqual(['connect', 'Db']);
+  const sidebar = await page.locator('.VPSidebar a:visible').allInnerTexts();
+  expect(sidebar.slice(0, 3)).toEqual(['quorate', 'connect', 'Db']);
+});
