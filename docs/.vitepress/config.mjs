@@ -17,6 +17,12 @@ export default defineConfig({
   // The search index is large, but the browser loads it only on demand.
   vite: { build: { chunkSizeWarningLimit: 2_000 } },
   ignoreDeadLinks: 'localhostLinks',
+  transformPageData({ relativePath, frontmatter }) {
+    // Help texts need the width of the outline. The page starts with its own table of the commands.
+    if (relativePath === 'docs/reference/commands.md') {
+      Object.assign(frontmatter, { aside: false, pageClass: 'command-reference' });
+    }
+  },
   // Render as GitHub does: the same anchors, and no special meaning for braces.
   markdown: {
     anchor: { slugify: slug },

@@ -139,3 +139,16 @@ test('the API reference starts with connect and Db', async () => {
   const sidebar = await page.locator('.VPSidebar a:visible').allInnerTexts();
   expect(sidebar.slice(0, 3)).toEqual(['quorate', 'connect', 'Db']);
 });
+
+test.each([390, 1280, 1440])(
+  'no block of the command reference scrolls sideways at %i pixels',
+  async (width) => {
+    await page.setViewportSize({ width, height: 900 });
+    await page.goto('/docs/reference/commands.html');
+    await look(page, `site-commands-${width}`);
+    const overflows = await page.evaluate(
+      '[...new Set([...document.querySelectorAll("main pre")].map((pre) => pre.scrollWidth - pre.clientWidth))]',
+    );
+    expect(overflows).toEqual([0]);
+  },
+);
