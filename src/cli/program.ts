@@ -11,11 +11,9 @@ import { addLockAndElectCommands } from './lock/command.ts';
 import { addInitCommand } from './init/command.ts';
 import { addInspectCommands } from './inspect/command.ts';
 import { addRecoverCommand } from './recover/command.ts';
-import { addSimCommand } from './sim/command.ts';
 import { addSnapshotCommands } from './snapshot/command.ts';
 import { addConfigCommands, addStartCommand } from './start/command.ts';
 import { addStatusCommand } from './status/command.ts';
-import { addTopCommand } from './top/command.ts';
 import { addMemberCommands } from './member/command.ts';
 import { addMigrationCommands } from './migration/command.ts';
 import { addPlacementCommands } from './placement/command.ts';
@@ -30,7 +28,7 @@ import { addDataCommands } from './data/commands.ts';
 import type { Io } from './terminal/io.ts';
 import { createProgram, runInterruptible, runProgram, type ProgramContext } from './run-program.ts';
 
-/** The commands that `quorate --help` describes. It only names the others, so that it fits 50 lines. */
+/** The commands that `quorate --help` describes. It only names the others, so that it stays short. */
 const USUAL_COMMANDS = new Set(
   'demo start init status doctor member certs access snapshot put get delete scan watch lock locks queue'.split(
     ' ',
@@ -53,7 +51,6 @@ export function addAllCommands(program: Command, { io, setExitCode, runWithSessi
   addInitCommand(program, io);
   addStatusCommand(program, io, setExitCode);
   addDoctorCommand(program, io, setExitCode);
-  addTopCommand(program, io, setExitCode);
   addTransferCommand(program, io);
   addDrillCommands(program, runWithSession).forEach(addClientFlags);
   addMemberCommands(program, io);
@@ -65,7 +62,6 @@ export function addAllCommands(program: Command, { io, setExitCode, runWithSessi
   addCertsCommand(program, io);
   addAccessCommands(program, io, setExitCode);
   addBenchCommand(program, io, runInterruptible);
-  addSimCommand(program, io, setExitCode);
   program.commandsGroup('Backup, restore and inspection:');
   addSnapshotCommands(program, io, runInterruptible, setExitCode);
   addInspectCommands(program, io);
