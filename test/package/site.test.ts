@@ -145,7 +145,7 @@ test.each([390, 1280, 1440])(
   async (width) => {
     await page.setViewportSize({ width, height: 900 });
     await page.goto('/docs/reference/commands.html');
-    await look(page, `site-commands-${width}`);
+    await checkLayout(page, `site-commands-${width}`);
     const overflows = await page.evaluate(
       '[...new Set([...document.querySelectorAll("main pre")].map((pre) => pre.scrollWidth - pre.clientWidth))]',
     );
