@@ -17,7 +17,8 @@ function directoryOf(file) {
 
 /** @param {string} directory @param {(typeof METRICS)[number]} metric */
 function percentOf(directory, metric) {
-  let [covered, total] = [0, 0];
+  let covered = 0;
+  let total = 0;
   for (const [file, counts] of Object.entries(files)) {
     if (directory !== 'all' && directoryOf(file) !== directory) continue;
     covered += counts[metric].covered;

@@ -82,7 +82,8 @@ async function run() {
 async function write(node) {
   const db = await clientOf(node);
   for (let count = 0, timeoutMs = 1_000; state.isWriting; count += 1) {
-    const [key, sentMs] = [`writes/${node.id}/${count}`, now()];
+    const key = `writes/${node.id}/${count}`;
+    const sentMs = now();
     const answer = await db.put(key, 'x', { timeoutMs }).then(
       ({ revision }) => ({ outcome: 'acknowledged', revision }),
       ({ code, outcome }) => ({ outcome: `${code}, ${outcome}`, revision: NaN }),
@@ -137,7 +138,9 @@ function printTimeline(splitMs, healMs, totalMs = history.at(-1)?.endMs ?? 0) {
   const columns = Math.min(90, Math.floor(totalMs / 250));
   const column = (/** @type {number} */ ms) => Math.min(columns - 1, Math.floor((ms / totalMs) * columns));
   console.log(`\n    ${`${' '.repeat(column(splitMs))}| partition `.padEnd(column(healMs))}| healed`);
-  const [leader, available, unavailable] = [color('bgBlue', 'L'), color('bgGreen', '='), color('bgRed', '.')];
+  const leader = color('bgBlue', 'L');
+  const available = color('bgGreen', '=');
+  const unavailable = color('bgRed', '.');
   for (const node of cluster.nodes) {
     const row = Array(columns).fill(unavailable);
     for (const each of history)

@@ -63,7 +63,9 @@ export class Deployment {
           const name = running.find((member) => member.role === role)?.name;
           return this.servers.find((server) => server.name === name);
         };
-        const [primary, standby, other] = [named('leader'), named('sync_standby'), named('replica')];
+        const primary = named('leader');
+        const standby = named('sync_standby');
+        const other = named('replica');
         const isNew = primary !== former && new Set(running.map(({ timeline }) => timeline)).size === 1;
         return primary && standby && other && isNew ? { primary, standby, other } : undefined;
       },

@@ -62,7 +62,8 @@ async function deletion(prefix, revision) {
 }
 
 test('a session continues on another copy and after the loss of the leader, until the logout', async () => {
-  const [one, other] = [await startCopy(), await startCopy()];
+  const one = await startCopy();
+  const other = await startCopy();
   const visitor = await firstVisit(one);
   await cluster.killLeader();
   expect(await get(`${other}/visits`, visitor)).toBe(2);

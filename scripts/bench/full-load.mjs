@@ -35,7 +35,9 @@ try {
 
 async function run() {
   const firstTerm = await cluster.term();
-  let [done, failed, worstMs] = [0, 0, 0];
+  let done = 0;
+  let failed = 0;
+  let worstMs = 0;
   for (let minute = 1; minute <= minutes; minute += 1) {
     const leader = await cluster.leader();
     const generator = await generate(contenderNamed('quorate'), 'quorate', [cluster.addressOf(leader)], LOAD);

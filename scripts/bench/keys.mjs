@@ -62,7 +62,8 @@ function zipf() {
 
 /** @param {Float64Array} sorted @param {number} value */
 function firstAbove(sorted, value) {
-  let [low, high] = [0, sorted.length - 1];
+  let low = 0;
+  let high = sorted.length - 1;
   while (low < high) {
     const middle = (low + high) >>> 1;
     if ((sorted[middle] ?? 0) > value) high = middle;

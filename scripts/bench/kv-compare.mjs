@@ -53,7 +53,8 @@ for (let round = 0; round < Number(flags.repeats); round++) {
   const before = await measured(flags.before);
   const after = await measured(flags.after);
   for (const [what] of WORKLOADS) {
-    const [one, two] = [before.get(what) ?? 0, after.get(what) ?? 0];
+    const one = before.get(what) ?? 0;
+    const two = after.get(what) ?? 0;
     ratios.get(what)?.push(one / two);
     best.set(what, Math.min(two, best.get(what) ?? two));
   }

@@ -49,7 +49,8 @@ export function cpuBetween(before, after) {
  */
 export function watchLoopShare(pid) {
   const loopMs = () => processMs(pid, `task/${pid}/stat`);
-  const [loopBefore, allBefore] = [loopMs(), processMs(pid)];
+  const loopBefore = loopMs();
+  const allBefore = processMs(pid);
   return () => (loopMs() - loopBefore) / (processMs(pid) - allBefore);
 }
 
@@ -81,7 +82,8 @@ function writtenBytes(pids) {
 
 /** Returns a function. It returns the mean rate at which each process has written since now. @param {readonly number[]} pids */
 export function watchGibPerDay(pids) {
-  const [before, begunAt] = [writtenBytes(pids), performance.now()];
+  const before = writtenBytes(pids);
+  const begunAt = performance.now();
   return () => {
     const bytesPerMs = (writtenBytes(pids) - before) / (performance.now() - begunAt);
     return (bytesPerMs * DAY_MS) / pids.length / GIB;

@@ -91,7 +91,8 @@ async function load() {
   let next = 0;
   const loader = async () => {
     while (next < keyCount) {
-      const [from, count] = [next, Math.min(putsInTxn, keyCount - next)];
+      const from = next;
+      const count = Math.min(putsInTxn, keyCount - next);
       next += count;
       const values = randomBytes(count * valueBytes);
       const valueAt = (/** @type {number} */ i) => values.subarray(i * valueBytes, (i + 1) * valueBytes);

@@ -77,7 +77,8 @@ async function makeImage(env) {
   await run('npm', ['ci', '--omit=dev', ...QUIET_INSTALL], { cwd });
   await run('chmod', ['-R', 'a+rX', cwd]);
   const { name, base } = await chooseBase(env);
-  const [tag, file] = [`${name}:${version}`, fileOf(name, 'image.tar')];
+  const tag = `${name}:${version}`;
+  const file = fileOf(name, 'image.tar');
   const options = ['--network', 'none', '--file', 'cluster/Dockerfile', '--build-arg', `BASE_IMAGE=${base}`];
   await run('docker', ['build', ...options, '--tag', tag, '.'], { cwd, env });
   await run('docker', ['save', '--output', file, tag], { env });

@@ -269,7 +269,8 @@ export function isTransient(error: QuorateError): boolean {
 
 async function readText(body: AsyncIterable<Uint8Array>): Promise<string> {
   const decoder = new TextDecoder();
-  let [text, bytes] = ['', 0];
+  let text = '';
+  let bytes = 0;
   for await (const piece of body) {
     bytes += piece.length;
     if (bytes > MAX_BODY_BYTES)

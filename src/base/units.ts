@@ -36,7 +36,8 @@ export function parseQuantity(quantity: Quantity, text: string, bareUnit = Numbe
 
 /** Describes an inclusive range, with its units, for an error message. */
 export function describeRange(quantity: Quantity, min: number, max: number): string {
-  const [low, high] = [formatExactly(quantity, min), formatExactly(quantity, max)];
+  const low = formatExactly(quantity, min);
+  const high = formatExactly(quantity, max);
   return DESCRIPTIONS[quantity](
     max === Number.MAX_SAFE_INTEGER ? `of at least ${low}` : `from ${low} to ${high}`,
   );

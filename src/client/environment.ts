@@ -41,7 +41,8 @@ function endpointsOf(env: Environment): string {
 
 /** The messages leave out the values, because they are secrets. */
 function loginOf(env: Environment): ConnectOptions {
-  const [accessToken, login] = [variable(env, 'QUORATE_ACCESS_TOKEN'), variable(env, 'QUORATE_USER')];
+  const accessToken = variable(env, 'QUORATE_ACCESS_TOKEN');
+  const login = variable(env, 'QUORATE_USER');
   if (login === undefined) return { accessToken };
   if (accessToken !== undefined)
     throw invalidArgumentError('set either QUORATE_ACCESS_TOKEN or QUORATE_USER, not both');

@@ -52,10 +52,8 @@ export function checkTableQuotas(facts: HealthCheckInput): readonly Finding[] {
 export function checkFencedWrites(facts: HealthCheckInput): readonly Finding[] {
   const lastFencedWrite = tableUsageOf(facts)?.lastFencedWrite ?? null;
   if (lastFencedWrite === null || lastFencedWrite.msAgo >= threshold('fencedMs')) return [];
-  const [prefix, principal] = [
-    escapeControlCharacters(lastFencedWrite.prefix),
-    escapeControlCharacters(lastFencedWrite.principal),
-  ];
+  const prefix = escapeControlCharacters(lastFencedWrite.prefix);
+  const principal = escapeControlCharacters(lastFencedWrite.principal);
   const what = `writes under ${prefix} are rejected without a fencing token: ${principal} has bound that prefix to a lock`;
   const command = `quorate fence list --principal ${shellQuote(principal)}`;
   return [{ cause: 'writes-fenced', nodes: [], what, command }];

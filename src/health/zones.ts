@@ -177,7 +177,8 @@ function checkVotersMatchPlacement(
   const placement = currentPlacement(facts.report);
   if (placement === null || facts.leader === null) return [];
   const counts = zones.flatMap(({ zone, voters }) => (voters.all === 0 ? [] : { zone, count: voters.all }));
-  const [wanted, actual] = [formatZoneCounts(placement.voters), formatZoneCounts(counts)];
+  const wanted = formatZoneCounts(placement.voters);
+  const actual = formatZoneCounts(counts);
   const wantedSize = placement.voters.reduce((sum, { count }) => sum + count, 0);
   if (wanted === actual && wantedSize === facts.size) return [];
   const what = `the placement policy requires voters ${wanted}, but the cluster has ${facts.size} (${actual}): waiting for enough connected, caught-up members in each zone`;

@@ -30,7 +30,8 @@ const META = {
 };
 const MAGIC = 0xed_0c_da_ed;
 const VERSION = 2;
-const [BRANCH, LEAF] = [1, 2];
+const BRANCH = 1;
+const LEAF = 2;
 const SHA256_BYTES = 32;
 const PAGE_SIZES = [4_096, 8_192, 16_384, 32_768, 65_536];
 const READ_BYTES = 1024 * 1024;
@@ -104,7 +105,8 @@ export class BoltFile {
 
   *#walk(page: Buffer, seen: Set<number>): Generator<BoltEntry> {
     const header = this.#slice(page, 0, HEADER_BYTES);
-    const [flags, count] = [header.readUInt16LE(8), header.readUInt16LE(10)];
+    const flags = header.readUInt16LE(8);
+    const count = header.readUInt16LE(10);
     if (flags !== BRANCH && flags !== LEAF) throw this.corrupt('unexpected B+tree page type');
     for (let index = count - 1; index >= 0; index -= 1) {
       const at = HEADER_BYTES + index * ELEMENT_BYTES;
@@ -113,7 +115,8 @@ export class BoltFile {
         yield* this.#walk(this.#page(element.readBigUInt64LE(8), seen), seen);
         continue;
       }
-      const [keyAt, keyBytes] = [at + element.readUInt32LE(4), element.readUInt32LE(8)];
+      const keyAt = at + element.readUInt32LE(4);
+      const keyBytes = element.readUInt32LE(8);
       yield [
         this.#slice(page, keyAt, keyBytes),
         this.#slice(page, keyAt + keyBytes, element.readUInt32LE(12)),

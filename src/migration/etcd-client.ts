@@ -72,7 +72,8 @@ export class EtcdClient implements Disposable {
   /** Sends one request and yields the responses. Use it within `retry`. */
   async *stream<Q, R>(method: EtcdMethod<Q, R>, request: PartialMessage<Q>): AsyncGenerator<R> {
     this.#connection ??= new GrpcConnection(this.#url, this.#address.tls, this.#signal);
-    const [connection, url] = [this.#connection, this.#url];
+    const connection = this.#connection;
+    const url = this.#url;
     try {
       this.#token ??= this.#logIn(connection);
       yield* connection.exchange(method, request, await this.#token);

@@ -100,7 +100,8 @@ export class EtcdReader {
     for (let at = 0; at < keys.length; ) {
       const limit = this.#valuePageCount;
       const wanted = keys.slice(at, at + limit);
-      const [key, last = ZERO] = [wanted[0], wanted.at(-1)];
+      const key = wanted[0];
+      const last = wanted.at(-1) ?? ZERO;
       const { kvs, more } = await this.#range({ key, range_end: keyAfter(last), revision, limit });
       yield kvs.map(toRecord);
       const reached = more ? (kvs.at(-1)?.key ?? last) : last;

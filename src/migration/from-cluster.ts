@@ -130,7 +130,8 @@ export class ClusterImport {
   /** Makes the cluster equal to etcd, except for the changes that happen meanwhile. */
   async #copy(): Promise<void> {
     const { writer, reporter } = this.#job;
-    const [revision, total] = [await this.#source.revision(), await this.#source.keyCount()];
+    const revision = await this.#source.revision();
+    const total = await this.#source.keyCount();
     await this.#copyLeases();
     const missing = new Set(writer.records.keys());
     let count = 0;
@@ -218,7 +219,8 @@ export class ClusterImport {
   /** Lists etcd's keys anew, and copies again unless the import has exactly these, each at the same revision. */
   async #compare(): Promise<'equal' | 'repaired' | 'compacted'> {
     const { writer, reporter } = this.#job;
-    let [count, equal] = [0, 0];
+    let count = 0;
+    let equal = 0;
     try {
       for await (const listed of this.#source.list(this.#revision)) {
         count += listed.length;

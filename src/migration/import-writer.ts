@@ -116,7 +116,8 @@ export class ImportWriter {
 
   async flush(): Promise<void> {
     if (this.#unsentBytes === 0) return;
-    const [changes, leases] = [[...this.#unsentRecords], [...this.#unsentLeases]];
+    const changes = [...this.#unsentRecords];
+    const leases = [...this.#unsentLeases];
     const records = changes.flatMap(([, record]) => record ?? []);
     this.#unsentRecords.clear();
     this.#unsentLeases.clear();

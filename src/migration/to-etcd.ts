@@ -116,7 +116,8 @@ export class EtcdExport {
   }
 
   async #checkTarget(revision: Revision): Promise<void> {
-    const [count, own] = [await this.#target.keyCount(), await this.#target.revision()];
+    const count = await this.#target.keyCount();
+    const own = await this.#target.revision();
     if (count > 0) {
       const hint =
         '--to must point to a new etcd, not the one you imported from. After an interrupted export, ' +
@@ -234,12 +235,14 @@ function isWaiter({ key, lease: id }: KvRecord): boolean {
 }
 
 function* toTransactions(records: readonly KvRecord[]): Generator<readonly KvRecord[]> {
-  let [group, bytes]: [KvRecord[], number] = [[], 0];
+  let group: KvRecord[] = [];
+  let bytes: number = 0;
   for (const record of records) {
     const size = record.key.length + record.value.length;
     if (group.length === MAX_TXN.puts || (group.length > 0 && bytes + size > MAX_TXN.bytes)) {
       yield group;
-      [group, bytes] = [[], 0];
+      group = [];
+      bytes = 0;
     }
     group.push(record);
     bytes += size;

@@ -555,7 +555,8 @@ export class DataDirectory {
    * The node goes on writing, so the caller should believe only an error that it gets twice.
    */
   async checkReopening({ path, nodeId }: Pick<DataDirectoryOptions, 'path' | 'nodeId'>): Promise<void> {
-    const [own, next] = [this.#parts.handle, LOCAL_DISK.at(path)];
+    const own = this.#parts.handle;
+    const next = LOCAL_DISK.at(path);
     try {
       await checkPermissions(next);
       if ((await this.#engine.isAt?.(`${next.path}/${LOG_DIRECTORY}`)) === false) {

@@ -42,7 +42,8 @@ testOverTrials(
     const { term } = await cluster.status(leader);
     await cluster.heal();
     await waitFor(`${old.id} has caught up`, async () => {
-      const [mine, theirs] = [await cluster.status(old), await cluster.status(leader)];
+      const mine = await cluster.status(old);
+      const theirs = await cluster.status(leader);
       return mine.revision === theirs.revision && mine.digest === theirs.digest ? true : undefined;
     });
     expect((await alone.get('during'))?.text()).toBe('two');

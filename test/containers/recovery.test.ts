@@ -15,7 +15,8 @@ test('four nodes are split in halves: `quorate recover` on one half loses no wri
   timeout: 240_000,
 }, async () => {
   await using cluster = await startCluster({ nodes: 4 });
-  const [cutOff, survivors] = [cluster.nodes.slice(0, 2), cluster.nodes.slice(2)];
+  const cutOff = cluster.nodes.slice(0, 2);
+  const survivors = cluster.nodes.slice(2);
   const run = (...args: readonly string[]) => quorate([...args, '--endpoints', endpointsOf(survivors)]);
   const db = await cluster.connect();
   const load = new PutLoad(db);

@@ -211,7 +211,9 @@ async function attachAs(user: 'app' | 'writer', lease: bigint): Promise<number |
 }
 
 test('a user cannot derive the ID of a new lease from the IDs of its own leases', async () => {
-  const [first, second, target] = [await grantAs('writer'), await grantAs('writer'), await grantAs('app')];
+  const first = await grantAs('writer');
+  const second = await grantAs('writer');
+  const target = await grantAs('app');
   const guess = BigInt.asIntN(64, second + (second - first));
   expect([await attachAs('writer', guess), await attachAs('app', target)]).toEqual([404, 200]);
   for (const id of [first, second, target]) expect(id >> 62n).toBe(1n);

@@ -13,7 +13,8 @@ import { etcdctl, RunningEtcdctl } from './support/etcdctl.ts';
 import { keys } from './support/requests.ts';
 import { SecuredNode } from './support/secured-node.ts';
 
-const [ROOT, APP] = ['--user=root:first', '--user=app:second'];
+const ROOT = '--user=root:first';
+const APP = '--user=app:second';
 
 /** The commands of docs/guide/etcd.md. */
 async function enableAuth(nodes: readonly LocalNode[]): Promise<void> {

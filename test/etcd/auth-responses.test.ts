@@ -84,7 +84,8 @@ describe.each(['gRPC', 'JSON'] as const)('over %s', (via) => {
   });
 
   test('the permissions of a role', async () => {
-    const [name, role] = ['ranges', 'ranges'];
+    const name = 'ranges';
+    const role = 'ranges';
     await both.ask(null, rpc.ROLE_ADD, { name });
     const ranges = [['m'], ['a', 'c'], ['k', '\0'], ['\0', '\0'], ['\u00FF', '\u00FF\u00FF']];
     const invalid = [[''], ['', '\0'], ['', 'a'], ['c', 'a'], ['c', 'c']];
@@ -187,7 +188,9 @@ describe.each(['gRPC', 'JSON'] as const)('over %s', (via) => {
     await both.ask('root', rpc.PUT, put('secret/7', 'a secret', { lease: 7n }));
     const leader = { name: bytes('secret'), key: bytes('secret/7'), rev: 1, lease: 7n };
     const isKnown = sender !== null && sender !== 'garbage';
-    const [name, lease, role] = [bytes('secret'), 7n, 'all'];
+    const name = bytes('secret');
+    const lease = 7n;
+    const role = 'all';
 
     await both.ask(sender, rpc.RANGE, keys('secret/7'));
     await both.ask(sender, rpc.RANGE, keys('secret/7', '', { serializable: true, revision: 99_999 }));

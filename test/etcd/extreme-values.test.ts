@@ -37,9 +37,12 @@ afterAll(async () => {
 });
 
 const holds = (compare: Fields): Fields => ({ compare: [{ key, ...compare }] });
-const [GREATER, LESS, MOD] = [1, 2, 2];
+const GREATER = 1;
+const LESS = 2;
+const MOD = 2;
 const FOUND = /"value":"b25l"/u;
-const [HOLDS, FAILS] = [/"succeeded":true/u, /^\{"header":\{[^}]*\}\}$/u];
+const HOLDS = /"succeeded":true/u;
+const FAILS = /^\{"header":\{[^}]*\}\}$/u;
 const nested = (depth: number): Fields => ({
   success: depth === 0 ? [] : [{ request_txn: nested(depth - 1) }],
 });
@@ -129,7 +132,11 @@ test('a watch of the far future, as grpc-proxy opens it, has the current revisio
 });
 
 test('over a WebSocket, a request with an invalid field fails, and the others of its frame are served', async () => {
-  const [WRITE, READ, WATCHES, GET, READ_TXN] = [1, 2, 5, 1, 4];
+  const WRITE = 1;
+  const READ = 2;
+  const WATCHES = 5;
+  const GET = 1;
+  const READ_TXN = 4;
   const read = (id: number, minRevision: unknown, query: unknown = [GET, [key]]) => [
     READ,
     id,

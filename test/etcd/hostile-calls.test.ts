@@ -39,7 +39,8 @@ describe('on a node with TLS', () => {
   afterAll(() => node[Symbol.asyncDispose]());
 
   test('a connection without credentials gets 16 calls, and one with a token gets more', async () => {
-    const [anonymous, known] = [node.connect(), node.connect()];
+    const anonymous = node.connect();
+    const known = node.connect();
     const calls = Array.from({ length: 17 }, () => node.open(null, 'Auth/Authenticate', anonymous));
     await calls.at(-1)?.closed;
     expect(calls.map(({ stream }) => stream.closed).indexOf(true)).toBe(16);
@@ -93,7 +94,8 @@ describe('on a node with TLS', () => {
     const anonymous = node.open(null, 'Auth/Authenticate', node.connect());
     const unread = node.open(null, 'grpc.health.v1.Health/Check', node.connect({ initialWindowSize: 0 }));
     const silent = node.open('ops', 'Watch/Watch');
-    const [unary, partial] = [node.open('ops', 'KV/Put'), node.open('ops', 'Watch/Watch')];
+    const unary = node.open('ops', 'KV/Put');
+    const partial = node.open('ops', 'Watch/Watch');
     unread.send({}).stream.end();
     partial.stream.write(Buffer.of(0, 0, 0, 0, 9, 1));
     for (const call of [unary, partial]) expect(await call.status).toBe('etcdserver: request timed out');

@@ -356,7 +356,8 @@ test('a rollback keeps keys, leases and the order of waiters, and no revision de
   const source = ctlOf(cluster.nodes[0]?.client);
   const grant = async (seconds: number): Promise<string> =>
     (await source(`lease grant ${seconds}`)).split(' ')[1] ?? '';
-  const [late, early] = [await grant(600), await grant(600)];
+  const late = await grant(600);
+  const early = await grant(600);
   for (const words of ['put a 1', 'put a 2', ...[early, late].map((id) => `put lock/${id} x --lease=${id}`)])
     await source(words);
   await using empty = await EtcdProcess.start(program);

@@ -31,8 +31,14 @@ function hpackString(text: string): Buffer {
   return Buffer.concat([Buffer.of(text.length), bytes(text)]);
 }
 
-const [DATA, HEADERS, RESET, SETTINGS, GOAWAY, WINDOW_UPDATE] = [0, 1, 3, 4, 7, 8];
-const [END_STREAM, END_HEADERS] = [1, 4];
+const DATA = 0;
+const HEADERS = 1;
+const RESET = 3;
+const SETTINGS = 4;
+const GOAWAY = 7;
+const WINDOW_UPDATE = 8;
+const END_STREAM = 1;
+const END_HEADERS = 4;
 const CANCEL = Buffer.of(0, 0, 0, 8);
 /** `:method: POST`, `:scheme: http` and the name `:path` in HPACK. */
 const POST_TO = Buffer.of(0x83, 0x86, 0x04);

@@ -14,7 +14,8 @@ async function urlsOfN3({ client }: LocalNode): Promise<readonly string[] | unde
 
 test('a member that is down keeps its client URL on a node that restarts, and on one that joins', async () => {
   await using cluster = await startCluster();
-  const [n1, n3] = [cluster.node('n1'), cluster.node('n3')];
+  const n1 = cluster.node('n1');
+  const n3 = cluster.node('n3');
   await n3.stop();
   await n1.stop();
   await n1.start();

@@ -45,7 +45,8 @@ function requestsFor(
   key: string,
   { sdk, http, grpc, login }: Clients,
 ): Readonly<Record<string, RequestKind>> {
-  const [prefix, end] = [[key, `${key}x`], next(key)];
+  const prefix = [key, `${key}x`];
+  const end = next(key);
   const nested = { success: [{ request_txn: { failure: [ops.put(key)] } }], compare: [{ key: bytes(end) }] };
   return {
     get: {

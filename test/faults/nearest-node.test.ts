@@ -15,7 +15,8 @@ const READS = 200;
 
 /** Makes clients reach the node with a round trip of 80 ms. */
 async function farAway({ id, client }: LocalNode): Promise<LinkProxy> {
-  const [forth, back] = [new Lane('client', id), new Lane(id, 'client')];
+  const forth = new Lane('client', id);
+  const back = new Lane(id, 'client');
   for (const lane of [forth, back]) lane.setCondition({ kind: 'delay', ms: 40, jitterMs: 0 });
   return await LinkProxy.listen(parseEndpoint(client), forth, back);
 }
@@ -27,8 +28,11 @@ async function readsAnsweredBy({ addresses }: LocalNode): Promise<number> {
 
 test('a client that is given a far node reads and watches at the near one, also after that has restarted', async () => {
   await using cluster = await planCluster();
-  const [near, far, other] = [cluster.node('n1'), cluster.node('n2'), cluster.node('n3')];
-  const [toFar, toOther] = [await farAway(far), await farAway(other)];
+  const near = cluster.node('n1');
+  const far = cluster.node('n2');
+  const other = cluster.node('n3');
+  const toFar = await farAway(far);
+  const toOther = await farAway(other);
   try {
     await Promise.all([
       near.start(),
@@ -78,7 +82,8 @@ testOverTrials(
   async (bound) => {
     await using sites = await startZones('aabb', { clientZone: 'b' });
     await sites.place('--voters', 'a=2');
-    const [far, near] = [sites.nodesIn('a'), sites.nodesIn('b')];
+    const far = sites.nodesIn('a');
+    const near = sites.nodesIn('b');
     const db = await sites.cluster.connect({ only: far, timeoutMs: 30_000 });
     const watch = db.watch('key');
     await watch.started();

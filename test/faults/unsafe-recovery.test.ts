@@ -39,7 +39,8 @@ test(
   SLOW,
   async () => {
     await using cluster = await startCluster();
-    const [others, n3] = [cluster.nodes.slice(0, 2), cluster.node('n3')];
+    const others = cluster.nodes.slice(0, 2);
+    const n3 = cluster.node('n3');
     await caughtUp(cluster);
     const before = await n3.status();
     const clusterId = before.clusterId ?? '';
@@ -96,7 +97,8 @@ test(
 // Guarantees: RECOVERY-5
 test('two recovered clusters raise an alarm on both sides, until a person has chosen one', SLOW, async () => {
   await using sites = await startZones('aabb', { roundTripMs: 0, clientZone: 'b' });
-  const [a, b] = [sites.nodesIn('a'), sites.nodesIn('b')];
+  const a = sites.nodesIn('a');
+  const b = sites.nodesIn('b');
   await sites.place('--voters', 'a=2,b=2');
   await caughtUp(sites.cluster);
   sites.isolate('a');
@@ -130,7 +132,8 @@ test('two recovered clusters raise an alarm on both sides, until a person has ch
 
 test('a retired node keeps its data if the majority returns on older copies', SLOW, async () => {
   await using cluster = await startCluster();
-  const [others, n3] = [cluster.nodes.slice(0, 2), cluster.node('n3')];
+  const others = cluster.nodes.slice(0, 2);
+  const n3 = cluster.node('n3');
   await caughtUp(cluster);
   await Promise.all(others.map((node) => node.kill9()));
   for (const { dataDir } of others) await cp(dataDir, `${dataDir}.copy`, { recursive: true });

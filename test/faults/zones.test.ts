@@ -101,7 +101,8 @@ testOverTrials(
     const db = await cluster.connect();
     await using load = await ZoneLoad.start(db);
 
-    const [before, leader] = [await connectedVoters(sites), await cluster.leader()];
+    const before = await connectedVoters(sites);
+    const leader = await cluster.leader();
     const victim = cluster.node(before.find((id) => id !== leader.id) ?? null);
     const killedAtMs = performance.now();
     await cluster.kill9(victim);
@@ -142,11 +143,13 @@ testOverTrials(
 
     await waitFor('the watch in b', () => sites.zoneOf(load.watchNode) === 'b' || undefined);
     const watchZones = new Set<string | undefined>();
-    let [localReads, farReads] = [0, 0];
+    let localReads = 0;
+    let farReads = 0;
     const agesMs: number[] = [];
     const switchoversMs: number[] = [];
     for (let count = 0; count < SWITCHOVERS; count += 1) {
-      const [standby, begunAtMs] = [count % 2 === 0 ? 'b' : 'a', performance.now()];
+      const standby = count % 2 === 0 ? 'b' : 'a';
+      const begunAtMs = performance.now();
       const state = { isDone: false };
       const placed = sites.place('--voters', `${standby}=3`).finally(() => void (state.isDone = true));
       await waitFor('the switchover', async () => {

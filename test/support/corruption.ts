@@ -59,7 +59,8 @@ export function corrupt(frame: Uint8Array, list: readonly Corruption[]): Uint8Ar
 function corruptOnce(frame: Uint8Array, one: Corruption): Uint8Array {
   if (frame.length === 0) return frame;
   const place = one.at % frame.length;
-  const [before, after] = [frame.subarray(0, place), frame.subarray(place)];
+  const before = frame.subarray(0, place);
+  const after = frame.subarray(place);
   switch (one.type) {
     case 'flip':
       return joined(before, Uint8Array.of((frame[place] ?? 0) ^ (1 << one.bit)), after.subarray(1));

@@ -102,7 +102,8 @@ export class ZoneLoad implements AsyncDisposable {
   async #write(db: Database, firstPauseMs: number): Promise<void> {
     for (await sleep(firstPauseMs); !this.#isStopped; await sleep(PAUSE_MS)) {
       this.#count += 1;
-      const [key, sentAtMs] = [`load/${this.#count}`, performance.now()];
+      const key = `load/${this.#count}`;
+      const sentAtMs = performance.now();
       try {
         this.acknowledged.set(key, (await db.put(key, 'x')).revision);
         this.writes.push({ key, sentAtMs, acknowledgedAtMs: performance.now() });

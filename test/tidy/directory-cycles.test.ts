@@ -14,7 +14,8 @@ function directoryCycles(files: readonly SourceFile[]): readonly string[] {
   const uses = new Map<string, Set<string>>();
   for (const file of files) {
     for (const { target } of importsOf(file)) {
-      const [own, other] = [directoriesOf(file.path), directoriesOf(target)];
+      const own = directoriesOf(file.path);
+      const other = directoriesOf(target);
       const depth = own.findIndex((dir, at) => dir !== other[at]) + 1;
       if (depth === 0) continue;
       const from = own.slice(0, depth).join('/');

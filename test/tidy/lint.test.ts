@@ -91,7 +91,8 @@ function importOf(from: string, to: string): Example {
 test('each directory of src/server may import those below it and src/admin, and none above it', () => {
   const dirs = new Set(codeFiles('src/server').map((file) => path.posix.dirname(file.path)));
   dirs.delete('src/server');
-  const [up, down]: [Example[], Example[]] = [[], []];
+  const up: Example[] = [];
+  const down: Example[] = [];
   for (const dir of dirs) {
     const place = SERVER_ORDER.findIndex((each) => dir.startsWith(each));
     up.push(...[...SERVER_ORDER.slice(0, place), 'src/client'].map((to) => importOf(dir, to)));

@@ -2,7 +2,8 @@
 import { open as openAs } from './quorate.mjs';
 
 const password = 'benchmark';
-const [user, role] = ['bench', 'bench'];
+const user = 'bench';
+const role = 'bench';
 
 /** @type {import('../load.mjs').OpenDriver} */
 export const open = (targets, checkout) => openAs(targets, checkout, { user, password });

@@ -14,7 +14,8 @@ import { startAndAwaitKey } from './catch-up.mjs';
 
 const KEYS = 5_000;
 /** Each phase ends with a new key. A restarted node that has it has replayed the whole log. */
-const [BURST_LAST_KEY, QUIET_LAST_KEY] = [KEYS, KEYS + 1];
+const BURST_LAST_KEY = KEYS;
+const QUIET_LAST_KEY = KEYS + 1;
 const BURST_PUTS = 1_300_000;
 const QUIET_MS = 15 * 60_000;
 const QUIET_PER_SECOND = 50;

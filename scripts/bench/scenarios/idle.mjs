@@ -12,7 +12,8 @@ const SETTLE_MS = 3_000;
 export async function idle({ instance }) {
   const pids = instance.servers.map((server) => server.pid);
   resetPeakRss(pids);
-  const [beforeMs, begunAt] = [exactCpuMs(pids), performance.now()];
+  const beforeMs = exactCpuMs(pids);
+  const begunAt = performance.now();
   await sleep(IDLE_MS);
   return {
     idleCpuMs: (1_000 * (exactCpuMs(pids) - beforeMs)) / (performance.now() - begunAt),

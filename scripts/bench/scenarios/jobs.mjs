@@ -55,7 +55,8 @@ export function jobs({ clients, concurrency }) {
  */
 export function idleWorkers(trial) {
   return withClients(trial, 1 + IDLE_WORKERS, async ([producer, ...dbs]) => {
-    const [stop, handled] = [new AbortController(), new EventEmitter()];
+    const stop = new AbortController();
+    const handled = new EventEmitter();
     const pushFor = async (/** @type {number} */ forMs) => {
       let count = 0;
       for (const endAt = performance.now() + forMs; performance.now() < endAt; count += 1) {

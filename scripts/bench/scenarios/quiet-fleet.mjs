@@ -96,7 +96,8 @@ export async function measureFleet(
 async function steadyCosts(fleet, { servers }, leader, measureMs) {
   const pids = [...servers, ...fleet.processes].map(({ pid }) => pid);
   const gibPerDay = watchGibPerDay(servers.filter(({ id }) => id !== leader.id).map(({ pid }) => pid));
-  const [before, begunAt] = [readCpu(pids, fleet.observer.pid), performance.now()];
+  const before = readCpu(pids, fleet.observer.pid);
+  const begunAt = performance.now();
   await sleep(measureMs);
   const { serverMs: eachMs, othersPercent } = cpuBetween(before, readCpu(pids, fleet.observer.pid));
   const elapsedMs = performance.now() - begunAt;

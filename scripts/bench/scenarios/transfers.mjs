@@ -15,8 +15,10 @@ const LAST_MISSED_KEY = 'last-missed';
 export function putsDuringTransfers(trial) {
   return withClients(trial, 1, async ([db]) => {
     if (db === undefined) throw new Error('there is no client');
-    const [stop, nextKey] = [new AbortController(), keyChooser('uniform', 0)];
-    let [puts, failed] = [0, 0];
+    const stop = new AbortController();
+    const nextKey = keyChooser('uniform', 0);
+    let puts = 0;
+    let failed = 0;
     const writers = VALUES.map(async (value) => {
       while (!stop.signal.aborted) {
         try {
@@ -45,7 +47,8 @@ async function measureTransfers({ instance, measureMs, scale }, db, countPuts) {
   const follower = servers.find((server) => server.id !== leader.id);
   if (follower === undefined || backups === undefined) throw new Error('a follower and backups are needed');
   const during = async (/** @type {() => Promise<unknown>} */ work) => {
-    const [before, begunAt] = [countPuts(), performance.now()];
+    const before = countPuts();
+    const begunAt = performance.now();
     await work();
     const seconds = (performance.now() - begunAt) / 1_000;
     return { seconds, perSecond: (countPuts() - before) / seconds };

@@ -63,7 +63,8 @@ export async function addToken(
   name: string,
   lifetimeMs: number | undefined,
 ): Promise<void> {
-  const [user, token] = [requireName(name), newToken()];
+  const user = requireName(name);
+  const token = newToken();
   const record = {
     hash: hashToken(token),
     user,

@@ -40,7 +40,8 @@ export async function loadAuthority(dir: string, now: number): Promise<Certifica
 }
 
 async function readAuthority(dir: string, now: number): Promise<CertificateAuthority | null> {
-  const [caFile, keyFile] = [path.join(dir, TLS_FILES.ca), path.join(dir, CA_KEY_FILE)];
+  const caFile = path.join(dir, TLS_FILES.ca);
+  const keyFile = path.join(dir, CA_KEY_FILE);
   const [ca, keyText] = await Promise.all([readTextIfExists(caFile), readTextIfExists(keyFile)]);
   if (ca === null && keyText === null) return null;
   if (ca === null || keyText === null) {

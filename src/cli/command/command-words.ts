@@ -14,7 +14,8 @@ export interface SplitCommandLine {
 const UNMOVED_OPTIONS = new Set(['-h', '--help', '-V', '--version', '--']);
 
 export function splitLine(program: Command, words: readonly string[]): SplitCommandLine {
-  const [path, early]: [string[], string[]] = [[], []];
+  const path: string[] = [];
+  const early: string[] = [];
   let command = program;
   let at = 0;
   while (command.commands.length > 0) {

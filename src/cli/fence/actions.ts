@@ -21,7 +21,8 @@ export async function listFences(db: Db, out: Output, principal: string | undefi
 
 async function* toFenceRows(fences: AsyncIterable<FencedPrefixInfo>): AsyncGenerator<OutputRow> {
   for await (const { prefix, waitQueue, principal } of fences) {
-    const [prefixBytes, waitQueueBytes] = [keyBytes(prefix, undefined), keyBytes(waitQueue, undefined)];
+    const prefixBytes = keyBytes(prefix, undefined);
+    const waitQueueBytes = keyBytes(waitQueue, undefined);
     yield {
       json: { prefix: bytesToJson(prefixBytes), waitQueue: bytesToJson(waitQueueBytes), principal },
       raw: Buffer.concat([prefixBytes, Buffer.from('\t'), waitQueueBytes]),

@@ -116,7 +116,9 @@ async function* splitLines(file: string, lineBreak: Uint8Array): AsyncGenerator<
     for await (let chunk of chunks) {
       for (let end = indexOfUnit(chunk, lineBreak); end !== -1; end = indexOfUnit(chunk, lineBreak)) {
         yield Buffer.concat([...parts, chunk.subarray(0, end)]);
-        [parts, bytes, chunk] = [[], 0, chunk.subarray(end + lineBreak.length)];
+        parts = [];
+        bytes = 0;
+        chunk = chunk.subarray(end + lineBreak.length);
       }
       parts.push(chunk);
       bytes += chunk.length;
@@ -152,7 +154,8 @@ function toKeyLine(fields: Readonly<Record<string, unknown>>): KeyLine {
   if (typeof fields['createRevision'] === 'string') throw new Error('createRevision must be a number');
   const { remainingMs, lease = '0' } = fields;
   if (lease !== '0') throw new Error('a lease cannot be imported; quorate export converts leases to TTLs');
-  const [key, value] = [toBytes('key', fields['key']), toBytes('value', fields['value'])];
+  const key = toBytes('key', fields['key']);
+  const value = toBytes('value', fields['value']);
   if (key.length === 0) throw new Error('a key cannot be empty');
   if (remainingMs === undefined) return { key, value, remainingMs };
   if (

@@ -189,7 +189,8 @@ class ScheduledSnapshots {
   async #save(): Promise<SnapshotManifest> {
     const { out, failures, dir, options, schedule } = this.#parts;
     const { everyMs, keep } = schedule;
-    const [begunAt, timeOfDayMs] = [performance.now(), Date.now()];
+    const begunAt = performance.now();
+    const timeOfDayMs = Date.now();
     const newest = archiveFileName('snapshot', timeOfDayMs);
     const file = path.join(dir.path, newest);
     // Supervisors merge standard output into the log, so only --output json prints a result.

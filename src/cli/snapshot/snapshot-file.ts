@@ -35,7 +35,9 @@ async function* writeAndReadBack(
   pieces: AsyncIterable<Uint8Array>,
 ): AsyncGenerator<Uint8Array> {
   const buffer = Buffer.allocUnsafe(READ_BYTES);
-  let [writtenBytes, readBytes, syncedBytes] = [0, 0, 0];
+  let writtenBytes = 0;
+  let readBytes = 0;
+  let syncedBytes = 0;
   let syncing: Promise<void> = Promise.resolve();
   for await (const piece of pieces) {
     try {

@@ -119,7 +119,8 @@ export class QueueClaims<Out> {
   }
 
   #hold(item: KvRecord, json: string, token: number): JobClaim<Out> {
-    const [entry, state] = [this.#store.payloads.entry(item), parseJobState(json)];
+    const entry = this.#store.payloads.entry(item);
+    const state = parseJobState(json);
     const waitQueue = this.#store.key('running', storedJobIdFromKey(entry.key));
     const job = { entry, state, maxAttempts: maxAttemptsOf(state, this.#owner.settings), waitQueue, token };
     const claim: JobClaim<Out> = new JobClaim(job, this.lease, (end) => {

@@ -217,7 +217,8 @@ export class Job<Out = Uint8Array> extends JobData<Out> implements AsyncDisposab
   }
 
   async #end(end: AttemptOutcome, options: CallOptions): Promise<void> {
-    const [claim, limits] = [this.#claim, this.#calls.limits(options)];
+    const claim = this.#claim;
+    const limits = this.#calls.limits(options);
     if ((claim.outcome ?? end.outcome) !== end.outcome) throw this.#finishedError();
     claim.end(end);
     const leftMs = this.#calls.driver.countDown(limits);

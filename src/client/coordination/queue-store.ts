@@ -62,7 +62,8 @@ export class QueueStore<Out> {
       this.#keys.txn({ do: steps }, limits),
     ]);
     const at = states.findIndex((state) => state !== undefined);
-    const [status, state] = [STATE_DIRECTORIES.map(statusOfDirectory)[at], states[at]];
+    const status = STATE_DIRECTORIES.map(statusOfDirectory)[at];
+    const state = states[at];
     return entry && status && state && new JobInfo(entry, parseJobState(state.text()), status, state);
   }
 
@@ -83,7 +84,8 @@ export class QueueStore<Out> {
     release: 'always' | 'unlessDead',
     limits: TimeoutAndSignal,
   ): Promise<boolean> {
-    const [dirs, link] = [directoriesOf(statuses), this.key('dedupId', id)];
+    const dirs = directoriesOf(statuses);
+    const link = this.key('dedupId', id);
     const others = STATE_DIRECTORIES.filter((dir) => !dirs.includes(dir));
     const when = others.map((dir) => ({ key: this.key(dir, id), version: 0 }));
     const steps = ['item' as const, ...dirs].map((dir) => ({ delete: this.key(dir, id) }));
@@ -115,7 +117,8 @@ export class QueueStore<Out> {
 
   /** Deletes the jobs of these statuses, and returns their number. Skips later pushes, so that it always terminates. */
   async purge(statuses: readonly JobStatus[], limits: TimeoutAndSignal): Promise<number> {
-    const [prefix, range] = [this.key('item'), { after: '', before: '0', size: PURGE_BATCH_JOBS }];
+    const prefix = this.key('item');
+    const range = { after: '', before: '0', size: PURGE_BATCH_JOBS };
     const newest = this.#keys.scan({ prefix }, { ...limits, reverse: true, limit: 1, keysOnly: true });
     for await (const { key } of newest) range.before = `${key.slice(prefix.length)}~`;
     // Unlike its state, the payload of a job cannot move between two scans.

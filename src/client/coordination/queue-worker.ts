@@ -209,14 +209,18 @@ export class QueueWorker<Out> {
   async #serve(claims: QueueClaims<Out>, unstarted: JobClaim<Out>[]): Promise<void> {
     const { driver } = this.#calls;
     // Both waits around a job that runs alone are bounded, or one handler that hangs would stop the whole worker.
-    let [drainUntil, aloneUntil] = [Infinity, 0];
+    let drainUntil = Infinity;
+    let aloneUntil = 0;
     for (;;) {
       await this.#startHandlers(claims, unstarted);
-      const [now, isLost, isFree] = [driver.now(), claims.lease.lost.aborted, this.#handling.size === 0];
+      const now = driver.now();
+      const isLost = claims.lease.lost.aborted;
+      const isFree = this.#handling.size === 0;
       if (aloneUntil > 0 && (isFree || now >= aloneUntil)) {
         // Regular jobs now have priority for as long as this job ran alone.
         const aloneSince = aloneUntil - this.#ttlMs;
-        [aloneUntil, this.#regularUntil] = [0, now + (now - aloneSince)];
+        aloneUntil = 0;
+        this.#regularUntil = now + (now - aloneSince);
       }
       const takesJobs = !isLost && !this.isStopping && unstarted.length === 0;
       const room = takesJobs ? this.#concurrency - this.#handling.size : 0;

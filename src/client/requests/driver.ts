@@ -130,7 +130,8 @@ export class EngineDriver {
    * the turn in which a step began: a loop that makes very many calls takes seconds, in which none can complete.
    */
   countDown(limits: TimeoutAndSignal): () => number {
-    let [leftMs, readAt] = [limits.timeoutMs, this.now()];
+    let leftMs = limits.timeoutMs;
+    let readAt = this.now();
     if (!(IS_DEFAULT_TIMEOUT in limits)) return () => leftMs - (this.now() - readAt);
     let turn = this.#turn;
     this.#scheduleFlush();

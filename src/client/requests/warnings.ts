@@ -9,7 +9,8 @@ const WARNINGS_PER_WINDOW = 10;
 export function rateLimitedWarnings(platform: Pick<Platform, 'now' | 'warn'>): (warning: Error) => void {
   const windows = new Map<string | undefined, { readonly endsAt: number; count: number }>();
   return (warning) => {
-    const [code, now] = [errorCodeOf(warning), platform.now()];
+    const code = errorCodeOf(warning);
+    const now = platform.now();
     let current = windows.get(code);
     if (current === undefined || now >= current.endsAt) current = { endsAt: now + WINDOW_MS, count: 0 };
     windows.set(code, current);

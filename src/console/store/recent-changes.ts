@@ -39,14 +39,17 @@ export async function readRecentChanges(
   const { revision } = await db.getWithMetadata(prefix || '/', { signal });
   const changes: RecentChange[] = [];
   let last = until > 0 ? Math.min(until, revision) : revision;
-  let [oldest, step, growth] = [1, REPLAYED_WRITES, GROWTH];
+  let oldest = 1;
+  let step = REPLAYED_WRITES;
+  let growth = GROWTH;
   for (let count = 0; count < MAX_REPLAYS && last >= oldest && changes.length < ENOUGH_CHANGES; count += 1) {
     const from = Math.max(oldest, last - step + 1);
     try {
       const found = await replay(db, { prefix, from, last }, signal);
       if (found === null) {
         // Halving from here on finds the end of those writes.
-        [step, growth] = [last - from + 1, 1 / 2];
+        step = last - from + 1;
+        growth = 1 / 2;
       } else {
         changes.push(...found);
         last = from - 1;

@@ -41,7 +41,8 @@ export function isJson(text: string): boolean {
  * round large numbers, drop repeated fields and reorder others.
  */
 function formatJson(json: string, limit: number): string {
-  let [text, depth] = ['', 0];
+  let text = '';
+  let depth = 0;
   const newLine = (): string => `\n${'  '.repeat(depth)}`;
   for (const [token] of json.matchAll(/"[^"\\]*(?:\\.[^"\\]*)*"|\{\}|\[\]|[^\s"{}[\],:]+|\S/gu)) {
     if (text.length > limit) break;

@@ -177,7 +177,8 @@ export async function revokePermission(
   request: MessageOf<typeof schema.RoleRevokePermissionRequest>,
   call: CallContext,
 ): Changed {
-  const [role, keys] = [oldName(request.role), toKeys(request)];
+  const role = oldName(request.role);
+  const keys = toKeys(request);
   if (keys !== null) return await change(call, { type: 'revoke', role, grant: { permission: 'read', keys } });
   const { state } = await readAccess(call);
   requireAdmin(call);
@@ -193,7 +194,8 @@ export function toKeyGrant(permission: schema.Permission): KeyGrant | null {
 
 /** Returns null if etcd does not accept the range. etcd writes all keys as those from the byte 0 on. */
 function toKeys({ key, range_end }: Omit<schema.Permission, 'permType'>): KeyGrant['keys'] | null {
-  const [start, end] = [Buffer.from(key).toString('latin1'), Buffer.from(range_end).toString('latin1')];
+  const start = Buffer.from(key).toString('latin1');
+  const end = Buffer.from(range_end).toString('latin1');
   if (start === '') return null;
   if (end === '') return { start, end: `${start}\0` };
   if (end === '\0') return { start: start === '\0' ? '' : start, end: null };

@@ -53,7 +53,8 @@ export async function addMember(
   call: CallContext,
 ): Promise<PartialMessage<MessageOf<typeof schema.MemberAddResponse>>> {
   call.actions().requireAdminPermission('members');
-  const [id, peerUrls] = [call.actions().newMemberNumber(), normalizeUrls(peerURLs).toSorted()];
+  const id = call.actions().newMemberNumber();
+  const peerUrls = normalizeUrls(peerURLs).toSorted();
   await changeMembers(call, { type: 'register', id, peerUrls, isReplica: isLearner });
   return { ...buildMembersResponse(call), member: { ID: BigInt(`0x${id}`), peerURLs: peerUrls, isLearner } };
 }

@@ -17,11 +17,9 @@ export const JSON_FORMAT: MessageFormat<Json> = {
   writeInSteps: stringifyIncrementally,
 };
 
-const [RESULT_BEGINS, ERROR_BEGINS, LINE_ENDS] = [
-  Buffer.from('{"result":'),
-  Buffer.from('{"error":'),
-  Buffer.from('}\n'),
-];
+const RESULT_BEGINS = Buffer.from('{"result":');
+const ERROR_BEGINS = Buffer.from('{"error":');
+const LINE_ENDS = Buffer.from('}\n');
 
 const HEADERS = {
   'content-type': 'application/json',

@@ -39,7 +39,8 @@ function objectOf(fields: Readonly<Record<string, Check>>): Check {
     checks.every(([name, check]) => check(Reflect.get(value, name)));
 }
 
-const [user, role] = [isAccessName, isAccessName];
+const user = isAccessName;
+const role = isAccessName;
 const passwordHash = orNull(isPasswordHash);
 const isOn: Check = (value) => typeof value === 'boolean';
 const key: Check = (value) => typeof value === 'string' && !/[\u{100}-\u{10FFFF}]/u.test(value);

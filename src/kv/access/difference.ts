@@ -31,7 +31,8 @@ function* userChanges(
   from: User | undefined,
   { passwordHash, roles }: User,
 ): Iterable<AccessChange> {
-  const [before, after] = [new Set(from?.roles), new Set(roles)];
+  const before = new Set(from?.roles);
+  const after = new Set(roles);
   if (from?.passwordHash !== passwordHash)
     yield { type: from === undefined ? 'addUser' : 'setPassword', user, passwordHash };
   for (const role of before) if (!after.has(role)) yield { type: 'revokeRole', user, role };

@@ -35,7 +35,8 @@ export class DrainReserve {
   /** Runs a take, and charges its net growth to the principal and the queue. */
   *charge<T>(principal: Principal, queue: string, take: Generator<unknown, T>): Generator<unknown, T> {
     this.#refill();
-    const [before, used] = [this.#lastWeight, this.#used];
+    const before = this.#lastWeight;
+    const used = this.#used;
     const usages = [principal, queue].map((account) => ({ account, usage: this.#usageOf(account) }));
     const response = yield* take;
     this.#lastWeight = this.#measure();

@@ -211,7 +211,8 @@ export class ValueBlocks {
   }
 
   #startNewBlock(): void {
-    const [full, number] = [this.#open, this.#openNumber];
+    const full = this.#open;
+    const number = this.#openNumber;
     full.filledBytes = this.#filled;
     this.#open = newBlock(this.#blockBytes);
     this.#openContent = this.#allocate(this.#blockBytes);

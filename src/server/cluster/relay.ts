@@ -57,7 +57,8 @@ export class Relay {
     // One principal gets no more than are still free.
     if (open.filter((each) => each.principal === principal).length >= MAX_OPEN_REQUESTS - open.length)
       throw new QuorateError('OVERLOADED', `${open.length} requests to ${name} are pending; try again later`);
-    const [request, result] = [this.#node.newRequestId(), new Deferred<AdminResult>()];
+    const request = this.#node.newRequestId();
+    const result = new Deferred<AdminResult>();
     this.#open.set(request, { peer, principal, result });
     const cancel = this.#node.clock.schedule(TIMEOUT_MS, () =>
       result.resolve(errorToFailure(noReportError(name, `no response within ${TIMEOUT_MS} ms`))),

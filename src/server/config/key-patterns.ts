@@ -31,7 +31,8 @@ export function parseKeyRange(text: string): TextRange | null {
 }
 
 function parseBounds(from: string, to: string): TextRange | null {
-  const [start, end] = [parseKey(from), parseKey(to)];
+  const start = parseKey(from);
+  const end = parseKey(to);
   const range = start === null || end === null ? null : toLatin1Range({ start, end });
   return range !== null && (range.end === null || range.start < range.end) ? range : null;
 }

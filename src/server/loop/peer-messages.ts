@@ -114,7 +114,8 @@ function checkForwardedWrites(
   requests: readonly EncodedRequest[],
   { limits, deps, newestAccess }: PeerMessageHandlers,
 ): (EncodedRequest | ForwardResult)[] {
-  const [level, access] = [deps.peers.featureLevel(), newestAccess()];
+  const level = deps.peers.featureLevel();
+  const access = newestAccess();
   return requests.map((request) => {
     const rejection = checkWriteRequest(request, limits, level, access && { access, sender: request });
     if (rejection === null) return request;

@@ -200,7 +200,8 @@ function rejectNonPeer(
  * those cannot make a call unnoticed: every call is a POST, which a browser sends with its `Origin`.
  */
 function grpcCallToRequest(socket: Socket, headers: IncomingHttpHeaders): AnyRequest {
-  const [url, token] = [headers[':path'], firstMetadataValue(headers, 'token')];
+  const url = headers[':path'];
+  const token = firstMetadataValue(headers, 'token');
   if (token !== undefined) headers.authorization = `Bearer ${token}`;
   if (headers.host !== undefined) delete headers.host;
   return { socket, url, method: 'POST', headers };

@@ -10,7 +10,8 @@ export function nodeConditionOf(
 ): NodeCondition {
   const { runtime = null, repairReason = null, stallReason = null } = lifecycleOf(state) ?? {};
   if (runtime !== null) return { phase: isStopping(state) ? 'stopping' : 'serving', waitingFor: '' };
-  const [directory, peers] = [directoryOf(state), peersOf(state)];
+  const directory = directoryOf(state);
+  const peers = peersOf(state);
   const retirement =
     directory === null ? null : describeRetirement(directory.identity, directory.retainedDirectories);
   if (retirement !== null) return { phase: 'retired', waitingFor: retirement };

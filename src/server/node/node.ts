@@ -441,7 +441,8 @@ export class RunningNode {
   }
 
   async #restartForRecovery(work: () => Promise<void>): Promise<void> {
-    const [peers, lifecycle] = [this.#peers, this.#lifecycle];
+    const peers = this.#peers;
+    const lifecycle = this.#lifecycle;
     if (peers === null) throw new Error('a recovery step started while the node was restarting');
     this.#rejoinCluster(peers, async () => {
       // The commit index tells which memberships of the log may still be in force.

@@ -103,7 +103,9 @@ export class BulkClientThrottle {
     const now = this.#clock.now();
     if (now < endsAt || this.#pause !== null) return;
     const principals = new Set<Principal>();
-    let [bulkWeight, otherWeight, otherFrames] = [0, 0, 0];
+    let bulkWeight = 0;
+    let otherWeight = 0;
+    let otherFrames = 0;
     for (const [principal, { frames, backlogMs }] of this.#usage) {
       if (backlogMs >= MIN_BACKLOG_MS) {
         principals.add(principal);

@@ -149,7 +149,8 @@ export class FairQueue<T> {
   #enqueueIncoming(): void {
     const { principalOf, ownerOf, weightOf } = this.#options;
     for (const item of this.#incoming) {
-      const [principal, owner] = [principalOf(item), ownerOf(item)];
+      const principal = principalOf(item);
+      const owner = ownerOf(item);
       const queues = this.#queues.get(principal) ?? new Map<unknown, OwnerQueue<T>>();
       const queue = queues.get(owner);
       if (queue === undefined) {

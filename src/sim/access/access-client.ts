@@ -70,7 +70,8 @@ export class AccessClient {
   }
 
   async run(): Promise<void> {
-    const [world, draws] = [this.#world, this.#draws];
+    const world = this.#world;
+    const draws = this.#draws;
     while (!world.isOver) {
       const visit = { node: draws.pick(world.nodes), token: world.tokenOf(this.#user), login: null };
       await (draws.chance(15) ? this.#useWebSocket(visit) : this.#call(visit, draws.pick(TRANSLATORS)));
@@ -90,7 +91,8 @@ export class AccessClient {
   /** Draws a request. The value of a put is its sender's name and a number. */
   #draw(): SentRequest & { readonly value: string } {
     this.sentCount += 1;
-    const [key, value] = [this.#draws.pick(ACCESS_TEST_KEYS), `${this.#user}.${this.sentCount}`];
+    const key = this.#draws.pick(ACCESS_TEST_KEYS);
+    const value = `${this.#user}.${this.sentCount}`;
     const level = this.#draws.pick(['linearizable', 'local'] as const);
     const request: WorkloadRequest = this.#draws.chance(50)
       ? { type: 'write', operation: { ...PUT_DEFAULTS, key: bytes(key), value: bytes(value) } }
@@ -126,7 +128,8 @@ export class AccessClient {
       visit.node.settings.clientListen,
     );
     const send = (message: ClientMessage): void => socket.send(encodeClientMessages([message]));
-    const [watched, open] = [this.#draws.pick(ACCESS_TEST_KEYS), new Map<number, SentRequest>()];
+    const watched = this.#draws.pick(ACCESS_TEST_KEYS);
+    const open = new Map<number, SentRequest>();
     socket.on('error', () => {});
     socket.on('open', () => {
       const { min: minProtocol, max: maxProtocol } = CLIENT_PROTOCOL;

@@ -85,7 +85,8 @@ export class AccessInvariants {
     this.#states.push({ rules, revision: machine.revision });
     const result = machine.query(getQuery(...ACCESS_TEST_KEYS), PAGE);
     const found = result.type === 'get' ? result.records.map((each) => each && keyToLatin1(each.value)) : [];
-    const [actual, expected] = [found.join(), ACCESS_TEST_KEYS.map((key) => this.#values.get(key)).join()];
+    const actual = found.join();
+    const expected = ACCESS_TEST_KEYS.map((key) => this.#values.get(key)).join();
     if (actual !== expected)
       this.#fail(WRITES, member, `after index ${entry.index} the values are ${actual}, not ${expected}`);
   }
@@ -94,7 +95,8 @@ export class AccessInvariants {
     if (operation.type === 'accessChange')
       return (decodeChanges(operation.changes) ?? []).reduce(changed, rules);
     if (operation.type !== 'put' || operation.value === 'keep') return rules;
-    const [key, value] = [keyToLatin1(operation.key), keyToLatin1(operation.value)];
+    const key = keyToLatin1(operation.key);
+    const value = keyToLatin1(operation.value);
     const login = this.#senders.get(value);
     if (login === undefined || allows(rules, login, 'write', key)) this.#values.set(key, value);
     else this.#count('writes rejected in the log');
@@ -164,7 +166,8 @@ function allows(
 
 /** A change that a node rejects, such as the revocation of a missing permission, has no effect here either. */
 function changed(rules: Rules, change: AccessChange): Rules {
-  const [tokenIds, permissions] = [new Set(rules.tokenIds), new Map(rules.permissions)];
+  const tokenIds = new Set(rules.tokenIds);
+  const permissions = new Map(rules.permissions);
   if (change.type === 'addToken') tokenIds.add(tokenIdOf(change.hash));
   if (change.type === 'revokeToken') tokenIds.delete(change.id);
   if ('grant' in change && 'keys' in change.grant) {

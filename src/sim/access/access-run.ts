@@ -94,7 +94,8 @@ export class AccessRun extends OperatorScenario implements AccessClientDeps {
   async #changeRules(): Promise<void> {
     const draws = this.random.stream('access changes');
     for (let count = 0; !this.isOver; count += 1) {
-      const [role, key] = [draws.pick(USERS), draws.pick(ACCESS_TEST_KEYS)];
+      const role = draws.pick(USERS);
+      const key = draws.pick(ACCESS_TEST_KEYS);
       const permission = draws.pick(['read', 'write', 'readwrite', 'readwrite'] as const);
       const grant = { permission, keys: toLatin1Range(singleKey(key)) };
       if (draws.chance(10)) await this.#change({ type: 'setEnabled', isOn: draws.chance(80) });

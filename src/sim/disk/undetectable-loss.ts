@@ -43,7 +43,8 @@ export function maxUndetectableBatches(batches: readonly DiskChange[]): number {
 function isSmallBatch(before: DiskChange | undefined, batch: DiskChange | undefined): boolean {
   if (batch?.kind !== 'batch') return true;
   const bytes = batch.puts.reduce((sum, { value }) => sum + value.length, 0);
-  const [promised, promises] = [hardStateIn(before), hardStateIn(batch)];
+  const promised = hardStateIn(before);
+  const promises = hardStateIn(batch);
   const isPromise = promised !== null && promises !== null && !isSameHardState(promised, promises);
   return bytes <= MAX_SMALL_BYTES && !isPromise;
 }

@@ -86,7 +86,8 @@ function remainingBudget(state: GlobalState, budget: EventBudget): number {
 function wouldRejectStaleLog(rejecter: NodeState, node: NodeState): boolean {
   if (rejecter.leads || rejecter.id === node.id || rejecter.term !== node.term) return false;
   if (!isVoter(node.membership, rejecter.id)) return false;
-  const [theirs, ours] = [rejecter.last, node.last];
+  const theirs = rejecter.last;
+  const ours = node.last;
   return theirs.term === ours.term ? theirs.index > ours.index : theirs.term > ours.term;
 }
 

@@ -104,8 +104,10 @@ export class ImportRun extends OperatorScenario {
   }
 
   #changeSource(): void {
-    const [state, draws] = [this.#source, this.#changes];
-    const [key, id] = [draws.pick(IMPORT_TEST_KEYS), draws.pick(LEASES)];
+    const state = this.#source;
+    const draws = this.#changes;
+    const key = draws.pick(IMPORT_TEST_KEYS);
+    const id = draws.pick(LEASES);
     const record = state.records.get(key);
     if (draws.chance(8))
       this.#source = state.leases.has(id) ? withoutLease(state, id) : withLease(state, id, TTL_MS);
@@ -139,7 +141,8 @@ export class ImportRun extends OperatorScenario {
     const draws = this.random.stream('reader');
     const caller = new NodeCaller('reader', this, draws);
     while (!this.isOver) {
-      const [node, key] = [draws.pick(this.nodes), draws.pick(IMPORT_TEST_KEYS)];
+      const node = draws.pick(this.nodes);
+      const key = draws.pick(IMPORT_TEST_KEYS);
       const level = draws.pick(['linearizable', 'local'] as const);
       const read = draws.pick(TRANSLATORS)({ type: 'read', query: getQuery(key), level, minRevision: 0 });
       if (read === null) throw new Error('every protocol has a get');

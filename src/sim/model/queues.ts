@@ -20,7 +20,8 @@ type Take = OperationOf<'queueTake'>;
 export const QUEUE_MODELS: OperationModels<QueueName> = {
   queuePush: {
     step(before, { type, key, value, settings, delayMs, dedupId, dedupMs }) {
-      const [draft, queue] = [new QueueDraft(before), bytesToText(key)];
+      const draft = new QueueDraft(before);
+      const queue = bytesToText(key);
       const dedup = dedupId.length === 0 ? null : `${queue}dedup/${bytesToText(dedupId)}`;
       const isReserved =
         dedup !== null &&
@@ -48,7 +49,8 @@ export const QUEUE_MODELS: OperationModels<QueueName> = {
     step(before, request) {
       const { type, lease, number } = request;
       if (!before.leases.has(lease)) return { code: 'LEASE_NOT_FOUND', lease };
-      const [draft, queue] = [new QueueDraft(before), bytesToText(request.key)];
+      const draft = new QueueDraft(before);
+      const queue = bytesToText(request.key);
       const workerKey = `${queue}worker/${workerIdOf(lease)}`;
       const last = draft.get(workerKey)?.version;
       const isCopy = number === last;
@@ -76,7 +78,9 @@ export const QUEUE_MODELS: OperationModels<QueueName> = {
 
   queueRetry: {
     step(before, { type, key, job }) {
-      const [draft, queue, id] = [new QueueDraft(before), bytesToText(key), bytesToText(job)];
+      const draft = new QueueDraft(before);
+      const queue = bytesToText(key);
+      const id = bytesToText(job);
       const dead = `${queue}dead/${id}`;
       const wasDead = parseStoredJobId(id) !== null && before.records.has(dead);
       if (wasDead) {
@@ -97,7 +101,8 @@ function claimsOf(
   token: number,
 ): { readonly item: KvRecord; readonly job: JobState }[] {
   return draft.ids(`${queue}running/`).flatMap((id) => {
-    const [claim, item] = [draft.get(`${queue}running/${id}`), draft.get(`${queue}item/${id}`)];
+    const claim = draft.get(`${queue}running/${id}`);
+    const item = draft.get(`${queue}item/${id}`);
     const isWanted = claim?.lease === lease && claim.createRevision === token && item !== undefined;
     return isWanted ? [{ item, job: draft.job(`${queue}running/${id}`) }] : [];
   });
@@ -139,7 +144,8 @@ function endAndClaim(
     else draft.fail(queue, id, outcome, parseJobState(utf8Text(failure)));
     draft.delete(`${queue}running/${id}`);
   }
-  const [idle, woken] = [`${queue}idle/${workerIdOf(lease)}`, `${queue}woken/${workerIdOf(lease)}`];
+  const idle = `${queue}idle/${workerIdOf(lease)}`;
+  const woken = `${queue}woken/${workerIdOf(lease)}`;
   const wantsMore = jobs.length < maxJobs && dir === 'waiting';
   if (wantsMore && !draft.offersJob(queue)) draft.create(idle, textToBytes(''), lease);
   else draft.delete(idle);
@@ -176,8 +182,10 @@ function claimJobs(
   const jobs: JobState[] = [];
   let bytes = 0;
   for (const id of candidates) {
-    const [waiting, running] = [`${queue}${dir}/${id}`, `${queue}running/${id}`];
-    const [item, job] = [draft.get(`${queue}item/${id}`), draft.job(waiting)];
+    const waiting = `${queue}${dir}/${id}`;
+    const running = `${queue}running/${id}`;
+    const item = draft.get(`${queue}item/${id}`);
+    const job = draft.job(waiting);
     if (item !== undefined && parseStoredJobId(id) !== null && draft.get(running) === undefined) {
       bytes += item.value.length + jsonBytes(job).length;
       if (jobs.length > 0 && bytes > MAX_BYTES_PER_TAKE) break;

@@ -207,7 +207,8 @@ export class Network implements SocketNetwork {
    */
   #send(pipe: Pipe, delivery: Delivery, bytes?: Uint8Array): void {
     const nowMs = this.#kernel.now();
-    const [from, to] = [pipe.from.owner.host, pipe.to.owner.host];
+    const from = pipe.from.owner.host;
+    const to = pipe.to.owner.host;
     const sentBytes = delivery.type === 'frame' ? delivery.bytes.length : 0;
     pipe.lastArrivalMs =
       Math.max(pipe.lastArrivalMs, nowMs + this.conditions.randomLatencyMs(from, to, nowMs)) +
@@ -262,7 +263,8 @@ export class Network implements SocketNetwork {
    * than `old`, on which the messages were first sent.
    */
   #redeliverOldFrame(old: Pipe, bytes: Uint8Array): void {
-    const [from, to] = [old.from.owner.host, old.to.owner.host];
+    const from = old.from.owner.host;
+    const to = old.to.owner.host;
     for (const pipe of this.#pipes.values()) {
       const fits = pipe.kind === 'peer' && pipe.from.owner.host === from && pipe.to.owner.host === to;
       if (fits && isHandshakeDone(pipe) && pipe.to.isOpen) return this.#deliverExtraFrame(pipe, bytes);

@@ -137,7 +137,8 @@ export class BulkClient {
     const first = from + this.#draws.below(KEYS - from - count + 1);
     return Array.from({ length: count }, (_, position) => {
       this.#values += 1;
-      const [key, value] = [keyAt(first + position), bytes(`${this.#name}.${this.#values}`)];
+      const key = keyAt(first + position);
+      const value = bytes(`${this.#name}.${this.#values}`);
       const put = { type: 'put', key, value, conditions: [], returnPrevious: false } as const;
       return lease === NO_LEASE ? put : { ...put, lease };
     });

@@ -40,7 +40,8 @@ export abstract class OperatorScenario extends ScenarioRun {
   protected async injectFault(kind: 'crash' | 'cut' | 'sleep' | 'empty'): Promise<void> {
     const draws = this.draws;
     const leader = draws.chance(50) ? this.nodes.find(({ isLeader }) => isLeader) : undefined;
-    const [node, forMs] = [leader ?? draws.pick(this.nodes), draws.between(100, 2_000)];
+    const node = leader ?? draws.pick(this.nodes);
+    const forMs = draws.between(100, 2_000);
     if (kind === 'cut') this.#cutOff(node);
     else if (kind === 'sleep') node.pause(forMs);
     else node.crash(draws.pick(['kill', 'power cut'] as const));

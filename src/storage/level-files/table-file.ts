@@ -93,7 +93,8 @@ function readFooter(footer: Uint8Array): TableFooter | null {
   if (Buffer.compare(footer.subarray(-MAGIC.length), MAGIC) !== 0) return null;
   return tryParse(() => {
     const cursor = new ByteCursor(footer.subarray(0, -MAGIC.length));
-    const [filters, index] = [readHandle(cursor), readHandle(cursor)];
+    const filters = readHandle(cursor);
+    const index = readHandle(cursor);
     let isClean = true;
     while (!cursor.isAtEnd) isClean = cursor.byte() === 0 && isClean;
     return { filters, index, isClean };

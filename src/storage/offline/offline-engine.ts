@@ -69,7 +69,8 @@ export class OfflineEngine implements KeyValueEngine {
 
   #keysBetween(gte: Uint8Array, lte: Uint8Array): readonly string[] {
     this.#keys ??= [...this.#present].toSorted();
-    const [first, last] = [toLatin1(gte), toLatin1(lte)];
+    const first = toLatin1(gte);
+    const last = toLatin1(lte);
     const from = partitionPoint(this.#keys, (key) => key < first);
     const to = partitionPoint(this.#keys, (key) => key <= last);
     return this.#keys.slice(from, to);

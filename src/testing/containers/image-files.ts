@@ -33,7 +33,8 @@ function dependencyFiles(target: string, dir: string, dependents: readonly strin
   return Object.keys(dependencies).flatMap((name) => {
     const found = searched.map((each) => path.join(each, name)).find((each) => existsSync(each));
     if (found === undefined) throw new Error(`${name} (required by ${dir}) not found in node_modules`);
-    const [below, source] = [`${target}/node_modules/${name}`, realpathSync(found)];
+    const below = `${target}/node_modules/${name}`;
+    const source = realpathSync(found);
     if (dependents.includes(source)) return [];
     return [...directoryFiles(below, source), ...dependencyFiles(below, source, [...dependents, dir])];
   });

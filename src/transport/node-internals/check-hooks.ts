@@ -32,7 +32,8 @@ type Probe = (socket: Socket, send: (text: string) => Promise<void>) => boolean 
 /** The keys appear in the log and in `quorate doctor`. */
 const PROBES: Readonly<Record<string, Probe>> = {
   'stopping the HTTP parser': async (socket, send) => {
-    let [requests, asked] = [0, 0];
+    let requests = 0;
+    let asked = 0;
     serveHttp(socket).on('request', () => (requests += 1));
     stopParserAfterLastRequest(socket, () => {
       asked += 1;

@@ -76,7 +76,8 @@ export function abortRequestAndSkipBody(socket: Duplex): void {
   const parser = parserOf(socket);
   if (parser === null) return;
   const slot: unknown = Reflect.get(parser.constructor, 'kOnBody');
-  const [request, free]: readonly unknown[] = [Reflect.get(parser, 'incoming'), Reflect.get(parser, 'free')];
+  const request: unknown = Reflect.get(parser, 'incoming');
+  const free: unknown = Reflect.get(parser, 'free');
   if (typeof slot !== 'number' || typeof free !== 'function' || !(request instanceof IncomingMessage)) return;
   // Its handler must not take the shortened body for a complete one.
   request.destroy();

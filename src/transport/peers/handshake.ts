@@ -275,7 +275,8 @@ function notMemberRejection(nodeId: string, clusterName: string): HandshakeRejec
 
 function checkEqualSettings(self: PeerIdentity, other: PeerHello): HandshakeRejected | null {
   const unequal = CLUSTER_WIDE_SETTINGS.filter((name) => {
-    const [own, theirs] = [self.settings[name], other.settings[name]];
+    const own = self.settings[name];
+    const theirs = other.settings[name];
     // Skip a setting that one of the nodes does not report, because that node's version does not have it.
     return own !== undefined && theirs !== undefined && own !== theirs;
   });

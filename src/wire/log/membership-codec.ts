@@ -153,7 +153,9 @@ function readPlacement(from: ByteReader): Placement | null {
 }
 
 function readRegistration(from: ByteReader): Registration {
-  const [number, name, isReplica] = [readText(from), readText(from) || null, from.byte() === 1];
+  const number = readText(from);
+  const name = readText(from) || null;
+  const isReplica = from.byte() === 1;
   return { number, name, peerUrls: readList(from, () => readText(from)), isReplica };
 }
 

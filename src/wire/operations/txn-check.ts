@@ -63,7 +63,8 @@ interface TxnSize {
 
 function measureTxn({ when, do: first, otherwise }: TxnOperation): TxnSize {
   const lengths = [first, otherwise].map((steps) => steps.reduce((sum, step) => sum + stepCountOf(step), 0));
-  let [operations, depth] = [0, 0];
+  let operations = 0;
+  let depth = 0;
   let items = lengths.reduce((sum, length) => sum + length, when.length);
   for (const step of [...first, ...otherwise]) {
     if (step.type !== 'txn') continue;

@@ -29,7 +29,8 @@ function exactTypeOf({ type }: NamedField): NamedField['type'] {
   return SCALARS.has(type) ? type : ENUM;
 }
 
-const [MIN, MAX] = [-(2n ** 63n), 2n ** 63n - 1n];
+const MIN = -(2n ** 63n);
+const MAX = 2n ** 63n - 1n;
 const EXTREMES = [1n, 2n ** 31n, 2n ** 32n, 9_000_000_000n, 2n ** 53n, 2n ** 62n, MAX - 1n].flatMap(
   (edge) => [edge - 1n, edge, edge + 1n, -edge],
 );

@@ -255,7 +255,8 @@ test('scheduled backups run under access rules, and old ones are deleted', async
 test('the original cluster resumes if the trial restore fails and the next steps are pasted', async () => {
   await plane.kubectl(['--namespace=apps', 'delete', 'pod/client', '--now']);
   await startClient(['-e', 'setInterval(() => {}, 60_000)']);
-  const [{ clusterId }, keys] = [await clusterStatus(), await scanKeys()];
+  const { clusterId } = await clusterStatus();
+  const keys = await scanKeys();
   expect(keys).toContain('app/b');
   await expect(runbook.shell(`${RESTORE} /backups`)).rejects.toThrow('is not stopped');
 
@@ -270,7 +271,8 @@ test('the original cluster resumes if the trial restore fails and the next steps
 });
 
 test('a point-in-time restore succeeds after three failed attempts, and keeps the old data', async () => {
-  const [keysAtTime, time] = [await scanKeys(), await untilArchived()];
+  const keysAtTime = await scanKeys();
+  const time = await untilArchived();
   await quorate('put', 'app/c', 'written after the restored time');
   await untilArchived();
   original = { clusterId: (await clusterStatus()).clusterId, keys: await scanKeys() };

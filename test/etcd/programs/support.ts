@@ -45,7 +45,8 @@ export async function workThroughKills(
   cluster: Cluster,
   job: (number: number) => Promise<void>,
 ): Promise<Jobs> {
-  const [done, failures]: [number[], string[]] = [[], []];
+  const done: number[] = [];
+  const failures: string[] = [];
   const ended = new AbortController();
   const work = async (): Promise<void> => {
     for (let number = 0; !ended.signal.aborted && failures.length < MAX_FAILURES; number += 1) {

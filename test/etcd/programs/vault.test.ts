@@ -32,7 +32,8 @@ testOverTrials(
     await using cluster = await startCluster();
     const [active, standby] = await Promise.all([startVault(cluster, 'a'), startVault(cluster, 'b')]);
     const made = await active.ask('sys/init', { body: { secret_shares: 1, secret_threshold: 1 } });
-    const [token, unseal] = [String(made['root_token']), { body: { key: String(made['keys']) } }];
+    const token = String(made['root_token']);
+    const unseal = { body: { key: String(made['keys']) } };
     await active.ask('sys/unseal', unseal);
     await untilActive(active);
     await standby.ask('sys/unseal', unseal);

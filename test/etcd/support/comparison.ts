@@ -116,7 +116,8 @@ export class Comparison implements AsyncDisposable {
   }
 
   #compare(question: string, etcd: Json, quorate: Json): void {
-    const [one, other] = [comparable(inGatewayForm(etcd)), comparable(quorate)];
+    const one = comparable(inGatewayForm(etcd));
+    const other = comparable(quorate);
     if (JSON.stringify(one) !== JSON.stringify(other))
       this.differences.push({ question, etcd: readable(one), quorate: readable(other) });
   }

@@ -70,7 +70,8 @@ export class EtcdProxy implements Disposable {
       upstream.pipe(call);
       return;
     }
-    const [request, response]: [Buffer[], Buffer[]] = [[], []];
+    const request: Buffer[] = [];
+    const response: Buffer[] = [];
     call.on('data', (chunk: Buffer) => request.push(chunk));
     upstream.on('data', (chunk: Buffer) => response.push(chunk));
     upstream.on('end', () =>

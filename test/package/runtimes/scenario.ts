@@ -106,7 +106,8 @@ async function errors(sdk: typeof Sdk, db: Sdk.Db, prefix: string): Promise<void
 }
 
 function same(what: string, actual: unknown, expected: unknown): void {
-  const [got, wanted] = [JSON.stringify(actual), JSON.stringify(expected)];
+  const got = JSON.stringify(actual);
+  const wanted = JSON.stringify(expected);
   if (got !== wanted) fail(`${what}: ${got} instead of ${wanted}`);
 }
 

@@ -106,7 +106,8 @@ test('a restarted node still misses an archive that has stopped, until a backup 
   tags: ['long'],
 }, async () => {
   await using cluster = await startCluster({ nodes: 1 });
-  const [dir, node] = [await newDirectory(cluster), cluster.node('n1')];
+  const dir = await newDirectory(cluster);
+  const node = cluster.node('n1');
   {
     await using job = new RunningCommand(jobArguments(dir, cluster));
     await job.waitForStderr(/the log archive is up to date/u);

@@ -94,7 +94,8 @@ async function logged(node: LocalNode, text: string): Promise<void> {
 test('a copy of a node that no node dials is told so, and the doctor names it until it stops', async () => {
   await using cluster = await startCluster({ name: 'copied' });
   await using elsewhere = await planCluster();
-  const [original, copy] = [cluster.node('n3'), elsewhere.node('n3')];
+  const original = cluster.node('n3');
+  const copy = elsewhere.node('n3');
   await original.stop();
   await cp(original.dataDir, copy.dataDir, { recursive: true });
   await original.start();
@@ -115,7 +116,8 @@ test('a copy of a node that no node dials is told so, and the doctor names it un
 
 test('a joining node advises a recovery only once the majority has lost its data', async () => {
   await using cluster = await startCluster();
-  const [n2, n3] = [cluster.node('n2'), cluster.node('n3')];
+  const n2 = cluster.node('n2');
+  const n3 = cluster.node('n3');
   await Promise.all([n2.kill9(), n3.kill9()]);
   await rm(n2.dataDir, { recursive: true });
   n2.launch();

@@ -83,7 +83,9 @@ test('empty nodes wait and print both cases, two concurrent inits bootstrap one 
 
 test('init names a node that is missing or has another list of peers, and bootstraps nothing later', async () => {
   await using cluster = await planCluster();
-  const [n1, n2, n3] = [cluster.node('n1'), cluster.node('n2'), cluster.node('n3')];
+  const n1 = cluster.node('n1');
+  const n2 = cluster.node('n2');
+  const n3 = cluster.node('n3');
   for (const node of [n1, n2]) node.launch();
   await waiting([n1, n2]);
   expect(await at([n2], 'init', '--timeout', '1s')).toMatchObject({
@@ -285,7 +287,8 @@ test('the outcome of init is unknown if another node crashes while storing the c
   tags: ['cc'],
 }, async () => {
   await using cluster = await planCluster(withFaults({ nodes: 3 }));
-  const [n1, n2] = [cluster.node('n1'), cluster.node('n2')];
+  const n1 = cluster.node('n1');
+  const n2 = cluster.node('n2');
   await launchWithSlowDisk(cluster, 2_000);
   await using init = new RunningCommand(['init', '--timeout', '8s', '--endpoints', n2.client]);
   await waitFor('n1 writes the genesis record', async () => !(await n1.status()).awaitsInit || undefined);

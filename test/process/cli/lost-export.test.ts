@@ -27,7 +27,9 @@ interface Line {
 
 /** Commits `write` on n1 and n2 only, recovers the cluster from n3, and restarts n1. */
 async function loseWrites(cluster: Cluster, db: Db, write: () => Promise<unknown>) {
-  const [n1, n2, n3] = [cluster.node('n1'), cluster.node('n2'), cluster.node('n3')];
+  const n1 = cluster.node('n1');
+  const n2 = cluster.node('n2');
+  const n3 = cluster.node('n3');
   const run = (...args: string[]) => quorate([...args, '--endpoints', n3.client, '-o', 'json']);
   await caughtUp(cluster);
   await n3.kill9();

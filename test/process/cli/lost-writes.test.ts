@@ -29,7 +29,9 @@ async function launchUntil(node: LocalNode, phase: string): Promise<void> {
 // Guarantees: RECOVERY-9
 test('old nodes that are added before they boot keep the lost writes, which can be exported after compaction', async () => {
   await using cluster = await startCluster({ args: ['--snapshot-log-bytes', '65536'] });
-  const [n1, n2, n3] = [cluster.node('n1'), cluster.node('n2'), cluster.node('n3')];
+  const n1 = cluster.node('n1');
+  const n2 = cluster.node('n2');
+  const n3 = cluster.node('n3');
   const db = await cluster.connect();
   for (const key of ['both', 'changed', 'deleted', 'same']) await db.put(key, 'first');
   await caughtUp(cluster);
@@ -83,7 +85,8 @@ test('old nodes that are added before they boot keep the lost writes, which can 
 
 test('after a recovery from an older copy, doctor reports the writes of the other voter', async () => {
   await using cluster = await startCluster({ nodes: 2 });
-  const [n1, n2] = [cluster.node('n1'), cluster.node('n2')];
+  const n1 = cluster.node('n1');
+  const n2 = cluster.node('n2');
   const db = await cluster.connect();
   await db.put('before', 'the copy');
   await n2.kill9();

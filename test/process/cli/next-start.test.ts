@@ -51,8 +51,10 @@ test('each fault is reported immediately, and no longer when it is undone', {
   const { dir, peers, clientKeys } = cluster.backend;
   const node = cluster.node('n3');
   const { id, dataDir: data, client } = node;
-  const [tls, root] = [path.join(clientKeys ?? '', '..', id), path.join(clientKeys ?? '', '..', 'root')];
-  const [config, audit] = [path.join(dir, 'node.json'), path.join(dir, 'audit')];
+  const tls = path.join(clientKeys ?? '', '..', id);
+  const root = path.join(clientKeys ?? '', '..', 'root');
+  const config = path.join(dir, 'node.json');
+  const audit = path.join(dir, 'audit');
   const settings = { id, data, client, peers, tls, cluster: 'test', auditFile: `${audit}/trail` };
   await mkdir(audit);
   await writeFile(config, JSON.stringify(settings));

@@ -68,7 +68,9 @@ test('transfers and rolling restarts raise no warning', async () => {
 
 test('slow commits from lost packets are named, also after the network has healed', async () => {
   await using cluster = await startCluster(withFaults());
-  const [n1, n2, n3] = [cluster.node('n1'), cluster.node('n2'), cluster.node('n3')];
+  const n1 = cluster.node('n1');
+  const n2 = cluster.node('n2');
+  const n3 = cluster.node('n3');
   const load = new PutLoad(await cluster.connect());
   // The proxies resend sooner than TCP's timeout. Writes take up to 2 s at 40 %, but at 25 % hardly one is slow.
   for (const each of [link(n1, n2), link(n1, n3), link(n2, n3)]) await cluster.lose(each, 40);
@@ -84,7 +86,9 @@ test('slow commits from lost packets are named, also after the network has heale
 
 test('a connection that keeps breaking and a process that keeps pausing are named', async () => {
   await using cluster = await startCluster(withFaults());
-  const [n1, n2, n3] = [cluster.node('n1'), cluster.node('n2'), cluster.node('n3')];
+  const n1 = cluster.node('n1');
+  const n2 = cluster.node('n2');
+  const n3 = cluster.node('n3');
   await untilTold(cluster, 'link-flapping\tn2,n3', () => cluster.cut(link(n2, n3)));
   await untilTold(cluster, 'node-pauses\tn1', () => cluster.busyLoop(n1, 700));
   await cluster.isolate(n3);

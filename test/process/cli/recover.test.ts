@@ -66,7 +66,9 @@ test('an empty node names the members that were not asked, and nothing suggests 
   tags: ['long'],
 }, async () => {
   await using cluster = await startCluster();
-  const [n1, n2, n3] = [cluster.node('n1'), cluster.node('n2'), cluster.node('n3')];
+  const n1 = cluster.node('n1');
+  const n2 = cluster.node('n2');
+  const n3 = cluster.node('n3');
   await (await cluster.connect()).put('only on', 'n3');
   await caughtUp(cluster);
   await killAll(cluster.nodes);
@@ -99,7 +101,8 @@ test.for(['uninterrupted', 'resumed after a crash'])(
   'a recovery subtracts the outage from TTLs and job delays, but not from leases: %s',
   { tags: ['long'] },
   async (variant) => {
-    const [shortMs, hourMs] = [4_000, 3_600_000];
+    const shortMs = 4_000;
+    const hourMs = 3_600_000;
     await using cluster = await startCluster();
     const db = await cluster.connect();
     const n3 = cluster.node('n3');
@@ -148,8 +151,10 @@ test('two survivors of five: rejections, what clients see, the lost writes, and 
   tags: ['long'],
 }, async () => {
   await using cluster = await startCluster({ nodes: 5 });
-  const [old, survivors] = [nodesOf(cluster, 'n1', 'n2', 'n3'), nodesOf(cluster, 'n4', 'n5')];
-  const [n1, n4] = [cluster.node('n1'), cluster.node('n4')];
+  const old = nodesOf(cluster, 'n1', 'n2', 'n3');
+  const survivors = nodesOf(cluster, 'n4', 'n5');
+  const n1 = cluster.node('n1');
+  const n4 = cluster.node('n4');
   const db = await cluster.connect();
   await db.fences.set('jobs/', { lock: 'nightly' });
   const lock = await db.lock('nightly', { ttlMs: 60_000 });

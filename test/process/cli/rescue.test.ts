@@ -214,7 +214,8 @@ test('without a log, the snapshot is salvaged; without an intact snapshot, nothi
 test('a lossless rescue needs no consent, and can be interrupted after any rename', LONG, async () => {
   await (await startAndFill()).kill();
   await remove('log/CURRENT');
-  const [interrupted, pending] = [path.join(cwd, 'interrupted'), 'restore.pending'];
+  const interrupted = path.join(cwd, 'interrupted');
+  const pending = 'restore.pending';
   await cp(data, interrupted, { recursive: true });
   const old = await readdir(data);
   const node = await paste((await paste(START)).advice);

@@ -21,7 +21,8 @@ import { quorate } from './cli-process.ts';
 const MEMBERS = ['n1', 'n2', 'n3'];
 const PEERS = MEMBERS.map((id, place) => `${id}=127.0.0.1:${9_000 + place}`).join(',');
 /** Kills the restore at this sync, and then at further ones with this interval. */
-const [FIRST, STEP] = [1, 17];
+const FIRST = 1;
+const STEP = 17;
 
 test('a restore that is killed at any sync leaves complete directories or none, and can be repeated', async () => {
   const dir = await mkdtemp(path.join(tmpdir(), 'quorate-restore-'));

@@ -147,7 +147,8 @@ test('after a separate restore on each host, the hint leads to one working clust
 
 test('a restore to an empty volume warns about revoked credentials, and mentions old files only if it moved some', async () => {
   await using old = await startCluster({ nodes: 1, tls: true });
-  const [file, data] = [path.join(old.backend.dir, 'saved'), path.join(old.backend.dir, 'volume')];
+  const file = path.join(old.backend.dir, 'saved');
+  const data = path.join(old.backend.dir, 'volume');
   await quorate([
     'snapshot',
     'save',

@@ -100,7 +100,8 @@ async function doctorAt({ client }: { readonly client: string }): Promise<string
 test('the doctor names an old node that still runs, although it gets only addresses of the restored cluster', async () => {
   await using cluster = await startCluster();
   const { dir, peers, name } = cluster.backend;
-  const [file, output] = [path.join(dir, 'saved'), path.join(dir, 'restored')];
+  const file = path.join(dir, 'saved');
+  const output = path.join(dir, 'restored');
   expect(await quorate(['snapshot', 'save', file, '--endpoints', cluster.endpoints])).toMatchObject({
     code: 0,
   });

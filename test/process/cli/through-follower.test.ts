@@ -36,8 +36,10 @@ function transfersIn({ log }: LocalNode): readonly unknown[] {
 }
 
 async function expectTransfer(cluster: Cluster, login: string, principal: string): Promise<void> {
-  const [follower, leader] = [await followerOf(cluster), await cluster.leader()];
-  const [before, onLeader] = [transfersIn(follower).length, transfersIn(leader)];
+  const follower = await followerOf(cluster);
+  const leader = await cluster.leader();
+  const before = transfersIn(follower).length;
+  const onLeader = transfersIn(leader);
   const out = await run(follower, `transfer --to ${follower.id} -o json ${login}`.trim());
   expect(JSON.parse(out)).toMatchObject({ leader: follower.id, previous: leader.id });
   const record = await waitFor('the audit record', () => transfersIn(follower)[before]);
@@ -54,7 +56,8 @@ async function expectTransfer(cluster: Cluster, login: string, principal: string
 test('without TLS, a follower forwards a transfer on behalf of its caller, and only for one with permission', async () => {
   await using cluster = await startCluster({ args });
   await expectTransfer(cluster, '', 'address:127.0.0.1');
-  const [follower, leader] = [await followerOf(cluster), await cluster.leader()];
+  const follower = await followerOf(cluster);
+  const leader = await cluster.leader();
   for (const user of ['root', 'app']) await run(follower, `access password ${user}`, 'a-password');
   await run(follower, 'access enable');
   const as = (user: string) => nodeClient({ endpoints: follower.client, user: `${user}:a-password` });
@@ -71,7 +74,8 @@ test('without TLS, a follower forwards a transfer on behalf of its caller, and o
 
 test('with TLS, a follower passes on a transfer for a certificate, a token and a password', async () => {
   await using cluster = await startCluster({ args, tls: true });
-  const [keys, onlyCa] = [String(cluster.backend.clientKeys), path.join(cluster.backend.dir, 'ca')];
+  const keys = String(cluster.backend.clientKeys);
+  const onlyCa = path.join(cluster.backend.dir, 'ca');
   await mkdir(onlyCa);
   await copyFile(path.join(keys, 'ca.crt'), path.join(onlyCa, 'ca.crt'));
   const node = await followerOf(cluster);
@@ -85,7 +89,8 @@ test('with TLS, a follower passes on a transfer for a certificate, a token and a
 
 test('changes of members and of the placement, and a drill, reach the leader through a follower', async () => {
   await using cluster = await startCluster({ args });
-  const [follower, leader] = [await followerOf(cluster), await cluster.leader()];
+  const follower = await followerOf(cluster);
+  const leader = await cluster.leader();
   await run(follower, `member remove ${await run(follower, 'member add --peer 127.0.0.1:10')}`);
   await run(follower, 'placement set --voters a=3');
   const admin = nodeClient({ endpoints: follower.client });
@@ -105,7 +110,8 @@ test('with only a follower in reach, drill refuses to begin, and member remove c
 
 test('status, doctor and placement show relay the status of the other members', async () => {
   await using cluster = await startCluster({ args });
-  const [follower, leader] = [await followerOf(cluster), await cluster.leader()];
+  const follower = await followerOf(cluster);
+  const leader = await cluster.leader();
   const table = await run(follower, 'status --check -o table');
   expect(table).toContain(`${leader.id}: no direct connection; status relayed by ${follower.client}`);
   const env = { QUORATE_ENDPOINTS: follower.client };

@@ -135,7 +135,8 @@ test('a node does not start with the certificate of another one, or on a network
 
 test('a rejected server certificate gets a TLS hint, not a login hint', { tags: ['long'] }, async () => {
   await using there = await place();
-  const [own, other] = [path.join(there.dir, 'own'), path.join(there.dir, 'other')];
+  const own = path.join(there.dir, 'own');
+  const other = path.join(there.dir, 'other');
   for (const dir of [own, other]) await quorate(['certs', '--dir', dir, '--peers', 'n1=n1.example:7401']);
   const [cert, key] = await Promise.all(['crt', 'key'].map((type) => readFile(`${own}/n1/tls.${type}`)));
   await using server = createServer({ cert, key });

@@ -67,10 +67,8 @@ test('the audit log names the principals that logged in, wrote, read, were rejec
     .split('\n')
     .map((line) => JSON.parse(line));
   const address = '127.0.0.1';
-  const [byApp, byOps] = [
-    { principal: 'user:app', address },
-    { principal: 'user:client', address },
-  ];
+  const byApp = { principal: 'user:app', address };
+  const byOps = { principal: 'user:client', address };
   expect(records).toMatchObject([
     {
       node: 'n1',

@@ -9,7 +9,9 @@ test('a restarted node allows the console of a disconnected member, but not of a
   tags: ['long'],
 }, async () => {
   await using cluster = await startCluster({ nodes: 3, tls: false });
-  const [node, disconnected, removed] = [cluster.node('n1'), cluster.node('n2'), cluster.node('n3')];
+  const node = cluster.node('n1');
+  const disconnected = cluster.node('n2');
+  const removed = cluster.node('n3');
   await cluster.fullyRecovered();
   expect(await quorate(['member', 'remove', 'n3', '--endpoints', node.client])).toMatchObject({ code: 0 });
   await waitFor(

@@ -170,7 +170,8 @@ async function fork(
 ): Promise<{ readonly behind: readonly LocalNode[]; readonly ahead: readonly LocalNode[] }> {
   await putKeys(cluster.nodes, 'common', 1);
   await caughtUp(cluster);
-  const [leader, [copied, ...rest]] = [await cluster.leader(), await cluster.followers()];
+  const leader = await cluster.leader();
+  const [copied, ...rest] = await cluster.followers();
   if (copied === undefined) expect.unreachable('there are followers');
   const missing = rest.slice(0, cluster.nodes.length >> 1);
   const ahead = [leader, ...rest.slice(missing.length)];

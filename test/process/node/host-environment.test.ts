@@ -36,7 +36,9 @@ import { openSocketWithHello } from '../../support/wire-client.ts';
 
 const ROOT = path.resolve(MAIN, '../../..');
 const READY = /"event":"ready"/u;
-const [CTRL_C, CTRL_S, CTRL_Q] = [Buffer.of(0x03), Buffer.of(0x13), Buffer.of(0x11)];
+const CTRL_C = Buffer.of(0x03);
+const CTRL_S = Buffer.of(0x13);
+const CTRL_Q = Buffer.of(0x11);
 const run = promisify(execFile);
 
 interface Place {

@@ -105,7 +105,9 @@ test('usual certificates work for clients and nodes, and each CA gives only what
   const base = path.join(cluster.backend.dir, 'pki');
   const dir = (name: string): string => path.join(base, name);
   await issueAll(base, nodes);
-  const [n1, n2, n3] = [cluster.node('n1'), cluster.node('n2'), cluster.node('n3')];
+  const n1 = cluster.node('n1');
+  const n2 = cluster.node('n2');
+  const n3 = cluster.node('n3');
   const as = async (name: string, ...line: readonly string[]): Promise<CommandResult> =>
     await quorate([...line, '--endpoints', n1.client, '--tls', dir(name)]);
   for (const node of nodes)

@@ -90,7 +90,8 @@ const fail = (): Promise<never> => Promise.reject(new RangeError('from the callb
 
 test('coordination calls have their own names and errors, and hide their requests', async () => {
   const held = await db.lock('l');
-  const [election, queue] = [db.election('e'), db.queue('q')];
+  const election = db.election('e');
+  const queue = db.queue('q');
   const calls: [() => Promise<unknown>, ...string[]][] = [
     [() => db.lock('l', { timeoutMs: 200 }), 'lock l TIMEOUT'],
     [() => db.tryLock('l'), 'tryLock l'],

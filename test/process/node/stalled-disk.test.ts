@@ -15,7 +15,8 @@ const LONGER_THAN_THE_TEST_MS = 600_000;
 // Guarantees: ENV-22
 test('a follower whose syncs do not return is unhealthy, closes its clients, and serves again when they return', async () => {
   await using cluster = await startCluster(withFaults());
-  const [leader, [stalled]] = [await cluster.leader(), await cluster.followers()];
+  const leader = await cluster.leader();
+  const [stalled] = await cluster.followers();
   if (stalled === undefined) expect.unreachable('there are followers');
   const writer = await cluster.connect({ only: [leader] });
   const reader = await cluster.connect({ only: [stalled] });
@@ -52,7 +53,8 @@ test('a follower whose syncs do not return is unhealthy, closes its clients, and
 // Guarantees: ENV-22
 test('a watch on a follower whose syncs do not return continues at another node', async () => {
   await using cluster = await startCluster(withFaults());
-  const [leader, [stalled, other]] = [await cluster.leader(), await cluster.followers()];
+  const leader = await cluster.leader();
+  const [stalled, other] = await cluster.followers();
   if (stalled === undefined || other === undefined) expect.unreachable('there are two followers');
   const writer = await cluster.connect({ only: [leader] });
   // The other follower is paused while the watch begins, so the watch is on the first one.

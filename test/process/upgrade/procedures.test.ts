@@ -94,7 +94,8 @@ test(
     expect(calls.tokens).toHaveLength(1);
 
     const nodes = cluster.alive;
-    const [file, restored] = [path.join(backend.dir, 'backup'), path.join(backend.dir, 'restored')];
+    const file = path.join(backend.dir, 'backup');
+    const restored = path.join(backend.dir, 'restored');
     const peers = nodes.map(({ id, peer }) => `${id}=${peer}`).join();
     await operate(cluster, `snapshot save ${file}`);
     await operate(cluster, `snapshot restore ${file} --dir ${restored} --cluster test --peers ${peers}`);
@@ -158,7 +159,8 @@ test(
 /** All trust both CAs, then all get new certificates, and then all trust only the new CA. */
 async function replaceAuthority(cluster: Cluster, clients: readonly string[]): Promise<void> {
   const { dir, peers } = cluster.backend;
-  const [certs, fresh] = [path.join(dir, 'certs'), path.join(dir, 'fresh')];
+  const certs = path.join(dir, 'certs');
+  const fresh = path.join(dir, 'fresh');
   await operate(cluster, `certs --dir ${fresh} --peers ${peers} --clients ${clients.join()}`);
   const oldCa = await readFile(path.join(certs, 'ca.crt'), 'utf8');
   const newCa = await readFile(path.join(fresh, 'ca.crt'), 'utf8');

@@ -130,7 +130,8 @@ export class OrderedRun {
     for (const [at, later] of ids.entries()) {
       for (const earlier of ids.slice(at + 1)) {
         if (earlier > later) continue;
-        const [one, two] = [this.#knownAs(earlier), this.#knownAs(later)];
+        const one = this.#knownAs(earlier);
+        const two = this.#knownAs(later);
         const mayPass = one.lenient || two.sentAt <= one.rejectedAt;
         must(mayPass, `write ${later} to ${one.key} took effect before ${earlier}`);
       }

@@ -99,7 +99,8 @@ export class StoreCluster {
     for (const { write, tell } of lost) tell(rejection(write, 'NO_QUORUM', 'unknown'));
     this.#term += 1;
     this.#leader = index === null ? null : (this.nodes[index]?.id ?? null);
-    const [term, leader] = [this.#term, this.#leader];
+    const term = this.#term;
+    const leader = this.#leader;
     for (const node of this.nodes) {
       this.#time.after(this.#random.between(0, 20), () =>
         this.#awake(node, () => {

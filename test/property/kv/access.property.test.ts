@@ -71,7 +71,8 @@ test('with 3,000 users a change hashes only itself and copies no user, and a sna
     table,
     Array.from({ length: 3_000 }, (_, at) => ({ type: 'addUser', user: `u${at}`, passwordHash: HASH })),
   );
-  const [{ workUs }, { current }] = [meter, table];
+  const { workUs } = meter;
+  const { current } = table;
   change(table, [{ type: 'addRole', role: 'new' }]);
   expect(table.current.rules.users).toBe(current.rules.users);
   expect(meter.workUs - workUs).toBeLessThan(20);

@@ -127,7 +127,8 @@ function comparable(part: unknown): unknown {
 }
 
 function compareWithModel(draws: readonly Draw[], check: (state: ModelState) => void): void {
-  const [machine, model] = [createStateMachine(), new Reference()];
+  const machine = createStateMachine();
+  const model = new Reference();
   for (const [at, draw] of draws.entries()) {
     const grants = LEASES.map((id): Operation => ({ type: 'leaseGrant', id, ttlMs: 100 }));
     const operations = [...grants, draw(model.state)];

@@ -56,7 +56,8 @@ test('applying an entry in steps, with queries in between, gives the same result
     fc.property(anyTurns, steps, (turns, plan) => {
       const log = new RecordedLog();
       for (const turn of turns) for (const each of longer(turn)) log.play(each);
-      const [idle, busy] = [createStateMachine(LIMITS), createStateMachine(LIMITS)];
+      const idle = createStateMachine(LIMITS);
+      const busy = createStateMachine(LIMITS);
       const said: (readonly OperationResponse[])[] = [];
       for (let index = 1; index <= log.machine.appliedIndex; index += 1) {
         const responses = log.beginNext(idle);

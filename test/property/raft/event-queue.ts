@@ -35,7 +35,8 @@ export class EventQueue {
   }
 
   #before(left: number, right: number): boolean {
-    const [a, b] = [this.#at(left), this.#at(right)];
+    const a = this.#at(left);
+    const b = this.#at(right);
     return a.at === b.at ? a.order < b.order : a.at < b.at;
   }
 

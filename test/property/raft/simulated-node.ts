@@ -84,7 +84,8 @@ export class SimulatedNode {
     );
     this.#incarnation += 1;
     this.#appliedThrough = this.disk.snapshot.last.index;
-    const [recovered, entries] = [this.disk.recover(), [...this.disk.entries]];
+    const recovered = this.disk.recover();
+    const entries = [...this.disk.entries];
     this.#world.observe({ type: 'started', node: this.id, recovered, entries });
     this.leadership = { term: this.disk.hardState.term, leader: null, role: 'follower', isTransfer: false };
     this.#raft = Raft.restore(this.#options, recovered, this.#world.time.now, this.#appliedThrough);

@@ -228,7 +228,8 @@ test('the next index of a follower stays above its match index, and only outdate
   fc.assert(
     fc.property(fc.array(event, { maxLength: 40 }), (events) => {
       const progress = new Progress(nodeId('B'), 10, { windowMessages: 3, windowBytes: 1_000 }, 0);
-      let [match, sent] = [0, 9];
+      let match = 0;
+      let sent = 9;
       for (const each of events) {
         const before = { state: progress.state, next: progress.nextIndex };
         if ('sent' in each) {

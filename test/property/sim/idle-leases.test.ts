@@ -161,7 +161,8 @@ test('a restart of all nodes adds at most ten seconds to a lease', async () => {
   const leader = await cluster.elected();
   const lease = await cluster.grant(leader, LONG_TTL_MS);
   await cluster.run(LONG_TTL_MS - 1_000);
-  const [sinceMs, { term }] = [cluster.nowMs, leader];
+  const sinceMs = cluster.nowMs;
+  const { term } = leader;
   for (const node of cluster.nodes) node.crash('power cut');
   for (const node of cluster.nodes) node.start();
   await cluster.elected(term);
@@ -179,7 +180,8 @@ test.each([1, 2, 3])(
     // With this round trip, the no-op is still on its way when the test sees the new leader.
     cluster.setRoundTrip(8 * STEP_MS);
     await cluster.run(TIME_CHECKPOINT_INTERVAL_MS - 1_000);
-    const [sinceMs, { term }] = [cluster.nowMs - TIMING.heartbeatMs, first];
+    const sinceMs = cluster.nowMs - TIMING.heartbeatMs;
+    const { term } = first;
     first.crash('kill');
     const second = await cluster.elected(term);
     const secondTerm = second.term;

@@ -28,7 +28,8 @@ function highest(cluster: LinkedCluster, field: 'revision' | 'compactRevision' |
 }
 
 for (let run = 0; run < 20; run += 1) {
-  const [seed, size] = [(FRESH_SEED ?? 1) + run, run % 2 === 0 ? 3 : 1];
+  const seed = (FRESH_SEED ?? 1) + run;
+  const size = run % 2 === 0 ? 3 : 1;
   describe(`seed ${seed}, ${size} nodes`, { tags: run < 2 ? [] : ['long'] }, () => {
     // Guarantees: DATA-4
     test('recent history survives restarts and leader changes, and then shrinks without writes', async () => {

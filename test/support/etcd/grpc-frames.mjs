@@ -2,8 +2,13 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 
-const [DATA, HEADERS, SETTINGS, WINDOW_UPDATE] = [0, 1, 4, 8];
-const [END_STREAM, ACK, END_HEADERS] = [1, 1, 4];
+const DATA = 0;
+const HEADERS = 1;
+const SETTINGS = 4;
+const WINDOW_UPDATE = 8;
+const END_STREAM = 1;
+const ACK = 1;
+const END_HEADERS = 4;
 const FRAME_BYTES = 16 * 1024;
 const FRAME_HEADER_BYTES = 9;
 /** `:method: POST` and `:scheme: http` in the static table of HPACK (RFC 7541). */
@@ -40,7 +45,8 @@ export async function repeatCalls({ address, localAddress, path, message, count,
   const socket = connect({ host, port: Number(port), localAddress });
   const headers = Buffer.concat([POST, literal(4, path), literal(1, address)]);
   const data = withPrefix(message);
-  let [stream, open] = [1, 0];
+  let stream = 1;
+  let open = 0;
   const send = () => {
     if (isOver()) return void socket.destroy();
     const frames = [];

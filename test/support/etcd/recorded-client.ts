@@ -55,10 +55,8 @@ export class RecordedClient implements Disposable {
 
   /** Puts the value if the key has the other one, and reads the key otherwise. */
   async replace(key: string, from: string, value: string): Promise<void> {
-    const [target, put] = [
-      { start: bytes(key), end: null },
-      { key: bytes(key), value: bytes(value) },
-    ];
+    const target = { start: bytes(key), end: null };
+    const put = { key: bytes(key), value: bytes(value) };
     await this.#write(
       {
         type: 'txn',

@@ -29,7 +29,8 @@ export class TracedNode extends LocalNode implements AsyncDisposable {
   #acknowledged = new Map<string, string>();
 
   private constructor(dir: string, group: ProcessGroup, library: string) {
-    const [dataDir, client] = [path.join(dir, 'data'), '127.0.0.1:0'];
+    const dataDir = path.join(dir, 'data');
+    const client = '127.0.0.1:0';
     const env = {
       LD_PRELOAD: library,
       QUORATE_TEST_FILES: dataDir,
@@ -94,7 +95,8 @@ export class TracedNode extends LocalNode implements AsyncDisposable {
   /** Writes `count` new keys one after another, with incompressible values of 1 kB. */
   async putKeys(db: Client, count: number): Promise<void> {
     for (let puts = 0; puts < count; puts += 1) {
-      const [key, value] = [`key/${this.#acknowledged.size}`, randomBytes(750).toString('base64')];
+      const key = `key/${this.#acknowledged.size}`;
+      const value = randomBytes(750).toString('base64');
       await db.put(key, value);
       this.#acknowledged.set(key, value);
     }

@@ -123,7 +123,8 @@ export class PeerNetwork {
   }
 
   async #connect(dialer: string, id: string, address: string): Promise<void> {
-    const [forth, back] = [this.#laneOrNew(dialer, id), this.#laneOrNew(id, dialer)];
+    const forth = this.#laneOrNew(dialer, id);
+    const back = this.#laneOrNew(id, dialer);
     const [host = '', port = ''] = address.split(':');
     const proxy = await LinkProxy.listen({ host, port: Number(port) }, forth, back);
     this.#proxies.set(`${dialer}>${id}`, proxy);

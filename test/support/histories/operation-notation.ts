@@ -215,7 +215,9 @@ function record(key: Uint8Array, shown: string): KvRecord | null {
   const [value = '', stamp = ''] = shown.split(':');
   const stated = (letter: string): number =>
     Number(new RegExp(`${letter}(\\d+)`, 'u').exec(stamp)?.[1] ?? NOT_RECORDED);
-  const [modRevision, version, createRevision] = [stated('r'), stated('v'), stated('c')];
+  const modRevision = stated('r');
+  const version = stated('v');
+  const createRevision = stated('c');
   return { key, value: bytes(value), modRevision, version, createRevision, lease: BigInt(stated('l')) };
 }
 

@@ -250,7 +250,8 @@ describe('settings of a node', () => {
   });
 
   test('there is help for all levels of commands', async () => {
-    const [asked, flagged] = [await quorate('help lease grant'), await quorate('lease grant --help')];
+    const asked = await quorate('help lease grant');
+    const flagged = await quorate('lease grant --help');
     expect(asked).toEqual(flagged);
     expect(asked.out).toContain('Usage: quorate lease grant');
   });

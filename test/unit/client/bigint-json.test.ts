@@ -11,7 +11,8 @@ test('all results of the SDK can be logged as JSON, and still contain bigints', 
   const put = await db.put('a', '1', { lease, returnPrevious: true });
   const counted = await db.increment('count', 5n);
   const txn = await db.txn({ do: [{ increment: 'count' }, { get: 'a' }, { scan: { prefix: '' } }] });
-  const [state, details] = [(await db.leases.list().next()).value, await db.leases.get(lease.id)];
+  const state = (await db.leases.list().next()).value;
+  const details = await db.leases.get(lease.id);
   const granted = await db.leases.grant({ ttlMs: 60_000, id: 7n });
   const queue = db.queue('mails');
   await queue.push('mail');

@@ -34,7 +34,8 @@ describe('a client whose addresses lead to two clusters', () => {
   ])('decides that a leader that is its own only member and has %s', (_name, membersIndex, result) => {
     const fixture = new EngineFixture();
     const write = fixture.submit(WRITE);
-    const [alone, grown] = [topology(3, 'n1', ['a:1'], membersIndex), topology(2, 'n2', ALL, 5)];
+    const alone = topology(3, 'n1', ['a:1'], membersIndex);
+    const grown = topology(2, 'n2', ALL, 5);
     for (const address of ALL) fixture.welcome(address, { topology: address === 'a:1' ? alone : grown });
     expect(fixture.result(write)).toBe(result);
   });
@@ -157,7 +158,8 @@ describe('a client that has seen revision 50', () => {
   test('fails for good if a linearizable read has a lower one', () => {
     const fixture = at50();
     fixture.watch();
-    const [write, read] = [fixture.submit(WRITE), fixture.submit(READ)];
+    const write = fixture.submit(WRITE);
+    const read = fixture.submit(READ);
     fixture.receive('a:1', readResponse(read, 'linearizable', 49), putResponse(write, 51));
     expect([read, write, fixture.submit(LOCAL_READ)].map((id) => fixture.result(id))).toEqual([
       'HISTORY_FORKED not-applied',
@@ -203,7 +205,9 @@ describe('a client that has seen revision 50', () => {
 
   test('accepts lower ones from local reads, and for requests that it had sent before', () => {
     const fixture = at50();
-    const [early, read, late] = [fixture.submit(RENEWAL), fixture.submit(READ), fixture.submit(WRITE)];
+    const early = fixture.submit(RENEWAL);
+    const read = fixture.submit(READ);
+    const late = fixture.submit(WRITE);
     fixture.receive(
       'a:1',
       putResponse(late, 60),

@@ -37,7 +37,8 @@ test('a client also sends pings to a node that sends data all the time, because 
 
 test('if the leader hangs, reads move to other nodes within a second, writes become unknown, and new requests go elsewhere', () => {
   const fixture = EngineFixture.threeNodes();
-  const [write, read] = [fixture.submit(WRITE), fixture.submit(READ)];
+  const write = fixture.submit(WRITE);
+  const read = fixture.submit(READ);
   fixture.clearSent();
   fixture.advanceWithPongs(1_100, OTHERS);
   expect(fixture.sentTo('a:1')).toEqual([`cancel ${read}`]);
@@ -249,7 +250,8 @@ test('a busy node that accepts a connection late is not connected to again, whic
 
 test('after a client is paused past the deadlines, a read whose response has arrived succeeds and the others time out', () => {
   const fixture = EngineFixture.threeNodes();
-  const [read, another] = [fixture.submit(READ, 1_000), fixture.submit(READ, 1_000)];
+  const read = fixture.submit(READ, 1_000);
+  const another = fixture.submit(READ, 1_000);
   const unsent = fixture.engine.submit(WRITE, 1_000, fixture.now);
   fixture.now += 3_000;
   fixture.drain();
@@ -343,7 +345,8 @@ test('only a client that has lost all its connections says in its hello that it 
 
 test('if all endpoints reject permanently, the call fails immediately with WRONG_CLUSTER', () => {
   const fixture = new EngineFixture({ seeds: ['a:1', 'b:1'], discover: false, clusterId: 'mine' });
-  const [connect, write] = [fixture.submit({ kind: 'connect' }), fixture.submit(WRITE)];
+  const connect = fixture.submit({ kind: 'connect' });
+  const write = fixture.submit(WRITE);
   fixture.welcome('a:1', { clusterId: 'theirs' });
   expect(fixture.result(connect)).toBeUndefined();
   fixture.engine.opened(fixture.connection('b:1'), fixture.now);

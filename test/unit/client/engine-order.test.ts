@@ -12,7 +12,8 @@ import { DEFAULT_LIMITS } from '../../../src/wire/node-defaults.ts';
 const ALL = ['a:1', 'b:1', 'c:1'] as const;
 
 function put(key: string, value: string): RequestPayload {
-  const [keyBytes, valueBytes] = [Buffer.from(key), Buffer.from(value)];
+  const keyBytes = Buffer.from(key);
+  const valueBytes = Buffer.from(value);
   const plain = { conditions: [], returnPrevious: false };
   return {
     kind: 'write',
@@ -56,7 +57,8 @@ function crowded(id: number): ServerMessage {
 
 test('if two writes to a key are interrupted, the later one is retried after the earlier one is done', () => {
   const fixture = withSession();
-  const [one, two] = [fixture.submit(put('a', '1')), fixture.submit(put('a', '2'))];
+  const one = fixture.submit(put('a', '1'));
+  const two = fixture.submit(put('a', '2'));
   expect(putsTo(fixture, 'a:1')).toEqual(['a=1', 'a=2']);
   fixture.submit(put('b', '1'));
   fixture.disconnect('a:1');
@@ -84,7 +86,8 @@ test('a rejected write is retried before later ones to its key, and other writes
 test('of two writes that were rejected together, the earlier one is retried first, whatever the random delays are', () => {
   const chances = [0.9, 0.1];
   const fixture = withSession(() => chances.shift() ?? 0.5);
-  const [one, two] = [fixture.submit(put('a', '1')), fixture.submit(put('a', '2'))];
+  const one = fixture.submit(put('a', '1'));
+  const two = fixture.submit(put('a', '2'));
   fixture.clearSent();
   fixture.receive('a:1', failedResponse(one, 'OVERLOADED'), failedResponse(two, 'OVERLOADED'));
   fixture.advanceWithPongs(500);

@@ -46,7 +46,8 @@ test.each(['NO_QUORUM', 'SHUTTING_DOWN', 'OVERLOADED', 'UNAVAILABLE', 'REPAIRING
   (code) => {
     const fixture = EngineFixture.threeNodes();
     // A later write to the same key would keep the first one from being sent again.
-    const [harmless, doubtful] = [fixture.submit(WRITE), fixture.submit(WRITE_OF_B)];
+    const harmless = fixture.submit(WRITE);
+    const doubtful = fixture.submit(WRITE_OF_B);
     fixture.clearSent();
     fixture.receive(
       'a:1',
@@ -136,7 +137,8 @@ test('a write that was rejected with NO_QUORUM is retried immediately when a new
 // Guarantees: PARTITION-7
 test('at the deadline, the caller gets the last error of a node instead of a timeout', () => {
   const fixture = EngineFixture.threeNodes();
-  const [write, read] = [fixture.submit(WRITE, 1_000), fixture.submit(READ, 1_000)];
+  const write = fixture.submit(WRITE, 1_000);
+  const read = fixture.submit(READ, 1_000);
   fixture.receive('a:1', failedResponse(write, 'NO_QUORUM'), failedResponse(read, 'NO_QUORUM'));
   fixture.advanceWithPongs(1_000);
   // Both have been sent again by then, so the result of the write is unknown.
@@ -149,7 +151,8 @@ test('at the deadline, the caller gets the last error of a node instead of a tim
 
 test('a TIMEOUT from a node fails a call, because the time of the caller is up as well', () => {
   const fixture = EngineFixture.threeNodes();
-  const [write, read] = [fixture.submit(WRITE, 500), fixture.submit(READ, 500)];
+  const write = fixture.submit(WRITE, 500);
+  const read = fixture.submit(READ, 500);
   fixture.receive('a:1', failedResponse(write, 'TIMEOUT', 'unknown'), failedResponse(read, 'TIMEOUT'));
   expect(fixture.result(write)).toBe('TIMEOUT unknown');
   expect(fixture.result(read)).toBe('TIMEOUT not-applied');
@@ -222,7 +225,8 @@ test('an abort removes unsent requests and abandons sent ones', () => {
   expect(fixture.error(queued).cause).toBe('enough');
 
   fixture.welcome('a:1');
-  const [write, read] = [fixture.submit(WRITE), fixture.submit(READ)];
+  const write = fixture.submit(WRITE);
+  const read = fixture.submit(READ);
   fixture.clearSent();
   for (const id of [write, read]) fixture.engine.abort(id, 'enough');
   fixture.drain();
@@ -233,7 +237,8 @@ test('an abort removes unsent requests and abandons sent ones', () => {
 
 test('closing settles all requests, and only writes in progress have an unknown result', () => {
   const fixture = EngineFixture.threeNodes();
-  const [write, read] = [fixture.submit(WRITE), fixture.submit(READ)];
+  const write = fixture.submit(WRITE);
+  const read = fixture.submit(READ);
   fixture.engine.close();
   fixture.drain();
   expect(fixture.result(write)).toBe('CLOSED unknown');
@@ -245,7 +250,9 @@ test('closing settles all requests, and only writes in progress have an unknown 
 
 test('with retry: false the first failure is returned', () => {
   const fixture = EngineFixture.threeNodes({ retry: false });
-  const [write, read, cut] = [fixture.submit(WRITE), fixture.submit(READ), fixture.submit(READ)];
+  const write = fixture.submit(WRITE);
+  const read = fixture.submit(READ);
+  const cut = fixture.submit(READ);
   fixture.receive('a:1', failedResponse(write, 'NO_QUORUM'), failedResponse(read, 'NO_QUORUM'));
   fixture.disconnect('a:1');
   expect([write, read, cut].map((id) => fixture.result(id))).toEqual([

@@ -45,9 +45,11 @@ test('frames stay small: large requests are sent in separate frames', () => {
 
 test('writes and linearizable reads go to the leader, and local reads to the node with the fewest requests', () => {
   const fixture = EngineFixture.threeNodes();
-  const [write, read] = [fixture.submit(WRITE), fixture.submit(READ)];
+  const write = fixture.submit(WRITE);
+  const read = fixture.submit(READ);
   expect(fixture.sentTo('a:1')).toEqual([`write ${write}`, `read ${read}`]);
-  const [first, second] = [fixture.submit(LOCAL_READ), fixture.submit(LOCAL_READ)];
+  const first = fixture.submit(LOCAL_READ);
+  const second = fixture.submit(LOCAL_READ);
   expect(fixture.sentTo('b:1')).toEqual([`read ${first}`]);
   expect(fixture.sentTo('c:1')).toEqual([`read ${second}`]);
 });
@@ -260,7 +262,9 @@ test('writes that wait for a busy leader do not delay local reads', () => {
   fixture.submit({ kind: 'connect' });
   for (const address of ['a:1', 'b:1', 'c:1']) fixture.welcomeWith(address, { maxInFlight: 1 });
   fixture.clearSent();
-  const [sent, waiting, read] = [fixture.submit(WRITE), fixture.submit(WRITE), fixture.submit(LOCAL_READ)];
+  const sent = fixture.submit(WRITE);
+  const waiting = fixture.submit(WRITE);
+  const read = fixture.submit(LOCAL_READ);
   expect(fixture.sentTo('a:1')).toEqual([`write ${sent}`]);
   expect(fixture.sentTo('b:1')).toEqual([`read ${read}`]);
   fixture.receive('b:1', readResponse(read, 'local'));
@@ -348,7 +352,8 @@ test('holdWrites delays later writes but not reads, and a second hold does not d
   const fixture = EngineFixture.threeNodes();
   fixture.clearSent();
   const first = fixture.engine.holdWrites();
-  const [one, read] = [fixture.submit(WRITE), fixture.submit(READ)];
+  const one = fixture.submit(WRITE);
+  const read = fixture.submit(READ);
   const second = fixture.engine.holdWrites();
   const two = fixture.submit(WRITE);
   expect(fixture.sentTo('a:1')).toEqual([`read ${read}`]);

@@ -103,7 +103,8 @@ describe('a session', () => {
 
   it('tells the cluster with each write which earlier responses it can delete', () => {
     const fixture = withSession();
-    const [second, third] = [fixture.submit(INCREMENT), fixture.submit(INCREMENT)];
+    const second = fixture.submit(INCREMENT);
+    const third = fixture.submit(INCREMENT);
     expect(writesTo(fixture, 'a:1')).toEqual([
       `${second} 9/2 back 1 increment`,
       `${third} 9/3 back 2 increment`,
@@ -554,7 +555,8 @@ describe('a large response', () => {
 
   it('is acknowledged only after the earlier writes have completed', () => {
     const fixture = withSession();
-    const [first, second] = [fixture.submit(INCREMENT), fixture.submit(INCREMENT)];
+    const first = fixture.submit(INCREMENT);
+    const second = fixture.submit(INCREMENT);
     fixture.clearSent();
     fixture.receive('a:1', large(second));
     fixture.advanceWithPongs(150);

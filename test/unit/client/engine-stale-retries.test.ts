@@ -39,7 +39,8 @@ test.for<readonly [string, Operation, Operation]>([
   'a rejected write is not retried after a later write with which it conflicts: %s',
   ([, earlier, later]) => {
     const fixture = EngineFixture.threeNodes();
-    const [one, two] = [fixture.submit(write(earlier)), fixture.submit(write(later))];
+    const one = fixture.submit(write(earlier));
+    const two = fixture.submit(write(later));
     fixture.clearSent();
     fixture.receive('a:1', failedResponse(one, 'OVERLOADED'), putResponse(two));
     fixture.advanceWithPongs(1_000);
@@ -59,7 +60,8 @@ test.for<readonly [string, Operation, Operation]>([
   ['places that transactions take', txn(sequentialPut), txn(sequentialPut)],
 ])('a rejected write is retried if later writes do not conflict with it: %s', ([, earlier, later]) => {
   const fixture = EngineFixture.threeNodes();
-  const [one, two] = [fixture.submit(write(earlier)), fixture.submit(write(later))];
+  const one = fixture.submit(write(earlier));
+  const two = fixture.submit(write(later));
   fixture.clearSent();
   fixture.receive('a:1', failedResponse(one, 'OVERLOADED'), putResponse(two));
   fixture.advanceWithPongs(1_000);
@@ -69,7 +71,8 @@ test.for<readonly [string, Operation, Operation]>([
 test('a rejected write is not retried until later writes to the same key have been acknowledged', () => {
   const fixture = EngineFixture.threeNodes();
   const one = fixture.submit(write(putA));
-  const [two, three] = [fixture.submit(write(deleteA)), fixture.submit(write(putA))];
+  const two = fixture.submit(write(deleteA));
+  const three = fixture.submit(write(putA));
   fixture.clearSent();
   fixture.receive('a:1', failedResponse(one, 'OVERLOADED'));
   fixture.advanceWithPongs(1_000);
@@ -81,7 +84,8 @@ test('a rejected write is not retried until later writes to the same key have be
 
 test('a later write that was rejected too does not prevent the retry of an earlier one', () => {
   const fixture = EngineFixture.threeNodes();
-  const [one, two] = [fixture.submit(write(putA)), fixture.submit(write(txn(deleteA)))];
+  const one = fixture.submit(write(putA));
+  const two = fixture.submit(write(txn(deleteA)));
   fixture.clearSent();
   fixture.receive('a:1', failedResponse(one, 'OVERLOADED'), failedResponse(two, 'OVERLOADED'));
   fixture.advanceWithPongs(1_000);
@@ -115,7 +119,8 @@ test('without a session, a write that a former leader rejects is not sent to the
 
 test('two writes that are interrupted together are both repeated, the earlier one first', () => {
   const fixture = EngineFixture.threeNodes({ retry: true, sessions: false });
-  const [one, two] = [fixture.submit(write(putA)), fixture.submit(write(txn(deleteA)))];
+  const one = fixture.submit(write(putA));
+  const two = fixture.submit(write(txn(deleteA)));
   fixture.clearSent();
   fixture.receive('a:1', failedResponse(one, 'SHUTTING_DOWN'), failedResponse(two, 'SHUTTING_DOWN'));
   fixture.disconnect('a:1');

@@ -43,7 +43,8 @@ test('all open requests are found by their number and iterated in order, however
 
 test('each request is due at its deadline or its earlier wake-up time, also after the table has grown', () => {
   const open = new PendingRequests();
-  const [late, early] = [request(1), request(2)];
+  const late = request(1);
+  const early = request(2);
   for (const each of [late, early]) open.add(each);
   open.setTimer(early, 500);
   open.setTimer(late, 2_000);
@@ -72,7 +73,9 @@ test('a timetable returns the earliest time and all due entries, after any chang
 
 test('a request that is removed from a queue keeps no reference to the others, which stay in order', () => {
   const lane = new PendingRequestQueue();
-  const [first, second, third] = [request(1), request(2), request(3)];
+  const first = request(1);
+  const second = request(2);
+  const third = request(3);
   for (const each of [first, second, third]) lane.push(each);
   lane.remove(second);
   expect([second.lane, second.before, second.behind]).toEqual([null, null, null]);
@@ -83,7 +86,8 @@ test('a request that is removed from a queue keeps no reference to the others, w
 });
 
 test('the read and write queues are served in order of arrival, and a blocked write queue is checked only once', () => {
-  const [reads, writes] = [new PendingRequestQueue(), new PendingRequestQueue()];
+  const reads = new PendingRequestQueue();
+  const writes = new PendingRequestQueue();
   for (const [at, lane] of [writes, reads, writes, writes, reads, writes].entries()) {
     lane.push({ ...request(at), arrival: at });
   }

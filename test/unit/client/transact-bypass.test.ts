@@ -109,7 +109,8 @@ test('another client is unaffected, and its transaction does not hide the enclos
 
 test('concurrent code, and code that outlives the function, are unaffected', async () => {
   await withStore(async (db) => {
-    const [concurrent, late] = [probeWrite(db), probeWrite(db)];
+    const concurrent = probeWrite(db);
+    const late = probeWrite(db);
     const open = db.transact(() => concurrent.written);
     concurrent.write();
     await open;

@@ -107,7 +107,8 @@ test('JSON with long integers but no commas is rejected before it is complete', 
 });
 
 test('when the time budget of an event loop turn is used up, waiting principals are served in rotation', async () => {
-  let [now, turn] = [0, 0];
+  let now = 0;
+  let turn = 0;
   const endOfTurn = (task: () => void): (() => void) => {
     const immediate = setImmediate(() => {
       turn += 1;

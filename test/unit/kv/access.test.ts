@@ -100,7 +100,8 @@ test('the certificate root has all permissions until it is revoked; other certif
 
 test('with TLS a write needs a login, unless the rules allow anonymous clients', () => {
   const write: CommittedRequest = { ...request(put('a', '1')), principal: 'address:10.0.0.7' };
-  const [tls, open] = [change({ type: 'requireTls' }), change({ type: 'setAnonymous', isOn: true })];
+  const tls = change({ type: 'requireTls' });
+  const open = change({ type: 'setAnonymous', isOn: true });
   expect(apply(new Store(), write, request(tls), write, request(open), write)).toEqual([
     'ok',
     'ok',

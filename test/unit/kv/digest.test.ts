@@ -37,7 +37,8 @@ test('the hash of bytes does not depend on their position in a block or on the b
     return digest.toHex();
   };
   for (let from = 0; from < 20; from++) {
-    const [key, value] = [block.subarray(from, from + 5), block.subarray(from + 5, from + 5 + from)];
+    const key = block.subarray(from, from + 5);
+    const value = block.subarray(from + 5, from + 5 + from);
     expect(print(key, value)).toBe(print(Uint8Array.from(key), Uint8Array.from(value)));
   }
 });

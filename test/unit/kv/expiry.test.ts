@@ -126,7 +126,8 @@ describe('a key with a time to live', () => {
   });
 
   test('has its deadline in the digest, in history and in snapshots', () => {
-    const [store, other] = [new Store(), new Store()];
+    const store = new Store();
+    const other = new Store();
     store.run(expiring('a', 500));
     other.run(expiring('a', 501));
     expect(store.machine.digest()).not.toBe(other.machine.digest());

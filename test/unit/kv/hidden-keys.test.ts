@@ -21,7 +21,8 @@ const MARKER = '987654321';
 const APP = { principal: 'user:app' } as const;
 const QUEUE = bytes('~queue/q#');
 const RULES = 'user app readwrite own/* write w/* write "~queue/q#"*';
-const [RULES_CHANGE, PERMISSIONS] = [applyRules(RULES), accessStateOf(RULES).permissionsOf(APP)];
+const RULES_CHANGE = applyRules(RULES);
+const PERMISSIONS = accessStateOf(RULES).permissionsOf(APP);
 /** The first two are the user's own, and the second has no keys. The others are like imported ones. */
 const LEASES = [1n, 2n, 3n, 4n];
 const KEYS = ['own/a', 'w/', 'x/'].map(bytes);

@@ -156,7 +156,8 @@ test('a scan at an earlier revision examines a limited number of keys per page, 
 test.each([false, true])(
   'a scan at an earlier revision returns the same page before and after history is cleaned up (reverse: %s)',
   (reverse) => {
-    const [swept, dusty] = [new Store(), new Store()];
+    const swept = new Store();
+    const dusty = new Store();
     for (const store of [swept, dusty]) {
       store.run(...['a', 'b', 'c', 'd', 'e'].map((key) => put(key, 'then')));
       store.run(remove(one('b')), remove(one('c')), remove(one('d')));

@@ -95,7 +95,8 @@ describe('a lease', () => {
   });
 
   test('without keys is revoked without creating a revision, and leaves no trace in the digest', () => {
-    const [store, without] = [new Leases(), new Store()];
+    const store = new Leases();
+    const without = new Store();
     without.run(put('a', ''));
     store.run(put('a', ''));
     expect(store.machine.digest()).not.toBe(without.machine.digest());

@@ -106,7 +106,8 @@ describe.each(Object.entries(TABLES))(
     });
 
     test('the principal that created an item is part of the digest and survives a snapshot', () => {
-      const [one, other] = [new Shared(), new Shared()];
+      const one = new Shared();
+      const other = new Shared();
       one.ask(ATTACKER, table.add(2_000_000));
       other.ask(SECOND, table.add(2_000_000));
       expect(one.store.machine.digest()).not.toBe(other.store.machine.digest());

@@ -66,7 +66,8 @@ test('a job wakes one idle worker, and the others if that one does not react', (
 // Guarantees: QUEUE-10
 test('one of two workers runs the suspects, and the other takes new jobs until the first one dies', () => {
   const store = withLeases(1n, 2n, 3n);
-  const [settings, maxJobs] = [bytes('{"maxAttempts":2,"backoffMs":0}'), 50];
+  const settings = bytes('{"maxAttempts":2,"backoffMs":0}');
+  const maxJobs = 50;
   store.run(push({ settings }), push({ settings }), take(1n, 1, { maxJobs }), take(3n, 1));
   store.run({ type: 'leaseRevoke', id: 1n }, take(2n, 1, { maxJobs }), push(), push());
   expect(store.response(take(3n, 2, { maxJobs }))).toMatchObject({ items: { length: 2 }, isIdle: true });
@@ -200,7 +201,8 @@ test('the work of a duplicate take does not grow with the number of claims', () 
 const LONG_QUEUE = bytes(`~queue/${'q'.repeat(4_096)}#`);
 
 test('a worker at its claim limit is blocked until it finishes a job', () => {
-  const [store, key] = [withLeases(1n), LONG_QUEUE];
+  const store = withLeases(1n);
+  const key = LONG_QUEUE;
   store.run(...Array.from({ length: 600 }, () => push({ key })));
   const responses = store.run(...[1, 2, 3, 4, 5, 6].map((number) => take(1n, number, { key, maxJobs: 128 })));
   expect(responses.flatMap((each) => ('items' in each ? each.items : [])).length).toBe(
@@ -270,7 +272,8 @@ test('idle workers cannot use up the reserve of a full store, and revoking their
 });
 
 test('the retries of one queue do not stop another queue from draining a full store', () => {
-  const [store, key] = [withLeases(1n, 2n), LONG_QUEUE];
+  const store = withLeases(1n, 2n);
+  const key = LONG_QUEUE;
   const { machine } = store;
   const { principal } = request(push());
   store.run(...Array.from({ length: 1_200 }, () => push({ key })), push());
@@ -298,7 +301,8 @@ test('a cascade of wake-ups adds a bounded amount of data', () => {
 });
 
 test('no write can give a woken/ key a TTL', () => {
-  const [key, limits] = [`${QUEUE}woken/1`, { maxKeyBytes: 99, maxValueBytes: 99 }];
+  const key = `${QUEUE}woken/1`;
+  const limits = { maxKeyBytes: 99, maxValueBytes: 99 };
   for (const operation of [
     {
       type: 'put',

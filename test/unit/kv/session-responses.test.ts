@@ -32,7 +32,8 @@ describe('the responses that a session keeps for retries', () => {
 
   test('fail a write whose response is beyond the share of its principal, and the write has no effect', () => {
     const sessions = new Sessions({ ...STATE_LIMITS, maxSessions: 20, maxAllBytes: 40_000 });
-    const [second, ofOther] = [sessions.open(0), sessions.open(0, 'user:other')];
+    const second = sessions.open(0);
+    const ofOther = sessions.open(0, 'user:other');
     sessions.withoutSession(swap('x'));
     expect(codeOf(sessions.write(1, swap('y')))).toBe('put');
     const before = sessions.store.get('a');
@@ -73,7 +74,8 @@ describe('the responses that a session keeps for retries', () => {
   });
 
   test('leave no trace in the digest after the session is closed', () => {
-    const [with_, without] = [new Sessions(), new Store()];
+    const with_ = new Sessions();
+    const without = new Store();
     with_.write(1, put('a', '1', { returnPrevious: true }));
     with_.write(2, put('a', '2', { returnPrevious: true }), { acknowledgedThrough: 1 });
     with_.resolve(7);

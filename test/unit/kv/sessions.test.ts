@@ -12,7 +12,8 @@ describe('a retried request', () => {
   test('gets its original response, and changes nothing', () => {
     const sessions = new Sessions();
     const first = sessions.write(1, increment('n', 5n));
-    const [digest, revision] = [sessions.store.machine.digest(), sessions.store.machine.revision];
+    const digest = sessions.store.machine.digest();
+    const revision = sessions.store.machine.revision;
     sessions.write(2, put('a', '1'));
     const other = sessions.store.machine.digest();
     expect(sessions.write(1, increment('n', 5n))).toEqual(first);
@@ -166,7 +167,8 @@ describe('a session', () => {
 
   test('is listed as due for expiry in deadline order, up to the requested count, and listing does not remove it', () => {
     const sessions = new Sessions();
-    const [second, third] = [sessions.open(1), sessions.open(2)];
+    const second = sessions.open(1);
+    const third = sessions.open(2);
     sessions.withoutSession({ type: 'sessionRenew', ids: [sessions.id] }, 3);
     const { machine } = sessions.store;
     for (let time = 0; time < 2; time += 1) {

@@ -46,7 +46,8 @@ function filled(): StateMachine {
 }
 
 test('a write whose response no local client awaits reads no values from disk, and changes the state as usual', () => {
-  const [heard, unheard] = [filled(), filled()];
+  const heard = filled();
+  const unheard = filled();
   const { coldReads } = unheard.values;
   const told = apply(heard, tellingOperations, true);
   const untold = apply(unheard, tellingOperations, false);
@@ -58,7 +59,8 @@ test('a write whose response no local client awaits reads no values from disk, a
 });
 
 test('values that a comparison or an increment needs are read from disk even if no local client awaits the response', () => {
-  const [heard, unheard] = [filled(), filled()];
+  const heard = filled();
+  const unheard = filled();
   const operand = { type: 'value', value: bytes(VALUE) } as const;
   const when = [{ target: one('key 1'), operator: '=', operand }] as const;
   const counts = [increment('n', 5n), ...Array.from({ length: 9 }, (_, at) => put(`more ${at}`, VALUE))];
@@ -76,7 +78,8 @@ test('values that a comparison or an increment needs are read from disk even if 
 });
 
 test('a response that a session keeps contains its values even if no local client awaits it', () => {
-  const [heard, unheard] = [filled(), filled()];
+  const heard = filled();
+  const unheard = filled();
   const [opened] = apply(heard, [{ type: 'sessionOpen', ttlMs: 1_000 }], true);
   apply(unheard, [{ type: 'sessionOpen', ttlMs: 1_000 }], false);
   if (opened?.type !== 'sessionOpen') throw new Error('no session');

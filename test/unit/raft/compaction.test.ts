@@ -157,7 +157,8 @@ test('a follower that already has the last compacted entry commits up to it inst
   cluster.cut('A-C', 'B-C');
   cluster.run(300);
   cluster.compact('A', 3);
-  const [from, to] = [cluster.status('A').id, cluster.status('C').id];
+  const from = cluster.status('A').id;
+  const to = cluster.status('C').id;
   cluster.takeTrace();
   cluster.deliver({
     type: 'installSnapshot',
@@ -347,7 +348,8 @@ test('a late or repeated report of a compaction is ignored, and one beyond the a
 
 test('a snapshot offer or an append with an impossible log position is counted as malformed and ignored', () => {
   const cluster = lagging();
-  const [a, b] = [cluster.status('A').id, cluster.status('B').id];
+  const a = cluster.status('A').id;
+  const b = cluster.status('B').id;
   cluster.compact('B', 6);
   const head = { from: a, to: b, term: 1, readSeq: 0, sentAt: 600 };
   cluster.deliver({ type: 'installSnapshot', ...head, base: { index: 9, term: 2 } });

@@ -96,7 +96,8 @@ test('a node that fetched entries from a voter acknowledges to a leader only wha
   cluster.hold(({ type, term }) => type === 'preVoteResponse' && term === 3);
   cluster.run(1);
   expect(cluster.disk('A').entries).toHaveLength(3);
-  const [from, to] = [cluster.status('E').id, cluster.status('A').id];
+  const from = cluster.status('E').id;
+  const to = cluster.status('A').id;
   const head = {
     type: 'append',
     from,
@@ -126,7 +127,8 @@ test('a voter does not send the entries that it read from disk for a candidate i
   cluster.cut(...AMONG_OTHERS);
   cluster.holdFetches('B');
   cluster.run(600);
-  const [b, e] = [cluster.status('B').id, cluster.status('E').id];
+  const b = cluster.status('B').id;
+  const e = cluster.status('E').id;
   cluster.takeTrace();
   cluster.annotate('while B reads, a leader of a later term cuts its log');
   cluster.deliver({
@@ -216,7 +218,8 @@ test('a follower that has a leader ignores the request of a candidate for entrie
   const cluster = new Cluster('ABC').start();
   cluster.run(350);
   cluster.takeTrace();
-  const [b, c] = [cluster.status('B').id, cluster.status('C').id];
+  const b = cluster.status('B').id;
+  const c = cluster.status('C').id;
   cluster.deliver({ type: 'pull', from: c, to: b, term: 9, after: { index: 0, term: 0 } });
   cluster.settle();
   expect(cluster.takeTrace(/B → C/u)).toBe('');

@@ -89,7 +89,9 @@ test("a node votes once per term, and repeats that vote only while the candidate
   cluster.run(300);
   cluster.takeTrace();
   const vote = { type: 'vote', term: 1, reason: 'election', lastLog: { index: 0, term: 0 } } as const;
-  const [a, b, c] = [cluster.status('A').id, cluster.status('B').id, cluster.status('C').id];
+  const a = cluster.status('A').id;
+  const b = cluster.status('B').id;
+  const c = cluster.status('C').id;
   cluster.deliver({ ...vote, from: c, to: b });
   cluster.deliver({ ...vote, from: a, to: b });
   cluster.release();
@@ -124,7 +126,8 @@ test("a node votes once per term, and repeats that vote only while the candidate
 
 test('a node that already has the term on disk still persists its vote in that term and then sends it', () => {
   const cluster = new Cluster('ABC').start();
-  const [a, b] = [cluster.status('A').id, cluster.status('B').id];
+  const a = cluster.status('A').id;
+  const b = cluster.status('B').id;
   cluster.deliver({ type: 'voteResponse', from: a, to: b, term: 1, granted: false, clusterTime: null });
   cluster.settle();
   cluster.deliver({

@@ -37,7 +37,8 @@ test('the explanation for a rejected vote names the last entry of both logs', ()
   cluster.cut('A-C');
   cluster.propose('A', 'x');
   cluster.settle();
-  const [from, to] = [cluster.status('C').id, cluster.status('B').id];
+  const from = cluster.status('C').id;
+  const to = cluster.status('B').id;
   cluster.linkDown('B', 'A');
   cluster.deliver({ type: 'vote', from, to, term: 2, lastLog: { index: 1, term: 1 }, reason: 'election' });
   expect(reasons).toMatchInlineSnapshot(`

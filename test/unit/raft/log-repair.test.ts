@@ -149,7 +149,8 @@ test('the first message of a leader is acknowledged, even if it only contains a 
 });
 
 function fromLeader(cluster: Cluster): Omit<AppendEntries, 'prevLog' | 'entries' | 'leaderCommit'> {
-  const [to, from] = [cluster.status('A').id, cluster.status('B').id];
+  const to = cluster.status('A').id;
+  const from = cluster.status('B').id;
   return {
     type: 'append',
     from,

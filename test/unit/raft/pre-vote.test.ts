@@ -56,7 +56,9 @@ test('a follower grants a pre-vote to its own leader immediately, because the re
   const cluster = new Cluster('ABC').start();
   cluster.run(310);
   cluster.takeTrace();
-  const [a, b, c] = [cluster.status('A').id, cluster.status('B').id, cluster.status('C').id];
+  const a = cluster.status('A').id;
+  const b = cluster.status('B').id;
+  const c = cluster.status('C').id;
   cluster.deliver({ type: 'preVote', from: c, to: b, term: 2, lastLog: { index: 1, term: 1 } });
   cluster.deliver({ type: 'preVote', from: a, to: b, term: 2, lastLog: { index: 1, term: 1 } });
   cluster.settle();

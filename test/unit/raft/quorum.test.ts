@@ -53,7 +53,9 @@ test('highestQuorumValue returns the highest value that a quorum has reached, fo
 });
 
 test('an election is won when a quorum has granted its votes, and lost when that is no longer possible', () => {
-  const [unknown, no, yes] = [0, 1, 2];
+  const unknown = 0;
+  const no = 1;
+  const yes = 2;
   for (const membership of memberships()) {
     for (const responses of assignments([unknown, no, yes])) {
       const votes = new Map(

@@ -290,7 +290,8 @@ test('invalid messages are counted and ignored, and cause no exception', () => {
   const cluster = new Cluster('AB').start();
   cluster.run(300);
   cluster.takeTrace();
-  const [a, b] = [cluster.status('A').id, cluster.status('B').id];
+  const a = cluster.status('A').id;
+  const b = cluster.status('B').id;
   const response = {
     type: 'appendResponse',
     health: HEALTHY,
@@ -325,7 +326,8 @@ test('invalid messages are counted and ignored, and cause no exception', () => {
 test('a node stores nothing from a leader that has another entry at a committed index', () => {
   const cluster = new Cluster('AB').start();
   cluster.run(300);
-  const [a, b] = [cluster.status('A').id, cluster.status('B').id];
+  const a = cluster.status('A').id;
+  const b = cluster.status('B').id;
   const append = {
     type: 'append',
     from: a,

@@ -88,7 +88,9 @@ test('a vote survives a crash, so the node cannot vote again in the same term', 
   cluster.crash('B');
   cluster.restart('B');
   cluster.takeTrace();
-  const [a, b, c] = [cluster.status('A').id, cluster.status('B').id, cluster.status('C').id];
+  const a = cluster.status('A').id;
+  const b = cluster.status('B').id;
+  const c = cluster.status('C').id;
   const vote = { type: 'vote', term: 1, reason: 'election', lastLog: { index: 0, term: 0 } } as const;
   cluster.deliver({ ...vote, from: c, to: b });
   cluster.deliver({ ...vote, from: a, to: b });

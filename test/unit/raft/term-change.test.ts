@@ -3,7 +3,9 @@ import { expect, test } from 'vitest';
 import { nodeId } from '../../property/raft/ids.ts';
 import { Cluster } from './cluster.ts';
 
-const [A, B, C] = [nodeId('A'), nodeId('B'), nodeId('C')];
+const A = nodeId('A');
+const B = nodeId('B');
+const C = nodeId('C');
 
 test('a vote for the same candidate in a newer term is sent only when it is durable', () => {
   const cluster = new Cluster('ABC').start();

@@ -5,7 +5,9 @@ import { nodeId } from '../../property/raft/ids.ts';
 import { Cluster } from './cluster.ts';
 import { members } from './memberships.ts';
 
-const [A, B, C] = [nodeId('A'), nodeId('B'), nodeId('C')];
+const A = nodeId('A');
+const B = nodeId('B');
+const C = nodeId('C');
 const at = (index: number, term: number) => ({ index, term });
 const noop = (index: number, term: number): Entry => ({ kind: 'noop', index, term, termId: 0 });
 

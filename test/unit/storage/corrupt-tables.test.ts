@@ -179,7 +179,8 @@ test('if a LevelDB log file is temporarily unreadable, opening fails and no entr
   await directory.close();
   const levelDirectory = path.join(dir, 'log');
   const name = (await readdir(levelDirectory)).find((each) => each.endsWith('.log')) ?? '';
-  const [there, aside] = [path.join(levelDirectory, name), path.join(dir, 'aside')];
+  const there = path.join(levelDirectory, name);
+  const aside = path.join(dir, 'aside');
   await rename(there, aside);
   // Permissions do not stop root, but a link to itself does.
   await symlink(there, there);

@@ -59,10 +59,8 @@ describe('a data directory', () => {
   });
 
   it('gets an incarnation (a random id) that differs from that of another directory', async () => {
-    const [one, two] = [
-      await openDirectory(await temporaryDirectory()),
-      await openDirectory(await temporaryDirectory()),
-    ];
+    const one = await openDirectory(await temporaryDirectory());
+    const two = await openDirectory(await temporaryDirectory());
     expect(one.identity.incarnation).not.toBe(two.identity.incarnation);
   });
 

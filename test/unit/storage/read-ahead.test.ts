@@ -4,7 +4,8 @@ import { turn } from './memory-disk.ts';
 
 test('reads run ahead, a failure is thrown in its place, and no read outlasts the iteration', async () => {
   const seen: (readonly number[])[] = [];
-  let [begun, ended] = [0, 0];
+  let begun = 0;
+  let ended = 0;
   const results = readAhead(3, async (position) => {
     begun += 1;
     if (position === 2) throw new Error('corrupt');

@@ -21,7 +21,11 @@ test('one connection too many closes the oldest one from the address with the mo
 test('during its grace period, a connection is evicted only for one from an address with fewer connections', () => {
   const clock = new ManualClock();
   const places = new ConnectionLimit(2, clock, 1_000);
-  const [a1, a2, a3, b1, a4] = [from('a'), from('a'), from('a'), from('b'), from('a')];
+  const a1 = from('a');
+  const a2 = from('a');
+  const a3 = from('a');
+  const b1 = from('b');
+  const a4 = from('a');
   places.add(a1);
   places.add(a2);
   expect(places.add(a3)).toBe(a3);

@@ -426,7 +426,8 @@ testOverTrials('a slow body is accepted, and an interrupted one is answered with
       ),
   });
   const head = 'PUT / HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Length: 30\r\n\r\n';
-  const [slow, stopped] = [await raw(port, head), await raw(port, `${head}1234`)];
+  const slow = await raw(port, head);
+  const stopped = await raw(port, `${head}1234`);
   for (let sent = 0; sent < 30; sent += 1) {
     await pause(bodyTimeoutMs / 20);
     slow.write('x');
@@ -537,7 +538,8 @@ test('when too many keep-alive connections are open, the least recently used one
 test('a connection without a first frame is closed after 5 s, and one with a frame is not', async () => {
   const clock = new ManualClock();
   await using port = await open({ clock });
-  const [mute, speaking] = [dial(port), dial(port)];
+  const mute = dial(port);
+  const speaking = dial(port);
   expect([await statusOf(mute), await statusOf(speaking)]).toEqual([101, 101]);
   const closed = once(mute, 'close');
   speaking.send('a first frame');
@@ -558,7 +560,9 @@ testOverTrials(
   async (bound) => {
     // The client does not read while this process is paused, which can take 200 ms on a busy machine.
     await using port = await open({ limits: { responseTimeoutMs: 1_000 } });
-    const [deaf, slow, idle] = [dial(port), dial(port), dial(port)];
+    const deaf = dial(port);
+    const slow = dial(port);
+    const idle = dial(port);
     for (const socket of [deaf, slow, idle]) {
       expect(await statusOf(socket)).toBe(101);
       socket.send('a first frame');
@@ -600,7 +604,8 @@ test('a port with the maximum number of connections returns 503, and accepts a n
 
 test('an oversized frame closes its connection, is counted, and is never delivered', async () => {
   await using port = await open();
-  const [large, small] = [dial(port), dial(port)];
+  const large = dial(port);
+  const small = dial(port);
   await Promise.all([statusOf(large), statusOf(small)]);
   const frames: number[] = [];
   for (const socket of port.opened) socket.on('message', (data) => frames.push(lengthOf(data)));

@@ -11,7 +11,8 @@ const ROUND_TRIP_MS = 600;
 test('a link is established even if each round trip takes longer than the timeout for an unresponsive peer', async () => {
   await using n1 = await TestNode.open('n1');
   await using n2 = await TestNode.open('n2');
-  const [forth, back] = [new Lane('n1', 'n2'), new Lane('n2', 'n1')];
+  const forth = new Lane('n1', 'n2');
+  const back = new Lane('n2', 'n1');
   for (const lane of [forth, back]) lane.setCondition({ kind: 'delay', ms: ROUND_TRIP_MS / 2, jitterMs: 0 });
   const network = await LinkProxy.listen(n2.listener.address, forth, back);
   n2.join({});

@@ -6,7 +6,8 @@ import { codeOf } from './code-of.ts';
 const LIMITS = { maxKeyBytes: 8, maxValueBytes: 16 };
 
 function put(keyBytes: number, valueBytes: number): Operation {
-  const [key, value] = [new Uint8Array(keyBytes).fill(1), new Uint8Array(valueBytes).fill(2)];
+  const key = new Uint8Array(keyBytes).fill(1);
+  const value = new Uint8Array(valueBytes).fill(2);
   return { type: 'put', key, value, conditions: [], returnPrevious: false };
 }
 

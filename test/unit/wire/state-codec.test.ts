@@ -6,7 +6,8 @@ import { plainBytes } from '../../support/plain-bytes.ts';
 import { stateStream } from '../../support/state-stream.ts';
 
 const text = new TextEncoder();
-const [key, value] = [text.encode('a'), text.encode('one')];
+const key = text.encode('a');
+const value = text.encode('one');
 const session = 2n ** 40n;
 const principal = 'user:ci';
 

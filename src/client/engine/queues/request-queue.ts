@@ -74,7 +74,8 @@ export function* mergeByArrival(
   other: PendingRequestQueue,
   mayContinue: () => boolean,
 ): Generator<PendingRequest> {
-  let [first, second] = [one.first, other.first];
+  let first = one.first;
+  let second = other.first;
   for (;;) {
     const isSecond = second !== null && (first === null || second.arrival < first.arrival);
     if (isSecond && !mayContinue()) {

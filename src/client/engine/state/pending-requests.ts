@@ -86,7 +86,8 @@ export class PendingRequests {
 
   /** Doubles the table. This causes no collisions: ids that differ modulo n also differ modulo 2n. */
   #grow(): void {
-    const [before, times] = [this.#slots, this.#deadlines];
+    const before = this.#slots;
+    const times = this.#deadlines;
     this.#slots = emptySlots(2 * before.length);
     this.#deadlines = new DeadlineTree(this.#slots.length);
     for (const [slot, request] of before.entries()) {

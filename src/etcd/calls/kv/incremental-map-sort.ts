@@ -34,7 +34,8 @@ export async function sortIncrementally<Item extends object>(
   const right = await sortIncrementally(items.slice(middle), compare, call);
   const merged: Item[] = [];
   for (let [atLeft, atRight] = [0, 0]; ; ) {
-    const [one, other] = [left[atLeft], right[atRight]];
+    const one = left[atLeft];
+    const other = right[atRight];
     if (one === undefined || other === undefined)
       return merged.concat(left.slice(atLeft), right.slice(atRight));
     const isLeft = compare(one, other) <= 0;

@@ -175,7 +175,8 @@ function* inBatches(
     // A read of several keys has a size limit, so a large record is read alone.
     if (bytes >= BATCH_BYTES && keys.length > 1) yield keys.splice(0, keys.length - 1);
     yield keys;
-    [keys, batchBytes] = [[], 0];
+    keys = [];
+    batchBytes = 0;
   }
   if (keys.length > 0) yield keys;
 }

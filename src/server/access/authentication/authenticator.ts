@@ -114,7 +114,8 @@ export class Authenticator implements AuthenticationService {
   }
 
   #identifyToken(token: string, address: string): ClientIdentity | typeof UNKNOWN_RENEWAL | null {
-    const [rules, nowMs] = [this.#rules, this.#nowMs];
+    const rules = this.#rules;
+    const nowMs = this.#nowMs;
     const login = this.#logins.check(token, rules);
     if (login !== null) {
       const state = this.#lifetimes.stateOf(login, nowMs);

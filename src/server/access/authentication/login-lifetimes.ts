@@ -56,7 +56,8 @@ export class LoginLifetimes {
   async renew(nowMs: number): Promise<void> {
     if (this.#isRenewing) return;
     this.#isRenewing = true;
-    const [expiresAtMs, ttlMs] = [this.expiryFrom(nowMs), this.#parts.ttlMs + this.renewEveryMs];
+    const expiresAtMs = this.expiryFrom(nowMs);
+    const ttlMs = this.#parts.ttlMs + this.renewEveryMs;
     try {
       for (const [userId, due] of this.#dueByUser(nowMs)) {
         for (let start = 0; start < due.length; start += MAX_RENEWED_LOGINS) {

@@ -25,7 +25,8 @@ export function describeDenial(
   denial: AccessDenial | null,
 ): RequestRejection | null {
   if (denial === null) return null;
-  const [code, user] = [denialErrorCode(denial), userNameOf(principal)];
+  const code = denialErrorCode(denial);
+  const user = userNameOf(principal);
   switch (denial.type) {
     case 'anonymous':
       return { code, message: 'authentication is required' };

@@ -199,7 +199,8 @@ export class ForkDetector {
   }
 
   #sendReport(peer: MemberId): void {
-    const [link, report] = [this.#links.get(peer), this.#historyReport];
+    const link = this.#links.get(peer);
+    const report = this.#historyReport;
     if (link === undefined || report === null) return;
     link.lastSentRun = this.#options.raft()?.lastRun ?? null;
     this.#options.send(peer, report);
@@ -227,7 +228,8 @@ export class ForkDetector {
 
   #raiseAlarm(facts: Omit<Fork, 'message'>): void {
     const fork = describeFork(this.#options.self, facts);
-    const [known, now] = [this.#alarms.get(fork.peer), this.#options.clock.now()];
+    const known = this.#alarms.get(fork.peer);
+    const now = this.#options.clock.now();
     this.#alarms.set(fork.peer, { fork, since: known?.since ?? now, lastContactAt: now });
     if (known?.fork.message !== fork.message) this.#options.alarm(fork);
   }

@@ -37,13 +37,16 @@ function lacksCommittedEntry(log: LogOutline, other: LogOutline, differing: LogI
 /** Returns the first index that both outlines cover, and at which their terms differ. */
 function firstDifference(one: LogOutline, other: LogOutline): LogIndex | null {
   const lastIndex = Math.min(one.lastIndex, other.lastIndex);
-  let [left, right] = [0, 0];
+  let left = 0;
+  let right = 0;
   for (;;) {
-    const [a, b] = [one.terms[left], other.terms[right]];
+    const a = one.terms[left];
+    const b = other.terms[right];
     if (a === undefined || b === undefined) return null;
     const from = Math.max(a.from, b.from);
     if (from > lastIndex) return null;
-    const [aEnd, bEnd] = [one.terms[left + 1]?.from ?? Infinity, other.terms[right + 1]?.from ?? Infinity];
+    const aEnd = one.terms[left + 1]?.from ?? Infinity;
+    const bEnd = other.terms[right + 1]?.from ?? Infinity;
     if (from < Math.min(aEnd, bEnd) && a.term !== b.term) return from;
     if (aEnd <= bEnd) left += 1;
     else right += 1;

@@ -371,7 +371,8 @@ export class ClusterMembers {
   #decideJoin(request: JoinRequest, runtime: MembershipRuntime | null): PeerMessage {
     const { clusterName, clusterId, nodeId: name, incarnation, address, zone, memberSince } = request;
     const { clusterName: own, id: self } = this.#settings;
-    const [genesis, committed] = [this.#genesis, this.#committedMembership];
+    const genesis = this.#genesis;
+    const committed = this.#committedMembership;
     // An empty node cannot know which of the two names is the mistyped one.
     if (clusterName !== own)
       return reject(

@@ -212,7 +212,8 @@ export class LeaderRequests {
     const { view } = runtime.loop;
     const { task, sender } = open;
     const { principal, credential = '' } = sender;
-    const [request, link] = [this.#node.newRequestId(), view.linkIdOf(leader)];
+    const request = this.#node.newRequestId();
+    const link = view.linkIdOf(leader);
     const forwarded: ForwardedRequest = { leader, result: null };
     this.#forwarded.set(request, forwarded);
     try {

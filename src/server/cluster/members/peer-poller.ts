@@ -149,7 +149,9 @@ export class PeerPoller {
   }
 
   #compareWith(other: PeerStatus): void {
-    const [own, now, peer] = [this.#options.own(), this.#options.clock.now(), nodeNameOf(other.member)];
+    const own = this.#options.own();
+    const now = this.#options.clock.now();
+    const peer = nodeNameOf(other.member);
     const splitBrainKind = splitBrainKindOf(own, other);
     this.#dropStaleConflicts();
     if (splitBrainKind === null) return void this.#conflicts.delete(peer);

@@ -219,10 +219,8 @@ export class ClientConnections {
     return Array.from(
       this.#clients.values(),
       ({ connection, principal, address = '', name, reads, writes }) => {
-        const [watches, openRequests] = [
-          this.watches.countOf(connection),
-          this.#requests.inFlight(connection),
-        ];
+        const watches = this.watches.countOf(connection);
+        const openRequests = this.#requests.inFlight(connection);
         return { principal, address, name, connections: 1, watches, openRequests, reads, writes };
       },
     );

@@ -253,10 +253,8 @@ export class RequestAuditor {
    */
   #writeSubjectOf(operation: Operation, writes: SelectedKeys | null): AuditSubject | null {
     const permissions = requiredPermissions(operation);
-    const [written, read] = [
-      keysFor('write', permissions, writes),
-      keysFor('read', permissions, this.#reads),
-    ];
+    const written = keysFor('write', permissions, writes);
+    const read = keysFor('read', permissions, this.#reads);
     const audited = new Map([...written, ...read].map((keys) => [JSON.stringify(keys), keys]));
     if (audited.size === 0) return null;
     return { audit: written.length > 0 ? 'write' : 'read', ...formatRecordKeys([...audited.values()]) };
@@ -384,7 +382,8 @@ function withinRecord(lines: readonly string[], omitted: number): readonly strin
 }
 
 function truncate(text: string, maxBytes: number): string {
-  let [result, { length }] = [text, text];
+  let result = text;
+  let { length } = text;
   for (let bytes = jsonBytesOf(result); bytes > maxBytes; bytes = jsonBytesOf(result)) {
     length = Math.floor((length * maxBytes) / bytes) - 1;
     result = `${text.slice(0, length)}…`;

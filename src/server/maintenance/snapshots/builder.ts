@@ -291,7 +291,8 @@ export class SnapshotBuilder {
     if (this.#failure !== null) return 'the last attempt failed';
     if (!this.#isDueByLogGrowth) return 'reclaiming disk space';
     const { bytes, replayMs } = this.#log;
-    const [moreBytes, moreMs] = [bytes - this.#logBefore.bytes, replayMs - this.#logBefore.replayMs];
+    const moreBytes = bytes - this.#logBefore.bytes;
+    const moreMs = replayMs - this.#logBefore.replayMs;
     return `${moreBytes} bytes applied since the last snapshot; estimated replay time ${Math.round(moreMs)} ms`;
   }
 

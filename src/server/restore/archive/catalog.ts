@@ -189,7 +189,8 @@ function followLog(
 }
 
 function timesOf(marks: readonly ArchiveCheckpoint[]): ArchiveRange['times'] {
-  const [from, to] = [marks[0], marks.at(-1)];
+  const from = marks[0];
+  const to = marks.at(-1);
   return from === undefined || to === undefined ? null : { fromMs: from.timeMs, toMs: to.timeMs };
 }
 

@@ -53,7 +53,8 @@ export class PreviousEntryConsistency implements Invariant {
   #onPersist(node: MemberId, { append }: LogWrite, nowMs: number): void {
     const { own, offered } = this.#logs.of(node);
     for (const entry of append) {
-      const [offer, before] = [offered.get(entry.index), own.get(entry.index - 1)];
+      const offer = offered.get(entry.index);
+      const before = own.get(entry.index - 1);
       own.set(entry.index, entry);
       offered.delete(entry.index);
       if (offer === undefined || before === undefined) continue;

@@ -47,10 +47,8 @@ export class VoterPlacementInvariant implements Invariant {
     const removed = [...before.voters, ...before.learners].find((id) => !remains(id));
     if (removed !== undefined && !this.#options.hasRemovals) return `removes ${removed}`;
     const { zones } = this.#options;
-    const [former, present] = [
-      countVoters(before.voters.filter(remains), zones),
-      countVoters(after.voters, zones),
-    ];
+    const former = countVoters(before.voters.filter(remains), zones);
+    const present = countVoters(after.voters, zones);
     const wanted = formatZoneCounts(before.placement.voters);
     return present === former || present === wanted
       ? null

@@ -81,7 +81,8 @@ function fieldsMatch(
   }
   if (expected === ANY_HISTORICAL_RESULT) return received['type'] === 'historical';
   for (const name in expected) {
-    const [own, other] = [expected[name], received[name]];
+    const own = expected[name];
+    const other = received[name];
     if (own === other) continue;
     if (other === NOT_RECORDED && OPTIONAL.has(name) && !('code' in expected)) continue;
     // `resume` is the key after which the next page starts. The keys may differ, because a node may choose a key that

@@ -198,7 +198,8 @@ export class ArchiveAudit {
   }
 
   #compare(revision: Revision, restored: readonly KvRecord[], expected: readonly KvRecord[]): void {
-    const [found, wanted] = [restored.map(describeRecord), expected.map(describeRecord)];
+    const found = restored.map(describeRecord);
+    const wanted = expected.map(describeRecord);
     if (isDeepStrictEqual(found, wanted)) return;
     const extra = found.filter((record) => !wanted.includes(record));
     const missing = wanted.filter((record) => !found.includes(record));

@@ -88,7 +88,8 @@ export class ForkAudit {
   /** Call it at least every 500 ms while there are no faults. @throws InvariantViolation */
   check(nowMs: number): void {
     const serving = this.#nodes.flatMap((node): ServingNode[] => {
-      const [status, past] = [node.running?.runtime?.raft.status(), this.#lastCommittedOf(node.id)];
+      const status = node.running?.runtime?.raft.status();
+      const past = this.#lastCommittedOf(node.id);
       return status === undefined || past === null ? [] : [{ node, status, lastCommitted: past }];
     });
     const leaders = serving.filter(({ status }) => status.role === 'leader');

@@ -36,7 +36,8 @@ export async function awaitPlacement(
   for (const sinceMs = kernel.now(); isRequired(); await kernel.run(kernel.now() + POLL_MS)) {
     const { membership } = archive;
     if (membership === null) return;
-    const [voters, leader] = [findWrongVoters(membership, zones), findWrongLeader(membership, nodes)];
+    const voters = findWrongVoters(membership, zones);
+    const leader = findWrongLeader(membership, nodes);
     if (voters === null && leader === null) return;
     if (kernel.now() - sinceMs >= (voters === null ? LEADER_WITHIN_MS : VOTERS_WITHIN_MS))
       throw new InvariantViolation(
@@ -54,7 +55,8 @@ function findWrongVoters(membership: Membership, zones: ReadonlyMap<string, stri
   const learners = membership.learners.filter((id) => !awaitsPromotion(membership, id));
   if (outgoing.length > 0) return 'the membership is still joint';
   if (placement === undefined) return learners.length === 0 ? null : `${learners.join(', ')} have no vote`;
-  const [present, wanted] = [countVoters(voters, zones), formatZoneCounts(placement.voters)];
+  const present = countVoters(voters, zones);
+  const wanted = formatZoneCounts(placement.voters);
   return present === wanted ? null : `the voters are ${present}, not ${wanted}`;
 }
 

@@ -187,7 +187,8 @@ function slowLinks(
   const ofNodes = toDirectedLinks(spec.pairs, hosts);
   const clientPairs = spec.clientsToo ? spec.pairs : [];
   const ofClients = clientPairs.flatMap(([from, to]): DirectedLink[] => {
-    const [client, node] = [clients[from], nodes[to]];
+    const client = clients[from];
+    const node = nodes[to];
     return client === undefined || node === undefined ? [] : [{ from: client, to: node }];
   });
   return [...ofNodes, ...ofClients];

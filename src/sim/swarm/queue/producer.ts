@@ -155,7 +155,8 @@ export class Producer {
 
   #newJob(origin: JobOrigin): NewJob {
     this.#jobs += 1;
-    const [name, delayMs] = [`job ${this.#jobs}`, this.#draws.pick([0, 0, 0, 1, 40, 700, 4_000])];
+    const name = `job ${this.#jobs}`;
+    const delayMs = this.#draws.pick([0, 0, 0, 1, 40, 700, 4_000]);
     this.#invariants.onPush(name, origin, delayMs);
     return { name, options: { type: this.#draws.pick(TYPES), delayMs } };
   }

@@ -77,7 +77,8 @@ export class QueueRun extends OperatorScenario {
   }
 
   async #injectFaults(): Promise<void> {
-    const [emptiedAt, restoredAt] = [this.draws.below(FAULTS), this.draws.below(FAULTS + 2)];
+    const emptiedAt = this.draws.below(FAULTS);
+    const restoredAt = this.draws.below(FAULTS + 2);
     for (let fault = 0; fault < FAULTS; fault += 1) {
       await this.operator.pause(this.draws.pick([200, 500, 1_500]));
       const worker = this.draws.pick([...this.#workers]);
@@ -119,9 +120,13 @@ export class QueueRun extends OperatorScenario {
 
   async #produce(): Promise<void> {
     const producer = new Producer(this.#invariants, this.#jobDraws);
-    let [{ db }, isRestored] = [this.#startProgram(), false];
+    let { db } = this.#startProgram();
+    let isRestored = false;
     while (this.#hasFaults) {
-      if (isRestored !== this.#isRestored) [{ db }, isRestored] = [this.#startProgram(), true];
+      if (isRestored !== this.#isRestored) {
+        db = this.#startProgram().db;
+        isRestored = true;
+      }
       await producer.step(db);
       await this.operator.pause(this.#jobDraws.pick([0, 0, 20, 400]));
     }
@@ -129,7 +134,8 @@ export class QueueRun extends OperatorScenario {
 
   #startProgram(): Program {
     const host = `w${this.#programs.length + 1}`;
-    const [machine, draws] = [new WorkerHost(host, this.kernel), this.random.stream(host)];
+    const machine = new WorkerHost(host, this.kernel);
+    const draws = this.random.stream(host);
     const seeds = this.nodes.map(({ settings }) => formatEndpoint(settings.clientListen));
     const reach = { seeds, discover: true, sessions: draws.chance(70), sessionTtlMs: 60_000 };
     const driver = simulatedDriver(machine, this, draws, reach);
@@ -178,7 +184,8 @@ export class QueueRun extends OperatorScenario {
 
   async #handle(worker: Program, job: Job): Promise<void> {
     if (!worker.machine.isAlive) return;
-    const [name, draws] = [job.entry.text(), this.#jobDraws];
+    const name = job.entry.text();
+    const draws = this.#jobDraws;
     this.note(() => `${worker.machine.host} begins attempt ${job.attempt} at ${name} (${job.type})`);
     try {
       this.#invariants.onStart(name, job);
@@ -229,7 +236,8 @@ export class QueueRun extends OperatorScenario {
   }
 
   async #checkEnds(db: Db): Promise<void> {
-    const [queue, longTimeout] = [db.queue(QUEUE_NAME), { timeoutMs: 30_000 }];
+    const queue = db.queue(QUEUE_NAME);
+    const longTimeout = { timeoutMs: 30_000 };
     let open = Infinity;
     await this.until(
       () => open === 0,

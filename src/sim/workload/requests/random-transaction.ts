@@ -81,7 +81,8 @@ class TxnGenerator {
   }
 
   #failingPut(): TxnStep {
-    const [key, value] = [this.#source.key('any'), this.#source.value()];
+    const key = this.#source.key('any');
+    const value = this.#source.value();
     return { type: 'put', key, value, conditions: IMPOSSIBLE, returnPrevious: this.#draws.chance(30) };
   }
 

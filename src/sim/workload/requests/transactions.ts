@@ -24,7 +24,8 @@ export function generateTxn(draws: RandomStream, known: KnownState, unique: stri
 
 function generateCompareAndSwap(draws: RandomStream, known: KnownState, unique: string): TxnOperation {
   const first = draws.below(4);
-  const [a, b] = [`r${first}`, `r${(first + draws.between(1, 3)) % 4}`];
+  const a = `r${first}`;
+  const b = `r${(first + draws.between(1, 3)) % 4}`;
   return {
     type: 'txn',
     when: [

@@ -158,7 +158,8 @@ function saveAndLoad(machine: StateMachine, name: string): { bytes: number; resp
   const capture = machine.capture();
   const pages: (readonly StateRow[])[] = [...capture.pages()];
   capture.release();
-  const [reader, restorer] = [new StateRowReader(), new StateRestorer(LIMITS)];
+  const reader = new StateRowReader();
+  const restorer = new StateRestorer(LIMITS);
   let bytes = 0;
   for (const chunk of encodeChunks(pages, 256 * 1_024)) {
     bytes += chunk?.length ?? 0;

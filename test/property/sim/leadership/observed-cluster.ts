@@ -20,7 +20,8 @@ export const REPLAY_MS = 20_000;
 /** Defines tests for several seeds and cluster sizes. Only the first seed runs in `npm test`. */
 export function forEachSeed(define: (seed: number, size: number) => void): void {
   for (let count = 0; count < SEEDS; count += 1) {
-    const [seed, size] = [(FRESH_SEED ?? 1) + count, count % 3 === 2 ? 5 : 3];
+    const seed = (FRESH_SEED ?? 1) + count;
+    const size = count % 3 === 2 ? 5 : 3;
     describe(`seed ${seed}, ${size} nodes`, { tags: count === 0 ? [] : ['long'] }, () => {
       define(seed, size);
     });

@@ -4,7 +4,9 @@ import { pingRoundTrip, connectRaw, pack, uint } from '../raw-client.mjs';
 
 const TIMEOUT_MS = 5_000;
 const REST_MS = 100;
-const [LINEARIZABLE, GET, TXN] = [0, 1, 4];
+const LINEARIZABLE = 0;
+const GET = 1;
+const TXN = 4;
 
 /** A transaction that compares the version of one key 128 times and has no operations (src/wire/operations/txn-codec.ts). */
 const COMPARE = Buffer.concat([Buffer.of(2, 1, 0), uint(1, 2), Buffer.from('a'), uint(0, 8)]);

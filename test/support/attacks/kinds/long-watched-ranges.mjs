@@ -19,7 +19,10 @@ function keyAt(place) {
 
 /** @param {number} id @param {number} place */
 function watch(id, place) {
-  const [filter, previous, progressMs, credit] = [0, false, 0, 1_000_000];
+  const filter = 0;
+  const previous = false;
+  const progressMs = 0;
+  const credit = 1_000_000;
   return [
     5,
     id,

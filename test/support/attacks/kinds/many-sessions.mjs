@@ -25,7 +25,8 @@ export const attack = {
     // A client that comes now has a session too, where the table is not full.
     const honest = await connect(target.cluster.endpoints, { timeoutMs: 30_000 });
     await honest.put('honest/late', '');
-    let [own, others] = [0, 0];
+    let own = 0;
+    let others = 0;
     for await (const { principal } of honest.sessions.list()) {
       if (principal === `address:${target.localAddress}`) own += 1;
       else others += 1;

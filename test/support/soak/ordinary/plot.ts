@@ -12,7 +12,8 @@ const ROWS = ['memory', 'heap', 'disk', 'descriptors'] as const;
 const COLORS = ['#1a9c93', '#e8873a', '#5b8def', '#d6558f', '#8a9a1b', '#9a6fdc', '#8b949e'];
 const PANEL = { width: 400, height: 110 };
 const CELL = { width: 475, height: 170 };
-const [LEFT, TOP] = [55, 100];
+const LEFT = 55;
+const TOP = 100;
 /** Each point of a line is the peak of this many pixels, which keeps the file small. */
 const STEP = 2;
 const STYLE = `
@@ -24,7 +25,8 @@ const STYLE = `
   @media (prefers-color-scheme: dark) { svg { fill: #e6edf3 } .ground { fill: #0d1117 } }`;
 
 export function plot(run: Plot): string {
-  const [width, height] = [2 * CELL.width + 20, TOP + ROWS.length * CELL.height - 25];
+  const width = 2 * CELL.width + 20;
+  const height = TOP + ROWS.length * CELL.height - 25;
   const nodes = run.series.filter(({ process }) => /^n\d$/u.test(process));
   const columns = [nodes, run.series.filter((each) => !nodes.includes(each))];
   return [

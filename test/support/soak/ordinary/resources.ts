@@ -46,7 +46,8 @@ export function evaluate(
   historyFullAtMs: number | null,
 ): Evaluation {
   const third = (nth: number) => points.filter(({ atMs }) => Math.floor((3 * atMs) / durationMs) === nth);
-  const [middle, last] = [third(1), third(2)];
+  const middle = third(1);
+  const last = third(2);
   const figures = { middleMedian: medianOf(middle), lastMedian: medianOf(last), peak: peakOf(points) };
   if (middle.length === 0 || last.length === 0) return { ...figures, verdict: 'undecided' };
 

@@ -79,7 +79,8 @@ async function play(
   { kind, amount, order, holdMs }: Round,
 ): Promise<void> {
   const { make, trace, ends } = faultOf(kind);
-  const [atMs, before] = [results.nowMs, await cluster.proof()];
+  const atMs = results.nowMs;
+  const before = await cluster.proof();
   const mayEnd = order.slice(0, ends?.(amount) ?? 0).filter(({ alive }) => alive);
   results.note(`${kind} (${amount}) at ${order.map(({ id }) => id).join(' ')}, for ${holdMs} ms`);
   await results.attempt(kind, () => make({ cluster, order, amount }));

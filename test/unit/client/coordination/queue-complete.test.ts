@@ -50,7 +50,8 @@ test('one transaction completes jobs of several namespaces, and leaves nothing o
   await withStore(async (db) => {
     const queue = db.namespace('app/').withCodec(json<number>()).queue('sums');
     await queue.push(1);
-    const [sum, mail] = [await queue.take(), await takeNew(db)];
+    const sum = await queue.take();
+    const mail = await takeNew(db);
     await db.namespace('other/').transact((tx) => {
       tx.put('result', 'stored');
       for (const job of [sum, mail, sum]) tx.complete(job);
@@ -76,7 +77,8 @@ test('after the commit, done and disposal succeed, and other outcomes are reject
 // Guarantees: QUEUE-12
 test('a lost job fences all writes and all other jobs, and the function does not run again', async () => {
   await withStore(async (db, store) => {
-    const [held, lost] = [await takeNew(db), await takeNew(db)];
+    const held = await takeNew(db);
+    const lost = await takeNew(db);
     await using fence = await db.lock('l');
     (await revocationOf(db, store, lost))();
     let runs = 0;

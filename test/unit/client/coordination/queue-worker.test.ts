@@ -25,7 +25,8 @@ function block(ms: number): void {
 
 test('a busy worker sends one write for each job, and no read', async () => {
   await withJobs(20, async (db, store) => {
-    const [writes, stop] = [writesTo(store), new AbortController()];
+    const writes = writesTo(store);
+    const stop = new AbortController();
     let left = 20;
     await db.queue('q').work(() => (left -= 1) === 0 && stop.abort(), { signal: stop.signal, ttlMs: 60_000 });
     expect(writes).toEqual(['leaseGrant', ...Array.from({ length: 21 }, () => 'queueTake'), 'leaseRevoke']);
@@ -51,7 +52,8 @@ test('a job costs three writes, however many workers are idle', async () => {
 
 test('the result of a handler that computes is stored before the next one starts', async () => {
   await withJobs(3, async (db, store) => {
-    const [events, stop] = [[] as string[], new AbortController()];
+    const events = [] as string[];
+    const stop = new AbortController();
     store.beforeWrite = (write) =>
       write.type === 'queueTake' && events.push(...write.ends.map((end) => end.outcome));
     const compute = (): void => {
@@ -71,7 +73,8 @@ test('handlers that compute after a read keep their jobs, although together they
     // make the worker forget that its handlers compute.
     const latenciesMs = [5, 20, 80];
     store.scheduleReadResponse = (respond) => void setTimeout(respond, latenciesMs.shift() ?? 20);
-    const [errors, stop] = [[] as unknown[], new AbortController()];
+    const errors = [] as unknown[];
+    const stop = new AbortController();
     let runs = 0;
     const handle = async (job: Job): Promise<void> => {
       await db.get('input');
@@ -88,7 +91,9 @@ test('handlers that compute after a read keep their jobs, although together they
 // Guarantees: QUEUE-6
 test('a worker that has lost its lease starts none of its jobs, and reports each', async () => {
   await withJobs(3, async (db, store) => {
-    const [attempts, lost, stop] = [[] as number[], [] as unknown[], new AbortController()];
+    const attempts = [] as number[];
+    const lost = [] as unknown[];
+    const stop = new AbortController();
     let lease = 0n;
     store.beforeWrite = (write) => write.type === 'queueTake' && (lease = write.lease);
     const handle = ({ attempt }: Job): void => {
@@ -106,7 +111,8 @@ test('a worker that has lost its lease starts none of its jobs, and reports each
 
 test('a handler that returns because its job is lost has not finished it, and the process is warned', async () => {
   await withJobs(1, async (db) => {
-    const [stop, warned] = [new AbortController(), once(process, 'warning')];
+    const stop = new AbortController();
+    const warned = once(process, 'warning');
     const handle = (job: Job): void => {
       stop.abort();
       while (!job.lost.aborted) block(50);
@@ -122,7 +128,8 @@ test('a worker stops although the cluster does not respond', {
   timeout: 10_000,
 }, async () => {
   await withJobs(1, async (db, store) => {
-    const [errors, stop] = [[] as unknown[], new AbortController()];
+    const errors = [] as unknown[];
+    const stop = new AbortController();
     const handle = (): void => {
       store.shouldRespond = () => false;
       stop.abort();

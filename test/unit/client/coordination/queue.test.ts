@@ -44,7 +44,9 @@ test('a queue gives each job to one worker at a time until it is done, in order'
   await withStore(async (db) => {
     const queue = db.queue('mails', AT_ONCE);
     for (const mail of ['a', 'b', 'c', 'd']) await queue.push(mail);
-    const [a, b, c] = [await queue.take(), await queue.take(), await queue.take()];
+    const a = await queue.take();
+    const b = await queue.take();
+    const c = await queue.take();
     expect([a, b, c].map(({ entry }) => entry.text())).toEqual(['a', 'b', 'c']);
     expect(await queue.counts()).toEqual({ ...EMPTY, waiting: 1, running: 3 });
     await a.done();
@@ -210,7 +212,8 @@ test.each(['draining', 'running a suspect'])(
       await queue.push('a');
       const crashing = await queue.take();
       await (phase === 'draining' ? queue.push('slow') : pushSuspects(db, store, ['slow']));
-      const [stop, finish] = [new AbortController(), new AbortController()];
+      const stop = new AbortController();
+      const finish = new AbortController();
       const first = queue.work(() => once(finish.signal, 'abort'), { concurrency: 2, signal: stop.signal });
       await waitForContenders(db, '~queue/mails#running/', 2);
       await abandon(db, store, crashing);
@@ -501,7 +504,8 @@ test('a job can be given back without an attempt, and failed for good with its c
 
 test('a repeated push adds no job for dedupMs, and a stale fence adds none', async () => {
   await withStore(async (db, store) => {
-    const [queue, fence] = [db.queue('mails'), await db.lock('cron')];
+    const queue = db.queue('mails');
+    const fence = await db.lock('cron');
     const options = { dedupId: 'monday', dedupMs: 100, fence };
     const { id } = await queue.push('a', options);
     await (await queue.take()).done();
@@ -637,7 +641,8 @@ test('a txn pushes its jobs only if it commits, across namespaces and codecs', a
 
 test('transact pushes one job for each commit, and rejects queue.push only inside its function', async () => {
   await withStore(async (db) => {
-    const [queue, counters] = [db.queue('mails'), db.namespace('n/').withCodec(json<number>())];
+    const queue = db.queue('mails');
+    const counters = db.namespace('n/').withCodec(json<number>());
     const commits = Array.from({ length: 20 }, () =>
       db.transact(async (tx) => {
         tx.in(counters).put('a', ((await tx.in(counters).get('a'))?.value ?? 0) + 1);

@@ -17,7 +17,8 @@ async function releaseAll(...held: readonly LockHandle[]): Promise<void> {
 test('a semaphore admits a fixed number of clients, and the others in their order', async () => {
   await withStore(async (db) => {
     const semaphore = db.semaphore('exports', 2);
-    const [first, second] = [await semaphore.acquire(), await semaphore.acquire()];
+    const first = await semaphore.acquire();
+    const second = await semaphore.acquire();
     const third = semaphore.acquire();
     await waitForContenders(db, '~semaphore/exports#next/', 1);
     const fourth = semaphore.acquire();

@@ -126,12 +126,10 @@ test('the client port accepts a WebSocket that presents a node certificate toget
 
 test('revoking a client or node certificate closes its WebSockets and unfinished HTTP responses immediately', async () => {
   await using node = await openPorts('revoking');
-  const [app, other, n2, n3] = [
-    ours.keys('app', 'client'),
-    ours.keys('other', 'client'),
-    ours.keys('n2'),
-    ours.keys('n3'),
-  ];
+  const app = ours.keys('app', 'client');
+  const other = ours.keys('other', 'client');
+  const n2 = ours.keys('n2');
+  const n3 = ours.keys('n3');
   const sockets = [
     await opened(node.client, app),
     await opened(node.peer, n2, [PEER_SUBPROTOCOL]),

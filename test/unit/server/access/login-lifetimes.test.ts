@@ -23,7 +23,8 @@ function nodeOf(store: Store, isReady = (): boolean => true): LoginLifetimes {
 
 test('through a day of use a token is valid on other nodes for an hour more, with few writes', async () => {
   const store = new Store();
-  const [node, other] = [nodeOf(store), nodeOf(store)];
+  const node = nodeOf(store);
+  const other = nodeOf(store);
   for (let nowMs = 0; nowMs < 24 * HOUR_MS; nowMs += MINUTE_MS) {
     node.recordUse(LOGIN, nowMs);
     await node.renew(nowMs);
@@ -36,7 +37,8 @@ test('through a day of use a token is valid on other nodes for an hour more, wit
 test('without a quorum a token stays valid where it is used, and no node calls it expired', async () => {
   const store = new Store();
   let hasMajority = false;
-  const [node, other] = [nodeOf(store, () => hasMajority), nodeOf(store, () => hasMajority)];
+  const node = nodeOf(store, () => hasMajority);
+  const other = nodeOf(store, () => hasMajority);
   node.recordUse(LOGIN, HOUR_MS);
   await node.renew(HOUR_MS);
   const laterMs = 90 * MINUTE_MS;

@@ -33,7 +33,8 @@ function rulesWith(passwordHash: string): AccessRules {
 }
 
 test('a login token works on any node until the password is set again', () => {
-  const [token, node] = [createLoginToken('app', key, 1_000), new LoginTokens()];
+  const token = createLoginToken('app', key, 1_000);
+  const node = new LoginTokens();
   expect(node.check(token, rulesWith(key.hash))).toMatchObject({ expiresAtMs: 1_000, user: 'app' });
   expect(node.check(token, rulesWith(otherKey.hash))).toBeNull();
 });
@@ -100,7 +101,8 @@ test('guesses count without being hashed, and invented names neither restore the
 });
 
 test('a connection keeps its login while its address has no attempts, until it guesses itself', async () => {
-  const [logIn, client] = [await afterFirstLogin(), from('home')];
+  const logIn = await afterFirstLogin();
+  const client = from('home');
   await logIn(client);
   for (let at = 0; at < MAX_ATTEMPTS; at += 1) void logIn(impatient('home'), `guess ${at}`);
   expect(await logIn(from('home'))).toBe('rejected');

@@ -14,7 +14,9 @@ import type { PeerMessage } from '../../../../src/wire/messages/peer-protocol.ts
 import { memberId } from '../../../../src/wire/names/member-id.ts';
 
 const idOf = (name: string): MemberId => memberId(name, '0'.repeat(32));
-const [n1, n2, n3] = [idOf('n1'), idOf('n2'), idOf('n3')];
+const n1 = idOf('n1');
+const n2 = idOf('n2');
+const n3 = idOf('n3');
 const change = { type: 'remove', id: 'n4' } as const;
 const sender = { principal: 'user:ops', credential: 'certificate:1F' } as const;
 

@@ -10,7 +10,8 @@ import { nodeAdmin } from '../../../support/node-admin.ts';
 import { ManualClock } from '../../transport/manual-clock.ts';
 import { PEER_MESSAGES } from '../../wire/samples.ts';
 
-const [n1, n2] = [memberId('n1', '0'.repeat(32)), memberId('n2', '0'.repeat(32))];
+const n1 = memberId('n1', '0'.repeat(32));
+const n2 = memberId('n2', '0'.repeat(32));
 const RULES = 'user ada observe\nuser bob observe';
 
 /** Returns two nodes. The client asks n1, whose messages reach n2 at `deliver`. */

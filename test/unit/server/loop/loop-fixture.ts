@@ -184,7 +184,9 @@ export class LoopFixture {
    * be the leader.
    */
   setRules(text: string, now: number): void {
-    const [connection, id, audited] = [ROOT_CONNECTION, ROOT_CONNECTION, this.audited.length];
+    const connection = ROOT_CONNECTION;
+    const id = ROOT_CONNECTION;
+    const audited = this.audited.length;
     this.loop.step(
       { type: 'clientOpened', connection, principal: 'user:root', credential: 'root:1', isLocal: true },
       now,

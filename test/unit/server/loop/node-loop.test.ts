@@ -93,11 +93,11 @@ describe('entries that the last leader committed without informing anyone', () =
 });
 
 describe('a follower', () => {
-  const [N3, N4, FORMER] = [nodeId('n3'), nodeId('n4'), nodeId('n0')];
-  const [NEW, OLD] = [
-    [N1, N2, N3],
-    [FORMER, N2, N3],
-  ];
+  const N3 = nodeId('n3');
+  const N4 = nodeId('n4');
+  const FORMER = nodeId('n0');
+  const NEW = [N1, N2, N3];
+  const OLD = [FORMER, N2, N3];
   const learner = { voters: OLD, outgoing: [], learners: [N1] };
   const joint = { voters: NEW, outgoing: OLD, learners: [] };
   const final = { ...joint, outgoing: [] };

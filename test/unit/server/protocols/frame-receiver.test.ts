@@ -98,7 +98,8 @@ const cheap = encodeClientMessages([{ type: 'ping', nonce: 1 }]);
 
 test('a costly frame is decoded over many turns, and messages of a new client are read in the next one', () => {
   const intake = new Intake();
-  const [greedy, other] = [new Client(), new Client('address:10.0.0.2')];
+  const greedy = new Client();
+  const other = new Client('address:10.0.0.2');
   intake.frames.receive(greedy, costly);
   const first = greedy.heard.length;
   expect(first).toBeGreaterThan(0);
@@ -178,7 +179,8 @@ test('a principal with a hundred connections delays a second principal by one tu
 test('a principal with weight 3 gets three shares of a turn', () => {
   const weights = new Map([['address:10.0.0.3', 3]] as const);
   const intake = new Intake(weights);
-  const [one, three] = [new Client(), new Client('address:10.0.0.3')];
+  const one = new Client();
+  const three = new Client('address:10.0.0.3');
   for (const client of [one, three]) intake.frames.receive(client, costly);
   const before = [one.heard.length, three.heard.length] as const;
   for (let turns = 0; turns < 6; turns += 1) intake.turn();
@@ -192,9 +194,11 @@ test('a principal with weight 3 gets three shares of a turn', () => {
  */
 function servedMsBeside(everyMs: number, weights?: PrincipalWeights): number {
   const intake = new Intake(weights);
-  const [bulk, other] = [new Client('user:bulk'), new Client('user:other')];
+  const bulk = new Client('user:bulk');
+  const other = new Client('user:other');
   const frame = writes(8, 200_000);
-  let [servedMs, pings] = [0, 0];
+  let servedMs = 0;
+  let pings = 0;
   for (let ms = 1; ms <= 1_000; ms += 1) {
     bulk.heard.length = 0;
     if (bulk.isRead) for (let count = 0; count < 5; count += 1) intake.frames.receive(bulk, frame);
@@ -250,7 +254,8 @@ test('closing the frame intake ends the pause of a principal and runs the callba
 
 test('a short burst does not pause its principal', () => {
   const intake = new Intake();
-  const [burst, other] = [new Client('user:burst'), new Client('user:other')];
+  const burst = new Client('user:burst');
+  const other = new Client('user:other');
   const frame = writes(8, 200_000);
   for (let ms = 0; ms < 1_000; ms += 1) {
     intake.frames.receive(other, cheap);

@@ -2,7 +2,8 @@ import { expect, test } from 'vitest';
 import { LeaderView } from '../../../../src/server/runtime/contract/leader-view.ts';
 import { memberId } from '../../../../src/wire/names/member-id.ts';
 
-const [SELF, LEADER] = [memberId('n4', '4'.repeat(32)), memberId('n1', '1'.repeat(32))];
+const SELF = memberId('n4', '4'.repeat(32));
+const LEADER = memberId('n1', '1'.repeat(32));
 
 test('a node without a link to its leader reports that it has no leader', () => {
   const view = new LeaderView(SELF, 0);

@@ -6,7 +6,8 @@ const RUN_MS = 100_000;
 
 /** Returns the part of the time in which a transfer runs whose steps take a millisecond. */
 function shareOfTransfer(to: 'backup' | 'peer', requestsPerSecond: number, writtenBytesPerMs = 0): number {
-  let [now, steps] = [0, 0];
+  let now = 0;
+  let steps = 0;
   const pacer = new TransferPacer({ now: () => now }, () => ({
     requests: Math.floor((requestsPerSecond * now) / 1_000),
     writtenBytes: writtenBytesPerMs * now,

@@ -15,7 +15,8 @@ const WAITING = /^quorate_queue_jobs\{queue="(.*)",status="waiting"\} (\S+)$/gmu
 const AGE = /^quorate_queue_oldest_job_age_seconds\{queue="(.*)"\} (\S+)$/gmu;
 
 function push(name: string, delayMs = 0): Operation {
-  const [key, none] = [bytes(`~queue/${name}#`), bytes('')];
+  const key = bytes(`~queue/${name}#`);
+  const none = bytes('');
   return { type: 'queuePush', key, value: none, settings: none, delayMs, dedupId: none, dedupMs: 0 };
 }
 
@@ -70,7 +71,8 @@ test.each([
 });
 
 test('scrapes share one count of the jobs for a second, and each caller sees only the names of its queues', () => {
-  const [store, clock] = [new Store(), new ManualClock()];
+  const store = new Store();
+  const clock = new ManualClock();
   const admin = adminOf(store, 'user board observe queue mails\nuser ops observe read ~queue/*', { clock });
   const viewers = [{ ...BOARD, principal: 'user:ops' } as const, BOARD, null];
   const waiting = (): string[] => viewers.map((viewer) => samples(admin.metrics(viewer), WAITING).join(' '));

@@ -13,7 +13,9 @@ import {
 } from '../../../../src/sim/explore/invariants.ts';
 import { nodeId } from '../../../property/raft/ids.ts';
 
-const [A, B, C] = [nodeId('nodeA'), nodeId('nodeB'), nodeId('nodeC')];
+const A = nodeId('nodeA');
+const B = nodeId('nodeB');
+const C = nodeId('nodeC');
 
 function node(log: readonly string[], seen: Partial<NodeState> = {}): NodeState {
   return {

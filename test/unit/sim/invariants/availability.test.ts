@@ -2,7 +2,9 @@ import { expect, test } from 'vitest';
 import { asMemberId } from '../../../../src/wire/names/member-id.ts';
 import { Availability } from '../../../../src/sim/invariants/service/availability.ts';
 
-const [A, B, C] = [asMemberId('n1'), asMemberId('n2'), asMemberId('n3')];
+const A = asMemberId('n1');
+const B = asMemberId('n2');
+const C = asMemberId('n3');
 
 test('each node of a healthy majority is due for a probe half the time limit after recovery or its last response', () => {
   const service = new Availability(800);

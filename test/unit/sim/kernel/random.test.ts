@@ -19,7 +19,8 @@ describe('random streams', () => {
     const alone = new RandomSource(7);
     const reference = draws(alone.stream('network n1 → n2'));
     const busy = new RandomSource(7);
-    const [other, stream] = [busy.stream('faults'), busy.stream('network n1 → n2')];
+    const other = busy.stream('faults');
+    const stream = busy.stream('network n1 → n2');
     const interleaved = reference.map((_, i) => {
       draws(other, i % 5);
       return stream.uint32();

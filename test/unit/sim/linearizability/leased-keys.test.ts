@@ -141,7 +141,8 @@ test('a transaction that attaches keys to an expired lease is rejected and does 
 });
 
 test('a write in a session that was rejected because of the session limit counts as not applied', () => {
-  const [long, short] = [1n << 20n, 2n << 20n];
+  const long = 1n << 20n;
+  const short = 2n << 20n;
   const told = [wrote(1, put('x', '1'), 2)];
   const opened = [open(9_000), open(1_000), open(5_000)];
   const two = { maxSessions: 2 };

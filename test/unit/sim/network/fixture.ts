@@ -106,7 +106,8 @@ export function frame(text: string): Uint8Array {
 
 /** A raft message that is identified by its term. */
 export function raftFrame(term: number): Uint8Array {
-  const [from, to] = [asMemberId('a'), asMemberId('b')];
+  const from = asMemberId('a');
+  const to = asMemberId('b');
   return encodePeerMessages([
     { type: 'raft', message: { type: 'voteResponse', from, to, term, granted: true, clusterTime: null } },
   ]);

@@ -68,7 +68,8 @@ async function request(turn: number, route: string, init: RequestInit = {}) {
 
 /** Half of the visitors log out. The sessions of the others expire. */
 async function visit(): Promise<void> {
-  const [failuresBefore, expiresAtMs] = [storeFailures, performance.now() + OPTIONS.sessionMs];
+  const failuresBefore = storeFailures;
+  const expiresAtMs = performance.now() + OPTIONS.sessionMs;
   const headers = { cookie: '' };
   for (let count = 1; count <= VISITS; count += 1) {
     const response = await request(count, '/visits', { headers });

@@ -217,7 +217,8 @@ const nestedPuts = (at: number): TxnStep => ({
 describe('a line of the audit log', () => {
   it('has a bounded size, and shows a short key among 188 long ones', () => {
     const keys = Array.from({ length: 188 }, (_, place) => longKey(place));
-    const [first, second] = [puts([...keys.slice(0, 94), 'builds/short']), puts(keys.slice(94))];
+    const first = puts([...keys.slice(0, 94), 'builds/short']);
+    const second = puts(keys.slice(94));
     const records = new Node(['*']).do(APP, { type: 'txn', when: [], do: first, otherwise: second });
     expect(bytesOf(records)).toBeLessThan(9 * 1_024);
     expect(records[0]?.keys).toHaveLength(189);

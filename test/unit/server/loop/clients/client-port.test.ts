@@ -139,7 +139,8 @@ test('a small waiting request does not keep its large frame in memory, and a lar
 
 test('small unread responses use little memory, whatever other clients get in the same turn', () => {
   const port = portAlone();
-  const [slow, busy] = [new FullSocket(), new FullSocket()];
+  const slow = new FullSocket();
+  const busy = new FullSocket();
   for (const socket of [slow, busy]) port.accept(socket, 'user:ci');
   const message = 'x'.repeat(100_000);
   for (let turn = 0; turn < 100; turn += 1) {
@@ -154,7 +155,8 @@ test('small unread responses use little memory, whatever other clients get in th
 });
 
 test('the header that a socket allocates for a waiting frame keeps no block of the pool', () => {
-  const [port, socket] = [portAlone(), new FullSocket()];
+  const port = portAlone();
+  const socket = new FullSocket();
   socket.send = () => void socket.frames.push(Buffer.allocUnsafe(2));
   port.accept(socket, 'user:ci');
   for (const nonce of [1, 2]) {
@@ -166,7 +168,8 @@ test('the header that a socket allocates for a waiting frame keeps no block of t
 });
 
 test('tiny unread frames count with their overhead, so a socket holds only a few thousand', () => {
-  const [port, socket] = [portAlone(), new StuckSocket()];
+  const port = portAlone();
+  const socket = new StuckSocket();
   port.accept(socket, 'user:ci');
   for (let nonce = 0; nonce < 2_500; nonce += 1) {
     port.send(1, { type: 'pong', nonce, revision: 0 });
@@ -215,7 +218,8 @@ test('a client that does not read the results of its writes is disconnected befo
 
 test('of many clients that do not read, those that stopped reading first are disconnected first', () => {
   const port = portAlone();
-  const [reader, idle] = [new CountingSocket(), new CountingSocket()];
+  const reader = new CountingSocket();
+  const idle = new CountingSocket();
   const deaf = Array.from({ length: 80 }, () => new CountingSocket());
   for (const socket of [reader, idle, ...deaf]) port.accept(socket, 'user:ci');
   let most = 0;

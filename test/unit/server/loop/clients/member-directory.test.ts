@@ -41,7 +41,8 @@ test('a joining node accepts clients once its log lists it as a member, and repo
 });
 
 test('a node that replaces its lost directory appears to clients as one member with its current address', () => {
-  const [lost, next] = [asMemberId('n3#1'), asMemberId('n3#2')];
+  const lost = asMemberId('n3#1');
+  const next = asMemberId('n3#2');
   const fixture = new LoopFixture(['n1', 'n2']);
   fixture.becomeFollower(10);
   fixture.loop.step({ type: 'peerUp', peer: next, client: 'n3:7400' }, 10);

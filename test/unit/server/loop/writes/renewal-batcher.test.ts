@@ -5,7 +5,8 @@ import { DEFAULT_STEPS_PER_TURN, LoopFixture, heartbeat } from '../loop-fixture.
 
 const LEASE = 1n;
 const OTHER_LEASE = 2n;
-const [HOLDER, OTHER_HOLDER] = [1, 2];
+const HOLDER = 1;
+const OTHER_HOLDER = 2;
 
 /** A leader with a fast disk and one fast follower. It has granted `LEASE`, and a long lease to another client. */
 class Leader {

@@ -15,7 +15,8 @@ import { INITIAL_FEATURE_LEVEL } from '../../../../../src/wire/versions.ts';
 
 const MIB = 1024 * 1024;
 const MAX_BATCH_BYTES = 64 * 1024;
-const [N1, N2] = [asMemberId('n1'), asMemberId('n2')];
+const N1 = asMemberId('n1');
+const N2 = asMemberId('n2');
 
 /** Writes that were sent, as `leader: id id`. */
 class ForwardingFixture {
@@ -78,7 +79,8 @@ it('forwarding a write does not iterate over all pending writes', () => {
 });
 
 it('after the Raft core restarts, responses to writes that the previous core forwarded are ignored', () => {
-  const [before, now] = [new LeaderView(N1, 41), new LeaderView(N1, 42)];
+  const before = new LeaderView(N1, 41);
+  const now = new LeaderView(N1, 42);
   const fixture = new ForwardingFixture(now.firstBatch);
   const request = fixture.write(1, encodeOperation(put('k', 'v')));
   fixture.send(N2);

@@ -75,7 +75,8 @@ describe('an interruption of a snapshot fetch', () => {
       follower.snapshots.peerDown(nodeId('n1'));
       if (what === 'the process') follower.snapshots.halt();
       await nodes.run(10);
-      const [there, before] = [arrived() / CHUNK_BYTES, nodes.sent.length];
+      const there = arrived() / CHUNK_BYTES;
+      const before = nodes.sent.length;
 
       const back = what === 'the process' ? nodes.node('n2', follower.disk) : follower;
       back.requestSnapshotFrom('n1');

@@ -48,7 +48,8 @@ test('a fetched snapshot with a wrong digest leaves the node with its own snapsh
   const behind = await laggingFollower();
   const { node, leader } = behind;
   await tellUntil(behind, () => node.lifecycle.runtime?.machine.appliedIndex === 20);
-  const [own, digest] = [node.directory.snapshots.manifests, leader.machine.digest()];
+  const own = node.directory.snapshots.manifests;
+  const digest = leader.machine.digest();
   leader.write(20);
   await node.until(() => leader.made.length === 2);
   Object.assign(leader.store.manifests[0] ?? {}, { digest: 'f'.repeat(32) });
@@ -73,7 +74,8 @@ test('a node that has installed a snapshot is not ready before it knows the curr
     commitIndex: 20,
   });
   expect(isRuntimeReady(node.runtime)).toBe(false);
-  const [from, to] = [memberNamed('n2'), memberNamed('n1')];
+  const from = memberNamed('n2');
+  const to = memberNamed('n1');
   const message = {
     type: 'append',
     from,
@@ -106,7 +108,8 @@ test('if the disk has corrupted a snapshot, it is fetched again, and the node ke
 test('a node whose log conflicts with a fetched snapshot uses the snapshot only once it has discarded that log', async () => {
   const behind = await laggingFollower(corruptingDisk());
   const { node } = behind;
-  const [from, to] = [memberNamed('n2'), memberNamed('n1')];
+  const from = memberNamed('n2');
+  const to = memberNamed('n1');
   const say = (message: Message): void =>
     node.lifecycle.post({ type: 'peerMessages', peer: from, messages: [{ type: 'raft', message }] });
   const head = { from, to, readSeq: 0, sentAt: 0 };

@@ -4,7 +4,8 @@ import type { PeerMessage } from '../../../../../src/wire/messages/peer-protocol
 import { SingleNode, memberNamed } from './single-node.ts';
 import { instantDisk, SnapshotNode } from './snapshot-nodes.ts';
 
-const [N1, N2] = [memberNamed('n1'), memberNamed('n2')];
+const N1 = memberNamed('n1');
+const N2 = memberNamed('n2');
 const HEARTBEAT_MS = 50;
 
 export interface Behind {

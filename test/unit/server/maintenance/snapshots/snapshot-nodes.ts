@@ -261,7 +261,8 @@ export function bytesOn({ files }: MemoryDisk): number {
 /** Makes every write of a snapshot for which `isFull` returns true fail, as on a full disk. */
 export function fillDisk(disk: MemoryDisk, isFull: (name: string) => boolean): void {
   const { fileEngine } = disk;
-  const [overwrite, replace] = [fileEngine.overwrite.bind(fileEngine), fileEngine.replace.bind(fileEngine)];
+  const overwrite = fileEngine.overwrite.bind(fileEngine);
+  const replace = fileEngine.replace.bind(fileEngine);
   fileEngine.overwrite = (name, offset, content, done) => {
     if (isFull(name)) setImmediate(() => done(noSpaceLeft()));
     else overwrite(name, offset, content, done);

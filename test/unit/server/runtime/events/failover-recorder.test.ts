@@ -105,7 +105,8 @@ async function bereft(id: string, store?: Store): Promise<Node> {
 
 test('a new leader records the failover once, with times measured from the last message of the old leader', async () => {
   const store = new Store();
-  const [leader, follower] = [await bereft('n2', store), await bereft('n3', store)];
+  const leader = await bereft('n2', store);
+  const follower = await bereft('n3', store);
   for (const node of [leader, follower]) await node.sees(5_700, 'n2', 2, 5_000);
   for (const node of [leader, follower]) await node.sees(9_000, 'n2', 2, 8_300);
   const times = { noticedMs: 600, electedMs: 700, servedMs: 720 };
@@ -147,7 +148,8 @@ test('a restarted leader records an unknown length, and a follower that ran thro
 });
 
 test('the time in which only this node was partitioned does not count as an outage', async () => {
-  const [returning, elected] = [await bereft('n3'), await bereft('n2')];
+  const returning = await bereft('n3');
+  const elected = await bereft('n2');
   await returning.sees(60_000, 'n2', 2, 59_990);
   await returning.sees(70_000, 'n2', 2, 69_990);
   expect(returning.records).toEqual([]);
